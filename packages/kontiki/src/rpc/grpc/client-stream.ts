@@ -18,6 +18,7 @@ import { resetOutsideReads } from './outside-reads.js';
 import type { ClientSession } from './session.js';
 import { decodeTrailers, localStatus, statusOfHttp, statusOfReset } from './status.js';
 import { formatTimeout } from './timeout.js';
+import { WindowShare } from './window-share.js';
 
 export interface ClientStreamContext {
   readonly target: string;
@@ -151,7 +152,7 @@ export class GrpcClientStream implements ClientStream {
       },
     );
     this.#listener.onAttached?.();
-    this.#writer.attach(http2);
+    this.#writer.attach(http2, WindowShare.of(http2.session));
   }
 
   /** Ends a stream that never got a session. */

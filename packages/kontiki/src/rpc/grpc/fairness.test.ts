@@ -118,3 +118,52 @@ test('a stream that nobody reads holds up no other on the same connection', asyn
     LIMITS,
   );
 });
+
+for (const direction of ['requests', 'replies']) {
+  for (const size of [LARGE_BYTES, LARGE_BYTES / 32]) {
+    test(`all busy streams of a connection come on: ${direction} of ${size} bytes`, async () => {
+      const streams = 32;
+      const mean = (4 * LARGE_BYTES) / size;
+      const counts = new Array<number>(streams).fill(0);
+      let left = streams * mean;
+      let onAll: () => void;
+      const all = new Promise<void>((resolve) => {
+        onAll = resolve;
+      });
+      const counter = {
+        ...QUIET,
+        onMessage: (message: Uint8Array) => {
+          if (left === 0) return;
+          const sender = message[0] ?? 0;
+          counts[sender] = (counts[sender] ?? 0) + 1;
+          if (--left === 0) onAll();
+        },
+      };
+      let senders = 0;
+      const flood = (stream: ClientStream | ServerStream) => {
+        const content = new Uint8Array(size).fill(senders++);
+        const fill = () => {
+          while (left > 0) if (!stream.send(content)) return;
+        };
+        fill();
+        return fill;
+      };
+      const accept = (stream: ServerStream) =>
+        direction === 'replies' ? { ...QUIET, onDrain: flood(stream) } : counter;
+      await withServer(
+        HARNESS,
+        { streams: { '/test.Fair/busy': accept } },
+        async ({ channel }) => {
+          for (let i = 0; i < streams; i++) {
+            const listener = { ...counter, onDrain: (): void => fill?.() };
+            const stream = channel.openStream('/test.Fair/busy', listener);
+            const fill = direction === 'requests' ? flood(stream) : undefined;
+          }
+          await all;
+        },
+        LIMITS,
+      );
+      assert.ok(Math.min(...counts) >= mean / 4, `messages by stream: ${counts}`);
+    });
+  }
+}

@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { Writable } from 'node:stream';
 import { describe, it } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { nodeRuntime } from '../../runtime/node-runtime.js';
+import { encodeFrames } from './frame-encoder.js';
 import { FrameWriter } from './frame-writer.js';
+import { WindowShare } from './window-share.js';
 
 /** A sink whose writes finish when the test says so. */
 class ManualSink extends Writable {
@@ -81,12 +84,43 @@ describe('frame writer', () => {
     assert.equal(writer.bufferedBytes, 0);
   });
 
+  it('writes no more than its share at once, and counts whole messages', async () => {
+    const { writer, sink } = makeWriter();
+    const share = new WindowShare({ state: { remoteWindowSize: 160_000 } });
+    writer.attach(sink, share);
+    const parts = [39_995, 0, 60_000, 0].map((size) => randomBytes(size));
+    const messages = [randomBytes(49_995), parts];
+    for (const message of messages) writer.send(message);
+    writer.end(() => sink.end());
+    await nextTurn();
+    sink.pending.shift()?.();
+    await nextTurn();
+    assert.deepEqual([writer.bufferedBytes, share.busyStreams], [150_000, 1]);
+    await sink.finishAll();
+    assert.deepEqual(sink.writes, [40_000, 10_000, 40_000, 40_000, 20_000]);
+    assert.deepEqual(Buffer.concat(sink.chunks), encodeFrames(messages, 150_000));
+    assert.deepEqual([writer.bufferedBytes, share.busyStreams], [0, 0]);
+    assert.ok(sink.writableFinished);
+  });
+
+  it('gives its share back when it is stopped inside a message', async () => {
+    const { writer, sink } = makeWriter();
+    const share = new WindowShare({ state: {} });
+    writer.attach(sink, share);
+    writer.send(new Uint8Array(1_000_000));
+    await nextTurn();
+    writer.stop();
+    writer.stop();
+    await sink.finishAll();
+    assert.deepEqual([sink.writes.length, share.busyStreams], [2, 0]);
+  });
+
   it('holds messages until there is a sink, and announces the first write', async () => {
     const { writer, events, sink } = makeWriter();
     writer.send(new Uint8Array(1));
     await nextTurn();
     assert.equal(writer.bufferedBytes, 6);
-    writer.attach(sink, () => events.push('headers'));
+    writer.attach(sink, undefined, () => events.push('headers'));
     await nextTurn();
     writer.send(new Uint8Array(1));
     await nextTurn();

@@ -3,6 +3,7 @@ import type { Timers } from '../../common/runtime.js';
 import { messageBytes } from '../message-bytes.js';
 import type { OutgoingMessage } from '../transport.js';
 import { encodeFrames, encodeHead, FRAME_HEAD_BYTES } from './frame-encoder.js';
+import type { WindowShare } from './window-share.js';
 
 /**
  * Messages are joined into one write up to this size; a larger message goes alone, and is not
@@ -48,7 +49,13 @@ export class FrameWriter {
   #queue: OutgoingMessage[] = [];
   #head = 0;
   #bufferedBytes = 0;
+  /** Size of the messages that were taken from the queue last. They count as written together. */
+  #takenBytes = 0;
+  /** What the sink has not got of them yet, last part first. */
+  #rest: Uint8Array[] = [];
+  #restBytes = 0;
   #writes = 0;
+  #share: WindowShare | undefined;
   #sink: Writable | undefined;
   #beforeWrite: (() => void) | undefined;
   #finish: ((sink: Writable, last: Uint8Array | undefined) => void) | undefined;
@@ -66,7 +73,8 @@ export class FrameWriter {
   }
 
   /** Starts to write to `sink`. `beforeWrite` is called once, before the first message goes out. */
-  attach(sink: Writable, beforeWrite?: () => void): void {
+  attach(sink: Writable, share?: WindowShare, beforeWrite?: () => void): void {
+    this.#share = share;
     this.#sink = sink;
     this.#beforeWrite = beforeWrite;
     this.#flush();
@@ -96,6 +104,8 @@ export class FrameWriter {
   /** Drops everything. */
   stop(): void {
     this.#stopped = true;
+    this.#setWrites(0);
+    this.#begin([], 0);
     this.#queue = [];
     this.#head = 0;
     this.#bufferedBytes = 0;
@@ -114,20 +124,23 @@ export class FrameWriter {
   #flush(): void {
     const sink = this.#sink;
     if (sink === undefined || this.#flushing) return;
-    while (this.#head < this.#queue.length && this.#writes < WRITES_IN_FLIGHT) {
+    while (this.#hasUnwritten() && this.#writes < WRITES_IN_FLIGHT) {
       this.#announceWrite();
-      if (this.#writeLarge(sink)) continue;
-      const bytes = this.#takeBatch();
-      if (this.#finish !== undefined && this.#head === this.#queue.length) {
-        this.#complete(sink, bytes);
-        return;
+      if (this.#restBytes === 0 && !this.#takeLarge()) {
+        const bytes = this.#takeBatch();
+        if (this.#finish !== undefined && this.#head === this.#queue.length) {
+          this.#complete(sink, bytes);
+          return;
+        }
+        this.#begin([bytes], bytes.length);
       }
-      this.#writes++;
-      sink.write(bytes, (error) => this.#onWritten(bytes.length, error));
+      this.#write(sink);
     }
-    if (this.#finish !== undefined && this.#head === this.#queue.length) {
-      this.#complete(sink, undefined);
-    }
+    if (this.#finish !== undefined && !this.#hasUnwritten()) this.#complete(sink, undefined);
+  }
+
+  #hasUnwritten(): boolean {
+    return this.#restBytes > 0 || this.#head < this.#queue.length;
   }
 
   #announceWrite(): void {
@@ -144,27 +157,52 @@ export class FrameWriter {
     finish?.(sink, last);
   }
 
-  /**
-   * Writes the next message from where it lies, if it is large: its bytes must not change any more.
-   * One system call, since the parts are corked.
-   */
-  #writeLarge(sink: Writable): boolean {
+  /** Takes the next message as it lies, if it is large: its bytes must not change any more. */
+  #takeLarge(): boolean {
     const message = this.#queue[this.#head] ?? [];
     const size = messageBytes(message);
     if (size + FRAME_HEAD_BYTES <= JOINED_WRITE_BYTES) return false;
     this.#head++;
     this.#releaseTaken();
-    this.#writes++;
     const parts = message instanceof Uint8Array ? [message] : message;
-    const last = parts.length - 1;
-    sink.cork();
-    sink.write(encodeHead(size));
-    parts.forEach((part, i) => {
-      if (i < last) sink.write(part);
-      else sink.write(part, (error) => this.#onWritten(size + FRAME_HEAD_BYTES, error));
-    });
-    sink.uncork();
+    this.#begin([encodeHead(size), ...parts].reverse(), size + FRAME_HEAD_BYTES);
     return true;
+  }
+
+  #begin(rest: Uint8Array[], byteCount: number): void {
+    this.#rest = rest;
+    this.#restBytes = byteCount;
+    this.#takenBytes = byteCount;
+  }
+
+  /** Writes this stream's share of what was taken. One system call, since parts are corked. */
+  #write(sink: Writable): void {
+    this.#setWrites(this.#writes + 1);
+    let left = this.#share?.allow(this.#restBytes) ?? this.#restBytes;
+    this.#restBytes -= left;
+    const count = this.#restBytes === 0 ? this.#takenBytes : 0;
+    const rest = this.#rest;
+    const isCorked = rest.length > 1;
+    if (isCorked) sink.cork();
+    for (let part = rest.pop(); part !== undefined; part = rest.pop()) {
+      if (part.length > left) {
+        rest.push(part.subarray(left));
+        part = part.subarray(0, left);
+      }
+      left -= part.length;
+      if (left === 0) {
+        sink.write(part, (error) => this.#onWritten(count, error));
+        break;
+      }
+      sink.write(part);
+    }
+    if (isCorked) sink.uncork();
+  }
+
+  #setWrites(writes: number): void {
+    const share = this.#share;
+    if (share !== undefined) share.busyStreams += Math.sign(writes) - Math.sign(this.#writes);
+    this.#writes = writes;
   }
 
   #takeBatch(): Buffer {
@@ -194,9 +232,9 @@ export class FrameWriter {
   #onWritten(count: number, error: Error | null | undefined): void {
     // After an error nobody knows how far the system has read; the sink's end follows.
     if (this.#stopped || error) return;
-    this.#writes--;
+    this.#setWrites(this.#writes - 1);
     this.#bufferedBytes -= count;
-    this.#options.onWritten?.(count);
+    if (count > 0) this.#options.onWritten?.(count);
     this.#flush();
     if (this.#full && this.#bufferedBytes <= this.#options.sendBufferBytes) {
       this.#full = false;

@@ -220,7 +220,9 @@ for (const serverThreads of [0, 1]) {
     it('takes more large messages than it has room for, one after the other', () =>
       serve(async (_server, channel) => {
         const request = Buffer.alloc(LENGTH, 7);
-        const all = Array.from({ length: 30 }, () => call(channel, '/test.Echo/unary', request));
+        // Four have room. Each of the others holds a sixteenth of its message, Node's buffer for a
+        // stream (64 KiB since Node 22) and a window: together within the connection's other half.
+        const all = Array.from({ length: 20 }, () => call(channel, '/test.Echo/unary', request));
         for (const { status, reply } of await Promise.all(all)) {
           assert.equal(status.code, StatusCode.OK, status.message);
           assert.ok(reply !== undefined && request.equals(reply));

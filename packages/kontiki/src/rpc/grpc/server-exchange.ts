@@ -17,6 +17,7 @@ import type { ConnectionMemory } from './inbound-memory.js';
 import type { ConnectionOutput, OutboundStream } from './outbound-memory.js';
 import { releaseOutsideReads, resetOutsideReads } from './outside-reads.js';
 import { encodeTrailers, localStatus, statusOfReset } from './status.js';
+import { WindowShare } from './window-share.js';
 
 export interface ExchangeContext {
   readonly limits: TransportLimits;
@@ -97,7 +98,7 @@ export class ServerExchange implements OutboundStream {
     if (this.#ended) return;
     const { limits, runtime, memory } = this.context;
     this.#listener = listener;
-    this.#writer.attach(this.#http2, () => this.#respond());
+    this.#attachWriter();
     this.#reader = new FrameReader(
       this.#http2,
       {
@@ -165,9 +166,13 @@ export class ServerExchange implements OutboundStream {
     if (this.#ended) return;
     this.#ended = true;
     this.#reader?.stop();
-    if (this.#reader === undefined) this.#writer.attach(this.#http2, () => this.#respond());
+    if (this.#reader === undefined) this.#attachWriter();
     const trailers = encodeTrailers(status);
     this.#writer.end((_sink, last) => this.#writeEnd(last, trailers));
+  }
+
+  #attachWriter(): void {
+    this.#writer.attach(this.#http2, WindowShare.of(this.#session), () => this.#respond());
   }
 
   #respond(): void {
