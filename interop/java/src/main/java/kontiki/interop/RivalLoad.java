@@ -8,6 +8,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import org.apache.ratis.client.RaftClient;
 import org.apache.ratis.conf.RaftProperties;
@@ -30,6 +33,8 @@ public final class RivalLoad {
   private static final long TRANSFER_MS = 5_000;
   private static final long AGREE_MS = 60_000;
   private static final long ASK_AGAIN_MS = 50;
+  /** One after the other, a hundred groups take minutes to get their leader. */
+  private static final int GROUPS_AT_ONCE = 12;
 
   private final List<RaftClient> clients = new ArrayList<>();
   private final List<RivalTally> tallies = new ArrayList<>();
@@ -40,17 +45,26 @@ public final class RivalLoad {
     peers = Settings.peers(command.get("peers"));
     final RaftPeerId leader = RaftPeerId.valueOf(command.get("leader"));
     follower = peers.stream().map(RaftPeer::getId).filter(id -> !id.equals(leader)).findFirst().orElse(leader);
+    final ExecutorService pool = Executors.newFixedThreadPool(GROUPS_AT_ONCE);
+    final List<Future<RaftClient>> coming = new ArrayList<>();
     for (String group : command.get("groups").split(",")) {
-      final RaftClient client = client(command, group, leader);
-      if (elect(client, leader)) {
-        // One that saw its leader change would take its time to get over it; and so does closing it.
-        CompletableFuture.runAsync(() -> close(client));
-        clients.add(client(command, group, leader));
-      } else {
-        clients.add(client);
-      }
+      coming.add(pool.submit(() -> clientOfLedGroup(command, group, leader)));
+    }
+    pool.shutdown();
+    for (Future<RaftClient> client : coming) {
+      clients.add(client.get());
       tallies.add(new RivalTally());
     }
+  }
+
+  private RaftClient clientOfLedGroup(Command command, String group, RaftPeerId leader) throws Exception {
+    final RaftClient client = client(command, group, leader);
+    if (!elect(client, leader)) {
+      return client;
+    }
+    // One that saw its leader change would take its time to get over it; and so does closing it.
+    CompletableFuture.runAsync(() -> close(client));
+    return client(command, group, leader);
   }
 
   private RaftClient client(Command command, String group, RaftPeerId leader) {
