@@ -222,16 +222,23 @@ const memory: Scenario = {
 const IDLE_SETTLE_SECONDS = 10;
 const IDLE_SECONDS = 15;
 
+/** With a hundred first elections within a second, Ratis is not ready for minutes. */
+const SPREAD_FIRST_ELECTIONS = {
+  'raft.server.rpc.first-election.timeout.min': '5s',
+  'raft.server.rpc.first-election.timeout.max': '30s',
+};
+
 const idle: Scenario = {
   name: 'idle',
   conditions: 'mutual TLS, disk, 100 groups, time-outs of 5 to 6 s',
   systems: ['kontiki', 'ratis'],
-  roundsMax: 1, // until Java leads a hundred groups takes minutes
-  estimateSeconds: { kontiki: 50, ratis: 240 },
+  roundsMax: 1, // until Java leads a hundred groups takes over a minute
+  estimateSeconds: { kontiki: 50, ratis: 120 },
   measure: async (system, { disk, scale }) => {
     await using cluster = await ComparedCluster.start(system, {
       tls: true,
       groups: 100,
+      properties: system.name === 'ratis' ? SPREAD_FIRST_ELECTIONS : {},
       parentDirectory: disk,
     });
     // The client has all groups led by one server, and is not needed any more.

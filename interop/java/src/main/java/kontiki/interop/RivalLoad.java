@@ -33,7 +33,6 @@ public final class RivalLoad {
   private static final long TRANSFER_MS = 5_000;
   private static final long AGREE_MS = 60_000;
   private static final long ASK_AGAIN_MS = 50;
-  /** One after the other, a hundred groups take minutes to get their leader. */
   private static final int GROUPS_AT_ONCE = 12;
 
   private final List<RaftClient> clients = new ArrayList<>();
