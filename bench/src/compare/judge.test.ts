@@ -67,15 +67,6 @@ test('what is expected of a rival follows what the machine can do', () => {
   assert.equal(judge(ROW, [30_000], [6_000], fast).ratio, 5);
 });
 
-test('of two floors, the one that has fallen further says what is expected', () => {
-  const also = { floor: 'transport', floorThen: THEN.transport } as const;
-  const row: Row = { ...ROW, baseline: { value: 100, floor: 'disk', floorThen: THEN.disk, also } };
-  const share = (floors: RowFloors) => judge(row, [50], [50], floors).ofBaseline;
-  assert.equal(share(THEN), 0.5);
-  assert.equal(share(SLOW), 1);
-  assert.equal(share({ ...SLOW, disk: THEN.disk / 4 }), 2);
-});
-
 test('without figures of both there is no ratio', () => {
   assert.match(judge(ROW, [], [3_000], undefined).reason ?? '', /Kontiki was not measured/);
   assert.match(judge(ROW, [9_000], [], undefined).reason ?? '', /ratis was not measured/);

@@ -1,5 +1,5 @@
 import { figure } from './figure.js';
-import type { Bound, Row, RowFloors } from './rows.js';
+import type { Row, RowFloors } from './rows.js';
 
 /** A rival that reaches less of its baseline is not set up as it should be. */
 const LEAST_OF_BASELINE = 0.7;
@@ -45,9 +45,8 @@ export function summarize(values: readonly number[]): Summary | undefined {
  */
 export function shareOfBaseline(row: Row, value: number, floors: RowFloors): number | undefined {
   if (row.baseline === undefined) return undefined;
-  const { value: expected, also = row.baseline } = row.baseline;
-  const speedBy = ({ floor, floorThen }: Bound) => floors[floor] / floorThen;
-  const speed = Math.min(speedBy(row.baseline), speedBy(also));
+  const { floor, floorThen, value: expected } = row.baseline;
+  const speed = floors[floor] / floorThen;
   return row.better === 'more' ? value / (expected * speed) : expected / speed / value;
 }
 

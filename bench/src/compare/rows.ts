@@ -28,14 +28,9 @@ export interface Kept {
 /**
  * What a rival reaches on a quiet machine. One that is far from it is not set up as it should be.
  */
-export interface Baseline extends Bound {
+export interface Baseline {
   readonly value: number;
-  /** A load on a disk needs processors, too: the floor that has fallen further counts. */
-  readonly also?: Bound;
-}
-
-/** What limits a rival. */
-export interface Bound {
+  /** What limits it there. */
   readonly floor: keyof RowFloors;
   /** What that floor was then. Results keep it, so that they are judged by it for ever. */
   readonly floorThen: number;
@@ -63,18 +58,14 @@ const FLOORS_OF_BASELINES: RowFloors = {
   disk: 378,
 };
 
-function boundBy(floor: keyof RowFloors): Bound {
-  return { floor, floorThen: FLOORS_OF_BASELINES[floor] };
-}
-
-function baselineBy(floor: keyof RowFloors, also?: keyof RowFloors): (value: number) => Baseline {
-  return (value) => ({ value, ...boundBy(floor), ...(also && { also: boundBy(also) }) });
+function baselineBy(floor: keyof RowFloors): (value: number) => Baseline {
+  return (value) => ({ value, floor, floorThen: FLOORS_OF_BASELINES[floor] });
 }
 
 const transport = baselineBy('transport');
 const messages = baselineBy('messages');
-const fdatasync = baselineBy('fdatasync', 'messages');
-const disk = baselineBy('disk', 'transport');
+const fdatasync = baselineBy('fdatasync');
+const disk = baselineBy('disk');
 
 type Figure = Pick<Row, 'scenario' | 'figure' | 'title' | 'unit' | 'better'>;
 

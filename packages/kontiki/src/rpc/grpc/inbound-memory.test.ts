@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, type IncomingHttpHeaders } from 'node:http2';
+import { getDefaultHighWaterMark } from 'node:stream';
 import { describe, it } from 'node:test';
 import type { Logger } from '../../common/logger.js';
 import { ManualRuntime } from '../../common/manual-runtime.test-support.js';
@@ -222,7 +223,8 @@ for (const serverThreads of [0, 1]) {
         const request = Buffer.alloc(LENGTH, 7);
         // Four have room. Each of the others holds a sixteenth of its message, Node's buffer for a
         // stream (64 KiB since Node 22) and a window: together within the connection's other half.
-        const all = Array.from({ length: 20 }, () => call(channel, '/test.Echo/unary', request));
+        const length = getDefaultHighWaterMark(false) > 16_384 ? 20 : 30;
+        const all = Array.from({ length }, () => call(channel, '/test.Echo/unary', request));
         for (const { status, reply } of await Promise.all(all)) {
           assert.equal(status.code, StatusCode.OK, status.message);
           assert.ok(reply !== undefined && request.equals(reply));
