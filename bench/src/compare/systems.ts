@@ -101,6 +101,16 @@ const kontiki: System = {
  */
 const JAVA_FOR_LARGE_VALUES = ['-XX:TieredStopAtLevel=1', '-XX:+AlwaysPreTouch'];
 
+/**
+ * With small values Java needs a gigabyte at most, which it gets from the start and in huge pages,
+ * and takes more only when collections have half of its time. Else it keeps growing into new memory
+ * and reaches two thirds as much, after twice as long.
+ */
+function javaForSmallValues(heapMegabytes: number): string[] {
+  const flags = ['-XX:+AlwaysPreTouch', '-XX:+UseTransparentHugePages', '-XX:GCTimeRatio=1'];
+  return [`-Xms${Math.min(heapMegabytes, 1024)}m`, ...flags];
+}
+
 function java({ setup }: Layout, heapMegabytes: number, program: string, line: string) {
   const classpath = readFileSync(join(JAVA_TARGET, 'classpath.txt'), 'utf8').trim();
   return {
@@ -110,7 +120,9 @@ function java({ setup }: Layout, heapMegabytes: number, program: string, line: s
       '-XX:+UseG1GC',
       // Compiling what is hot before going on takes half as long as doing both at once.
       '-Xbatch',
-      ...(setup.largeValues === true ? [`-Xms${heapMegabytes}m`, ...JAVA_FOR_LARGE_VALUES] : []),
+      ...(setup.largeValues === true
+        ? [`-Xms${heapMegabytes}m`, ...JAVA_FOR_LARGE_VALUES]
+        : javaForSmallValues(heapMegabytes)),
       '-Dorg.slf4j.simpleLogger.defaultLogLevel=error',
       ...['-cp', `${join(JAVA_TARGET, 'classes')}:${classpath}`],
       `kontiki.interop.${program}`,
