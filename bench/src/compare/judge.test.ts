@@ -67,6 +67,17 @@ test('what is expected of a rival follows what the machine can do', () => {
   assert.equal(judge(ROW, [30_000], [6_000], fast).ratio, 5);
 });
 
+test('a faster disk raises what is expected only as far as processors can follow', () => {
+  const ceiling = { value: 125, transportThen: THEN.transport };
+  const baseline = { value: 100, floor: 'disk', floorThen: THEN.disk, ceiling } as const;
+  const share = (floors: RowFloors) => judge({ ...ROW, baseline }, [50], [50], floors).ofBaseline;
+  assert.equal(share(THEN), 0.5);
+  assert.equal(share({ ...THEN, disk: 4 * THEN.disk }), 0.4);
+  assert.equal(share({ ...THEN, disk: 4 * THEN.disk, transport: 2 * THEN.transport }), 0.2);
+  assert.equal(share({ ...SLOW, disk: 4 * THEN.disk }), 0.5);
+  assert.equal(share({ ...THEN, disk: THEN.disk / 2 }), 1);
+});
+
 test('without figures of both there is no ratio', () => {
   assert.match(judge(ROW, [], [3_000], undefined).reason ?? '', /Kontiki was not measured/);
   assert.match(judge(ROW, [9_000], [], undefined).reason ?? '', /ratis was not measured/);

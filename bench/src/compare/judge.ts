@@ -45,9 +45,13 @@ export function summarize(values: readonly number[]): Summary | undefined {
  */
 export function shareOfBaseline(row: Row, value: number, floors: RowFloors): number | undefined {
   if (row.baseline === undefined) return undefined;
-  const { floor, floorThen, value: expected } = row.baseline;
+  const { floor, floorThen, value: expected, ceiling } = row.baseline;
   const speed = floors[floor] / floorThen;
-  return row.better === 'more' ? value / (expected * speed) : expected / speed / value;
+  if (row.better === 'less') return expected / speed / value;
+  if (ceiling === undefined) return value / (expected * speed);
+  // It only limits what a faster disk adds: it never asks for less than the baseline itself.
+  const most = Math.max(expected, (ceiling.value * floors.transport) / ceiling.transportThen);
+  return value / Math.min(expected * speed, most);
 }
 
 /** `floors` are those of the rival's turns. */

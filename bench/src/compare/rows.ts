@@ -34,6 +34,11 @@ export interface Baseline {
   readonly floor: keyof RowFloors;
   /** What that floor was then. Results keep it, so that they are judged by it for ever. */
   readonly floorThen: number;
+  /**
+   * Of a load on a disk: the MB/s at which its CPU a gigabyte fills both processors, and the floor
+   * of the transport then. A faster disk cannot take it further.
+   */
+  readonly ceiling?: { readonly value: number; readonly transportThen: number };
 }
 
 export interface RowFloors {
@@ -65,7 +70,14 @@ function baselineBy(floor: keyof RowFloors): (value: number) => Baseline {
 const transport = baselineBy('transport');
 const messages = baselineBy('messages');
 const fdatasync = baselineBy('fdatasync');
-const disk = baselineBy('disk');
+
+const PROCESSORS = 2;
+
+function disk(megabytesPerSecond: number, cpuSecondsPerGigabyte: number): Baseline {
+  const value = (PROCESSORS * 1_000) / cpuSecondsPerGigabyte;
+  const ceiling = { value, transportThen: FLOORS_OF_BASELINES.transport };
+  return { ...baselineBy('disk')(megabytesPerSecond), ceiling };
+}
 
 type Figure = Pick<Row, 'scenario' | 'figure' | 'title' | 'unit' | 'better'>;
 
@@ -131,9 +143,9 @@ export const ROWS: readonly Row[] = [
   against('hashicorp', WRITES, 'small', [0.7, 1.2], messages(35_600)),
   against('hashicorp', LATENCY, 'latency', [1.5, 1], fdatasync(0.34)),
   against('hashicorp', READS, 'read', [0.6, 1], messages(79_700)),
-  against('hashicorp', VALUES, 'values', [0.8, 1.05], disk(142)),
+  against('hashicorp', VALUES, 'values', [0.8, 1.05], disk(142, 12.2)),
   against('etcd', WRITES, 'small', [3, 5], messages(6_900)),
-  against('etcd', VALUES, 'values', undefined, disk(81)),
+  against('etcd', VALUES, 'values', undefined, disk(81, 22.3)),
 ];
 
 /** Something that Kontiki has to keep by itself. */
