@@ -49,14 +49,15 @@ export async function openLoop(options: OpenLoopOptions): Promise<LoadResult> {
   const endMs = measureMs + seconds * 1_000;
   await using pacer = await Pacer.start(Math.max(LEAST_PAUSE_MS, 1_000 / rate));
   const { startMs } = pacer;
-  const underWay = new Set<Promise<void>>();
+  // Counted: what the client spends on each request is taken from the servers.
+  let underWay = 0;
+  let onNoneUnderWay = (): void => undefined;
   let failure: unknown;
   let total = 0;
   let count = 0;
   let lastAnswerMs = measureMs;
   let longestGapMs = 0;
-  const request = async (number: number) => {
-    await send(number);
+  const record = (number: number) => {
     total++;
     const dueMs = schedule.dueMs(number);
     const doneMs = performance.now() - startMs;
@@ -67,6 +68,16 @@ export async function openLoop(options: OpenLoopOptions): Promise<LoadResult> {
     longestGapMs = Math.max(longestGapMs, doneMs - lastAnswerMs);
     lastAnswerMs = doneMs;
   };
+  const request = async (number: number) => {
+    underWay++;
+    try {
+      await send(number);
+      record(number);
+    } catch (error) {
+      failure ??= error;
+    }
+    if (--underWay === 0) onNoneUnderWay();
+  };
   let isMeasured = false;
   for (let elapsedMs = 0; failure === undefined; elapsedMs = performance.now() - startMs) {
     if (!isMeasured && elapsedMs >= measureMs) {
@@ -74,19 +85,16 @@ export async function openLoop(options: OpenLoopOptions): Promise<LoadResult> {
       onPhase('measure');
     }
     // A process that was held up sends what it owes, too.
-    for (const number of schedule.due(Math.min(elapsedMs, endMs))) {
-      const sent = request(number)
-        .catch((error: unknown) => {
-          failure ??= error;
-        })
-        .finally(() => underWay.delete(sent));
-      underWay.add(sent);
-    }
+    for (const number of schedule.due(Math.min(elapsedMs, endMs))) void request(number);
     if (elapsedMs >= endMs) break;
     await pacer.next();
   }
   onPhase('drain');
-  await Promise.all(underWay);
+  if (underWay > 0) {
+    await new Promise<void>((resolve) => {
+      onNoneUnderWay = resolve;
+    });
+  }
   if (failure !== undefined) throw failure;
   const latencyMs = latency.snapshot();
   return { count, seconds, perSecond: count / seconds, latencyMs, longestGapMs, total };

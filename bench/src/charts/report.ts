@@ -68,7 +68,7 @@ const COLUMNS: readonly (readonly [figure: string, title: string])[] = [
 
 /** What a table is of, and what the machine could do when it was measured. */
 function headline({ series, system, machine, floors, loadBefore = 0, isComplete }: SeriesResult) {
-  const parts = [`\`${series}\`, ${system}, ${machine.date.slice(0, 10)}`];
+  const parts = [`\`${series}\`, ${system}, ${machine.date.slice(0, 10)}, ${machine.processors}`];
   if (!isComplete) parts.push('a part, since it was broken off');
   if (floors !== undefined) parts.push(floorsText(floors));
   const busy = busyText(loadBefore);
