@@ -296,6 +296,11 @@ export interface ServerOptions {
 export interface ChannelOptions {
   readonly tls: TlsOptions | undefined;
   readonly limits: TransportLimits;
+  /**
+   * It will carry far more than others, as entries do beside votes and heartbeats. Event-loop
+   * threads get equal numbers of such channels.
+   */
+  readonly isBulk?: boolean;
 }
 
 /** Makes channels and servers: `rpc/grpc`, `rpc/memory`, or the simulator's network. */

@@ -30,6 +30,7 @@ interface Place {
 /** A channel whose connections are in an event-loop thread, which it gets when it is first used. */
 export class ThreadChannel implements RpcChannel, ThreadEnd {
   readonly target: string;
+  readonly isBulk: boolean;
   readonly #group: ThreadGroup;
   readonly #runtime: Runtime;
   #options: ChannelOptions;
@@ -46,6 +47,7 @@ export class ThreadChannel implements RpcChannel, ThreadEnd {
     parseTarget(target);
     if (options.tls !== undefined) clientSecureContext(options.tls);
     this.target = target;
+    this.isBulk = options.isBulk ?? false;
     this.#options = options;
     this.#group = group;
     this.#runtime = runtime;
@@ -135,7 +137,7 @@ export class ThreadChannel implements RpcChannel, ThreadEnd {
 
   #attach(): Place {
     if (this.#place !== undefined) return this.#place;
-    const link = this.#group.leastLoaded();
+    const link = this.#group.leastLoaded(this.isBulk);
     const id = link.addOwner(this);
     link.outbox.add([ToThread.CHANNEL, id, this.target, this.#options]);
     this.#place = { link, id };

@@ -4,6 +4,9 @@ import { ToThread } from './protocol.js';
 import type { SlabPool } from './slab-pool.js';
 import { type CreateThread, ThreadLink } from './thread-link.js';
 
+/** The load of a thread that is taken only when there is no other. */
+const NEVER = Number.POSITIVE_INFINITY;
+
 export interface ThreadGroupOptions {
   readonly name: string;
   readonly size: number;
@@ -45,13 +48,16 @@ export class ThreadGroup {
     for (const link of this.#links) link?.backAt(atMs);
   }
 
-  /** The thread with the fewest channels and servers; one that has not started has none. */
-  leastLoaded(): ThreadLink {
-    let best = 0;
-    for (let i = 1; i < this.#links.length; i++) {
-      if (this.#loadOf(i) < this.#loadOf(best)) best = i;
-    }
-    return this.at(best);
+  /**
+   * The thread with the fewest channels and servers; one that has not started has none. For a bulk
+   * channel, of those with the fewest such: by numbers alone, one thread could get all entries and
+   * the others all heartbeats.
+   */
+  leastLoaded(isBulk = false): ThreadLink {
+    const loads = this.#links.map(loadOf);
+    const fewest = Math.min(...loads.map(({ bulk }) => bulk));
+    const counts = loads.map(({ bulk, all }) => (isBulk && bulk > fewest ? NEVER : all));
+    return this.at(counts.indexOf(Math.min(...counts)));
   }
 
   /** One that died right after its start is given for a while, and fails those who use it. */
@@ -69,10 +75,9 @@ export class ThreadGroup {
     this.#isClosed = true;
     await Promise.all(this.#links.map((link) => link?.stop(limitMs, [ToThread.STOP])));
   }
+}
 
-  #loadOf(place: number): number {
-    const link = this.#links[place];
-    if (link === undefined || link.isReplaceable) return 0;
-    return link.isGone ? Number.POSITIVE_INFINITY : link.load;
-  }
+function loadOf(link: ThreadLink | undefined): { readonly all: number; readonly bulk: number } {
+  if (link === undefined || link.isReplaceable) return { all: 0, bulk: 0 };
+  return link.isGone ? { all: NEVER, bulk: NEVER } : { all: link.load, bulk: link.bulkLoad };
 }

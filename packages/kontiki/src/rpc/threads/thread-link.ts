@@ -40,6 +40,8 @@ export const createWorker: CreateThread = (name, workerData) =>
 
 /** A stream, channel or server of the main thread, whose other half is in the thread. */
 export interface ThreadEnd {
+  /** Of a channel: see `ChannelOptions`. */
+  readonly isBulk?: boolean;
   receive(record: FromThreadRecord, messages: PacketReader): void;
   /** The thread is gone, and all sockets with it. */
   onThreadLost(error: ConnectionError): void;
@@ -126,6 +128,11 @@ export class ThreadLink implements Guarded {
   /** Channels and servers that it serves. */
   get load(): number {
     return this.#owners.size;
+  }
+
+  /** Those of them that carry much. */
+  get bulkLoad(): number {
+    return [...this.#owners.values()].filter(({ isBulk }) => isBulk === true).length;
   }
 
   /** The id of a new channel or server. */

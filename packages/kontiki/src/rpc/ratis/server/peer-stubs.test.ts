@@ -10,7 +10,8 @@ import { RaftGroupId } from '../../../protocol/ids.js';
 import { TEST_LIMITS } from '../../conformance/harness.test-support.js';
 import { startRelay } from '../../grpc/relay.test-support.js';
 import { GrpcTransport } from '../../grpc/transport.js';
-import type { ServiceDefinition, TransportLimits } from '../../transport.js';
+import { mortalTransport } from '../../threads/threads.test-support.js';
+import type { RpcTransport, ServiceDefinition, TransportLimits } from '../../transport.js';
 import type { AppendConnection } from './append-connection.js';
 import { Paths } from './method-paths.js';
 import { PeerStubs } from './peer-stubs.js';
@@ -50,8 +51,10 @@ const ANSWERS: ServiceDefinition = {
 };
 
 /** Stubs with three connections for entries, to a server behind a relay. */
-async function start(own: Partial<TransportLimits> = {}) {
-  const transport = new GrpcTransport();
+async function start(
+  own: Partial<TransportLimits> = {},
+  transport: RpcTransport = new GrpcTransport(),
+) {
   const options = {
     host: '127.0.0.1',
     port: 0,
@@ -136,6 +139,28 @@ test('a broken connection disturbs the groups on it only, and they get another o
     );
   } finally {
     await stop();
+  }
+});
+
+test('threads share the connections for entries, whatever others they have', async () => {
+  const { transport, kill } = mortalTransport({ clientThreads: 2, serverThreads: 0 });
+  const { stubs, stop } = await start({}, transport);
+  try {
+    const first = openGroup(stubs, GROUPS[0] as RaftGroupId);
+    await first.ask(1);
+    // Each thread has one connection then, so that numbers alone would choose the first again.
+    const quiet = { onReply: () => undefined, onDrain: () => undefined, onEnd: () => undefined };
+    stubs.joinHeartbeats(GROUPS[0] as RaftGroupId, quiet);
+    const second = openGroup(stubs, GROUPS[1] as RaftGroupId);
+    await second.ask(2);
+
+    await kill('rpc-client-0');
+    await first.ended;
+    assert.equal(second.hasEnded(), false);
+    assert.equal(await second.ask(3), 3);
+  } finally {
+    await stop();
+    await transport.close();
   }
 });
 

@@ -56,7 +56,8 @@ export class PeerStubs {
     settings: PeerStubsSettings,
   ) {
     this.address = address;
-    this.#main = transport.createChannel(address, options);
+    const openForEntries = () => transport.createChannel(address, { ...options, isBulk: true });
+    this.#main = openForEntries();
     this.#calls = transport.createChannel(address, options);
     this.#heartbeats = settings.heartbeatChannel
       ? transport.createChannel(address, options)
@@ -65,11 +66,7 @@ export class PeerStubs {
       this.resetBackoff();
       return new AppendStream(this.#heartbeats, listener);
     });
-    this.#appends = new AppendConnections(
-      this.#main,
-      () => transport.createChannel(address, options),
-      settings.appendConnections,
-    );
+    this.#appends = new AppendConnections(this.#main, openForEntries, settings.appendConnections);
     this.#requestTimeoutMs = settings.requestTimeoutMs;
   }
 
