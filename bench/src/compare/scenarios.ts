@@ -35,7 +35,7 @@ const MEBIBYTE = 1 << 20;
 
 /**
  * About the smallest heap with which a Ratis server keeps its speed under small writes: 384 MB do,
- * and with 256 it falls to a fifth after 200,000 writes. Each run checks that it was enough.
+ * and with 256 it falls to a fifth after 200,000 writes. A whole run checks that it was enough.
  */
 const RATIS_SMALL_HEAP_MEGABYTES = 320;
 

@@ -15,6 +15,8 @@ export interface ClusterSetup {
   readonly stages?: boolean;
   /** Heap of a Java server. */
   readonly javaHeapMegabytes?: number;
+  /** What Java has of it from the start, unless values are large: then it has all. */
+  readonly javaFirstHeapMegabytes?: number;
   /** Most of the work is with values of a megabyte, of which a run has only some thousands. */
   readonly largeValues?: boolean;
 }

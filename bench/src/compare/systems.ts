@@ -10,7 +10,7 @@ const KONTIKI_LOAD = fileURLToPath(new URL('./kontiki-load.js', import.meta.url)
 const KONTIKI_MACHINE = fileURLToPath(new URL('../machines/values.js', import.meta.url));
 const JAVA_TARGET = join(REPOSITORY, 'interop/java/target/3.2.2');
 const GO_TARGET = join(REPOSITORY, 'bench/rivals/go/target');
-const JAVA_HEAP_MEGABYTES = 4096;
+export const JAVA_HEAP_MEGABYTES = 4096;
 
 /** A loaded leader must keep its groups, and a group must have its first leader soon. */
 const SERVER_PROPERTIES = {
@@ -48,8 +48,12 @@ function clientArguments(layout: Layout, peers = peersText(layout)): Record<stri
   };
 }
 
-/** As docs/performance.md has it for large entries where no processor is idle. */
-const NODE_FOR_LARGE_VALUES = ['--no-concurrent-marking'];
+/**
+ * As docs/performance.md has it for large entries; only Node 24's V8 is known to have the first.
+ */
+const NODE_FOR_LARGE_VALUES = process.versions.v8.startsWith('13.6.')
+  ? ['--external-memory-accounted-in-global-limit']
+  : ['--no-concurrent-marking'];
 
 const kontiki: System = {
   name: 'kontiki',
@@ -106,9 +110,9 @@ const JAVA_FOR_LARGE_VALUES = ['-XX:TieredStopAtLevel=1', '-XX:+AlwaysPreTouch']
  * and takes more only when collections have half of its time. Else it keeps growing into new memory
  * and reaches two thirds as much, after twice as long.
  */
-function javaForSmallValues(heapMegabytes: number): string[] {
+function javaForSmallValues(heapMegabytes: number, firstMegabytes = 1024): string[] {
   const flags = ['-XX:+AlwaysPreTouch', '-XX:+UseTransparentHugePages', '-XX:GCTimeRatio=1'];
-  return [`-Xms${Math.min(heapMegabytes, 1024)}m`, ...flags];
+  return [`-Xms${Math.min(heapMegabytes, firstMegabytes)}m`, ...flags];
 }
 
 function java({ setup }: Layout, heapMegabytes: number, program: string, line: string) {
@@ -122,7 +126,7 @@ function java({ setup }: Layout, heapMegabytes: number, program: string, line: s
       '-Xbatch',
       ...(setup.largeValues === true
         ? [`-Xms${heapMegabytes}m`, ...JAVA_FOR_LARGE_VALUES]
-        : javaForSmallValues(heapMegabytes)),
+        : javaForSmallValues(heapMegabytes, setup.javaFirstHeapMegabytes)),
       '-Dorg.slf4j.simpleLogger.defaultLogLevel=error',
       ...['-cp', `${join(JAVA_TARGET, 'classes')}:${classpath}`],
       `kontiki.interop.${program}`,

@@ -1,5 +1,6 @@
 import { ComparedCluster } from '../compare/cluster.js';
 import type { Phase, PhaseFigures } from '../compare/load-client.js';
+import { JAVA_HEAP_MEGABYTES } from '../compare/systems.js';
 import type { Series } from './series.js';
 import { asFigures } from './small.js';
 
@@ -13,6 +14,12 @@ function withoutServers(figures: PhaseFigures): Record<string, number> {
   return { count, seconds, perSecond, megabytesPerSecond, p50, p99, p999, max };
 }
 
+/** What the servers used while both loads ran. */
+function ofServers(figures: PhaseFigures): Record<string, number> {
+  const isOfServers = /^(leader|follower|cpuSecondsPerGigabyte|memory|peakMemory)/;
+  return Object.fromEntries(Object.entries(figures).filter(([name]) => isOfServers.test(name)));
+}
+
 /** Small writes of one group, alone and beside large writes of eleven others. */
 export const MIXED: Series = {
   name: 'mixed',
@@ -21,6 +28,7 @@ export const MIXED: Series = {
   run: async ({ system, memory, properties, scale, add, step }) => {
     await using cluster = await ComparedCluster.start(system, {
       ...{ tls: true, groups: GROUPS, parentDirectory: memory, stages: true, properties },
+      javaFirstHeapMegabytes: JAVA_HEAP_MEGABYTES,
     });
     const ofOne = await cluster.connect(0, 1);
     const ofOthers = await cluster.connect(1, GROUPS);
@@ -47,7 +55,9 @@ export const MIXED: Series = {
     // The small ones are measured in the middle of the large ones.
     const beside = ofOne.load({ ...small, leastWarmup: 0, warmupSeconds: 7 * scale });
     add('small writes beside large ones', withoutServers(await beside));
-    add('the large ones', withoutServers(await measured));
+    const ofLarge = await measured;
+    add('the large ones', withoutServers(ofLarge));
+    add('the servers under both', ofServers(ofLarge));
     await ofOne.check();
     await ofOthers.check();
   },

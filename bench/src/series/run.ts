@@ -116,7 +116,8 @@ export async function runSeries(series: Series, args: readonly string[]): Promis
   await series.run({
     ...options,
     step: (text) => console.log(`${series.name}: ${text}`),
-    add: (label, figures) => {
+    add: (label, measured) => {
+      const figures = system.name === 'ratis' ? withoutMemory(measured) : measured;
       points.push({ label, figures });
       console.log(`${series.name}: ${lineOf(label, figures)}`);
       // What there is stays when something fails later on.
@@ -129,6 +130,12 @@ export async function runSeries(series: Series, args: readonly string[]): Promis
   if (drift !== undefined) console.log(`${series.name}: ${drift}`);
   save({ isComplete: true, floorsAfter });
   console.log(`${series.name}: kept in ${path}`);
+}
+
+/** Java is given its heap from the start, needed or not. */
+function withoutMemory(figures: Figures): Figures {
+  const { memoryMegabytes: _memory, peakMemoryMegabytes: _peak, ...others } = figures;
+  return others;
 }
 
 /** Whether there is a complete result of the same code, machine and settings. */

@@ -1,5 +1,4 @@
 import { ComparedCluster } from '../compare/cluster.js';
-import type { PhaseFigures } from '../compare/load-client.js';
 import type { Figures } from '../compare/scenarios.js';
 import { inRounds, type MeasureSetting } from './rounds.js';
 import type { Series, SeriesContext } from './series.js';
@@ -48,13 +47,7 @@ async function measure(
     seconds: Math.max(1, 12 * scale),
   });
   await client.check();
-  return system.name === 'ratis' ? withoutMemory(figures) : asFigures(figures);
-}
-
-/** Java has all of its heap from the start here, needed or not. */
-function withoutMemory(figures: PhaseFigures): Figures {
-  const { memoryMegabytes: _memory, peakMemoryMegabytes: _peak, ...others } = figures;
-  return { ...others };
+  return asFigures(figures);
 }
 
 function settingOf([connections, workers, policy]: (typeof SPREAD)[number]): MeasureSetting {
