@@ -14,7 +14,7 @@ import { isGenerated } from './lib/layers.mjs';
 const MAX_COLUMNS = 100;
 const SCRIPT = /\.(ts|mts|cts|mjs|cjs|js)$/;
 const FIXED = /biome-ignore|@ts-|https?:\/\/\S{60,}/;
-const PREFIX = /^(\s*)(\/\/ ?|\* ?)(\s*(?:[-*] |\d+[.)] )?)/;
+const PREFIX = /^(\s*)(\/\/ ?|\*(?: |$))(\s*(?:[-*] |\d+[.)] )?)/;
 
 /** Lines (from 0) that are inside of a template literal. */
 function templateLines(text) {
