@@ -5,12 +5,15 @@ import { closedName, HEADER_BYTES, openName, protoSize } from './segment-format.
 const INITIAL_CAPACITY = 64;
 const KIND_MASK = 0x0f;
 const HAS_DATA = 0x10;
-const UINT32_MAX = 2 ** 32 - 1;
+/** The position of one in so many records is kept; the others' are added up from there. */
+const STRIDE = 32;
+
+type Sizes = Uint8Array | Uint16Array | Uint32Array;
 
 /**
  * Headers of the entries of one segment, always in memory: position in the file, size on the wire,
- * kind, and the terms as runs (spec: storage 5.6). Five bytes an entry, as a log may have many;
- * nine in a segment with data beside the log.
+ * kind, and the terms as runs (spec: storage 5.6). As a log may have many, an entry takes two to
+ * five bytes, by the size of the largest record; four more in a segment with data beside the log.
  */
 export class Segment {
   readonly startIndex: number;
@@ -20,8 +23,11 @@ export class Segment {
   diskName: string;
   #count = 0;
   #closed = false;
-  /** Record i reaches from #offsets[i] to #offsets[i + 1]; wider in files above 4 GiB. */
-  #offsets: Uint32Array | Float64Array = new Uint32Array(INITIAL_CAPACITY + 1);
+  #sizeBytes = HEADER_BYTES;
+  /** Bytes of each record, in the narrowest array that holds them. */
+  #sizes: Sizes = new Uint8Array(INITIAL_CAPACITY);
+  /** Where record `i * STRIDE` begins. */
+  #offsets = new Float64Array(INITIAL_CAPACITY / STRIDE);
   /** Where an entry is larger on the wire than in the file, else 0; undefined while none is. */
   #fullSizes: Uint32Array | undefined;
   #flags = new Uint8Array(INITIAL_CAPACITY);
@@ -30,7 +36,6 @@ export class Segment {
   constructor(startIndex: number) {
     this.startIndex = startIndex;
     this.diskName = openName(startIndex);
-    this.#offsets[0] = HEADER_BYTES;
   }
 
   get count(): number {
@@ -48,7 +53,7 @@ export class Segment {
 
   /** Size of the file without padding. */
   get sizeBytes(): number {
-    return this.#offsets[this.#count] ?? HEADER_BYTES;
+    return this.#sizeBytes;
   }
 
   /** Name that the file has once everything queued is done. */
@@ -77,11 +82,13 @@ export class Segment {
   ): void {
     if (this.#count === this.#flags.length) this.#resize(this.#count * 2);
     const at = this.#count++;
-    const end = (this.#offsets[at] ?? 0) + recordBytes;
-    if (end > UINT32_MAX && this.#offsets instanceof Uint32Array) {
-      this.#offsets = Float64Array.from(this.#offsets);
+    if (at % STRIDE === 0) this.#offsets[at / STRIDE] = this.#sizeBytes;
+    this.#sizeBytes += recordBytes;
+    this.#sizes[at] = recordBytes;
+    if (this.#sizes[at] !== recordBytes) {
+      this.#sizes = new (recordBytes <= 0xffff ? Uint16Array : Uint32Array)(this.#sizes);
+      this.#sizes[at] = recordBytes;
     }
-    this.#offsets[at + 1] = end;
     if (fullSizeBytes !== protoSize(recordBytes)) {
       this.#fullSizes ??= new Uint32Array(this.#flags.length);
       this.#fullSizes[at] = fullSizeBytes;
@@ -92,11 +99,16 @@ export class Segment {
 
   /** Byte position of the record of `index`; of endIndex + 1: the end. */
   offsetOf(index: number): number {
-    return this.#offsets[index - this.startIndex] ?? this.sizeBytes;
+    if (!this.has(index)) return this.#sizeBytes;
+    const at = index - this.startIndex;
+    const first = at - (at % STRIDE);
+    let offset = this.#offsets[first / STRIDE] ?? 0;
+    for (let i = first; i < at; i++) offset += this.#sizes[i] ?? 0;
+    return offset;
   }
 
   recordSizeOf(index: number): number {
-    return this.offsetOf(index + 1) - this.offsetOf(index);
+    return this.#sizes[index - this.startIndex] ?? 0;
   }
 
   fullSizeOf(index: number): number {
@@ -131,6 +143,7 @@ export class Segment {
    * storage 7.1).
    */
   truncateFrom(index: number): void {
+    this.#sizeBytes = this.offsetOf(index);
     this.#count = index - this.startIndex;
     this.#runs = this.#runs.filter((run) => run.index < index);
     this.close();
@@ -138,7 +151,8 @@ export class Segment {
 
   #resize(capacity: number): void {
     const count = this.#count;
-    this.#offsets = resized(this.#offsets, count + 1, capacity + 1);
+    this.#sizes = resized(this.#sizes, count, capacity);
+    this.#offsets = resized(this.#offsets, Math.ceil(count / STRIDE), Math.ceil(capacity / STRIDE));
     if (this.#fullSizes !== undefined) {
       this.#fullSizes = resized(this.#fullSizes, count, capacity);
     }
@@ -147,11 +161,7 @@ export class Segment {
 }
 
 /** A copy of the first `count` elements with room for `capacity`. */
-function resized<A extends Uint8Array | Uint32Array | Float64Array>(
-  array: A,
-  count: number,
-  capacity: number,
-): A {
+function resized<A extends Sizes | Float64Array>(array: A, count: number, capacity: number): A {
   const copy = new (array.constructor as new (length: number) => A)(capacity);
   copy.set(array.subarray(0, count));
   return copy;
