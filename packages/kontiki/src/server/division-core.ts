@@ -205,7 +205,7 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
         }
       };
       const dropped = (): void => reject(new ServerNotReadyException(`${memberId} closes`));
-      this.updater.exclusive(job, dropped);
+      this.snapshots.whenQueued(() => this.updater.exclusive(job, dropped));
     });
   }
 
@@ -262,7 +262,9 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
     this.membership.failAll();
     this.reads.failAll();
     // Before what a leader sends is waited for: a paused state machine will not take it.
-    const applied = new Promise<void>((resolve) => this.updater.finish(resolve));
+    const applied = new Promise<void>((resolve) => {
+      this.snapshots.whenQueued(() => this.updater.finish(resolve));
+    });
     await this.installs.close();
     await applied;
     this.#readBase.flush();

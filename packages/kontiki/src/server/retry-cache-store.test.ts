@@ -145,3 +145,58 @@ test('old files that cannot be removed are told, and do not end the server', asy
   assert.equal(warnings.length, 1);
   await assert.rejects(store.save({ term: 1, index: 5 }), { code: 'ENOENT' });
 });
+
+/**
+ * What a server knows that starts from the snapshot at `index`; it must have nothing to warn of.
+ */
+async function knownAfterStart(folder: string, index: number): Promise<number> {
+  const { store, cache, warnings } = open(folder);
+  assert.equal(await store.load(index), true);
+  assert.deepEqual(warnings, []);
+  return known(cache, index).length;
+}
+
+test('after a draft only later outcomes are written, and all come back', async (t) => {
+  const folder = await folderOf(t);
+  const disk = new Disk();
+  const { store, cache } = open(folder, disk.mount());
+  fill(cache, 1, 70_000);
+  await store.draft(69_990);
+  fill(cache, 70_001, 70_010);
+  let writtenBytes = 0;
+  disk.intercept({ operation: 'write' }, ({ sizeBytes }) => {
+    writtenBytes += sizeBytes;
+  });
+  await store.save({ term: 1, index: 70_005 });
+  assert.ok(writtenBytes < 1_000, `${writtenBytes} bytes`);
+  assert.deepEqual(await readdir(folder), ['retry-cache.1_70005']);
+  assert.equal(await knownAfterStart(folder, 70_005), 70_005);
+});
+
+test('a draft that fails is told, and the file has all outcomes', async (t) => {
+  const folder = await folderOf(t);
+  const disk = new Disk();
+  const { store, cache, warnings } = open(folder, disk.mount());
+  fill(cache, 1, 10);
+  disk.fail({ operation: 'sync', path: 'draft' });
+  await store.draft(8);
+  assert.equal(warnings.length, 1);
+  await store.save({ term: 1, index: 10 });
+  assert.deepEqual(await readdir(folder), ['retry-cache.1_10']);
+  assert.equal(await knownAfterStart(folder, 10), 10);
+});
+
+test('a draft from before an install is not used: it lacks what came with that', async (t) => {
+  const folder = await folderOf(t);
+  const leader = open(folder);
+  fill(leader.cache, 1, 20);
+  await leader.store.save({ term: 1, index: 20 });
+  const { store, cache } = open(folder);
+  fill(cache, 5, 10);
+  await store.draft(10);
+  await store.installed({ term: 1, index: 20 });
+  assert.deepEqual(await readdir(folder), ['retry-cache.1_20']);
+  fill(cache, 21, 22);
+  await store.save({ term: 1, index: 22 });
+  assert.equal(await knownAfterStart(folder, 22), 22);
+});

@@ -5,6 +5,7 @@ import { stateMachineBodyOf } from '../proto/wire/index.js';
 import { EntryKind } from '../proto/wire/types.js';
 import { INVALID_INDEX, type TermIndex } from '../protocol/term-index.js';
 import {
+  type RetryCacheDraft,
   RetryCacheFiles,
   type RetryCacheFilesOptions,
   StorageCorruptedError,
@@ -16,6 +17,15 @@ import type { RetryCache } from './retry-cache.js';
 type WrittenLog = Pick<RaftLog, 'startIndex' | 'termAt' | 'read'>;
 
 const READ_LIMITS = { maxBytes: 4 * 1024 * 1024, maxCount: 1024, withData: false };
+
+/** Has the outcomes up to `index`, once there is a file. */
+interface Draft {
+  readonly index: number;
+  file?: RetryCacheDraft;
+}
+
+/** Fewer outcomes are written in some ten milliseconds. */
+const DRAFT_FROM_OUTCOMES = 16_384;
 
 /**
  * Keeps the outcomes of writes with the snapshots that cover them (design: section 3). Their file
@@ -29,12 +39,33 @@ export class RetryCacheStore<P extends object> {
   /** From the first file for a snapshot to the last: the snapshot may be there before its file. */
   #isSaving = false;
   readonly #whenWritten: (() => void)[] = [];
+  #draft: Draft | undefined;
 
   constructor(options: RetryCacheFilesOptions, cache: RetryCache<P>, nowMs: () => number) {
     this.#files = new RetryCacheFiles(options);
     this.#logger = options.logger;
     this.#cache = cache;
     this.#nowMs = nowMs;
+  }
+
+  /** Whether there are so many outcomes that applies should not wait for all of them. */
+  get needsDraft(): boolean {
+    return this.#cache.statistics.size >= DRAFT_FROM_OUTCOMES;
+  }
+
+  /**
+   * Writes the outcomes up to `appliedIndex` while applies go on, so that the next `save` has only
+   * the later ones left. One at a time. Never rejects: without it `save` writes all of them.
+   */
+  async draft(appliedIndex: number): Promise<void> {
+    const draft: Draft = { index: appliedIndex };
+    this.#draft = draft;
+    try {
+      draft.file = await this.#files.draft(this.#cache.outcomes(appliedIndex));
+    } catch (error) {
+      const text = `outcomes cannot be written ahead of a snapshot: ${messageOf(error)}`;
+      this.#logger.log('warn', text, { error });
+    }
   }
 
   /**
@@ -45,7 +76,12 @@ export class RetryCacheStore<P extends object> {
     if (applied.index < 0) return;
     this.#isSaving = true;
     this.#cache.update(this.#nowMs());
-    await this.#files.write(applied, this.#cache.outcomes(applied.index));
+    const draft = this.#draft;
+    this.#draft = undefined;
+    if (draft?.file !== undefined && draft.index <= applied.index) {
+      const rest = this.#cache.outcomesBetween(draft.index + 1, applied.index);
+      await this.#files.write(applied, rest, draft.file);
+    } else await this.#files.write(applied, this.#cache.outcomes(applied.index));
     this.#tellWritten();
   }
 
@@ -59,6 +95,7 @@ export class RetryCacheStore<P extends object> {
     } catch (error) {
       this.#logger.log('warn', `old files of outcomes stay: ${messageOf(error)}`, { error });
     }
+    this.#draft = undefined; // its file may be gone, and it lacks what an install has brought
     this.#isSaving = false;
     this.#tellWritten();
   }

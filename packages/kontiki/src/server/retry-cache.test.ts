@@ -100,7 +100,7 @@ test('few writes over a long time take little', () => {
 });
 
 for (const [clients, bytes] of [
-  [1, 10],
+  [1, 8],
   [100_000, 80],
 ] as const) {
   test(`100,000 outcomes of ${clients} clients take at most ${bytes} bytes each`, () => {
@@ -161,6 +161,18 @@ test('it agrees with a plain map over random calls', () => {
   let live = 0;
   for (const { pending, atMs } of model.values()) if (pending || nowMs - atMs <= 1000) live++;
   assert.ok(live > 100 && cache.statistics.size >= live);
+});
+
+test('log indices come back as they were, however far they are apart', () => {
+  const distances = [1, 2 ** 15 - 1, 2 ** 15, 2 ** 15 + 1, 2 ** 31, 2 ** 40];
+  for (const distance of distances.flatMap((one) => [one, -one])) {
+    const cache = new RetryCache<object>(60_000);
+    const indices = [2 ** 41, 2 ** 41 + distance, 2 ** 41 + 2];
+    for (const [call, index] of indices.entries()) cache.complete(CLIENT, call, outcome(index), 0);
+    for (const [call, index] of indices.entries()) {
+      assert.deepEqual(cache.query(CLIENT, call), { kind: 'done', outcome: outcome(index) });
+    }
+  }
 });
 
 test('clients that take turns are told apart', () => {

@@ -145,7 +145,12 @@ export class RetryCache<P extends object> {
    * other in blocks of about so many bytes.
    */
   outcomes(lastIndex: number, blockBytes?: number): Iterable<Uint8Array> {
-    return this.#records.blocks(lastIndex, blockBytes);
+    return this.#records.blocks(0, lastIndex, blockBytes);
+  }
+
+  /** The same from `firstIndex` on; those before it cost next to nothing. */
+  outcomesBetween(firstIndex: number, lastIndex: number): Iterable<Uint8Array> {
+    return this.#records.blocks(firstIndex, lastIndex);
   }
 
   /**

@@ -5,7 +5,7 @@ import { ANSWER_GONE, OutcomeKind, type PackedOutcome } from './retry-record-for
  * Outcomes in a row of bytes, made of heads and outcomes. Head: first byte, client id, call id of
  * the first of 64 calls (f64 or i64), and a bit for each of them that has its outcome in this
  * chunk. Outcome: first byte with its kind and its place among the 64, where its head is (u16),
- * distance of its log index (i32), length (u8, or 255 and u32), and the message or failure.
+ * distance of its log index (i16), length (u8, or 255 and u32), and the message or failure.
  */
 export interface Chunk {
   readonly id: number;
@@ -31,8 +31,8 @@ export const HEAD_BYTES = HEAD_CALLS + CALLS / 8;
 
 export const OUTCOME_HEAD = 1;
 export const OUTCOME_LOG_INDEX = 3;
-export const OUTCOME_LENGTH = 7;
-export const OUTCOME_BYTES = 8;
+export const OUTCOME_LENGTH = 5;
+export const OUTCOME_BYTES = 6;
 /** In the place of a length: the length stands behind it. */
 export const LONG = 255;
 
@@ -120,7 +120,7 @@ export function* outcomesFrom(chunk: Chunk, from: number): Generator<PlacedOutco
     if (isHead(chunk, at)) continue;
     const first = bytes[at] ?? 0;
     yield {
-      logIndex: firstLogIndex + view.getInt32(at + OUTCOME_LOG_INDEX),
+      logIndex: firstLogIndex + view.getInt16(at + OUTCOME_LOG_INDEX),
       kind: (first >> 6) as OutcomeKind,
       body: bytes.subarray(end - lengthAt(chunk, at), end),
       head: view.getUint16(at + OUTCOME_HEAD),

@@ -32,9 +32,10 @@ const FIRST_CHUNK_BYTES = 1024;
 /** Places are two bytes. Only a chunk with a single large outcome is longer. */
 const LARGEST_CHUNK_BYTES = 64 * 1024;
 const FILE_BLOCK_BYTES = 256 * 1024;
-/** All of it is written before each snapshot, while nothing is applied. */
+/** All of it is written before each snapshot. */
 const ANSWERS_MAX_BYTES = 64 * 1024 * 1024;
-const MAX_DISTANCE = 2 ** 31 - 1;
+/** Between log indices in a chunk, which has room for a third as many outcomes. */
+const MAX_DISTANCE = 2 ** 15 - 1;
 
 /**
  * Outcomes of writes, packed into chunks of bytes, because each server keeps one for each entry of
@@ -109,7 +110,7 @@ export class RetryRecords {
     bytes[bits] = (bytes[bits] ?? 0) | (1 << (place & 7));
     bytes[used] = (kind << 6) | place;
     view.setUint16(used + OUTCOME_HEAD, head);
-    view.setInt32(used + OUTCOME_LOG_INDEX, logIndex - chunk.firstLogIndex);
+    view.setInt16(used + OUTCOME_LOG_INDEX, logIndex - chunk.firstLogIndex);
     bytes[used + OUTCOME_LENGTH] = lengthBytes === 0 ? body.length : LONG;
     if (lengthBytes > 0) view.setUint32(used + OUTCOME_BYTES, body.length);
     bytes.set(body, used + OUTCOME_BYTES + lengthBytes);
@@ -123,14 +124,19 @@ export class RetryRecords {
   }
 
   /**
-   * Outcomes of entries up to `lastIndex` in the form that files have, from the oldest on, about so
-   * many bytes at a time and at least one; what is written meanwhile may be left out.
+   * Outcomes of entries `firstIndex` to `lastIndex` in the form that files have, from the oldest
+   * on, about so many bytes at a time and at least one; what is written meanwhile may be left out.
    */
-  *blocks(lastIndex: number, blockBytes = FILE_BLOCK_BYTES): Generator<Uint8Array> {
+  *blocks(
+    firstIndex: number,
+    lastIndex: number,
+    blockBytes = FILE_BLOCK_BYTES,
+  ): Generator<Uint8Array> {
     let block = new RecordBlock(blockBytes);
     for (const chunk of this.#chunks.values()) {
+      if (chunk.firstLogIndex + MAX_DISTANCE < firstIndex) continue;
       for (const outcome of outcomesFrom(chunk, 0)) {
-        if (outcome.logIndex > lastIndex) continue;
+        if (outcome.logIndex < firstIndex || outcome.logIndex > lastIndex) continue;
         const { head, place, body } = outcome;
         if (!block.hasRoomFor(body)) {
           if (block.content.length > 0) yield block.content;

@@ -37,6 +37,8 @@ export class Snapshots {
   #round = 0;
   /** Settles when nothing is written any more. */
   #writing: Promise<void> = Promise.resolve();
+  /** Set while outcomes are written ahead of a snapshot: what must not overtake it. */
+  #behindDraft: (() => void)[] | undefined;
   #waiters: Waiter[] = [];
   /** A snapshot is there that covers entries whose applies are under way. */
   #unanswered: { readonly index: number; readonly done: () => void } | undefined;
@@ -125,9 +127,31 @@ export class Snapshots {
     return this.#writing;
   }
 
+  /** Calls `action` when a snapshot that was begun has its place among the updater's jobs. */
+  whenQueued(action: () => void): void {
+    if (this.#behindDraft === undefined) action();
+    else this.#behindDraft.push(action);
+  }
+
   #start(): void {
     if (this.#running) return;
     this.#running = true;
+    const { retryCacheStore } = this.#parts;
+    if (!retryCacheStore.needsDraft || this.#updater.isFinishing) {
+      this.#takeInTurn();
+      return;
+    }
+    // A minute of outcomes takes a busy group a second to write: no apply waits for that.
+    this.#behindDraft = [];
+    this.#writing = retryCacheStore.draft(this.#updater.appliedIndex).then(() => {
+      const behind = this.#behindDraft ?? [];
+      this.#behindDraft = undefined;
+      this.#takeInTurn();
+      for (const action of behind) action();
+    });
+  }
+
+  #takeInTurn(): void {
     const dropped = (): void => {
       this.#running = false;
       this.#failWaiters(this.#round, new RaftIOException('the state machine failed'));

@@ -136,6 +136,11 @@ export class Updater {
     return this.#failed;
   }
 
+  /** `finish` was called: it waits for no job that comes later. */
+  get isFinishing(): boolean {
+    return this.#finishes;
+  }
+
   /** The state machine is paused: nothing is applied (spec: consensus 1.6). */
   get isPaused(): boolean {
     return this.#paused;

@@ -28,7 +28,11 @@ export { type IncomingOptions, IncomingSnapshot, RETRY_CACHE_NAME } from './inco
 export { type MemoryLogOptions, MemoryRaftLog, openMemoryLog } from './memory-log.js';
 export { namedError } from './name-error.js';
 export { type OpenLogOptions, openLog } from './open-log.js';
-export { RetryCacheFiles, type RetryCacheFilesOptions } from './retry-cache-files.js';
+export {
+  type RetryCacheDraft,
+  RetryCacheFiles,
+  type RetryCacheFilesOptions,
+} from './retry-cache-files.js';
 export { recordSize } from './segment-format.js';
 export {
   discardIncoming,

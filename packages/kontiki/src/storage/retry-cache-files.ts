@@ -9,7 +9,8 @@ import { joinPath } from './paths.js';
 import type { RaftStorage } from './types.js';
 
 const NAME = /^retry-cache\.(\d+)_(\d+)$/;
-const BROKEN = /^retry-cache\.\d+_\d+\.tmp$/;
+const BROKEN = /^retry-cache\.(\d+_\d+|draft)\.tmp$/;
+const DRAFT = `retry-cache.draft${TEMPORARY_SUFFIX}`;
 const MAGIC = new TextEncoder().encode('kontiki retries');
 const VERSION = 1;
 const HEADER_BYTES = MAGIC.length + 1;
@@ -21,6 +22,12 @@ export interface RetryCacheFile {
   /** The last entry whose outcome may be in the file. */
   readonly termIndex: TermIndex;
   readonly path: string;
+}
+
+/** The beginning of a file, which counts for nothing until `write` has completed it. */
+export interface RetryCacheDraft {
+  readonly path: string;
+  readonly sizeBytes: number;
 }
 
 export interface RetryCacheFilesOptions {
@@ -59,24 +66,51 @@ export class RetryCacheFiles {
     return (await this.list()).find((file) => file.termIndex.index >= index);
   }
 
-  /** Writes a file atomically; it is durable when this resolves. */
-  async write(termIndex: TermIndex, blocks: Iterable<Uint8Array>): Promise<void> {
+  /** Writes and syncs the first blocks of a file. There is one at a time; `cleanup` removes it. */
+  async draft(blocks: Iterable<Uint8Array>): Promise<RetryCacheDraft> {
+    const path = joinPath(this.#directory, DRAFT);
+    return { path, sizeBytes: await this.#append({ path, sizeBytes: 0 }, blocks, false) };
+  }
+
+  /** Writes a file atomically, behind what its draft has; it is durable when this resolves. */
+  async write(
+    termIndex: TermIndex,
+    blocks: Iterable<Uint8Array>,
+    draft?: RetryCacheDraft,
+  ): Promise<void> {
     const path = this.pathOf(termIndex);
-    const temporary = path + TEMPORARY_SUFFIX;
+    const temporary = draft ?? { path: path + TEMPORARY_SUFFIX, sizeBytes: 0 };
+    await this.#append(temporary, blocks, true);
     try {
-      const file = await this.#fs.open(temporary, 'w');
-      try {
-        await writeBlocks(file, blocks);
-        await file.sync();
-      } finally {
-        await file.close();
-      }
-      await this.#fs.rename(temporary, path);
+      await this.#fs.rename(temporary.path, path);
     } catch (error) {
-      await this.#remove(temporary);
+      await this.#remove(temporary.path);
       throw error;
     }
     await this.#fs.syncDirectory(this.#directory);
+  }
+
+  /** Returns the size of the file, which is synced; it is removed when that fails. */
+  async #append(
+    { path, sizeBytes }: RetryCacheDraft,
+    blocks: Iterable<Uint8Array>,
+    isLast: boolean,
+  ): Promise<number> {
+    try {
+      const file = await this.#fs.open(path, sizeBytes === 0 ? 'w' : 'r+');
+      try {
+        let at = sizeBytes === 0 ? await writeHeader(file) : sizeBytes;
+        for (const block of blocks) if (block.length > 0) at = await writeBlock(file, block, at);
+        if (isLast) at = await writeBlock(file, new Uint8Array(0), at);
+        await file.sync();
+        return at;
+      } finally {
+        await file.close();
+      }
+    } catch (error) {
+      await this.#remove(path);
+      throw error;
+    }
   }
 
   /**
@@ -142,21 +176,22 @@ export class RetryCacheFiles {
   }
 }
 
-async function writeBlocks(file: VirtualFile, blocks: Iterable<Uint8Array>): Promise<void> {
+/** Returns where it ends. */
+async function writeHeader(file: VirtualFile): Promise<number> {
   const header = new Uint8Array(HEADER_BYTES);
   header.set(MAGIC);
   header[MAGIC.length] = VERSION;
   await file.writev([header], 0);
-  let at = HEADER_BYTES;
-  const put = async (block: Uint8Array): Promise<void> => {
-    const head = new Uint8Array(BLOCK_HEAD_BYTES);
-    viewOf(head).setUint32(0, block.length);
-    viewOf(head).setUint32(4, crc32c(block));
-    await file.writev(block.length === 0 ? [head] : [head, block], at);
-    at += BLOCK_HEAD_BYTES + block.length;
-  };
-  for (const block of blocks) if (block.length > 0) await put(block);
-  await put(new Uint8Array(0));
+  return HEADER_BYTES;
+}
+
+/** Returns where it ends. */
+async function writeBlock(file: VirtualFile, block: Uint8Array, at: number): Promise<number> {
+  const head = new Uint8Array(BLOCK_HEAD_BYTES);
+  viewOf(head).setUint32(0, block.length);
+  viewOf(head).setUint32(4, crc32c(block));
+  await file.writev(block.length === 0 ? [head] : [head, block], at);
+  return at + BLOCK_HEAD_BYTES + block.length;
 }
 
 function viewOf(bytes: Uint8Array): DataView {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setImmediate as turn } from 'node:timers/promises';
 import type { Logger } from '../common/logger.js';
 import { NotLeaderException, StateMachineException } from '../protocol/exceptions.js';
 import { CrashPoint } from './disturb/index.js';
@@ -361,3 +362,44 @@ test('a leader that lost its office answers for its own write after an installat
   await eventually('it leads again', () => cluster.division(leader).isLeaderReady);
   await assertAnsweredAgain(cluster, CALL, first);
 });
+
+/** One server that knows many outcomes, and has begun a snapshot that waits for their draft. */
+async function startDrafting(cluster: MiniCluster) {
+  const first = await cluster.write(bytes('once'), { callId: CALL });
+  for (let round = 0; round < 17; round++) {
+    await Promise.all(Array.from({ length: 1_000 }, () => cluster.write(bytes('w'))));
+  }
+  const gate = new Gate();
+  gate.close();
+  cluster.disk('n0').intercept({ operation: 'sync', path: 'retry-cache' }, () => gate.pass());
+  const snapshot = cluster.division('n0').takeSnapshot(1, WAIT_MS);
+  await eventually('outcomes are written', () => gate.passes > 0);
+  return { first, gate, snapshot };
+}
+
+test('writes go on while many outcomes are written for a snapshot', async () => {
+  await using cluster = await start({ servers: 1, options: LASTING_LEADER });
+  const { first, gate, snapshot } = await startDrafting(cluster);
+  const meanwhile = await cluster.write(bytes('meanwhile'), { callId: CALL + 1 });
+  gate.open();
+  assert.ok((await snapshot) >= meanwhile.logIndex);
+  await cluster.stopServer('n0');
+  await cluster.startServer('n0');
+  await assertAnsweredAgain(cluster, CALL, first);
+  const again = await cluster.write(bytes('meanwhile'), { callId: CALL + 1 });
+  assert.equal(again.logIndex, meanwhile.logIndex);
+});
+
+for (const action of ['pause', 'close'] as const) {
+  test(`a ${action} does not overtake a snapshot whose outcomes are written`, async () => {
+    await using cluster = await start({ servers: 1, options: LASTING_LEADER });
+    const { gate, snapshot } = await startDrafting(cluster);
+    const division = cluster.division('n0');
+    const done = division[action]();
+    await turn();
+    gate.open();
+    await done;
+    assert.ok((division.stateMachine.getLatestSnapshot()?.termIndex.index ?? 0) > 17_000);
+    assert.ok((await snapshot) > 17_000);
+  });
+}
