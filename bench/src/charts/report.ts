@@ -138,7 +138,9 @@ export function report(): void {
     return [`![${alt}](${CHARTS}/${name}.svg)`, ''];
   });
   if (compare !== undefined) {
-    content.push(...RIVALS.flatMap((rival) => tableAgainst(compare, rival)));
+    // Rows that were measured by themselves since, as on another version of Node, follow it.
+    const shown = compared.slice(compared.indexOf(compare));
+    content.push(...RIVALS.flatMap((rival) => shown.flatMap((one) => tableAgainst(one, rival))));
   }
   content.push(...tableOfLimits(compared));
   content.push(...series.filter(({ series: name }) => name !== 'soak').flatMap(seriesTable));
