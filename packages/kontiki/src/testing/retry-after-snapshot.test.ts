@@ -390,6 +390,34 @@ test('writes go on while many outcomes are written for a snapshot', async () => 
   assert.equal(again.logIndex, meanwhile.logIndex);
 });
 
+test('a server that is killed while it writes outcomes ahead answers retries', async () => {
+  const options = { ...LASTING_LEADER, 'raft.server.retrycache.expirytime': '1h' };
+  await using cluster = await start({ servers: 1, options });
+  const { first, gate, snapshot } = await startDrafting(cluster);
+  const meanwhile = await cluster.write(bytes('meanwhile'), { callId: CALL + 1 });
+  let crash = new CrashPoint(cluster.disk('n0'), { at: 1 });
+  gate.open();
+  await assert.rejects(snapshot);
+  // Then at each step of the snapshots that follow, with what those before have left behind.
+  const from = (path: string): boolean => path.includes('retry-cache');
+  for (let at = 1; crash.hasCrashed; at++) {
+    await cluster.stopServer('n0');
+    crash.end();
+    await cluster.startServer('n0');
+    await assertAnsweredAgain(cluster, CALL, first);
+    const again = await cluster.write(bytes('meanwhile'), { callId: CALL + 1 });
+    assert.equal(again.logIndex, meanwhile.logIndex, `before step ${at}`);
+    await cluster.write(bytes('w'));
+    crash = new CrashPoint(cluster.disk('n0'), { at, from });
+    await cluster
+      .division('n0')
+      .takeSnapshot(1, WAIT_MS)
+      .catch(() => undefined);
+  }
+  crash.end();
+  assert.ok(crash.steps > 8, `a snapshot took ${crash.steps} steps`);
+});
+
 for (const action of ['pause', 'close'] as const) {
   test(`a ${action} does not overtake a snapshot whose outcomes are written`, async () => {
     await using cluster = await start({ servers: 1, options: LASTING_LEADER });

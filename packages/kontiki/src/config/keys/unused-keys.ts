@@ -30,7 +30,7 @@ const GROUPS: readonly UnusedKeys[] = [
     ],
   },
   {
-    reason: 'The threads that serve connections accept them, too.',
+    reason: 'Connections are accepted by the main thread, or by those that serve them.',
     keys: ['raft.grpc.server.boss-group.size'],
   },
   {

@@ -10,13 +10,12 @@ import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
 import { messageOf } from '../../common/errors.js';
 import type { Logger } from '../../common/logger.js';
 import type { Runtime, Timer } from '../../common/runtime.js';
-import { SparseWarnings } from '../../common/sparse-warnings.js';
-import { formatAddress } from '../listen-error.js';
 import { NO_CERTIFICATE, type PeerIdentity, type ServerOptions } from '../transport.js';
 import { type ConnectionMemory, InboundMemory } from './inbound-memory.js';
 import { Keepalive, type KeepaliveTimes, keepaliveTimes } from './keepalive.js';
 import { ConnectionOutput, OutboundMemory } from './outbound-memory.js';
 import { closeOutsideReads, destroyOutsideReads } from './outside-reads.js';
+import { addressOf, RefusalLog, UNKNOWN_ADDRESS } from './refusal-log.js';
 import type { Revocations } from './revocations.js';
 import { certificateNames, isServerCertificate } from './tls.js';
 
@@ -40,8 +39,6 @@ export const INBOUND_MEMORY_BYTES = 1024 * 1024 * 1024;
  */
 const OUTBOUND_SHARE = 2;
 
-const UNKNOWN_ADDRESS = 'unknown';
-
 interface Connection {
   readonly identity: PeerIdentity;
   readonly memory: ConnectionMemory;
@@ -60,7 +57,7 @@ export class ServerConnections {
   readonly #addresses = new WeakMap<Socket, string>();
   readonly #sessions = new Map<ServerHttp2Session, Connection>();
   readonly #times: KeepaliveTimes;
-  readonly #warnings: SparseWarnings;
+  readonly #refusals: RefusalLog;
   readonly #memory: InboundMemory;
   readonly #output: OutboundMemory;
   #revocations: Revocations | undefined;
@@ -80,20 +77,22 @@ export class ServerConnections {
     this.#output = new OutboundMemory(OUTBOUND_SHARE * memoryBytes, runtime.clock, logger);
     this.#runtime = runtime;
     this.#logger = logger;
-    this.#warnings = new SparseWarnings(logger, runtime.clock);
+    this.#refusals = new RefusalLog(logger, runtime.clock);
     server.on('connection', (socket: Socket) => this.#onSocket(socket));
     server.on('drop', (dropped?: { remoteAddress?: string; remotePort?: number }) => {
-      const { remoteAddress, remotePort } = dropped ?? {};
-      const address = formatAddress(remoteAddress ?? UNKNOWN_ADDRESS, remotePort ?? 0);
-      this.#warn(address, `there are ${server.maxConnections} connections already`);
+      const address = addressOf(dropped ?? {});
+      this.#refusals.warn(address, `there are ${server.maxConnections} connections already`);
     });
     server.on('sessionError', () => undefined); // reported by the session's own listener
     server.on('unknownProtocol', (socket: Socket | TLSSocket) => {
-      this.#warn(addressOf(socket), 'TLS peer did not negotiate h2 (ALPN)');
+      this.#refusals.warn(addressOf(socket), 'TLS peer did not negotiate h2 (ALPN)');
       socket.destroy();
     });
     server.on('tlsClientError', (error: Error, socket: TLSSocket) => {
-      this.#warn(this.#addressOfTls(socket), `TLS handshake failed: ${describeTls(error, socket)}`);
+      this.#refusals.warn(
+        this.#addressOfTls(socket),
+        `TLS handshake failed: ${describeTls(error, socket)}`,
+      );
       socket.destroy();
     });
   }
@@ -113,7 +112,7 @@ export class ServerConnections {
         // What came while this process stood still is read first.
         this.#runtime.timers.defer(() => {
           if (connection.greeted || session.destroyed) return;
-          this.#warn(connection.identity.remoteAddress, 'no HTTP/2 SETTINGS within 20 s');
+          this.#refusals.warn(connection.identity.remoteAddress, 'no HTTP/2 SETTINGS within 20 s');
           session.destroy();
         });
       },
@@ -147,7 +146,7 @@ export class ServerConnections {
     if (this.#revocations === undefined || session.destroyed) return;
     const certificate = peerCertificateOf(session.socket);
     if (certificate === undefined || !this.#revocations.includes(certificate)) return;
-    this.#warn(identity.remoteAddress, 'its certificate is revoked');
+    this.#refusals.warn(identity.remoteAddress, 'its certificate is revoked');
     session.destroy(undefined, constants.NGHTTP2_CANCEL);
   }
 
@@ -220,8 +219,9 @@ export class ServerConnections {
     const address = connection.identity.remoteAddress;
     const code = String((error as { code?: unknown }).code ?? '');
     const protocol = code.startsWith('ERR_HTTP2');
-    if (!connection.greeted) this.#warn(address, `peer does not speak HTTP/2: ${messageOf(error)}`);
-    else if (protocol) this.#warn(address, `HTTP/2 error: ${messageOf(error)}`);
+    if (!connection.greeted)
+      this.#refusals.warn(address, `peer does not speak HTTP/2: ${messageOf(error)}`);
+    else if (protocol) this.#refusals.warn(address, `HTTP/2 error: ${messageOf(error)}`);
     else this.#logger.log('debug', `connection from ${address} lost: ${messageOf(error)}`);
   }
 
@@ -232,11 +232,6 @@ export class ServerConnections {
     // address.
     const { _parent: below } = socket as { readonly _parent?: Socket | null };
     return (below == null ? undefined : this.#addresses.get(below)) ?? UNKNOWN_ADDRESS;
-  }
-
-  #warn(address: string, text: string): void {
-    const key = `${address.replace(/:\d+$/, '')} ${text}`;
-    this.#warnings.warn(`connection from ${address} refused: ${text}`, key);
   }
 }
 
@@ -256,12 +251,6 @@ function peerCertificateOf(socket: Socket | TLSSocket): DetailedPeerCertificate 
   const tls = socket as Partial<TLSSocket>;
   if (tls.authorized !== true || tls.getPeerCertificate === undefined) return undefined;
   return (socket as TLSSocket).getPeerCertificate(true);
-}
-
-function addressOf(socket: Socket): string {
-  const { remoteAddress, remotePort } = socket;
-  if (remoteAddress === undefined || remotePort === undefined) return UNKNOWN_ADDRESS;
-  return formatAddress(remoteAddress, remotePort);
 }
 
 function describeTls(error: Error, socket: TLSSocket): string {

@@ -8,7 +8,7 @@ import {
   type ServerHttp2Session,
   type ServerHttp2Stream,
 } from 'node:http2';
-import type { AddressInfo } from 'node:net';
+import type { AddressInfo, Socket } from 'node:net';
 import { InvalidArgumentError, messageOf } from '../../common/errors.js';
 import type { Logger } from '../../common/logger.js';
 import type { Runtime } from '../../common/runtime.js';
@@ -97,6 +97,13 @@ export class GrpcServer implements RpcServer {
       });
     });
     await this.#opening;
+  }
+
+  /** Serves a connection that was accepted elsewhere, and that nothing was read from. */
+  adopt(socket: Socket): void {
+    // One that came from another thread does not read yet, and HTTP/2 would not begin to.
+    socket.read(0);
+    this.#server.emit('connection', socket);
   }
 
   /**

@@ -1,3 +1,4 @@
+import type { Socket } from 'node:net';
 import type {
   ChannelOptions,
   ChannelState,
@@ -7,6 +8,7 @@ import type {
   TlsOptions,
   TransportLimits,
 } from '../transport.js';
+import type { Accepting } from './accepting.js';
 import type { PackedError, PackedStatus } from './packed-errors.js';
 
 /**
@@ -45,6 +47,8 @@ export const ToThread = {
   STAND_IN_OVER: 20,
   /** The thread closes all connections of its servers, and ends. */
   CUT: 21,
+  /** A connection for a server, in a batch of its own. */
+  ADOPT: 22,
 } as const;
 
 export const FromThread = {
@@ -66,6 +70,8 @@ export const FromThread = {
   SERVER_CLOSED: 12,
   LOG: 13,
   INPUT_READ: 14,
+  /** One that came by ADOPT. */
+  CONNECTION_CLOSED: 15,
 } as const;
 
 /** Bytes that are copied into the batch, or a place in a slab. */
@@ -83,8 +89,8 @@ export interface StreamOptions {
 
 export interface ListenOptions {
   readonly port: number;
-  /** Other threads listen there, too. */
-  readonly shared: boolean;
+  /** With `handOver` the thread takes no port, and only tells that it is ready. */
+  readonly accepting: Accepting;
 }
 
 type To = typeof ToThread;
@@ -109,7 +115,8 @@ export type ToThreadRecord =
   | readonly [op: To['READ_INPUT']]
   | readonly [op: To['STAND_IN'], stream: number, key: number, message: Uint8Array]
   | readonly [op: To['STAND_IN_OVER'], stream: number, key: number]
-  | readonly [op: To['CUT']];
+  | readonly [op: To['CUT']]
+  | readonly [op: To['ADOPT'], server: number, socket: Socket, address: string];
 
 /** What a stream is when it arrives. */
 export interface AcceptedStream {
@@ -133,6 +140,7 @@ export type FromThreadRecord =
   | readonly [op: From['LISTEN_FAILED'], server: number, error: PackedError]
   | readonly [op: From['SERVER_CLOSED'], server: number]
   | readonly [op: From['INPUT_READ']]
+  | readonly [op: From['CONNECTION_CLOSED'], server: number, address: string]
   | readonly [op: From['LOG'], level: string, message: string, fields: PackedFields | undefined];
 
 /** Fields of a log line; errors are packed. */

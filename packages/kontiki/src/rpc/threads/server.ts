@@ -7,7 +7,8 @@ import { ListenError } from '../listen-error.js';
 import { MethodTable } from '../method-table.js';
 import type { RpcServer, ServerOptions, ServiceDefinition, TlsOptions } from '../transport.js';
 import { unaryListener } from '../unary.js';
-import { assertPortIsFree, canSharePorts } from './port-sharing.js';
+import { type Accepting, assertPortIsFree } from './accepting.js';
+import { Acceptor } from './acceptor.js';
 import type { FromThread, FromThreadRecord } from './protocol.js';
 import { ThreadServerStream } from './server-stream.js';
 import type { ThreadGroup } from './thread-group.js';
@@ -20,12 +21,10 @@ const LONGEST_PAUSE_MS = 10_000;
 
 type Accepted = Extract<FromThreadRecord, readonly [typeof FromThread.ACCEPTED, ...unknown[]]>;
 
-/**
- * A server whose connections are in event-loop threads. All threads of the group listen where the
- * system can share a port between them, otherwise one does.
- */
+/** A server whose connections are in event-loop threads; `Accepting` says how they get there. */
 export class ThreadServer implements RpcServer {
   readonly #group: ThreadGroup;
+  readonly #accepting: Accepting;
   readonly #runtime: Runtime;
   readonly #logger: Logger;
   readonly #methods = new MethodTable();
@@ -33,16 +32,24 @@ export class ThreadServer implements RpcServer {
   readonly #listeners = new Set<ThreadListener>();
   /** Pauses before another thread listens. */
   readonly #replacements = new Set<Timer>();
+  #acceptor: Acceptor | undefined;
   #options: ServerOptions;
   #address: { readonly host: string; readonly port: number } | undefined;
   #opening: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
 
   /** Throws TlsConfigurationError for an unusable TLS slot. */
-  constructor(options: ServerOptions, group: ThreadGroup, runtime: Runtime, logger: Logger) {
+  constructor(
+    options: ServerOptions,
+    group: ThreadGroup,
+    accepting: Accepting,
+    runtime: Runtime,
+    logger: Logger,
+  ) {
     if (options.tls !== undefined) serverTlsInput(options.tls);
     this.#options = options;
     this.#group = group;
+    this.#accepting = accepting;
     this.#runtime = runtime;
     this.#logger = logger;
   }
@@ -65,12 +72,33 @@ export class ThreadServer implements RpcServer {
 
   async #open(): Promise<void> {
     const { host, port } = this.#options;
-    const shared = this.#group.size > 1 && canSharePorts();
+    if (this.#accepting === 'handOver') return this.#openAcceptor();
+    const shared = this.#accepting === 'sharedPort';
     if (shared && port > 0) await assertPortIsFree(host, port);
     const first = shared ? this.#group.at(0) : this.#group.leastLoaded();
-    this.#address = await this.#listenIn(first, port, shared);
+    this.#address = await this.#listenIn(first, port);
     for (let place = 1; shared && place < this.#group.size; place++) {
-      await this.#listenIn(this.#group.at(place), this.#address.port, shared);
+      await this.#listenIn(this.#group.at(place), this.#address.port);
+    }
+  }
+
+  async #openAcceptor(): Promise<void> {
+    const acceptor = new Acceptor(
+      this.#options,
+      this.#listeners,
+      this.#runtime.clock,
+      this.#logger,
+    );
+    this.#acceptor = acceptor;
+    const address = await acceptor.listen();
+    this.#address = address;
+    // All at once: what is accepted from now on waits for its thread to start.
+    const links = Array.from({ length: this.#group.size }, (_, place) => this.#group.at(place));
+    try {
+      await Promise.all(links.map((link) => this.#listenIn(link, address.port)));
+    } catch (error) {
+      acceptor.close();
+      throw error;
     }
   }
 
@@ -88,6 +116,7 @@ export class ThreadServer implements RpcServer {
   async close(graceMs: number): Promise<void> {
     for (const timer of this.#replacements) timer.cancel();
     const closeAll = async () => {
+      this.#acceptor?.close();
       await Promise.all([...this.#listeners].map((listener) => listener.close(graceMs)));
     };
     const closing =
@@ -96,16 +125,16 @@ export class ThreadServer implements RpcServer {
     await this.#closing;
   }
 
-  async #listenIn(link: ThreadLink, port: number, shared: boolean) {
+  async #listenIn(link: ThreadLink, port: number) {
     const listener: ThreadListener = new ThreadListener(link, this.#options, {
-      onAccepted: (record) => this.#onAccepted(link, record),
+      onAccepted: (record) => this.#onAccepted(link, listener, record),
       onClosed: () => this.#listeners.delete(listener),
-      onLost: (error) => this.#onLost(listener, shared, error),
+      onLost: (error) => this.#onLost(listener, error),
     });
     this.#listeners.add(listener);
     for (const service of this.#services) addMethods(listener, service);
     try {
-      return await listener.listen({ port, shared });
+      return await listener.listen({ port, accepting: this.#accepting });
     } catch (error) {
       await listener.close(0);
       this.#listeners.delete(listener);
@@ -113,7 +142,7 @@ export class ThreadServer implements RpcServer {
     }
   }
 
-  #onAccepted(link: ThreadLink, [, id, , accepted]: Accepted): void {
+  #onAccepted(link: ThreadLink, listener: ThreadListener, [, id, , accepted]: Accepted): void {
     const { timers } = this.#runtime;
     const { limits } = this.#options;
     const stream = new ThreadServerStream(
@@ -124,28 +153,29 @@ export class ThreadServer implements RpcServer {
     const { path, timeoutMs } = accepted;
     const unary = this.#methods.unary(path);
     const handler = this.#methods.stream(path);
+    listener.connections.use(accepted.peer.remoteAddress, handler === undefined);
     if (handler !== undefined) stream.start(handler);
     else if (unary !== undefined) stream.start((own) => unaryListener(own, timeoutMs, unary));
     else throw new AssertionFailedError(`a thread accepted ${path}, which is not served`);
   }
 
   /** The thread died with its connections: peers connect again as soon as another one listens. */
-  #onLost(listener: ThreadListener, shared: boolean, error: ConnectionError): void {
+  #onLost(listener: ThreadListener, error: ConnectionError): void {
     this.#listeners.delete(listener);
     if (this.#closing !== undefined || this.#address === undefined || this.#group.isClosed) return;
     const { port } = this.#address;
     this.#logger.log('warn', `listening on port ${port} again`, { error });
-    this.#replace(port, shared, FIRST_PAUSE_MS);
+    this.#replace(port, FIRST_PAUSE_MS);
   }
 
-  #replace(port: number, shared: boolean, pauseMs: number): void {
+  #replace(port: number, pauseMs: number): void {
     const timer = this.#runtime.timers.schedule(pauseMs, () => {
       this.#replacements.delete(timer);
       if (this.#closing !== undefined || this.#group.isClosed) return;
       const link = this.#group.leastLoaded();
-      this.#listenIn(link, port, shared).catch((error: unknown) => {
+      this.#listenIn(link, port).catch((error: unknown) => {
         this.#logger.log('error', `cannot listen on port ${port} again`, { error });
-        this.#replace(port, shared, Math.min(2 * pauseMs, LONGEST_PAUSE_MS));
+        this.#replace(port, Math.min(2 * pauseMs, LONGEST_PAUSE_MS));
       });
     });
     this.#replacements.add(timer);

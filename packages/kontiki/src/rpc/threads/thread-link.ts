@@ -1,4 +1,5 @@
-import { Worker } from 'node:worker_threads';
+import type { Socket } from 'node:net';
+import { type Transferable, Worker } from 'node:worker_threads';
 import { toError } from '../../common/errors.js';
 import { LOG_LEVELS, type Logger, type LogLevel } from '../../common/logger.js';
 import type { Runtime, Timer } from '../../common/runtime.js';
@@ -180,6 +181,17 @@ export class ThreadLink implements Guarded {
     }
     this.#leases.set(slab.id, (this.#leases.get(slab.id) ?? 0) + 1);
     return slab;
+  }
+
+  /**
+   * Gives a connection to a server of the thread. It travels alone, so that nothing else is lost
+   * when this throws, as it does without a free descriptor.
+   */
+  handOver(server: number, socket: Socket, address: string): void {
+    this.outbox.flush();
+    const batch: Batch<ToThreadRecord> = [[[ToThread.ADOPT, server, socket, address]], []];
+    // The types are those of Node 20.
+    this.#worker.postMessage(batch, [socket as unknown as Transferable]);
   }
 
   cut(): Int32Array {

@@ -1,5 +1,7 @@
+import type { Socket } from 'node:net';
 import type { ConnectionError } from '../grpc/errors.js';
 import type { ServerOptions, TlsOptions } from '../transport.js';
+import { ConnectionTally } from './connection-tally.js';
 import { unpackError } from './packed-errors.js';
 import { FromThread, type FromThreadRecord, type ListenOptions, ToThread } from './protocol.js';
 import type { ThreadEnd, ThreadLink } from './thread-link.js';
@@ -13,13 +15,15 @@ export interface ListenerEvents {
   onLost(error: ConnectionError): void;
 }
 
-interface Bound {
+export interface Bound {
   readonly host: string;
   readonly port: number;
 }
 
 /** A server's part in one event-loop thread. */
 export class ThreadListener implements ThreadEnd {
+  /** Those that it has adopted. */
+  readonly connections = new ConnectionTally();
   readonly #link: ThreadLink;
   readonly #id: number;
   readonly #events: ListenerEvents;
@@ -38,6 +42,10 @@ export class ThreadListener implements ThreadEnd {
     link.outbox.add([ToThread.SERVER, this.#id, options]);
   }
 
+  get isAlive(): boolean {
+    return !this.#link.isGone;
+  }
+
   /** `areCalls`: of one message that is used when the client has half-closed. */
   addMethods(paths: readonly string[], areCalls: boolean): void {
     this.#link.outbox.add([ToThread.METHODS, this.#id, paths, areCalls]);
@@ -49,6 +57,12 @@ export class ThreadListener implements ThreadEnd {
     return new Promise((resolve, reject) => {
       this.#bound = { resolve, reject };
     });
+  }
+
+  /** Throws when the socket cannot be moved to the thread. */
+  adopt(socket: Socket, address: string): void {
+    this.#link.handOver(this.#id, socket, address);
+    this.connections.add(address);
   }
 
   updateTls(tls: TlsOptions): void {
@@ -64,6 +78,9 @@ export class ThreadListener implements ThreadEnd {
     switch (record[0]) {
       case FromThread.ACCEPTED:
         this.#events.onAccepted(record);
+        break;
+      case FromThread.CONNECTION_CLOSED:
+        this.connections.remove(record[2]);
         break;
       case FromThread.LISTENING:
         this.#isBound = true;

@@ -19,7 +19,6 @@ import { GrpcTransport } from '../grpc/transport.js';
 import { ListenError } from '../listen-error.js';
 import { StatusCode, type TlsOptions } from '../transport.js';
 import { ThreadChannel } from './channel.js';
-import { canSharePorts } from './port-sharing.js';
 import { ThreadServer } from './server.js';
 import { mortalTransport } from './threads.test-support.js';
 import { ThreadedTransport } from './transport.js';
@@ -205,14 +204,5 @@ describe('event-loop threads', () => {
     const channel = inline.createChannel(`${HOST}:1`, { tls: undefined, limits });
     assert.ok(!(channel instanceof ThreadChannel));
     await inline.close();
-  });
-
-  it('share a port from Node 22.12 on, on systems that can', () => {
-    const versions = ['20.19.0', '22.11.9', '22.12.0', '23.0.9', '23.1.0', '24.0.0'];
-    assert.deepEqual(
-      versions.map((version) => canSharePorts(version, 'linux')),
-      [false, false, true, false, true, true],
-    );
-    assert.equal(canSharePorts('24.0.0', 'darwin'), false);
   });
 });

@@ -9,6 +9,7 @@ import type {
   RpcTransport,
   ServerOptions,
 } from '../transport.js';
+import { type Accepting, bestAccepting } from './accepting.js';
 import { ThreadChannel } from './channel.js';
 import { ThreadServer } from './server.js';
 import { SlabPool } from './slab-pool.js';
@@ -34,6 +35,8 @@ export interface ThreadedTransportOptions {
   /** Its clock must be the system's, which the threads use. */
   readonly runtime?: Runtime;
   readonly logger?: Logger;
+  /** For tests: how connections come to several server threads. The best way when absent. */
+  readonly accepting?: Accepting;
   /** For tests. */
   readonly createThread?: CreateThread;
 }
@@ -48,10 +51,13 @@ export class ThreadedTransport implements RpcTransport {
   readonly #inline: GrpcTransport;
   readonly #clients: ThreadGroup;
   readonly #servers: ThreadGroup;
+  readonly #accepting: Accepting;
 
   constructor(options: ThreadedTransportOptions) {
     this.#runtime = options.runtime ?? nodeRuntime();
     this.#logger = options.logger ?? NULL_LOGGER;
+    this.#accepting =
+      options.serverThreads > 1 ? (options.accepting ?? bestAccepting()) : 'oneThread';
     const common = {
       runtime: this.#runtime,
       logger: this.#logger,
@@ -75,7 +81,7 @@ export class ThreadedTransport implements RpcTransport {
   /** Throws TlsConfigurationError for an unusable TLS slot. */
   createServer(options: ServerOptions): RpcServer {
     if (this.#servers.size === 0) return this.#inline.createServer(options);
-    return new ThreadServer(options, this.#servers, this.#runtime, this.#logger);
+    return new ThreadServer(options, this.#servers, this.#accepting, this.#runtime, this.#logger);
   }
 
   /** Does not wait for a thread that is too busy to answer: after 100 ms it goes on without. */

@@ -1,3 +1,4 @@
+import type { Socket } from 'node:net';
 import { toError } from '../../../common/errors.js';
 import type { GrpcServer } from '../../grpc/server.js';
 import { GrpcServerStream } from '../../grpc/server-stream.js';
@@ -46,6 +47,9 @@ export class ThreadServers {
       case ToThread.LISTEN:
         void this.#listen(record[1], record[2]);
         break;
+      case ToThread.ADOPT:
+        this.#adopt(record[1], record[2], record[3]);
+        break;
       case ToThread.SERVER_TLS:
         this.#servers.get(record[1])?.grpc.updateTls(record[2]);
         break;
@@ -85,11 +89,22 @@ export class ThreadServers {
     return half;
   }
 
-  async #listen(id: number, { port, shared }: ListenOptions): Promise<void> {
+  #adopt(id: number, socket: Socket, address: string): void {
+    socket.once('close', () => this.#outbox.add([FromThread.CONNECTION_CLOSED, id, address]));
+    const server = this.#servers.get(id);
+    if (server === undefined) socket.destroy();
+    else server.grpc.adopt(socket);
+  }
+
+  async #listen(id: number, { port, accepting }: ListenOptions): Promise<void> {
     const server = this.#servers.get(id);
     if (server === undefined) return;
+    if (accepting === 'handOver') {
+      this.#outbox.add([FromThread.LISTENING, id, '', port]);
+      return;
+    }
     try {
-      await server.grpc.listen({ port, shared });
+      await server.grpc.listen({ port, shared: accepting === 'sharedPort' });
       const { address } = server.grpc;
       this.#outbox.add([FromThread.LISTENING, id, address.host, address.port]);
     } catch (error) {

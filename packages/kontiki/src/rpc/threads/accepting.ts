@@ -1,5 +1,24 @@
-import { createServer } from 'node:net';
+import { createServer, Socket } from 'node:net';
 import { ListenError } from '../listen-error.js';
+
+/**
+ * How connections come to the threads of a server: one thread listens and serves them all; or all
+ * listen, and the system spreads them by chance; or an `Acceptor` spreads them evenly.
+ */
+export type Accepting = 'oneThread' | 'sharedPort' | 'handOver';
+
+/** The best way that this Node has, for several threads. */
+export function bestAccepting(): Accepting {
+  if (canHandOver()) return 'handOver';
+  return canSharePorts() ? 'sharedPort' : 'oneThread';
+}
+
+/** Whether a socket can be posted to another thread, as on Node 24.24. Windows is not relied on. */
+export function canHandOver(): boolean {
+  const isTransfer = ({ description }: symbol) => description === 'messaging_transfer_symbol';
+  const isKnown = Object.getOwnPropertySymbols(Socket.prototype).some(isTransfer);
+  return isKnown && process.platform !== 'win32';
+}
 
 /** Systems where several sockets of one port share its connections. */
 const PLATFORMS: readonly string[] = ['linux', 'freebsd', 'sunos', 'aix'];

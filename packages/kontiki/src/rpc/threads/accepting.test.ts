@@ -1,0 +1,142 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { connect } from 'node:http2';
+import { connect as connectSocket } from 'node:net';
+import { describe, it } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { bytes, call, ECHO, open, TEST_LIMITS } from '../conformance/harness.test-support.js';
+import { GrpcTransport } from '../grpc/transport.js';
+import { ListenError } from '../listen-error.js';
+import { type RpcChannel, type ServerOptions, StatusCode } from '../transport.js';
+import { type Accepting, canHandOver, canSharePorts } from './accepting.js';
+import { mortalTransport } from './threads.test-support.js';
+
+const HOST = '127.0.0.1';
+const UNARY = '/test.Echo/unary';
+const THREADS = ['rpc-server-0', 'rpc-server-1', 'rpc-server-2', 'rpc-server-3'];
+const PLAIN = { tls: undefined, limits: TEST_LIMITS };
+const WAYS: Readonly<Record<Accepting, boolean>> = {
+  oneThread: true,
+  sharedPort: canSharePorts(),
+  handOver: canHandOver(),
+};
+
+async function serve(accepting: Accepting, options: Partial<ServerOptions> = {}) {
+  const warnings: string[] = [];
+  const { transport, kill } = mortalTransport({
+    ...{ clientThreads: 0, serverThreads: THREADS.length, accepting },
+    logger: { isEnabled: () => true, log: (_level, message) => void warnings.push(message) },
+  });
+  const server = transport.createServer({ host: HOST, port: 0, ...PLAIN, ...options });
+  server.addService(ECHO);
+  await server.listen();
+  const { port } = server.address;
+  const channels: RpcChannel[] = [];
+  return {
+    ...{ transport, server, port, kill, warnings },
+    channel: (): RpcChannel => {
+      const channel = new GrpcTransport().createChannel(`${HOST}:${port}`, PLAIN);
+      channels.push(channel);
+      return channel;
+    },
+    [Symbol.asyncDispose]: async () => {
+      for (const channel of channels) channel.close(0);
+      await server.close(0);
+      await transport.close();
+    },
+  };
+}
+
+async function callUntilServed(channel: RpcChannel): Promise<void> {
+  while ((await call(channel, UNARY, bytes('x'))).status.code !== StatusCode.OK) {
+    channel.resetBackoff();
+    await sleep(10);
+  }
+}
+
+/** A stream of a client that has made a call before. */
+async function echoing(channel: RpcChannel) {
+  await callUntilServed(channel);
+  const { stream, listener } = open(channel, '/test.Echo/stream');
+  const isAlive = async (): Promise<boolean> => {
+    const count = listener.messages.length;
+    stream.send(bytes('x'));
+    await listener.until(() => listener.messages.length > count || listener.statuses.length > 0);
+    return listener.statuses.length === 0;
+  };
+  assert.ok(await isAlive());
+  return isAlive;
+}
+
+for (const [accepting, isPossible] of Object.entries(WAYS) as [Accepting, boolean][]) {
+  describe(`server threads, ${accepting}`, { skip: !isPossible && 'not on this Node' }, () => {
+    it('serve again after all of them died', async () => {
+      await using served = await serve(accepting);
+      const isAlive = await echoing(served.channel());
+      await Promise.all(THREADS.map(served.kill));
+      assert.equal(await isAlive(), false);
+      await echoing(served.channel());
+    });
+
+    it('keep their port from others, until they close', async () => {
+      await using served = await serve(accepting);
+      const options = { host: HOST, port: served.port, ...PLAIN };
+      const [early, late] = [options, options].map((one) => served.transport.createServer(one));
+      assert.ok(early !== undefined && late !== undefined);
+      await assert.rejects(early.listen(), ListenError);
+      await early.close(0);
+      await served.server.close(0);
+      await late.listen();
+      await late.close(0);
+    });
+  });
+}
+
+describe('connections that are handed over', { skip: !WAYS.handOver && 'not on this Node' }, () => {
+  it('load the threads evenly with streams', async () => {
+    await using served = await serve('handOver');
+    const streams = [];
+    for (let i = 0; i < 12; i++) streams.push(await echoing(served.channel()));
+    const left = [];
+    for (const thread of THREADS) {
+      await served.kill(thread);
+      left.push((await Promise.all(streams.map((isAlive) => isAlive()))).filter(Boolean).length);
+    }
+    assert.deepEqual(left, [9, 6, 3, 0]);
+  });
+
+  it('count against one limit, until they or their threads end', async () => {
+    await using served = await serve('handOver', { connectionsMax: 2 });
+    const sessions = [1, 2].map(() => connect(`http://${HOST}:${served.port}`));
+    for (const session of sessions) session.on('error', () => undefined);
+    await Promise.all(sessions.map((session) => once(session, 'remoteSettings')));
+    const third = served.channel();
+    assert.equal((await call(third, UNARY, bytes('x'))).status.code, StatusCode.UNAVAILABLE);
+    assert.match(served.warnings.join(), /refused: there are 2 connections already/);
+    sessions[0]?.destroy();
+    await callUntilServed(third);
+    await Promise.all(THREADS.map(served.kill));
+    await echoing(served.channel());
+  });
+
+  it('are closed when their thread dies before it has them', async () => {
+    await using served = await serve('handOver');
+    const sockets = Array.from({ length: 40 }, () => connectSocket(served.port, HOST).resume());
+    const closed = sockets.map(
+      (socket) =>
+        new Promise((resolve) => socket.on('error', () => undefined).on('close', resolve)),
+    );
+    await Promise.all(THREADS.map(served.kill));
+    await served.server.close(0);
+    await Promise.all(closed);
+  });
+});
+
+it('threads share a port from Node 22.12 on, on systems that can', () => {
+  const versions = ['20.19.0', '22.11.9', '22.12.0', '23.0.9', '23.1.0', '24.0.0'];
+  assert.deepEqual(
+    versions.map((version) => canSharePorts(version, 'linux')),
+    [false, false, true, false, true, true],
+  );
+  assert.equal(canSharePorts('24.0.0', 'darwin'), false);
+});

@@ -1,0 +1,80 @@
+import { once } from 'node:events';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { messageOf } from '../../common/errors.js';
+import type { Logger } from '../../common/logger.js';
+import type { Clock } from '../../common/runtime.js';
+import { addressOf, RefusalLog } from '../grpc/refusal-log.js';
+import { ListenError } from '../listen-error.js';
+import type { ServerOptions } from '../transport.js';
+import { leastConnected } from './connection-tally.js';
+import type { Bound, ThreadListener } from './thread-listener.js';
+
+/**
+ * Accepts the connections of a server in the calling thread, and hands each to an event-loop thread
+ * before a byte is read: what Netty's boss group does for Ratis.
+ */
+export class Acceptor {
+  readonly #server = createServer({ pauseOnConnect: true }, (socket) => this.#onSocket(socket));
+  readonly #options: ServerOptions;
+  readonly #listeners: ReadonlySet<ThreadListener>;
+  readonly #logger: Logger;
+  readonly #refusals: RefusalLog;
+
+  /** `listeners` are looked at anew for each connection. */
+  constructor(
+    options: ServerOptions,
+    listeners: ReadonlySet<ThreadListener>,
+    clock: Clock,
+    logger: Logger,
+  ) {
+    this.#options = options;
+    this.#listeners = listeners;
+    this.#logger = logger;
+    this.#refusals = new RefusalLog(logger, clock);
+  }
+
+  /** Rejects with ListenError. */
+  async listen(): Promise<Bound> {
+    const { host, port } = this.#options;
+    try {
+      await once(
+        this.#server.listen({ port, ...(host === undefined ? {} : { host }) }),
+        'listening',
+      );
+    } catch (error) {
+      throw new ListenError(host, port, error);
+    }
+    this.#server.on('error', (error) => this.#logger.log('error', 'listener failed', { error }));
+    const bound = this.#server.address() as AddressInfo;
+    return { host: bound.address, port: bound.port };
+  }
+
+  /** Gives up the port. The connections are the threads' to close. */
+  close(): void {
+    if (this.#server.listening) this.#server.close();
+  }
+
+  #onSocket(socket: Socket): void {
+    const address = addressOf(socket);
+    const refusal = this.#handOver(socket, address);
+    if (refusal !== undefined) this.#refusals.warn(address, refusal);
+    // One that a thread has got is no longer this object's.
+    socket.destroy();
+  }
+
+  /** Returns why it was not. */
+  #handOver(socket: Socket, address: string): string | undefined {
+    const listeners = [...this.#listeners].filter(({ isAlive }) => isAlive);
+    const count = listeners.reduce((sum, { connections }) => sum + connections.count, 0);
+    const { connectionsMax = Number.POSITIVE_INFINITY } = this.#options;
+    if (count >= connectionsMax) return `there are ${connectionsMax} connections already`;
+    const listener = leastConnected(listeners);
+    if (listener === undefined) return 'no event-loop thread runs';
+    try {
+      listener.adopt(socket, address);
+      return undefined;
+    } catch (error) {
+      return `no event-loop thread could take it: ${messageOf(error)}`;
+    }
+  }
+}
