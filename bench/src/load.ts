@@ -45,24 +45,41 @@ export interface LoadResult {
 const PROGRESS_MS = 500;
 const ASK_AGAIN_MS = 5;
 
+/** Tells twice a second how a loop gets on, until the result is disposed of. */
+export function reportProgress(
+  loop: { readonly answered: number; readonly isWarmup: boolean },
+  onProgress: (progress: LoadProgress) => void,
+): Disposable {
+  const startMs = performance.now();
+  let last = { atMs: startMs, answered: 0 };
+  const timer = setInterval(() => {
+    const now = { atMs: performance.now(), answered: loop.answered };
+    onProgress({
+      elapsedSeconds: (now.atMs - startMs) / 1_000,
+      perSecond: ((now.answered - last.answered) * 1_000) / (now.atMs - last.atMs),
+      isWarmup: loop.isWarmup,
+    });
+    last = now;
+  }, PROGRESS_MS);
+  return { [Symbol.dispose]: () => clearInterval(timer) };
+}
+
 /** A closed loop: each answer is followed by the next request at once. */
 export async function closedLoop(options: LoadOptions): Promise<LoadResult> {
   const loop = new ClosedLoop(options);
   options.until?.addEventListener('abort', () => loop.stop());
-  const progress = setInterval(() => loop.report(), PROGRESS_MS);
+  using _progress = reportProgress(loop, options.onProgress);
   try {
     await Promise.all(Array.from({ length: options.inFlight }, (_, lane) => loop.lane(lane)));
     return loop.finish();
   } finally {
     loop.abandon();
-    clearInterval(progress);
   }
 }
 
 class ClosedLoop {
   readonly #options: LoadOptions;
   readonly #latency = new Histogram(LATENCY_RESOLUTION_MS);
-  readonly #startMs = performance.now();
   #measureMs = Number.POSITIVE_INFINITY;
   #endMs = Number.POSITIVE_INFINITY;
   #next = 0;
@@ -71,13 +88,19 @@ class ClosedLoop {
   #isDraining = false;
   #lastAnswerMs = 0;
   #longestGapMs = 0;
-  #reportedMs = this.#startMs;
-  #reported = 0;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(options: LoadOptions) {
     this.#options = options;
     this.#warmUp(options.warmupSeconds * 1_000);
+  }
+
+  get answered(): number {
+    return this.#answered;
+  }
+
+  get isWarmup(): boolean {
+    return performance.now() < this.#measureMs;
   }
 
   /** Sends one request after the other until the time is over. */
@@ -104,17 +127,6 @@ class ClosedLoop {
   abandon(): void {
     this.#isAbandoned = true;
     clearTimeout(this.#timer);
-  }
-
-  report(): void {
-    const nowMs = performance.now();
-    this.#options.onProgress({
-      elapsedSeconds: (nowMs - this.#startMs) / 1_000,
-      perSecond: ((this.#answered - this.#reported) * 1_000) / (nowMs - this.#reportedMs),
-      isWarmup: nowMs < this.#measureMs,
-    });
-    this.#reportedMs = nowMs;
-    this.#reported = this.#answered;
   }
 
   finish(): LoadResult {

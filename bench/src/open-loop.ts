@@ -1,5 +1,10 @@
 import { Histogram } from 'kontiki/testing';
-import { LATENCY_RESOLUTION_MS, type LoadResult } from './load.js';
+import {
+  LATENCY_RESOLUTION_MS,
+  type LoadProgress,
+  type LoadResult,
+  reportProgress,
+} from './load.js';
 import { Pacer } from './pacer.js';
 
 export interface OpenLoopOptions {
@@ -10,6 +15,7 @@ export interface OpenLoopOptions {
   /** One request; the number counts from 0. A rejection ends the load with an error. */
   readonly send: (number: number) => Promise<unknown>;
   readonly onPhase: (phase: 'measure' | 'drain') => void;
+  readonly onProgress?: (progress: LoadProgress) => void;
 }
 
 /** Requests are due at fixed times, whatever became of those before them. */
@@ -53,12 +59,13 @@ export async function openLoop(options: OpenLoopOptions): Promise<LoadResult> {
   let underWay = 0;
   let onNoneUnderWay = (): void => undefined;
   let failure: unknown;
-  let total = 0;
+  const state = { answered: 0, isWarmup: true };
+  using _progress = reportProgress(state, (progress) => options.onProgress?.(progress));
   let count = 0;
   let lastAnswerMs = measureMs;
   let longestGapMs = 0;
   const record = (number: number) => {
-    total++;
+    state.answered++;
     const dueMs = schedule.dueMs(number);
     const doneMs = performance.now() - startMs;
     // Who cannot keep up answers fewer than are due.
@@ -78,10 +85,9 @@ export async function openLoop(options: OpenLoopOptions): Promise<LoadResult> {
     }
     if (--underWay === 0) onNoneUnderWay();
   };
-  let isMeasured = false;
   for (let elapsedMs = 0; failure === undefined; elapsedMs = performance.now() - startMs) {
-    if (!isMeasured && elapsedMs >= measureMs) {
-      isMeasured = true;
+    if (state.isWarmup && elapsedMs >= measureMs) {
+      state.isWarmup = false;
       onPhase('measure');
     }
     // A process that was held up sends what it owes, too.
@@ -97,5 +103,12 @@ export async function openLoop(options: OpenLoopOptions): Promise<LoadResult> {
   }
   if (failure !== undefined) throw failure;
   const latencyMs = latency.snapshot();
-  return { count, seconds, perSecond: count / seconds, latencyMs, longestGapMs, total };
+  return {
+    count,
+    seconds,
+    perSecond: count / seconds,
+    latencyMs,
+    longestGapMs,
+    total: state.answered,
+  };
 }

@@ -15,7 +15,7 @@ import {
   RaftPeerRole,
   RaftProperties,
 } from 'kontiki';
-import { closedLoop } from '../load.js';
+import { closedLoop, type LoadProgress } from '../load.js';
 import { decodeEchoState } from '../machines/echo.js';
 import { checksumOfValue, encodeLargeValue } from '../machines/large-value.js';
 import { openLoop } from '../open-loop.js';
@@ -162,6 +162,7 @@ async function run(
     warmupSeconds: numberOf(command, 'warmupMs') / 1_000,
     seconds: numberOf(command, 'measureMs') / 1_000,
     onPhase: (phase: string) => say(phase),
+    onProgress: ({ perSecond }: LoadProgress) => say('progress', { perSecond }),
   };
   const { count, seconds, latencyMs } = command.arguments.has('rate')
     ? await openLoop({
@@ -174,7 +175,6 @@ async function run(
         inFlight: numberOf(command, 'inFlight') * groups.length,
         leastWarmup: numberOf(command, 'leastWarmup'),
         send,
-        onProgress: () => undefined,
       });
   say('result', {
     count,

@@ -1,3 +1,4 @@
+import { Display } from '../display.js';
 import { hottestThreads, readThreadTimes } from '../threads.js';
 import { commandLine } from './command-line.js';
 import type { Program } from './program.js';
@@ -59,8 +60,29 @@ export class LoadClient {
     this.#metricsAddress = metricsAddress;
   }
 
-  /** Loads the servers. Rejects when a request fails, or when it takes far too long. */
+  /**
+   * Loads the servers, and shows the rate meanwhile. Rejects when a request fails, or when it takes
+   * far too long.
+   */
   async load(phase: Phase): Promise<PhaseFigures> {
+    const display = new Display(this.#program.name, (rate) => `${Math.round(rate)} /s`);
+    const startMs = performance.now();
+    let isWarmup = true;
+    this.#program.onProgress = (perSecond) => {
+      const elapsedSeconds = (performance.now() - startMs) / 1_000;
+      display.progress({ elapsedSeconds, perSecond, isWarmup });
+    };
+    try {
+      return await this.#measure(phase, () => {
+        isWarmup = false;
+      });
+    } finally {
+      this.#program.onProgress = undefined;
+      display.done();
+    }
+  }
+
+  async #measure(phase: Phase, onWarm: () => void): Promise<PhaseFigures> {
     const { warmupSeconds, seconds, ...others } = phase;
     const times = {
       warmupMs: Math.round(warmupSeconds * 1_000),
@@ -68,6 +90,7 @@ export class LoadClient {
     };
     this.#program.send(commandLine('run', { ...others, ...times }));
     await this.#program.event('measure', times.warmupMs + SPARE_MS);
+    onWarm();
     const measured = this.#servers.measure();
     const ownBefore = this.#program.cpuSeconds;
     const threadsBefore = readThreadTimes(this.#program.pid);
@@ -103,6 +126,11 @@ export class LoadClient {
       ...usage,
       ...stages,
     };
+  }
+
+  /** The same client, which does not ask the leader for its metrics. */
+  withoutStages(): LoadClient {
+    return new LoadClient(this.#program, this.#servers, undefined);
   }
 
   #stages(): Promise<StageTotals> {

@@ -33,6 +33,21 @@ test('events come in order, and what is sent arrives', async () => {
   await program.kill();
 });
 
+test('progress is told at once, while another event is waited for', async () => {
+  const program = run(`
+    console.log(JSON.stringify({ event: 'progress', perSecond: 7 }));
+    process.stdin.once('data', () => console.log(JSON.stringify({ event: 'done' })));
+  `);
+  const rates: number[] = [];
+  program.onProgress = (perSecond) => {
+    rates.push(perSecond);
+    program.send('seen');
+  };
+  await program.event('done', PATIENCE_MS);
+  assert.deepEqual(rates, [7]);
+  await program.kill();
+});
+
 test('who waits for a program that fails gets the end of its log', async () => {
   const program = run(`console.error('the reason'); process.exit(3)`);
   await assert.rejects(program.event('ready', PATIENCE_MS), /ended with 3;.*the reason/s);

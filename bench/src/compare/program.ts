@@ -55,6 +55,8 @@ export class Program {
   readonly #logPath: string;
   readonly #events: ProgramEvent[] = [];
   #waiter: Waiter | undefined;
+  /** Told what a client under load says about once a second: its answers a second. */
+  onProgress: ((perSecond: number) => void) | undefined;
   /** Resolves with the reason when it has ended. */
   readonly ended: Promise<string>;
 
@@ -132,8 +134,13 @@ export class Program {
 
   #take(line: string): void {
     if (line.startsWith(READY)) this.#events.push({ event: 'ready' });
-    else if (line.startsWith('{')) this.#events.push(JSON.parse(line) as ProgramEvent);
+    else if (line.startsWith('{')) this.#takeEvent(JSON.parse(line) as ProgramEvent);
     this.#deliver();
+  }
+
+  #takeEvent(event: ProgramEvent): void {
+    if (event.event === 'progress') this.onProgress?.(Number(event['perSecond']));
+    else this.#events.push(event);
   }
 
   #deliver(): void {

@@ -48,6 +48,12 @@ export function stageTimes(before: StageTotals, after: StageTotals): StageTimes 
   return times;
 }
 
+/** The stages among other figures. */
+export function onlyStages(figures: StageTimes): StageTimes {
+  const names: readonly string[] = Object.values(STAGES);
+  return Object.fromEntries(Object.entries(figures).filter(([name]) => names.includes(name)));
+}
+
 /** Asks a server that serves its metrics at an address. */
 export async function readStages(address: string): Promise<StageTotals> {
   const response = await fetch(`http://${address}/metrics`);

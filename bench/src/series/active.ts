@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ComparedCluster } from '../compare/cluster.js';
+import { onlyStages } from '../compare/stages.js';
 import type { Series } from './series.js';
 import { asFigures } from './small.js';
 
@@ -21,18 +22,22 @@ export const ACTIVE_GROUPS: Series = {
       }
       step(`${groups} groups`);
       await using cluster = await ComparedCluster.start(system, {
-        ...{ tls: true, groups, parentDirectory: disk, properties },
+        ...{ tls: true, groups, parentDirectory: disk, properties, stages: true },
       });
       const client = await cluster.connect(0, ACTIVE);
       // The elections of the others are work, too.
       await sleep(groups === ACTIVE ? 0 : SETTLE_MS * Math.max(1, groups / 250));
-      const figures = await client.load({
-        ...{ kind: 'write', inFlight: 16, sizeBytes: 128 },
+      const load = { kind: 'write', inFlight: 16, sizeBytes: 128 } as const;
+      const figures = await client.withoutStages().load({
+        ...load,
         leastWarmup: Math.round(system.warmupWrites * scale),
         warmupSeconds: 2 * scale,
         seconds: Math.max(1, 10 * scale),
       });
-      add(`${ACTIVE} of ${groups} groups, 16 writes in flight each`, asFigures(figures));
+      // The metrics of so many groups hold up a server, so the stages get a time of their own.
+      const staged = await client.load({ ...load, leastWarmup: 0, warmupSeconds: 1, seconds: 4 });
+      const label = `${ACTIVE} of ${groups} groups, 16 writes in flight each`;
+      add(label, asFigures({ ...onlyStages(staged), ...figures }));
       await client.check();
     }
   },

@@ -122,7 +122,10 @@ func (w *written) run(command Command, request Request) error {
 	if run.rate > 0 {
 		loop = run.openLoop
 	}
+	var answered atomic.Int64
+	stop := reportProgress(&answered)
 	result, err := loop(func(kind string, value []byte) error {
+		defer answered.Add(1)
 		if err := request(kind, value); err != nil || kind != "write" {
 			return err
 		}
@@ -130,11 +133,36 @@ func (w *written) run(command Command, request Request) error {
 		w.checksum.Add(crc32.ChecksumIEEE(value))
 		return nil
 	})
+	stop()
 	if err != nil {
 		return err
 	}
 	Say(result)
 	return nil
+}
+
+// progress is what a run says once a second.
+type progress struct {
+	Event     string  `json:"event"`
+	PerSecond float64 `json:"perSecond"`
+}
+
+// reportProgress says how fast a count grows, until what it returns is called.
+func reportProgress(answered *atomic.Int64) (stop func()) {
+	done := make(chan struct{})
+	go func() {
+		for before, since := int64(0), time.Now(); ; {
+			select {
+			case <-done:
+				return
+			case now := <-time.After(time.Second):
+				count := answered.Load()
+				Say(progress{"progress", float64(count-before) / now.Sub(since).Seconds()})
+				before, since = count, now
+			}
+		}
+	}()
+	return func() { close(done) }
 }
 
 const (

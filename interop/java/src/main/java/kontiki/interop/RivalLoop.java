@@ -26,6 +26,7 @@ final class RivalLoop {
   private static final int LARGE_VALUES = 16;
   /** What an open loop may have under way, which only a server that hangs will reach. */
   private static final int OPEN_LOOP_IN_FLIGHT = 100_000;
+  private static final long PROGRESS_MS = 1_000;
   private static final long LEAST_PAUSE_NANOS = 500_000;
 
   private final List<RaftClient> clients;
@@ -45,6 +46,8 @@ final class RivalLoop {
 
   private final long startNanos = System.nanoTime();
   private long answered;
+  private long reported;
+  private long reportedNanos = startNanos;
   private long beginNanos = Long.MAX_VALUE;
   private boolean isDraining;
   private long endNanos = Long.MAX_VALUE;
@@ -99,7 +102,9 @@ final class RivalLoop {
       senders[i].start();
     }
     for (Thread sender : senders) {
-      sender.join();
+      for (sender.join(PROGRESS_MS); sender.isAlive(); sender.join(PROGRESS_MS)) {
+        System.out.println(Json.write(progress()));
+      }
     }
     if (failure.get() != null) {
       throw new IOException("a request failed", failure.get());
@@ -198,8 +203,9 @@ final class RivalLoop {
     final long now = System.nanoTime();
     // An open loop is charged with every request that was due, however late its answer is.
     final long counted = rate > 0 ? sent : now;
+    answered++;
     if (beginNanos == Long.MAX_VALUE) {
-      if (++answered >= leastWarmup && now - startNanos >= warmupNanos) {
+      if (answered >= leastWarmup && now - startNanos >= warmupNanos) {
         RivalLoad.say("measure");
         beginNanos = System.nanoTime();
         endNanos = beginNanos + measureNanos;
@@ -216,6 +222,15 @@ final class RivalLoop {
       }
       latencies[count++] = now - sent;
     }
+  }
+
+  /** Answers a second since it was last asked. */
+  private synchronized Map<String, Object> progress() {
+    final long now = System.nanoTime();
+    final double perSecond = (answered - reported) * 1e9 / (now - reportedNanos);
+    reported = answered;
+    reportedNanos = now;
+    return Json.object("event", "progress", "perSecond", perSecond);
   }
 
   private synchronized Map<String, Object> result() throws IOException {
