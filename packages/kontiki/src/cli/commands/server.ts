@@ -6,6 +6,7 @@ import type { RaftGroupId } from '../../protocol/ids.js';
 import { createDeferred } from '../../runtime/deferred.js';
 import { optimizeEarly } from '../../runtime/early-optimizer.js';
 import { keepHeapHeadroom } from '../../runtime/heap-headroom.js';
+import { boundYoungGeneration } from '../../runtime/young-generation.js';
 import { RaftServer } from '../../server/index.js';
 import { listenAtOwnAddresses } from '../../server/own-listeners.js';
 import { StorageCorruptedError, StorageLockedError } from '../../storage/errors.js';
@@ -123,13 +124,13 @@ async function runServer(options: ServerCommandOptions, io: ConsoleIo): Promise<
   const stopped = untilStopped(server);
   const ignoreHangups = reloadOnHangup(server, logger, options.logLevel, load);
   const keepCertificates = renewCertificates(server, options, logger);
-  let release: (() => void) | undefined;
+  const releases: (() => void)[] = [];
   try {
     await server.start().catch((error: unknown) => {
       if (!stopped.isAsked()) throw withAdvice(error);
     });
     if (server.isStarted) {
-      release = keepHeapHeadroom();
+      releases.push(keepHeapHeadroom(), boundYoungGeneration());
       optimizeEarly();
       io.out.write(readyLine(server));
     }
@@ -137,7 +138,7 @@ async function runServer(options: ServerCommandOptions, io: ConsoleIo): Promise<
     await server.handOver();
   } finally {
     await server.close();
-    release?.();
+    for (const release of releases) release();
     ignoreHangups();
     keepCertificates();
     stopped.forget();
