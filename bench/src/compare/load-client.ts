@@ -46,6 +46,8 @@ export interface PhaseFigures extends StageTimes, UsedByServers {
 const CHECK_TIMEOUT_MS = 120_000;
 /** Beyond what a phase is to take. */
 const SPARE_MS = 240_000;
+/** For each request of a warm-up, beside that: Java begins slowly, most of all on a disk. */
+const WARMUP_REQUEST_MS = 2;
 
 /** A client process that loads some or all groups. */
 export class LoadClient {
@@ -89,7 +91,8 @@ export class LoadClient {
       measureMs: Math.round(seconds * 1_000),
     };
     this.#program.send(commandLine('run', { ...others, ...times }));
-    await this.#program.event('measure', times.warmupMs + SPARE_MS);
+    const warmupMs = times.warmupMs + phase.leastWarmup * WARMUP_REQUEST_MS;
+    await this.#program.event('measure', warmupMs + SPARE_MS);
     onWarm();
     const measured = this.#servers.measure();
     const ownBefore = this.#program.cpuSeconds;
