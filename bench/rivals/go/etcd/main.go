@@ -13,6 +13,7 @@ import (
 	"os"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/etcdmain"
 	"kontiki.test/rivals/load"
@@ -21,6 +22,7 @@ import (
 const (
 	connectTimeout = 10 * time.Second
 	leaderTimeout  = 30 * time.Second
+	refusedPause   = 100 * time.Millisecond
 	prefix         = "value/"
 )
 
@@ -75,8 +77,7 @@ func run(command load.Command) error {
 			switch kind {
 			case "write":
 				key := fmt.Sprintf("%s%016x%016x", prefix, rand.Uint64(), rand.Uint64())
-				_, err := leader.Put(context.Background(), key, string(value))
-				return err
+				return put(leader, key, string(value))
 			case "read":
 				_, err := leader.Get(context.Background(), fmt.Sprintf("%s%016x", prefix, rand.Uint64()))
 				return err
@@ -86,6 +87,16 @@ func run(command load.Command) error {
 		},
 		States: func() ([]load.State, error) { return states(all) },
 	})
+}
+
+// put asks again while the server is too far behind, as under a fixed rate that it cannot hold.
+func put(client *clientv3.Client, key, value string) error {
+	for ; ; time.Sleep(refusedPause) {
+		_, err := client.Put(context.Background(), key, value)
+		if !errors.Is(err, rpctypes.ErrTooManyRequests) {
+			return err
+		}
+	}
 }
 
 // findLeader returns the client of the server that leads: the others would pass requests on to it.
