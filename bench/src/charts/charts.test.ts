@@ -70,8 +70,8 @@ test('reports show the newest whole result of each kind', () => {
     { ...made('small', 6), properties: { 'raft.server.log.unsafe-flush.enabled': 'true' } },
     { ...made('soak', 5), isComplete: false },
   ];
-  const { compare, series } = newestOf(all);
-  assert.equal(compare, undefined);
+  const { wholes, series } = newestOf(all);
+  assert.deepEqual(wholes, []);
   assert.deepEqual(series.map(({ series: name, machine: { date } }) => `${name} ${date}`).sort(), [
     'read 2030-01-01',
     'small 2030-01-03',
@@ -79,10 +79,10 @@ test('reports show the newest whole result of each kind', () => {
   ]);
 });
 
-test('the newest comparison is shown, but not one of fewer loads', () => {
-  const made = (day: number, scenarios: readonly string[]): CompareResult => ({
+test('the newest comparison on each Node is shown, but not one of fewer loads', () => {
+  const made = (day: number, scenarios: readonly string[], node = 'v20.1.0'): CompareResult => ({
     machine: {
-      ...{ node: '', system: '', processors: '', memoryGibibytes: 1, commit: '' },
+      ...{ node, system: '', processors: '', memoryGibibytes: 1, commit: '' },
       date: `2030-01-0${day}`,
     },
     ...{ loadBefore: 0, scale: 1, rows: ROWS, limits: [], systems: {}, conditions: {} },
@@ -92,12 +92,16 @@ test('the newest comparison is shown, but not one of fewer loads', () => {
     })),
   });
   const all = [made(3, ['small']), made(1, ['small', 'idle']), made(2, ['small', 'idle'])];
-  assert.equal(newestOf(all).compare?.machine.date, '2030-01-02');
+  const { wholes } = newestOf([...all, made(4, ['small'], 'v24.0.0')]);
+  assert.deepEqual(
+    wholes.map(({ machine }) => machine.date),
+    ['2030-01-02', '2030-01-04'],
+  );
 
   const [row] = ROWS;
   assert.ok(row);
   const old = { ...made(4, ['small', 'idle']), rows: [{ ...row, name: 'dropped' }, row] };
-  assert.deepEqual(newestOf([old]).compare?.rows, [row]);
+  assert.deepEqual(newestOf([old]).wholes[0]?.rows, [row]);
 });
 
 test('loads have a bar for each of their points, if the figures are there', () => {

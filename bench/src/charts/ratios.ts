@@ -10,7 +10,7 @@ export interface RatioBar {
 }
 
 const WIDTH = 760;
-const LABEL_WIDTH = 270;
+const LABEL_WIDTH = 330;
 const RIGHT = 60;
 const ROW_HEIGHT = 24;
 const TOP = 44;

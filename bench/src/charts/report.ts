@@ -12,7 +12,7 @@ import type { Chart } from './chart.js';
 import { smallCharts, soakCharts } from './curves.js';
 import { loadCharts } from './loads.js';
 import { drawRatios, type RatioBar } from './ratios.js';
-import { readResults } from './results.js';
+import { nodeOf, readResults } from './results.js';
 import { coresChart, spreadChart } from './spread.js';
 import { tableAgainst, tableOfLimits } from './table.js';
 
@@ -23,19 +23,22 @@ const END = '<!-- end of charts -->';
 const RIVALS: readonly SystemName[] = ['ratis', 'hashicorp', 'etcd'];
 
 /** Rows without a target are in the tables only. */
-function barsOf({ better, title, target, aim }: Row, ratio: number | undefined): RatioBar[] {
+function barsOf(result: CompareResult, row: Row): RatioBar[] {
+  const { better, title, target, aim } = row;
+  const { ratio } = verdictOf(result, row);
   if (ratio === undefined || target === undefined || aim === undefined) return [];
   const times = (value: number) => (better === 'more' ? value : 1 / value);
-  return [{ label: title, times: times(ratio), target: times(target), aim: times(aim) }];
+  const label = `${title}, ${nodeOf(result)}`;
+  return [{ label, times: times(ratio), target: times(target), aim: times(aim) }];
 }
 
-function compareCharts(result: CompareResult): Chart[] {
+function compareCharts(results: readonly CompareResult[]): Chart[] {
   return RIVALS.flatMap((rival) => {
-    const bars = result.rows
-      .filter((row) => row.rival === rival)
-      .flatMap((row) => barsOf(row, verdictOf(result, row).ratio));
+    const bars = results.flatMap((result) =>
+      result.rows.filter((row) => row.rival === rival).flatMap((row) => barsOf(result, row)),
+    );
     if (bars.length === 0) return [];
-    const title = `How many times better than ${result.systems[rival]}`;
+    const title = `How many times better than ${results.at(-1)?.systems[rival]}`;
     return [{ name: `against-${rival}`, alt: title, svg: drawRatios(title, bars) }];
   });
 }
@@ -120,12 +123,13 @@ export function insertCharts(page: string, content: string): string {
 
 /** Draws the newest whole results into the page on performance. */
 export function report(): void {
-  const { compare, compared, series } = readResults(RESULTS_DIRECTORY);
-  if (compare === undefined && series.length === 0) {
+  const { wholes, compared, series } = readResults(RESULTS_DIRECTORY);
+  const [first] = wholes;
+  if (first === undefined && series.length === 0) {
     throw new Error('there is no whole result yet: `npm run bench -- compare` makes one');
   }
   const charts = [
-    ...(compare === undefined ? [] : compareCharts(compare)),
+    ...compareCharts(wholes),
     ...smallCharts(series),
     ...loadCharts(series),
     ...spreadChart(series),
@@ -137,9 +141,9 @@ export function report(): void {
     writeFileSync(join(DOCS, CHARTS, `${name}.svg`), svg);
     return [`![${alt}](${CHARTS}/${name}.svg)`, ''];
   });
-  if (compare !== undefined) {
-    // Rows that were measured by themselves since, as on another version of Node, follow it.
-    const shown = compared.slice(compared.indexOf(compare));
+  if (first !== undefined) {
+    // Rows that were measured by themselves since are among them.
+    const shown = compared.slice(compared.indexOf(first));
     content.push(...RIVALS.flatMap((rival) => shown.flatMap((one) => tableAgainst(one, rival))));
   }
   content.push(...tableOfLimits(compared));

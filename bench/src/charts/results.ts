@@ -9,6 +9,11 @@ export function productOf(system: string): string {
   return system.split(/,| \d/)[0] ?? system;
 }
 
+/** The major version that was measured on, such as `Node 24`. */
+export function nodeOf({ machine }: CompareResult): string {
+  return `Node ${/\d+/.exec(machine.node)?.[0] ?? ''}`;
+}
+
 /** How much of the comparison was measured: systems under their loads. */
 function extentOf({ turns }: CompareResult): number {
   const measured = turns.filter(({ figures }) => figures !== undefined);
@@ -24,7 +29,8 @@ function withRowsOfToday(result: CompareResult): CompareResult {
 
 /** The newest results of each kind, whole ones where there are any. */
 export interface Results {
-  readonly compare: CompareResult | undefined;
+  /** Of each major version of Node the newest of the most extensive comparisons, oldest first. */
+  readonly wholes: readonly CompareResult[];
   /** All whole comparisons, the newest last: one may have what another lacks. */
   readonly compared: readonly CompareResult[];
   readonly series: readonly SeriesResult[];
@@ -44,15 +50,18 @@ export function newestOf(results: readonly (CompareResult | SeriesResult)[]): Re
     .filter(isToShow)
     .sort((a, b) => a.machine.date.localeCompare(b.machine.date));
   const compared = whole.filter((one): one is CompareResult => 'turns' in one).map(withRowsOfToday);
-  const most = Math.max(...compared.map(extentOf));
-  const compare = compared.filter((one) => extentOf(one) === most).at(-1);
+  const wholes = compared.filter((one) => {
+    const alike = compared.filter((other) => nodeOf(other) === nodeOf(one));
+    const most = Math.max(...alike.map(extentOf));
+    return one === alike.findLast((other) => extentOf(other) === most);
+  });
   const series = new Map(
     whole
       .filter((one): one is SeriesResult => 'points' in one && one.points.length > 0)
       .sort((a, b) => Number(a.isComplete) - Number(b.isComplete))
       .map((one) => [`${one.series} ${productOf(one.system)}`, one]),
   );
-  return { compare, compared, series: [...series.values()] };
+  return { wholes, compared, series: [...series.values()] };
 }
 
 export function readResults(directory: string): Results {
