@@ -278,7 +278,7 @@ export interface TransportLimits {
 }
 
 export interface ServerOptions {
-  /** Connections at a time; others are closed at once. Default: any number. */
+  /** Connections at a time, in each thread; others are closed at once. Default: any number. */
   readonly connectionsMax?: number;
   /**
    * Bytes that messages may take together, in memory, before they are there as a whole and taken.

@@ -105,16 +105,17 @@ describe('connections that are handed over', { skip: !WAYS.handOver && 'not on t
     assert.deepEqual(left, [9, 6, 3, 0]);
   });
 
-  it('count against one limit, until they or their threads end', async () => {
+  it('count against the limit of each thread, until they or their threads end', async () => {
     await using served = await serve('handOver', { connectionsMax: 2 });
-    const sessions = [1, 2].map(() => connect(`http://${HOST}:${served.port}`));
+    const sessions = [...THREADS, ...THREADS].map(() => connect(`http://${HOST}:${served.port}`));
     for (const session of sessions) session.on('error', () => undefined);
     await Promise.all(sessions.map((session) => once(session, 'remoteSettings')));
-    const third = served.channel();
-    assert.equal((await call(third, UNARY, bytes('x'))).status.code, StatusCode.UNAVAILABLE);
-    assert.match(served.warnings.join(), /refused: there are 2 connections already/);
+    const refused = connectSocket(served.port, HOST).resume();
+    await once(refused, 'close');
+    assert.equal(refused.bytesRead, 0);
+    assert.match(served.warnings.join(), /refused: each thread has 2 connections already/);
     sessions[0]?.destroy();
-    await callUntilServed(third);
+    await callUntilServed(served.channel());
     await Promise.all(THREADS.map(served.kill));
     await echoing(served.channel());
   });

@@ -65,11 +65,11 @@ export class Acceptor {
   /** Returns why it was not. */
   #handOver(socket: Socket, address: string): string | undefined {
     const listeners = [...this.#listeners].filter(({ isAlive }) => isAlive);
-    const count = listeners.reduce((sum, { connections }) => sum + connections.count, 0);
+    if (listeners.length === 0) return 'no event-loop thread runs';
     const { connectionsMax = Number.POSITIVE_INFINITY } = this.#options;
-    if (count >= connectionsMax) return `there are ${connectionsMax} connections already`;
-    const listener = leastConnected(listeners);
-    if (listener === undefined) return 'no event-loop thread runs';
+    const withRoom = listeners.filter(({ connections }) => connections.count < connectionsMax);
+    const listener = leastConnected(withRoom);
+    if (listener === undefined) return `each thread has ${connectionsMax} connections already`;
     try {
       listener.adopt(socket, address);
       return undefined;
