@@ -53,7 +53,7 @@ export const GRPC_KEYS = defineKeys('grpc', {
   ),
   'raft.grpc.server.worker-group.size': int(
     '0',
-    'Event-loop threads that serve accepted connections; before Node.js 22.12 one a port.',
+    'Event-loop threads that serve accepted connections; outside of Linux it may be one a port.',
     GROUP,
   ),
   'raft.grpc.server.async.request.thread.pool.cached': bool(

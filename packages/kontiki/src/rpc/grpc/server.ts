@@ -8,7 +8,7 @@ import {
   type ServerHttp2Session,
   type ServerHttp2Stream,
 } from 'node:http2';
-import type { AddressInfo, Socket } from 'node:net';
+import type { AddressInfo, Server, Socket } from 'node:net';
 import { InvalidArgumentError, messageOf } from '../../common/errors.js';
 import type { Logger } from '../../common/logger.js';
 import type { Runtime } from '../../common/runtime.js';
@@ -71,22 +71,31 @@ export class GrpcServer implements RpcServer {
     return this.#address;
   }
 
+  /** Of the socket that it listens with; undefined before, and on Windows. */
+  get descriptor(): number | undefined {
+    const { fd = -1 } = (this.#server as { _handle?: { fd?: number } | null })._handle ?? {};
+    return fd < 0 ? undefined : fd;
+  }
+
   addService(service: ServiceDefinition): void {
     this.#methods.add(service);
   }
 
   /**
    * `shared`: other threads of this process listen on the same port, which not every system and
-   * version of Node can do.
+   * version of Node can do. `socket`: one that listens there already, and is this server's now.
    */
-  async listen(where: { port?: number; shared?: boolean } = {}): Promise<void> {
+  async listen(where: { port?: number; shared?: boolean; socket?: Server } = {}): Promise<void> {
     const { host } = this.#options;
     const port = where.port ?? this.#options.port;
-    const address = { port, reusePort: where.shared ?? false };
+    const address = {
+      ...{ port, reusePort: where.shared ?? false },
+      ...(host === undefined ? {} : { host }),
+    };
     this.#opening = new Promise<void>((resolve, reject) => {
       const onError = (error: Error) => reject(new ListenError(host, port, error));
       this.#server.once('error', onError);
-      this.#server.listen({ ...address, ...(host === undefined ? {} : { host }) }, () => {
+      this.#server.listen(where.socket ?? address, () => {
         this.#server.off('error', onError);
         this.#server.on('error', (error: Error) => {
           this.#logger.log('error', 'listener failed', { error });

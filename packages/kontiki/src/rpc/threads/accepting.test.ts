@@ -1,15 +1,19 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { existsSync, readdirSync, readlinkSync } from 'node:fs';
 import { connect } from 'node:http2';
 import { connect as connectSocket } from 'node:net';
 import { describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Worker } from 'node:worker_threads';
 import { bytes, call, ECHO, open, TEST_LIMITS } from '../conformance/harness.test-support.js';
 import { GrpcTransport } from '../grpc/transport.js';
 import { ListenError } from '../listen-error.js';
 import { type RpcChannel, type ServerOptions, StatusCode } from '../transport.js';
-import { type Accepting, canHandOver, canSharePorts } from './accepting.js';
+import { type Accepting, canHandOver, canSharePorts, canShareSockets } from './accepting.js';
+import { createWorker, ThreadLink } from './thread-link.js';
 import { mortalTransport } from './threads.test-support.js';
+import { ThreadedTransport } from './transport.js';
 
 const HOST = '127.0.0.1';
 const UNARY = '/test.Echo/unary';
@@ -17,9 +21,28 @@ const THREADS = ['rpc-server-0', 'rpc-server-1', 'rpc-server-2', 'rpc-server-3']
 const PLAIN = { tls: undefined, limits: TEST_LIMITS };
 const WAYS: Readonly<Record<Accepting, boolean>> = {
   oneThread: true,
+  sharedSocket: canShareSockets(),
   sharedPort: canSharePorts(),
   handOver: canHandOver(),
 };
+
+const DESCRIPTORS = '/proc/self/fd';
+const HAS_PROC = existsSync(DESCRIPTORS);
+
+/** What each descriptor of this process stands for. */
+function openFiles(): string[] {
+  return readdirSync(DESCRIPTORS).flatMap((descriptor) => {
+    try {
+      return [readlinkSync(`${DESCRIPTORS}/${descriptor}`)];
+    } catch {
+      return []; // closed meanwhile
+    }
+  });
+}
+
+function descriptorsOf(file: string): number {
+  return openFiles().filter((other) => other === file).length;
+}
 
 async function serve(accepting: Accepting, options: Partial<ServerOptions> = {}) {
   const warnings: string[] = [];
@@ -92,6 +115,51 @@ for (const [accepting, isPossible] of Object.entries(WAYS) as [Accepting, boolea
   });
 }
 
+describe('threads that share a socket', { skip: !WAYS.sharedSocket && 'not here' }, () => {
+  for (const survivor of THREADS) {
+    it(`have ${survivor} serve on when the others die, without a pause`, async () => {
+      await using served = await serve('sharedSocket');
+      await Promise.all(THREADS.filter((thread) => thread !== survivor).map(served.kill));
+      // Threads that have just started are not replaced for a second, and nothing is tried twice.
+      const channel = served.channel();
+      assert.equal((await call(channel, UNARY, bytes('x'))).status.code, StatusCode.OK);
+    });
+  }
+
+  it('close their own descriptor only, and copy it anew', { skip: !HAS_PROC }, async () => {
+    await using served = await serve('sharedSocket');
+    const socket = openFiles().find(
+      (file) => file.startsWith('socket:') && descriptorsOf(file) === THREADS.length,
+    );
+    assert.ok(socket !== undefined);
+    await served.kill('rpc-server-0');
+    assert.equal(descriptorsOf(socket), THREADS.length - 1);
+    while (descriptorsOf(socket) < THREADS.length) await sleep(10);
+    await served.server.close(0);
+    assert.equal(descriptorsOf(socket), 0);
+  });
+
+  it('are one less when one cannot get it, and say so', async () => {
+    const warnings: string[] = [];
+    const transport = new ThreadedTransport({
+      ...{ clientThreads: 0, serverThreads: 2, accepting: 'sharedSocket' },
+      logger: { isEnabled: () => true, log: (_level, message) => void warnings.push(message) },
+      createThread: (name, data) =>
+        name === 'rpc-server-0' ? createWorker(name, data) : new Worker('', { eval: true }),
+    });
+    const server = transport.createServer({ host: HOST, port: 0, ...PLAIN });
+    server.addService(ECHO);
+    await server.listen();
+    const channel = transport.createChannel(`${HOST}:${server.address.port}`, PLAIN);
+    const { status } = await call(channel, UNARY, bytes('x'));
+    channel.close(0);
+    await server.close(0);
+    await transport.close();
+    assert.equal(status.code, StatusCode.OK);
+    assert.match(warnings.join(), /one thread less serves port/);
+  });
+});
+
 describe('connections that are handed over', { skip: !WAYS.handOver && 'not on this Node' }, () => {
   it('load the threads evenly with streams', async () => {
     await using served = await serve('handOver');
@@ -117,6 +185,17 @@ describe('connections that are handed over', { skip: !WAYS.handOver && 'not on t
     sessions[0]?.destroy();
     await callUntilServed(served.channel());
     await Promise.all(THREADS.map(served.kill));
+    await echoing(served.channel());
+  });
+
+  it('are refused when no thread can take them, and the next ones are served', async (t) => {
+    await using served = await serve('handOver');
+    const failing = t.mock.method(ThreadLink.prototype, 'handOver', () => {
+      throw new Error('EMFILE');
+    });
+    await once(connectSocket(served.port, HOST).resume(), 'close');
+    assert.match(served.warnings.join(), /no event-loop thread could take it: EMFILE/);
+    failing.mock.restore();
     await echoing(served.channel());
   });
 

@@ -3,14 +3,21 @@ import { ListenError } from '../listen-error.js';
 
 /**
  * How connections come to the threads of a server: one thread listens and serves them all; or all
- * listen, and the system spreads them by chance; or an `Acceptor` spreads them evenly.
+ * listen with one socket, and the first to wake up gets a connection; or each with its own, and the
+ * system spreads them by chance; or an `Acceptor` spreads them evenly.
  */
-export type Accepting = 'oneThread' | 'sharedPort' | 'handOver';
+export type Accepting = 'oneThread' | 'sharedSocket' | 'sharedPort' | 'handOver';
 
 /** The best way that this Node has, for several threads. */
 export function bestAccepting(): Accepting {
   if (canHandOver()) return 'handOver';
-  return canSharePorts() ? 'sharedPort' : 'oneThread';
+  if (canSharePorts()) return 'sharedPort';
+  return canShareSockets() ? 'sharedSocket' : 'oneThread';
+}
+
+/** Whether a listening socket can be copied while it serves; other systems are not relied on. */
+export function canShareSockets(): boolean {
+  return process.platform === 'linux';
 }
 
 /** Whether a socket can be posted to another thread, as on Node 24.24. Windows is not relied on. */
@@ -25,8 +32,7 @@ const PLATFORMS: readonly string[] = ['linux', 'freebsd', 'sunos', 'aix'];
 
 /**
  * Whether threads can listen on one port, each with a socket of its own (`reusePort`): from Node
- * 22.12 on, and not in 23.0. Before, they could only share one descriptor, which each of them would
- * close: the second time it may be another file's.
+ * 22.12 on, and not in 23.0.
  */
 export function canSharePorts(
   version: string = process.versions.node,

@@ -91,6 +91,16 @@ export interface ListenOptions {
   readonly port: number;
   /** With `handOver` the thread takes no port, and only tells that it is ready. */
   readonly accepting: Accepting;
+  /** With `sharedSocket`: of the socket that another thread has for the port, if one has. */
+  readonly descriptor: number | undefined;
+}
+
+/** Where a thread listens. */
+export interface Listening {
+  readonly host: string;
+  readonly port: number;
+  /** Its own, which it alone may close. */
+  readonly descriptor: number | undefined;
 }
 
 type To = typeof ToThread;
@@ -136,7 +146,7 @@ export type FromThreadRecord =
   | readonly [op: From['SLABS_LOST'], slabs: readonly number[]]
   | readonly [op: From['CHANNEL_STATE'], channel: number, state: ChannelState]
   | readonly [op: From['CHANNEL_CLOSED'], channel: number]
-  | readonly [op: From['LISTENING'], server: number, host: string, port: number]
+  | readonly [op: From['LISTENING'], server: number, listening: Listening]
   | readonly [op: From['LISTEN_FAILED'], server: number, error: PackedError]
   | readonly [op: From['SERVER_CLOSED'], server: number]
   | readonly [op: From['INPUT_READ']]

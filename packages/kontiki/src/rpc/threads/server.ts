@@ -32,6 +32,8 @@ export class ThreadServer implements RpcServer {
   readonly #listeners = new Set<ThreadListener>();
   /** Pauses before another thread listens. */
   readonly #replacements = new Set<Timer>();
+  /** One after the other: the first takes the port, and the next ones may share its socket. */
+  #replacing: Promise<void> = Promise.resolve();
   #acceptor: Acceptor | undefined;
   #options: ServerOptions;
   #address: { readonly host: string; readonly port: number } | undefined;
@@ -73,12 +75,22 @@ export class ThreadServer implements RpcServer {
   async #open(): Promise<void> {
     const { host, port } = this.#options;
     if (this.#accepting === 'handOver') return this.#openAcceptor();
-    const shared = this.#accepting === 'sharedPort';
-    if (shared && port > 0) await assertPortIsFree(host, port);
-    const first = shared ? this.#group.at(0) : this.#group.leastLoaded();
+    if (this.#accepting === 'sharedPort' && port > 0) await assertPortIsFree(host, port);
+    const isAlone = this.#accepting === 'oneThread';
+    const first = isAlone ? this.#group.leastLoaded() : this.#group.at(0);
     this.#address = await this.#listenIn(first, port);
-    for (let place = 1; shared && place < this.#group.size; place++) {
-      await this.#listenIn(this.#group.at(place), this.#address.port);
+    for (let place = 1; !isAlone && place < this.#group.size; place++) {
+      await this.#listenBeside(this.#group.at(place), this.#address.port);
+    }
+  }
+
+  /** To copy a socket takes a process, which may be forbidden: the first thread serves without. */
+  async #listenBeside(link: ThreadLink, port: number): Promise<void> {
+    try {
+      await this.#listenIn(link, port);
+    } catch (error) {
+      if (this.#accepting !== 'sharedSocket') throw error;
+      this.#logger.log('warn', `one thread less serves port ${port}`, { error });
     }
   }
 
@@ -134,7 +146,10 @@ export class ThreadServer implements RpcServer {
     this.#listeners.add(listener);
     for (const service of this.#services) addMethods(listener, service);
     try {
-      return await listener.listen({ port, accepting: this.#accepting });
+      const descriptor = [...this.#listeners]
+        .map((other) => other.descriptor)
+        .find((known) => known !== undefined);
+      return await listener.listen({ port, accepting: this.#accepting, descriptor });
     } catch (error) {
       await listener.close(0);
       this.#listeners.delete(listener);
@@ -171,14 +186,21 @@ export class ThreadServer implements RpcServer {
   #replace(port: number, pauseMs: number): void {
     const timer = this.#runtime.timers.schedule(pauseMs, () => {
       this.#replacements.delete(timer);
-      if (this.#closing !== undefined || this.#group.isClosed) return;
-      const link = this.#group.leastLoaded();
-      this.#listenIn(link, port).catch((error: unknown) => {
-        this.#logger.log('error', `cannot listen on port ${port} again`, { error });
-        this.#replace(port, Math.min(2 * pauseMs, LONGEST_PAUSE_MS));
-      });
+      this.#replacing = this.#replacing.then(() => this.#listenAgain(port, pauseMs));
     });
     this.#replacements.add(timer);
+  }
+
+  async #listenAgain(port: number, pauseMs: number): Promise<void> {
+    const isOver = () => this.#closing !== undefined || this.#group.isClosed;
+    if (isOver()) return;
+    try {
+      await this.#listenIn(this.#group.leastLoaded(), port);
+    } catch (error) {
+      if (isOver()) return;
+      this.#logger.log('error', `cannot listen on port ${port} again`, { error });
+      this.#replace(port, Math.min(2 * pauseMs, LONGEST_PAUSE_MS));
+    }
   }
 }
 

@@ -3,7 +3,13 @@ import type { ConnectionError } from '../grpc/errors.js';
 import type { ServerOptions, TlsOptions } from '../transport.js';
 import { ConnectionTally } from './connection-tally.js';
 import { unpackError } from './packed-errors.js';
-import { FromThread, type FromThreadRecord, type ListenOptions, ToThread } from './protocol.js';
+import {
+  FromThread,
+  type FromThreadRecord,
+  type Listening,
+  type ListenOptions,
+  ToThread,
+} from './protocol.js';
 import type { ThreadEnd, ThreadLink } from './thread-link.js';
 
 export interface ListenerEvents {
@@ -28,7 +34,7 @@ export class ThreadListener implements ThreadEnd {
   readonly #id: number;
   readonly #events: ListenerEvents;
   #bound: { resolve(bound: Bound): void; reject(error: Error): void } | undefined;
-  #isBound = false;
+  #listening: Listening | undefined;
   readonly #closed: Promise<void>;
   #tellClosed: () => void = () => undefined;
 
@@ -44,6 +50,11 @@ export class ThreadListener implements ThreadEnd {
 
   get isAlive(): boolean {
     return !this.#link.isGone;
+  }
+
+  /** That of its socket, as long as it listens with one. */
+  get descriptor(): number | undefined {
+    return this.isAlive ? this.#listening?.descriptor : undefined;
   }
 
   /** `areCalls`: of one message that is used when the client has half-closed. */
@@ -83,8 +94,8 @@ export class ThreadListener implements ThreadEnd {
         this.connections.remove(record[2]);
         break;
       case FromThread.LISTENING:
-        this.#isBound = true;
-        this.#bound?.resolve({ host: record[2], port: record[3] });
+        this.#listening = record[2];
+        this.#bound?.resolve({ host: record[2].host, port: record[2].port });
         break;
       case FromThread.LISTEN_FAILED:
         this.#bound?.reject(unpackError(record[2]));
@@ -100,7 +111,7 @@ export class ThreadListener implements ThreadEnd {
 
   onThreadLost(error: ConnectionError): void {
     this.#tellClosed();
-    if (this.#isBound) this.#events.onLost(error);
+    if (this.#listening !== undefined) this.#events.onLost(error);
     else this.#bound?.reject(error);
   }
 }

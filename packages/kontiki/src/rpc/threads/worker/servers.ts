@@ -13,11 +13,14 @@ import {
   ToThread,
   type ToThreadRecord,
 } from '../protocol.js';
+import { copyListeningSocket } from './socket-copy.js';
 import type { SocketStreams } from './socket-streams.js';
 
 interface Server {
   readonly grpc: GrpcServer;
   readonly limits: TransportLimits;
+  /** Never rejects. */
+  opening?: Promise<void>;
 }
 
 /** The servers of the thread. */
@@ -44,9 +47,11 @@ export class ThreadServers {
       case ToThread.METHODS:
         this.#addMethods(record[1], record[2], record[3]);
         break;
-      case ToThread.LISTEN:
-        void this.#listen(record[1], record[2]);
+      case ToThread.LISTEN: {
+        const server = this.#servers.get(record[1]);
+        if (server !== undefined) server.opening = this.#listen(record[1], server.grpc, record[2]);
         break;
+      }
       case ToThread.ADOPT:
         this.#adopt(record[1], record[2], record[3]);
         break;
@@ -96,17 +101,17 @@ export class ThreadServers {
     else server.grpc.adopt(socket);
   }
 
-  async #listen(id: number, { port, accepting }: ListenOptions): Promise<void> {
-    const server = this.#servers.get(id);
-    if (server === undefined) return;
+  async #listen(id: number, grpc: GrpcServer, options: ListenOptions): Promise<void> {
+    const { port, accepting, descriptor } = options;
     if (accepting === 'handOver') {
-      this.#outbox.add([FromThread.LISTENING, id, '', port]);
+      this.#outbox.add([FromThread.LISTENING, id, { host: '', port, descriptor: undefined }]);
       return;
     }
     try {
-      await server.grpc.listen({ port, shared: accepting === 'sharedPort' });
-      const { address } = server.grpc;
-      this.#outbox.add([FromThread.LISTENING, id, address.host, address.port]);
+      if (descriptor === undefined) await grpc.listen({ port, shared: accepting === 'sharedPort' });
+      else await copyListeningSocket(descriptor, port, (socket) => grpc.listen({ port, socket }));
+      const own = accepting === 'sharedSocket' ? grpc.descriptor : undefined;
+      this.#outbox.add([FromThread.LISTENING, id, { ...grpc.address, descriptor: own }]);
     } catch (error) {
       // The main thread words the failure; it needs what the system said.
       const { cause } = toError(error);
@@ -115,7 +120,9 @@ export class ThreadServers {
   }
 
   async #close(id: number, graceMs: number): Promise<void> {
-    await this.#servers.get(id)?.grpc.close(graceMs);
+    const server = this.#servers.get(id);
+    await server?.opening; // a socket that is being copied would listen afterwards
+    await server?.grpc.close(graceMs);
     if (this.#servers.delete(id)) this.#outbox.add([FromThread.SERVER_CLOSED, id]);
   }
 }
