@@ -1,12 +1,13 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { AWAKE_TEXT } from '../compare/awake.js';
 import { figure } from '../compare/figure.js';
 import { busyText } from '../compare/quiet.js';
 import { type CompareResult, floorsText, RESULTS_DIRECTORY, verdictOf } from '../compare/result.js';
 import type { Row } from '../compare/rows.js';
 import type { SystemName } from '../compare/system.js';
-import { type Baseline, MICRO_BASELINE } from '../micro/baseline.js';
+import { readBaselines } from '../micro/baseline.js';
 import type { SeriesResult } from '../series/run.js';
 import type { Chart } from './chart.js';
 import { smallCharts, soakCharts } from './curves.js';
@@ -70,8 +71,10 @@ const COLUMNS: readonly (readonly [figure: string, title: string])[] = [
 ];
 
 /** What a table is of, and what the machine could do when it was measured. */
-function headline({ series, system, machine, floors, loadBefore = 0, isComplete }: SeriesResult) {
+function headline(result: SeriesResult): string {
+  const { series, system, machine, floors, loadBefore = 0, isAwake, isComplete } = result;
   const parts = [`\`${series}\`, ${system}, ${machine.date.slice(0, 10)}, ${machine.processors}`];
+  if (isAwake === true) parts.push(AWAKE_TEXT);
   if (!isComplete) parts.push('a part, since it was broken off');
   if (floors !== undefined) parts.push(floorsText(floors));
   const busy = busyText(loadBefore);
@@ -104,12 +107,18 @@ function seriesTable(result: SeriesResult): string[] {
 
 /** Parts of the path of a write, as shares of what the machine does without them. */
 function microTable(): string[] {
-  const shares: Baseline = JSON.parse(readFileSync(MICRO_BASELINE, 'utf8'));
+  const baselines = Object.entries(readBaselines());
+  const names = [...new Set(baselines.flatMap(([, shares]) => Object.keys(shares)))];
   return [
     '',
     'Parts of the path of a write, as shares of their floors (see `npm run bench -- micro`):',
     '',
-    ...Object.entries(shares).map(([name, share]) => `- ${name}: ${figure(share)}`),
+    `| | ${names.join(' | ')} |`,
+    `|---|${'---|'.repeat(names.length)}`,
+    ...baselines.map(([kind, shares]) => {
+      const cells = names.map((name) => (name in shares ? figure(shares[name] ?? 0) : ''));
+      return `| ${kind} | ${cells.join(' | ')} |`;
+    }),
   ];
 }
 

@@ -1,3 +1,4 @@
+import { AWAKE_TEXT } from '../compare/awake.js';
 import { figure } from '../compare/figure.js';
 import type { Summary } from '../compare/judge.js';
 import { type CompareResult, limitOf, verdictOf } from '../compare/result.js';
@@ -18,7 +19,7 @@ export function tableAgainst(result: CompareResult, rival: SystemName): string[]
   return [
     '',
     `Against ${systems[rival]}, on ${machine.date.slice(0, 10)} with Node ${machine.node} on ` +
-      `${machine.processors}:`,
+      `${machine.processors}${result.isAwake === true ? `, ${AWAKE_TEXT}` : ''}:`,
     '',
     '| | Kontiki | rival | ratio | at least or at most, aim | measured with |',
     '|---|---|---|---|---|---|',

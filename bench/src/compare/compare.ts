@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { machineLine } from '../machine.js';
+import { keepAwake } from './awake.js';
 import { buildRivals } from './build.js';
 import { requireDisk } from './disk.js';
 import { type CompareOptions, parseCompareOptions } from './options.js';
@@ -130,9 +131,12 @@ export async function compare(args: readonly string[]): Promise<boolean> {
   const startMs = performance.now();
   const load = await untilQuiet(options.scale); // building is work, too
   const missing = buildRivals([...new Set(options.rows.map(({ rival }) => rival))]);
+  step(`on ${pinProcessors()}`);
+  using awake = keepAwake();
   const begun: CompareResult = {
     machine: machineLine(),
     loadBefore: load,
+    isAwake: awake.pids.length > 0,
     scale: options.scale,
     rows: options.rows,
     limits: options.limits,
@@ -144,7 +148,6 @@ export async function compare(args: readonly string[]): Promise<boolean> {
   };
   const result = options.resume ? resumed(begun) : begun;
   const needs = [...options.rows, ...options.limits];
-  step(`on ${pinProcessors()}`);
   const turns = planTurns(SCENARIOS, needs, options.turns, (name) => !missing.has(name));
   await takeAll(withoutMeasured(turns, result.turns), { ...options, disk }, result, startMs);
   return printResult(result);

@@ -23,8 +23,7 @@ const ROW_NAMES = new Set([...ROWS, ...LIMITS].map(({ name }) => name));
 
 export const COMPARE_HELP = `
   compare          Kontiki beside Ratis (Java), hashicorp/raft and etcd (Go), row by row
-  --only ROW       only this row, repeatable: ${[...ROW_NAMES].join(', ')};
-                   threads is left out otherwise before Node 22.12, which spreads no connections
+  --only ROW       only this row, repeatable: ${[...ROW_NAMES].join(', ')}
   --quick          a fifth of the time and of the warm-up
   --turns N        how often each system is measured (2)
   --minutes N      begin nothing that would last longer (38)
@@ -32,12 +31,6 @@ export const COMPARE_HELP = `
   --disk DIR       where data is synced to a disk
   --memory DIR     a file system in memory
 `;
-
-/** Whether several threads can serve one port; else the one that does is the hottest anyway. */
-export function canSpread(version = process.versions.node): boolean {
-  const [major = 0, minor = 0] = version.split('.').map(Number);
-  return major > 22 || (major === 22 && minor >= 12);
-}
 
 /** Throws on an option that is unknown or out of range. */
 export function parseCompareOptions(args: readonly string[]): CompareOptions {
@@ -57,7 +50,7 @@ export function parseCompareOptions(args: readonly string[]): CompareOptions {
     if (!ROW_NAMES.has(name)) throw new Error(`--only ${name}: no such row`);
   }
   const isWanted = ({ name }: { readonly name: string }) =>
-    values.only.length === 0 ? name !== 'threads' || canSpread() : values.only.includes(name);
+    values.only.length === 0 || values.only.includes(name);
   return {
     rows: ROWS.filter(isWanted),
     limits: LIMITS.filter(isWanted),

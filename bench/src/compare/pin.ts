@@ -13,7 +13,7 @@ export function processorsIn(list: string): number[] {
 }
 
 /** Those that this process may use; none where the system does not tell. */
-function allowedProcessors(): number[] {
+export function allowedProcessors(): number[] {
   try {
     const status = readFileSync('/proc/self/status', 'latin1');
     const list = /^Cpus_allowed_list:\s*(\S+)$/m.exec(status)?.[1];

@@ -2,6 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { MachineLine } from '../machine.js';
+import { AWAKE_TEXT } from './awake.js';
 import { figure } from './figure.js';
 import { judge, median, type Summary, type Verdict } from './judge.js';
 import { busyText } from './quiet.js';
@@ -28,6 +29,8 @@ export interface CompareResult {
   readonly machine: MachineLine;
   /** Processors that were at work when it began. */
   readonly loadBefore: number;
+  /** See `keepAwake`; absent in old results, which were measured without. */
+  readonly isAwake?: boolean;
   readonly scale: number;
   readonly rows: readonly Row[];
   readonly limits: readonly Limit[];
@@ -200,6 +203,7 @@ export function printResult(result: CompareResult): boolean {
   console.log(`\n${machine.processors}, ${machine.memoryGibibytes} GiB, Node ${machine.node}`);
   const floors = floorsOf(result.turns);
   if (floors !== undefined) console.log(floorsText(floors));
+  if (result.isAwake === true) console.log(AWAKE_TEXT);
   if (busy !== undefined) console.log(busy);
   for (const rival of ['ratis', 'hashicorp', 'etcd'] as const) {
     for (const line of linesAgainst(result, rival)) console.log(line);

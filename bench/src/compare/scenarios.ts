@@ -222,12 +222,6 @@ const memory: Scenario = {
 const IDLE_SETTLE_SECONDS = 10;
 const IDLE_SECONDS = 15;
 
-/** With a hundred first elections within a second, Ratis is not ready for minutes. */
-const SPREAD_FIRST_ELECTIONS = {
-  'raft.server.rpc.first-election.timeout.min': '5s',
-  'raft.server.rpc.first-election.timeout.max': '30s',
-};
-
 const idle: Scenario = {
   name: 'idle',
   conditions: 'mutual TLS, disk, 100 groups, time-outs of 5 to 6 s',
@@ -238,7 +232,6 @@ const idle: Scenario = {
     await using cluster = await ComparedCluster.start(system, {
       tls: true,
       groups: 100,
-      properties: system.name === 'ratis' ? SPREAD_FIRST_ELECTIONS : {},
       parentDirectory: disk,
     });
     // The client has all groups led by one server, and is not needed any more.

@@ -138,6 +138,15 @@ function java({ setup }: Layout, heapMegabytes: number, program: string, line: s
 /** Ratis keeps large values in the state machine's memory until followers have them. */
 const RATIS_PROPERTIES = { 'raft.server.log.statemachine.data.caching.enabled': 'true' };
 
+/** With a hundred first elections within a second, Ratis is not ready for minutes. */
+function ratisFirstElections({ groupUuids }: Layout): Record<string, string> {
+  if (groupUuids.length < 100) return {};
+  return {
+    'raft.server.rpc.first-election.timeout.min': '5s',
+    'raft.server.rpc.first-election.timeout.max': '30s',
+  };
+}
+
 const ratis: System = {
   name: 'ratis',
   title: 'Apache Ratis 3.2.2 (Java)',
@@ -152,7 +161,8 @@ const ratis: System = {
       commandLine('serve', {
         ...clientArguments(layout, ratisPeers(layout)),
         ...{ id, storage: join(layout.directory, id), ...tlsArguments(layout, id) },
-        ...{ ...SERVER_PROPERTIES, ...RATIS_PROPERTIES, ...layout.setup.properties },
+        ...{ ...SERVER_PROPERTIES, ...RATIS_PROPERTIES, ...ratisFirstElections(layout) },
+        ...layout.setup.properties,
       }),
     ),
   client: (layout) =>

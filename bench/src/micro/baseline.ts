@@ -1,11 +1,30 @@
+import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import type { MachineLine } from '../machine.js';
 import { type MicroMeasurement, shareOfFloor } from './measurement.js';
 
-/** Where `micro --write` keeps them. */
-export const MICRO_BASELINE = fileURLToPath(new URL('../../micro-baseline.json', import.meta.url));
+const BASELINES = fileURLToPath(new URL('../../micro-baseline.json', import.meta.url));
 
 /** Shares of the floors by name, as they were when somebody wrote them down. */
 export type Baseline = Readonly<Record<string, number>>;
+
+/**
+ * What a baseline holds for. A share is two speeds, such as a processor's and a disk's, or a
+ * compiler's and the memory's: on another machine, or another Node, it is another one.
+ */
+export function kindOf({ processors, node }: Pick<MachineLine, 'processors' | 'node'>): string {
+  return `${processors}, Node ${/\d+/.exec(node)?.[0]}`;
+}
+
+/** By `kindOf`. */
+export function readBaselines(path = BASELINES): Readonly<Record<string, Baseline>> {
+  return JSON.parse(readFileSync(path, 'utf8'));
+}
+
+/** Those of other kinds stay. */
+export function writeBaseline(kind: string, baseline: Baseline, path = BASELINES): void {
+  writeFileSync(path, `${JSON.stringify({ ...readBaselines(path), [kind]: baseline }, null, 2)}\n`);
+}
 
 /** Below this part of its baseline something has become slower; what is above may be chance. */
 const REGRESSION = 0.7;

@@ -13,6 +13,14 @@ export function shareOfFloor({ value, floor }: MicroMeasurement): number {
   return value / floor;
 }
 
+/** Of each part the round with the median share: a disturbance hits either it or its floor. */
+export function middleOnes(all: readonly MicroMeasurement[]): MicroMeasurement[] {
+  return [...new Set(all.map(({ name }) => name))].flatMap((part) => {
+    const rounds = all.filter(({ name }) => name === part);
+    return rounds.sort((a, b) => shareOfFloor(a) - shareOfFloor(b))[rounds.length >> 1] ?? [];
+  });
+}
+
 const PIECES = 5;
 
 /**

@@ -1,25 +1,29 @@
-import { readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { parseArgs } from 'node:util';
+import { keepAwake } from '../compare/awake.js';
+import { machineLine } from '../machine.js';
 import { wholeNumber } from '../options.js';
 import {
-  type Baseline,
   baselineOf,
   type Comparison,
   compareWithBaseline,
-  MICRO_BASELINE,
+  kindOf,
+  readBaselines,
+  writeBaseline,
 } from './baseline.js';
 import { measureChecksum } from './checksum.js';
 import { measureCodec } from './codec.js';
 import { measureFraming } from './framing.js';
 import { measureLog } from './log.js';
-import type { MicroMeasurement } from './measurement.js';
+import { type MicroMeasurement, middleOnes } from './measurement.js';
+
+const ROUNDS = 5;
 
 export const MICRO_HELP = `
   micro            codec, framing, log and checksum, each beside its floor and its baseline
-  --milliseconds N time for each figure (1000)
+  --milliseconds N time for each figure in each of five rounds (500)
   --directory DIR  a disk for the log
-  --write          keeps what was measured as the new baseline
+  --write          keeps what was measured as the baseline of this kind of machine and this Node
 `;
 
 /** Measures the parts one by one. False when one has become slower against its floor. */
@@ -32,18 +36,20 @@ export async function micro(args: readonly string[]): Promise<boolean> {
       write: { type: 'boolean', default: false },
     },
   });
-  const durationMs = wholeNumber('--milliseconds', values.milliseconds, 1_000, 10);
-  const measurements: MicroMeasurement[] = [
-    ...measureCodec(durationMs),
-    ...measureChecksum(durationMs),
-    ...(await measureFraming(durationMs)),
-    ...(await measureLog(values.directory, durationMs)),
-  ];
-  if (values.write) {
-    writeFileSync(MICRO_BASELINE, `${JSON.stringify(baselineOf(measurements), null, 2)}\n`);
+  const durationMs = wholeNumber('--milliseconds', values.milliseconds, 500, 10);
+  using _awake = keepAwake();
+  const all: MicroMeasurement[] = [];
+  for (let round = 0; round < ROUNDS; round++) {
+    all.push(...measureCodec(durationMs), ...measureChecksum(durationMs));
+    all.push(...(await measureFraming(durationMs)));
+    all.push(...(await measureLog(values.directory, durationMs)));
   }
-  const baseline = JSON.parse(readFileSync(MICRO_BASELINE, 'utf8')) as Baseline;
-  const comparisons = compareWithBaseline(measurements, baseline);
+  const measurements = middleOnes(all);
+  const kind = kindOf(machineLine());
+  if (values.write) writeBaseline(kind, baselineOf(measurements));
+  const baseline = readBaselines()[kind];
+  if (baseline === undefined) console.log(`there is no baseline of ${kind}: --write keeps one`);
+  const comparisons = compareWithBaseline(measurements, baseline ?? {});
   for (const comparison of comparisons) console.log(lineOf(comparison));
   return comparisons.every(({ isRegression }) => !isRegression);
 }

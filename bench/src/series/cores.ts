@@ -5,13 +5,7 @@ import { type Costs, costsOf, deviation, isTrusted, predict } from './model.js';
 import { inRounds, type MeasureSetting } from './rounds.js';
 import type { Series, SeriesContext } from './series.js';
 import { asFigures } from './small.js';
-import {
-  connectionKeys,
-  processorsLabel,
-  spreadLabel,
-  THREADS_NOTE,
-  workerKeys,
-} from './threads.js';
+import { connectionKeys, processorsLabel, spreadLabel, workerKeys } from './threads.js';
 
 /** Connections to each peer, and threads that own them. */
 const SPREAD = [
@@ -61,7 +55,6 @@ export const CORES: Series = {
   systems: ['kontiki'],
   run: async (context) => {
     const { add, step } = context;
-    if (THREADS_NOTE !== undefined) step(THREADS_NOTE);
     const pairs = SPREAD.map(([connections, threads]) => ({
       label: spreadLabel(connections, threads),
       one: pointOf(connections, threads, 1),

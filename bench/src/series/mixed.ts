@@ -1,5 +1,5 @@
 import { ComparedCluster } from '../compare/cluster.js';
-import type { Phase, PhaseFigures } from '../compare/load-client.js';
+import type { LoadClient, Phase, PhaseFigures } from '../compare/load-client.js';
 import { JAVA_HEAP_MEGABYTES } from '../compare/systems.js';
 import type { Series } from './series.js';
 import { asFigures } from './small.js';
@@ -7,6 +7,18 @@ import { asFigures } from './small.js';
 const GROUPS = 12;
 /** Until Java has compiled what a large value takes, with the compiler that small ones need. */
 const JAVA_WARMUP_SECONDS = 150;
+
+/**
+ * Servers keep the last 96 large values of a group in memory, and a follower that is further behind
+ * never gets the others. One that is still being compiled is much slower, so it is waited for.
+ */
+async function warmUpJava(client: LoadClient, large: Phase, seconds: number): Promise<void> {
+  const endMs = performance.now() + seconds * 1_000;
+  while (performance.now() < endMs) {
+    await client.load({ ...large, leastWarmup: 0, warmupSeconds: 0, seconds: 4 });
+    await client.check();
+  }
+}
 
 /** Without what the servers used: that was for both loads. */
 function withoutServers(figures: PhaseFigures): Record<string, number> {
@@ -44,10 +56,11 @@ export const MIXED: Series = {
     const large: Phase = {
       ...{ kind: 'write', inFlight: 4, sizeBytes: 1_000_000 },
       leastWarmup: Math.round(2_400 * scale),
-      warmupSeconds: system.name === 'ratis' ? JAVA_WARMUP_SECONDS * scale : 1,
+      warmupSeconds: 1,
       seconds: 1,
     };
-    await ofOthers.load(large);
+    if (system.name === 'ratis') await warmUpJava(ofOthers, large, JAVA_WARMUP_SECONDS * scale);
+    else await ofOthers.load(large);
     step('both');
     const times = { warmupSeconds: 2 * scale, seconds: Math.max(3, 20 * scale) };
     const measured = ofOthers.load({ ...large, ...times, leastWarmup: 0 });

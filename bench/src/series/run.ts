@@ -1,6 +1,7 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { parseArgs } from 'node:util';
+import { keepAwake } from '../compare/awake.js';
 import { buildRivals } from '../compare/build.js';
 import { pinProcessors } from '../compare/pin.js';
 import { busyText, untilQuiet } from '../compare/quiet.js';
@@ -45,6 +46,8 @@ export interface SeriesResult {
   readonly points: readonly Point[];
   /** Processors that were at work when it began. */
   readonly loadBefore?: number;
+  /** See `keepAwake`; absent in old results, which were measured without. */
+  readonly isAwake?: boolean;
   /** What the machine could do just before. */
   readonly floors?: RowFloors;
   /** The same just after, when it came to its end. */
@@ -107,12 +110,14 @@ export async function runSeries(series: Series, args: readonly string[]): Promis
   const loadBefore = await untilQuiet(scale);
   const path = resultPath(`${series.name}-${system.name}`, machine, scale);
   console.log(`${series.name}: on ${pinProcessors()}`);
+  using awake = keepAwake();
+  const before = { loadBefore, isAwake: awake.pids.length > 0 };
   const busy = busyText(loadBefore);
   if (busy !== undefined) console.log(`${series.name}: ${busy}`);
   const floors = await measureRowFloors(options.disk);
   console.log(`${series.name}: ${floorsText(floors)}`);
   const save = (end: Pick<SeriesResult, 'isComplete' | 'floorsAfter'>) =>
-    writeFileSync(path, `${JSON.stringify({ ...kept, loadBefore, floors, ...end }, null, 2)}\n`);
+    writeFileSync(path, `${JSON.stringify({ ...kept, ...before, floors, ...end }, null, 2)}\n`);
   await series.run({
     ...options,
     step: (text) => console.log(`${series.name}: ${text}`),

@@ -3,7 +3,7 @@ import type { LoadClient, Phase, PhaseFigures } from '../compare/load-client.js'
 import { slowestKnownPeak } from './peaks.js';
 import { inRounds, type MeasureSetting } from './rounds.js';
 import type { Series, SeriesContext } from './series.js';
-import { THREADS_NOTE, workerKeys } from './threads.js';
+import { workerKeys } from './threads.js';
 
 const IN_FLIGHT = [1, 8, 16, 64, 256, 1_024];
 const OPEN_LOOP_SHARES = [0.25, 0.5, 0.75];
@@ -128,7 +128,6 @@ export const SMALL: Series = {
     add(`mutual TLS, ${GROUPS} groups with 16 in flight each`, asFigures(figures));
     await client.check();
     if (system.name !== 'kontiki') return;
-    if (THREADS_NOTE !== undefined) step(THREADS_NOTE);
     await inRounds(context, THREADS.map(withThreads));
     await inRounds(context, [false, true].map(composed));
   },

@@ -3,7 +3,7 @@ import type { Figures } from '../compare/scenarios.js';
 import { inRounds, type MeasureSetting } from './rounds.js';
 import type { Series, SeriesContext } from './series.js';
 import { asFigures } from './small.js';
-import { connectionKeys, spreadLabel, THREADS_NOTE, workerKeys } from './threads.js';
+import { connectionKeys, spreadLabel, workerKeys } from './threads.js';
 
 const GROUPS = 12;
 const CONNECTIONS = [1, 2, 4];
@@ -66,7 +66,7 @@ export const STORAGE: Series = {
   help: '12 groups with entries of 1 MB: memory and disk, TLS, connections and threads',
   systems: ['kontiki', 'ratis'],
   run: async (context) => {
-    const { system, add, step } = context;
+    const { system, add } = context;
     for (const [label, wanted] of Object.entries(OTHERS)) {
       add(label, await measure(context, label, wanted));
     }
@@ -74,7 +74,6 @@ export const STORAGE: Series = {
       add(IN_MEMORY, await measure(context, IN_MEMORY, { tls: true, onDisk: false }));
       return;
     }
-    if (THREADS_NOTE !== undefined) step(THREADS_NOTE);
     await inRounds(context, SPREAD.map(settingOf));
   },
 };

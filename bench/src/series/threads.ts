@@ -1,21 +1,8 @@
-import { canSpread } from '../compare/options.js';
-
-const SERVER_THREADS = 'raft.grpc.server.worker-group.size';
-
-/** What a series with several threads says where one of them serves all that a port accepts. */
-export const THREADS_NOTE: string | undefined = canSpread()
-  ? undefined
-  : `before Node 22.12 one thread serves a port: with several threads, the others have only the \
-connections that a server opens itself (-D ${SERVER_THREADS}=N has N for those that it accepts)`;
-
-/**
- * Keys that have so many threads own the connections that a server opens, and so many those that it
- * accepts: no more than one where more would have nothing to do.
- */
-export function workerKeys(size: number, isSpread = canSpread()): Readonly<Record<string, string>> {
+/** Keys for so many threads for the connections that a server opens, and as many for the others. */
+export function workerKeys(size: number): Readonly<Record<string, string>> {
   return {
     'raft.grpc.client.worker-group.size': `${size}`,
-    [SERVER_THREADS]: `${isSpread ? size : Math.min(size, 1)}`,
+    'raft.grpc.server.worker-group.size': `${size}`,
   };
 }
 
