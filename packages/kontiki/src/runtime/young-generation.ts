@@ -1,10 +1,10 @@
+import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 
 /** That of Node 20, which lets the young generation grow to two halves of 16 MB by itself. */
 const LAST_V8_WITH_SMALL_LIMIT = 11;
-/** Halves double, and have a little less room than their size: this is one of 16 MB. */
-const FULL_GROWN_BYTES = 12 * 1024 * 1024;
-const CHECK_MS = 250;
+/** Halves double, and have a little less room than their size: this is one of 8 MB. */
+const FULL_GROWN_BYTES = 6 * 1024 * 1024;
 
 /** What new objects can take before a young collection, bytes. */
 export function youngCapacityBytes(): number {
@@ -13,10 +13,10 @@ export function youngCapacityBytes(): number {
 }
 
 /**
- * Stops the growth of the young generation at about what Node 20 gives it. Node 24 goes on to two
- * halves of 64 MB, which makes a busy leader 100 MB larger and no faster. The limit itself can be
- * set only at the start of a process, and one that was set so is respected. Changes a flag of the
- * process, so it is for programs, not for libraries. Returns how to stop it.
+ * Stops the growth of the young generation at two halves of 8 MB. Node 24 goes on to
+ * halves of 64 MB, which makes a busy leader over 100 MB larger and no faster. The limit itself can
+ * be set only at the start of a process, and one that was set so is respected. Changes a flag of
+ * the process, so it is for programs, not for libraries. Returns how to stop it.
  */
 export function boundYoungGeneration(): () => void {
   const { NODE_OPTIONS: options = '' } = process.env;
@@ -29,11 +29,14 @@ export function boundYoungGeneration(): () => void {
     mayGrow = isAllowed;
     setFlagsFromString(`--semi-space-growth-factor=${mayGrow ? 2 : 1}`);
   };
-  // It shrinks while there is nothing to do, and may grow again then.
-  const timer = setInterval(() => allow(youngCapacityBytes() < FULL_GROWN_BYTES), CHECK_MS);
-  timer.unref();
+  const adapt = () => allow(youngCapacityBytes() < FULL_GROWN_BYTES);
+  // After each collection, as a few of them double it. It shrinks while there is nothing to do, and
+  // may grow again then.
+  const collections = new PerformanceObserver(adapt);
+  collections.observe({ type: 'gc' });
+  adapt();
   return () => {
-    clearInterval(timer);
+    collections.disconnect();
     allow(true);
   };
 }

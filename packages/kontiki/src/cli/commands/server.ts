@@ -75,9 +75,11 @@ export function addServerCommand(program: Command, io: ConsoleIo): void {
       '--join',
       'is not a member yet: it waits until the leader adds it; of --peers only its own counts',
     );
-  addCommonOptions(command, 'server').action((options: ServerCommandOptions) =>
-    runServer(options, io),
-  );
+  addCommonOptions(command, 'server').action((options: ServerCommandOptions) => {
+    // Before the start, which reads logs: what has grown stays so while the server is busy.
+    const release = boundYoungGeneration();
+    return runServer(options, io).finally(release);
+  });
 }
 
 async function makeServer(
@@ -130,7 +132,7 @@ async function runServer(options: ServerCommandOptions, io: ConsoleIo): Promise<
       if (!stopped.isAsked()) throw withAdvice(error);
     });
     if (server.isStarted) {
-      releases.push(keepHeapHeadroom(), boundYoungGeneration());
+      releases.push(keepHeapHeadroom());
       optimizeEarly();
       io.out.write(readyLine(server));
     }
