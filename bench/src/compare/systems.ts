@@ -138,12 +138,16 @@ function java({ setup }: Layout, heapMegabytes: number, program: string, line: s
 /** Ratis keeps large values in the state machine's memory until followers have them. */
 const RATIS_PROPERTIES = { 'raft.server.log.statemachine.data.caching.enabled': 'true' };
 
-/** With a hundred first elections within a second, Ratis is not ready for minutes. */
-function ratisFirstElections({ groupUuids }: Layout): Record<string, string> {
+/**
+ * With a hundred first elections within a second, Ratis is not ready for minutes; nor when it has
+ * to hand most groups over afterwards. So the server that is to lead campaigns alone, by and by.
+ */
+function ratisFirstElections({ groupUuids, peers }: Layout, id: string): Record<string, string> {
   if (groupUuids.length < 100) return {};
+  const [min, max] = id === peers[0]?.id ? ['10s', '50s'] : ['150s', '180s'];
   return {
-    'raft.server.rpc.first-election.timeout.min': '5s',
-    'raft.server.rpc.first-election.timeout.max': '30s',
+    'raft.server.rpc.first-election.timeout.min': min,
+    'raft.server.rpc.first-election.timeout.max': max,
   };
 }
 
@@ -161,7 +165,7 @@ const ratis: System = {
       commandLine('serve', {
         ...clientArguments(layout, ratisPeers(layout)),
         ...{ id, storage: join(layout.directory, id), ...tlsArguments(layout, id) },
-        ...{ ...SERVER_PROPERTIES, ...RATIS_PROPERTIES, ...ratisFirstElections(layout) },
+        ...{ ...SERVER_PROPERTIES, ...RATIS_PROPERTIES, ...ratisFirstElections(layout, id) },
         ...layout.setup.properties,
       }),
     ),
