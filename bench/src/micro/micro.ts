@@ -26,7 +26,7 @@ export const MICRO_HELP = `
   --write          keeps what was measured as the baseline of this kind of machine and this Node
 `;
 
-/** Measures the parts one by one. False when one has become slower against its floor. */
+/** Measures the parts one by one. False when one has become slower, or there is no baseline. */
 export async function micro(args: readonly string[]): Promise<boolean> {
   const { values } = parseArgs({
     args: [...args],
@@ -51,7 +51,7 @@ export async function micro(args: readonly string[]): Promise<boolean> {
   if (baseline === undefined) console.log(`there is no baseline of ${kind}: --write keeps one`);
   const comparisons = compareWithBaseline(measurements, baseline ?? {});
   for (const comparison of comparisons) console.log(lineOf(comparison));
-  return comparisons.every(({ isRegression }) => !isRegression);
+  return baseline !== undefined && comparisons.every(({ isRegression }) => !isRegression);
 }
 
 function lineOf({ measurement, share, ofBaseline, isRegression }: Comparison): string {

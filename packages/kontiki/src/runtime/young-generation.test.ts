@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 
-/** Objects that outlive a young collection; prints the median capacity in megabytes. */
+/** Objects that outlive a young collection; prints the capacities in megabytes. */
 const LOAD = `
   import { setImmediate as nextTurn } from 'node:timers/promises';
   import * as young from '${new URL('./young-generation.js', import.meta.url).href}';
@@ -17,19 +17,22 @@ const LOAD = `
     seen.push(young.youngCapacityBytes());
   }
   // V8 adds to it for moments, whatever the flag says.
-  console.log(Math.round(seen.sort((a, b) => a - b)[seen.length >> 1] / 2 ** 20));
+  const sizes = seen.map((bytes) => Math.round(bytes / 2 ** 20)).sort((a, b) => a - b);
+  console.log(JSON.stringify({ usual: sizes[sizes.length >> 1], most: sizes.at(-1) }));
 `;
 
-async function usualMegabytes(...flags: string[]): Promise<number> {
+async function megabytes(...flags: string[]): Promise<{ usual: number; most: number }> {
   const args = [...flags, '--input-type=module', '--eval', LOAD];
-  return Number((await promisify(execFile)(process.execPath, args)).stdout);
+  return JSON.parse((await promisify(execFile)(process.execPath, args)).stdout);
 }
 
 test('the young generation stops growing, however fast it does', async () => {
   const isNode20 = process.versions.node.startsWith('20.');
-  assert.equal(await usualMegabytes(), isNode20 ? 16 : 8);
+  const { usual, most } = await megabytes();
+  assert.equal(usual, isNode20 ? 16 : 8);
+  assert.ok(most <= 16, `${most} MB`);
 });
 
 test('a size that was chosen for the young generation is reached', async () => {
-  assert.ok((await usualMegabytes('--max-semi-space-size=32')) > 16);
+  assert.ok((await megabytes('--max-semi-space-size=32')).most > 16);
 });

@@ -50,6 +50,18 @@ describe('the copy of a listening socket', { skip: !canShareSockets() && 'not he
     assert.deepEqual([...answers], ['original']);
   });
 
+  it('fails when no process can be started, and leaves no timer', async (t) => {
+    using port = await listen();
+    const { execPath } = process;
+    t.after(() => Object.assign(process, { execPath }));
+    process.execPath = `${execPath}-that-is-not-there`;
+    const timers = () => process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout');
+    const before = timers();
+    await assert.rejects(copyListeningSocket(port.fd, port.port, port.take), { code: 'ENOENT' });
+    assert.deepEqual(timers(), before);
+    assert.equal(await port.ask(), 'original');
+  });
+
   it('is refused when the number is that of something else by now', async () => {
     using port = await listen();
     await using file = await open(new URL(import.meta.url));

@@ -3,7 +3,10 @@ import { once } from 'node:events';
 import { Server } from 'node:net';
 import { ConnectionError } from '../../grpc/errors.js';
 
-/** A process that has not ended by then is killed, milliseconds. */
+/**
+ * A process that has not ended by then is killed, milliseconds. Not by the option `timeout`: its
+ * timer would keep the thread alive when no process could be started.
+ */
 const LIMIT_MS = 30_000;
 
 /**
@@ -23,7 +26,7 @@ export async function copyListeningSocket(
 ): Promise<void> {
   const { NODE_OPTIONS: _ofThisProgram, ...env } = process.env;
   const child = fork(new URL('./socket-copy-process.js', import.meta.url), [`${port}`], {
-    ...{ env, execArgv: [], timeout: LIMIT_MS, killSignal: 'SIGKILL' },
+    ...{ env, execArgv: [], signal: AbortSignal.timeout(LIMIT_MS), killSignal: 'SIGKILL' },
     stdio: ['ignore', 'ignore', 'ignore', descriptor, 'ipc'],
   });
   const taken: Promise<void>[] = [];
