@@ -18,14 +18,19 @@ import { listFiles, REPOSITORY } from './lib/files.mjs';
 const PACKAGES = ['packages/kontiki', 'bench', 'interop'];
 /** The package whose declarations are published. */
 const LIBRARY = join(REPOSITORY, 'packages', 'kontiki');
+/** Source and output folders of a package. `test` is never published; it imports `#src/...`. */
+const TREES = [
+  ['src', 'dist'],
+  ['test', 'build-test'],
+];
 const NOT_COPIED = /\.(ts|mts|cts|proto)$/;
 
 /** Copies the assets that changed. */
-function copyAssets(home) {
+function copyAssets(home, sourceFolder, outFolder) {
   let copied = 0;
-  for (const path of listFiles(home, 'src').filter((file) => !NOT_COPIED.test(file))) {
+  for (const path of listFiles(home, sourceFolder).filter((file) => !NOT_COPIED.test(file))) {
     const from = join(home, path);
-    const to = join(home, 'dist', path.slice('src/'.length));
+    const to = join(home, outFolder, path.slice(sourceFolder.length));
     const source = statSync(from);
     const target = existsSync(to) ? statSync(to) : undefined;
     if (target?.size !== source.size || target.mtimeMs < source.mtimeMs) {
@@ -38,13 +43,13 @@ function copyAssets(home) {
 }
 
 /** Strips the types of all sources. */
-async function translate(home) {
-  const sources = listFiles(home, 'src').filter((path) => /(?<!\.d)\.ts$/.test(path));
+async function translate(home, sourceFolder, outFolder) {
+  const sources = listFiles(home, sourceFolder).filter((path) => /(?<!\.d)\.ts$/.test(path));
   await build({
     absWorkingDir: home,
     entryPoints: sources,
-    outdir: 'dist',
-    outbase: 'src',
+    outdir: outFolder,
+    outbase: sourceFolder,
     format: 'esm',
     platform: 'node',
     target: 'es2022',
@@ -82,9 +87,12 @@ let removed = 0;
 let copied = 0;
 let translated = 0;
 for (const home of PACKAGES.map((name) => join(REPOSITORY, name))) {
-  removed += cleanStale(home);
-  translated += await translate(home);
-  copied += copyAssets(home);
+  for (const [sourceFolder, outFolder] of TREES) {
+    if (!existsSync(join(home, sourceFolder))) continue;
+    removed += cleanStale(home, sourceFolder, outFolder);
+    translated += await translate(home, sourceFolder, outFolder);
+    copied += copyAssets(home, sourceFolder, outFolder);
+  }
 }
 const seconds = ((performance.now() - started) / 1000).toFixed(1);
 console.log(

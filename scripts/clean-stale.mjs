@@ -31,8 +31,8 @@ function cleanFolder(sourceFolder, distFolder) {
   return removed;
 }
 
-/** Cleans `dist` of the package in `home`. */
-export function cleanStale(home) {
-  const dist = join(home, 'dist');
-  return existsSync(dist) ? cleanFolder(join(home, 'src'), dist) : 0;
+/** Cleans an output folder of the package in `home`. */
+export function cleanStale(home, sourceFolder = 'src', outFolder = 'dist') {
+  const dist = join(home, outFolder);
+  return existsSync(dist) ? cleanFolder(join(home, sourceFolder), dist) : 0;
 }

@@ -257,23 +257,12 @@ test('npm would publish it', () => {
   run('npm', ['publish', '--dry-run', join(root, packed.filename)]);
 });
 
-test('no fault can be planted in it', () => {
+test('it contains none of our own test tools', () => {
   const names = packed.files.map(({ path }) => path);
   assert.deepEqual(
-    names.filter((name) => name.includes('baits')),
+    names.filter((name) => /mutant|chaos|fuzz|campaign|^(build-)?test\//.test(name)),
     [],
   );
-  assert.match(readFileSync(join(installed(), 'dist/common/bait.js'), 'utf8'), /BAIT = void 0;/);
-  const script = "import 'kontiki'";
-  const args = ['--conditions=kontiki-bait', '--input-type=module', '-e', script];
-  const env = { ...process.env, KONTIKI_BAIT: 'vote twice in a term' };
-  const { status, stderr } = spawnSync(process.execPath, args, {
-    cwd: project,
-    encoding: 'utf8',
-    env,
-  });
-  assert.notEqual(status, 0);
-  assert.match(stderr, /ERR_MODULE_NOT_FOUND/);
 });
 
 test('the command runs from the tarball', () => {

@@ -37,6 +37,7 @@ function testsBelow(folder, suffix) {
 
 const files = [
   ...testsBelow('packages/kontiki/dist', '.test.js'),
+  ...testsBelow('packages/kontiki/build-test', '.test.js'),
   ...testsBelow('bench/dist', '.test.js'),
   ...testsBelow('scripts', '.test.mjs'),
   ...testsBelow('site/lib', '.test.mjs'),

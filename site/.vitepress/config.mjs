@@ -5,7 +5,6 @@ import { REPOSITORY } from '../../scripts/lib/files.mjs';
 import { sidebarOf } from '../lib/navigation.mjs';
 
 const SITE = join(REPOSITORY, 'site');
-const SOURCES = join(REPOSITORY, 'packages', 'kontiki', 'src');
 const PAGES = join(SITE, 'build-pages');
 
 /** Their tables need the room of the outline. */
@@ -49,7 +48,5 @@ export default defineConfig({
   // The index of the search is one large file, which is loaded when somebody searches.
   vite: {
     build: { target: 'es2022', chunkSizeWarningLimit: 4096 },
-    // The engine runs in a page, from its sources.
-    resolve: { alias: { '#bait': join(SOURCES, 'common', 'bait.ts') } },
   },
 });

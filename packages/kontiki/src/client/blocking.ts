@@ -1,4 +1,3 @@
-import { BAIT } from '#bait';
 import { toError } from '../common/errors.js';
 import { decodeClientReply } from '../proto/wire/index.js';
 import { type RaftException, RaftIOException } from '../protocol/exceptions.js';
@@ -29,11 +28,7 @@ export function sendBlocking(
     isBlocking: true,
     booksReply: true,
     describe: () => `${type.kind} request ${callId} of ${core.clientId}`,
-    attempt: (target, outcome) => {
-      const sent =
-        BAIT === 'retry as another call' ? { ...body, callId: core.callIds.next() } : body;
-      return attemptAlone(core, sent, target, outcome);
-    },
+    attempt: (target, outcome) => attemptAlone(core, body, target, outcome),
   });
   return call.start(signal);
 }

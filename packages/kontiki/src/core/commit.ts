@@ -1,4 +1,3 @@
-import { BAIT } from '#bait';
 import { createConfiguration } from '../protocol/configuration.js';
 import { finishChange } from './change.js';
 import { noteCommitRise } from './commit-push.js';
@@ -22,7 +21,7 @@ const levels: Levels = { min: -1, majority: -1, max: -1 };
 export function updateCommit(s: CoreState): void {
   const { leader, config } = s;
   if (leader === undefined) return;
-  const own = BAIT === 'commit before the own flush' ? s.log.lastIndex : s.flushIndex;
+  const own = s.flushIndex;
   if (!leader.levels(matchIndexOf, own, levels)) return;
   let { majority } = levels;
   const gap = config.followerGapRatioMax;
@@ -32,7 +31,7 @@ export function updateCommit(s: CoreState): void {
   }
   const commit = Math.min(majority, own);
   // Only entries of the own term are committed by counting (RATIS-748).
-  const isOfOwnTerm = s.log.termAt(commit) === s.term || BAIT === 'commit entries of an older term';
+  const isOfOwnTerm = s.log.termAt(commit) === s.term;
   if (commit <= s.commitIndex || !isOfOwnTerm) return;
   const before = s.commitIndex;
   s.commitIndex = commit;

@@ -1,10 +1,9 @@
-import { BAIT } from '#bait';
 import { assert } from '../common/errors.js';
 import { type RaftConfiguration, sameConfiguration } from '../protocol/configuration.js';
 import type { RaftPeerId } from '../protocol/ids.js';
 import { RaftPeerRole } from '../protocol/peer.js';
 import type { LogView } from './log-view.js';
-import { isCurrentVoter, isListener, isVoter } from './quorum.js';
+import { isListener, isVoter } from './quorum.js';
 import type { EntryHeader } from './types.js';
 
 type FollowerRole = typeof RaftPeerRole.FOLLOWER | typeof RaftPeerRole.LISTENER;
@@ -157,8 +156,7 @@ export class Configurations {
    * configuration.
    */
   hasVote(id: RaftPeerId, commitIndex: number): boolean {
-    const { current, history } = this;
-    if (BAIT === 'leave while the change is open') return isCurrentVoter(current, id);
+    const { history } = this;
     for (let i = history.length - 1; i >= 0; i--) {
       const known = history[i] as RaftConfiguration;
       if (isVoter(known, id)) return true;

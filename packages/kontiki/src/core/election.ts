@@ -1,4 +1,3 @@
-import { BAIT } from '#bait';
 import type { RaftPeerId } from '../protocol/ids.js';
 import { RaftPeerRole } from '../protocol/peer.js';
 import { Ballot, type BallotResult } from './ballot.js';
@@ -77,7 +76,7 @@ function ask(s: CoreState, phase: Election['phase'], forced: boolean, invited = 
   }
   if (phase === 'election') {
     s.raiseTerm(s.term + 1);
-    if (BAIT !== 'forget the vote for oneself') s.votedFor = s.selfId;
+    s.votedFor = s.selfId;
     s.persistMetadata();
   }
   const election: Election = {

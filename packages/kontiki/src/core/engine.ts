@@ -1,4 +1,3 @@
-import { BAIT } from '#bait';
 import { assert } from '../common/errors.js';
 import type { Random } from '../common/runtime.js';
 import type { RaftConfiguration } from '../protocol/configuration.js';
@@ -216,10 +215,8 @@ class Engine implements RaftEngine {
 
   onLogFlushed(flushed: TermIndex, generation: number, nowMs: number): void {
     const s = this.at(nowMs);
-    const isLax = BAIT === 'believe a flush of what was cut';
-    const isCurrent = generation === s.generation || isLax;
-    if (!isCurrent || flushed.index <= s.flushIndex) return;
-    assert(isLax || s.log.contains(flushed), `flushed entry ${flushed.index} is not in the log`);
+    if (generation !== s.generation || flushed.index <= s.flushIndex) return;
+    assert(s.log.contains(flushed), `flushed entry ${flushed.index} is not in the log`);
     s.flushIndex = flushed.index;
     s.followCommit();
     onDurable(s);

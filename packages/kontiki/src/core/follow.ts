@@ -1,4 +1,3 @@
-import { BAIT } from '#bait';
 import { AppendResult, EntryKind } from '../proto/wire/types.js';
 import { malformation } from './append-check.js';
 import { endElection } from './election.js';
@@ -98,9 +97,6 @@ function inconsistency(s: CoreState, request: AppendRequest): number | undefined
   if (first !== undefined && first.index <= settled) return settled + 1;
   const { previous } = request;
   if (previous === undefined || previous.term === 0) return undefined;
-  if (BAIT === 'take entries without their previous one' && previous.index < s.nextIndex) {
-    return undefined;
-  }
   if (s.log.contains(previous) || s.appends.isQueued(previous)) return undefined;
   return Math.min(s.nextIndex, previous.index);
 }
@@ -113,7 +109,6 @@ function prove(s: CoreState, request: AppendRequest): void {
     last === undefined
       ? clampCommit(request.leaderCommit, previous?.index, 0)
       : Math.min(request.leaderCommit, last.index);
-  if (BAIT === 'commit what the leader has') s.provenCommit = request.leaderCommit;
   if (proven > s.provenCommit) s.provenCommit = proven;
   s.followCommit();
 }
@@ -213,7 +208,7 @@ function isLoose(s: CoreState, { previous }: AppendRequest): boolean {
   if (previous === undefined || previous.term === 0 || previous.index <= s.settledIndex) {
     return false;
   }
-  return BAIT !== 'take entries without their previous one' && !s.log.contains(previous);
+  return !s.log.contains(previous);
 }
 
 /**
@@ -221,7 +216,6 @@ function isLoose(s: CoreState, { previous }: AppendRequest): boolean {
  */
 function knownEntries(s: CoreState, entries: readonly EntryHeader[]): number {
   let known = 0;
-  if (BAIT === 'cut entries that are there') return known;
   for (const entry of entries) {
     if (entry.index > s.log.lastIndex || s.log.termAt(entry.index) !== entry.term) break;
     known++;
@@ -236,7 +230,7 @@ function truncate(s: CoreState, from: number): boolean {
   s.flushIndex = Math.min(s.flushIndex, from - 1);
   s.metadataEntries.truncate(from);
   refuseTruncated(s, from);
-  return BAIT !== 'keep the members of what was cut' && s.configurations.removeFrom(from);
+  return s.configurations.removeFrom(from);
 }
 
 /** True if there was a configuration among the entries (spec: C-2). */

@@ -1,4 +1,3 @@
-import { BAIT } from '#bait';
 import { EntryKind } from '../proto/wire/types.js';
 import {
   allPeers,
@@ -28,8 +27,7 @@ export function beginOffice(s: CoreState): void {
   s.setLeader(s.selfId);
   // A joint configuration is inherited whole: the change is not decided yet (spec: H-1).
   const { cur, old } = s.configurations.current;
-  const inherited = BAIT === 'forget who voted before the change' ? undefined : old;
-  appendConfiguration(s, createConfiguration(cur, inherited, s.log.nextIndex));
+  appendConfiguration(s, createConfiguration(cur, old, s.log.nextIndex));
 }
 
 /** Gives up everything that belongs to the office (spec: consensus 3.12). */

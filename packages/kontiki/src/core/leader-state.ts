@@ -1,4 +1,3 @@
-import { BAIT } from '#bait';
 import { assert } from '../common/errors.js';
 import type { RaftConfiguration } from '../protocol/configuration.js';
 import type { RaftPeerId } from '../protocol/ids.js';
@@ -74,10 +73,8 @@ export class LeaderState {
   /** Must follow each change of the configuration or of the records (RATIS-1751). */
   useVoters(conf: RaftConfiguration): void {
     const { cur, old } = conf;
-    const others = BAIT === 'count a listener' ? cur.listeners : [];
-    this.cur = this.recordsOf([...cur.voters, ...others]);
-    const isJoint = old !== undefined && BAIT !== 'ask the new members only';
-    this.old = isJoint ? this.recordsOf(old.voters) : undefined;
+    this.cur = this.recordsOf(cur.voters);
+    this.old = old === undefined ? undefined : this.recordsOf(old.voters);
   }
 
   /**

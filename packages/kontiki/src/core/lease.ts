@@ -1,4 +1,3 @@
-import { BAIT } from '#bait';
 import { RaftPeerRole } from '../protocol/peer.js';
 import type { LeaderState, VoterValue } from './leader-state.js';
 import type { Levels } from './quorum.js';
@@ -24,11 +23,7 @@ export function leaseLengthMs(config: EngineConfig): number {
 }
 
 const promisedAt: VoterValue = (record, own) =>
-  record === undefined
-    ? own
-    : BAIT === 'lease from the time of the answer'
-      ? record.lastResponseMs
-      : record.lastRespondedSendMs;
+  record === undefined ? own : record.lastRespondedSendMs;
 const levels: Levels = { min: 0, majority: 0, max: 0 };
 
 /**
@@ -42,9 +37,7 @@ export function hasLease(s: CoreState, leader: LeaderState): boolean {
   // Element floor(k/2) of k followers, ascending, is the majority level of all when the leader
   // itself counts as now; a joint configuration takes the older side.
   if (!leader.levels(promisedAt, s.nowMs, levels)) return false;
-  const isLax = BAIT === 'serve a lease after a freeze';
-  const nowMs = isLax ? Math.min(s.nowMs, leader.tickAtMs) : s.nowMs;
-  return nowMs - levels.majority < leaseLengthMs(s.config);
+  return s.nowMs - levels.majority < leaseLengthMs(s.config);
 }
 
 /**
@@ -68,7 +61,6 @@ function mayHaveLease(s: CoreState, leader: LeaderState): boolean {
  */
 export function standsByLeader(s: CoreState, request: VoteRequest): boolean {
   if (!s.config.leaderLeaseEnabled || request.invited === true) return false;
-  if (BAIT === 'forget the promise of a lease') return false;
   if (s.role === RaftPeerRole.LEADER || request.candidateId === s.leaderId) return false;
   // Not by the election timer: a pre-vote that was granted winds it up, too, and would then forbid
   // the vote that follows.
@@ -79,6 +71,5 @@ export function standsByLeader(s: CoreState, request: VoteRequest): boolean {
 /** Until when a server that starts now may be bound by what it promised before. */
 export function boundUntilMs(s: CoreState): number {
   // Whoever heard of a leader knows its term.
-  const isBound = s.term > 0 && BAIT !== 'forget at a start what was promised';
-  return isBound ? s.nowMs + s.config.rpcTimeoutMinMs : Number.NEGATIVE_INFINITY;
+  return s.term > 0 ? s.nowMs + s.config.rpcTimeoutMinMs : Number.NEGATIVE_INFINITY;
 }

@@ -1,4 +1,3 @@
-import { BAIT } from '#bait';
 import type { Random } from '../common/runtime.js';
 import type { CallId, RaftPeerId } from '../protocol/ids.js';
 import { Standstill } from './standstill.js';
@@ -215,8 +214,7 @@ export function clampCommit(
   previousIndex: number | undefined,
   count: number,
 ): number {
-  const before = BAIT === 'commit an entry without proof' ? 0 : -1;
-  return Math.min(commitIndex, (previousIndex ?? before) + count);
+  return Math.min(commitIndex, (previousIndex ?? -1) + count);
 }
 
 /**

@@ -1,4 +1,3 @@
-import { BAIT } from '#bait';
 import type { PeerSet, RaftConfiguration } from '../protocol/configuration.js';
 import type { RaftPeerId } from '../protocol/ids.js';
 import type { RaftPeer } from '../protocol/peer.js';
@@ -18,8 +17,7 @@ function count(set: PeerSet, test: VoterTest): number {
 }
 
 function moreThanHalf(set: PeerSet, test: VoterTest): boolean {
-  const counted = count(set, test) + (BAIT === 'count a vote too many' ? 1 : 0);
-  return set.voters.length === 0 || 2 * counted > set.voters.length;
+  return set.voters.length === 0 || 2 * count(set, test) > set.voters.length;
 }
 
 function tooManyReject(set: PeerSet, test: VoterTest): boolean {
@@ -33,9 +31,7 @@ function tooManyReject(set: PeerSet, test: VoterTest): boolean {
  */
 export function hasMajority(conf: RaftConfiguration, test: VoterTest): boolean {
   if (!moreThanHalf(conf.cur, test)) return false;
-  return (
-    conf.old === undefined || BAIT === 'ask the new members only' || moreThanHalf(conf.old, test)
-  );
+  return conf.old === undefined || moreThanHalf(conf.old, test);
 }
 
 /**

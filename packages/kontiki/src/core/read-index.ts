@@ -1,4 +1,3 @@
-import { BAIT } from '#bait';
 import type { LeaderState, VoterValue } from './leader-state.js';
 import { hasLease } from './lease.js';
 import type { FollowerRecord } from './progress.js';
@@ -19,8 +18,7 @@ export function readIndex(s: CoreState, readId: number, baseIndex = s.commitInde
     s.emit({ kind: 'readFailed', readId, reason: 'notLeader' });
     return;
   }
-  const isTooEarly = BAIT === 'read before the own term has an entry';
-  const index = isTooEarly ? baseIndex : Math.max(baseIndex, leader.startIndex);
+  const index = Math.max(baseIndex, leader.startIndex);
   if (needsNoRound(s, leader)) {
     s.emit({ kind: 'readReady', readId, readIndex: index });
     return;
@@ -32,7 +30,6 @@ export function readIndex(s: CoreState, readId: number, baseIndex = s.commitInde
 function needsNoRound(s: CoreState, leader: LeaderState): boolean {
   const conf = s.configurations.current;
   if (isSingleton(conf) && conf.cur.voters[0]?.id === s.selfId) return true;
-  if (BAIT === 'read without asking anybody') return leader.ready;
   if (!s.config.readHeartbeatCheckEnabled) return leader.ready;
   return hasLease(s, leader);
 }

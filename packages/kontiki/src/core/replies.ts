@@ -1,4 +1,3 @@
-import { BAIT } from '#bait';
 import { AppendResult } from '../proto/wire/types.js';
 import type { RaftPeerId } from '../protocol/ids.js';
 import { INVALID_INDEX } from '../protocol/term-index.js';
@@ -48,8 +47,7 @@ export function onAppendReply(
   if (request !== undefined && reply.result !== AppendResult.NOT_LEADER) {
     // Replies of two streams may overtake each other.
     record.lastRespondedSendMs = Math.max(record.lastRespondedSendMs, request.sentMs);
-    const isLax = BAIT === 'confirm reads by older answers';
-    confirmReads(s, leader, record, isLax ? leader.reads.sequence : request.readSequence);
+    confirmReads(s, leader, record, request.readSequence);
   }
   noteAnswer(s, leader, record);
   s.wake(record);
@@ -61,10 +59,9 @@ export function onAppendReply(
  */
 function onSuccess(s: CoreState, record: FollowerRecord, reply: AppendReplyReceived): void {
   record.errors = 0;
-  const isTrusted = BAIT === 'count on what a heartbeat tells';
-  if (reply.isHeartbeat && !isTrusted) return;
+  if (reply.isHeartbeat) return;
   record.streamProven = true;
-  const matchIndex = reply.isHeartbeat ? reply.nextIndex - 1 : reply.matchIndex;
+  const { matchIndex } = reply;
   // More than was sent by this appender cannot be promised.
   if (matchIndex <= record.matchIndex || matchIndex > record.sentIndex) return;
   record.matched(matchIndex);

@@ -1,4 +1,3 @@
-import { BAIT } from '#bait';
 import { AppendResult } from '../proto/wire/types.js';
 import type { TermIndex } from '../protocol/term-index.js';
 import type { FollowerTimer } from './follower-timer.js';
@@ -44,7 +43,7 @@ export function sendReady(s: CoreState): void {
   for (; sent < held.length; sent++) {
     const item = held[sent] as HeldAppend;
     const isDurable = item.last === undefined || item.last.index <= s.flushIndex;
-    if (!isDurable && BAIT !== 'acknowledge before the flush') break;
+    if (!isDurable) break;
     item.timer?.end(s.nowMs);
     const reply = item.decided ?? successOf(s, item);
     s.emit({ kind: 'replyAppend', requestId: item.requestId, reply });

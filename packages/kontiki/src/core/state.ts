@@ -1,4 +1,3 @@
-import { BAIT } from '#bait';
 import { assert } from '../common/errors.js';
 import { type Random, randomInteger } from '../common/runtime.js';
 import { EntryKind } from '../proto/wire/types.js';
@@ -232,9 +231,7 @@ export class CoreState implements Candidate {
 
   /** Emits when term and vote as they are now are durable (spec: A-2, I-3). */
   emitWhenPersisted(command: EngineCommand): void {
-    const isStored =
-      this.pendingMetadata === undefined || BAIT === 'answer before the vote is stored';
-    if (isStored) this.commands.push(command);
+    if (this.pendingMetadata === undefined) this.commands.push(command);
     else this.held.push({ sequence: this.issuedSequence, command });
   }
 

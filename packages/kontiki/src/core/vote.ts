@@ -1,4 +1,3 @@
-import { BAIT } from '#bait';
 import { RaftPeerRole } from '../protocol/peer.js';
 import { INITIAL_TERM_INDEX, type TermIndex } from '../protocol/term-index.js';
 import { forwardVote } from './forwarded-votes.js';
@@ -102,7 +101,7 @@ function recognises(s: CoreState, request: VoteRequest): boolean {
     if (s.term > candidateTerm) return false;
     if (s.term < candidateTerm) return true;
     const isFree = s.votedFor === undefined || s.votedFor === candidateId;
-    if (!isFree && BAIT !== 'vote twice in a term') return false;
+    if (!isFree) return false;
   }
   // The check may make this server step down, and then its vote is free.
   if (s.role === LEADER && checkLeadership(s)) return false;
@@ -115,7 +114,7 @@ function decides(s: CoreState, request: VoteRequest): boolean {
   // The candidate asks members of before.
   if (s.configurations.current.index > (request.membersIndex ?? Infinity)) return false;
   const order = compareLastEntries(s.log.lastEntry, request.candidateLastEntry);
-  if (order !== 0) return order < 0 || BAIT === 'vote for a shorter log';
+  if (order !== 0) return order < 0;
   if (s.role === LISTENER) return false;
   const conf = s.configurations.current;
   if (!s.configurations.hasVote(s.selfId, s.commitIndex)) return false;

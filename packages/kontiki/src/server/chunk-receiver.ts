@@ -1,4 +1,3 @@
-import { BAIT } from '#bait';
 import { messageOf } from '../common/errors.js';
 import { RaftIOException } from '../protocol/exceptions.js';
 import { InstallSnapshotResult, type SnapshotChunk } from '../protocol/server-messages.js';
@@ -112,7 +111,6 @@ export class ChunkReceiver {
   }
 
   #isCovered(chunk: SnapshotChunk): boolean {
-    if (BAIT === 'install an older snapshot') return false;
     return this.#parts.engine.commitIndex >= chunk.termIndex.index;
   }
 

@@ -1,4 +1,3 @@
-import { BAIT } from '#bait';
 import { toError } from '../common/errors.js';
 import {
   LeaderSteppingDownException,
@@ -79,8 +78,6 @@ export class ReadRequests {
     const local = type.kind === 'read' && type.preferNonLinearizable;
     if (config.readOption === 'DEFAULT' || local) {
       if (this.#checkLeader(request, sink)) this.#query(request, sink);
-    } else if (BAIT === 'read elsewhere without an index') {
-      this.#show(request, sink);
     } else if (engine.role === RaftPeerRole.LEADER) {
       this.#leaderIndex(request, (index, error) => this.#proceed(request, sink, index, error));
     } else {
@@ -159,7 +156,7 @@ export class ReadRequests {
   ): void {
     const { type } = request;
     const isPlain = type.kind !== 'read' || !type.readAfterWriteConsistent;
-    if (isPlain || BAIT === 'read without the own writes') {
+    if (isPlain) {
       this.indices.ask(done);
       return;
     }
@@ -225,7 +222,6 @@ export class ReadRequests {
     const { nowMs, config, replies } = this.#parts;
     const fail = (reason: string) =>
       sink.onReply(replies.exception(request, this.#readFailure(reason)));
-    if (BAIT === 'lose a waiting read') return;
     this.waiters.add({
       index,
       deadlineMs: nowMs() + config.readTimeoutMs,

@@ -1,4 +1,3 @@
-import { BAIT } from '#bait';
 import { messageOf } from '../common/errors.js';
 import type { Logger } from '../common/logger.js';
 import { stateMachineBodyOf } from '../proto/wire/index.js';
@@ -128,7 +127,7 @@ export class RetryCacheStore<P extends object> {
    * the file before it: they were carried out, whatever they were answered.
    */
   async load(index: number, log?: WrittenLog): Promise<boolean> {
-    if (index < 0 || BAIT === 'forget outcomes at a snapshot') return true;
+    if (index < 0) return true;
     const files = await this.#files.list();
     const first = files.findIndex((file) => file.termIndex.index >= index);
     const covering = first < 0 ? [] : files.slice(first);

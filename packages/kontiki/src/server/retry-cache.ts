@@ -1,4 +1,3 @@
-import { BAIT } from '#bait';
 import type { CallId } from '../protocol/ids.js';
 import { CallsUnderWay } from './calls-under-way.js';
 import {
@@ -66,7 +65,7 @@ export class RetryCache<P extends object> {
   }
 
   query(clientId: Uint8Array, callId: CallId): RetryLookup<P> {
-    const found = BAIT === 'forget what was applied' ? ABSENT : this.#lookUp(clientId, callId);
+    const found = this.#lookUp(clientId, callId);
     if (found.kind === 'absent') this.#misses++;
     else this.#hits++;
     return found;

@@ -1,4 +1,3 @@
-import { BAIT } from '#bait';
 import { AssertionFailedError, toError } from '../common/errors.js';
 import { AlreadyClosedException } from '../protocol/exceptions.js';
 import { RaftPeerRole } from '../protocol/peer.js';
@@ -150,7 +149,7 @@ export class SnapshotReload {
     // A leader has all that is committed in its log.
     const isLeader = engine.role === RaftPeerRole.LEADER;
     const isCovered = isLeader || engine.commitIndex >= termIndex.index;
-    if (isCovered && BAIT !== 'install an older snapshot') {
+    if (isCovered) {
       engine.setInstalling(false);
       return false;
     }
@@ -179,6 +178,6 @@ export class SnapshotReload {
     log.installSnapshot(snapshot.index);
     engine.onLogPurged(log.startIndex);
     this.#hooks.updater.reload(snapshot.index);
-    if (BAIT !== 'keep what a snapshot skips') this.#hooks.skipped(snapshot.index);
+    this.#hooks.skipped(snapshot.index);
   }
 }

@@ -1,4 +1,3 @@
-import { BAIT } from '#bait';
 import { AssertionFailedError, messageOf, toError } from '../common/errors.js';
 import {
   RaftIOException,
@@ -289,11 +288,9 @@ export class Snapshots {
     const { engine, log, config, commitInfos, nowMs } = this.#parts;
     const term = engine.termAt(index);
     if (term !== undefined) engine.onSnapshotTaken({ term, index }, nowMs());
-    const isGreedy = BAIT === 'purge what others lack';
-    const upTo =
-      config.snapshot.purgeUptoSnapshotIndex || isGreedy
-        ? index
-        : Math.min(index, commitInfos.minimum);
+    const upTo = config.snapshot.purgeUptoSnapshotIndex
+      ? index
+      : Math.min(index, commitInfos.minimum);
     if (upTo < 0) return;
     const before = log.startIndex;
     const start = log.purge(upTo);

@@ -1,4 +1,3 @@
-import { BAIT } from '#bait';
 import { AssertionFailedError, toError } from '../common/errors.js';
 import { configurationOf } from '../proto/wire/index.js';
 import { EntryKind, type LogEntry } from '../proto/wire/types.js';
@@ -50,12 +49,6 @@ const OUTSTANDING_MAX = 4096;
 const READ_PAUSE_MS = 1000;
 const READ_LIMITS = { maxBytes: 4 * 1024 * 1024, maxCount: 1024, withData: false };
 
-/** How far off a planted fault begins. */
-function errorOfStart(): number {
-  if (BAIT === 'skip an entry after a snapshot') return 1;
-  return BAIT === 'apply an entry again after a start' ? -1 : 0;
-}
-
 /**
  * Applies committed entries in order (spec: consensus 6.3). Calls are made in log order; the
  * futures may finish in any order, and what readers are told is the contiguous prefix (spec: S-2,
@@ -96,9 +89,8 @@ export class Updater {
     this.#log = log;
     this.#machine = machine;
     this.#hooks = hooks;
-    const from = snapshotIndex + (snapshotIndex >= 0 ? errorOfStart() : 0);
-    this.#called = from;
-    this.#applied = from;
+    this.#called = snapshotIndex;
+    this.#applied = snapshotIndex;
     this.#told = snapshotIndex;
     this.#commitIndex = snapshotIndex;
   }

@@ -1,4 +1,3 @@
-import { BAIT } from '#bait';
 import { messageOf, toError } from '../common/errors.js';
 import { clientRequestFromWire } from '../proto/convert/index.js';
 import { createStateMachineEntry, decodeClientRequest } from '../proto/wire/index.js';
@@ -184,7 +183,7 @@ export class WriteRequests {
   /** A pending write was applied. */
   applied(write: PendingWrite): void {
     this.pending.remove(write);
-    if (BAIT !== 'keep the room of an applied write') write.releasePermit();
+    write.releasePermit();
   }
 
   #newLimits(): PendingLimits {

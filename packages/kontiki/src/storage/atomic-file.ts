@@ -1,4 +1,3 @@
-import { BAIT } from '#bait';
 import type { Logger } from '../common/logger.js';
 import type { VirtualFileSystem } from '../runtime/vfs/types.js';
 import { joinPath } from './paths.js';
@@ -35,7 +34,7 @@ export async function putFile(
     const file = await fs.open(temporary, 'w');
     try {
       await file.writev([content], 0);
-      if (BAIT !== 'metadata without sync') await file.sync();
+      await file.sync();
     } finally {
       await file.close();
     }

@@ -1,4 +1,3 @@
-import { BAIT } from '#bait';
 import type { Timers } from '../common/runtime.js';
 import { systemCodeOf } from '../runtime/vfs/errors.js';
 import type { VirtualFile, VirtualFileSystem } from '../runtime/vfs/types.js';
@@ -68,7 +67,6 @@ export class SegmentWriter {
     this.#durableBytes = 0;
     this.#writes = 0;
     this.#isShortOfRoom = false;
-    if (BAIT === 'new log file without its name') return;
     await this.#fs.syncDirectory(this.#directory);
   }
 
@@ -81,9 +79,7 @@ export class SegmentWriter {
     const file = await this.#fs.open(this.#path(segment.diskName), 'r+');
     this.#fileName = segment.diskName;
     try {
-      if (BAIT !== 'go on without sync') {
-        await this.#makeDurable(file, segment.sizeBytes, found);
-      }
+      await this.#makeDurable(file, segment.sizeBytes, found);
       if (found.wasKilled) await file.truncate(segment.sizeBytes);
     } catch (error) {
       await file.close().catch(() => undefined); // the first error tells more
@@ -130,7 +126,6 @@ export class SegmentWriter {
   /** Writes at the end; durable when this resolves. */
   async writeDurably(buffers: readonly Uint8Array[], sizeBytes: number): Promise<void> {
     if (sizeBytes === 0) return;
-    if (BAIT === 'log without sync') return this.write(buffers, sizeBytes);
     const file = this.#openFile();
     // It may cost the file a second descriptor, which an idle group must not hold.
     if (file.writeThrough === undefined || this.#writes < SUSTAINED_WRITES) {
@@ -184,11 +179,7 @@ export class SegmentWriter {
       } finally {
         await file.close();
       }
-      if (
-        foundBytes > 0 &&
-        segment.diskName !== cutName &&
-        BAIT !== 'keep the name of what was cut'
-      ) {
+      if (foundBytes > 0 && segment.diskName !== cutName) {
         await this.#fs.rename(this.#path(segment.diskName), this.#path(cutName));
         segment.diskName = cutName;
       }

@@ -1,4 +1,3 @@
-import { BAIT } from '#bait';
 import { crc32c } from './crc32c.js';
 import type { FileWindow } from './file-window.js';
 import { CHECKSUM_BYTES, readChecksum, recordSize, writeVarint } from './segment-format.js';
@@ -86,8 +85,6 @@ export async function isTornRecord(
   position: number,
   recordEnd: number | undefined,
 ): Promise<boolean> {
-  if (BAIT === 'take a torn tail for damage') return false;
-  if (BAIT === 'take damage for a torn tail') return true;
   const reachBytes = window.sizeBytes - position;
   if (!window.holds(position, reachBytes)) await window.fill(position, reachBytes);
   if (isIntactUnderOtherLength(window.bytesAt(position))) return false;

@@ -2,10 +2,10 @@
  * Runs seeds for the process that forked it: an order is answered by the first one that fails, or
  * by none.
  */
-import { messageOf } from '../../../common/errors.js';
-import { RandomCluster } from '../../../core/scenario/cluster.test-support.js';
-import { drawScenario } from '../scenario.js';
-import { simulate } from '../simulate.js';
+import { messageOf } from '#src/common/errors.js';
+import { RandomCluster } from '#src/core/scenario/cluster.test-support.js';
+import { drawScenario } from '#src/testing/sim/scenario.js';
+import { simulate } from '#src/testing/sim/simulate.js';
 
 /**
  * What runs: `engines` alone, by the hundred in a second, or whole `servers` with their storage,
@@ -41,7 +41,7 @@ function answer(failed: FailedSeed | undefined): void {
   process.send?.(message);
 }
 
-function tell(failure: unknown): void {
+function report(failure: unknown): void {
   const message = messageOf(failure);
   const invariant = /\bI-\d+\b/.exec(message)?.[0] ?? 'own acts';
   const failed: FailedSeed = { seed, invariant, message };
@@ -67,13 +67,13 @@ async function run({ level, from, to }: SeedsOrder): Promise<void> {
       level === 'engines'
         ? runEngines()
         : (await simulate(drawScenario(seed, STEPS.servers))).failure;
-    if (failure !== undefined) return tell(failure);
+    if (failure !== undefined) return report(failure);
   }
   answer(undefined);
 }
 
 process.on('uncaughtException', (error) => {
-  tell(error);
+  report(error);
   // What it left behind belongs to no seed that comes after.
   process.disconnect();
 });

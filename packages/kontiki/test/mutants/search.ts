@@ -1,17 +1,17 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import type { Bait } from '../../../common/bait.js';
-import type { FailedSeed, Level, SeedsAnswer, SeedsOrder } from './seeds-process.test-support.js';
+import type { FailedSeed, Level, SeedsAnswer, SeedsOrder } from './seeds-process.js';
 
-const PROGRAM = fileURLToPath(new URL('./seeds-process.test-support.js', import.meta.url));
+const PROGRAM = fileURLToPath(new URL('./seeds-process.js', import.meta.url));
+const PRELOAD = new URL('./preload.js', import.meta.url).href;
 
-/** The simulator in a process of its own, with a fault in the library or without. */
+/** The simulator in a process of its own, with a mutant, given by its title, or without. */
 export class Simulator {
-  readonly #bait: Bait | undefined;
+  readonly #title: string | undefined;
   #child: ChildProcess | undefined;
 
-  constructor(bait?: Bait) {
-    this.#bait = bait;
+  constructor(title?: string) {
+    this.#title = title;
   }
 
   /** The first seed that fails. Rejects when the process ends without an answer. */
@@ -34,17 +34,17 @@ export class Simulator {
 
   #connected(): ChildProcess {
     if (this.#child?.connected === true) return this.#child;
-    const bait = this.#bait;
+    const title = this.#title;
     this.#child = fork(PROGRAM, {
-      execArgv: bait === undefined ? [] : ['--conditions=kontiki-bait'],
-      env: { ...process.env, ...(bait === undefined ? {} : { KONTIKI_BAIT: bait }) },
+      execArgv: title === undefined ? [] : ['--import', PRELOAD],
+      env: { ...process.env, ...(title === undefined ? {} : { KONTIKI_MUTANT: title }) },
       serialization: 'advanced',
     });
     return this.#child;
   }
 }
 
-/** Says of seeds whether they fail without a planted fault. */
+/** Reports whether a seed fails without a mutant. */
 export class Control {
   readonly #simulator = new Simulator();
   readonly #known = new Map<string, boolean>();
@@ -70,16 +70,16 @@ export interface Catch {
 }
 
 /**
- * Runs seeds until one fails for the sake of the planted fault: one that fails without it, too,
- * says nothing. Undefined when none does.
+ * Runs seeds until one fails because of the mutant; a seed that also fails without it does not
+ * count. Undefined when none does.
  */
-export async function findBait(
-  baited: Simulator,
+export async function findMutant(
+  mutated: Simulator,
   control: Control,
   { level, from, to }: SeedsOrder,
 ): Promise<Catch | undefined> {
   for (let next = from; next < to; ) {
-    const failed = await baited.firstFailure({ level, from: next, to });
+    const failed = await mutated.firstFailure({ level, from: next, to });
     if (failed === undefined) return undefined;
     next = failed.seed + 1;
     if (!(await control.fails(level, failed.seed))) return { seeds: next - from, failed };

@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { transformSync } from 'esbuild';
+import { applyEdit, mutatedSources } from './mutant.js';
+import { Control, findMutant, Simulator } from './search.js';
+import type { Level } from './seeds-process.js';
+import { MUTANTS } from './table.js';
+
+test('every mutant applies to the sources and compiles', () => {
+  const problems = MUTANTS.flatMap((mutant) => {
+    try {
+      for (const text of mutatedSources(mutant).values()) transformSync(text, { loader: 'ts' });
+      return [];
+    } catch (error) {
+      return [`${mutant.title}: ${(error as Error).message}`];
+    }
+  });
+  assert.deepEqual(problems, []);
+  assert.equal(new Set(MUTANTS.map(({ title }) => title)).size, MUTANTS.length);
+});
+
+test('an edit that matches nowhere, or twice, is refused', () => {
+  const edit = { source: 'some.ts', from: 'a', to: '$&' };
+  assert.equal(applyEdit('xay', edit), 'x$&y');
+  assert.throws(() => applyEdit('xy', edit), /0 times/);
+  assert.throws(() => applyEdit('aa', edit), /2 times/);
+});
+
+const SAMPLES: readonly (readonly [title: string, Level, invariant: string])[] = [
+  ['reply before the vote is durable', 'engines', 'I-3'],
+  ['apply an entry again after a restart', 'servers', 'I-7'],
+];
+
+for (const [title, level, invariant] of SAMPLES) {
+  test(`an invariant finds the mutant "${title}", and the seed passes without it`, async () => {
+    const control = new Control();
+    const mutated = new Simulator(title);
+    try {
+      const found = await findMutant(mutated, control, { level, from: 1, to: 40 });
+      assert.equal(found?.failed.invariant, invariant);
+      assert.equal(await control.fails(level, found.failed.seed), false);
+    } finally {
+      mutated.close();
+      control.close();
+    }
+  });
+}

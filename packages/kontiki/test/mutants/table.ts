@@ -1,0 +1,11 @@
+import { ENGINE_MUTANTS } from './engine-mutants.js';
+import type { Mutant } from './mutant.js';
+import { SERVER_MUTANTS } from './server-mutants.js';
+
+export const MUTANTS: readonly Mutant[] = [...ENGINE_MUTANTS, ...SERVER_MUTANTS];
+
+export function mutantNamed(title: string): Mutant {
+  const mutant = MUTANTS.find((candidate) => candidate.title === title);
+  if (mutant === undefined) throw new Error(`there is no mutant "${title}"; --help lists them`);
+  return mutant;
+}
