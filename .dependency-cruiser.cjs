@@ -72,7 +72,7 @@ function separationRules(layers) {
       from: { path: '^(bench|interop|packages)/', pathNot: '^packages/kontiki/' },
       to: {
         path: `^${source}/`,
-        pathNot: `^${source}/(index|testing/index|examples/index|recipes/index)\\.ts$`,
+        pathNot: `^${source}/((testing|examples|recipes|inspect|internal)/)?index\\.ts$`,
       },
     },
   ];

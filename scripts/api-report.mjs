@@ -60,7 +60,9 @@ function describe(name, declarations, temporary, isCheck) {
 
 const isCheck = process.argv.includes('--check');
 const { exports } = JSON.parse(readFileSync(join(HOME, 'package.json'), 'utf8'));
-const entries = Object.entries(exports).filter(([, { types }]) => types !== undefined);
+const entries = Object.entries(exports).filter(
+  ([entry, { types }]) => types !== undefined && entry !== './internal',
+);
 const temporary = mkdtempSync(join(tmpdir(), 'kontiki-api-'));
 mkdirSync(REPORTS, { recursive: true });
 try {

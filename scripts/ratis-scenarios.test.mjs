@@ -36,6 +36,7 @@ function namesIn(path, source) {
 
 /** Paths are those below the sources of the library, or begin with another workshop's folder. */
 function pathInRepository(path) {
+  if (path.startsWith('test/')) return join('packages/kontiki', path);
   return /^(interop|bench|scripts)\//.test(path) ? path : join('packages/kontiki/src', path);
 }
 

@@ -15,7 +15,7 @@ export const TIERS = [
   ['statemachine'],
   ['rpc'],
   ['server', 'client'],
-  ['testing', 'examples', 'recipes', 'opentelemetry'],
+  ['testing', 'examples', 'recipes', 'opentelemetry', 'inspect', 'internal'],
   ['cli'],
 ];
 

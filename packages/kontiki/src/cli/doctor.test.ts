@@ -7,6 +7,7 @@ import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import type { Cause, Finding } from '../inspect/finding.js';
 import { createGroup } from '../protocol/group.js';
 import { RaftGroupId } from '../protocol/ids.js';
 import { createPeer, type RaftPeer } from '../protocol/peer.js';
@@ -20,7 +21,6 @@ import { bytes, RecordingStateMachine } from '../testing/recording-state-machine
 import { TestStateMachine } from '../testing/test-state-machine.js';
 import { freePorts, kontiki, temporaryFolder } from './cli.test-support.js';
 import type { Diagnosis } from './commands/doctor.js';
-import type { Cause, Finding } from './inspect/finding.js';
 
 const GROUP = RaftGroupId.parse('02511d47-d67c-49a3-9011-abb3109a44c1');
 const OTHER_GROUP = RaftGroupId.parse('02511d47-d67c-49a3-9011-abb3109a44c2');

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
+import type { GroupRates } from '../inspect/rates.js';
+import type { GroupStatus } from '../inspect/status.js';
 import { MiniCluster } from '../testing/mini-cluster.js';
 import { bytes, RecordingStateMachine } from '../testing/recording-state-machine.js';
 import { freePorts, kontiki, kontikiProcess } from './cli.test-support.js';
 import type { BenchResult } from './commands/bench.js';
 import type { Diagnosis } from './commands/doctor.js';
 import { EXAMPLES } from './examples-help.js';
-import type { GroupRates } from './inspect/rates.js';
-import type { GroupStatus } from './inspect/status.js';
 import { parseBySchema } from './schemas.test-support.js';
 
 interface Outputs {

@@ -12,8 +12,8 @@ import type {
 } from '../protocol/requests.js';
 import type { ReplySink } from '../rpc/ratis/server/handler.js';
 import type { AdminOutcomes } from './admin-outcomes.js';
-import type { Division } from './division.js';
-import type { Membership } from './membership.js';
+import type { Division } from './division/division.js';
+import type { Membership } from './replication/membership.js';
 
 /** What admin requests need of the server. */
 export interface AdminHost {

@@ -12,7 +12,7 @@
  *   layer by `handler.ts` only.
  */
 export type { AccessRole, Authorize } from './access/access-control.js';
-export { Division, type LifeCycleState } from './division.js';
+export { Division, type LifeCycleState } from './division/division.js';
 export type { BoundAddress, TlsSlots } from './listeners.js';
 export { RaftServer } from './raft-server.js';
 export type { RaftServerOptions } from './raft-server-options.js';

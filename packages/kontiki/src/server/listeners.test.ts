@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RaftProperties } from '../config/raft-properties.js';
 import { inboundMemoryOf } from './listeners.js';
-import { readServerConfig } from './server-config.js';
+import { readServerConfig } from './shared/server-config.js';
 
 const MB = 1024 * 1024;
 

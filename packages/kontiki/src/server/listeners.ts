@@ -1,6 +1,6 @@
 import type { RpcServer, RpcTransport, ServiceDefinition, TlsOptions } from '../rpc/transport.js';
 import { memoryBytes, openFilesMax } from '../runtime/index.js';
-import type { ServerConfig } from './server-config.js';
+import type { ServerConfig } from './shared/server-config.js';
 
 /**
  * TLS by purpose; an unset one falls back to `default`, and that to plain text (spec: wire-grpc

@@ -5,8 +5,8 @@ import { MetricRegistries } from '../metrics/metric-registries.js';
 import { createPeer } from '../protocol/peer.js';
 import { TEST_LIMITS } from '../rpc/conformance/harness.test-support.js';
 import { GrpcTransport } from '../rpc/grpc/index.js';
-import { ConnectionMetrics } from './connection-metrics.js';
 import { PeerConnections } from './peer-connections.js';
+import { ConnectionMetrics } from './telemetry/connection-metrics.js';
 
 test('a member with an address that nothing can have is told of once, and borne', () => {
   const lines: string[] = [];

@@ -4,7 +4,7 @@ import type { RaftPeer } from '../protocol/peer.js';
 import type { ConnectionPolicy } from '../rpc/ratis/server/append-connections.js';
 import { PeerStubs } from '../rpc/ratis/server/peer-stubs.js';
 import type { ChannelOptions, RpcTransport } from '../rpc/transport.js';
-import type { ConnectionMetrics } from './connection-metrics.js';
+import type { ConnectionMetrics } from './telemetry/connection-metrics.js';
 
 export interface PeerConnectionSettings {
   readonly heartbeatChannel: boolean;

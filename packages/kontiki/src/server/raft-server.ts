@@ -41,9 +41,7 @@ import {
 } from './access/access-control.js';
 import { AdminOutcomes } from './admin-outcomes.js';
 import { AdminRequests } from './admin-requests.js';
-import { ConnectionMetrics } from './connection-metrics.js';
-import { Division } from './division.js';
-import { inParallel, Turns } from './in-parallel.js';
+import { Division } from './division/division.js';
 import { type BoundAddress, Listeners, type TlsSlots } from './listeners.js';
 import { MonitoringServer } from './monitoring/monitoring-server.js';
 import { PauseMonitor } from './pause-monitor.js';
@@ -55,10 +53,12 @@ import {
   registryOf,
 } from './raft-server-options.js';
 import { RequestRouter } from './request-router.js';
-import { Scheduler } from './scheduler.js';
-import { readServerConfig, type ServerConfig } from './server-config.js';
 import { ServerReconfiguration } from './server-reconfiguration.js';
-import { SnapshotTransfers } from './snapshot-transfers.js';
+import { inParallel, Turns } from './shared/in-parallel.js';
+import { Scheduler } from './shared/scheduler.js';
+import { readServerConfig, type ServerConfig } from './shared/server-config.js';
+import { SnapshotTransfers } from './snapshot/send/snapshot-transfers.js';
+import { ConnectionMetrics } from './telemetry/connection-metrics.js';
 
 /** More would not be faster, and take more memory and files at a time. */
 const GROUPS_AT_ONCE = 64;

@@ -13,7 +13,7 @@ import type {
   ReplySink,
 } from '../rpc/ratis/server/handler.js';
 import type { AdminRequests } from './admin-requests.js';
-import type { Division } from './division.js';
+import type { Division } from './division/division.js';
 
 /** Finds divisions. */
 export interface DivisionFinder {

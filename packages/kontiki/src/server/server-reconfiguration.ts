@@ -2,7 +2,7 @@ import { RECONFIGURABLE_KEYS, type ReconfigurableKey } from '../config/keys/reco
 import type { RaftProperties } from '../config/raft-properties.js';
 import type { Reconfigurable } from '../config/reconfiguration.js';
 import type { EngineConfig } from '../core/types.js';
-import { readServerConfig, type ServerConfig } from './server-config.js';
+import { readServerConfig, type ServerConfig } from './shared/server-config.js';
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import type { Logger } from '../common/logger.js';
 import { nodeFileSystem } from '../runtime/index.js';
 import { StorageCorruptedError } from '../storage/errors.js';
-import { Disk } from '../testing/disturb/index.js';
+import { Disk } from '../testing/faults/index.js';
 import { parseSnapshotFileName, SimpleSnapshotStorage } from './simple-snapshot-storage.js';
 import { temporaryFolder } from './state-machine.test-support.js';
 

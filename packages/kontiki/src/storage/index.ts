@@ -17,34 +17,38 @@
  * `RaftLogListener.onFlushed`.
  */
 export * from './errors.js';
+export { type MemoryLogOptions, MemoryRaftLog, openMemoryLog } from './log/memory-log.js';
+export { type OpenLogOptions, openLog } from './log/open-log.js';
+export { recordSize } from './log/segment-format.js';
 export {
   finishRemovals,
   type RemovalContext,
   type RemoveGroupOptions,
   removeGroupStorage,
   removeHalfMadeGroup,
-} from './group-removal.js';
-export { type IncomingOptions, IncomingSnapshot, RETRY_CACHE_NAME } from './incoming-snapshot.js';
-export { type MemoryLogOptions, MemoryRaftLog, openMemoryLog } from './memory-log.js';
+} from './meta/group-removal.js';
+export {
+  discoverGroups,
+  isNewStorage,
+  openStorage,
+  type StorageContext,
+} from './meta/storage-directory.js';
 export { namedError } from './name-error.js';
-export { type OpenLogOptions, openLog } from './open-log.js';
+export {
+  type IncomingOptions,
+  IncomingSnapshot,
+  RETRY_CACHE_NAME,
+} from './snapshot/incoming-snapshot.js';
 export {
   type RetryCacheDraft,
   RetryCacheFiles,
   type RetryCacheFilesOptions,
-} from './retry-cache-files.js';
-export { recordSize } from './segment-format.js';
+} from './snapshot/retry-cache-files.js';
 export {
   discardIncoming,
   incomingDirectory,
   repairSnapshotSwap,
   type SwapOptions,
   swapSnapshot,
-} from './snapshot-swap.js';
-export {
-  discoverGroups,
-  isNewStorage,
-  openStorage,
-  type StorageContext,
-} from './storage-directory.js';
+} from './snapshot/snapshot-swap.js';
 export type * from './types.js';

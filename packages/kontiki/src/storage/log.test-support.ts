@@ -8,7 +8,7 @@ import type { LogEntry } from '../proto/wire/types.js';
 import type { TermIndex } from '../protocol/term-index.js';
 import { nodeFileSystem, nodeRuntime } from '../runtime/index.js';
 import type { VirtualFileSystem } from '../runtime/vfs/types.js';
-import { openLog } from './open-log.js';
+import { openLog } from './log/open-log.js';
 import type { LogDataStore, OpenedLog, RaftLog, RaftLogConfig } from './types.js';
 
 /** Helpers of this folder's tests; not part of the library. */

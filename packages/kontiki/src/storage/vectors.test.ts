@@ -9,8 +9,8 @@ import { NumberOutOfRangeException } from '../protocol/exceptions.js';
 import { nodeFileSystem } from '../runtime/index.js';
 import { StorageCorruptedError } from './errors.js';
 import { copyOf, segmentFiles, TEST_DATA, TestLog } from './log.test-support.js';
-import { decodeMetadata, readMetadata } from './raft-meta.js';
-import { readConfigurationFile } from './raft-meta-conf.js';
+import { decodeMetadata, readMetadata } from './meta/raft-meta.js';
+import { readConfigurationFile } from './meta/raft-meta-conf.js';
 
 interface Outcome {
   readonly ok: boolean;

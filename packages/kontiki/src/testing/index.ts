@@ -37,10 +37,9 @@ export {
 export type { MachineContext, MachineFactory } from './cluster/options.js';
 export type { RestartOptions } from './cluster/server-set.js';
 export * from './compliance/index.js';
-export * from './disturb/index.js';
 export { ConditionTimeoutError, eventually } from './eventually.js';
+export * from './faults/index.js';
 export { Gate } from './gate.js';
-export { SeededRandom } from './kill/seeded-random.js';
 export * from './linearizability/index.js';
 export {
   assertOnMajority,
@@ -55,6 +54,7 @@ export {
 } from './log-assertions.js';
 export { MiniCluster, type MiniClusterOptions } from './mini-cluster.js';
 export * from './process/index.js';
+export { SeededRandom } from './random.js';
 export { RecordingStateMachine } from './recording-state-machine.js';
 export * from './sim/index.js';
 export {

@@ -1,6 +1,6 @@
 import { stateMachineBodyOf } from '../proto/wire/index.js';
 import { EntryKind, type LogEntry } from '../proto/wire/types.js';
-import type { Division } from '../server/division.js';
+import type { Division } from '../server/division/division.js';
 import { ClusterAssertionError } from './cluster/errors.js';
 import type { ServersWithRoles } from './cluster/leadership.js';
 import { ConditionTimeoutError, eventually, WAIT_MS } from './eventually.js';

@@ -6,7 +6,7 @@
  * simulator of whole servers. Prints a table with the median number of seeds over disjoint ranges
  * and the invariants that failed. Fails when a mutant survives in half of the ranges.
  */
-import { print, runCommand, testCommand, wholeNumber } from '#src/testing/command.js';
+import { print, runCommand, testCommand, wholeNumber } from '../command.js';
 import { ENGINE_MUTANTS } from './engine-mutants.js';
 import type { Mutant } from './mutant.js';
 import { type Catch, Control, findMutant, Simulator } from './search.js';

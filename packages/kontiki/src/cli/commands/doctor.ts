@@ -1,16 +1,16 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
+import type { Finding } from '../../inspect/finding.js';
+import { groupFindings } from '../../inspect/group-findings.js';
+import { memberFindings } from '../../inspect/member-findings.js';
+import { recent } from '../../inspect/recent.js';
+import { storageFindings } from '../../inspect/storage-findings.js';
+import { groupOf, headLine, leaderOf } from '../../inspect/survey.js';
 import { CliError } from '../cli-error.js';
 import type { ConsoleIo } from '../console-io.js';
 import { groupDirectoryOf } from '../group-directory.js';
-import type { Finding } from '../inspect/finding.js';
-import { groupFindings } from '../inspect/group-findings.js';
-import { memberFindings } from '../inspect/member-findings.js';
 import { openSurveyor } from '../inspect/open-surveyor.js';
 import { addInspectOptions, type InspectOptions } from '../inspect/options.js';
-import { recent } from '../inspect/recent.js';
-import { storageFindings } from '../inspect/storage-findings.js';
-import { groupOf, headLine, leaderOf } from '../inspect/survey.js';
 import { secondsFrom } from '../options.js';
 
 interface DoctorOptions extends InspectOptions {

@@ -1,11 +1,11 @@
 import { type Command, Option } from 'commander';
+import { statusOf, statusText } from '../../inspect/status.js';
+import { isVeiled } from '../../inspect/survey.js';
 import { CliError } from '../cli-error.js';
 import type { ConsoleIo } from '../console-io.js';
 import { openSurveyor } from '../inspect/open-surveyor.js';
 import { addInspectOptions, type InspectOptions } from '../inspect/options.js';
 import { refresh } from '../inspect/refresh.js';
-import { statusOf, statusText } from '../inspect/status.js';
-import { isVeiled } from '../inspect/survey.js';
 import { integerFrom, secondsFrom } from '../options.js';
 
 interface StatusOptions extends InspectOptions {

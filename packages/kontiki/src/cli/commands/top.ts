@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
+import { ratesBetween, ratesText } from '../../inspect/rates.js';
 import type { ConsoleIo } from '../console-io.js';
 import { openSurveyor } from '../inspect/open-surveyor.js';
 import { addInspectOptions, type InspectOptions } from '../inspect/options.js';
-import { ratesBetween, ratesText } from '../inspect/rates.js';
 import { refresh } from '../inspect/refresh.js';
 import { addRefreshOptions } from './status.js';
 

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
-import { eventually } from '../../testing/eventually.js';
-import { LASTING_LEADER } from '../../testing/leader-helpers.test-support.js';
-import { MiniCluster } from '../../testing/mini-cluster.js';
+import { LASTING_LEADER } from '../../testing/cluster/leader-helpers.test-support.js';
 import {
   followerOf,
   PURGING,
   snapshotAndPurge,
-} from '../../testing/snapshot-helpers.test-support.js';
+} from '../../testing/cluster/snapshot-helpers.test-support.js';
+import { eventually } from '../../testing/eventually.js';
+import { MiniCluster } from '../../testing/mini-cluster.js';
 import { FileStoreClient } from './client.js';
 import { FileStoreStateMachine } from './file-store-state-machine.js';
 

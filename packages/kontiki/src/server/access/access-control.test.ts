@@ -10,8 +10,8 @@ import {
   type StreamListener,
 } from '../../rpc/transport.js';
 import { nodeRuntime } from '../../runtime/index.js';
+import { NamePatterns } from '../shared/name-patterns.js';
 import { AccessControl, type Authorize } from './access-control.js';
-import { NamePatterns } from './name-patterns.js';
 
 const ANY = new NamePatterns(['*']);
 

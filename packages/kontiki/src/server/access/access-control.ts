@@ -16,10 +16,10 @@ import {
   type StreamListener,
   type UnaryHandler,
 } from '../../rpc/transport.js';
+import { logRejection } from '../apply/state-machine-events.js';
 import { type Services, type TlsSlots, tlsOfService } from '../listeners.js';
-import type { ServerConfig } from '../server-config.js';
-import { logRejection } from '../state-machine-events.js';
-import type { NamePatterns } from './name-patterns.js';
+import type { NamePatterns } from '../shared/name-patterns.js';
+import type { ServerConfig } from '../shared/server-config.js';
 
 /** What a caller wants to be, which is the service that it calls. */
 export type AccessRole = 'peer' | 'client' | 'administrator';

@@ -7,15 +7,15 @@ import { NULL_LOGGER } from '../../common/logger.js';
 import { createConfigurationEntry } from '../../proto/wire/index.js';
 import { createConfiguration } from '../../protocol/configuration.js';
 import { nodeFileSystem, nodeRuntime } from '../../runtime/index.js';
+import { openLog } from '../../storage/log/open-log.js';
 import { CONFIG, temporaryFolder } from '../../storage/log.test-support.js';
-import { openLog } from '../../storage/open-log.js';
-import { MiniCluster } from '../../testing/mini-cluster.js';
 import {
   OneFileStateMachine,
   PURGING,
   snapshotAndPurge,
   writeTexts,
-} from '../../testing/snapshot-helpers.test-support.js';
+} from '../../testing/cluster/snapshot-helpers.test-support.js';
+import { MiniCluster } from '../../testing/mini-cluster.js';
 import { copyStorage, inspectStorage, readSegment, recoverGroup } from './index.js';
 
 const fs = nodeFileSystem();

@@ -1,15 +1,15 @@
 import type { LogEntry } from '../../proto/wire/types.js';
 import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
 import { StorageCorruptedError } from '../../storage/errors.js';
-import { FileWindow } from '../../storage/file-window.js';
+import { FileWindow } from '../../storage/log/file-window.js';
+import { parseSegmentName, type SegmentName } from '../../storage/log/segment-format.js';
+import { type ScanEnd, SegmentScanner } from '../../storage/log/segment-reader.js';
 import {
   acknowledgedBytesOf,
   GIVEN_UP_MARK,
   readGivenUpMark,
-} from '../../storage/given-up-mark.js';
+} from '../../storage/log/sync-failure-marker.js';
 import { joinPath } from '../../storage/paths.js';
-import { parseSegmentName, type SegmentName } from '../../storage/segment-format.js';
-import { type ScanEnd, SegmentScanner } from '../../storage/segment-scan.js';
 
 export interface ReadSegmentOptions {
   readonly fs: VirtualFileSystem;

@@ -3,7 +3,6 @@ import { createConfiguration, type RaftConfiguration } from '../../protocol/conf
 import { type RaftPeer, RaftPeerRole } from '../../protocol/peer.js';
 import { copyFile } from '../../storage/copy-file.js';
 import { StorageCorruptedError } from '../../storage/errors.js';
-import { joinPath } from '../../storage/paths.js';
 import {
   CONFIGURATION_FILE,
   FETCHING_FILE,
@@ -11,7 +10,8 @@ import {
   TOLD_FILE,
   writeConfigurationFile,
   writeRecovery,
-} from '../../storage/raft-meta-conf.js';
+} from '../../storage/meta/raft-meta-conf.js';
+import { joinPath } from '../../storage/paths.js';
 import { type InspectOptions, inspectStorage, type StorageReport } from './inspect-storage.js';
 import { whileLocked } from './locked.js';
 

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Division } from '../../server/division.js';
+import type { Division } from '../../server/division/division.js';
 import { eventually } from '../eventually.js';
-import { LASTING_LEADER } from '../leader-helpers.test-support.js';
 import { MiniCluster, type MiniClusterOptions } from '../mini-cluster.js';
 import { bytes } from '../recording-state-machine.js';
 import { TestStateMachine } from '../test-state-machine.js';
+import { LASTING_LEADER } from './leader-helpers.test-support.js';
 
 function start(options: Partial<MiniClusterOptions> = {}): Promise<MiniCluster> {
   return MiniCluster.start({ stateMachine: () => new TestStateMachine(), ...options });

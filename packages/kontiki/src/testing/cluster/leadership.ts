@@ -1,8 +1,8 @@
 import type { RaftPeerId } from '../../protocol/ids.js';
 import { RaftPeerRole, roleName } from '../../protocol/peer.js';
-import type { Division } from '../../server/division.js';
-import { type Disturbance, together } from '../disturb/disturbance.js';
+import type { Division } from '../../server/division/division.js';
 import { eventually, WAIT_MS } from '../eventually.js';
+import { type Disturbance, together } from '../faults/disturbance.js';
 import { ClusterAssertionError, MultipleLeadersError } from './errors.js';
 import { ServerSet } from './server-set.js';
 

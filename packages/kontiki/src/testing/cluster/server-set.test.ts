@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { test } from 'node:test';
 import { RaftPeerRole } from '../../protocol/peer.js';
-import { LASTING_LEADER } from '../leader-helpers.test-support.js';
 import { MiniCluster } from '../mini-cluster.js';
 import { bytes, RecordingStateMachine, text } from '../recording-state-machine.js';
+import { LASTING_LEADER } from './leader-helpers.test-support.js';
 
 const stateMachine = () => new RecordingStateMachine();
 

@@ -1,5 +1,5 @@
 import { RaftPeerRole } from '../../protocol/peer.js';
-import { Transaction } from '../../server/transaction-context.js';
+import { Transaction } from '../../server/apply/transaction-context.js';
 import { appendAll, checkState, countAt, follow } from './agreement.js';
 import { messagesOf } from './check-answers.js';
 import { pointsOf } from './check-snapshots.js';

@@ -3,7 +3,7 @@ import { ClientId } from '../../protocol/ids.js';
 import { RaftPeerRole } from '../../protocol/peer.js';
 import { type RaftClientRequest, ReplicationLevel } from '../../protocol/requests.js';
 import type { TermIndex } from '../../protocol/term-index.js';
-import { Transaction } from '../../server/transaction-context.js';
+import { Transaction } from '../../server/apply/transaction-context.js';
 import type { Outcome, Run, RunEntry } from './entries.js';
 import type { Environment } from './environment.js';
 import { type MachinePromise, thrownText } from './errors.js';

@@ -15,7 +15,7 @@ import { encodeWrite, FileStoreStateMachine } from '../../examples/filestore/ind
 import { CommandSchema, QuerySchema } from '../../recipes/store/gen/store_pb.js';
 import { StoreStateMachine } from '../../recipes/store/index.js';
 import { encodeTransaction, type StoreOperation } from '../../recipes/transaction.js';
-import type { SeededRandom } from '../kill/seeded-random.js';
+import type { SeededRandom } from '../random.js';
 import type { StateMachineSubject } from './index.js';
 
 const encoder = new TextEncoder();

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { messageOf } from '../../common/errors.js';
 import { nodeRuntime } from '../../runtime/index.js';
-import { SeededRandom } from '../kill/seeded-random.js';
+import { SeededRandom } from '../random.js';
 import { isLinearizableByForce } from './brute-force.test-support.js';
 import { checkLinearizability } from './check.js';
 import { type Contradiction, shrinkContradiction } from './contradiction.js';

@@ -6,7 +6,7 @@ import { bytes, text } from '../recording-state-machine.js';
 import { ProcessCluster } from './process-cluster.js';
 
 /** Counts writes. */
-const stateMachine = fileURLToPath(new URL('../stalling-machine.test-support.js', import.meta.url));
+const stateMachine = fileURLToPath(new URL('./stalling-machine.test-support.js', import.meta.url));
 const properties = {
   'raft.server.rpc.timeout.min': '500ms',
   'raft.server.rpc.timeout.max': '1s',

@@ -1,11 +1,11 @@
 import { BaseStateMachine } from '../../statemachine/index.js';
 import type { TransactionContext } from '../../statemachine/types.js';
-import type { SeededRandom } from '../kill/seeded-random.js';
 import {
   type KeyValueInput,
   type KeyValueOutput,
   keyValueModel,
 } from '../linearizability/models/key-value.js';
+import type { SeededRandom } from '../random.js';
 import { bytes, text } from '../recording-state-machine.js';
 import type { Workload } from './workload.js';
 

@@ -3,7 +3,7 @@ import type { RaftOptions } from '../../config/registry.js';
 import type { RaftGroup } from '../../protocol/group.js';
 import type { RaftPeer } from '../../protocol/peer.js';
 import type { VirtualFileSystem } from '../../runtime/index.js';
-import type { Division } from '../../server/division.js';
+import type { Division } from '../../server/division/division.js';
 import { RaftServer } from '../../server/raft-server.js';
 import type { StateMachine } from '../../statemachine/types.js';
 import { keepDataBesideLog } from './data-beside-log.js';

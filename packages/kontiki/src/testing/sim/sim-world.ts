@@ -1,5 +1,4 @@
-import { mix } from '../kill/records.js';
-import { SeededRandom } from '../kill/seeded-random.js';
+import { mix, SeededRandom } from '../random.js';
 import { SimNetwork } from './network/sim-network.js';
 import { EventLoop } from './time/event-loop.js';
 import { type ClockFault, SimProcess } from './time/sim-process.js';

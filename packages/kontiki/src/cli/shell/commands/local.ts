@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { createConfigurationEntry, parseStoredEntry } from '../../../proto/wire/index.js';
 import { createConfiguration } from '../../../protocol/configuration.js';
 import { createPeer, type RaftPeer } from '../../../protocol/peer.js';
-import { CONFIGURATION_FILE } from '../../../storage/raft-meta-conf.js';
+import { CONFIGURATION_FILE } from '../../../storage/meta/raft-meta-conf.js';
 import { CliError } from '../../cli-error.js';
 import { type LocalCommand, type ParentCommand, ShellResult } from '../shell-command.js';
 import { idOfAddress, listOf } from '../shell-peers.js';

@@ -5,7 +5,7 @@ import {
   AppendStream,
   type AppendStreamListener,
   type AppendStreamMeter,
-} from './append-stream.js';
+} from './append-entries-sender.js';
 
 /** What a connection for entries has carried. */
 export interface AppendTraffic {

@@ -12,11 +12,11 @@ export type ConnectionPolicy = 'hash' | 'balanced';
 export interface AppendConnectionsOptions {
   readonly count: number;
   readonly policy: ConnectionPolicy;
-  readonly metrics: ConnectionMetrics;
+  readonly metrics: PeerConnectionMetrics;
 }
 
 /** Called once for each connection, when it is first needed. */
-export interface ConnectionMetrics {
+export interface PeerConnectionMetrics {
   /** Where its traffic is to be counted. */
   trafficOf(index: number): AppendTraffic;
   opened(connection: AppendConnection): void;

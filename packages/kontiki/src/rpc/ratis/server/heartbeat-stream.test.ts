@@ -6,7 +6,7 @@ import type {
 } from '../../../proto/wire/types.js';
 import { RaftGroupId } from '../../../protocol/ids.js';
 import { OK_STATUS } from '../../transport.js';
-import type { AppendStreamListener } from './append-stream.js';
+import type { AppendStreamListener } from './append-entries-sender.js';
 import { HeartbeatStream } from './heartbeat-stream.js';
 
 const GROUPS = ['aaaaaaaaaaaaaaaa', 'bbbbbbbbbbbbbbbb', 'cccccccccccccccc'].map((text) =>

@@ -6,7 +6,7 @@ import type {
 } from '../../../proto/wire/types.js';
 import type { CallId, RaftGroupId } from '../../../protocol/ids.js';
 import type { RpcStatus, StandIn } from '../../transport.js';
-import type { AppendSender, AppendStreamListener } from './append-stream.js';
+import type { AppendSender, AppendStreamListener } from './append-entries-sender.js';
 
 /** The part of one group. */
 class Share implements AppendSender {

@@ -17,7 +17,7 @@ import {
   type ServerStream,
   type StreamListener,
 } from '../../transport.js';
-import { AppendEntriesStream } from './append-entries-stream.js';
+import { AppendEntriesStream } from './append-entries-receiver.js';
 import type { AppendSink, RaftServerHandler, ReplySink } from './handler.js';
 import { OrderedStream } from './ordered-stream.js';
 import { ReplyEncoder } from './reply-encoder.js';

@@ -14,9 +14,13 @@ import type { RaftClientRequest } from '../../../protocol/requests.js';
 import type { TermIndex } from '../../../protocol/term-index.js';
 import type { ChannelOptions, PendingCall, RpcChannel, RpcTransport } from '../../transport.js';
 import { AppendConnections, type AppendConnectionsOptions } from './append-connections.js';
-import { type AppendSender, AppendStream, type AppendStreamListener } from './append-stream.js';
+import {
+  type AppendSender,
+  AppendStream,
+  type AppendStreamListener,
+} from './append-entries-sender.js';
 import { HeartbeatStream } from './heartbeat-stream.js';
-import { InstallStream, type InstallStreamListener } from './install-stream.js';
+import { InstallStream, type InstallStreamListener } from './install-snapshot-sender.js';
 import { Paths } from './method-paths.js';
 import { errorOfStatus } from './status.js';
 

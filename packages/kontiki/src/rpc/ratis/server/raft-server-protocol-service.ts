@@ -10,9 +10,9 @@ import {
 import { GroupMismatchException, ServerNotReadyException } from '../../../protocol/exceptions.js';
 import { INVALID_INDEX } from '../../../protocol/term-index.js';
 import type { ServerCall, ServiceDefinition } from '../../transport.js';
-import { AppendEntriesStream } from './append-entries-stream.js';
+import { AppendEntriesStream } from './append-entries-receiver.js';
 import type { RaftServerHandler } from './handler.js';
-import { InstallSnapshotStream } from './install-snapshot-stream.js';
+import { InstallSnapshotStream } from './install-snapshot-receiver.js';
 import { Paths } from './method-paths.js';
 import { statusOfError } from './status.js';
 

@@ -17,7 +17,7 @@ import {
 } from '../../../storage/index.js';
 import { CONFIG, entryOf } from '../../../storage/log.test-support.js';
 import type { RaftLog, RaftStorage } from '../../../storage/types.js';
-import type { SeededRandom } from '../../kill/seeded-random.js';
+import type { SeededRandom } from '../../random.js';
 import { flaky } from '../faults/disk-faults.js';
 import { check, InvariantViolation } from '../invariants/violation.js';
 import { SimWorld } from '../sim-world.js';

@@ -1,7 +1,7 @@
 import type { RaftConfiguration } from '../../../protocol/configuration.js';
 import { RaftPeerRole } from '../../../protocol/peer.js';
 import type { TermIndex } from '../../../protocol/term-index.js';
-import type { Division, DivisionInspection } from '../../../server/division.js';
+import type { Division, DivisionInspection } from '../../../server/division/division.js';
 import { isMistake } from '../behaviours.js';
 import type { SimMember } from '../sim-member.js';
 import type { AgreedLog } from './agreed-log.js';

@@ -10,8 +10,8 @@ import {
 } from '../../../protocol/exceptions.js';
 import { RaftPeerRole } from '../../../protocol/peer.js';
 import { type RaftClientReply, ReplicationLevel } from '../../../protocol/requests.js';
-import { type RetryRecord, readRecord } from '../../../server/retry-record-format.js';
-import type { SeededRandom } from '../../kill/seeded-random.js';
+import { type RetryRecord, readRecord } from '../../../server/retry-cache/retry-record-format.js';
+import type { SeededRandom } from '../../random.js';
 import type { SimCluster } from '../sim-cluster.js';
 import type { SimMember } from '../sim-member.js';
 import type { Workload } from '../workload.js';

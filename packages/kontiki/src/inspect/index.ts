@@ -1,0 +1,20 @@
+/**
+ * Inspects a running group, of Kontiki or Java servers: what `kontiki status`, `top` and `doctor`
+ * report, as data.
+ *
+ * @module kontiki/inspect
+ */
+export { discoverMembers } from './discover-members.js';
+export type { Cause, Finding } from './finding.js';
+export { groupFindings } from './group-findings.js';
+export { memberFindings } from './member-findings.js';
+export { type GroupRates, type MemberRates, ratesBetween } from './rates.js';
+export { type GroupStatus, type MemberStatus, statusOf } from './status.js';
+export { storageFindings } from './storage-findings.js';
+export {
+  type MemberView,
+  type Silence,
+  type Survey,
+  Surveyor,
+  type SurveyorOptions,
+} from './survey.js';

@@ -1,0 +1,38 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { createPeer } from '../protocol/peer.js';
+import type { GroupInfoReply } from '../protocol/requests.js';
+import { memberFindings } from './member-findings.js';
+import type { MemberView } from './survey.js';
+
+/** A member that answers, and tells this of the syncs of its disk. */
+function memberWith(id: string, meanMs: number, p99Ms: number): MemberView {
+  const values = { 'sync.count': 10, 'sync.ms': 10 * meanMs, 'sync.p99Ms': p99Ms };
+  return {
+    peer: createPeer({ id, address: `${id}:1` }),
+    info: { diagnostics: { values, notes: {} } } as unknown as GroupInfoReply,
+    silence: undefined,
+    reason: undefined,
+    groups: [],
+    askedAtMs: 0,
+  };
+}
+
+test('a member with a damaged log is added again as a new one', () => {
+  const notes = { failure: 'log_0-5 at byte 8 is damaged' };
+  const info = { diagnostics: { values: {}, notes } } as unknown as GroupInfoReply;
+  const [finding] = memberFindings([{ ...memberWith('n0', 0, 0), info }]);
+  assert.equal(finding?.cause, 'damagedLog');
+  assert.match(finding.next, /empty its storage directory, start it with --join, and add it again/);
+});
+
+test('a disk is slow when it is so as a rule, or now and then by much', () => {
+  const members = [
+    memberWith('n0', 50, 100),
+    memberWith('n1', 51, 60),
+    memberWith('n2', 10, 101),
+    memberWith('n3', 0, 0),
+  ];
+  const found = memberFindings(members).map(({ cause, member }) => `${cause} ${member}`);
+  assert.deepEqual(found, ['slowDisk n1', 'slowDisk n2']);
+});

@@ -1,0 +1,25 @@
+import { messageOf } from '../common/errors.js';
+import { nodeFileSystem } from '../runtime/index.js';
+import { scanSegments } from '../storage/log/scan-log.js';
+import type { Finding } from './finding.js';
+
+/**
+ * Reads the log of a member that does not start, without changing anything: `directory` is that of
+ * the group, `<storage directory>/<group id>`.
+ */
+export async function storageFindings(directory: string): Promise<Finding[]> {
+  const base = { severity: 'error', cause: 'damagedLog', member: null } as const;
+  try {
+    const { damage } = await scanSegments(nodeFileSystem(), directory);
+    if (damage === undefined) return [];
+    const next =
+      'remove the member from the group, move the directory away, start it with --join, and add ' +
+      'it again: the leader sends it all. Just started on an empty one, it would have forgotten ' +
+      'its votes. ' +
+      'When no other member has the entries, keep a copy before you try anything';
+    return [{ ...base, what: `the log is damaged: ${damage.message}`, next }];
+  } catch (error) {
+    const what = `the log in ${directory} can't be read: ${messageOf(error)}`;
+    return [{ ...base, cause: 'error', what, next: 'check the path and who may read it' }];
+  }
+}

@@ -1,0 +1,122 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import {
+  decodeInstallSnapshotReply,
+  encodeInstallSnapshotRequest,
+} from '../../../proto/convert/index.js';
+import { RaftGroupId } from '../../../protocol/ids.js';
+import { InstallSnapshotResult } from '../../../protocol/server-messages.js';
+import {
+  OK_STATUS,
+  type OutgoingMessage,
+  type RpcStatus,
+  type ServerStream,
+} from '../../transport.js';
+import type { InstallSnapshotAnswer, RaftServerHandler } from './handler.js';
+import { InstallSnapshotStream } from './install-snapshot-receiver.js';
+
+const bytesOf = (message: OutgoingMessage): Uint8Array =>
+  Array.isArray(message) ? Buffer.concat(message) : (message as Uint8Array);
+
+/** A stream whose peer can leave the answers unread, and whose server answers when told. */
+class Fixture {
+  readonly answered: number[] = [];
+  readonly started: number[] = [];
+  ended: RpcStatus | undefined;
+  isFull = false;
+  isPaused = false;
+  readonly stream: InstallSnapshotStream;
+  #answer: () => void = () => undefined;
+
+  constructor() {
+    const rpc: Partial<ServerStream> = {
+      end: (status) => {
+        this.ended = status;
+      },
+      send: (message) => {
+        this.answered.push(Number(decodeInstallSnapshotReply(bytesOf(message)).callId));
+        return !this.isFull;
+      },
+      pause: () => {
+        this.isPaused = true;
+      },
+      resume: () => {
+        this.isPaused = false;
+      },
+    };
+    const handler: Pick<RaftServerHandler, 'installSnapshot'> = {
+      installSnapshot: ({ callId }, done) => {
+        this.started.push(Number(callId));
+        this.#answer = () => done(undefined, ANSWER);
+      },
+    };
+    this.stream = new InstallSnapshotStream(rpc as ServerStream, handler as RaftServerHandler);
+  }
+
+  request(callId: number): void {
+    this.stream.onMessage(
+      bytesOf(
+        encodeInstallSnapshotRequest({
+          requestorId: 'n0',
+          replyId: 'n1',
+          groupId: RaftGroupId.of(new Uint8Array(16).fill(1)),
+          callId,
+          leaderTerm: 1,
+          body: undefined,
+          lastConfiguration: undefined,
+        }),
+      ),
+    );
+  }
+
+  answer(): void {
+    this.#answer();
+  }
+}
+
+const ANSWER: InstallSnapshotAnswer = {
+  success: true,
+  term: 1,
+  result: InstallSnapshotResult.SUCCESS,
+  body: { kind: 'requestIndex', requestIndex: 0 },
+  acceptsRetryCache: false,
+};
+
+test('pieces of a snapshot are taken one after the other', () => {
+  const f = new Fixture();
+  for (const callId of [1, 2]) f.request(callId);
+  assert.deepEqual(f.started, [1]);
+  assert.equal(f.isPaused, true, 'no more is read meanwhile');
+  f.answer();
+  assert.deepEqual(f.started, [1, 2]);
+  f.stream.onHalfClose();
+  assert.equal(f.ended, undefined);
+  f.answer();
+  assert.deepEqual(f.answered, [1, 2]);
+  assert.deepEqual(f.ended, OK_STATUS);
+});
+
+test('a leader that reads no answers is read no more until it does', () => {
+  const f = new Fixture();
+  f.isFull = true;
+  for (const callId of [1, 2]) f.request(callId);
+  f.answer();
+  f.stream.onHalfClose();
+  assert.deepEqual([f.started, f.isPaused, f.ended], [[1], true, undefined]);
+  f.isFull = false;
+  f.stream.onDrain();
+  assert.deepEqual(f.started, [1, 2]);
+  f.stream.onDrain(); // of an answer that had room: the second piece is still being carried out
+  f.answer();
+  assert.deepEqual(f.answered, [1, 2]);
+  assert.deepEqual(f.ended, OK_STATUS);
+});
+
+test('nothing is taken, or answered, after the stream has ended', () => {
+  const f = new Fixture();
+  for (const callId of [1, 2]) f.request(callId);
+  f.stream.onEnd();
+  f.answer();
+  f.stream.onDrain();
+  assert.deepEqual([f.started, f.answered], [[1], []]);
+});

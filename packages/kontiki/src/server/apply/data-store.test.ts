@@ -1,0 +1,42 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ManualRuntime } from '../../common/manual-runtime.test-support.js';
+import type { LogEntry } from '../../proto/wire/types.js';
+import type { StateMachineDataApi } from '../../statemachine/types.js';
+import { DataStore } from './data-store.js';
+import { StateMachineCalls } from './state-machine-calls.js';
+
+test('a state machine that is paused is asked for no data', async () => {
+  const calls: string[] = [];
+  let answer = (): void => undefined;
+  const api: StateMachineDataApi = {
+    write: async () => undefined,
+    read: () => {
+      calls.push('read');
+      return new Promise((resolve) => {
+        answer = () => resolve(new Uint8Array(1));
+      });
+    },
+    flush: async () => void calls.push('flush'),
+    truncate: async () => undefined,
+  };
+  const store = new DataStore(api, new StateMachineCalls(new ManualRuntime().runtime));
+  const entry = { index: 1 } as LogEntry;
+  const before = store.read(entry);
+  let isHeld = false;
+  const held = store.hold().then(() => {
+    isHeld = true;
+  });
+  const meanwhile = store.read(entry);
+  await store.flush(2);
+  assert.equal(isHeld, false);
+  answer();
+  await held;
+  assert.equal((await before).length, 1);
+  assert.deepEqual(calls, ['read']);
+  store.release();
+  await new Promise(setImmediate);
+  assert.deepEqual(calls, ['read', 'read']);
+  answer();
+  assert.equal((await meanwhile).length, 1);
+});

@@ -1,0 +1,82 @@
+import type { LogEntry } from '../../proto/wire/types.js';
+import { UnsupportedOperationException } from '../../protocol/exceptions.js';
+import type { StateMachineDataApi } from '../../statemachine/types.js';
+import type { LogDataStore } from '../../storage/types.js';
+import type { StateMachineCalls } from './state-machine-calls.js';
+import type { Transaction } from './transaction-context.js';
+
+/** Finds or makes the context of an entry with state machine data. */
+export interface DataTransactions {
+  forWrite(entry: LogEntry): Transaction;
+  forRead(entry: LogEntry): Transaction;
+}
+
+/**
+ * The user's data API, as the log calls it (spec: consensus 6.4). Contexts come from the division,
+ * once it stands.
+ */
+export class DataStore implements LogDataStore {
+  readonly #api: StateMachineDataApi;
+  readonly #calls: StateMachineCalls;
+  #transactions: DataTransactions | undefined;
+  /** Reads that came while the state machine is paused. */
+  #held: (() => void)[] | undefined;
+
+  constructor(api: StateMachineDataApi, calls: StateMachineCalls) {
+    this.#api = api;
+    this.#calls = calls;
+  }
+
+  /** Where contexts come from. */
+  bind(transactions: DataTransactions): void {
+    this.#transactions = transactions;
+  }
+
+  /**
+   * The state machine is about to be paused, and the log has no data for it: reads wait for
+   * `release`. Resolves when no call is under way.
+   */
+  hold(): Promise<void> {
+    this.#held ??= [];
+    return this.#calls.settled('dataApi.');
+  }
+
+  /** The state machine runs again. */
+  release(): void {
+    const held = this.#held ?? [];
+    this.#held = undefined;
+    for (const resume of held) resume();
+  }
+
+  write(entry: LogEntry): Promise<void> {
+    const transaction = this.#transactions?.forWrite(entry);
+    if (transaction === undefined) throw new Error('data is written before the division stands');
+    return this.#calls.wait('dataApi.write', this.#api.write(entry, transaction));
+  }
+
+  read(entry: LogEntry): Promise<Uint8Array> {
+    const held = this.#held;
+    if (held !== undefined) {
+      return new Promise<void>((resume) => held.push(resume)).then(() => this.read(entry));
+    }
+    return this.#calls.wait(
+      'dataApi.read',
+      this.#api.read(entry, this.#transactions?.forRead(entry)),
+    );
+  }
+
+  link(entry: LogEntry): Promise<void> {
+    const text = `entry ${entry.index} belongs to a data stream, which this server does not take`;
+    return Promise.reject(new UnsupportedOperationException(text));
+  }
+
+  flush(index: number): Promise<void> {
+    // A leader goes on with entries of its own, which have no data.
+    if (this.#held !== undefined) return Promise.resolve();
+    return this.#calls.wait('dataApi.flush', this.#api.flush(index));
+  }
+
+  truncate(index: number): Promise<void> {
+    return this.#calls.wait('dataApi.truncate', this.#api.truncate(index));
+  }
+}

@@ -1,0 +1,177 @@
+import { toError } from '../../common/errors.js';
+import {
+  AlreadyClosedException,
+  GroupMismatchException,
+  IllegalStateException,
+  LeaderSteppingDownException,
+  type RaftException,
+  ServerNotReadyException,
+  StreamException,
+} from '../../protocol/exceptions.js';
+import { isDummy, type RaftClientRequest } from '../../protocol/requests.js';
+import type { ReplySink } from '../../rpc/ratis/server/handler.js';
+import type { ReadRequests } from '../read/read-requests.js';
+import { MeasuredSink } from '../telemetry/measured-sink.js';
+import { tracedRequest } from '../telemetry/traced-sinks.js';
+import { asWrite, MessageStreams } from '../write/message-streams.js';
+import type { Watches } from '../write/watches.js';
+import type { WriteRequests } from '../write/write-requests.js';
+import type { DivisionParts } from './division-parts.js';
+
+/** Sends the requests of clients to what serves them (spec: consensus 7.1, wire-grpc 5.2). */
+export class ClientRequests {
+  readonly #parts: DivisionParts;
+  readonly #writes: WriteRequests;
+  readonly #reads: ReadRequests;
+  readonly #watches: Watches;
+  readonly #messageStreams: MessageStreams;
+
+  constructor(
+    parts: DivisionParts,
+    handlers: { writes: WriteRequests; reads: ReadRequests; watches: Watches },
+  ) {
+    this.#parts = parts;
+    this.#writes = handlers.writes;
+    this.#reads = handlers.reads;
+    this.#watches = handlers.watches;
+    const { config } = parts;
+    const limits = {
+      get byteLimit() {
+        return config.writeByteLimit;
+      },
+      idleMs: config.retryCacheExpiryMs,
+    };
+    this.#messageStreams = new MessageStreams(limits, parts.nowMs);
+  }
+
+  submit(request: RaftClientRequest, sink: ReplySink): void {
+    const parts = this.#parts;
+    if (parts.isBusy()) parts.submit(() => this.#submitLater(request, sink));
+    else this.#submitNow(request, sink);
+  }
+
+  /** One before it may have been sent back meanwhile, which it must not overtake. */
+  #submitLater(request: RaftClientRequest, sink: ReplySink): void {
+    if (sink.isAbandoned === true) {
+      sink.onFailure(new AlreadyClosedException('an earlier request was sent back'));
+    } else this.#submitNow(request, sink);
+  }
+
+  /** The office is lost (spec: consensus 3.12). */
+  leadershipLost(): void {
+    this.#messageStreams.clear();
+  }
+
+  #submitNow(request: RaftClientRequest, origin: ReplySink): void {
+    const parts = this.#parts;
+    const { tracing, memberId, meter } = parts;
+    const told = tracing === undefined ? origin : tracedRequest(tracing, memberId, request, origin);
+    const sink = new MeasuredSink(told, meter.requestMeter(request.type), parts.nowMs);
+    if (!parts.isRunning()) {
+      sink.onFailure(new ServerNotReadyException(`${parts.memberId} is not in RUNNING state`));
+      return;
+    }
+    if (!request.groupId.equals(parts.groupId)) {
+      const text = `${parts.memberId}: the request is for ${request.groupId}`;
+      sink.onFailure(new GroupMismatchException(text));
+      return;
+    }
+    try {
+      this.#dispatch(request, sink);
+    } catch (error) {
+      parts.fail(toError(error));
+      sink.onFailure(toError(error));
+    }
+  }
+
+  #dispatch(request: RaftClientRequest, sink: ReplySink): void {
+    const { type } = request;
+    switch (type.kind) {
+      case 'write':
+      case 'forward':
+        this.#writes.submit(request, sink);
+        return;
+      case 'read':
+        this.#reads.read(request, sink);
+        return;
+      case 'staleRead':
+        this.#reads.staleRead(request, type.minIndex, sink);
+        return;
+      case 'watch':
+        if (isDummy(request.message)) sink.onReply(this.#parts.replies.empty(request));
+        else if (this.#checkLeader(request, true, sink)) {
+          this.#watches.watch(request, type.index, type.replication, sink);
+          this.#parts.settleLater();
+        }
+        return;
+      case 'messageStream':
+        // A last part that comes again gets the outcome of its write, also from a leader that hands
+        // over: the other parts are gone by now.
+        if (this.#isWritten(request)) {
+          this.#messageStreams.written(request);
+          this.#writes.submit(asWrite(request), sink);
+          return;
+        }
+        // Only the last part is written: a leader that may stay after all keeps the others.
+        if (this.#checkLeader(request, !type.endOfRequest, sink)) this.#messagePart(request, sink);
+        return;
+      case 'dataStream':
+        sink.onFailure(new IllegalStateException('Unexpected request type: DATASTREAM'));
+    }
+  }
+
+  #messagePart(request: RaftClientRequest, sink: ReplySink): void {
+    let whole: RaftClientRequest | undefined;
+    try {
+      whole = this.#messageStreams.add(request);
+    } catch (error) {
+      const { replies } = this.#parts;
+      // Java clients repeat what fails without a reply, and all behind it waits.
+      if (error instanceof StreamException) {
+        sink.onReply(replies.exception(request, replies.stateMachineException(error)));
+      } else sink.onFailure(toError(error));
+      return;
+    }
+    if (whole === undefined) sink.onReply(this.#parts.replies.success(request, undefined));
+    else this.#writeWhole(request, whole, sink);
+  }
+
+  #writeWhole(
+    { type, clientId, callId }: RaftClientRequest,
+    whole: RaftClientRequest,
+    sink: ReplySink,
+  ): void {
+    const { message } = whole;
+    this.#writes.submit(whole, {
+      get isAbandoned() {
+        return sink.isAbandoned === true;
+      },
+      get isOver() {
+        return sink.isOver === true;
+      },
+      onReply: (reply) => sink.onReply(reply),
+      onFailure: (error) => {
+        this.#messageStreams.refused({ type, clientId, callId }, message);
+        sink.onFailure(error);
+      },
+    });
+  }
+
+  #isWritten({ type, clientId, callId }: RaftClientRequest): boolean {
+    if (type.kind !== 'messageStream' || !type.endOfRequest) return false;
+    return this.#parts.retryCache.query(clientId.bytes, callId).kind !== 'absent';
+  }
+
+  #checkLeader(request: RaftClientRequest, readOnly: boolean, sink: ReplySink): boolean {
+    const { engine, replies, isRunning, memberId } = this.#parts;
+    const check = engine.leaderCheck(readOnly);
+    if (check === 'ok') return true;
+    let error: RaftException;
+    if (check === 'notReady') error = replies.notReady();
+    else if (check === 'notLeader') {
+      error = replies.notLeader(isRunning(), engine.leaderId, engine.configuration);
+    } else error = new LeaderSteppingDownException(`${memberId} is stepping down`);
+    sink.onReply(replies.exception(request, error));
+    return false;
+  }
+}

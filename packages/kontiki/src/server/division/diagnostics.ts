@@ -1,0 +1,51 @@
+import { messageOf } from '../../common/errors.js';
+import type { HistogramSnapshot } from '../../metrics/histogram.js';
+import type { MemberDiagnostics } from '../../protocol/requests.js';
+import type { DivisionParts } from './division-parts.js';
+
+/** What tools ask for when something is slow or broken; Java servers tell nothing of it. */
+export async function diagnosticsOf(
+  parts: DivisionParts,
+  failure: Error | undefined,
+): Promise<MemberDiagnostics> {
+  const { meter, runtime, storage, operatorLog, fileSystem } = parts;
+  const notes: Record<string, string> = {};
+  if (failure !== undefined) notes['failure'] = messageOf(failure);
+  for (const [peerId, reason] of operatorLog.failures) notes[`peer.${peerId}`] = reason;
+  const values: Record<string, number> = {
+    wallTimeMs: runtime.clock.wallTimeMs(),
+    uptimeMs: parts.nowMs() - meter.sinceMs,
+    term: parts.engine.currentTerm,
+    logBytes: logBytesOf(parts),
+  };
+  addTimer(values, 'write', meter.server.clientWriteRequest.snapshot());
+  addTimer(values, 'read', meter.server.clientReadRequest.snapshot());
+  addTimer(values, 'sync', meter.log.syncTime.snapshot());
+  addTimer(values, 'flushed', meter.group.writeFlushTime.snapshot());
+  addTimer(values, 'committed', meter.group.writeCommitTime.snapshot());
+  addTimer(values, 'applied', meter.group.writeApplyTime.snapshot());
+  try {
+    // Nothing more is asked of a disk that hangs: each call keeps a thread.
+    if (await storage.isHealthy()) {
+      values['freeBytes'] = await fileSystem.freeBytes(storage.rootDirectory);
+    } else notes['disk'] = 'it does not answer, or has no raft-meta';
+  } catch (error) {
+    notes['disk'] = messageOf(error);
+  }
+  return { values, notes };
+}
+
+/** Count and sum tell rates and means between two looks. */
+function addTimer(values: Record<string, number>, name: string, timer: HistogramSnapshot): void {
+  values[`${name}.count`] = timer.count;
+  values[`${name}.ms`] = timer.sum;
+  values[`${name}.p99Ms`] = timer.percentile(0.99);
+}
+
+function logBytesOf({ meter }: DivisionParts): number {
+  let sum = 0;
+  for (const sample of meter.logRegistry.snapshot()) {
+    if (sample.name.endsWith('SizeInBytes') && 'value' in sample) sum += sample.value;
+  }
+  return sum;
+}

@@ -1,0 +1,560 @@
+import { AssertionFailedError, messageOf, toError } from '../../common/errors.js';
+import type { EngineCommand } from '../../core/types.js';
+import { decodePeer, encodePeer } from '../../proto/wire/index.js';
+import type { EntryKind, LogEntry } from '../../proto/wire/types.js';
+import { allPeers, type RaftConfiguration } from '../../protocol/configuration.js';
+import { ServerNotReadyException } from '../../protocol/exceptions.js';
+import { RaftPeerRole } from '../../protocol/peer.js';
+import { INVALID_INDEX } from '../../protocol/term-index.js';
+import type { StateMachineEvents } from '../../statemachine/types.js';
+import type { DataStore } from '../apply/data-store.js';
+import { tellStateMachine } from '../apply/state-machine-events.js';
+import type { Transaction } from '../apply/transaction-context.js';
+import { type ApplyResult, Updater, type UpdaterHooks } from '../apply/updater.js';
+import { ReadBase } from '../read/read-base.js';
+import { ReadRequests } from '../read/read-requests.js';
+import { AppendRequests } from '../replication/append-requests.js';
+import { Appenders } from '../replication/appenders.js';
+import { Membership } from '../replication/membership.js';
+import { Votes } from '../replication/votes.js';
+import type { WriteOutcome } from '../retry-cache/retry-record-format.js';
+import { CommitInfos } from '../shared/commit-infos.js';
+import { Replies } from '../shared/replies.js';
+import { roleInfoOf } from '../shared/role-info.js';
+import type { Scheduler } from '../shared/scheduler.js';
+import { SnapshotInstalls } from '../snapshot/receive/snapshot-installs.js';
+import { Snapshots } from '../snapshot/take.js';
+import type { DivisionView } from '../telemetry/division-gauges.js';
+import { OperatorLog } from '../telemetry/operator-log.js';
+import type { PendingWrite } from '../write/pending-write.js';
+import { Transactions } from '../write/transactions.js';
+import { Watches } from '../write/watches.js';
+import { WriteRequests } from '../write/write-requests.js';
+import { ClientRequests } from './client-requests.js';
+import { type CommandEvents, CommandRunner } from './command-runner.js';
+import type { OpenedDivision } from './division-open.js';
+import type { DivisionParts } from './division-parts.js';
+import { Driver, type DriverHooks } from './driver.js';
+
+/** What the core gets from outside of the division. */
+export type CoreEnvironment = Pick<
+  DivisionParts,
+  | 'selfId'
+  | 'groupId'
+  | 'memberId'
+  | 'config'
+  | 'fileSystem'
+  | 'runtime'
+  | 'logger'
+  | 'meter'
+  | 'tracing'
+  | 'stateMachine'
+  | 'calls'
+  | 'stubsOf'
+  | 'snapshotTransfers'
+  | 'fail'
+> & {
+  readonly scheduler: Scheduler;
+  /** The leader lost its office: ordered client streams of the group end (spec: consensus 3.12). */
+  leadershipLost(): void;
+  /** The division is to close itself: it left the group. */
+  closeDivision(reason: string): void;
+  isServing(): boolean;
+};
+
+/** How often the log hears which entries are still needed. */
+const POSITIONS_INTERVAL_MS = 25;
+
+/** A division at work: wires the parts together, and is what the driver drives. */
+export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
+  readonly parts: DivisionParts;
+  readonly requests: ClientRequests;
+  readonly reads: ReadRequests;
+  readonly appends: AppendRequests;
+  readonly votes: Votes;
+  readonly membership: Membership;
+  readonly snapshots: Snapshots;
+  readonly installs: SnapshotInstalls;
+  readonly updater: Updater;
+  readonly #environment: CoreEnvironment;
+  readonly #snapshotIndex: number;
+  readonly #dataStore: DataStore | undefined;
+  readonly #driver: Driver;
+  readonly #runner: CommandRunner;
+  readonly #writes: WriteRequests;
+  readonly #watches: Watches;
+  readonly #appenders: Appenders;
+  readonly #transactions: Transactions;
+  readonly #readBase: ReadBase;
+  #wasLeader = false;
+  #closing = false;
+  /** Where the state machine was when it was paused last. */
+  #restingAt: { readonly index: number; readonly isPaused: boolean } | undefined;
+  #positionsAtMs = 0;
+
+  constructor(environment: CoreEnvironment, opened: OpenedDivision) {
+    this.#environment = environment;
+    const { engine, log } = opened;
+    this.#snapshotIndex = opened.snapshotIndex;
+    this.#dataStore = opened.dataStore;
+    this.#driver = new Driver(engine, environment.runtime, environment.scheduler, this);
+    this.parts = this.#createParts(environment, opened);
+    const { parts } = this;
+    this.#watches = new Watches(
+      parts.replies,
+      {
+        elementLimit: parts.config.watchElementLimit,
+        timeoutMs: parts.config.watchTimeoutMs,
+        denominationMs: parts.config.watchDenominationMs,
+      },
+      () => engine.watchLevels,
+      parts.nowMs,
+      parts.meter,
+    );
+    this.#writes = new WriteRequests(parts, this.#watches);
+    this.#transactions = new Transactions(this.#writes.pending);
+    opened.dataStore?.bind(this.#transactions);
+    this.updater = new Updater(log, parts.stateMachine, opened.snapshotIndex, this);
+    this.#readBase = new ReadBase(parts.config, this.updater);
+    this.reads = new ReadRequests(parts, {
+      base: this.#readBase,
+      appliedIndex: () => this.updater.appliedIndex,
+      whenPlaced: (client, next) => this.#writes.whenPlaced(client, next),
+    });
+    this.#writes.onAppended = (request, index) => this.reads.writeAppended(request, index);
+    this.#writes.onReplied = (index) => this.#readBase.told(index);
+    this.requests = new ClientRequests(parts, {
+      writes: this.#writes,
+      reads: this.reads,
+      watches: this.#watches,
+    });
+    this.appends = new AppendRequests(parts);
+    this.votes = new Votes(parts);
+    this.membership = new Membership(parts);
+    this.snapshots = new Snapshots(parts, this.updater, opened.snapshotIndex);
+    this.#appenders = new Appenders(parts, this.#writes.pending, (index) => {
+      this.snapshots.replaceDamaged(index);
+    });
+    this.installs = new SnapshotInstalls(parts, {
+      updater: this.updater,
+      snapshotsSettled: () => this.snapshots.settled(),
+      truncated: (index) => this.truncated(index),
+      generationChanged: (generation) => this.generationChanged(generation),
+      skipped: (index) => this.#skipped(index),
+      failReads: () => this.reads.fetchBegins(),
+    });
+    this.snapshots.isRefused = () => this.installs.inProgress;
+    this.reads.isFetching = () => this.installs.isFetching;
+    this.reads.isReplacing = () => this.installs.isReplacing;
+    this.reads.restingAt = () => this.#restingAt;
+    parts.meter.observe(this.#view());
+    this.#runner = new CommandRunner(parts, {
+      appends: this.appends,
+      appenders: this.#appenders,
+      votes: this.votes,
+      membership: this.membership,
+      reads: this.reads,
+      updater: this.updater,
+      events: this,
+    });
+  }
+
+  /** What is waited for here, by kind; all 0 when nobody asks anything (spec: I-23). */
+  get outstanding(): Readonly<Record<string, number>> {
+    return {
+      writes: this.#writes.size,
+      permits: this.parts.engine.role === RaftPeerRole.LEADER ? this.#writes.limits.elements : 0,
+      transactions: this.#transactions.size,
+      reads: this.reads.size,
+      watches: this.#watches.size,
+    };
+  }
+
+  start(): void {
+    const { engine, log, nowMs, commitInfos, selfId, operatorLog } = this.parts;
+    const { startIndex, lastIndex } = log;
+    const term = engine.currentTerm;
+    operatorLog.opened({ term, startIndex, lastIndex, snapshotIndex: this.#snapshotIndex });
+    commitInfos.setConfiguration(engine.configuration);
+    this.#driver.submit(() => {
+      engine.start(nowMs());
+      this.updater.setCommitIndex(engine.commitIndex);
+      commitInfos.update(selfId, engine.commitIndex);
+    });
+  }
+
+  /**
+   * Pauses the state machine once no apply is under way; nothing is applied from then on (spec:
+   * consensus 1.6). Rejects with what the state machine throws, and when the division fails first.
+   */
+  pause(): Promise<void> {
+    const { engine, stateMachine, calls, submit, nowMs, memberId } = this.parts;
+    submit(() => engine.setPaused(true, nowMs()));
+    return new Promise((resolve, reject) => {
+      const job = async (): Promise<void> => {
+        try {
+          await this.snapshots.settled();
+          await this.#holdData();
+          this.#restingAt = { index: this.updater.calledIndex, isPaused: true };
+          await calls.run('pause', () => stateMachine.pause());
+          this.updater.pause();
+          resolve();
+        } catch (error) {
+          reject(toError(error));
+          throw error;
+        }
+      };
+      const dropped = (): void => reject(new ServerNotReadyException(`${memberId} closes`));
+      this.snapshots.whenQueued(() => this.updater.exclusive(job, dropped));
+    });
+  }
+
+  /** Data beside the log may be out of reach while the state machine is paused. */
+  async #holdData(): Promise<void> {
+    const { log } = this.parts;
+    if (this.#dataStore === undefined) return;
+    // Requests that are composed go to the log one after the other.
+    do await log.settled();
+    while (log.pendingEntries > 0);
+    await this.#dataStore.hold();
+  }
+
+  /**
+   * Has a paused state machine load what is on disk; entries behind that are applied again (spec:
+   * consensus 1.6). Rejects with what the state machine throws.
+   */
+  async resume(): Promise<void> {
+    const { engine, stateMachine, calls, log, nowMs } = this.parts;
+    await calls.run('reinitialize', () => stateMachine.reinitialize());
+    this.#dataStore?.release();
+    const { index } = stateMachine.lastAppliedTermIndex;
+    const snapshot = stateMachine.getLatestSnapshot()?.termIndex;
+    if (snapshot?.index === index && index > this.updater.appliedIndex) {
+      await this.installs.fetchedInPause(snapshot);
+    }
+    if (index + 1 < log.startIndex) {
+      const text = `the state machine is at ${index}, the log begins at ${log.startIndex}`;
+      throw new AssertionFailedError(text);
+    }
+    this.updater.resume(index);
+    if (this.#restingAt !== undefined) this.#restingAt = { ...this.#restingAt, isPaused: false };
+    this.#driver.submit(() => engine.setPaused(false, nowMs()));
+  }
+
+  /**
+   * Ends all work: whoever waits is told, and what is committed is applied (spec: consensus 1.4). A
+   * last snapshot is taken in its turn.
+   */
+  async stop(
+    isRemoval: boolean,
+    inTurn: (take: () => Promise<void>) => Promise<void>,
+  ): Promise<void> {
+    const { engine, nowMs } = this.parts;
+    this.#closing = true;
+    this.#driver.submit(() => {
+      engine.close(nowMs());
+    });
+    this.#loseOffice();
+    this.#writes.close();
+    this.#appenders.stopAll();
+    this.appends.failAll();
+    this.votes.failAll();
+    this.membership.failAll();
+    this.reads.failAll();
+    // Before what a leader sends is waited for: a paused state machine will not take it.
+    const applied = new Promise<void>((resolve) => {
+      this.snapshots.whenQueued(() => this.updater.finish(resolve));
+    });
+    await this.installs.close();
+    await applied;
+    this.#readBase.flush();
+    await this.snapshots.settled();
+    await this.parts.calls.settled();
+    this.reads.failQueries();
+    this.#driver.close();
+    try {
+      await inTurn(() => this.snapshots.atStop(isRemoval));
+    } catch (error) {
+      this.parts.logger.log('error', `no snapshot at the stop: ${messageOf(error)}`, { error });
+    }
+  }
+
+  // What the driver asks.
+
+  flushProposals(): void {
+    this.#writes.flushToLog();
+  }
+
+  run(command: EngineCommand): void {
+    this.#runner.run(command);
+  }
+
+  work(nowMs: number): boolean {
+    const { engine, log } = this.parts;
+    let did = false;
+    if (this.#writes.hasProposals) {
+      // The engine may append an entry of its own then: appenders must not ask for it before its
+      // command is carried out.
+      this.#writes.announce(nowMs);
+      return true;
+    }
+    if (this.reads.indices.start(nowMs)) did = true;
+    engine.setCommitUrgent(this.#watches.waitForCommit, nowMs);
+    if (this.#appenders.pump(nowMs)) did = true;
+    if (this.updater.step()) {
+      if (!this.#closing) engine.onApplied(this.updater.appliedIndex, nowMs);
+      did = true;
+    }
+    this.#readBase.update(nowMs);
+    const { tellableIndex } = this.#readBase;
+    if (tellableIndex !== undefined) engine.setVisibleIndex(tellableIndex, nowMs);
+    this.reads.waiters.update(this.updater.appliedIndex, nowMs);
+    this.#watches.update(nowMs);
+    this.snapshots.update(nowMs);
+    this.parts.retryCache.update(nowMs);
+    if (nowMs >= this.#positionsAtMs && log.isCaching) {
+      this.#positionsAtMs = nowMs + POSITIONS_INTERVAL_MS;
+      log.setPositions({
+        appliedIndex: this.updater.appliedIndex,
+        snapshotIndex: this.parts.stateMachine.getLatestSnapshot()?.termIndex.index ?? -1,
+        followerNextIndices: engine.followers(nowMs).map((follower) => follower.matchIndex + 1),
+      });
+    }
+    return did;
+  }
+
+  /** The engine is due, though nothing happened here. */
+  wakeNow(): void {
+    this.#driver.wakeNow();
+  }
+
+  workAtMs(): number {
+    return Math.min(
+      this.#appenders.pumpAtMs(),
+      this.reads.waiters.deadlineMs,
+      this.#readBase.deadlineMs,
+      this.#watches.deadlineMs,
+      this.snapshots.deadlineMs,
+      this.updater.deadlineMs,
+      this.parts.retryCache.deadlineMs,
+    );
+  }
+
+  failed(error: Error): void {
+    this.#environment.fail(error);
+  }
+
+  // What the updater asks.
+
+  nowMs(): number {
+    return this.parts.nowMs();
+  }
+
+  wake(): void {
+    this.#driver.settleLater();
+  }
+
+  nextTurn(callback: () => void): void {
+    this.parts.runtime.timers.defer(() => this.parts.submit(callback));
+  }
+
+  readFailed(error: Error): void {
+    const text = `committed entries cannot be read, again in a second: ${messageOf(error)}`;
+    this.parts.logger.log('warn', text, { error });
+  }
+
+  transactionOf(entry: LogEntry): Transaction {
+    return this.#transactions.forApply(entry);
+  }
+
+  completed(entry: LogEntry, transaction: Transaction, result: ApplyResult): void {
+    const { retryCache, replies } = this.parts;
+    const { call } = transaction;
+    if (call === undefined) return;
+    const outcome: WriteOutcome = {
+      logIndex: entry.index,
+      message: result.message,
+      failure: result.failure === undefined ? undefined : failureOf(replies, result.failure),
+    };
+    const nowMs = this.parts.nowMs();
+    const waiting = retryCache.complete(call.clientId, call.callId, outcome, nowMs);
+    const own = this.#writes.pending.get(entry.term, entry.index);
+    if (own !== undefined) {
+      this.parts.meter.probe.applied(entry.index);
+      this.#writes.applied(own);
+      this.#answer(own, outcome, nowMs);
+    }
+    if (waiting !== undefined && waiting !== own) this.#answer(waiting, outcome, nowMs);
+  }
+
+  #answer(write: PendingWrite, outcome: WriteOutcome, nowMs: number): void {
+    if (write.request !== write.logged) {
+      const { clientId, callId } = write.request;
+      this.parts.retryCache.complete(clientId.bytes, callId, outcome, nowMs);
+    }
+    if (!write.isAwaited) return;
+    this.#readBase.reply(write, this.parts.replies.ofOutcome(write.request, outcome), nowMs);
+  }
+
+  committed(kind: EntryKind): void {
+    this.parts.meter.committed(kind);
+  }
+
+  configurationApplied(_entry: LogEntry, configuration: RaftConfiguration): void {
+    const { engine, storage, fail } = this.parts;
+    const failed = (error: unknown): void => fail(toError(error));
+    storage.persistConfiguration(configuration).catch(failed);
+    // The next snapshot may be on the disk already, and cover other changes.
+    if (!engine.doubtsMembers || this.installs.isFetching) return;
+    engine.trustMembers();
+    storage.persistFetching(false).catch(failed);
+  }
+
+  // What commands tell.
+
+  /** What a leader told is lost with it when members of before are in force again. */
+  configurationInForce(configuration: RaftConfiguration): void {
+    const { storage, fail } = this.parts;
+    if (configuration.index >= storage.toldIndex) return;
+    storage.persistTold(undefined).catch((error) => fail(toError(error)));
+  }
+
+  truncated(index: number): void {
+    this.#writes.truncate(index);
+    this.#transactions.truncate(index);
+  }
+
+  /** A snapshot covers entries that are not applied here (spec: H-26). */
+  #skipped(index: number): void {
+    this.#writes.skip(index);
+    this.#transactions.skip(index);
+    this.snapshots.installed(index);
+  }
+
+  generationChanged(generation: number): void {
+    this.#writes.generation = generation;
+  }
+
+  roleChanged(command: EngineCommand & { kind: 'roleChanged' }): void {
+    // The end of everything has a line of its own.
+    if (!this.#closing) {
+      this.parts.operatorLog.roleChanged(command.role, command.term, command.stepDownReason);
+    }
+    this.parts.meter.roleChanged(command.role);
+    this.#loseOffice();
+    if (command.role !== RaftPeerRole.LEADER) return;
+    this.#wasLeader = true;
+    this.#writes.leadershipGained();
+  }
+
+  leaderChanged(leaderId: string | undefined): void {
+    if (leaderId === undefined) return;
+    this.reads.remote.leaderChanged(leaderId);
+    const { memberId, engine, operatorLog } = this.parts;
+    if (leaderId !== this.parts.selfId) operatorLog.follows(leaderId, engine.currentTerm);
+    this.#notify((events) => events.notifyLeaderChanged?.(memberId, leaderId));
+  }
+
+  leaderReady(): void {
+    this.#notify((events) => events.notifyLeaderReady?.());
+  }
+
+  becameRunning(): void {
+    this.parts.logger.log('debug', 'takes part in the group');
+  }
+
+  entriesTaken(): void {
+    this.installs.entriesTaken();
+  }
+
+  extendedNoLeader(): void {
+    this.parts.operatorLog.noLeaderForLong();
+    this.#notify((events) => events.notifyExtendedNoLeader?.(roleInfoOf(this.parts)));
+  }
+
+  followerSlow(peerId: string): void {
+    const peers = allPeers(this.parts.engine.configuration);
+    const peer = peers.find((one) => one.id === peerId);
+    if (peer === undefined) return;
+    this.#notify((events) => events.notifyFollowerSlowness?.(roleInfoOf(this.parts), peer));
+  }
+
+  closeDivision(reason: string): void {
+    this.#environment.closeDivision(reason);
+  }
+
+  /** Everybody who waits on this leader is told, once (spec: consensus 3.12). */
+  #loseOffice(): void {
+    if (!this.#wasLeader) return;
+    this.#wasLeader = false;
+    this.#readBase.flush();
+    const { replies, engine, isRunning } = this.parts;
+    const transactions = this.#writes.leadershipLost();
+    this.#notify((events) => events.notifyNotLeader?.(transactions));
+    this.#watches.failAll(replies.notLeader(isRunning(), engine.leaderId, engine.configuration));
+    this.requests.leadershipLost();
+    this.#environment.leadershipLost();
+  }
+
+  /** What the gauges read. */
+  #view(): DivisionView {
+    const { engine, commitInfos, retryCache, stateMachine, meter, nowMs } = this.parts;
+    const core = this;
+    return {
+      engine,
+      commitInfos,
+      nowMs,
+      get calledIndex() {
+        return core.updater.calledIndex;
+      },
+      get reportedIndex() {
+        return stateMachine.lastAppliedTermIndex.index;
+      },
+      get snapshotIndex() {
+        return stateMachine.getLatestSnapshot()?.termIndex.index ?? INVALID_INDEX;
+      },
+      get retryCache() {
+        return retryCache.statistics;
+      },
+      get pendingWrites() {
+        return core.#writes.limits;
+      },
+      get lastElectionMs() {
+        return meter.lastElectionMs;
+      },
+      pendingWatches: (level) => this.#watches.sizeOf(level),
+      pendingAppends: (peerId) => this.#appenders.pendingOf(peerId),
+    };
+  }
+
+  #notify(tell: (events: StateMachineEvents) => void): void {
+    tellStateMachine(this.parts, tell);
+  }
+
+  #createParts(environment: CoreEnvironment, opened: OpenedDivision): DivisionParts {
+    const { selfId, groupId, runtime } = environment;
+    const commitInfos = new CommitInfos(selfId, { encode: encodePeer, decode: decodePeer });
+    const driver = this.#driver;
+    return {
+      ...environment,
+      operatorLog: new OperatorLog(environment.logger),
+      storage: opened.storage,
+      log: opened.log,
+      engine: opened.engine,
+      commitInfos,
+      retryCache: opened.retryCache,
+      retryCacheStore: opened.retryCacheStore,
+      replies: new Replies(selfId, groupId, () => commitInfos.list),
+      nowMs: () => runtime.clock.nowMs(),
+      submit: (input) => driver.submit(input),
+      isBusy: () => driver.isBusy,
+      settleLater: () => driver.settleLater(),
+      isRunning: () => environment.isServing() && opened.engine.lifeCycle === 'running',
+    };
+  }
+}
+
+function failureOf(replies: Replies, error: Error) {
+  const { causeClass, causeMessage } = replies.stateMachineException(error);
+  return { causeClass, causeMessage };
+}

@@ -1,0 +1,64 @@
+import type { Logger } from '../../common/logger.js';
+import type { Runtime } from '../../common/runtime.js';
+import type { Tracing } from '../../common/tracing.js';
+import type { RaftEngine } from '../../core/types.js';
+import type { RaftGroupId, RaftPeerId } from '../../protocol/ids.js';
+import type { RaftPeer } from '../../protocol/peer.js';
+import type { PeerStubs } from '../../rpc/ratis/server/peer-stubs.js';
+import type { VirtualFileSystem } from '../../runtime/index.js';
+import type { StateMachine } from '../../statemachine/types.js';
+import type { RaftLog, RaftStorage } from '../../storage/types.js';
+import type { StateMachineCalls } from '../apply/state-machine-calls.js';
+import type { RetryCache } from '../retry-cache/retry-cache.js';
+import type { RetryCacheStore } from '../retry-cache/retry-cache-store.js';
+import type { CommitInfos } from '../shared/commit-infos.js';
+import type { Replies } from '../shared/replies.js';
+import type { ServerConfig } from '../shared/server-config.js';
+import type { SnapshotTransfers } from '../snapshot/send/snapshot-transfers.js';
+import type { DivisionMeter } from '../telemetry/division-meter.js';
+import type { OperatorLog } from '../telemetry/operator-log.js';
+import type { PendingWrite } from '../write/pending-write.js';
+
+/** What the parts of one division share. Made when the division starts. */
+export interface DivisionParts {
+  readonly selfId: RaftPeerId;
+  readonly groupId: RaftGroupId;
+  /** `peer@group`. */
+  readonly memberId: string;
+  readonly config: ServerConfig;
+  readonly fileSystem: VirtualFileSystem;
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  readonly operatorLog: OperatorLog;
+  readonly meter: DivisionMeter;
+  /** Where spans are recorded, if anywhere. */
+  readonly tracing: Tracing | undefined;
+  readonly stateMachine: StateMachine;
+  /** Its answers that the close of the division has to wait for. */
+  readonly calls: StateMachineCalls;
+  readonly storage: RaftStorage;
+  readonly log: RaftLog;
+  readonly engine: RaftEngine;
+  readonly commitInfos: CommitInfos;
+  readonly retryCache: RetryCache<PendingWrite>;
+  readonly retryCacheStore: RetryCacheStore<PendingWrite>;
+  readonly replies: Replies;
+  /** Turns of all groups at their followers. */
+  readonly snapshotTransfers: SnapshotTransfers;
+  /** Connections to a peer; undefined without an address. */
+  stubsOf(peer: RaftPeer): PeerStubs | undefined;
+  nowMs(): number;
+  /**
+   * Carries an input to the engine out in its turn; at once unless one is under way. False: the
+   * division is closed.
+   */
+  submit(input: () => void): boolean;
+  /** True while an input is carried out. */
+  isBusy(): boolean;
+  /** Has commands and work looked after at the end of this turn. */
+  settleLater(): void;
+  /** The division serves: its life cycle is RUNNING (spec: consensus 1.1). */
+  isRunning(): boolean;
+  /** This division is lost: logged, closed, clients get errors. */
+  fail(error: Error): void;
+}

@@ -1,0 +1,588 @@
+import { messageOf, toError } from '../../common/errors.js';
+import { type Logger, withPrefix } from '../../common/logger.js';
+import type { Runtime } from '../../common/runtime.js';
+import type { Tracing } from '../../common/tracing.js';
+import type { Campaigns } from '../../core/index.js';
+import type { VoteReply, VoteRequest } from '../../core/types.js';
+import type { MetricRegistries } from '../../metrics/metric-registries.js';
+import type { AppendEntriesRequestMessage, LogEntry } from '../../proto/wire/types.js';
+import { allPeers, type RaftConfiguration } from '../../protocol/configuration.js';
+import { AlreadyClosedException, ServerNotReadyException } from '../../protocol/exceptions.js';
+import type { RaftGroup } from '../../protocol/group.js';
+import { memberIdText, type RaftGroupId, type RaftPeerId } from '../../protocol/ids.js';
+import { type RaftPeer, RaftPeerRole } from '../../protocol/peer.js';
+import type {
+  CommitInfo,
+  LogInfo,
+  MemberDiagnostics,
+  RaftClientReply,
+  RaftClientRequest,
+  RoleInfo,
+} from '../../protocol/requests.js';
+import type { InstallSnapshotRequest } from '../../protocol/server-messages.js';
+import type { TermIndex } from '../../protocol/term-index.js';
+import {
+  type AppendSink,
+  type InstallSnapshotAnswer,
+  lastingReply,
+  type Outcome,
+  type ReplySink,
+} from '../../rpc/ratis/server/handler.js';
+import type { PeerStubs } from '../../rpc/ratis/server/peer-stubs.js';
+import type { VirtualFileSystem } from '../../runtime/index.js';
+import type { StateMachine, StateMachineEvents } from '../../statemachine/types.js';
+import { namedError, RaftLogIOException } from '../../storage/index.js';
+import type { RaftLogListener, StartupOption } from '../../storage/types.js';
+import { StateMachineCalls } from '../apply/state-machine-calls.js';
+import { tellStateMachine } from '../apply/state-machine-events.js';
+import type { Membership } from '../replication/membership.js';
+import type { Turns } from '../shared/in-parallel.js';
+import { logInfoOf, roleInfoOf } from '../shared/role-info.js';
+import type { Scheduler } from '../shared/scheduler.js';
+import type { ServerConfig } from '../shared/server-config.js';
+import type { SnapshotTransfers } from '../snapshot/send/snapshot-transfers.js';
+import { DivisionMeter } from '../telemetry/division-meter.js';
+import { OwnWrites } from '../write/own-writes.js';
+import { CloseLimit } from './close-limit.js';
+import { diagnosticsOf } from './diagnostics.js';
+import { DivisionCore } from './division-core.js';
+import { type OpenedDivision, openDivision } from './division-open.js';
+import type { DivisionParts } from './division-parts.js';
+import { readLog } from './read-log.js';
+
+/** States of a division (spec: consensus 1.1). */
+export type LifeCycleState =
+  | 'NEW'
+  | 'STARTING'
+  | 'RUNNING'
+  | 'PAUSING'
+  | 'PAUSED'
+  | 'EXCEPTION'
+  | 'CLOSING'
+  | 'CLOSED';
+
+/** The parts of a division that checkers look at. */
+export type DivisionInspection = Pick<
+  DivisionParts,
+  'engine' | 'log' | 'storage' | 'config' | 'retryCache'
+>;
+
+/** What a division gets from its server. */
+export interface DivisionOptions {
+  readonly selfId: RaftPeerId;
+  readonly group: RaftGroup;
+  readonly startupOption: StartupOption;
+  /** The group was added to a running server. */
+  readonly keepsPeers: boolean;
+  readonly stateMachine: StateMachine;
+  readonly config: ServerConfig;
+  readonly fileSystem: VirtualFileSystem;
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  readonly scheduler: Scheduler;
+  readonly campaigns: Campaigns;
+  /** Those of all groups that take a snapshot at their stop, which needs files. */
+  readonly lastSnapshots: Turns;
+  readonly snapshotTransfers: SnapshotTransfers;
+  readonly metrics: MetricRegistries;
+  readonly tracing: Tracing | undefined;
+  stubsOf(peer: RaftPeer): PeerStubs | undefined;
+  /** The leader lost its office. */
+  leadershipLost(groupId: RaftGroupId): void;
+}
+
+/** One server in one group. */
+export class Division {
+  readonly groupId: RaftGroupId;
+  /** `peer@group`. */
+  readonly memberId: string;
+  readonly stateMachine: StateMachine;
+  readonly #options: DivisionOptions;
+  readonly #logger: Logger;
+  readonly #calls: StateMachineCalls;
+  readonly #meter: DivisionMeter;
+  #state: LifeCycleState = 'NEW';
+  #opened: OpenedDivision | undefined;
+  #core: DivisionCore | undefined;
+  #starting: Promise<void> | undefined;
+  #closing: Promise<void> | undefined;
+  #storageDirectory: string | undefined;
+  #failure: Error | undefined;
+  #hasLeft = false;
+  #isRemovalTold = false;
+  readonly #closeLimit: CloseLimit;
+  #isStorageOpen = false;
+
+  constructor(options: DivisionOptions) {
+    this.#options = options;
+    this.groupId = options.group.groupId;
+    this.memberId = memberIdText(options.selfId, this.groupId);
+    this.stateMachine = options.stateMachine;
+    this.#logger = withPrefix(options.logger, this.memberId);
+    this.#calls = new StateMachineCalls(options.runtime);
+    this.#closeLimit = new CloseLimit({
+      ...options,
+      calls: this.#calls,
+      updater: () => this.#core?.updater,
+      storageDirectory: () => this.#storageDirectory,
+      goesOnWithout: (error) => this.#goesOnWithout(error),
+    });
+    const { metrics, selfId, runtime } = options;
+    this.#meter = new DivisionMeter(metrics, selfId, this.groupId, () => runtime.clock.nowMs());
+  }
+
+  get lifeCycleState(): LifeCycleState {
+    const isStarting = this.#core?.parts.engine.lifeCycle === 'starting';
+    return this.#state === 'RUNNING' && isStarting ? 'STARTING' : this.#state;
+  }
+
+  /** Why the division closed itself, or could not close orderly, if so it was. */
+  get failure(): Error | undefined {
+    return this.#failure;
+  }
+
+  /** It is closed for good, as it was asked to: its server left the group, or removes it. */
+  get hasLeft(): boolean {
+    return this.#hasLeft;
+  }
+
+  get role(): RaftPeerRole {
+    return this.#core?.parts.engine.role ?? RaftPeerRole.FOLLOWER;
+  }
+
+  get isLeader(): boolean {
+    return this.role === RaftPeerRole.LEADER;
+  }
+
+  /** Leader that has applied the first entry of its term (spec: L-2). */
+  get isLeaderReady(): boolean {
+    return this.#core?.parts.engine.leaderCheck(true) === 'ok';
+  }
+
+  get currentTerm(): number {
+    return this.#core?.parts.engine.currentTerm ?? 0;
+  }
+
+  get leaderId(): RaftPeerId | undefined {
+    return this.#core?.parts.engine.leaderId;
+  }
+
+  get commitIndex(): number {
+    return this.#core?.parts.engine.commitIndex ?? -1;
+  }
+
+  /** Everything up to here is applied. */
+  get appliedIndex(): number {
+    return this.#core?.updater.appliedIndex ?? -1;
+  }
+
+  get configuration(): RaftConfiguration | undefined {
+    return this.#core?.parts.engine.configuration;
+  }
+
+  /** It never had members, as when a process was killed while the group was added. */
+  get isHalfMade(): boolean {
+    const engine = this.#core?.parts.engine;
+    if (engine === undefined || engine.lastIndex >= 0 || engine.currentTerm > 0) return false;
+    return allPeers(engine.configuration).length === 0;
+  }
+
+  /** All voters and listeners, current and old. */
+  get group(): RaftGroup {
+    const { configuration } = this;
+    const peers = configuration === undefined ? this.#options.group.peers : allPeers(configuration);
+    return { groupId: this.groupId, peers };
+  }
+
+  get commitInfos(): readonly CommitInfo[] {
+    return this.#core?.parts.commitInfos.list ?? [];
+  }
+
+  /** Commit index of the group when it was first heard of since the start; undefined before. */
+  get firstCommitHeard(): number | undefined {
+    return this.#core?.parts.commitInfos.firstTold;
+  }
+
+  get retryCacheStatistics() {
+    return this.#core?.parts.retryCache.statistics ?? { size: 0, hits: 0, misses: 0 };
+  }
+
+  /** Throws ServerNotReadyException before the start. */
+  get roleInfo(): RoleInfo {
+    return roleInfoOf(this.#running().parts);
+  }
+
+  /** Throws ServerNotReadyException before the start. */
+  get logInfo(): LogInfo {
+    return logInfoOf(this.#running().parts);
+  }
+
+  /**
+   * What this server decides by, to look at and not to touch: for the checkers of the test kit.
+   * Undefined before the start.
+   */
+  get inspection(): DivisionInspection | undefined {
+    return this.#core?.parts;
+  }
+
+  /** What is waited for here, by kind: for the checkers of the test kit, as `inspection`. */
+  get outstanding(): Readonly<Record<string, number>> {
+    return this.#core?.outstanding ?? {};
+  }
+
+  /**
+   * What was measured and noticed lately. Rejects with ServerNotReadyException before the start.
+   */
+  async diagnostics(): Promise<MemberDiagnostics> {
+    return diagnosticsOf(this.#running().parts, this.#failure);
+  }
+
+  /**
+   * Entries of the log from index to index, all that it has when these are absent, without state
+   * machine data. Rejects with RaftLogIOException when one is unreadable; throws
+   * ServerNotReadyException before the start.
+   */
+  readLog(from = 0, to = Number.POSITIVE_INFINITY): Promise<LogEntry[]> {
+    return readLog(this.#running().parts.log, from, to);
+  }
+
+  /** `<volume>/<group uuid>`, once it is open. */
+  get storageDirectory(): string | undefined {
+    return this.#storageDirectory;
+  }
+
+  /** It is closed but for its files, whose disk hangs: they are closed when that answers. */
+  get isStorageOpen(): boolean {
+    return this.#isStorageOpen;
+  }
+
+  isStorageHealthy(): Promise<boolean> {
+    return this.#opened?.storage.isHealthy() ?? Promise.resolve(false);
+  }
+
+  /**
+   * Opens what is on disk and takes part in the group. Rejects when that fails, or when it is
+   * closed meanwhile (AlreadyClosedException); everything is closed again then.
+   */
+  start(): Promise<void> {
+    this.#starting ??= this.#start();
+    return this.#starting;
+  }
+
+  async #start(): Promise<void> {
+    this.#checkOpen();
+    this.#state = 'STARTING';
+    try {
+      this.#opened = await openDivision({ ...this.#options, ...this.#openHooks() });
+    } catch (error) {
+      // A close that came meanwhile ends by itself.
+      if (this.#closing === undefined) {
+        this.#state = 'CLOSED';
+        this.#meter.release();
+      }
+      throw error;
+    }
+    this.#checkOpen();
+    this.#core = new DivisionCore(this.#environment(), this.#opened);
+    this.#state = 'RUNNING';
+    this.#core.start();
+  }
+
+  /**
+   * Stops serving, and pauses the state machine; role and time-outs stay as they are (spec:
+   * consensus 1.6). False when the division does not run. Rejects with what the state machine
+   * throws: the division is closed then.
+   */
+  async pause(): Promise<boolean> {
+    const core = this.#core;
+    if (core === undefined || this.lifeCycleState !== 'RUNNING') return false;
+    this.#state = 'PAUSING';
+    return this.#transition('PAUSING', 'PAUSED', () => core.pause());
+  }
+
+  /**
+   * Serves again, after the state machine has loaded what is on disk; what it lacks is applied
+   * again. False when the division is not paused. Rejects with what the state machine throws: the
+   * division is closed then.
+   */
+  async resume(): Promise<boolean> {
+    const core = this.#core;
+    if (core === undefined || this.#state !== 'PAUSED') return false;
+    this.#state = 'STARTING';
+    return this.#transition('STARTING', 'RUNNING', () => core.resume());
+  }
+
+  /** False when the division closes meanwhile. */
+  async #transition(
+    from: LifeCycleState,
+    to: LifeCycleState,
+    action: () => Promise<void>,
+  ): Promise<boolean> {
+    try {
+      await action();
+    } catch (error) {
+      if (this.#state !== from) return false;
+      this.#fail(toError(error));
+      throw error;
+    }
+    if (this.#state !== from) return false;
+    this.#state = to;
+    return true;
+  }
+
+  /**
+   * Carries a client's request out, without a socket. Rejects with errors that no reply can tell
+   * (spec: consensus 7.9).
+   */
+  submitClientRequest(request: RaftClientRequest): Promise<RaftClientReply> {
+    return new Promise((resolve, reject) => {
+      const onReply = (reply: RaftClientReply): void => resolve(lastingReply(reply));
+      this.submit(request, { onReply, onFailure: reject });
+    });
+  }
+
+  submit(request: RaftClientRequest, sink: ReplySink): void {
+    if (this.#core === undefined) sink.onFailure(this.#notReady());
+    else this.#core.requests.submit(request, sink);
+  }
+
+  appendEntries(request: AppendEntriesRequestMessage, sink: AppendSink): void {
+    if (this.#core === undefined || this.#state !== 'RUNNING') sink.onFailure(this.#notReady());
+    else this.#core.appends.submit(request, sink);
+  }
+
+  requestVote(request: VoteRequest, done: Outcome<VoteReply>): void {
+    if (this.#core === undefined || this.#state !== 'RUNNING') done(this.#notReady(), undefined);
+    else this.#core.votes.onRequest(request, done);
+  }
+
+  installSnapshot(request: InstallSnapshotRequest, done: Outcome<InstallSnapshotAnswer>): void {
+    if (this.#core === undefined || this.#state !== 'RUNNING') done(this.#notReady(), undefined);
+    else this.#core.installs.submit(request, done);
+  }
+
+  readIndex(from: RaftPeerId, request: RaftClientRequest, done: Outcome<number>): void {
+    const core = this.#core;
+    if (core === undefined || !core.parts.isRunning()) done(this.#notReady(), undefined);
+    else core.parts.submit(() => core.reads.serveReadIndex(from, request, done));
+  }
+
+  startLeaderElection(
+    leaderId: RaftPeerId,
+    leaderLastEntry: TermIndex | undefined,
+    done: Outcome<boolean>,
+  ): void {
+    if (this.#core === undefined) done(this.#notReady(), undefined);
+    else this.#core.membership.onInvitation(leaderId, leaderLastEntry, done);
+  }
+
+  /** Changes of members and leader. Throws ServerNotReadyException before the start. */
+  get membership(): Membership {
+    return this.#running().membership;
+  }
+
+  /** See `RaftServer.handOver`; false when no other voter keeps up. */
+  async handOver(): Promise<boolean> {
+    const core = this.#core;
+    return core === undefined || !core.parts.isRunning() || core.membership.handOver();
+  }
+
+  /** A leader gives up its office, because its process stood still (spec: consensus 1.7). */
+  stepDownAfterPause(): void {
+    const parts = this.#core?.parts;
+    if (this.isLeader) parts?.submit(() => parts.engine.stepDown('JVM_PAUSE', parts.nowMs()));
+  }
+
+  /** Takes a snapshot now, or names the one that is new enough (spec: consensus 5.2). */
+  takeSnapshot(creationGap: number, timeoutMs: number): Promise<number> {
+    return new Promise((resolve, reject) => {
+      const core = this.#core;
+      if (core === undefined || !core.parts.isRunning()) {
+        reject(this.#notReady());
+        return;
+      }
+      core.parts.submit(() =>
+        core.snapshots.request(creationGap, timeoutMs, (index, error) => {
+          if (index === undefined) reject(error ?? this.#notReady());
+          else resolve(index);
+        }),
+      );
+    });
+  }
+
+  /**
+   * Applies what is committed, then closes state machine, log and storage (spec: consensus 1.4).
+   * Idempotent; never rejects. `isRemoval` when the server is to host the group no longer.
+   */
+  close(isRemoval = false): Promise<void> {
+    if (isRemoval) this.#hasLeft = true;
+    this.#closing ??= this.#close(isRemoval);
+    return this.#closing;
+  }
+
+  /**
+   * The server hosts the group no longer. What is left of it may take several attempts to remove.
+   */
+  tellRemoval(): void {
+    if (this.#isRemovalTold) return;
+    this.#isRemovalTold = true;
+    this.#tell((events) => events.notifyGroupRemove?.());
+  }
+
+  /** The whole server closes (spec: M-4). */
+  serverCloses(): void {
+    const parts = this.#core?.parts;
+    if (parts === undefined || this.#closing !== undefined) return;
+    this.#tell((events) => events.notifyServerShutdown?.(roleInfoOf(parts), true));
+  }
+
+  async #close(isRemoval: boolean): Promise<void> {
+    const wasFailed = this.#state === 'EXCEPTION';
+    this.#state = 'CLOSING';
+    let isClosed = false;
+    const closed = this.#closeAll(isRemoval, wasFailed).then(() => {
+      isClosed = true;
+      this.#isStorageOpen = false;
+    });
+    await this.#closeLimit.keep(closed);
+    this.#isStorageOpen = !isClosed;
+    this.#meter.release();
+    this.#state = 'CLOSED';
+  }
+
+  async #closeAll(isRemoval: boolean, wasFailed: boolean): Promise<void> {
+    // What is being opened can only be closed once it is open; whoever started it hears of a
+    // failure.
+    await this.#starting?.catch(() => undefined);
+    const opened = this.#opened;
+    const core = this.#core;
+    if (core !== undefined)
+      await this.#step('stop', () => core.stop(isRemoval, (take) => this.#closeLimit.inTurn(take)));
+    if (opened !== undefined) {
+      await this.#step('close the state machine', () =>
+        this.#calls.run('close', () => this.stateMachine.close()),
+      );
+      await this.#step('close the log', () => opened.log.close(), wasFailed);
+      await this.#step('unlock the storage', () => opened.storage.close());
+      this.#logger.log('info', 'closed');
+    }
+  }
+
+  #goesOnWithout(error: Error): void {
+    this.#failure ??= error;
+    this.#logger.log('error', `the close goes on without: ${error.message}`, { error });
+  }
+
+  /** A failed step is logged and does not stop the rest (spec: consensus 1.4). */
+  async #step(what: string, action: () => Promise<void> | void, expected = false): Promise<void> {
+    try {
+      await action();
+    } catch (error) {
+      const level = expected ? 'debug' : 'error';
+      this.#logger.log(level, `failed to ${what}: ${messageOf(error)}`, { error: toError(error) });
+    }
+  }
+
+  /**
+   * A broken invariant, a failed log, a throwing state machine: the division is lost, others live
+   * on (design: section 2).
+   */
+  #fail(error: Error): void {
+    if (this.#failure !== undefined || this.#closing !== undefined) return;
+    this.#failure = namedError(error, `${this.memberId} cannot go on`);
+    this.#state = 'EXCEPTION';
+    this.#logger.log('error', `closing after a failure: ${messageOf(error)}`, { error });
+    this.#closeSoon();
+  }
+
+  #closeSoon(): void {
+    this.#options.runtime.timers.enqueue(() => void this.close());
+  }
+
+  #openHooks() {
+    const { selfId, runtime } = this.#options;
+    const submit = (request: RaftClientRequest) => this.submitClientRequest(request);
+    const own = new OwnWrites({ runtime, selfId, groupId: this.groupId, submit });
+    return {
+      logger: this.#logger,
+      logListener: this.#logListener(),
+      calls: this.#calls,
+      meter: this.#meter,
+      write: (message: Uint8Array) => own.write(message),
+      onStorage: (rootDirectory: string) => {
+        this.#storageDirectory = rootDirectory;
+      },
+      onDeadline: () => this.#core?.wakeNow(),
+    };
+  }
+
+  #logListener(): RaftLogListener {
+    return {
+      onFlushed: (flushed, generation) => {
+        this.#meter.probe.flushed(flushed.index);
+        const parts = this.#core?.parts;
+        parts?.submit(() => parts.engine.onLogFlushed(flushed, generation, parts.nowMs()));
+      },
+      onFailed: (error, entry) => {
+        const parts = this.#core?.parts;
+        parts?.submit(() => parts.engine.onLogFailed(error.message, parts.nowMs()));
+        this.#tell((events) => events.notifyLogFailed?.(error, entry));
+        this.#fail(error instanceof RaftLogIOException ? error : toError(error));
+      },
+    };
+  }
+
+  #environment() {
+    const { selfId, config, fileSystem, runtime, scheduler, stubsOf, tracing } = this.#options;
+    const { snapshotTransfers } = this.#options;
+    return {
+      selfId,
+      groupId: this.groupId,
+      memberId: this.memberId,
+      config,
+      fileSystem,
+      runtime,
+      scheduler,
+      stubsOf,
+      snapshotTransfers,
+      logger: this.#logger,
+      meter: this.#meter,
+      tracing,
+      stateMachine: this.stateMachine,
+      calls: this.#calls,
+      fail: (error: Error) => this.#fail(error),
+      leadershipLost: () => this.#options.leadershipLost(this.groupId),
+      closeDivision: (reason: string) => this.#leave(reason),
+      isServing: () => this.#state === 'RUNNING',
+    };
+  }
+
+  /** This server left the group. */
+  #leave(reason: string): void {
+    this.#hasLeft = true;
+    this.#logger.log('warn', `this server left the group: ${reason}`);
+    const parts = this.#core?.parts;
+    if (parts !== undefined) {
+      this.#tell((events) => events.notifyServerShutdown?.(roleInfoOf(parts), false));
+    }
+    this.#closeSoon();
+  }
+
+  #tell(tell: (events: StateMachineEvents) => void): void {
+    tellStateMachine({ stateMachine: this.stateMachine, logger: this.#logger }, tell);
+  }
+
+  #checkOpen(): void {
+    if (this.#closing === undefined) return;
+    throw new AlreadyClosedException(`${this.memberId} is closed`);
+  }
+
+  #running(): DivisionCore {
+    if (this.#core === undefined) throw this.#notReady();
+    return this.#core;
+  }
+
+  #notReady(): ServerNotReadyException {
+    return new ServerNotReadyException(`${this.memberId} is in ${this.lifeCycleState} state`);
+  }
+}

@@ -1,0 +1,307 @@
+import { toError } from '../../common/errors.js';
+import {
+  LeaderSteppingDownException,
+  type RaftException,
+  ReadException,
+  ReadIndexException,
+  ServerNotReadyException,
+  StaleReadException,
+  StateMachineException,
+} from '../../protocol/exceptions.js';
+import type { RaftPeerId } from '../../protocol/ids.js';
+import { RaftPeerRole } from '../../protocol/peer.js';
+import { isDummy, type RaftClientRequest } from '../../protocol/requests.js';
+import type { Outcome, ReplySink } from '../../rpc/ratis/server/handler.js';
+import type { DivisionParts } from '../division/division-parts.js';
+import { OpenReplies } from '../shared/open-replies.js';
+import { answerOf, isServerFault } from '../shared/state-machine-results.js';
+import { AppliedWaiters } from './applied-waiters.js';
+import type { ReadBase } from './read-base.js';
+import { ReadIndices } from './read-indices.js';
+import { RemoteReadIndices } from './remote-read-indices.js';
+import { WriteIndices } from './write-indices.js';
+
+const FETCHING = 'a snapshot is being installed';
+
+/** What reads need of their division. */
+export interface ReadHooks {
+  readonly base: ReadBase;
+  appliedIndex(): number;
+  /** Calls back when all earlier writes of the client have their place in the log, or failed. */
+  whenPlaced(clientId: string, next: () => void): void;
+}
+
+/** Reads and stale reads (spec: consensus 7.4). */
+export class ReadRequests {
+  readonly indices: ReadIndices;
+  readonly remote: RemoteReadIndices;
+  readonly waiters = new AppliedWaiters();
+  /** The state machine fetches a snapshot: nothing is applied meanwhile (spec: consensus 5.4). */
+  isFetching: () => boolean = () => false;
+  /** The state machine is paused until a snapshot is in place: it can't be asked meanwhile. */
+  isReplacing: () => boolean = () => false;
+  /**
+   * Where the state machine was when it was paused last. It can't be asked before it runs again and
+   * has come as far: it may have loaded an older snapshot.
+   */
+  restingAt: () => { readonly index: number; readonly isPaused: boolean } | undefined = () =>
+    undefined;
+  readonly #parts: DivisionParts;
+  readonly #hooks: ReadHooks;
+  readonly #writeIndices: WriteIndices;
+  /** Reads that wait for an index of the leader, elsewhere. */
+  readonly #elsewhere = new OpenReplies();
+  /** Reads that the state machine has not answered. */
+  readonly #queries = new OpenReplies();
+
+  constructor(parts: DivisionParts, hooks: ReadHooks) {
+    this.#parts = parts;
+    this.#hooks = hooks;
+    this.indices = new ReadIndices(parts, () => hooks.base.index);
+    this.remote = new RemoteReadIndices(parts, (request, done) => this.#leaderIndex(request, done));
+    this.#writeIndices = new WriteIndices(parts.config.writeIndexExpiryMs);
+  }
+
+  /** Reads without an answer, as far as they are known here. */
+  get size(): number {
+    return this.indices.size + this.waiters.size + this.#elsewhere.size + this.#queries.size;
+  }
+
+  /** A client's write got a place in the log. */
+  writeAppended(request: RaftClientRequest, index: number): void {
+    this.#writeIndices.update(request.clientId.uuid, index, this.#parts.nowMs());
+  }
+
+  read(request: RaftClientRequest, sink: ReplySink): void {
+    const { type } = request;
+    const { config, engine } = this.#parts;
+    const local = type.kind === 'read' && type.preferNonLinearizable;
+    if (config.readOption === 'DEFAULT' || local) {
+      if (this.#checkLeader(request, sink)) this.#query(request, sink);
+    } else if (engine.role === RaftPeerRole.LEADER) {
+      this.#leaderIndex(request, (index, error) => this.#proceed(request, sink, index, error));
+    } else {
+      this.#readElsewhere(request, sink);
+    }
+  }
+
+  staleRead(request: RaftClientRequest, minIndex: number, sink: ReplySink): void {
+    const { engine, replies, stateMachine, memberId } = this.#parts;
+    if (engine.commitIndex < minIndex) {
+      const commit = `server commit index = ${engine.commitIndex} < min = ${minIndex}`;
+      const text = `Unable to serve stale-read due to ${commit}`;
+      const cause = new StaleReadException(text);
+      const error = new StateMachineException(memberId, cause.javaClass, text, { cause });
+      sink.onReply(replies.exception(request, error));
+      return;
+    }
+    this.#answerWhole(request, sink, () => stateMachine.queryStale(request.message, minIndex));
+  }
+
+  /**
+   * The read index for the read of a follower, which then is to learn soon that it is committed
+   * (spec: consensus 7.4).
+   */
+  serveReadIndex(from: RaftPeerId, request: RaftClientRequest, done: Outcome<number>): void {
+    const { engine, memberId } = this.#parts;
+    if (engine.role !== RaftPeerRole.LEADER) {
+      done(new ReadIndexException(`${memberId} is not the leader`), undefined);
+      return;
+    }
+    this.#leaderIndex(request, (index, error) => {
+      done(error, index);
+      if (index !== undefined) this.#pushCommit(from);
+    });
+  }
+
+  #pushCommit(peerId: RaftPeerId): void {
+    const { engine, submit, nowMs } = this.#parts;
+    submit(() => engine.pushCommit(peerId, nowMs()));
+  }
+
+  /** The division closes: everybody who waits is told, but those whom the state machine answers. */
+  failAll(): void {
+    this.indices.failAll();
+    this.remote.close();
+    this.waiters.failAll('the division closes');
+    this.#elsewhere.failAll(this.#closing());
+  }
+
+  /** The state machine closes: what it has not answered by now it need not answer. */
+  failQueries(): void {
+    this.#queries.failAll(this.#closing());
+  }
+
+  /** The state machine begins to fetch a snapshot: those who wait are told. */
+  fetchBegins(): void {
+    this.waiters.failAll(FETCHING);
+  }
+
+  #checkLeader(request: RaftClientRequest, sink: ReplySink): boolean {
+    const { engine, replies, isRunning, memberId } = this.#parts;
+    const check = engine.leaderCheck(true);
+    if (check === 'ok') return true;
+    let error: RaftException;
+    if (check === 'notReady') error = replies.notReady();
+    else if (check === 'notLeader') {
+      error = replies.notLeader(isRunning(), engine.leaderId, engine.configuration);
+    } else error = new LeaderSteppingDownException(`${memberId} is stepping down`);
+    sink.onReply(replies.exception(request, error));
+    return false;
+  }
+
+  #leaderIndex(
+    request: RaftClientRequest,
+    done: (index: number | undefined, error: RaftException | undefined) => void,
+  ): void {
+    const { type } = request;
+    const isPlain = type.kind !== 'read' || !type.readAfterWriteConsistent;
+    if (isPlain) {
+      this.indices.ask(done);
+      return;
+    }
+    const client = request.clientId.uuid;
+    this.#hooks.whenPlaced(client, () => {
+      const { engine, nowMs } = this.#parts;
+      // A write may have been cut off the log since.
+      const writeIndex = Math.min(this.#writeIndices.of(client, nowMs()), engine.lastIndex);
+      this.indices.ask((index, error) => {
+        done(index === undefined ? undefined : Math.max(index, writeIndex), error);
+      });
+    });
+  }
+
+  #closing(): ServerNotReadyException {
+    return new ServerNotReadyException(`${this.#parts.memberId} closes`);
+  }
+
+  #readElsewhere(request: RaftClientRequest, sink: ReplySink): void {
+    if (this.isFetching()) {
+      sink.onReply(this.#parts.replies.exception(request, this.#readFailure(FETCHING)));
+      return;
+    }
+    const open = this.#elsewhere.add(sink);
+    this.remote.ask(request, (index, error) => this.#proceed(request, open, index, error));
+  }
+
+  #proceed(
+    request: RaftClientRequest,
+    sink: ReplySink,
+    index: number | undefined,
+    error: RaftException | undefined,
+  ): void {
+    if (index === undefined) {
+      const { replies, commitInfos, memberId } = this.#parts;
+      const failure = error ?? new ReadIndexException(`${memberId}: no read index`);
+      // A server that left the group may be all that the client knows of it.
+      const reply = replies.exception(request, failure);
+      sink.onReply({ ...reply, commitInfos: commitInfos.listOfAll });
+    } else if (index <= this.#hooks.appliedIndex()) {
+      this.#show(request, sink);
+    } else {
+      this.#waitApplied(request, sink, index);
+    }
+  }
+
+  #waitApplied(request: RaftClientRequest, sink: ReplySink, index: number): void {
+    if (this.isFetching()) {
+      sink.onReply(this.#parts.replies.exception(request, this.#readFailure(FETCHING)));
+      return;
+    }
+    this.#whenApplied(request, sink, index, () => {
+      this.#show(request, sink);
+    });
+  }
+
+  #whenApplied(
+    request: RaftClientRequest,
+    sink: ReplySink,
+    index: number,
+    action: () => void,
+  ): void {
+    const { nowMs, config, replies } = this.#parts;
+    const fail = (reason: string) =>
+      sink.onReply(replies.exception(request, this.#readFailure(reason)));
+    this.waiters.add({
+      index,
+      deadlineMs: nowMs() + config.readTimeoutMs,
+      onApplied: action,
+      onTimeout: () => fail(`index ${index} was not applied in time`),
+      onFailure: fail,
+    });
+  }
+
+  #readFailure(reason: string): ReadException {
+    return new ReadException(`${this.#parts.memberId}: ${reason}`);
+  }
+
+  /** A later read must not show less. */
+  #show(request: RaftClientRequest, sink: ReplySink): void {
+    this.#hooks.base.shown();
+    this.#query(request, sink);
+  }
+
+  #query(request: RaftClientRequest, sink: ReplySink): void {
+    const { stateMachine, replies } = this.#parts;
+    const { type } = request;
+    if ((type.kind === 'read' && type.dummy) || isDummy(request.message)) {
+      sink.onReply(replies.success(request, undefined));
+      return;
+    }
+    this.#answerWhole(request, sink, () => stateMachine.query(request.message));
+  }
+
+  /** Once the state machine has a state. What is put in place lies ahead of what is applied. */
+  #answerWhole(
+    request: RaftClientRequest,
+    sink: ReplySink,
+    query: () => Promise<Uint8Array> | Uint8Array,
+  ): void {
+    const rest = this.restingAt();
+    if (rest?.isPaused === true) {
+      const { memberId } = this.#parts;
+      sink.onFailure(new ServerNotReadyException(`${memberId}: the state machine is paused`));
+      return;
+    }
+    const applied = this.#hooks.appliedIndex();
+    const index = this.isReplacing() ? applied + 1 : (rest?.index ?? applied);
+    if (index <= applied) this.#answer(request, sink, query);
+    else this.#whenApplied(request, sink, index, () => this.#answer(request, sink, query));
+  }
+
+  /**
+   * What the state machine throws becomes a reply, unless it blames the server. If it ended the
+   * RPC, as with Ratis, the client would ask again for ever, and hold up all that comes after
+   * (spec: wire-grpc 4.5).
+   */
+  #answer(
+    request: RaftClientRequest,
+    sink: ReplySink,
+    query: () => Promise<Uint8Array> | Uint8Array,
+  ): void {
+    const { replies } = this.#parts;
+    const fail = (to: ReplySink, thrown: unknown) => {
+      const error = toError(thrown);
+      if (isServerFault(error)) to.onFailure(error);
+      else to.onReply(replies.exception(request, replies.stateMachineException(error)));
+    };
+    let result: Promise<Uint8Array> | Uint8Array;
+    try {
+      result = query();
+    } catch (thrown) {
+      fail(sink, thrown);
+      return;
+    }
+    if (result instanceof Uint8Array) {
+      sink.onReply(replies.success(request, result));
+      return;
+    }
+    const open = this.#queries.add(sink);
+    Promise.resolve(result)
+      .then((answer) => answerOf(answer, 'query'))
+      .then(
+        (message) => open.onReply(replies.success(request, message)),
+        (thrown) => fail(open, thrown),
+      );
+  }
+}

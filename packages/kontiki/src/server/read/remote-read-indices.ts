@@ -1,0 +1,149 @@
+import { allPeers } from '../../protocol/configuration.js';
+import { type RaftException, ReadIndexException } from '../../protocol/exceptions.js';
+import type { RaftPeerId } from '../../protocol/ids.js';
+import type { RaftClientRequest } from '../../protocol/requests.js';
+import type { PendingCall } from '../../rpc/transport.js';
+import type { DivisionParts } from '../division/division-parts.js';
+import type { ReadIndexCallback } from './read-indices.js';
+
+/** Reads for which one call after the other can speak. */
+interface Lane {
+  readonly key: string;
+  /** They arrived after the call was sent, or there is none. */
+  waiting: Asking[];
+  call: Call | undefined;
+}
+
+interface Asking {
+  readonly request: RaftClientRequest;
+  readonly callback: ReadIndexCallback;
+}
+
+interface Call {
+  readonly leaderId: RaftPeerId;
+  readonly reads: readonly Asking[];
+  pending: PendingCall | undefined;
+}
+
+type Ask = (request: RaftClientRequest, callback: ReadIndexCallback) => void;
+
+/** All reads but those that must show the own writes of their client. */
+const PLAIN = '';
+
+/**
+ * Read indices of the leader, for reads at another server. What the leader says to a request that
+ * was sent after a read had arrived holds for that read, too (spec: consensus 7.4). So there is one
+ * call at a time, and reads that arrive meanwhile share the next.
+ */
+export class RemoteReadIndices {
+  readonly #parts: DivisionParts;
+  readonly #askHere: Ask;
+  readonly #lanes = new Map<string, Lane>();
+
+  /** `askHere` gives what waits its index when this server itself comes to lead. */
+  constructor(parts: DivisionParts, askHere: Ask) {
+    this.#parts = parts;
+    this.#askHere = askHere;
+  }
+
+  /** The callback is called in a turn of the engine, unless the division closes before. */
+  ask(request: RaftClientRequest, callback: ReadIndexCallback): void {
+    const key = keyOf(request);
+    let lane = this.#lanes.get(key);
+    if (lane === undefined) {
+      lane = { key, waiting: [], call: undefined };
+      this.#lanes.set(key, lane);
+    }
+    lane.waiting.push({ request, callback });
+    if (lane.call === undefined && lane.waiting.length === 1) this.#askLater(lane);
+  }
+
+  /** Who leads now can answer what another one was asked. */
+  leaderChanged(leaderId: RaftPeerId | undefined): void {
+    if (leaderId === undefined) return;
+    for (const lane of this.#lanes.values()) {
+      const { call } = lane;
+      if (call === undefined || call.leaderId === leaderId) continue;
+      lane.call = undefined;
+      lane.waiting = [...call.reads, ...lane.waiting];
+      call.pending?.cancel();
+      this.#askLater(lane);
+    }
+  }
+
+  /** The division closes: nobody is called back any more. */
+  close(): void {
+    for (const lane of this.#lanes.values()) {
+      const { call } = lane;
+      lane.call = undefined;
+      lane.waiting = [];
+      call?.pending?.cancel();
+    }
+    this.#lanes.clear();
+  }
+
+  /** At the end of this turn, when all reads that are there have been taken. */
+  #askLater(lane: Lane): void {
+    this.#parts.runtime.timers.defer(() => {
+      if (this.#lanes.get(lane.key) === lane && lane.call === undefined) this.#ask(lane);
+    });
+  }
+
+  #ask(lane: Lane): void {
+    const { engine, selfId, groupId, memberId } = this.#parts;
+    const reads = lane.waiting;
+    const [first] = reads;
+    lane.waiting = [];
+    if (first === undefined) {
+      this.#lanes.delete(lane.key);
+      return;
+    }
+    const { leaderId } = engine;
+    if (leaderId === selfId) {
+      this.#lanes.delete(lane.key);
+      for (const { request, callback } of reads) this.#askHere(request, callback);
+      return;
+    }
+    const leader = allPeers(engine.configuration).find((peer) => peer.id === leaderId);
+    const stubs = leader === undefined ? undefined : this.#parts.stubsOf(leader);
+    if (leaderId === undefined || stubs === undefined) {
+      this.#lanes.delete(lane.key);
+      this.#tell(reads, undefined, new ReadIndexException(`${memberId}: the leader is unknown`));
+      return;
+    }
+    const call: Call = { leaderId, reads, pending: undefined };
+    lane.call = call;
+    const route = { from: selfId, to: leaderId, groupId };
+    call.pending = stubs.readIndex(route, first.request, (index, error) => {
+      if (lane.call !== call) return;
+      lane.call = undefined;
+      this.#answered(call, index, error);
+      this.#ask(lane);
+    });
+  }
+
+  #answered(call: Call, index: number | undefined, error: Error | undefined): void {
+    if (index !== undefined && this.#parts.isRunning()) {
+      this.#tell(call.reads, index, undefined);
+      return;
+    }
+    const text = `no read index from ${call.leaderId}: ${error?.message ?? 'refused'}`;
+    const failure = new ReadIndexException(`${this.#parts.memberId}: ${text}`);
+    this.#tell(call.reads, undefined, failure);
+  }
+
+  #tell(
+    reads: readonly Asking[],
+    index: number | undefined,
+    error: RaftException | undefined,
+  ): void {
+    this.#parts.submit(() => {
+      for (const { callback } of reads) callback(index, error);
+    });
+  }
+}
+
+/** What a client wrote is told only to a call in its name. */
+function keyOf({ type, clientId }: RaftClientRequest): string {
+  return type.kind === 'read' && type.readAfterWriteConsistent ? clientId.uuid : PLAIN;
+}

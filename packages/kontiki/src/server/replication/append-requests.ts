@@ -1,0 +1,195 @@
+import { assert, toError } from '../../common/errors.js';
+import type { AppendFailure, AppendReply, EntryHeader } from '../../core/types.js';
+import { commitIndexOf, configurationOf } from '../../proto/wire/index.js';
+import {
+  type AppendEntriesReplyMessage,
+  type AppendEntriesRequestMessage,
+  EntryKind,
+  type LogEntry,
+} from '../../proto/wire/types.js';
+import { RaftIOException, ServerNotReadyException } from '../../protocol/exceptions.js';
+import type { AppendSink } from '../../rpc/ratis/server/handler.js';
+import type { DivisionParts } from '../division/division-parts.js';
+import { tracedAppend } from '../telemetry/traced-sinks.js';
+
+/** What the reply repeats of its request. */
+type RequestIds = Pick<AppendEntriesRequestMessage, 'requestorId' | 'raftGroupId' | 'callId'>;
+
+interface Held {
+  readonly ids: RequestIds;
+  readonly isHeartbeat: boolean;
+  /** Until the log has them: their disk may hang, and the leader sends them again and again. */
+  entries: readonly LogEntry[];
+  readonly sink: AppendSink;
+  readonly arrivedMs: number;
+}
+
+const NO_ENTRIES: readonly LogEntry[] = [];
+
+function headerOf(entry: LogEntry): EntryHeader {
+  const { term, index, kind } = entry;
+  if (kind === EntryKind.CONFIGURATION) {
+    return { term, index, kind, configuration: configurationOf(entry) };
+  }
+  if (kind === EntryKind.METADATA) {
+    return { term, index, kind, metadataCommitIndex: commitIndexOf(entry) };
+  }
+  return entry;
+}
+
+/** Append requests of a leader, from their arrival to their replies (spec: consensus 3.5). */
+export class AppendRequests {
+  readonly #parts: DivisionParts;
+  readonly #held = new Map<number, Held>();
+  readonly #paused = new Set<AppendSink>();
+  /** The last one that came. */
+  #newest: Held | undefined;
+  #logFull = false;
+  #nextId = 1;
+
+  constructor(parts: DivisionParts) {
+    this.#parts = parts;
+  }
+
+  submit(request: AppendEntriesRequestMessage, sink: AppendSink): void {
+    const { tracing, memberId } = this.#parts;
+    const isTraced = tracing !== undefined && request.entries.length > 0;
+    const told = isTraced ? tracedAppend(tracing, memberId, request, sink) : sink;
+    this.#parts.submit(() => this.#take(request, told));
+  }
+
+  /**
+   * The entries of a request from position `skip` on, for the log. Given once: the engine counts on
+   * them from now on, so that a log without them would differ from it.
+   */
+  entriesOf(requestId: number, skip: number): readonly LogEntry[] {
+    const held = this.#held.get(requestId);
+    if (held === undefined) return NO_ENTRIES;
+    const { entries } = held;
+    assert(entries.length > skip, `the entries of append request ${requestId} are gone`);
+    held.entries = NO_ENTRIES;
+    return skip === 0 ? entries : entries.slice(skip);
+  }
+
+  reply(requestId: number, reply: AppendReply): void {
+    const held = this.#release(requestId);
+    if (held === undefined) return;
+    const { meter, nowMs } = this.#parts;
+    const { follower_append_entry_latency, follower_append_entry_latency_heartbeat } = meter.server;
+    const timer = reply.isHeartbeat
+      ? follower_append_entry_latency_heartbeat
+      : follower_append_entry_latency;
+    timer.record(nowMs() - held.arrivedMs);
+    held.sink.onReply(this.#messageOf(held.ids, reply));
+  }
+
+  fail(requestId: number, failure: AppendFailure): void {
+    this.#release(requestId)?.sink.onFailure(this.#errorOf(failure));
+  }
+
+  /** The log's queue is full: leaders are read no further until it has drained. */
+  logFull(): void {
+    if (this.#logFull) return;
+    this.#logFull = true;
+    this.#parts.log.whenDrained(() => {
+      this.#logFull = false;
+      for (const sink of this.#paused) sink.resume();
+      this.#paused.clear();
+    });
+    for (const held of this.#held.values()) this.#pause(held);
+  }
+
+  /** The division closes: what is held gets an error. */
+  failAll(): void {
+    for (const id of [...this.#held.keys()]) this.fail(id, { kind: 'notRunning' });
+  }
+
+  #take(request: AppendEntriesRequestMessage, sink: AppendSink): void {
+    const { engine, commitInfos, nowMs } = this.#parts;
+    const { previousTerm, previousIndex } = request;
+    let entries: EntryHeader[];
+    try {
+      commitInfos.merge(request.commitInfos);
+      entries = request.entries.map(headerOf);
+    } catch (error) {
+      // A peer that sends what can't be read is refused; it can't close this division.
+      sink.onFailure(toError(error));
+      return;
+    }
+    const id = this.#nextId++;
+    const arrivedMs = nowMs();
+    this.#hold(id, request, sink, arrivedMs);
+    engine.onAppendRequest(
+      id,
+      {
+        leaderId: request.requestorId,
+        leaderTerm: request.leaderTerm,
+        previous:
+          previousTerm === undefined || previousIndex === undefined
+            ? undefined
+            : { term: previousTerm, index: previousIndex },
+        entries,
+        leaderCommit: request.leaderCommit,
+        initializing: request.initializing,
+      },
+      arrivedMs,
+    );
+  }
+
+  #hold(
+    id: number,
+    { requestorId, raftGroupId, callId, entries }: AppendEntriesRequestMessage,
+    sink: AppendSink,
+    arrivedMs: number,
+  ): void {
+    const ids = { requestorId, raftGroupId, callId };
+    const held: Held = { ids, isHeartbeat: entries.length === 0, entries, sink, arrivedMs };
+    // Those of the request before are with the log now, or were there already. Only composed ones
+    // may have to wait for their turn.
+    const { composeEnabled } = this.#parts.config.engine;
+    if (this.#newest !== undefined && !composeEnabled) this.#newest.entries = NO_ENTRIES;
+    this.#newest = held;
+    this.#held.set(id, held);
+    if (this.#logFull) this.#pause(held);
+  }
+
+  /** Heartbeats need no room, and may share their stream with those of other groups. */
+  #pause({ isHeartbeat, sink }: Held): void {
+    if (isHeartbeat || this.#paused.has(sink)) return;
+    this.#paused.add(sink);
+    sink.pause();
+  }
+
+  #release(requestId: number): Held | undefined {
+    const held = this.#held.get(requestId);
+    this.#held.delete(requestId);
+    return held;
+  }
+
+  #messageOf(ids: RequestIds, reply: AppendReply): AppendEntriesReplyMessage {
+    return {
+      requestorId: ids.requestorId,
+      replyId: this.#parts.selfId,
+      raftGroupId: ids.raftGroupId,
+      callId: ids.callId,
+      success: reply.result === 0,
+      term: reply.term,
+      nextIndex: reply.nextIndex,
+      result: reply.result,
+      followerCommit: reply.followerCommit,
+      matchIndex: reply.matchIndex,
+      isHeartbeat: reply.isHeartbeat,
+    };
+  }
+
+  #errorOf(failure: AppendFailure): Error {
+    const { memberId } = this.#parts;
+    if (failure.kind === 'notRunning') {
+      return new ServerNotReadyException(`${memberId} is not in STARTING or RUNNING state`);
+    }
+    if (failure.kind === 'malformed') {
+      return new RaftIOException(`java.lang.IllegalStateException: ${failure.message}`);
+    }
+    return new RaftIOException(`${memberId}: the log failed: ${failure.message}`);
+  }
+}

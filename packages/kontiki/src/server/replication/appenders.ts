@@ -1,0 +1,119 @@
+import { messageOf } from '../../common/errors.js';
+import type { RaftPeerId } from '../../protocol/ids.js';
+import type { RaftPeer } from '../../protocol/peer.js';
+import type { DivisionParts } from '../division/division-parts.js';
+import { FollowerInstall } from '../snapshot/send/follower-install.js';
+import type { PendingWrites } from '../write/pending-write.js';
+import { Appender, type AppenderHooks } from './appender.js';
+
+/** So long without entries, a group gives its stream to a follower up. */
+const IDLE_STREAM_MS = 10_000;
+
+/** The appenders of a leader, by follower. */
+export class Appenders {
+  readonly #parts: DivisionParts;
+  readonly #hooks: AppenderHooks;
+  readonly #byPeer = new Map<RaftPeerId, Appender>();
+  readonly #installs = new Map<RaftPeerId, FollowerInstall>();
+
+  readonly #snapshotDamaged: (index: number) => void;
+
+  /**
+   * `writes` tell the traces that entries belong to; `snapshotDamaged` is called in a turn, with
+   * the index of a snapshot that no follower can be given.
+   */
+  constructor(
+    parts: DivisionParts,
+    writes: Pick<PendingWrites, 'get'>,
+    snapshotDamaged: (index: number) => void,
+  ) {
+    this.#parts = parts;
+    this.#snapshotDamaged = (index) => parts.submit(() => snapshotDamaged(index));
+    const { config, engine, log, logger, commitInfos } = parts;
+    this.#hooks = {
+      engine,
+      log,
+      logger,
+      limits: {
+        maxBytes: config.appendByteLimit,
+        maxCount: config.appendElementLimit === 0 ? 1 << 20 : config.appendElementLimit,
+        withData: true,
+      },
+      heartbeatPollMs: Math.max(1, config.engine.rpcTimeoutMinMs / 8),
+      heartbeatSlackMs: config.engine.heartbeatSlackMs,
+      idleStreamMs: IDLE_STREAM_MS,
+      commitInfos: () => commitInfos.messages,
+      spanContextOf: ({ term, index }) =>
+        parts.tracing === undefined ? undefined : writes.get(term, index)?.request.spanContext,
+      nowMs: parts.nowMs,
+      submit: parts.submit,
+      peerAnswered: (peerId) => parts.operatorLog.peerAnswered(peerId),
+      peerFailed: (peerId, reason) => parts.operatorLog.peerFailed(peerId, reason),
+      followerCommit: (peerId, commitIndex) => commitInfos.update(peerId, commitIndex),
+      needsSnapshot: (peerId) => this.#installs.get(peerId)?.start(),
+      logDamaged: (error) => parts.fail(error),
+      readFailed: (peerId, error) =>
+        logger.log('error', `no entries for ${peerId}, tried again soon: ${messageOf(error)}`, {
+          error,
+        }),
+    };
+  }
+
+  start(peer: RaftPeer, epoch: number): void {
+    const peerId = peer.id;
+    this.#drop(peerId);
+    const { selfId, groupId, logger } = this.#parts;
+    const stubs = this.#parts.stubsOf(peer);
+    if (stubs === undefined) {
+      logger.log('warn', `peer ${peerId} has no address: nothing is replicated to it`);
+      return;
+    }
+    const route = { from: selfId, to: peerId, groupId };
+    const meter = this.#parts.meter.follower(peerId, this.#parts.config.rpcRequestTimeoutMs);
+    this.#byPeer.set(peerId, new Appender(epoch, stubs, route, this.#hooks, meter));
+    this.#installs.set(
+      peerId,
+      new FollowerInstall(this.#parts, peer, epoch, stubs, route, this.#snapshotDamaged),
+    );
+  }
+
+  stop(peerId: RaftPeerId, epoch: number): void {
+    if (this.#byPeer.get(peerId)?.epoch === epoch) this.#drop(peerId);
+  }
+
+  wake(peerId: RaftPeerId): void {
+    const appender = this.#byPeer.get(peerId);
+    if (appender !== undefined) appender.pumpAtMs = 0;
+  }
+
+  /** Requests with entries that a follower has not answered. */
+  pendingOf(peerId: RaftPeerId): number {
+    return this.#byPeer.get(peerId)?.pending ?? 0;
+  }
+
+  stopAll(): void {
+    for (const peerId of [...this.#byPeer.keys()]) this.#drop(peerId);
+  }
+
+  #drop(peerId: RaftPeerId): void {
+    this.#byPeer.get(peerId)?.stop();
+    this.#byPeer.delete(peerId);
+    this.#installs.get(peerId)?.stop();
+    this.#installs.delete(peerId);
+  }
+
+  /** Pumps those whose time has come. True when the engine was told of something. */
+  pump(nowMs: number): boolean {
+    let sent = false;
+    for (const appender of this.#byPeer.values()) {
+      if (appender.pumpAtMs <= nowMs && appender.pump()) sent = true;
+    }
+    return sent;
+  }
+
+  pumpAtMs(): number {
+    let atMs = Number.POSITIVE_INFINITY;
+    for (const appender of this.#byPeer.values()) atMs = Math.min(atMs, appender.pumpAtMs);
+    return atMs;
+  }
+}

@@ -1,0 +1,94 @@
+import type { VoteReply, VoteRequest } from '../../core/types.js';
+import { allPeers } from '../../protocol/configuration.js';
+import { IllegalStateException, ServerNotReadyException } from '../../protocol/exceptions.js';
+import type { RaftPeerId } from '../../protocol/ids.js';
+import type { Outcome } from '../../rpc/ratis/server/handler.js';
+import type { PendingCall } from '../../rpc/transport.js';
+import type { DivisionParts } from '../division/division-parts.js';
+
+/**
+ * Vote requests, both ways: those of candidates to this server, and its own (spec: consensus 2.4,
+ * 2.5).
+ */
+export class Votes {
+  readonly #parts: DivisionParts;
+  readonly #asked = new Map<number, Outcome<VoteReply>>();
+  /** Elections that are not decided. */
+  readonly #elections = new Set<number>();
+  readonly #calls = new Set<PendingCall>();
+  #nextId = 1;
+
+  constructor(parts: DivisionParts) {
+    this.#parts = parts;
+  }
+
+  /** A candidate asks. Servers that wait for their first leader may have a vote, too. */
+  onRequest(request: VoteRequest, done: Outcome<VoteReply>): void {
+    const { submit, engine, nowMs } = this.#parts;
+    submit(() => {
+      const id = this.#nextId++;
+      this.#asked.set(id, done);
+      engine.onVoteRequest(id, request, nowMs());
+    });
+  }
+
+  reply(requestId: number, reply: VoteReply): void {
+    this.#take(requestId)?.(undefined, reply);
+  }
+
+  fail(requestId: number, malformed?: string): void {
+    const error = malformed === undefined ? this.#notReady() : new IllegalStateException(malformed);
+    this.#take(requestId)?.(error, undefined);
+  }
+
+  /** Asks a peer for its vote, or a leader what it says to another candidate. */
+  ask(to: RaftPeerId, electionId: number, request: VoteRequest): void {
+    const { engine, groupId, submit, nowMs } = this.#parts;
+    const peer = allPeers(engine.configuration).find((one) => one.id === to);
+    const stubs = peer === undefined ? undefined : this.#parts.stubsOf(peer);
+    if (stubs === undefined) {
+      submit(() => engine.onVoteReply(electionId, to, undefined, nowMs()));
+      return;
+    }
+    this.#elections.add(electionId);
+    const call = stubs.requestVote(
+      { from: request.candidateId, to, groupId },
+      request,
+      (reply, error) => {
+        this.#calls.delete(call);
+        // Nobody waits for the answer when the election is decided.
+        const isOpen = this.#elections.has(electionId);
+        if (error === undefined) this.#parts.operatorLog.peerAnswered(to);
+        else if (isOpen) this.#parts.operatorLog.peerFailed(to, error.message);
+        submit(() => engine.onVoteReply(electionId, to, reply, nowMs()));
+      },
+    );
+    this.#calls.add(call);
+  }
+
+  /**
+   * The election is decided. Open calls come to their end by themselves: servers take many resets
+   * for an attack, and end the connection.
+   */
+  ended(electionId: number): void {
+    this.#elections.delete(electionId);
+  }
+
+  /** The division closes. */
+  failAll(): void {
+    this.#elections.clear();
+    for (const call of this.#calls) call.cancel();
+    this.#calls.clear();
+    for (const id of [...this.#asked.keys()]) this.fail(id);
+  }
+
+  #take(requestId: number): Outcome<VoteReply> | undefined {
+    const done = this.#asked.get(requestId);
+    this.#asked.delete(requestId);
+    return done;
+  }
+
+  #notReady(): ServerNotReadyException {
+    return new ServerNotReadyException(`${this.#parts.memberId} is not in RUNNING state`);
+  }
+}

@@ -1,0 +1,151 @@
+import type { CallId } from '../../protocol/ids.js';
+
+/** What became of a write: enough to answer a retry with the same reply. */
+export interface WriteOutcome {
+  readonly logIndex: number;
+  /** Result of the state machine; undefined when it returned nothing or failed. */
+  readonly message: Uint8Array | undefined;
+  /** Set when the state machine failed the write. */
+  readonly failure: { readonly causeClass: string; readonly causeMessage: string } | undefined;
+}
+
+/** An outcome as it is kept. */
+export interface PackedOutcome {
+  readonly logIndex: number;
+  readonly kind: OutcomeKind;
+  /** The message, or the failure as JSON. */
+  readonly body: Uint8Array;
+}
+
+export const OutcomeKind = { NOTHING: 0, MESSAGE: 1, FAILURE: 2 } as const;
+export type OutcomeKind = (typeof OutcomeKind)[keyof typeof OutcomeKind];
+
+/** An outcome in a file, and whose it is. */
+export interface RetryRecord extends PackedOutcome {
+  readonly clientId: Uint8Array;
+  readonly callId: CallId;
+  readonly sizeBytes: number;
+}
+
+const CALL_ID = 16;
+const LOG_INDEX = 24;
+const LENGTH = 32;
+const FLAGS = 36;
+const HEAD_BYTES = 37;
+
+const BIG_CALL_ID = 4;
+const NO_BYTES = new Uint8Array(0);
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+
+/** The body of a failure without class and message: what the write was answered is not known. */
+export const ANSWER_GONE = encoder.encode('["",""]');
+
+export function packOutcome({ logIndex, message, failure }: WriteOutcome): PackedOutcome {
+  if (failure !== undefined) {
+    const body = encoder.encode(JSON.stringify([failure.causeClass, failure.causeMessage]));
+    return { logIndex, kind: OutcomeKind.FAILURE, body };
+  }
+  if (message === undefined) return { logIndex, kind: OutcomeKind.NOTHING, body: NO_BYTES };
+  return { logIndex, kind: OutcomeKind.MESSAGE, body: message };
+}
+
+/** The message is a copy. When the answer is gone, a failure says so. */
+export function unpackOutcome({ logIndex, kind, body }: PackedOutcome): WriteOutcome {
+  if (kind !== OutcomeKind.FAILURE) {
+    const message = kind === OutcomeKind.MESSAGE ? body.slice() : undefined;
+    return { logIndex, message, failure: undefined };
+  }
+  const failure = failureOf(body);
+  const isGone = failure.causeClass === '' && failure.causeMessage === '';
+  return { logIndex, message: undefined, failure: isGone ? answerGone(logIndex) : failure };
+}
+
+function answerGone(logIndex: number): { causeClass: string; causeMessage: string } {
+  const causeMessage =
+    `the write was carried out as entry ${logIndex}, but its answer is gone: servers keep only ` +
+    'the newest 64 MB of answers for repeated requests, and a crash may take the last ones';
+  return { causeClass: 'java.io.IOException', causeMessage };
+}
+
+/** Bytes of a record with such a body. */
+export function recordBytes(body: Uint8Array): number {
+  return HEAD_BYTES + body.length;
+}
+
+/** Records that are written one behind the other. */
+export class RecordBlock {
+  readonly #bytes: Uint8Array;
+  readonly #view: DataView;
+  #end = 0;
+
+  constructor(sizeBytes: number) {
+    this.#bytes = new Uint8Array(sizeBytes);
+    this.#view = new DataView(this.#bytes.buffer);
+  }
+
+  /** What was written. */
+  get content(): Uint8Array {
+    return this.#bytes.subarray(0, this.#end);
+  }
+
+  hasRoomFor(body: Uint8Array): boolean {
+    return this.#end + recordBytes(body) <= this.#bytes.length;
+  }
+
+  /**
+   * Client id (16 bytes), call id (f64 or i64), log index (f64), length of the rest (u32), flags
+   * (u8), and the rest: the body.
+   */
+  add(clientId: Uint8Array, callId: CallId, { logIndex, kind, body }: PackedOutcome): void {
+    const at = this.#end;
+    const view = this.#view;
+    this.#bytes.set(clientId, at);
+    if (typeof callId === 'number') view.setFloat64(at + CALL_ID, callId);
+    else view.setBigInt64(at + CALL_ID, callId);
+    view.setFloat64(at + LOG_INDEX, logIndex);
+    view.setUint32(at + LENGTH, body.length);
+    view.setUint8(at + FLAGS, kind | (typeof callId === 'bigint' ? BIG_CALL_ID : 0));
+    this.#bytes.set(body, at + HEAD_BYTES);
+    this.#end = at + recordBytes(body);
+  }
+}
+
+/** The record that begins at `at`, with views of the bytes; undefined when there is none. */
+export function readRecord(bytes: Uint8Array, at: number): RetryRecord | undefined {
+  if (at + HEAD_BYTES > bytes.length) return undefined;
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const end = at + HEAD_BYTES + view.getUint32(at + LENGTH);
+  const flags = view.getUint8(at + FLAGS);
+  const kind = flags & ~BIG_CALL_ID;
+  if (end > bytes.length || !isKind(kind)) return undefined;
+  const body = bytes.subarray(at + HEAD_BYTES, end);
+  if (kind === OutcomeKind.FAILURE && !isFailure(body)) return undefined;
+  return {
+    clientId: bytes.subarray(at, at + CALL_ID),
+    callId: flags === kind ? view.getFloat64(at + CALL_ID) : view.getBigInt64(at + CALL_ID),
+    logIndex: view.getFloat64(at + LOG_INDEX),
+    sizeBytes: end - at,
+    kind,
+    body,
+  };
+}
+
+function isKind(value: number): value is OutcomeKind {
+  return value <= OutcomeKind.FAILURE;
+}
+
+function isFailure(body: Uint8Array): boolean {
+  try {
+    failureOf(body);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function failureOf(body: Uint8Array): { causeClass: string; causeMessage: string } {
+  const [causeClass, causeMessage] = JSON.parse(decoder.decode(body)) as [string, string];
+  return { causeClass, causeMessage };
+}

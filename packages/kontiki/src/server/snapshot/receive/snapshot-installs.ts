@@ -1,0 +1,206 @@
+import { toError } from '../../../common/errors.js';
+import type { InstallTicket } from '../../../core/types.js';
+import type { RaftConfiguration } from '../../../protocol/configuration.js';
+import { ServerNotReadyException } from '../../../protocol/exceptions.js';
+import {
+  type InstallSnapshotRequest,
+  InstallSnapshotResult,
+} from '../../../protocol/server-messages.js';
+import type { TermIndex } from '../../../protocol/term-index.js';
+import type { InstallSnapshotAnswer, Outcome } from '../../../rpc/ratis/server/handler.js';
+import { tellStateMachine } from '../../apply/state-machine-events.js';
+import type { DivisionParts } from '../../division/division-parts.js';
+import { ChunkReceiver } from './chunk-receiver.js';
+import { NotifiedInstalls } from './notified-installs.js';
+import { SnapshotReload, type SnapshotReloadHooks } from './snapshot-reload.js';
+
+type Done = Outcome<InstallSnapshotAnswer>;
+
+interface Begun {
+  readonly ticket: InstallTicket;
+  /** Set when another configuration is in force by this request. */
+  readonly adopted: RaftConfiguration | undefined;
+}
+
+/** Whether the result counts as success on the wire (spec: consensus 5.4). */
+const SUCCESSES: readonly number[] = [
+  InstallSnapshotResult.SUCCESS,
+  InstallSnapshotResult.ALREADY_INSTALLED,
+  InstallSnapshotResult.SNAPSHOT_INSTALLED,
+];
+
+/** A leader's snapshot requests, one after the other (spec: consensus 5.3, 5.4). */
+export class SnapshotInstalls {
+  readonly #parts: DivisionParts;
+  readonly #reload: SnapshotReload;
+  readonly #chunks: ChunkReceiver;
+  readonly #notified: NotifiedInstalls;
+  readonly #open = new Set<Done>();
+  #last: Promise<void> = Promise.resolve();
+  #closed = false;
+  #abandons = false;
+
+  constructor(
+    parts: DivisionParts,
+    hooks: SnapshotReloadHooks & {
+      /** Linearizable reads that wait here can't be served while the state is fetched. */
+      failReads(): void;
+    },
+  ) {
+    this.#parts = parts;
+    this.#reload = new SnapshotReload(parts, hooks);
+    this.#chunks = new ChunkReceiver(parts, this.#reload);
+    const inOrder = (task: () => Promise<void>): void => {
+      this.#last = this.#last.then(() => (this.#closed ? undefined : task()));
+    };
+    this.#notified = new NotifiedInstalls(parts, this.#reload, () => hooks.failReads(), inOrder);
+  }
+
+  /** A snapshot is being fetched or put in place: none is taken meanwhile (spec: consensus 5.2). */
+  get inProgress(): boolean {
+    return this.#notified.inProgress || this.#reload.isActive;
+  }
+
+  /** The state machine is paused until a snapshot is in place. */
+  get isReplacing(): boolean {
+    return this.#reload.isReplacing;
+  }
+
+  /** The state machine fetches a snapshot by itself. */
+  get isFetching(): boolean {
+    return this.#notified.inProgress;
+  }
+
+  submit(request: InstallSnapshotRequest, done: Done): void {
+    this.#open.add(done);
+    const settle = (error: Error | undefined, answer: InstallSnapshotAnswer | undefined): void => {
+      if (this.#open.delete(done)) done(error, answer);
+    };
+    if (this.#closed) {
+      settle(this.#notReady(), undefined);
+      return;
+    }
+    // The question before a transfer, or whether one was fetched: a state machine may need minutes
+    // to load the last one.
+    if (request.body?.kind !== 'chunk' && this.#reload.isActive) {
+      const none = { kind: 'snapshotIndex', snapshotIndex: 0 } as const;
+      const { currentTerm } = this.#parts.engine;
+      settle(undefined, answerOf(currentTerm, InstallSnapshotResult.IN_PROGRESS, none));
+      return;
+    }
+    this.#last = this.#last
+      .then(() => this.#serve(request))
+      .then(
+        (answer) => settle(undefined, answer),
+        (error) => settle(toError(error), undefined),
+      );
+  }
+
+  /** Entries of the leader go to the log. */
+  entriesTaken(): void {
+    this.#notified.entriesTaken();
+    // Nobody goes on with it: its files are as large as the state.
+    if (!this.#chunks.isOutdone || this.#reload.isActive || this.#abandons) return;
+    this.#abandons = true;
+    this.#last = this.#last.then(async () => {
+      this.#abandons = false;
+      await this.#chunks.dropOutdone();
+    });
+  }
+
+  /**
+   * A paused state machine has loaded a snapshot that it has fetched by itself. Requests may wait
+   * for the end of the pause: it does not wait for them.
+   */
+  fetchedInPause(loaded: TermIndex): Promise<void> {
+    const before = this.#last;
+    const done = this.#reload.fetchedInPause(loaded);
+    this.#last = done.catch(() => undefined).then(() => before);
+    return done;
+  }
+
+  /** The division closes: whoever waits is told; resolves when nothing is written any more. */
+  async close(): Promise<void> {
+    this.#closed = true;
+    this.#notified.close();
+    for (const done of this.#open) done(this.#notReady(), undefined);
+    this.#open.clear();
+    await this.#last;
+    await this.#chunks.abandon();
+  }
+
+  async #serve(request: InstallSnapshotRequest): Promise<InstallSnapshotAnswer> {
+    const { engine, config } = this.#parts;
+    if (this.#closed) throw this.#notReady();
+    const { body } = request;
+    const wanted = config.snapshot.install.chunksEnabled ? 'chunk' : 'notification';
+    if (body === undefined || body.kind !== wanted) {
+      const result = InstallSnapshotResult.CONF_MISMATCH;
+      const none = { kind: 'snapshotIndex', snapshotIndex: 0 } as const;
+      // Without a body: the question what is taken here.
+      return {
+        ...answerOf(engine.currentTerm, result, none),
+        acceptsRetryCache: body === undefined,
+      };
+    }
+    const { ticket, adopted } = await this.#begin(request);
+    const indexBody = (index: number) =>
+      body.kind === 'chunk'
+        ? ({ kind: 'requestIndex', requestIndex: body.requestIndex } as const)
+        : ({ kind: 'snapshotIndex', snapshotIndex: Math.max(0, index) } as const);
+    if (!ticket.accepted) {
+      return answerOf(ticket.term, InstallSnapshotResult.NOT_LEADER, indexBody(0));
+    }
+    try {
+      if (adopted !== undefined) await this.#keep(adopted);
+      const [result, index] =
+        body.kind === 'chunk'
+          ? [await this.#chunks.take(request.leaderTerm, body), 0]
+          : await this.#notified.take(request, body.firstAvailable);
+      return answerOf(ticket.term, result, indexBody(index));
+    } finally {
+      this.#parts.submit(() => engine.endInstall(ticket, this.#parts.nowMs()));
+    }
+  }
+
+  /**
+   * The configuration that comes with an accepted request (spec: H-10) is taken in the same turn:
+   * later, another leader may have a say.
+   */
+  #begin(request: InstallSnapshotRequest): Promise<Begun> {
+    const { engine, nowMs } = this.#parts;
+    const { requestorId, leaderTerm, lastConfiguration } = request;
+    return this.#reload.inTurn(() => {
+      const ticket = engine.beginInstall(requestorId, leaderTerm, nowMs());
+      const isNew =
+        ticket.accepted &&
+        lastConfiguration !== undefined &&
+        engine.adoptConfiguration(lastConfiguration, nowMs());
+      return { ticket, adopted: isNew ? lastConfiguration : undefined };
+    });
+  }
+
+  /**
+   * Durable before the snapshot is in place: with that, and members of long ago, this server could
+   * win an election that it must not win.
+   */
+  async #keep(configuration: RaftConfiguration): Promise<void> {
+    await this.#parts.storage.persistTold(configuration);
+    tellStateMachine(this.#parts, (events) => {
+      return events.notifyConfigurationChanged?.(0, configuration.index, configuration);
+    });
+  }
+
+  #notReady(): ServerNotReadyException {
+    return new ServerNotReadyException(`${this.#parts.memberId} is closing`);
+  }
+}
+
+function answerOf(
+  term: number,
+  result: InstallSnapshotResult,
+  body: InstallSnapshotAnswer['body'],
+): InstallSnapshotAnswer {
+  const success = SUCCESSES.includes(result);
+  return { success, term, result, body, acceptsRetryCache: false };
+}

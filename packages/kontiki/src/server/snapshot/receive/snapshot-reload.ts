@@ -1,0 +1,183 @@
+import { AssertionFailedError, toError } from '../../../common/errors.js';
+import { AlreadyClosedException } from '../../../protocol/exceptions.js';
+import { RaftPeerRole } from '../../../protocol/peer.js';
+import type { TermIndex } from '../../../protocol/term-index.js';
+import { swapSnapshot } from '../../../storage/index.js';
+import type { Updater } from '../../apply/updater.js';
+import type { DivisionParts } from '../../division/division-parts.js';
+
+/** What putting a snapshot in place touches beside log, engine and state machine. */
+export interface SnapshotReloadHooks {
+  readonly updater: Pick<Updater, 'exclusive' | 'reload'>;
+  /** Resolves when no snapshot is being written: the directory is swapped then. */
+  snapshotsSettled(): Promise<void>;
+  /** Entries from `index` on are cut from the log. */
+  truncated(index: number): void;
+  generationChanged(generation: number): void;
+  /** Entries up to `index` are never applied here (spec: H-26). */
+  skipped(index: number): void;
+}
+
+/**
+ * Puts a snapshot of the leader in place of the state machine's state (spec: consensus 5.5). The
+ * order is such that a crash at any point leaves a log and a snapshot that fit: first goes what
+ * contradicts the snapshot, then the directory is swapped, then the log lets go of what is covered.
+ * A failure on the way loses the division: its state is not known any more; the next start repairs.
+ */
+export class SnapshotReload {
+  readonly #parts: DivisionParts;
+  readonly #hooks: SnapshotReloadHooks;
+  #active = false;
+  #replacing = false;
+
+  constructor(parts: DivisionParts, hooks: SnapshotReloadHooks) {
+    this.#parts = parts;
+    this.#hooks = hooks;
+  }
+
+  get isActive(): boolean {
+    return this.#active;
+  }
+
+  /** The state machine is paused: it has no state that could be asked for. */
+  get isReplacing(): boolean {
+    return this.#replacing;
+  }
+
+  /**
+   * Installs the snapshot at `termIndex`: the one in the directory `received`, or one that the
+   * state machine has fetched by itself. False when everything it covers is committed here already,
+   * or this server leads by now.
+   */
+  install(termIndex: TermIndex, received: string | undefined): Promise<boolean> {
+    this.#active = true;
+    return new Promise((resolve, reject) => {
+      const dropped = (): void => {
+        this.#active = false;
+        reject(new AlreadyClosedException(`${this.#parts.memberId} has failed`));
+      };
+      this.#hooks.updater.exclusive(async () => {
+        try {
+          resolve(await this.#run(termIndex, received));
+        } catch (error) {
+          reject(toError(error));
+          throw error;
+        } finally {
+          this.#active = false;
+        }
+      }, dropped);
+    });
+  }
+
+  /** Does something with the engine in its turn. Rejects when the division is closed. */
+  inTurn<T>(action: () => T): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const accepted = this.#parts.submit(() => {
+        try {
+          resolve(action());
+        } catch (error) {
+          reject(toError(error));
+          throw error;
+        }
+      });
+      if (!accepted) reject(new AlreadyClosedException(`${this.#parts.memberId} is closed`));
+    });
+  }
+
+  async #run(termIndex: TermIndex, received: string | undefined): Promise<boolean> {
+    const { stateMachine, calls, storage, fileSystem, log, logger, engine } = this.#parts;
+    const { index } = termIndex;
+    if (!(await this.inTurn(() => this.#prepare(termIndex)))) return false;
+    try {
+      await this.#hooks.snapshotsSettled();
+      await log.settled();
+      await this.#keepMembers(index);
+      this.#replacing = true;
+      await calls.run('pause', () => stateMachine.pause());
+      if (received !== undefined) {
+        await swapSnapshot({ storage, fs: fileSystem, logger }, received);
+      }
+      await calls.run('reinitialize', () => stateMachine.reinitialize());
+      const loaded = stateMachine.getLatestSnapshot()?.termIndex;
+      if (loaded === undefined || loaded.index < index) {
+        throw new AssertionFailedError(
+          `the state machine loaded the snapshot at ${loaded?.index}, not that at ${index}`,
+        );
+      }
+      await this.#goOnBehind(loaded, received !== undefined);
+      return true;
+    } finally {
+      this.#replacing = false;
+      await this.inTurn(() => engine.setInstalling(false)).catch(() => undefined);
+    }
+  }
+
+  /**
+   * A paused state machine has loaded a snapshot that it has fetched by itself, and is not resumed
+   * yet.
+   */
+  async fetchedInPause(loaded: TermIndex): Promise<void> {
+    await this.#keepMembers(loaded.index);
+    await this.#goOnBehind(loaded, false);
+  }
+
+  /** `hasMembers`: the members were told with the snapshot. */
+  async #goOnBehind(loaded: TermIndex, hasMembers: boolean): Promise<void> {
+    const { log, logger, engine, retryCacheStore } = this.#parts;
+    await retryCacheStore.installed(loaded);
+    await this.inTurn(() => {
+      this.#loaded(loaded);
+      if (!hasMembers) engine.doubtMembers();
+    });
+    await log.settled();
+    logger.log('info', `installed the snapshot at ${loaded.index}`);
+  }
+
+  /**
+   * The snapshot may cover the entry that names them. With its state, and members of long ago, this
+   * server could win an election that it must not win.
+   */
+  async #keepMembers(index: number): Promise<void> {
+    const { engine, storage } = this.#parts;
+    const kept = await this.inTurn(() => engine.configurationUpTo(index));
+    if (kept !== undefined && kept.index >= 0) await storage.persistConfiguration(kept);
+  }
+
+  /** From here on no entries are taken, so that the commit index stays below the snapshot. */
+  #prepare(termIndex: TermIndex): boolean {
+    const { engine } = this.#parts;
+    // A leader has all that is committed in its log.
+    const isLeader = engine.role === RaftPeerRole.LEADER;
+    const isCovered = isLeader || engine.commitIndex >= termIndex.index;
+    if (isCovered) {
+      engine.setInstalling(false);
+      return false;
+    }
+    engine.setInstalling(true);
+    this.#cutFor(termIndex);
+    return true;
+  }
+
+  /** What contradicts the snapshot was never committed. */
+  #cutFor(snapshot: TermIndex): void {
+    const { engine, log, nowMs } = this.#parts;
+    const cut = engine.prepareInstall(snapshot, nowMs());
+    if (cut === undefined) return;
+    this.#hooks.truncated(cut.truncateFrom);
+    log.truncate(cut.truncateFrom, cut.generation);
+    this.#hooks.generationChanged(cut.generation);
+  }
+
+  #loaded(snapshot: TermIndex): void {
+    const { engine, log, nowMs } = this.#parts;
+    this.#replacing = false;
+    // A state machine that fetches by itself may have a newer one by now.
+    this.#cutFor(snapshot);
+    const generation = engine.onSnapshotInstalled(snapshot, nowMs());
+    this.#hooks.generationChanged(generation);
+    log.installSnapshot(snapshot.index);
+    engine.onLogPurged(log.startIndex);
+    this.#hooks.updater.reload(snapshot.index);
+    this.#hooks.skipped(snapshot.index);
+  }
+}

@@ -1,0 +1,276 @@
+import { toError } from '../../../common/errors.js';
+import { RaftIOException } from '../../../protocol/exceptions.js';
+import type { RaftPeer } from '../../../protocol/peer.js';
+import {
+  type InstallSnapshotReply,
+  type InstallSnapshotRequest,
+  InstallSnapshotResult,
+} from '../../../protocol/server-messages.js';
+import type { CallRoute, PeerStubs } from '../../../rpc/ratis/server/peer-stubs.js';
+import type { SnapshotInfo } from '../../../statemachine/types.js';
+import { isDamage } from '../../../storage/errors.js';
+import { tellStateMachine } from '../../apply/state-machine-events.js';
+import type { DivisionParts } from '../../division/division-parts.js';
+import { InstallCall, type InstallCallOptions } from './install-call.js';
+import { SnapshotSender } from './snapshot-sender.js';
+import type { TransferPlace } from './snapshot-transfers.js';
+
+/** Pauses after failed transfers, doubled each time. */
+const PAUSE_MIN_MS = 50;
+const PAUSE_MAX_MS = 5000;
+/** For a follower that still loads the last one: that is no failure. */
+const BUSY_PAUSE_MS = 500;
+
+/**
+ * Brings one follower up by snapshot, in chunks or by notification as the configuration says, when
+ * its appender finds that entries won't do (spec: consensus 3.8.4, 5.3, 5.4). Entries and
+ * heartbeats go their own way meanwhile.
+ */
+export class FollowerInstall {
+  readonly #parts: DivisionParts;
+  readonly #peer: RaftPeer;
+  readonly #epoch: number;
+  readonly #stubs: PeerStubs;
+  readonly #route: CallRoute;
+  readonly #snapshotDamaged: (index: number) => void;
+  #active: { stop(): void } | undefined;
+  #place: TransferPlace | undefined;
+  #failures = 0;
+  #notBeforeMs = 0;
+  #stopped = false;
+
+  /** `snapshotDamaged` is called with the index of a snapshot that cannot be sent as it is. */
+  constructor(
+    parts: DivisionParts,
+    peer: RaftPeer,
+    epoch: number,
+    stubs: PeerStubs,
+    route: CallRoute,
+    snapshotDamaged: (index: number) => void,
+  ) {
+    this.#parts = parts;
+    this.#peer = peer;
+    this.#epoch = epoch;
+    this.#stubs = stubs;
+    this.#route = route;
+    this.#snapshotDamaged = snapshotDamaged;
+  }
+
+  /** Starts a transfer, unless one is under way or it is too early after a failed one. */
+  start(): void {
+    const { nowMs, config } = this.#parts;
+    if (this.#stopped || this.#active !== undefined || nowMs() < this.#notBeforeMs) return;
+    if (config.snapshot.install.chunksEnabled) this.#waitForTurn();
+    else this.#notify();
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#active?.stop();
+    this.#active = undefined;
+    this.#leave();
+  }
+
+  /** The follower may need snapshots of many groups. To wait is no failure: heartbeats go on. */
+  #waitForTurn(): void {
+    this.#active = { stop: () => undefined };
+    this.#place = this.#parts.snapshotTransfers.enter(this.#peer.id, () => {
+      this.#active = undefined;
+      this.#prepare();
+    });
+  }
+
+  #leave(): void {
+    this.#place?.leave();
+    this.#place = undefined;
+  }
+
+  /** Looks for outcomes of writes to send along. */
+  #prepare(): void {
+    const { stateMachine, memberId, retryCacheStore } = this.#parts;
+    const snapshot = stateMachine.getLatestSnapshot();
+    if (snapshot === undefined || snapshot.files.length === 0) {
+      const text = `${memberId} has no snapshot that could be sent`;
+      this.#failed(new RaftIOException(text), true);
+      return;
+    }
+    const preparation = { stop: () => undefined };
+    this.#active = preparation;
+    retryCacheStore.fileFor(snapshot.termIndex.index).then(
+      (file) => {
+        if (this.#active !== preparation) return;
+        this.#ask((accepts) => this.#sendSnapshot(snapshot, accepts ? file : undefined));
+      },
+      (error) => {
+        if (this.#active !== preparation) return;
+        this.#active = undefined;
+        this.#failed(toError(error));
+      },
+    );
+  }
+
+  /**
+   * Asks whether the follower has time for a snapshot, and takes outcomes of writes. A request
+   * without a body changes nothing there, and one of Java answers it, too. (A piece sent for it
+   * would not do: Java pauses the state machine with each piece, and not every one can be paused
+   * twice.)
+   */
+  #ask(then: (accepts: boolean) => void): void {
+    const { engine } = this.#parts;
+    this.#active = this.#call(this.#request(engine.currentTerm, undefined), (reply, error) => {
+      if (reply === undefined) this.#failed(error ?? new RaftIOException('no reply'));
+      else if (reply.result === InstallSnapshotResult.CONF_MISMATCH) then(reply.acceptsRetryCache);
+      else if (reply.result === InstallSnapshotResult.IN_PROGRESS) {
+        this.#leave();
+        this.#replied(reply);
+        this.#notBeforeMs = this.#parts.nowMs() + BUSY_PAUSE_MS;
+      } else {
+        this.#replied(reply);
+        this.#failed(new RaftIOException(`the follower answered ${reply.result}`));
+      }
+    });
+  }
+
+  #call(request: InstallSnapshotRequest, done: InstallCallOptions['onEnd']): InstallCall {
+    return new InstallCall({
+      request,
+      timeoutMs: this.#parts.config.rpcRequestTimeoutMs,
+      timers: this.#parts.runtime.timers,
+      open: (listener) => this.#stubs.openInstallStream(listener),
+      onEnd: (reply, error) => {
+        this.#active = undefined;
+        done(reply, error);
+      },
+    });
+  }
+
+  #sendSnapshot(snapshot: SnapshotInfo, retryCacheFile: string | undefined): void {
+    const { storage, config, fileSystem, runtime, logger } = this.#parts;
+    const { index } = snapshot.termIndex;
+    const leaderTerm = this.#parts.engine.currentTerm;
+    logger.log('info', `sending the snapshot at ${index} to ${this.#peer.id}`);
+    this.#parts.meter.snapshotSent(true);
+    this.#active = new SnapshotSender({
+      snapshot,
+      requestId: uuidText(runtime.random.bytes(16)),
+      stateMachineDirectory: storage.stateMachineDirectory,
+      retryCacheFile,
+      isSuspect: this.#failures > 0,
+      config: config.snapshot.install,
+      fs: fileSystem,
+      timers: runtime.timers,
+      open: (listener) => this.#stubs.openInstallStream(listener),
+      send: (stream, body) => stream.send(this.#request(leaderTerm, body)),
+      onReply: (reply) => {
+        this.#place?.progressed();
+        this.#replied(reply);
+      },
+      onEnd: (error) => {
+        this.#active = undefined;
+        if (error === undefined) this.#installed(index);
+        else {
+          if (isDamage(error)) this.#snapshotDamaged(index);
+          this.#failed(error);
+        }
+      },
+    });
+  }
+
+  #notify(): void {
+    const { engine, log, config, nowMs, meter } = this.#parts;
+    meter.snapshotSent(false);
+    const term = log.termAt(log.startIndex);
+    const firstAvailable =
+      term === undefined
+        ? { term: engine.currentTerm, index: engine.lastIndex + 1 }
+        : { term, index: log.startIndex };
+    const body = { kind: 'notification', firstAvailable } as const;
+    const request = this.#request(engine.currentTerm, body);
+    this.#active = this.#call(request, (reply, error) => {
+      // It is asked again, but not all the time.
+      this.#notBeforeMs = nowMs() + config.engine.rpcTimeoutMinMs / 4;
+      if (reply === undefined) this.#failed(error ?? new RaftIOException('no reply'));
+      else this.#notified(request, reply);
+    });
+  }
+
+  #notified(request: InstallSnapshotRequest, reply: InstallSnapshotReply): void {
+    const { ALREADY_INSTALLED, SNAPSHOT_INSTALLED, SNAPSHOT_UNAVAILABLE } = InstallSnapshotResult;
+    this.#replied(reply);
+    const index = reply.body?.kind === 'snapshotIndex' ? reply.body.snapshotIndex : -1;
+    const { log } = this.#parts;
+    const tell = (result: string, at: number): void =>
+      tellStateMachine(this.#parts, (events) => {
+        return events.notifySnapshotInstalled?.(result, at, this.#peer);
+      });
+    if (reply.result === SNAPSHOT_UNAVAILABLE) tell('SNAPSHOT_UNAVAILABLE', -1);
+    if (reply.result !== ALREADY_INSTALLED && reply.result !== SNAPSHOT_INSTALLED) return;
+    // What was fetched may cover a change of the members that no entry tells the follower any more:
+    // it has to hear of it with one more request.
+    if (request.lastConfiguration?.index !== this.#parts.engine.configuration.index) return;
+    this.#installed(index);
+    const isEnough = reply.result === SNAPSHOT_INSTALLED && index + 1 >= log.startIndex;
+    if (isEnough) tell('SUCCESS', index);
+  }
+
+  #replied(reply: InstallSnapshotReply): void {
+    const { NOT_LEADER, IN_PROGRESS, CONF_MISMATCH, SNAPSHOT_EXPIRED } = InstallSnapshotResult;
+    const { engine, submit, nowMs, logger } = this.#parts;
+    const { result, term } = reply;
+    const isRefused = result === CONF_MISMATCH || result === SNAPSHOT_EXPIRED;
+    if (isRefused) logger.log('warn', `${this.#peer.id} refuses snapshots: result ${result}`);
+    const isKnown = result >= 0 && result <= SNAPSHOT_EXPIRED;
+    const received =
+      result === NOT_LEADER
+        ? ({ kind: 'notLeader', term } as const)
+        : isRefused || result === IN_PROGRESS || !isKnown
+          ? ({ kind: 'pending' } as const)
+          : ({ kind: 'attempted' } as const);
+    submit(() => engine.onSnapshotReply(this.#peer.id, this.#epoch, received, nowMs()));
+  }
+
+  #installed(index: number): void {
+    const { engine, submit, nowMs, logger, commitInfos } = this.#parts;
+    this.#leave();
+    this.#failures = 0;
+    logger.log('info', `${this.#peer.id} has the snapshot at ${index}`);
+    submit(() => {
+      commitInfos.update(this.#peer.id, index);
+      engine.onFollowerInstalled(this.#peer.id, this.#epoch, index, nowMs());
+    });
+  }
+
+  #failed(error: Error, hasNone = false): void {
+    this.#leave();
+    if (this.#stopped) return;
+    const { engine, submit, nowMs } = this.#parts;
+    submit(() => engine.onSnapshotFailed(this.#peer.id, this.#epoch, hasNone, nowMs()));
+    const pauseMs = Math.min(PAUSE_MAX_MS, PAUSE_MIN_MS * 2 ** this.#failures++);
+    this.#notBeforeMs = this.#parts.nowMs() + pauseMs;
+    const text = `no snapshot for ${this.#peer.id}, again in ${pauseMs} ms: ${error.message}`;
+    this.#parts.logger.log('warn', text);
+  }
+
+  #request(leaderTerm: number, body: InstallSnapshotRequest['body']): InstallSnapshotRequest {
+    const { from, to, groupId } = this.#route;
+    return {
+      requestorId: from,
+      replyId: to,
+      groupId,
+      // A number here would have a Java follower refuse the chunks of a later leader (spec: H-24).
+      callId: 0,
+      leaderTerm,
+      body,
+      lastConfiguration: this.#parts.engine.configuration,
+    };
+  }
+}
+
+/** A random UUID of version 4, as text. */
+function uuidText(random: Uint8Array): string {
+  const bytes = random.slice();
+  bytes[6] = ((bytes[6] ?? 0) & 0x0f) | 0x40;
+  bytes[8] = ((bytes[8] ?? 0) & 0x3f) | 0x80;
+  const hex = Buffer.from(bytes).toString('hex');
+  return [8, 12, 16, 20, 32].map((end, i) => hex.slice([0, 8, 12, 16, 20][i], end)).join('-');
+}

@@ -1,0 +1,133 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Updater } from '../apply/updater.js';
+import type { DivisionParts } from '../division/division-parts.js';
+import { Snapshots } from './take.js';
+
+/** A division that takes snapshots by trigger, of a state machine that may have none to give. */
+class Fixture {
+  applied = 0;
+  taken = 0;
+  /** How often the log was to be purged. */
+  purges = 0;
+  /** Index of the newest snapshot. */
+  latest = -1;
+  takeSnapshot: () => unknown = () => -1;
+  cleanup: () => void = () => undefined;
+  /** Where the members that were kept in a file of their own come from. */
+  kept: number[] = [];
+  persist: (index: number) => Promise<void> = async (index) => void this.kept.push(index);
+  readonly snapshots: Snapshots;
+
+  constructor(threshold: number) {
+    const applied = () => ({ term: 1, index: this.applied });
+    const parts = {
+      config: { snapshot: { autoTrigger: true, autoTriggerThreshold: threshold } },
+      stateMachine: {
+        get lastAppliedTermIndex() {
+          return applied();
+        },
+        takeSnapshot: () => {
+          this.taken++;
+          return this.takeSnapshot();
+        },
+        getLatestSnapshot: () => ({ termIndex: { term: 1, index: this.latest } }),
+        cleanupOldSnapshots: () => this.cleanup(),
+      },
+      calls: { run: async (_what: string, call: () => unknown) => call() },
+      engine: {
+        termAt: () => 1,
+        lastIndex: 1_000_000,
+        configuration: { index: 0 },
+        configurationUpTo: (index: number) => ({ index: Math.min(index, 7) }),
+      },
+      storage: { persistConfiguration: (kept: { index: number }) => this.persist(kept.index) },
+      retryCacheStore: { save: async () => undefined, saved: async () => undefined },
+      meter: { stateMachine: { takeSnapshot: { record: () => undefined } } },
+      logger: { log: () => undefined },
+      nowMs: () => 0,
+      submit: () => ++this.purges > 0,
+    };
+    const updater = {
+      appliedIndex: 1_000_000,
+      exclusive: (job: () => Promise<void>) => void job(),
+    };
+    this.snapshots = new Snapshots(
+      parts as unknown as DivisionParts,
+      updater as unknown as Updater,
+      -1,
+    );
+  }
+
+  /** From now on there is a snapshot whenever one is asked for. */
+  takeAll(): void {
+    this.takeSnapshot = () => {
+      this.latest = this.applied;
+      return this.latest;
+    };
+  }
+
+  /** Applies entries one by one; how many snapshots were asked for. */
+  async applyTo(index: number): Promise<number> {
+    const before = this.taken;
+    while (this.applied < index) {
+      this.applied++;
+      await this.look();
+    }
+    return this.taken - before;
+  }
+
+  /** Some turns, in each of which a snapshot may be begun. */
+  async look(): Promise<void> {
+    for (let turn = 0; turn < 3; turn++) {
+      this.snapshots.update(0);
+      await this.snapshots.settled();
+    }
+  }
+}
+
+test('without a snapshot, the state machine is not asked again all the time', async () => {
+  const f = new Fixture(800);
+  assert.equal(await f.applyTo(798), 0);
+  assert.equal(await f.applyTo(799), 1);
+  f.takeSnapshot = () => {
+    throw new Error('no space left');
+  };
+  assert.equal(await f.applyTo(898), 0);
+  assert.equal(await f.applyTo(1_098), 2, 'it is tried again from time to time');
+  f.takeAll();
+  assert.equal(await f.applyTo(1_099), 1);
+  assert.equal(await f.applyTo(1_898), 0);
+  assert.equal(await f.applyTo(1_899), 1);
+});
+
+test('old snapshots that cannot be removed keep nobody from purging the log', async () => {
+  const f = new Fixture(10);
+  f.takeAll();
+  f.cleanup = () => {
+    throw new Error('EIO');
+  };
+  await f.applyTo(9);
+  assert.equal(f.purges, 1);
+});
+
+test('the log lets go of entries only when the members among them are kept', async () => {
+  const f = new Fixture(10);
+  f.takeAll();
+  f.persist = () => Promise.reject(new Error('no space left'));
+  await f.applyTo(9);
+  assert.deepEqual([f.taken, f.purges], [1, 0]);
+  f.persist = async (index) => void f.kept.push(index);
+  await f.applyTo(19);
+  assert.deepEqual([f.kept, f.purges], [[7], 1]);
+});
+
+test('an index that no snapshot has leaves the log as it is', async () => {
+  const f = new Fixture(10);
+  for (const answer of [undefined, Number.NaN, 9.5, 9]) {
+    f.takeSnapshot = () => answer;
+    await f.applyTo(f.applied + 10);
+  }
+  assert.ok(f.taken >= 4);
+  assert.equal(f.purges, 0);
+});

@@ -1,0 +1,450 @@
+import { messageOf, toError } from '../../common/errors.js';
+import { clientRequestFromWire } from '../../proto/convert/index.js';
+import { createStateMachineEntry, decodeClientRequest } from '../../proto/wire/index.js';
+import type { LogEntry } from '../../proto/wire/types.js';
+import {
+  AlreadyClosedException,
+  AlreadyExistsException,
+  LeaderSteppingDownException,
+  ResourceUnavailableException,
+  ServerNotReadyException,
+  StateMachineException,
+} from '../../protocol/exceptions.js';
+import { type RaftClientRequest, ReplicationLevel } from '../../protocol/requests.js';
+import type { ReplySink } from '../../rpc/ratis/server/handler.js';
+import { recordSize } from '../../storage/index.js';
+import { logRejection } from '../apply/state-machine-events.js';
+import { Transaction } from '../apply/transaction-context.js';
+import type { DivisionParts } from '../division/division-parts.js';
+import { isServerFault, stateMachineExceptionOf } from '../shared/state-machine-results.js';
+import { PendingLimits } from './pending-limits.js';
+import { PendingWrite, PendingWrites } from './pending-write.js';
+import { ReplicationWait } from './replication-wait.js';
+import { StartOrder } from './start-order.js';
+import type { Watches } from './watches.js';
+
+/** More than an entry's head, ids and lengths take. */
+const ENTRY_HEAD_MAX_BYTES = 128;
+
+/**
+ * Writes at the leader (spec: consensus 7.2): checks, retry cache, state machine, permit, log.
+ * Proposals of one turn are gathered and go to the log in one call.
+ */
+export class WriteRequests {
+  readonly #parts: DivisionParts;
+  readonly #watches: Watches;
+  readonly pending = new PendingWrites();
+  limits: PendingLimits;
+  readonly #order = new StartOrder();
+  /** Writes whose transactions are still starting, or wait for those of their client that are. */
+  readonly #starting = new Set<PendingWrite>();
+  #batch: LogEntry[] = [];
+  /** Proposals that the engine has not been told are in the log. */
+  #proposed = false;
+  /** Truncation generation that is in force. */
+  generation = 0;
+  /** Told of each log index that a client's write got (spec: consensus 7.4). */
+  onAppended: (request: RaftClientRequest, index: number) => void = () => undefined;
+  /** Told before a client hears that the write at an index is done, when it had been before. */
+  onReplied: (index: number) => void = () => undefined;
+
+  constructor(parts: DivisionParts, watches: Watches) {
+    this.#parts = parts;
+    this.#watches = watches;
+    this.limits = this.#newLimits();
+  }
+
+  /** Writes without an outcome. */
+  get size(): number {
+    return this.pending.size + this.#starting.size;
+  }
+
+  /** This server became leader. */
+  leadershipGained(): void {
+    this.limits = this.#newLimits();
+  }
+
+  submit(request: RaftClientRequest, sink: ReplySink): void {
+    const { retryCache, engine } = this.#parts;
+    const check = engine.leaderCheck(false);
+    if (check === 'notLeader' || check === 'notReady') {
+      this.#refuseHere(request, sink, check);
+      return;
+    }
+    if (this.#isKnown(request, request, sink)) return;
+    let logged = request;
+    try {
+      if (request.type.kind === 'forward') logged = forwardedRequest(request);
+    } catch (error) {
+      sink.onFailure(toError(error));
+      return;
+    }
+    // The log knows the inner request only: after a change of the leader its ids tell a retry.
+    if (logged !== request && this.#isKnown(logged, request, sink)) return;
+    if (check === 'steppingDown') {
+      // Clients take this for final. So it must not answer a retry, whose write may be in the log.
+      const error = new LeaderSteppingDownException(`${this.#parts.memberId} is stepping down`);
+      sink.onReply(this.#parts.replies.exception(request, error));
+      return;
+    }
+    const transaction = Transaction.ofRequest(engine.role, logged);
+    const waiting = this.#waitFor(request, sink);
+    const write = new PendingWrite(request, logged, transaction, sink, waiting);
+    for (const { clientId, callId } of write.calls) {
+      retryCache.setPending(clientId.bytes, callId, write);
+    }
+    this.#start(write);
+  }
+
+  /** True when the write of `ids` is done or under way: `request` gets its outcome (spec: R-2). */
+  #isKnown(ids: RaftClientRequest, request: RaftClientRequest, sink: ReplySink): boolean {
+    const { replies, retryCache } = this.#parts;
+    const found = retryCache.query(ids.clientId.bytes, ids.callId);
+    if (found.kind === 'absent') return false;
+    if (found.kind === 'done') {
+      // Its replication may not have come as far as the client asks (RATIS-270).
+      this.onReplied(found.outcome.logIndex);
+      this.#waitFor(request, sink).onReply(replies.ofOutcome(request, found.outcome));
+    } else if (ids === request) found.pending.addWaiter(this.#waitFor(request, sink));
+    else found.pending.addWaiter(withIdsOf(request, sink));
+    return true;
+  }
+
+  /** Calls back when all earlier writes of the client have their place in the log, or failed. */
+  whenPlaced(client: string, next: () => void): void {
+    if (this.#order.isFree(client)) next();
+    else this.#order.add(client, Promise.resolve(), next);
+  }
+
+  /** Gives gathered proposals to the log, without telling the engine. */
+  flushToLog(): void {
+    if (this.#batch.length === 0) return;
+    const batch = this.#batch;
+    this.#batch = [];
+    this.#parts.log.append(batch, this.generation);
+  }
+
+  /** Tells the engine once of all proposals of a turn. */
+  announce(nowMs: number): void {
+    if (!this.#proposed) return;
+    this.#proposed = false;
+    this.#parts.engine.proposed(nowMs);
+  }
+
+  get hasProposals(): boolean {
+    return this.#proposed;
+  }
+
+  /**
+   * Entries from `index` on are cut from the log: their clients have to try again (spec: consensus
+   * 3.7).
+   */
+  truncate(index: number): void {
+    this.#forget(this.pending.truncate(index));
+  }
+
+  /** A leader's snapshot covers entries up to `index` that were not applied here (spec: H-26). */
+  skip(index: number): void {
+    this.#forget(this.pending.skip(index));
+  }
+
+  #forget(writes: readonly PendingWrite[]): void {
+    const error = this.#notLeader();
+    for (const write of writes) {
+      this.#failCalls(write);
+      write.reply(this.#parts.replies.exception(write.request, error));
+    }
+  }
+
+  /**
+   * The office is lost: everybody who waits is told; the entries may still be applied or cut (spec:
+   * consensus 3.12).
+   */
+  leadershipLost(): Transaction[] {
+    this.limits.close();
+    const error = this.#notLeader();
+    const transactions: Transaction[] = [];
+    for (const write of this.pending.all()) {
+      write.limits = undefined;
+      transactions.push(write.transaction);
+      write.reply(this.#parts.replies.exception(write.request, error));
+    }
+    return transactions;
+  }
+
+  /** The division closes: nobody waits for transactions that are still starting. */
+  close(): void {
+    const { replies } = this.#parts;
+    for (const write of this.#starting) {
+      write.reply(replies.exception(write.request, this.#notLeader()));
+    }
+  }
+
+  /** A pending write was applied. */
+  applied(write: PendingWrite): void {
+    this.pending.remove(write);
+    write.releasePermit();
+  }
+
+  #newLimits(): PendingLimits {
+    return new PendingLimits(this.#parts.config);
+  }
+
+  #notLeader() {
+    const { replies, engine, isRunning } = this.#parts;
+    return replies.notLeader(isRunning(), engine.leaderId, engine.configuration);
+  }
+
+  /** This is no leader, or not yet (spec: consensus 7.1). */
+  #refuseHere(request: RaftClientRequest, sink: ReplySink, check: 'notLeader' | 'notReady'): void {
+    const { replies, retryCache } = this.#parts;
+    if (check === 'notLeader') {
+      sink.onReply(replies.exception(request, this.#notLeader()));
+      return;
+    }
+    const found = retryCache.query(request.clientId.bytes, request.callId);
+    if (found.kind === 'done') {
+      this.onReplied(found.outcome.logIndex);
+      this.#waitFor(request, sink).onReply(replies.ofOutcome(request, found.outcome));
+    } else sink.onReply(replies.exception(request, replies.notReady()));
+  }
+
+  /** For a level above MAJORITY the reply waits for the replication, too (spec: consensus 7.2). */
+  #waitFor(request: RaftClientRequest, sink: ReplySink): ReplySink {
+    const { type } = request;
+    if (type.kind !== 'write' || type.replication === ReplicationLevel.MAJORITY) return sink;
+    return new ReplicationWait(request, type.replication, sink, this.#watches, this.#parts.replies);
+  }
+
+  #start(write: PendingWrite): void {
+    const refusal = this.#takePermit(write);
+    if (refusal !== undefined) {
+      this.#forgetStarted(write);
+      write.fail(refusal);
+      return;
+    }
+    let started: Promise<void> | void;
+    try {
+      started = this.#parts.stateMachine.startTransaction(write.transaction);
+    } catch (error) {
+      this.#startFailed(write, toError(error));
+      return;
+    }
+    const client = write.request.clientId.uuid;
+    if (started === undefined) {
+      if (this.#order.isFree(client)) this.#append(write);
+      else this.#order.add(client, Promise.resolve(), this.#afterWait(write));
+      return;
+    }
+    const { calls } = this.#parts;
+    this.#order.add(client, calls.wait('startTransaction', started), this.#afterWait(write));
+  }
+
+  #startFailed(write: PendingWrite, error: Error): void {
+    if (isServerFault(error)) this.#refuse(write, error);
+    else this.#replyRefused(write, error);
+  }
+
+  /** Goes on with a write that had to wait for its turn. */
+  #afterWait(write: PendingWrite): (error: Error | undefined) => void {
+    this.#starting.add(write);
+    return (error) => {
+      this.#starting.delete(write);
+      if (error !== undefined) this.#startFailed(write, error);
+      else if (!this.#parts.submit(() => this.#appendAfterWait(write))) {
+        this.#refuse(write, new ServerNotReadyException(`${this.#parts.memberId} is closed`));
+      }
+    };
+  }
+
+  /**
+   * The leader checks again, because the state machine took its time (spec: consensus 7.2 step 6).
+   */
+  #appendAfterWait(write: PendingWrite): void {
+    const { engine, replies, retryCache } = this.#parts;
+    if (write.origin.isAbandoned === true) {
+      this.#refuse(write, new AlreadyClosedException('an earlier request was sent back'));
+      return;
+    }
+    const { clientId, callId } = write.logged;
+    const found = retryCache.query(clientId.bytes, callId);
+    if (found.kind === 'done') {
+      // Another leader had it meanwhile: appended once more, it would be applied twice.
+      this.#cancel(write, new AlreadyExistsException(`${clientId}: call ${callId} is done`));
+      this.onReplied(found.outcome.logIndex);
+      write.reply(replies.ofOutcome(write.request, found.outcome));
+      return;
+    }
+    if (this.#parts.isRunning() && engine.leaderCheck(false) === 'ok') {
+      this.#append(write);
+      return;
+    }
+    const error = this.#notLeader();
+    this.#cancel(write, error);
+    write.reply(replies.exception(write.request, error));
+  }
+
+  #append(write: PendingWrite): void {
+    const { transaction } = write;
+    const { exception } = transaction;
+    if (exception !== undefined && exception !== null) {
+      this.#replyRefused(write, toError(exception));
+      return;
+    }
+    const refusal = this.#takePermit(write);
+    if (refusal !== undefined) {
+      this.#refuse(write, refusal);
+      return;
+    }
+    let unusable = this.#dataRefusal(write);
+    if (unusable === undefined) {
+      const { stateMachine, logger } = this.#parts;
+      try {
+        const answer: unknown = stateMachine.preAppendTransaction(transaction);
+        logRejection(answer, 'preAppendTransaction', logger);
+      } catch (error) {
+        this.#refusedByMachine(write, toError(error));
+        return;
+      }
+      unusable = this.#dataRefusal(write);
+    }
+    if (unusable === undefined) this.#propose(write);
+    else this.#replyRefused(write, unusable);
+  }
+
+  /** Has a permit of this leadership for a write, or says why there is none. */
+  #takePermit(write: PendingWrite): ResourceUnavailableException | undefined {
+    if (write.limits === this.limits) return undefined;
+    const refusal = this.limits.acquire(write.sizeBytes);
+    if (refusal === undefined) {
+      write.limits = this.limits;
+      return undefined;
+    }
+    if (refusal !== 'closed') this.#parts.meter.writeRefused(refusal);
+    const text = refusal === 'closed' ? 'the leader stops' : `too many pending writes: ${refusal}`;
+    return new ResourceUnavailableException(`${this.#parts.memberId}: ${text}`);
+  }
+
+  #propose(write: PendingWrite): void {
+    const position = this.#parts.engine.propose(this.#parts.nowMs());
+    if (position === undefined) {
+      const error = this.#notLeader();
+      this.#cancel(write, error);
+      write.reply(this.#parts.replies.exception(write.request, error));
+      return;
+    }
+    const entry = this.#entryAt(write, position.term, position.index);
+    write.term = position.term;
+    write.index = position.index;
+    write.transaction.setLogEntry(entry);
+    this.pending.add(write);
+    this.#parts.meter.probe.proposed(position.index);
+    this.#batch.push(entry);
+    this.onAppended(write.request, position.index);
+    if (this.#proposed) return;
+    this.#proposed = true;
+    this.#parts.settleLater();
+  }
+
+  #entryAt(write: PendingWrite, term: number, index: number): LogEntry {
+    const { logged, transaction } = write;
+    return createStateMachineEntry({
+      term,
+      index,
+      logData: transaction.logData,
+      data: transaction.stateMachineData,
+      type: logged.type.kind === 'dataStream' || write.request !== logged ? 1 : 0,
+      clientId: logged.clientId.bytes,
+      callId: logged.callId,
+    });
+  }
+
+  /**
+   * What the state machine has made of the request may not fit into the log: told before the entry
+   * is made, and without a change of leader (spec: H-29).
+   */
+  #dataRefusal(write: PendingWrite): Error | undefined {
+    const { memberId, config, engine } = this.#parts;
+    const { logData, stateMachineData } = write.transaction;
+    for (const data of [logData, stateMachineData] as readonly unknown[]) {
+      if (data === undefined || data instanceof Uint8Array) continue;
+      return new TypeError(`the state machine made a ${typeof data} of it: bytes are wanted`);
+    }
+    const limit = config.log.entrySizeMaxBytes;
+    const bytes = logData.length + (stateMachineData?.length ?? 0);
+    if (bytes + ENTRY_HEAD_MAX_BYTES <= limit) return undefined;
+    // The log's own measure: what it does not take fails it, and closes the division.
+    const entry = this.#entryAt(write, engine.currentTerm, engine.lastIndex + 1);
+    const exact = recordSize(Math.max(entry.fullSizeBytes, entry.stored.length));
+    if (exact <= limit) return undefined;
+    return new StateMachineException(
+      memberId,
+      'org.apache.ratis.server.raftlog.RaftLogIOException',
+      `Log entry size ${exact} exceeds the max buffer limit of ${limit}`,
+    );
+  }
+
+  /** By its `preAppendTransaction`, which has taken back itself what it did (spec: W-2). */
+  #refusedByMachine(write: PendingWrite, error: Error): void {
+    const { replies } = this.#parts;
+    this.#forgetStarted(write);
+    write.reply(replies.exception(write.request, replies.stateMachineException(error)));
+    if (stateMachineExceptionOf(error)?.leaderShouldStepDown === false) return;
+    const { engine, nowMs, submit } = this.#parts;
+    submit(() => engine.stepDown('STATE_MACHINE_EXCEPTION', nowMs()));
+  }
+
+  #replyRefused(write: PendingWrite, error: Error): void {
+    const { replies } = this.#parts;
+    this.#cancel(write, error);
+    write.reply(replies.exception(write.request, replies.stateMachineException(error)));
+  }
+
+  /** Ends the RPC of everybody who waits. */
+  #refuse(write: PendingWrite, error: Error): void {
+    this.#cancel(write, error);
+    write.fail(error);
+  }
+
+  /**
+   * The permit of a write that is not appended, and its entry of the retry cache, go (H-8, H-30).
+   */
+  #forgetStarted(write: PendingWrite): void {
+    write.releasePermit();
+    this.#failCalls(write);
+  }
+
+  #failCalls(write: PendingWrite): void {
+    const { retryCache } = this.#parts;
+    for (const { clientId, callId } of write.calls) retryCache.fail(clientId.bytes, callId, write);
+  }
+
+  /** A started transaction is not appended: what the machine prepared goes, too. */
+  #cancel(write: PendingWrite, error: Error): void {
+    const { stateMachine, logger } = this.#parts;
+    this.#forgetStarted(write);
+    write.transaction.exception ??= error;
+    try {
+      const answer: unknown = stateMachine.cancelTransaction(write.transaction);
+      logRejection(answer, 'cancelTransaction', logger);
+    } catch (thrown) {
+      logger.log('warn', `cancelTransaction failed: ${messageOf(thrown)}`);
+    }
+  }
+}
+
+/** Replies of another request become those of `request`. */
+function withIdsOf({ clientId, callId }: RaftClientRequest, sink: ReplySink): ReplySink {
+  return {
+    get isOver() {
+      return sink.isOver === true;
+    },
+    onReply: (reply) => sink.onReply({ ...reply, clientId, callId }),
+    onFailure: (error) => sink.onFailure(error),
+  };
+}
+
+/** The request inside of a FORWARD (spec: consensus 7.2). */
+function forwardedRequest(request: RaftClientRequest): RaftClientRequest {
+  return clientRequestFromWire(decodeClientRequest(request.message));
+}

@@ -1,0 +1,132 @@
+import assert from 'node:assert/strict';
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { Disk } from '../../testing/faults/index.js';
+import { RaftLogIOException, StorageCorruptedError } from '../errors.js';
+import { entryOf, TestLog, temporaryFolder } from '../log.test-support.js';
+import { GIVEN_UP_MARK } from './sync-failure-marker.js';
+
+const EIO = Object.assign(new Error('EIO'), { code: 'EIO' });
+
+const later = () => new Promise<void>((resolve) => setTimeout(resolve, 50));
+
+/** A promise, and what settles it. */
+function gate() {
+  let open = (): void => undefined;
+  const opened = new Promise<void>((resolve) => {
+    open = resolve;
+  });
+  return { open: () => open(), opened };
+}
+
+test('a write beside a failed sync leaves no gap for the next start', async (t) => {
+  const folder = await temporaryFolder(t);
+  const disk = new Disk();
+  const config = { asyncFlushEnabled: true };
+  const log = await TestLog.open(folder, { fs: disk.mount(), config });
+  log.log.append([entryOf(1, 0)], 0);
+  await log.flushed();
+  const [sync, write, writing, cut] = [gate(), gate(), gate(), gate()];
+  let syncs = 0;
+  disk.intercept({ operation: 'sync' }, async () => {
+    if (++syncs > 1) return later();
+    await sync.opened;
+    throw EIO;
+  });
+  disk.intercept({ operation: 'truncate' }, () => cut.open());
+  let writes = 0;
+  disk.intercept({ operation: 'write' }, async () => {
+    if (++writes !== 2) return;
+    writing.open();
+    await write.opened;
+  });
+  // Of two generations, so that they are two writes; the second begins beside the first's sync.
+  log.log.append([entryOf(1, 1, 2_000)], 0);
+  log.log.append([entryOf(1, 2)], 1);
+  await writing.opened;
+  sync.open();
+  await log.failed();
+  // Whoever cuts the file now does so before the write is done.
+  await Promise.race([cut.opened, later()]);
+  write.open();
+  await log.log.close();
+  const again = await TestLog.open(folder);
+  assert.ok(again.log.lastIndex >= 0);
+  await again.log.close();
+});
+
+test('what was given up is cut or marked once the disk lets it', async (t) => {
+  const folder = await temporaryFolder(t);
+  const disk = new Disk();
+  const log = await TestLog.open(folder, { fs: disk.mount() });
+  log.log.append([entryOf(1, 0)], 0);
+  await log.flushed();
+  // All that could keep the next start from trusting it fails some times.
+  let failures = 9;
+  disk.intercept({ operation: ['sync', 'truncate', 'open'] }, () => {
+    if (failures-- > 0) throw EIO;
+  });
+  log.log.append([entryOf(1, 1)], 0);
+  await log.failed();
+  await log.log.close();
+  assert.ok(failures < 0);
+  const again = await TestLog.open(folder);
+  assert.equal(again.log.lastIndex, 0);
+  await again.log.close();
+});
+
+test('a write that failed in the middle, and could not be cut, is no damage', async (t) => {
+  const folder = await temporaryFolder(t);
+  const disk = new Disk();
+  const log = await TestLog.open(folder, { fs: disk.mount() });
+  log.log.append([entryOf(1, 0)], 0);
+  await log.flushed();
+  const path = join(folder, 'log_inprogress_0');
+  const begun = Buffer.concat([await readFile(path), Buffer.from([40, 8, 1]), Buffer.alloc(60)]);
+  disk.intercept({ operation: 'write' }, async ({ path: written }) => {
+    if (!written.endsWith('log_inprogress_0')) return;
+    await writeFile(path, begun);
+    throw EIO;
+  });
+  const outage = disk.intercept({ operation: 'truncate' }, () => {
+    throw EIO;
+  });
+  log.log.append([entryOf(1, 1)], 0);
+  await log.failed();
+  await log.log.close();
+  outage.end();
+  const mark = join(folder, GIVEN_UP_MARK);
+  const [fileName, durableBytes] = (await readFile(mark, 'utf8')).trim().split(' ');
+  // A byte later it would be an entry that counted.
+  await writeFile(mark, `${fileName} ${Number(durableBytes) + 1}\n`);
+  await assert.rejects(TestLog.open(folder), StorageCorruptedError);
+  await writeFile(mark, `${fileName} ${durableBytes}\n`);
+  const again = await TestLog.open(folder);
+  assert.equal(again.log.lastIndex, 0);
+  await again.log.close();
+  await assert.rejects(readFile(mark), { code: 'ENOENT' });
+});
+
+test('a start that the disk fails says so, and the next one finds all', async (t) => {
+  const folder = await temporaryFolder(t);
+  const log = await TestLog.open(folder);
+  log.log.append([entryOf(1, 0)], 0);
+  await log.flushed();
+  await log.log.close();
+  const disk = new Disk();
+  for (const operation of ['list', 'stat', 'open', 'read', 'sync'] as const) {
+    let isFirst = true;
+    const outage = disk.intercept({ operation }, () => {
+      if (isFirst) {
+        isFirst = false;
+        throw EIO;
+      }
+    });
+    await assert.rejects(TestLog.open(folder, { fs: disk.mount() }), RaftLogIOException);
+    outage.end();
+  }
+  const again = await TestLog.open(folder, { fs: disk.mount() });
+  assert.equal(again.log.lastIndex, 0);
+  await again.log.close();
+});

@@ -1,0 +1,49 @@
+import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
+import type { StorageCorruptedError } from '../errors.js';
+import { joinPath } from '../paths.js';
+import { FileWindow } from './file-window.js';
+import { parseSegmentName } from './segment-format.js';
+import { SegmentScanner } from './segment-reader.js';
+import { acknowledgedBytesOf, GIVEN_UP_MARK, readGivenUpMark } from './sync-failure-marker.js';
+
+/** What a look at the log found, from its first entry to the first damage. */
+export interface SegmentsScan {
+  readonly entries: number;
+  readonly damage: StorageCorruptedError | undefined;
+}
+
+/**
+ * Reads all segments of a group's directory and changes nothing, also where a server would mend
+ * what a crash left. Rejects with what the file system throws.
+ */
+export async function scanSegments(
+  fs: VirtualFileSystem,
+  groupDirectory: string,
+): Promise<SegmentsScan> {
+  const directory = joinPath(groupDirectory, 'current');
+  const listed = await fs.list(directory);
+  const isMarked = listed.some(({ name }) => name === GIVEN_UP_MARK);
+  const givenUp = isMarked ? await readGivenUpMark(fs, directory) : undefined;
+  const names = listed
+    .map(({ name, isDirectory }) => (isDirectory ? undefined : parseSegmentName(name)))
+    .filter((name) => name !== undefined)
+    .sort((a, b) => a.startIndex - b.startIndex);
+  let entries = 0;
+  for (const name of names) {
+    const path = joinPath(directory, name.name);
+    const file = await fs.open(path, 'r');
+    try {
+      const { damage } = await new SegmentScanner(new FileWindow(file, await file.size()), {
+        path,
+        name,
+        acknowledgedBytes: acknowledgedBytesOf(name.name, givenUp),
+        onEntry: () => entries++,
+        knownCommitIndex: () => -1,
+      }).scan();
+      if (damage !== undefined) return { entries, damage };
+    } finally {
+      await file.close();
+    }
+  }
+  return { entries, damage: undefined };
+}

@@ -1,0 +1,162 @@
+import type { LogEntry } from '../../proto/wire/types.js';
+import type { TermIndex } from '../../protocol/term-index.js';
+import { recordFrame, recordSize, writeRecord } from './segment-format.js';
+
+/** Entries from this size on are not copied, but get their own place in the `writev`. */
+const COPY_MAX_BYTES = 64 << 10;
+const FIRST_CHUNK_BYTES = COPY_MAX_BYTES;
+const CHUNK_BYTES = 1 << 20;
+/** Chunks of each size kept for reuse by all logs of this thread. */
+const SPARE_CHUNKS_MAX = 8;
+const spareFirstChunks: Uint8Array[] = [];
+const spareChunks: Uint8Array[] = [];
+
+/** The first chunk of a batch is a small one, since most batches are. Any record fits. */
+function takeChunk(isFirst: boolean): Uint8Array {
+  return isFirst
+    ? (spareFirstChunks.pop() ?? new Uint8Array(FIRST_CHUNK_BYTES))
+    : (spareChunks.pop() ?? new Uint8Array(CHUNK_BYTES));
+}
+
+function giveBack(chunk: Uint8Array): void {
+  const spares = chunk.length === CHUNK_BYTES ? spareChunks : spareFirstChunks;
+  if (spares.length < SPARE_CHUNKS_MAX) spares.push(chunk);
+}
+
+/** Work of the state machine that an entry waits for. The promise never rejects. */
+export interface DataWork {
+  readonly entry: LogEntry;
+  /** Undefined when done, or why it failed. */
+  readonly done: Promise<{ readonly error: unknown } | undefined>;
+  /** Nobody needs it any more: it counts as done, whatever becomes of it. */
+  readonly letGo: () => void;
+}
+
+/**
+ * Consecutive entries of one segment, one generation, on their way to the disk. Records are encoded
+ * as entries are appended: small ones are joined in chunks, so that a batch of thousands is a few
+ * buffers.
+ */
+export class WriteBatch {
+  readonly generation: number;
+  readonly firstIndex: number;
+  readonly dataWork: DataWork[] = [];
+  /** The last that a later truncation left. */
+  validLastIndex: number;
+  /** When the first entry came, and when the writing began. */
+  startedMs = 0;
+  writeStartedMs = 0;
+  #lastEntry: LogEntry;
+  #count = 0;
+  #fullBytes = 0;
+  #recordBytes = 0;
+  readonly #buffers: Uint8Array[] = [];
+  readonly #chunks: Uint8Array[] = [];
+  #chunk: Uint8Array | undefined;
+  #used = 0;
+  #flushedFrom = 0;
+
+  constructor(first: LogEntry, generation: number) {
+    this.generation = generation;
+    this.firstIndex = first.index;
+    this.#lastEntry = first;
+    this.validLastIndex = first.index;
+  }
+
+  get lastEntry(): LogEntry {
+    return this.#lastEntry;
+  }
+
+  get last(): TermIndex {
+    return { term: this.#lastEntry.term, index: this.#lastEntry.index };
+  }
+
+  get count(): number {
+    return this.#count;
+  }
+
+  /** Bytes of the full entries, as the queue's limit counts them. */
+  get fullBytes(): number {
+    return this.#fullBytes;
+  }
+
+  get recordBytes(): number {
+    return this.#recordBytes;
+  }
+
+  add(entry: LogEntry): void {
+    const bytes = recordSize(entry.stored.length);
+    if (bytes > COPY_MAX_BYTES) this.#addUncopied(entry.stored);
+    else this.#addCopied(entry.stored, bytes);
+    this.#recordBytes += bytes;
+    this.#fullBytes += entry.fullSizeBytes;
+    this.#count++;
+    this.#lastEntry = entry;
+    this.validLastIndex = entry.index;
+  }
+
+  /** The last entries were cut from the log. */
+  get isCut(): boolean {
+    return this.validLastIndex < this.#lastEntry.index;
+  }
+
+  /** A truncation left none of the entries. */
+  get isVoid(): boolean {
+    return this.validLastIndex < this.firstIndex;
+  }
+
+  /** Entries from `index` on are cut from the log. */
+  cut(index: number): void {
+    this.validLastIndex = Math.min(this.validLastIndex, index - 1);
+    for (const work of this.dataWork) if (work.entry.index >= index) work.letGo();
+  }
+
+  /** What is to be written. Nothing may be added afterwards. */
+  seal(): readonly Uint8Array[] {
+    this.#endPart();
+    return this.#buffers;
+  }
+
+  /** The same, of the first records only. */
+  sealFirst(sizeBytes: number): readonly Uint8Array[] {
+    let left = sizeBytes;
+    return this.seal().flatMap((buffer) => {
+      const part = buffer.subarray(0, left);
+      left -= part.length;
+      return part.length === 0 ? [] : [part];
+    });
+  }
+
+  /** The buffers are written: gives them back. */
+  recycle(): void {
+    for (const chunk of this.#chunks) giveBack(chunk);
+    this.#chunks.length = 0;
+    this.#buffers.length = 0;
+    this.#chunk = undefined;
+  }
+
+  #addCopied(stored: Uint8Array, bytes: number): void {
+    let chunk = this.#chunk;
+    if (chunk === undefined || this.#used + bytes > chunk.length) {
+      this.#endPart();
+      chunk = takeChunk(this.#chunks.length === 0);
+      this.#chunk = chunk;
+      this.#chunks.push(chunk);
+      this.#used = 0;
+      this.#flushedFrom = 0;
+    }
+    this.#used = writeRecord(chunk, this.#used, stored);
+  }
+
+  #addUncopied(stored: Uint8Array): void {
+    this.#endPart();
+    const { head, tail } = recordFrame(stored);
+    this.#buffers.push(head, stored, tail);
+  }
+
+  #endPart(): void {
+    if (this.#chunk === undefined || this.#used === this.#flushedFrom) return;
+    this.#buffers.push(this.#chunk.subarray(this.#flushedFrom, this.#used));
+    this.#flushedFrom = this.#used;
+  }
+}

@@ -1,0 +1,182 @@
+import type { Logger } from '../../common/logger.js';
+import type { Runtime } from '../../common/runtime.js';
+import type { DirectoryEntry, VirtualFileSystem } from '../../runtime/vfs/types.js';
+import {
+  StorageExistsError,
+  StorageLockedError,
+  StorageUnavailableError,
+  StorageVolumeError,
+} from '../errors.js';
+import { toUnavailableError } from '../name-error.js';
+import { joinPath } from '../paths.js';
+import type { OpenStorageOptions, RaftStorage } from '../types.js';
+import { removeHalfMadeGroup } from './group-removal.js';
+import { META_FILE } from './raft-meta.js';
+import { StorageRoot } from './storage-root.js';
+
+export interface StorageContext {
+  readonly fs: VirtualFileSystem;
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+}
+
+type OpenOptions = OpenStorageOptions & StorageContext;
+
+/** How many names are directly inside a volume; a missing volume is empty. */
+async function countIn(fs: VirtualFileSystem, volume: string): Promise<number> {
+  return (await fs.exists(volume)) ? (await fs.list(volume)).length : 0;
+}
+
+function openRoot(options: OpenOptions, volume: string): Promise<StorageRoot> {
+  const { fs, runtime, logger, freeSpaceMinBytes, groupUuid } = options;
+  const rootDirectory = joinPath(volume, groupUuid);
+  const root = { rootDirectory, freeSpaceMinBytes, fs, runtime, logger };
+  return StorageRoot.open(root, options.startupOption);
+}
+
+/**
+ * Tries the volumes by number of entries, emptiest first, until one can be formatted (spec: storage
+ * 1.3).
+ */
+async function formatOnEmptiest(options: OpenOptions): Promise<RaftStorage> {
+  const { fs, logger, groupUuid, volumes } = options;
+  const counted: { volume: string; count: number }[] = [];
+  let firstError: unknown;
+  for (const volume of volumes) {
+    try {
+      // With a thousand groups each look at all of them would be felt.
+      const count = volumes.length === 1 ? 0 : await countIn(fs, volume);
+      counted.push({ volume, count });
+    } catch (error) {
+      firstError ??= error;
+      logger.log('warn', `volume ${volume} cannot be read`, { error });
+    }
+  }
+  counted.sort((a, b) => a.count - b.count);
+  for (const { volume } of counted) {
+    try {
+      return await openRoot({ ...options, startupOption: 'FORMAT' }, volume);
+    } catch (error) {
+      // Another start makes it, or has made it, and may have voted in it since.
+      if (error instanceof StorageLockedError) throw error;
+      if (error instanceof StorageExistsError) {
+        if (options.startupOption === 'FORMAT') throw error;
+        return openRoot(options, volume);
+      }
+      firstError ??= error;
+      logger.log('warn', `group ${groupUuid} cannot be created on volume ${volume}`, { error });
+      await removeHalfMade(options, volume);
+    }
+  }
+  throw firstError ?? new StorageUnavailableError('no volume is configured');
+}
+
+/**
+ * A failed formatting must not be taken for the group's home at the next start (spec: storage
+ * 14.14).
+ */
+async function removeHalfMade(options: OpenOptions, volume: string): Promise<void> {
+  const { fs, logger, groupUuid } = options;
+  const rootDirectory = joinPath(volume, groupUuid);
+  try {
+    // Somebody else's lock file means that the directory is theirs.
+    const root = { ...options, rootDirectory };
+    if (!(await fs.exists(rootDirectory))) return;
+    if (await StorageRoot.isOwnedByOther(root)) return;
+    // It was made since, and perhaps used.
+    if (await fs.exists(joinPath(rootDirectory, 'current', META_FILE))) return;
+    await removeHalfMadeGroup(options, rootDirectory);
+  } catch (error) {
+    logger.log('warn', `the half-made ${rootDirectory} stays`, { error });
+  }
+}
+
+/**
+ * Opens the storage of a group: chooses the volume, takes the lock, formats or recovers (spec:
+ * storage 1.2, 1.3). Rejects with one of StorageExistsError, StorageVolumeError,
+ * StorageLockedError, StorageNotFormattedError, StorageUnavailableError, NoSpaceError,
+ * StorageCorruptedError.
+ */
+export async function openStorage(options: OpenOptions): Promise<RaftStorage> {
+  const { fs, volumes, groupUuid, startupOption, logger } = options;
+  const existing: string[] = [];
+  let unreadable: unknown;
+  for (const volume of volumes) {
+    try {
+      if (await fs.exists(joinPath(volume, groupUuid))) existing.push(volume);
+    } catch (error) {
+      logger.log('warn', `volume ${volume} cannot be read`, { error });
+      unreadable ??= error;
+    }
+  }
+  const [only] = existing;
+  if (existing.length > 1) {
+    throw new StorageVolumeError(
+      `group ${groupUuid} is on ${existing.length} volumes: ${existing}`,
+    );
+  }
+  if (only === undefined) {
+    if (startupOption === 'RECOVER' && volumes.length > 1) {
+      throw new StorageVolumeError(`group ${groupUuid} is on none of the volumes ${volumes}`);
+    }
+    // It may be on a volume that can't be read now. Made anew there it would be deleted, and on
+    // another it would know nothing of its votes.
+    if (unreadable !== undefined) {
+      const text = `group ${groupUuid} may be on a volume that cannot be read`;
+      throw toUnavailableError(unreadable, text);
+    }
+    return formatOnEmptiest(options);
+  }
+  if (startupOption === 'FORMAT') {
+    throw new StorageExistsError(
+      `${joinPath(only, groupUuid)} exists already: it can be recovered, not formatted`,
+    );
+  }
+  return openRoot(options, only);
+}
+
+/** Whether the group had no directory before `openStorage` made this one. */
+export function isNewStorage(storage: RaftStorage): boolean {
+  return storage instanceof StorageRoot && storage.isNew;
+}
+
+/** What is in a volume; nothing when it is missing. */
+async function listVolume(volume: string, fs: VirtualFileSystem): Promise<DirectoryEntry[]> {
+  try {
+    return (await fs.exists(volume)) ? await fs.list(volume) : [];
+  } catch (error) {
+    throw toUnavailableError(error, `volume ${volume} cannot be read`);
+  }
+}
+
+const UUID = /^([0-9a-f]{1,8})-([0-9a-f]{1,4})-([0-9a-f]{1,4})-([0-9a-f]{1,4})-([0-9a-f]{1,12})$/i;
+
+/**
+ * Canonical text of a UUID in the lenient form that Java reads; undefined for other names and for
+ * all zeros.
+ */
+function canonicalUuid(name: string): string | undefined {
+  const match = UUID.exec(name);
+  if (match === null) return undefined;
+  const widths = [8, 4, 4, 4, 12];
+  const text = widths.map((width, i) => (match[i + 1] ?? '').padStart(width, '0')).join('-');
+  return /[1-9a-f]/i.test(text) ? text.toLowerCase() : undefined;
+}
+
+/**
+ * Groups that have a directory on one of the volumes, each once (spec: storage 1.4). Rejects with
+ * StorageUnavailableError when one cannot be read: what is on it would be taken for missing.
+ */
+export async function discoverGroups(
+  volumes: readonly string[],
+  fs: VirtualFileSystem,
+): Promise<string[]> {
+  const found = new Set<string>();
+  for (const volume of volumes) {
+    for (const { name, isDirectory } of await listVolume(volume, fs)) {
+      const uuid = isDirectory ? canonicalUuid(name) : undefined;
+      if (uuid !== undefined) found.add(uuid);
+    }
+  }
+  return [...found];
+}

@@ -1,0 +1,214 @@
+import { messageOf } from '../../common/errors.js';
+import type { Logger } from '../../common/logger.js';
+import type { TermIndex } from '../../protocol/term-index.js';
+import type { VirtualFile, VirtualFileSystem } from '../../runtime/vfs/types.js';
+import { TEMPORARY_SUFFIX } from '../atomic-file.js';
+import { crc32c } from '../crc32c.js';
+import { StorageCorruptedError } from '../errors.js';
+import { joinPath } from '../paths.js';
+import type { RaftStorage } from '../types.js';
+
+const NAME = /^retry-cache\.(\d+)_(\d+)$/;
+const BROKEN = /^retry-cache\.(\d+_\d+|draft)\.tmp$/;
+const DRAFT = `retry-cache.draft${TEMPORARY_SUFFIX}`;
+const MAGIC = new TextEncoder().encode('kontiki retries');
+const VERSION = 1;
+const HEADER_BYTES = MAGIC.length + 1;
+/** Length and CRC-32C of a block. */
+const BLOCK_HEAD_BYTES = 8;
+const KEPT = 2;
+
+export interface RetryCacheFile {
+  /** The last entry whose outcome may be in the file. */
+  readonly termIndex: TermIndex;
+  readonly path: string;
+}
+
+/** The beginning of a file, which counts for nothing until `write` has completed it. */
+export interface RetryCacheDraft {
+  readonly path: string;
+  readonly sizeBytes: number;
+}
+
+export interface RetryCacheFilesOptions {
+  readonly storage: Pick<RaftStorage, 'currentDirectory'>;
+  readonly fs: VirtualFileSystem;
+  readonly logger: Logger;
+}
+
+/**
+ * Outcomes of writes that a snapshot covers, in files `current/retry-cache.<term>_<index>`, so that
+ * a retry is not applied again when the log starts behind them (design: section 3). Java ignores
+ * these names.
+ *
+ * A file: `kontiki retries`, the version (u8), blocks of {length u32, CRC-32C u32, bytes}, and a
+ * block of length 0 at the end. The bytes mean nothing here.
+ */
+export class RetryCacheFiles {
+  readonly #directory: string;
+  readonly #fs: VirtualFileSystem;
+  readonly #logger: Logger;
+
+  constructor(options: RetryCacheFilesOptions) {
+    this.#directory = options.storage.currentDirectory;
+    this.#fs = options.fs;
+    this.#logger = options.logger;
+  }
+
+  pathOf(termIndex: TermIndex): string {
+    return joinPath(this.#directory, `retry-cache.${termIndex.term}_${termIndex.index}`);
+  }
+
+  /**
+   * The file that covers a snapshot at `index`: that of the snapshot, or else the next later one.
+   */
+  async find(index: number): Promise<RetryCacheFile | undefined> {
+    return (await this.list()).find((file) => file.termIndex.index >= index);
+  }
+
+  /** Writes and syncs the first blocks of a file. There is one at a time; `cleanup` removes it. */
+  async draft(blocks: Iterable<Uint8Array>): Promise<RetryCacheDraft> {
+    const path = joinPath(this.#directory, DRAFT);
+    return { path, sizeBytes: await this.#append({ path, sizeBytes: 0 }, blocks, false) };
+  }
+
+  /** Writes a file atomically, behind what its draft has; it is durable when this resolves. */
+  async write(
+    termIndex: TermIndex,
+    blocks: Iterable<Uint8Array>,
+    draft?: RetryCacheDraft,
+  ): Promise<void> {
+    const path = this.pathOf(termIndex);
+    const temporary = draft ?? { path: path + TEMPORARY_SUFFIX, sizeBytes: 0 };
+    await this.#append(temporary, blocks, true);
+    try {
+      await this.#fs.rename(temporary.path, path);
+    } catch (error) {
+      await this.#remove(temporary.path);
+      throw error;
+    }
+    await this.#fs.syncDirectory(this.#directory);
+  }
+
+  /** Returns the size of the file, which is synced; it is removed when that fails. */
+  async #append(
+    { path, sizeBytes }: RetryCacheDraft,
+    blocks: Iterable<Uint8Array>,
+    isLast: boolean,
+  ): Promise<number> {
+    try {
+      const file = await this.#fs.open(path, sizeBytes === 0 ? 'w' : 'r+');
+      try {
+        let at = sizeBytes === 0 ? await writeHeader(file) : sizeBytes;
+        for (const block of blocks) if (block.length > 0) at = await writeBlock(file, block, at);
+        if (isLast) at = await writeBlock(file, new Uint8Array(0), at);
+        await file.sync();
+        return at;
+      } finally {
+        await file.close();
+      }
+    } catch (error) {
+      await this.#remove(path);
+      throw error;
+    }
+  }
+
+  /**
+   * The blocks of a file. Throws StorageCorruptedError at the first that is damaged, or when the
+   * end is missing.
+   */
+  async *read(path: string): AsyncGenerator<Uint8Array> {
+    const file = await this.#fs.open(path, 'r');
+    try {
+      const head = await readExactly(file, path, 0, HEADER_BYTES);
+      const isKnown = MAGIC.every((byte, i) => head[i] === byte) && head[MAGIC.length] === VERSION;
+      if (!isKnown) throw new StorageCorruptedError(path, 0, 'it is no file of retries');
+      const fileBytes = await file.size();
+      for (let at = HEADER_BYTES; ; ) {
+        const blockHead = viewOf(await readExactly(file, path, at, BLOCK_HEAD_BYTES));
+        const sizeBytes = blockHead.getUint32(0);
+        if (at + BLOCK_HEAD_BYTES + sizeBytes > fileBytes) {
+          throw new StorageCorruptedError(path, at, `a block of ${sizeBytes} bytes`);
+        }
+        const block = await readExactly(file, path, at + BLOCK_HEAD_BYTES, sizeBytes);
+        if (crc32c(block) !== blockHead.getUint32(4)) {
+          throw new StorageCorruptedError(path, at, 'the checksum differs');
+        }
+        if (sizeBytes === 0) return;
+        yield block;
+        at += BLOCK_HEAD_BYTES + sizeBytes;
+      }
+    } finally {
+      await file.close();
+    }
+  }
+
+  /**
+   * Keeps the newest files only: each knows what those before it knew, but for what has become old,
+   * so that it serves for older snapshots, too. What broken writes left goes as well.
+   */
+  async cleanup(): Promise<void> {
+    const files = await this.list();
+    for (const { path } of files.slice(0, -KEPT)) await this.#remove(path);
+    for (const { name } of await this.#fs.list(this.#directory)) {
+      if (BROKEN.test(name)) await this.#remove(joinPath(this.#directory, name));
+    }
+  }
+
+  /** By ascending index. */
+  async list(): Promise<RetryCacheFile[]> {
+    const files: RetryCacheFile[] = [];
+    for (const { name } of await this.#fs.list(this.#directory)) {
+      const match = NAME.exec(name);
+      if (match === null) continue;
+      const termIndex = { term: Number(match[1]), index: Number(match[2]) };
+      files.push({ termIndex, path: joinPath(this.#directory, name) });
+    }
+    return files.sort((a, b) => a.termIndex.index - b.termIndex.index);
+  }
+
+  async #remove(path: string): Promise<void> {
+    try {
+      if (await this.#fs.exists(path)) await this.#fs.unlink(path);
+    } catch (error) {
+      this.#logger.log('warn', `${path} cannot be removed: ${messageOf(error)}`, { error });
+    }
+  }
+}
+
+/** Returns where it ends. */
+async function writeHeader(file: VirtualFile): Promise<number> {
+  const header = new Uint8Array(HEADER_BYTES);
+  header.set(MAGIC);
+  header[MAGIC.length] = VERSION;
+  await file.writev([header], 0);
+  return HEADER_BYTES;
+}
+
+/** Returns where it ends. */
+async function writeBlock(file: VirtualFile, block: Uint8Array, at: number): Promise<number> {
+  const head = new Uint8Array(BLOCK_HEAD_BYTES);
+  viewOf(head).setUint32(0, block.length);
+  viewOf(head).setUint32(4, crc32c(block));
+  await file.writev(block.length === 0 ? [head] : [head, block], at);
+  return at + BLOCK_HEAD_BYTES + block.length;
+}
+
+function viewOf(bytes: Uint8Array): DataView {
+  return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+}
+
+async function readExactly(
+  file: VirtualFile,
+  path: string,
+  position: number,
+  count: number,
+): Promise<Uint8Array> {
+  const bytes = new Uint8Array(count);
+  for (let at = 0; at < count; ) {
+    const read = await file.read(bytes.subarray(at), position + at);
+    if (read === 0) throw new StorageCorruptedError(path, position + at, 'it ends here');
+    at += read;
+  }
+  return bytes;
+}

@@ -1,0 +1,230 @@
+import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import type { RaftPeerId } from '#src/protocol/ids.js';
+import { nodeRuntime } from '#src/runtime/index.js';
+import { eventually } from '#src/testing/eventually.js';
+import {
+  checkLinearizability,
+  describeVerdict,
+  HistoryRecorder,
+  type KeyValueInput,
+  type KeyValueOutput,
+  keyValueModel,
+} from '#src/testing/linearizability/index.js';
+import { ProcessCluster } from '#src/testing/process/index.js';
+import { SeededRandom } from '#src/testing/random.js';
+import type { ChaosHistory } from './client-process.js';
+import { ClientProcesses } from './client-processes.js';
+import { FaultyDisks } from './faulty-disk.js';
+import { decodeAnswer, encodeJson, type ProcessState } from './key-value-machine.js';
+import { Nemesis } from './nemesis.js';
+import { FaultyNetwork } from './proxy.js';
+import { SmallDisk } from './small-disk.js';
+
+export interface ChaosOptions {
+  readonly minutes: number;
+  readonly members: number;
+  readonly seed: number;
+  readonly onPart: (part: ChaosPart) => void;
+  /** What this system cannot do, and why. */
+  readonly onSkipped: (what: string, why: string) => void;
+}
+
+/** The outcome of one part of a run, about a minute long. */
+export interface ChaosPart {
+  readonly answered: number;
+  readonly unknown: number;
+  readonly failed: number;
+  /** Since the start, by kind. */
+  readonly faults: ReadonlyMap<string, number>;
+  /** Of each server, when all was quiet. */
+  readonly states: ReadonlyMap<RaftPeerId, ProcessState>;
+  /** Empty when all is well. */
+  readonly findings: readonly string[];
+  /** Where the files of a failed run are. */
+  readonly directory: string;
+}
+
+const MACHINE_PATH = fileURLToPath(new URL('./key-value-machine.js', import.meta.url));
+const PART_MS = 60_000;
+const CLIENT_PROCESSES = 2;
+const LANES = 4;
+const KEYS = 6;
+const SMALL_DISK_MB = 48;
+const RECOVERY_MS = 90_000;
+const CHECK_MS = 60_000;
+/** Longer than a busy machine lets a process wait for its turn. */
+const TIMEOUTS = {
+  'raft.server.rpc.timeout.min': '1s',
+  'raft.server.rpc.timeout.max': '2s',
+};
+const PROPERTIES = {
+  ...TIMEOUTS,
+  'raft.server.log.segment.size.max': '1MB',
+  'raft.server.log.preallocated.size': '256KB',
+  'raft.server.snapshot.auto.trigger.enabled': 'true',
+  'raft.server.snapshot.auto.trigger.threshold': '1000',
+  'raft.server.snapshot.retention.file.num': '2',
+  'raft.server.log.purge.gap': '500',
+};
+
+/** Servers with real disks, behind faulty proxies, and all that disturbs them. */
+class ChaosRun {
+  readonly #options: ChaosOptions;
+  readonly #folder = mkdtempSync(join(tmpdir(), 'kontiki-chaos-'));
+  readonly #smallDisks = new Map<RaftPeerId, SmallDisk>();
+  readonly #network: FaultyNetwork;
+  readonly #disks: FaultyDisks | undefined;
+  readonly #clients = new ClientProcesses(CLIENT_PROCESSES);
+  #cluster: ProcessCluster | undefined;
+
+  constructor(options: ChaosOptions) {
+    this.#options = options;
+    this.#network = new FaultyNetwork((id) => {
+      const cluster = this.#cluster;
+      return cluster?.isRunning(id) === true ? cluster.server(id).pid : undefined;
+    });
+    const disks = FaultyDisks.compile(this.#folder);
+    if (typeof disks === 'string') options.onSkipped('lost and failing writes', disks);
+    this.#disks = typeof disks === 'string' ? undefined : disks;
+  }
+
+  async run(): Promise<boolean> {
+    const { minutes, members, onPart, seed } = this.#options;
+    const cluster = await ProcessCluster.start({
+      stateMachine: MACHINE_PATH,
+      size: members,
+      parentDirectory: this.#folder,
+      properties: PROPERTIES,
+      route: (id, port) => this.#network.route(id, port),
+      prepare: (id, folder) => this.#prepare(id, folder),
+    });
+    this.#cluster = cluster;
+    const tools = {
+      cluster,
+      network: this.#network,
+      random: new SeededRandom(seed),
+      disks: this.#disks,
+      smallDisks: this.#smallDisks,
+    };
+    const nemesis = new Nemesis(tools);
+    const endMs = performance.now() + minutes * 60_000;
+    for (let part = 0; part === 0 || performance.now() < endMs; part++) {
+      const outcome = await this.#part(cluster, nemesis, part, endMs - performance.now());
+      onPart(outcome);
+      if (outcome.findings.length > 0) return false;
+    }
+    await cluster.stop();
+    return true;
+  }
+
+  async close(keepFiles: boolean): Promise<void> {
+    this.#clients.close();
+    await this.#cluster?.kill({ keepFiles });
+    this.#network.close();
+    if (keepFiles) return;
+    for (const disk of this.#smallDisks.values()) disk.unmount();
+    rmSync(this.#folder, { recursive: true, force: true });
+  }
+
+  /**
+   * The first server has a small disk of its own, which is not in the way when files are deleted.
+   */
+  #prepare(id: RaftPeerId, folder: string): Readonly<Record<string, string>> {
+    const storage = join(folder, 'storage');
+    const mounted = join(this.#folder, `disk-${id}`);
+    const disk = id === 'n0' ? SmallDisk.mount(mounted, SMALL_DISK_MB) : undefined;
+    if (typeof disk === 'string') this.#options.onSkipped('full disks', disk);
+    if (!(disk instanceof SmallDisk)) return this.#disks?.environmentOf(id, folder, storage) ?? {};
+    this.#smallDisks.set(id, disk);
+    symlinkSync(mounted, storage);
+    return this.#disks?.environmentOf(id, folder, mounted) ?? {};
+  }
+
+  async #part(
+    cluster: ProcessCluster,
+    nemesis: Nemesis,
+    part: number,
+    leftMs: number,
+  ): Promise<ChaosPart> {
+    const { group, peers, clientTls: tls } = cluster;
+    const seed = this.#options.seed + 10_000 * (part + 1);
+    const keys = Array.from({ length: KEYS }, (_, i) => `${part}/${i}`);
+    const groupUuid = group.groupId.uuid;
+    this.#clients.begin({ groupUuid, peers, tls, lanes: LANES, seed, keys });
+    await nemesis.run(Math.min(PART_MS, Math.max(leftMs, 1_000)));
+    const findings = [...nemesis.unexpected];
+    await cluster.waitForLeader(RECOVERY_MS);
+    const lastReads = await readAll(cluster, keys);
+    const history = [...(await this.#clients.stop()), ...lastReads];
+    findings.push(...judge(history));
+    const count = (wanted: string) => history.filter(({ outcome }) => outcome === wanted).length;
+    return {
+      answered: count('ok'),
+      unknown: count('unknown'),
+      failed: count('failed'),
+      faults: nemesis.counts,
+      states: await processStates(cluster),
+      findings,
+      directory: this.#folder,
+    };
+  }
+}
+
+/** Has every server tell every key, once the faults are over: what was lost is missed here. */
+async function readAll(cluster: ProcessCluster, keys: readonly string[]): Promise<ChaosHistory> {
+  const recorder = new HistoryRecorder<KeyValueInput, KeyValueOutput>(nodeRuntime().clock);
+  await using client = cluster.client();
+  const signal = AbortSignal.timeout(RECOVERY_MS);
+  for (const { id: serverId } of cluster.peers) {
+    for (const key of keys) {
+      const input = { kind: 'get', key } as const;
+      const call = recorder.invoke('last', input);
+      const reply = await client.io().sendReadOnly(encodeJson(input), { serverId, signal });
+      call.ok(decodeAnswer(reply.message));
+    }
+  }
+  return recorder.history;
+}
+
+function judge(history: ChaosHistory): string[] {
+  const findings: string[] = [];
+  const verdict = checkLinearizability(keyValueModel, history, { timeLimitMs: CHECK_MS });
+  if (verdict.result !== 'linearizable') findings.push(describeVerdict(keyValueModel, verdict));
+  return findings;
+}
+
+/** Drops all keys, and asks every server what its process holds then. */
+async function processStates(cluster: ProcessCluster): Promise<Map<RaftPeerId, ProcessState>> {
+  await using client = cluster.client();
+  const { logIndex } = await client.io().send(encodeJson({ kind: 'clear' }));
+  const states = new Map<RaftPeerId, ProcessState>();
+  for (const { id } of cluster.peers) {
+    const reply = await eventually(`${id} has all`, () =>
+      client
+        .io()
+        .sendStaleRead(encodeJson({ kind: 'process' }), logIndex, id)
+        .catch(() => undefined),
+    );
+    states.set(id, JSON.parse(new TextDecoder().decode(reply.message)) as ProcessState);
+  }
+  return states;
+}
+
+/**
+ * Servers in processes of their own take reads and writes of clients in others, while processes,
+ * disks and connections fail. True when all that clients saw is linearizable, and no server ended
+ * but by a fault. The files of a failed run stay.
+ */
+export async function runChaos(options: ChaosOptions): Promise<boolean> {
+  const run = new ChaosRun(options);
+  let passed = false;
+  try {
+    passed = await run.run();
+    return passed;
+  } finally {
+    await run.close(!passed);
+  }
+}

@@ -1,0 +1,105 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { RaftPeerId } from '#src/protocol/ids.js';
+import type { ProcessCluster } from '#src/testing/process/index.js';
+import type { SeededRandom } from '#src/testing/random.js';
+import type { FaultyDisks } from './faulty-disk.js';
+import type { FaultyNetwork } from './proxy.js';
+import type { SmallDisk } from './small-disk.js';
+
+/** What faults are made with. Disks are missing where the system cannot have them. */
+export interface FaultTools {
+  readonly cluster: ProcessCluster;
+  readonly network: FaultyNetwork;
+  readonly random: SeededRandom;
+  readonly disks: FaultyDisks | undefined;
+  readonly smallDisks: ReadonlyMap<RaftPeerId, SmallDisk>;
+  /** A server may end by itself from now on, until it was started again. */
+  expectEnd(id: RaftPeerId): void;
+}
+
+/** Makes a fault, lets it last, and ends it. */
+export type Fault = (tools: FaultTools, server: RaftPeerId, lastingMs: number) => Promise<void>;
+
+async function whileDisturbed(lastingMs: number, ...ends: (() => void)[]): Promise<void> {
+  await sleep(lastingMs);
+  for (const end of ends) end();
+}
+
+/** Faults of the network, which may come together with others. */
+export const NETWORK_FAULTS: Readonly<Record<string, Fault>> = {
+  'slow links': ({ network, random }, server, lastingMs) =>
+    whileDisturbed(lastingMs, network.disturb({ to: server, delayMs: random.between(5, 300) })),
+  'connections reset': async ({ network }, server) => network.reset({ to: server }),
+  'all connections reset': async ({ network }) => network.reset(),
+  'requests lost': ({ network }, server, lastingMs) =>
+    whileDisturbed(lastingMs, network.disturb({ to: server, drops: 'requests' })),
+  'replies lost': ({ network }, server, lastingMs) =>
+    whileDisturbed(lastingMs, network.disturb({ to: server, drops: 'replies' })),
+  /** It hears the others, and they do not hear it. */
+  'server mute': ({ network }, server, lastingMs) =>
+    whileDisturbed(lastingMs, network.disturb({ from: server, drops: 'requests' })),
+  'server isolated': ({ network }, server, lastingMs) =>
+    whileDisturbed(
+      lastingMs,
+      network.disturb({ from: server, drops: 'both' }),
+      network.disturb({ to: server, drops: 'both' }),
+    ),
+};
+
+/** Those of some servers that run: one whose disk failed may have ended in the meantime. */
+function running({ cluster }: FaultTools, servers: readonly RaftPeerId[]): RaftPeerId[] {
+  return servers.filter((id) => cluster.isRunning(id));
+}
+
+async function kill(tools: FaultTools, servers: readonly RaftPeerId[]): Promise<void> {
+  await Promise.all(running(tools, servers).map((id) => tools.cluster.killServer(id)));
+}
+
+/** Faults of processes and disks: one at a time. */
+export const SERVER_FAULTS: Readonly<Record<string, Fault>> = {
+  killed: async (tools, server, lastingMs) => {
+    await kill(tools, [server]);
+    await sleep(lastingMs / 2);
+  },
+  'all killed': (tools) => {
+    return kill(
+      tools,
+      tools.cluster.peers.map(({ id }) => id),
+    );
+  },
+  frozen: async (tools, server, lastingMs) => {
+    const { cluster } = tools;
+    for (const id of running(tools, [server])) cluster.freezeServer(id);
+    await sleep(lastingMs);
+    if (cluster.isRunning(server)) cluster.thawServer(server);
+  },
+  'syncs fail': (tools, server, lastingMs) => failingDisk(tools, server, 'sync', lastingMs),
+  'writes fail': (tools, server, lastingMs) => failingDisk(tools, server, 'write', lastingMs),
+  'disk full': async ({ expectEnd, smallDisks }, server, lastingMs) => {
+    expectEnd(server);
+    const disk = smallDisks.get(server);
+    disk?.fill();
+    await sleep(lastingMs);
+    disk?.free();
+  },
+};
+
+async function failingDisk(
+  { disks, expectEnd }: FaultTools,
+  server: RaftPeerId,
+  what: 'sync' | 'write',
+  lastingMs: number,
+): Promise<void> {
+  expectEnd(server);
+  disks?.fail(server, what, 1);
+  await sleep(lastingMs);
+  disks?.fail(server, what, 0);
+}
+
+/** The faults that these tools can make. */
+export function possibleServerFaults({ disks, smallDisks }: FaultTools): string[] {
+  return Object.keys(SERVER_FAULTS).filter((name) => {
+    if (name === 'disk full') return smallDisks.size > 0;
+    return !name.endsWith('fail') || disks !== undefined;
+  });
+}

@@ -1,0 +1,86 @@
+import { readdirSync } from 'node:fs';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { BaseStateMachine, type TransactionContext } from '#src/statemachine/index.js';
+import type { KeyValueInput, KeyValueOutput } from '#src/testing/linearizability/index.js';
+import { keyValueModel } from '#src/testing/linearizability/index.js';
+
+/** What a server process holds, after a collection. */
+export interface ProcessState {
+  readonly heapBytes: number;
+  readonly residentBytes: number;
+  /** Sockets, timers and the like that keep the event loop busy, by kind. */
+  readonly resources: Readonly<Record<string, number>>;
+  readonly fileDescriptors: number;
+}
+
+/** What the clients of a chaos run ask: an operation, to forget all keys, or for the process. */
+export type ChaosRequest =
+  | KeyValueInput
+  | { readonly kind: 'clear' }
+  | { readonly kind: 'process' };
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+
+export function encodeJson(value: unknown): Uint8Array {
+  return encoder.encode(JSON.stringify(value));
+}
+
+/** The answer to an operation; JSON has no undefined. */
+export function decodeAnswer(message: Uint8Array | undefined): KeyValueOutput {
+  const answer = JSON.parse(decoder.decode(message)) as { readonly output?: KeyValueOutput };
+  return answer.output;
+}
+
+function decodeRequest(message: Uint8Array): ChaosRequest {
+  return JSON.parse(decoder.decode(message)) as ChaosRequest;
+}
+
+let collect: (() => void) | undefined;
+
+function processState(): ProcessState {
+  if (collect === undefined) {
+    setFlagsFromString('--expose-gc');
+    collect = runInNewContext('gc') as () => void;
+  }
+  collect();
+  const resources: Record<string, number> = {};
+  for (const kind of process.getActiveResourcesInfo()) resources[kind] = (resources[kind] ?? 0) + 1;
+  const { heapUsed, external, rss } = process.memoryUsage();
+  return {
+    heapBytes: heapUsed + external,
+    residentBytes: rss,
+    resources,
+    fileDescriptors: process.platform === 'linux' ? readdirSync('/proc/self/fd').length : 0,
+  };
+}
+
+/** The model of the checker as a state machine, with snapshots. */
+export default class KeyValueMachine extends BaseStateMachine {
+  #values = new Map<string, string>();
+
+  override applyTransaction(context: TransactionContext): Uint8Array {
+    const request = decodeRequest(context.logData);
+    if (request.kind === 'clear') this.#values.clear();
+    if (request.kind === 'clear' || request.kind === 'process') return encodeJson({});
+    const { state, output } = keyValueModel.apply(this.#values.get(request.key), request);
+    if (state === undefined) this.#values.delete(request.key);
+    else this.#values.set(request.key, state);
+    return encodeJson({ output });
+  }
+
+  override query(message: Uint8Array): Uint8Array {
+    const request = decodeRequest(message);
+    if (request.kind === 'process') return encodeJson(processState());
+    return encodeJson({ output: 'key' in request ? this.#values.get(request.key) : undefined });
+  }
+
+  override takeSnapshot(): Promise<number> {
+    return this.saveSnapshot(encodeJson([...this.#values]));
+  }
+
+  protected override restore(content: Uint8Array): void {
+    this.#values = new Map(JSON.parse(decoder.decode(content)) as [string, string][]);
+  }
+}

@@ -1,0 +1,118 @@
+import type { RaftClient } from '#src/client/index.js';
+import type { RaftClientReply } from '#src/protocol/requests.js';
+import type {
+  HistoryRecorder,
+  KeyValueInput,
+  KeyValueOutput,
+  ReadGuarantee,
+} from '#src/testing/linearizability/index.js';
+import type { SeededRandom } from '#src/testing/random.js';
+import { decodeAnswer, encodeJson } from './key-value-machine.js';
+
+export interface LaneOptions {
+  readonly name: string;
+  readonly client: RaftClient;
+  readonly serverIds: readonly string[];
+  readonly recorder: HistoryRecorder<KeyValueInput, KeyValueOutput>;
+  readonly random: SeededRandom;
+  readonly keys: readonly string[];
+  readonly isOver: () => boolean;
+}
+
+/** After this the outcome of a write counts as unknown, and a read as not made. */
+const GIVE_UP_MS = 8_000;
+const PAUSE_MAX_MS = 40;
+
+/** One call after the other: writes, and reads of every kind. */
+export class Lane {
+  readonly #options: LaneOptions;
+  #written = 0;
+  #lastIndex = 0;
+
+  constructor(options: LaneOptions) {
+    this.#options = options;
+  }
+
+  async run(): Promise<void> {
+    const { random, isOver } = this.#options;
+    while (!isOver()) {
+      if (random.fraction() < 0.5) await this.#write();
+      else await this.#read();
+      await new Promise((resolve) => setTimeout(resolve, random.between(0, PAUSE_MAX_MS)));
+    }
+  }
+
+  #key(): string {
+    return this.#options.random.pick(this.#options.keys) ?? '';
+  }
+
+  async #write(): Promise<void> {
+    const { client, name, random, recorder } = this.#options;
+    const input = this.#writeInput();
+    const call = recorder.invoke(name, input);
+    const signal = AbortSignal.timeout(GIVE_UP_MS);
+    try {
+      const message = encodeJson(input);
+      const reply = await (random.fraction() < 0.5
+        ? client.async().send(message, { signal })
+        : client.io().send(message, { signal }));
+      this.#lastIndex = Math.max(this.#lastIndex, reply.logIndex);
+      call.ok(decodeAnswer(reply.message), reply.logIndex);
+    } catch {
+      // Whatever went wrong, the write may be on its way.
+      call.unknown();
+    }
+  }
+
+  #writeInput(): KeyValueInput {
+    const { name, random } = this.#options;
+    const key = this.#key();
+    const value = `${name}:${this.#written++}`;
+    const chance = random.fraction();
+    if (chance < 0.7) return { kind: 'put', key, value };
+    if (chance < 0.8) return { kind: 'delete', key };
+    return { kind: 'compareAndSet', key, expected: undefined, value };
+  }
+
+  async #read(): Promise<void> {
+    const { name, recorder } = this.#options;
+    const input: KeyValueInput = { kind: 'get', key: this.#key() };
+    const signal = AbortSignal.timeout(GIVE_UP_MS);
+    const { guarantee, send } = this.#chooseRead(encodeJson(input), signal);
+    const call = recorder.invoke(name, input, guarantee);
+    try {
+      call.ok(decodeAnswer((await send()).message));
+    } catch {
+      call.failed();
+    }
+  }
+
+  #chooseRead(
+    message: Uint8Array,
+    signal: AbortSignal,
+  ): { readonly guarantee: ReadGuarantee; readonly send: () => Promise<RaftClientReply> } {
+    const { client, random, serverIds } = this.#options;
+    const io = client.io();
+    const serverId = random.pick(serverIds) ?? '';
+    const chance = random.fraction();
+    if (chance < 0.35) {
+      const send = () => io.sendReadOnly(message, { signal });
+      return { guarantee: { kind: 'linearizable' }, send };
+    }
+    if (chance < 0.7) {
+      const send = () => io.sendReadOnly(message, { signal, serverId });
+      return { guarantee: { kind: 'linearizable' }, send };
+    }
+    if (chance < 0.8) {
+      const send = () => io.sendReadAfterWrite(message, { signal });
+      return { guarantee: { kind: 'readAfterWrite' }, send };
+    }
+    if (chance < 0.9) {
+      const minIndex = this.#lastIndex;
+      const send = () => io.sendStaleRead(message, minIndex, serverId, { signal });
+      return { guarantee: { kind: 'stale', minIndex }, send };
+    }
+    const send = () => io.sendReadOnlyNonLinearizable(message, { signal });
+    return { guarantee: { kind: 'nonLinearizable' }, send };
+  }
+}

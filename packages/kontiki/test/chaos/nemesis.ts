@@ -1,0 +1,88 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { RaftPeerId } from '#src/protocol/ids.js';
+import { type FaultTools, NETWORK_FAULTS, possibleServerFaults, SERVER_FAULTS } from './faults.js';
+
+const LASTING_MIN_MS = 300;
+const LASTING_MAX_MS = 5_000;
+const CALM_MAX_MS = 2_500;
+/** So long a server may take to end after its disk has failed. */
+const ENDING_MS = 2_000;
+
+/** Makes fault after fault for as long as it is let. */
+export class Nemesis {
+  /** How many there were of each. */
+  readonly counts = new Map<string, number>();
+  /** Servers that ended without a reason. */
+  readonly unexpected: string[] = [];
+  readonly #tools: FaultTools;
+  readonly #mayEnd = new Set<RaftPeerId>();
+
+  constructor(tools: Omit<FaultTools, 'expectEnd'>) {
+    this.#tools = { ...tools, expectEnd: (id) => this.#mayEnd.add(id) };
+  }
+
+  /** Resolves when all faults have ended and all servers run. */
+  async run(durationMs: number): Promise<void> {
+    const endMs = performance.now() + durationMs;
+    const isOver = () => performance.now() >= endMs;
+    await Promise.all([this.#disturbNetwork(isOver), this.#disturbServers(isOver)]);
+  }
+
+  async #disturbNetwork(isOver: () => boolean): Promise<void> {
+    await this.#pause();
+    while (!isOver()) {
+      const name = this.#tools.random.pick(Object.keys(NETWORK_FAULTS)) ?? '';
+      this.#count(name);
+      await NETWORK_FAULTS[name]?.(this.#tools, this.#anyServer(), this.#lastingMs());
+      await this.#pause();
+    }
+  }
+
+  async #disturbServers(isOver: () => boolean): Promise<void> {
+    const names = possibleServerFaults(this.#tools);
+    await this.#pause();
+    while (!isOver()) {
+      const name = this.#tools.random.pick(names) ?? '';
+      const server = name === 'disk full' ? this.#smallDiskServer() : this.#anyServer();
+      this.#count(name);
+      await SERVER_FAULTS[name]?.(this.#tools, server, this.#lastingMs());
+      await this.#startThoseThatEnded();
+      await this.#pause();
+    }
+    await sleep(ENDING_MS);
+    await this.#startThoseThatEnded();
+  }
+
+  /** A server whose log failed ends by itself, perhaps a little later. */
+  async #startThoseThatEnded(): Promise<void> {
+    const { cluster } = this.#tools;
+    for (const { id } of cluster.peers) {
+      if (cluster.isRunning(id)) continue;
+      const failure = cluster.failures.find((text) => text.startsWith(`${id} `));
+      if (failure !== undefined && !this.#mayEnd.has(id)) this.unexpected.push(failure);
+      this.#mayEnd.delete(id);
+      await cluster.startServer(id);
+    }
+  }
+
+  #anyServer(): RaftPeerId {
+    const { cluster, random } = this.#tools;
+    return random.pick(cluster.peers)?.id ?? '';
+  }
+
+  #smallDiskServer(): RaftPeerId {
+    return this.#tools.random.pick([...this.#tools.smallDisks.keys()]) ?? '';
+  }
+
+  #lastingMs(): number {
+    return this.#tools.random.between(LASTING_MIN_MS, LASTING_MAX_MS);
+  }
+
+  #pause(): Promise<void> {
+    return sleep(this.#tools.random.between(0, CALM_MAX_MS));
+  }
+
+  #count(name: string): void {
+    this.counts.set(name, (this.counts.get(name) ?? 0) + 1);
+  }
+}

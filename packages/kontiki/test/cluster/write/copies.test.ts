@@ -1,0 +1,86 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { FileStoreClient, FileStoreStateMachine, layOutWrite } from '#src/examples/index.js';
+import { LASTING_LEADER } from '#src/testing/cluster/leader-helpers.test-support.js';
+import { MiniCluster } from '#src/testing/mini-cluster.js';
+import ForgetfulMachine from './forgetful-machine.test-support.js';
+
+const PAYLOAD_BYTES = 1 << 20;
+
+/** Counts the bytes that JavaScript copies from one buffer to another, large pieces only. */
+class CopyMeter {
+  bytes = 0;
+  readonly #set = Uint8Array.prototype.set;
+  readonly #slice = Uint8Array.prototype.slice;
+
+  start(): void {
+    const note = (count: number): void => {
+      // Pieces of a payload; heads and small messages are copied as it suits.
+      if (count >= 1024) this.bytes += count;
+    };
+    const { set, slice } = { set: this.#set, slice: this.#slice };
+    Uint8Array.prototype.set = function (source: ArrayLike<number>, offset?: number): void {
+      note(source.length);
+      set.call(this, source, offset);
+    };
+    Uint8Array.prototype.slice = function (this: Uint8Array, start?: number, end?: number) {
+      const part = slice.call(this, start, end);
+      note(part.length);
+      return part;
+    } as Uint8Array['slice'];
+  }
+
+  stop(): void {
+    Uint8Array.prototype.set = this.#set;
+    Uint8Array.prototype.slice = this.#slice;
+  }
+}
+
+/** How often 1 MiB was copied, over all processes' parts, while `write` was carried out. */
+async function copiesOf(write: () => Promise<unknown>): Promise<number> {
+  const meter = new CopyMeter();
+  meter.start();
+  try {
+    await write();
+  } finally {
+    meter.stop();
+  }
+  return meter.bytes / PAYLOAD_BYTES;
+}
+
+test('state machine data is copied once by each process that it passes', async () => {
+  await using cluster = await MiniCluster.start({
+    stateMachine: (_id, _group, { fileSystem }) => new FileStoreStateMachine({ fs: fileSystem }),
+    rpc: 'grpc',
+    options: LASTING_LEADER,
+  });
+  await using client = cluster.client();
+  const files = new FileStoreClient(client);
+  await files.write('a', 0, new Uint8Array(PAYLOAD_BYTES));
+  await cluster.waitForAgreement();
+  const { message } = layOutWrite('a', { offset: PAYLOAD_BYTES, length: PAYLOAD_BYTES });
+  const copies = await copiesOf(async () => {
+    await files.send(message);
+    await cluster.waitForAgreement();
+  });
+  // The client's request, which its caller may not change any more; and each of the three servers
+  // joins what it receives. Files and further messages are written from there.
+  assert.ok(copies > 3.9 && copies < 4.1, `${copies} copies of a payload`);
+});
+
+test('a large entry of the log is copied once more, by the leader that encodes it', async () => {
+  await using cluster = await MiniCluster.start({
+    stateMachine: () => new ForgetfulMachine(),
+    rpc: 'grpc',
+    options: LASTING_LEADER,
+  });
+  await using client = cluster.client();
+  const value = new Uint8Array(PAYLOAD_BYTES);
+  await client.io().send(value);
+  await cluster.waitForAgreement();
+  const copies = await copiesOf(async () => {
+    await client.io().send(value);
+    await cluster.waitForAgreement();
+  });
+  assert.ok(copies > 4.9 && copies < 5.1, `${copies} copies of a payload`);
+});

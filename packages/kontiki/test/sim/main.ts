@@ -1,0 +1,95 @@
+/**
+ * Runs the simulator over many seeds, and says what it found: `npm run sim -- --help`. A seed that
+ * failed is run again with `--seed`. `--shrink` looks for the smallest scenario that fails in the
+ * same way, and prints it; saved to a file, `--scenario` runs it. The corpus are few seeds that
+ * reach much; `npm run sim:corpus` looks for them.
+ */
+import { availableParallelism } from 'node:os';
+import { Option } from 'commander';
+import { drawScenario } from '#src/testing/sim/scenario.js';
+import { minutes, print, runCommand, testCommand, wholeNumber } from '../command.js';
+import { runCampaign } from './campaign.js';
+import { readCorpus } from './corpus.js';
+import { replay } from './replay.js';
+import { readScenario } from './scenario-file.js';
+import { seedsFrom } from './seed-worker.js';
+import { runSeeds } from './seeds.js';
+
+interface SimOptions {
+  readonly seeds: number;
+  readonly from: number;
+  readonly steps: number;
+  readonly workers: number;
+  readonly minutes: number;
+  readonly seed?: number;
+  readonly scenario?: string;
+  readonly corpus?: true;
+  readonly campaign?: string;
+  readonly shrink?: true;
+  readonly timeline?: true;
+  readonly html?: string;
+}
+
+const ONE_RUN = ['seed', 'scenario'];
+const MANY_RUNS = ['seeds', 'from', 'corpus', 'campaign', 'workers'];
+
+const command = testCommand(
+  'sim',
+  'Runs whole groups in virtual time, with faults, and says what went wrong.',
+)
+  .addOption(wholeNumber('--seeds <count>', 'how many runs', { min: 1, otherwise: 500 }))
+  .addOption(wholeNumber('--from <seed>', 'the first seed', { otherwise: 1 }))
+  .addOption(
+    wholeNumber('--steps <count>', 'events of a run before its faults end', {
+      min: 1,
+      otherwise: 5000,
+    }),
+  )
+  .addOption(
+    wholeNumber('--workers <count>', 'processes at work at once', {
+      min: 1,
+      otherwise: availableParallelism(),
+    }),
+  )
+  .addOption(new Option('--corpus', 'runs the seeds that are kept since they reach much'))
+  .addOption(
+    new Option(
+      '--campaign <file>',
+      'runs new seeds for some time; the file keeps the totals, by commit, or KONTIKI_VERSION',
+    ).conflicts(['seeds', 'corpus']),
+  )
+  .addOption(minutes(10))
+  .addOption(wholeNumber('--seed <number>', 'runs this one, and tells of it').conflicts(MANY_RUNS))
+  .addOption(
+    new Option('--scenario <file>', 'runs what a run has printed').conflicts([
+      'seed',
+      ...MANY_RUNS,
+    ]),
+  )
+  .addOption(new Option('--shrink', 'looks for the smallest scenario that fails in the same way'))
+  .addOption(new Option('--timeline', 'prints what happened last'))
+  .addOption(new Option('--html <file>', 'draws all of it for a browser'));
+
+async function main(): Promise<boolean> {
+  const options = command.parse().opts<SimOptions>();
+  const { steps, workers, from, seed, campaign } = options;
+  const { shrink = false, timeline = false, html } = options;
+  const tells = { shrink, timeline, html, print };
+  if (options.scenario !== undefined) {
+    return replay({ scenario: readScenario(options.scenario), ...tells });
+  }
+  if (seed !== undefined) return replay({ scenario: drawScenario(seed, steps), ...tells });
+  if (shrink || timeline || html !== undefined) {
+    throw new Error(`--shrink, --timeline and --html need one of --${ONE_RUN.join(' and --')}`);
+  }
+  if (campaign !== undefined) {
+    const isTold = command.getOptionValueSource('from') === 'cli';
+    const first = isTold ? from : undefined;
+    return runCampaign({ path: campaign, ...options, from: first, print });
+  }
+  if (options.corpus) return runSeeds({ ...readCorpus(), workers, print });
+  const end = from + options.seeds;
+  return runSeeds({ seeds: seedsFrom(from, (one) => one < end), steps, workers, print });
+}
+
+runCommand('sim', main);

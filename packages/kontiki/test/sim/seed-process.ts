@@ -1,0 +1,24 @@
+/**
+ * Runs seeds for the process that forked it, one at a time: an order is answered by what the run
+ * has come to.
+ */
+import { drawScenario } from '#src/testing/sim/scenario.js';
+import { simulate } from '#src/testing/sim/simulate.js';
+import type { SeedReport } from './totals.js';
+
+export interface SeedOrder {
+  readonly seed: number;
+  readonly steps: number;
+}
+
+async function run({ seed, steps }: SeedOrder): Promise<SeedReport> {
+  const before = process.cpuUsage();
+  const { failure, ...result } = await simulate(drawScenario(seed, steps));
+  const { user, system } = process.cpuUsage(before);
+  return { ...result, failure: failure?.message, cpuSeconds: (user + system) / 1e6 };
+}
+
+process.on('message', (order: SeedOrder) => {
+  void run(order).then((report) => process.send?.(report));
+});
+process.on('disconnect', () => process.exit(0));
