@@ -1,5 +1,6 @@
 import { messageOf } from '../common/errors.js';
-import type { PeerSet } from '../protocol/configuration.js';
+import { allPeers, type PeerSet } from '../protocol/configuration.js';
+import { sharedAddressOf } from '../protocol/misrouting.js';
 import { isChanging } from './change.js';
 import { addsMajority, isNoChange, newcomers, newMembers } from './new-members.js';
 import { beginStaging, enterJoint } from './staging.js';
@@ -60,5 +61,8 @@ function check(s: CoreState, request: SetConfigurationRequest): Checked {
   if (members.voters.length === 0) {
     return { failure: { kind: 'invalid', message: 'a group needs a voter' } };
   }
+  const known = allPeers(s.configurations.current);
+  const shared = sharedAddressOf([...members.voters, ...members.listeners], known);
+  if (shared !== undefined) return { failure: { kind: 'invalid', message: shared } };
   return { members };
 }

@@ -16,6 +16,7 @@ export type Cause =
   | 'mismatchedPeers'
   | 'laggingFollower'
   | 'cutOff'
+  | 'misrouted'
   | 'slowWrites'
   | 'error';
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { misroutedError } from '../protocol/misrouting.js';
 import { createPeer } from '../protocol/peer.js';
 import type { GroupInfoReply } from '../protocol/requests.js';
 import { memberFindings } from './member-findings.js';
@@ -35,4 +36,12 @@ test('a disk is slow when it is so as a rule, or now and then by much', () => {
   ];
   const found = memberFindings(members).map(({ cause, member }) => `${cause} ${member}`);
   assert.deepEqual(found, ['slowDisk n1', 'slowDisk n2']);
+});
+
+test('an address that leads to another server is an error, also when its member is down', () => {
+  const notes = { 'peer.n2': misroutedError('n2', 'n1').message };
+  const info = { diagnostics: { values: {}, notes } } as unknown as GroupInfoReply;
+  const [finding] = memberFindings([{ ...memberWith('n0', 0, 0), info }]);
+  assert.deepEqual([finding?.severity, finding?.cause], ['error', 'misrouted']);
+  assert.match(finding?.what ?? '', /the address of n2 leads to the server n1/);
 });

@@ -1,3 +1,4 @@
+import { isMisrouted } from '../protocol/misrouting.js';
 import type { Finding } from './finding.js';
 import { bytesText } from './status.js';
 import { isServing, type MemberView, silenceOf } from './survey.js';
@@ -7,6 +8,9 @@ const FREE_MIN_BYTES = 100 * 2 ** 20;
 /** A disk that needs longer for one sync in a hundred, or for all on the average, is slow. */
 const SYNC_P99_MAX_MS = 100;
 const SYNC_MEAN_MAX_MS = 50;
+
+const REROUTE =
+  'make each name and address lead to the server with that id; members reconnect by themselves';
 
 function silentFinding(view: MemberView): Finding | undefined {
   const { peer, silence, reason = '', groups } = view;
@@ -66,6 +70,8 @@ function silentFinding(view: MemberView): Finding | undefined {
         next: 'give the right id by --raftGroup, or add the group there',
       };
     }
+    case 'misrouted':
+      return { ...base, cause: 'misrouted', what: `${at} is not there: ${reason}`, next: REROUTE };
     case 'error':
       return {
         ...base,
@@ -141,8 +147,12 @@ function clockFinding({ peer, info, askedAtMs }: MemberView): Finding | undefine
 
 /** Members that this one cannot reach, though they may answer us. */
 function linkFindings({ peer, info }: MemberView, answering: ReadonlySet<string>): Finding[] {
-  return Object.entries(info?.diagnostics?.notes ?? {}).flatMap(([name, reason]) => {
+  return Object.entries(info?.diagnostics?.notes ?? {}).flatMap(([name, reason]): Finding[] => {
     const other = name.startsWith('peer.') ? name.slice('peer.'.length) : '';
+    if (other !== '' && isMisrouted(reason)) {
+      const what = `${peer.id} reaches another server than ${other}: ${reason}`;
+      return [{ severity: 'error', cause: 'misrouted', member: peer.id, what, next: REROUTE }];
+    }
     // Whoever answers nobody, or gave the group up, has a finding of its own.
     if (!answering.has(other)) return [];
     const isExpired = silenceOf(reason) === 'certificateExpired';

@@ -5,6 +5,7 @@ import type { PeerSet } from '../protocol/configuration.js';
 import { AccessDeniedException, GroupMismatchException } from '../protocol/exceptions.js';
 import { createGroup } from '../protocol/group.js';
 import { RaftGroupId, type RaftPeerId } from '../protocol/ids.js';
+import { misroutedError } from '../protocol/misrouting.js';
 import { adminAddressOf, type RaftPeer } from '../protocol/peer.js';
 import type { GroupInfoReply } from '../protocol/requests.js';
 import { NO_RETRY } from '../protocol/retry/simple-policies.js';
@@ -21,6 +22,8 @@ export type Silence =
   | 'accessDenied'
   /** It serves, but not this group. */
   | 'otherGroup'
+  /** Another server answers at its address. */
+  | 'misrouted'
   | 'error';
 
 /** What one member answered. */
@@ -100,7 +103,7 @@ export function isVeiled({ members }: Survey): boolean {
 /** What the text of an error says of the connection. */
 export function silenceOf(
   text: string,
-): Exclude<Silence, 'frozen' | 'accessDenied' | 'otherGroup'> {
+): Exclude<Silence, 'frozen' | 'accessDenied' | 'otherGroup' | 'misrouted'> {
   if (EXPIRED.test(text)) return 'certificateExpired';
   if (TLS.test(text)) return 'tls';
   return /ECONN|EHOST|ENET|ENOTFOUND|EAI_AGAIN|refused|reset|unreachable/.test(text)
@@ -188,6 +191,12 @@ export class Surveyor implements AsyncDisposable {
     try {
       const signal = AbortSignal.timeout(this.#timeoutMs);
       const info = await this.#client.groupManagement(peer.id).info(groupId, { signal });
+      const { id } = info.role.self;
+      // The given ids may mean nothing to the group: only that of a member can be wrong.
+      if (id !== peer.id && info.group.peers.some((member) => member.id === peer.id)) {
+        const reason = misroutedError(peer.id, id).message;
+        return { ...view, silence: 'misrouted', reason, askedAtMs: fromMs };
+      }
       return { ...view, info, askedAtMs: (fromMs + Date.now()) / 2 };
     } catch (thrown) {
       const failure = await this.#explain(peer, toError(thrown));

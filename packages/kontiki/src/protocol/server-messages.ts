@@ -4,13 +4,13 @@ import type { RaftClientRequest } from './requests.js';
 import type { TermIndex } from './term-index.js';
 
 /**
- * Head of what servers say to each other (spec: wire-grpc 2.4, 2.5). A reply repeats the ids of its
- * request, it does not swap them.
+ * Head of what servers say to each other (spec: wire-grpc 2.4, 2.5). A reply keeps the requestor of
+ * its request, it does not swap the ids.
  */
 export interface ServerRpc {
   /** The peer that asked. */
   readonly requestorId: RaftPeerId;
-  /** The peer that was asked. */
+  /** In a request, the peer that is asked; in a reply, the peer that answers. */
   readonly replyId: RaftPeerId;
   readonly groupId: RaftGroupId;
   readonly callId: CallId;

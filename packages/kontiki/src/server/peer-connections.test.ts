@@ -22,6 +22,7 @@ test('a member with an address that nothing can have is told of once, and borne'
       requestTimeoutMs: 1_000,
       appendConnections: 1,
       connectionPolicy: 'hash',
+      nowMs: () => 0,
     },
     new ConnectionMetrics(new MetricRegistries(), 'n1'),
     logger,

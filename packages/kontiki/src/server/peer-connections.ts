@@ -1,6 +1,6 @@
 import { InvalidArgumentError, messageOf } from '../common/errors.js';
 import type { Logger } from '../common/logger.js';
-import type { RaftPeer } from '../protocol/peer.js';
+import { peerText, type RaftPeer } from '../protocol/peer.js';
 import type { ConnectionPolicy } from '../rpc/ratis/server/append-connections.js';
 import { PeerStubs } from '../rpc/ratis/server/peer-stubs.js';
 import type { ChannelOptions, RpcTransport } from '../rpc/transport.js';
@@ -12,9 +12,13 @@ export interface PeerConnectionSettings {
   /** Connections for entries to each peer. */
   readonly appendConnections: number;
   readonly connectionPolicy: ConnectionPolicy;
+  nowMs(): number;
 }
 
-/** Connections to other servers, by address, shared by all divisions of a server. */
+/**
+ * Connections to other servers, shared by all divisions of a server. They are kept by id and
+ * address, so that two ids with one address do not disturb each other.
+ */
 export class PeerConnections {
   readonly #transport: RpcTransport;
   readonly #options: ChannelOptions;
@@ -22,7 +26,7 @@ export class PeerConnections {
   readonly #metrics: ConnectionMetrics;
   readonly #logger: Logger;
   /** Undefined: nothing can have this address. */
-  readonly #byAddress = new Map<string, PeerStubs | undefined>();
+  readonly #byPeer = new Map<string, PeerStubs | undefined>();
   #closed = false;
 
   constructor(
@@ -43,19 +47,21 @@ export class PeerConnections {
    * Undefined for a peer without an address, or with one that nothing can have, and after the
    * close. Members may have been given such an address by others, and must bear it.
    */
-  stubsOf({ address }: RaftPeer): PeerStubs | undefined {
+  stubsOf(peer: RaftPeer): PeerStubs | undefined {
+    const { address } = peer;
     if (address === '' || this.#closed) return undefined;
-    const known = this.#byAddress.get(address);
-    if (known !== undefined || this.#byAddress.has(address)) return known;
+    const key = peerText(peer);
+    const known = this.#byPeer.get(key);
+    if (known !== undefined || this.#byPeer.has(key)) return known;
     const stubs = this.#tryToCreate(address);
-    this.#byAddress.set(address, stubs);
+    this.#byPeer.set(key, stubs);
     return stubs;
   }
 
   close(graceMs: number): void {
     this.#closed = true;
-    for (const stubs of this.#byAddress.values()) stubs?.close(graceMs);
-    this.#byAddress.clear();
+    for (const stubs of this.#byPeer.values()) stubs?.close(graceMs);
+    this.#byPeer.clear();
   }
 
   #tryToCreate(address: string): PeerStubs | undefined {
@@ -74,6 +80,7 @@ export class PeerConnections {
     return new PeerStubs(this.#transport, address, this.#options, {
       heartbeatChannel,
       requestTimeoutMs,
+      nowMs: this.#settings.nowMs,
       appendConnections: {
         count: appendConnections,
         policy: connectionPolicy,

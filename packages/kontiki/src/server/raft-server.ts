@@ -1,6 +1,7 @@
 import { InvalidArgumentError, messageOf, toError } from '../common/errors.js';
 import { type Logger, NULL_LOGGER, withPrefix } from '../common/logger.js';
 import type { Runtime, Timers } from '../common/runtime.js';
+import { SparseWarnings } from '../common/sparse-warnings.js';
 import type { Tracing } from '../common/tracing.js';
 import type { RaftProperties } from '../config/raft-properties.js';
 import { Campaigns } from '../core/index.js';
@@ -167,6 +168,7 @@ export class RaftServer {
         requestTimeoutMs: this.#config.rpcRequestTimeoutMs,
         appendConnections: this.#config.appendConnections,
         connectionPolicy: this.#config.connectionPolicy,
+        nowMs: () => this.#runtime.clock.nowMs(),
       },
       new ConnectionMetrics(this.metrics, this.id),
       this.#logger,
@@ -179,7 +181,7 @@ export class RaftServer {
     const { clock, timers } = this.#runtime;
     const outcomes = new AdminOutcomes(() => clock.nowMs(), this.#config.retryCacheExpiryMs);
     this.#admin = new AdminRequests(this, outcomes, timers);
-    const router = new RequestRouter(this, this.#admin);
+    const router = new RequestRouter(this, this.#admin, new SparseWarnings(this.#logger, clock));
     this.#clientService = new ClientProtocolService(
       router,
       this.#config.transport.maxOutboundMessageBytes,

@@ -1,4 +1,5 @@
 import { toError } from '../common/errors.js';
+import type { SparseWarnings } from '../common/sparse-warnings.js';
 import type { VoteReply, VoteRequest } from '../core/types.js';
 import type { AppendEntriesRequestMessage } from '../proto/wire/types.js';
 import type { RaftGroupId, RaftPeerId } from '../protocol/ids.js';
@@ -26,14 +27,20 @@ export interface DivisionFinder {
 export class RequestRouter implements RaftServerHandler {
   readonly #finder: DivisionFinder;
   readonly #admin: AdminRequests;
+  readonly #warnings: SparseWarnings;
 
-  constructor(finder: DivisionFinder, admin: AdminRequests) {
+  constructor(finder: DivisionFinder, admin: AdminRequests, warnings: SparseWarnings) {
+    this.#warnings = warnings;
     this.#finder = finder;
     this.#admin = admin;
   }
 
   get id(): RaftPeerId {
     return this.#finder.id;
+  }
+
+  onMisrouted(from: RaftPeerId, error: Error): void {
+    this.#warnings.warn(`refused a request of ${from}: ${error.message}`, from);
   }
 
   submitClientRequest(request: RaftClientRequest, sink: ReplySink): void {

@@ -1,4 +1,4 @@
-import { messageOf } from '../../common/errors.js';
+import { InvalidArgumentError, messageOf } from '../../common/errors.js';
 import type { Logger } from '../../common/logger.js';
 import type { Runtime } from '../../common/runtime.js';
 import { ConfigurationError } from '../../config/errors.js';
@@ -8,6 +8,7 @@ import { EntryKind } from '../../proto/wire/types.js';
 import { initialConfiguration, type RaftConfiguration } from '../../protocol/configuration.js';
 import type { RaftGroup } from '../../protocol/group.js';
 import type { RaftPeerId } from '../../protocol/ids.js';
+import { sharedAddressOf } from '../../protocol/misrouting.js';
 import { INVALID_INDEX, type TermIndex } from '../../protocol/term-index.js';
 import type { VirtualFileSystem } from '../../runtime/index.js';
 import type { StateMachine } from '../../statemachine/types.js';
@@ -92,6 +93,9 @@ export async function openDivision(options: DivisionOpenOptions): Promise<Opened
   let log: RaftLog | undefined;
   let isInitialized = false;
   try {
+    // A stored group opens whatever its addresses are: it can be repaired only while it runs.
+    const shared = isNewStorage(storage) ? sharedAddressOf(group.peers) : undefined;
+    if (shared !== undefined) throw new InvalidArgumentError(shared);
     const fromFile = await storage.readConfiguration();
     const told = await storage.readTold();
     if (options.keepsPeers === true && fromFile === undefined && group.peers.length > 0) {

@@ -76,6 +76,7 @@ class Fixture {
       hasHeartbeatChannel: true,
       openAppendStream: (_groupId: RaftGroupId, listener: AppendStreamListener) => open(listener),
       releaseAppends: () => undefined,
+      reconnectIfMisrouted: () => undefined,
       joinHeartbeats: (_groupId: RaftGroupId, listener: AppendStreamListener) => open(listener),
     };
     const log = { read: () => this.read };
@@ -187,7 +188,7 @@ test('a stream for entries is given up when it is not used, and opened again for
   f.nowMs = 200;
   f.appender.pump();
   assert.equal(f.halfClosed, 0, 'a request is not answered');
-  f.listener?.onReply({ isHeartbeat: false } as AppendEntriesReplyMessage);
+  f.listener?.onReply({ replyId: ROUTE.to, isHeartbeat: false } as AppendEntriesReplyMessage);
   f.nowMs = 99;
   f.appender.pump();
   assert.equal(f.halfClosed, 0, 'it was used a moment ago');

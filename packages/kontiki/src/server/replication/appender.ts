@@ -8,6 +8,7 @@ import type {
 } from '../../proto/wire/types.js';
 import { AppendResult } from '../../proto/wire/types.js';
 import type { CallId, RaftPeerId } from '../../protocol/ids.js';
+import { misroutedError } from '../../protocol/misrouting.js';
 import type {
   AppendSender,
   AppendStreamListener,
@@ -339,6 +340,11 @@ export class Appender {
 
   #onReply(reply: AppendEntriesReplyMessage): void {
     if (this.#stopped) return;
+    // Ratis answers whatever reaches it, under its own id, and must not count twice.
+    if (reply.replyId !== this.peerId) {
+      this.#rejectReply(misroutedError(this.peerId, reply.replyId));
+      return;
+    }
     const { engine } = this.#hooks;
     if (!reply.isHeartbeat && this.#unanswered > 0) this.#unanswered--;
     this.#hooks.peerAnswered(this.peerId);
@@ -349,6 +355,11 @@ export class Appender {
     this.#meter.answered(reply.callId, reply.result, nowMs);
     engine.onAppendReply(this.peerId, this.epoch, reply, nowMs);
     this.pumpAtMs = 0;
+  }
+
+  /** The reply counts for nothing; the follower is tried again after the usual pause. */
+  #rejectReply({ message }: Error): void {
+    this.#onEnd(undefined, false, { code: StatusCode.INTERNAL, message, metadata: {} });
   }
 
   /** Both streams are forgotten when one ends (spec: wire-grpc 7.3.4). */
@@ -372,6 +383,7 @@ export class Appender {
     const nowMs = this.#hooks.nowMs();
     this.#meter.ended(!clean, nowMs);
     engine.onAppendStreamEnded(this.peerId, this.epoch, failed, clean, nowMs);
+    this.#stubs.reconnectIfMisrouted(status.message);
     this.pumpAtMs = 0;
   }
 }

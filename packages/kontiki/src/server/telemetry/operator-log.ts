@@ -1,4 +1,5 @@
 import type { Logger } from '../../common/logger.js';
+import { isMisrouted } from '../../protocol/misrouting.js';
 import { RaftPeerRole, roleName } from '../../protocol/peer.js';
 import { INVALID_INDEX } from '../../protocol/term-index.js';
 
@@ -21,6 +22,8 @@ export class OperatorLog {
   readonly #logger: Logger;
   /** Why each peer that did not answer was not reached; forgotten when nobody asks it any more. */
   readonly #silentPeers = new Map<string, string>();
+  /** Silent peers whose address led to another server; logged once until they answer. */
+  readonly #misrouted = new Set<string>();
   /** An election since the last leader was told. */
   #isElecting = false;
 
@@ -52,6 +55,7 @@ export class OperatorLog {
     this.#isElecting = false;
     // A follower asks nobody, so it would never hear that they answer again.
     this.#silentPeers.clear();
+    this.#misrouted.clear();
     this.#logger.log('info', `follows ${leaderId}, the leader of term ${term}`);
   }
 
@@ -66,10 +70,17 @@ export class OperatorLog {
   peerFailed(peerId: string, reason: string): void {
     const isKnown = this.#silentPeers.has(peerId);
     this.#silentPeers.set(peerId, reason);
+    if (isMisrouted(reason) && !this.#misrouted.has(peerId)) {
+      this.#misrouted.add(peerId);
+      this.#logger.log('error', `${peerId} does not count toward a majority: ${reason}`);
+      return;
+    }
     this.#logger.log(isKnown ? 'debug' : 'warn', `no answer from ${peerId}: ${reason}`);
   }
 
   peerAnswered(peerId: string): void {
-    if (this.#silentPeers.delete(peerId)) this.#logger.log('info', `${peerId} answers again`);
+    if (!this.#silentPeers.delete(peerId)) return;
+    this.#misrouted.delete(peerId);
+    this.#logger.log('info', `${peerId} answers again`);
   }
 }

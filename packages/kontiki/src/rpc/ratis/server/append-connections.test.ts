@@ -53,7 +53,6 @@ test('connections but the first are opened when a group needs them', () => {
   assert.ok(first && second);
   assert.equal(all.of(first), all.of(second));
   assert.deepEqual(opened, [0, 5]);
-  assert.equal(all.channels.length, 2);
   assert.equal(all.of(first).groups, 2);
   all.release(first);
   all.release(first);

@@ -46,11 +46,6 @@ export class AppendConnections {
     this.#add(0, main);
   }
 
-  /** All channels that were opened, with the main one. */
-  get channels(): readonly RpcChannel[] {
-    return [...this.#byIndex.values()].map(({ channel }) => channel);
-  }
-
   /** The connection of a group, which it keeps until `release`. */
   of(groupId: RaftGroupId): AppendConnection {
     const known = this.#byGroup.get(groupId.bytes);

@@ -40,7 +40,8 @@ class Fixture {
         this.isPaused = false;
       },
     };
-    const handler: Pick<RaftServerHandler, 'appendEntries'> = {
+    const handler: Pick<RaftServerHandler, 'id' | 'appendEntries'> = {
+      id: 'n1',
       appendEntries: (groupId, request, sink) => {
         if (groupId.bytes[0] === 2) sink.onFailure(new ServerNotReadyException('it starts'));
         else sink.onReply({ ...replyTo(request.callId), raftGroupId: groupId.bytes });

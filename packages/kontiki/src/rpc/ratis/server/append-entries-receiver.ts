@@ -8,6 +8,7 @@ import type {
 import { IllegalStateException } from '../../../protocol/exceptions.js';
 import { type CallId, RaftGroupId } from '../../../protocol/ids.js';
 import { OK_STATUS, type ServerStream, type StreamListener } from '../../transport.js';
+import { checkAddressee } from './addressee.js';
 import type { AppendSink, RaftServerHandler } from './handler.js';
 import { statusOfError } from './status.js';
 
@@ -75,6 +76,7 @@ export class AppendEntriesStream implements StreamListener {
     try {
       request = decodeAppendEntriesRequest(message);
       if (request.requestorId === '') throw new IllegalStateException('requestorId is empty');
+      checkAddressee(this.#handler, request);
       groupId = this.#groupOf(request.raftGroupId);
     } catch (error) {
       this.#end(toError(error));

@@ -67,6 +67,8 @@ export type Outcome<T> = (error: Error | undefined, value: T | undefined) => voi
  */
 export interface RaftServerHandler {
   readonly id: RaftPeerId;
+  /** A request that `from` meant for another server was refused with `error`. */
+  onMisrouted?(from: RaftPeerId, error: Error): void;
   submitClientRequest(request: RaftClientRequest, sink: ReplySink): void;
   submitAdminRequest(request: AdminRequest, sink: ReplySink): void;
   requestVote(groupId: RaftGroupId, request: VoteRequest, done: Outcome<VoteReply>): void;

@@ -88,6 +88,7 @@ test('an append stream that waits for the disk does not keep the entries', async
   const requests: WeakRef<object>[] = [];
   const sinks: AppendSink[] = [];
   const stream = new AppendEntriesStream(TRANSPORT, {
+    id: 'n0',
     appendEntries: (_groupId: RaftGroupId, request: object, sink: AppendSink) => {
       requests.push(new WeakRef(request));
       sinks.push(sink);

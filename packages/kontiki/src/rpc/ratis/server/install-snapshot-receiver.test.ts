@@ -44,7 +44,8 @@ class Fixture {
         this.isPaused = false;
       },
     };
-    const handler: Pick<RaftServerHandler, 'installSnapshot'> = {
+    const handler: Pick<RaftServerHandler, 'id' | 'installSnapshot'> = {
+      id: 'n1',
       installSnapshot: ({ callId }, done) => {
         this.started.push(Number(callId));
         this.#answer = () => done(undefined, ANSWER);

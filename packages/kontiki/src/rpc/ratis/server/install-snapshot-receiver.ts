@@ -5,6 +5,7 @@ import {
 } from '../../../proto/convert/index.js';
 import type { InstallSnapshotRequest } from '../../../protocol/server-messages.js';
 import { OK_STATUS, type ServerStream, type StreamListener } from '../../transport.js';
+import { checkAddressee } from './addressee.js';
 import type { InstallSnapshotAnswer, RaftServerHandler } from './handler.js';
 import { statusOfError } from './status.js';
 
@@ -52,6 +53,7 @@ export class InstallSnapshotStream implements StreamListener {
     let request: InstallSnapshotRequest;
     try {
       request = decodeInstallSnapshotRequest(message);
+      checkAddressee(this.#handler, request);
     } catch (error) {
       this.#end(toError(error));
       return;
@@ -86,8 +88,8 @@ export class InstallSnapshotStream implements StreamListener {
 
   /** False when there is no room for another one. */
   #reply(request: InstallSnapshotRequest, answer: InstallSnapshotAnswer): boolean {
-    const { requestorId, replyId, groupId, callId } = request;
-    const head = { requestorId, replyId, groupId, callId };
+    const { requestorId, groupId, callId } = request;
+    const head = { requestorId, replyId: this.#handler.id, groupId, callId };
     this.#isFull = !this.#stream.send(encodeInstallSnapshotReply({ ...head, ...answer }));
     return !this.#isFull;
   }

@@ -3,6 +3,7 @@ import {
   decodeInstallSnapshotReply,
   encodeInstallSnapshotRequest,
 } from '../../../proto/convert/index.js';
+import { misroutedError } from '../../../protocol/misrouting.js';
 import type {
   InstallSnapshotReply,
   InstallSnapshotRequest,
@@ -30,6 +31,8 @@ export class InstallStream implements StreamListener {
   readonly #listener: InstallStreamListener;
   readonly #stream: ClientStream;
   #ended = false;
+  /** The peer that the requests were meant for. */
+  #addressee = '';
 
   constructor(channel: RpcChannel, listener: InstallStreamListener) {
     this.#listener = listener;
@@ -38,6 +41,7 @@ export class InstallStream implements StreamListener {
 
   /** False: the stream is full, wait for `onDrain`. */
   send(request: InstallSnapshotRequest): boolean {
+    this.#addressee = request.replyId;
     return this.#stream.send(encodeInstallSnapshotRequest(request));
   }
 
@@ -58,6 +62,7 @@ export class InstallStream implements StreamListener {
     let reply: InstallSnapshotReply;
     try {
       reply = decodeInstallSnapshotReply(message);
+      if (reply.replyId !== this.#addressee) throw misroutedError(this.#addressee, reply.replyId);
     } catch (error) {
       this.cancel();
       this.#listener.onEnd(toError(error));

@@ -67,6 +67,7 @@ async function start(
   const relay = await startRelay(server.address.port);
   const connections: AppendConnection[] = [];
   const stubs = new PeerStubs(transport, `127.0.0.1:${relay.port}`, options, {
+    nowMs: () => 0,
     heartbeatChannel: true,
     requestTimeoutMs: 1000,
     appendConnections: {

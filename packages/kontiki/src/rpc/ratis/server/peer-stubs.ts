@@ -10,7 +10,9 @@ import {
 } from '../../../proto/convert/index.js';
 import { ReadIndexException } from '../../../protocol/exceptions.js';
 import type { RaftGroupId, RaftPeerId } from '../../../protocol/ids.js';
+import { isMisrouted, misroutedError } from '../../../protocol/misrouting.js';
 import type { RaftClientRequest } from '../../../protocol/requests.js';
+import type { ServerRpc } from '../../../protocol/server-messages.js';
 import type { TermIndex } from '../../../protocol/term-index.js';
 import type { ChannelOptions, PendingCall, RpcChannel, RpcTransport } from '../../transport.js';
 import { AppendConnections, type AppendConnectionsOptions } from './append-connections.js';
@@ -22,6 +24,7 @@ import {
 import { HeartbeatStream } from './heartbeat-stream.js';
 import { InstallStream, type InstallStreamListener } from './install-snapshot-sender.js';
 import { Paths } from './method-paths.js';
+import { ReplaceableChannel } from './replaceable-channel.js';
 import { errorOfStatus } from './status.js';
 
 /** Between which servers, in which group, a call is made. */
@@ -36,7 +39,11 @@ export interface PeerStubsSettings {
   readonly heartbeatChannel: boolean;
   readonly requestTimeoutMs: number;
   readonly appendConnections: AppendConnectionsOptions;
+  nowMs(): number;
 }
+
+/** Connections that lead to the wrong server are replaced at most this often. */
+const RECONNECT_INTERVAL_MS = 1_000;
 
 /**
  * The connections to one peer's main listener, shared by all groups: one or more for entries, of
@@ -51,6 +58,9 @@ export class PeerStubs {
   readonly #heartbeatStream: HeartbeatStream;
   readonly #appends: AppendConnections;
   readonly #requestTimeoutMs: number;
+  readonly #channels: ReplaceableChannel[] = [];
+  readonly #nowMs: () => number;
+  #reconnectedAtMs = Number.NEGATIVE_INFINITY;
   #nextCallId = 1;
 
   constructor(
@@ -60,12 +70,18 @@ export class PeerStubs {
     settings: PeerStubsSettings,
   ) {
     this.address = address;
-    const openForEntries = () => transport.createChannel(address, { ...options, isBulk: true });
+    this.#nowMs = settings.nowMs;
+    const open = (channelOptions: ChannelOptions): RpcChannel => {
+      const channel = new ReplaceableChannel(() =>
+        transport.createChannel(address, channelOptions),
+      );
+      this.#channels.push(channel);
+      return channel;
+    };
+    const openForEntries = () => open({ ...options, isBulk: true });
     this.#main = openForEntries();
-    this.#calls = transport.createChannel(address, options);
-    this.#heartbeats = settings.heartbeatChannel
-      ? transport.createChannel(address, options)
-      : this.#main;
+    this.#calls = open(options);
+    this.#heartbeats = settings.heartbeatChannel ? open(options) : this.#main;
     this.#heartbeatStream = new HeartbeatStream((listener) => {
       this.resetBackoff();
       return new AppendStream(this.#heartbeats, listener);
@@ -96,7 +112,14 @@ export class PeerStubs {
   /** For one snapshot, or one notification; on the main connection (spec: wire-grpc 7.4). */
   openInstallStream(listener: InstallStreamListener): InstallStream {
     this.resetBackoff();
-    return new InstallStream(this.#main, listener);
+    return new InstallStream(this.#main, {
+      onReply: (reply) => listener.onReply(reply),
+      onDrain: () => listener.onDrain(),
+      onEnd: (error) => {
+        listener.onEnd(error);
+        if (error !== undefined) this.reconnectIfMisrouted(error.message);
+      },
+    });
   }
 
   /** True when heartbeats have their own connection. */
@@ -110,7 +133,7 @@ export class PeerStubs {
     done: (reply: VoteReply | undefined, error: Error | undefined) => void,
   ): PendingCall {
     const bytes = encodeRequestVoteRequest({ ...this.#head(route), ...request });
-    return this.#call(Paths.requestVote, bytes, decodeRequestVoteReply, done);
+    return this.#call(Paths.requestVote, route, bytes, decodeRequestVoteReply, done);
   }
 
   /**
@@ -122,7 +145,10 @@ export class PeerStubs {
     done: (readIndex: number | undefined, error: Error | undefined) => void,
   ): PendingCall {
     const bytes = encodeReadIndexRequest({ ...this.#head(route), clientRequest: request });
-    return this.#call(Paths.readIndex, bytes, readIndexOf, done);
+    return this.#call(Paths.readIndex, route, bytes, decodeReadIndexReply, (reply, error) => {
+      if (reply?.success === true) done(reply.readIndex, undefined);
+      else done(undefined, error ?? new ReadIndexException('the leader gave no read index'));
+    });
   }
 
   /** Asks the peer to campaign; false when it refuses (spec: consensus 2.9). */
@@ -132,8 +158,10 @@ export class PeerStubs {
     done: (accepted: boolean | undefined, error: Error | undefined) => void,
   ): PendingCall {
     const bytes = encodeStartLeaderElectionRequest({ ...this.#head(route), leaderLastEntry });
-    const accepted = (reply: Uint8Array): boolean => decodeStartLeaderElectionReply(reply).accepted;
-    return this.#call(Paths.startLeaderElection, bytes, accepted, done);
+    const decode = decodeStartLeaderElectionReply;
+    return this.#call(Paths.startLeaderElection, route, bytes, decode, (reply, error) =>
+      done(reply?.accepted, error),
+    );
   }
 
   /**
@@ -141,15 +169,23 @@ export class PeerStubs {
    * failure (spec: wire-grpc 7.3.4).
    */
   resetBackoff(): void {
-    for (const channel of this.#channels()) channel.resetBackoff();
+    for (const channel of this.#channels) channel.resetBackoff();
+  }
+
+  /**
+   * Takes the reason for which a call or stream failed. A connection to the wrong server is healthy
+   * and would stay for ever, also after the host name was corrected, so it is replaced.
+   */
+  reconnectIfMisrouted(reason: string): void {
+    if (!isMisrouted(reason)) return;
+    const nowMs = this.#nowMs();
+    if (nowMs - this.#reconnectedAtMs < RECONNECT_INTERVAL_MS) return;
+    this.#reconnectedAtMs = nowMs;
+    for (const channel of this.#channels) channel.replace();
   }
 
   close(graceMs: number): void {
-    for (const channel of this.#channels()) channel.close(graceMs);
-  }
-
-  #channels(): Set<RpcChannel> {
-    return new Set([this.#calls, this.#heartbeats, ...this.#appends.channels]);
+    for (const channel of this.#channels) channel.close(graceMs);
   }
 
   #head(route: CallRoute) {
@@ -161,8 +197,9 @@ export class PeerStubs {
     };
   }
 
-  #call<T>(
+  #call<T extends ServerRpc>(
     path: string,
+    route: CallRoute,
     request: Uint8Array,
     decode: (bytes: Uint8Array) => T,
     done: (reply: T | undefined, error: Error | undefined) => void,
@@ -170,24 +207,18 @@ export class PeerStubs {
     this.resetBackoff();
     const options = { timeoutMs: this.#requestTimeoutMs };
     return this.#calls.call(path, request, options, (status, reply) => {
-      if (reply === undefined) {
-        done(undefined, errorOfStatus(status));
-        return;
-      }
       let decoded: T;
       try {
+        if (reply === undefined) throw errorOfStatus(status);
         decoded = decode(reply);
-      } catch (error) {
-        done(undefined, toError(error));
+        if (decoded.replyId !== route.to) throw misroutedError(route.to, decoded.replyId);
+      } catch (thrown) {
+        const error = toError(thrown);
+        done(undefined, error);
+        this.reconnectIfMisrouted(error.message);
         return;
       }
       done(decoded, undefined);
     });
   }
-}
-
-function readIndexOf(bytes: Uint8Array): number {
-  const reply = decodeReadIndexReply(bytes);
-  if (!reply.success) throw new ReadIndexException('the leader gave no read index');
-  return reply.readIndex;
 }

@@ -8,8 +8,10 @@ import {
   encodeStartLeaderElectionReply,
 } from '../../../proto/convert/index.js';
 import { GroupMismatchException, ServerNotReadyException } from '../../../protocol/exceptions.js';
+import type { ServerRpc } from '../../../protocol/server-messages.js';
 import { INVALID_INDEX } from '../../../protocol/term-index.js';
 import type { ServerCall, ServiceDefinition } from '../../transport.js';
+import { checkAddressee } from './addressee.js';
 import { AppendEntriesStream } from './append-entries-receiver.js';
 import type { RaftServerHandler } from './handler.js';
 import { InstallSnapshotStream } from './install-snapshot-receiver.js';
@@ -40,6 +42,7 @@ export class RaftServerProtocolService {
 
   #requestVote(call: ServerCall): void {
     const request = decodeRequestVoteRequest(call.request);
+    checkAddressee(this.#handler, request);
     const vote = {
       candidateId: request.requestorId,
       candidateTerm: request.candidateTerm,
@@ -50,12 +53,13 @@ export class RaftServerProtocolService {
     };
     this.#handler.requestVote(request.groupId, vote, (error, reply) => {
       if (reply === undefined) call.fail(statusOfError(error ?? new Error('no vote')));
-      else call.reply(encodeRequestVoteReply({ ...headOf(request), ...reply }));
+      else call.reply(encodeRequestVoteReply({ ...this.#headOf(request), ...reply }));
     });
   }
 
   #readIndex(call: ServerCall): void {
     const request = decodeReadIndexRequest(call.request);
+    checkAddressee(this.#handler, request);
     const { groupId, requestorId, clientRequest } = request;
     this.#handler.readIndex(groupId, requestorId, clientRequest, (error, index) => {
       if (error instanceof ServerNotReadyException || error instanceof GroupMismatchException) {
@@ -64,25 +68,24 @@ export class RaftServerProtocolService {
       }
       const success = index !== undefined;
       const readIndex = index ?? INVALID_INDEX;
-      call.reply(encodeReadIndexReply({ ...headOf(request), success, readIndex }));
+      call.reply(encodeReadIndexReply({ ...this.#headOf(request), success, readIndex }));
     });
   }
 
   #startLeaderElection(call: ServerCall): void {
     const request = decodeStartLeaderElectionRequest(call.request);
+    checkAddressee(this.#handler, request);
     const { groupId, requestorId, leaderLastEntry } = request;
     this.#handler.startLeaderElection(groupId, requestorId, leaderLastEntry, (error, accepted) => {
       if (accepted === undefined) call.fail(statusOfError(error ?? new Error('refused')));
-      else call.reply(encodeStartLeaderElectionReply({ ...headOf(request), accepted }));
+      else call.reply(encodeStartLeaderElectionReply({ ...this.#headOf(request), accepted }));
     });
   }
-}
 
-type Head = Parameters<typeof encodeReadIndexReply>[0];
-
-function headOf(request: Pick<Head, 'requestorId' | 'replyId' | 'groupId' | 'callId'>) {
-  const { requestorId, replyId, groupId, callId } = request;
-  return { requestorId, replyId, groupId, callId };
+  /** A reply names the server that gives it, never the one that the request asked for. */
+  #headOf({ requestorId, groupId, callId }: ServerRpc): ServerRpc {
+    return { requestorId, replyId: this.#handler.id, groupId, callId };
+  }
 }
 
 /** A handler whose throw fails the call. */
