@@ -16,8 +16,9 @@ export {
 } from './common/logger.js';
 export type { Clock, Random, Runtime, Timer, Timers } from './common/runtime.js';
 export type { SpanContext, TraceSpan, Tracing } from './common/tracing.js';
-export { ConfigurationError } from './config/errors.js';
+export { ConfigurationError, ConfigurationFileError } from './config/errors.js';
 export type { Lookups } from './config/expansion.js';
+export type { Setting } from './config/file/setting.js';
 export { type PropertiesContext, RaftProperties } from './config/raft-properties.js';
 export {
   type ChangeResult,
@@ -46,6 +47,11 @@ export { ListenError } from './rpc/listen-error.js';
 export { MemoryNetwork, MemoryTransport } from './rpc/memory/index.js';
 export { ThreadedTransport, type ThreadedTransportOptions } from './rpc/threads/index.js';
 export type { PeerIdentity, PemSource, RpcTransport, TlsOptions } from './rpc/transport.js';
+export {
+  type ConfigurationFile,
+  type ConfigurationFileOptions,
+  readConfigurationFile,
+} from './runtime/configuration-file.js';
 export {
   type ConsoleLoggerOptions,
   createConsoleLogger,

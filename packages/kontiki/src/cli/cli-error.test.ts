@@ -6,6 +6,6 @@ test('an error is one line, without the control characters that a server may hav
   assert.equal(lineOf(new Error(' first\r\n  second\n')), 'first; second');
   assert.equal(
     lineOf(new Error('Invalid Command: \x1b[2Jx\x9b')),
-    'Invalid Command: \ufffd[2Jx\ufffd',
+    'Invalid Command: \\u001b[2Jx\\u009b',
   );
 });

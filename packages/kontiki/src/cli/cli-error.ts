@@ -1,5 +1,6 @@
 import { KontikiError, messageOf } from '../common/errors.js';
-import { ConfigurationError } from '../config/errors.js';
+import { printable } from '../common/printable.js';
+import { ConfigurationError, ConfigurationFileError } from '../config/errors.js';
 
 /** Exit status of the command. */
 export const ExitCode = { OK: 0, FAILURE: 1, BAD_ARGUMENT: 2 } as const;
@@ -42,13 +43,16 @@ export function badArgument(message: string, cause?: unknown): CliError {
 /** Exit status for anything that was thrown. */
 export function exitCodeOf(thrown: unknown): ExitCode {
   if (thrown instanceof CliError) return thrown.exitCode;
-  return thrown instanceof ConfigurationError ? ExitCode.BAD_ARGUMENT : ExitCode.FAILURE;
+  const isSetting =
+    thrown instanceof ConfigurationError || thrown instanceof ConfigurationFileError;
+  return isSetting ? ExitCode.BAD_ARGUMENT : ExitCode.FAILURE;
 }
 
 /** One line for anything that was thrown. What others wrote into it cannot steer the terminal. */
 export function lineOf(thrown: unknown): string {
-  return messageOf(thrown)
-    .trim()
-    .replace(/\s*\r?\n\s*/g, '; ')
-    .replace(/\p{Cc}/gu, '\u{fffd}');
+  return printable(
+    messageOf(thrown)
+      .trim()
+      .replace(/\s*\r?\n\s*/g, '; '),
+  );
 }

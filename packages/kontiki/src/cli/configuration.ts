@@ -1,12 +1,16 @@
-import { readFileSync } from 'node:fs';
-import { messageOf } from '../common/errors.js';
+import { statSync } from 'node:fs';
 import type { Logger } from '../common/logger.js';
-import { parseProperties } from '../common/properties.js';
-import { RaftProperties } from '../config/raft-properties.js';
-import { PROCESS_LOOKUPS } from '../runtime/index.js';
-import { badArgument, CliError } from './cli-error.js';
+import { ConfigurationFileError } from '../config/errors.js';
+import { isAccessKey, keyWrittenAs } from '../config/file/key-checks.js';
+import { type MergedSettings, mergeSettings, withLocation } from '../config/file/merge.js';
+import { refusal, type Setting, Warnings } from '../config/file/setting.js';
+import type { RaftProperties } from '../config/raft-properties.js';
+import { isKeyName } from '../config/registry.js';
+import { readSettings } from '../runtime/configuration-file.js';
+import { PROCESS_LOOKUPS } from '../runtime/process-lookups.js';
+import { systemCodeOf } from '../runtime/vfs/errors.js';
+import { CliError } from './cli-error.js';
 import type { ConsoleIo } from './console-io.js';
-import { reasonOf } from './options.js';
 
 /** Which value each key has is worth a line for those who look for it only. */
 function quieter(logger: Logger): Logger {
@@ -18,68 +22,151 @@ function quieter(logger: Logger): Logger {
 }
 
 export interface ConfigurationSources {
-  readonly conf?: string;
+  /** The files of `--conf`, in ascending precedence. */
+  readonly conf?: readonly string[];
   readonly define: readonly (readonly [string, string])[];
 }
 
-function readEntries(file: string): Map<string, string> {
-  let text: string;
+export interface ServerSources extends ConfigurationSources {
+  /** The directories of `--storage`: no file may have the data go elsewhere. */
+  readonly storage?: readonly string[];
+}
+
+function optionSetting(option: string, key: string, value: string): Setting {
+  return { key: key.trim(), value, file: option, line: undefined, isFinal: false };
+}
+
+function readFile(file: string, warnings: Warnings): Setting[] {
   try {
-    text = readFileSync(file, 'utf8');
+    return readSettings(file, warnings);
   } catch (error) {
-    throw new CliError(`cannot read --conf ${file}: ${reasonOf(error)}`, undefined, {
-      cause: error,
-    });
+    // A file that is missing may be there soon, so the exit status is not that of a bad argument.
+    const isIo = error instanceof ConfigurationFileError && isSystemError(error.cause);
+    if (!isIo) throw error;
+    throw new CliError(`cannot read --conf ${error.message}`, undefined, { cause: error });
   }
+}
+
+function isSystemError(error: unknown): boolean {
+  return systemCodeOf(error) !== undefined && 'syscall' in (error as object);
+}
+
+function settingsOf(sources: ConfigurationSources, warnings: Warnings): Setting[] {
+  return [
+    ...(sources.conf ?? []).flatMap((file) => readFile(file, warnings)),
+    ...sources.define.map(([key, value]) => optionSetting('-D', key, value)),
+  ];
+}
+
+/** Prints the warnings of `read`, also those that came before a refusal. */
+function reportingTo<T>(io: ConsoleIo, read: (warnings: Warnings) => T): T {
+  const warnings = new Warnings();
   try {
-    return parseProperties(text);
-  } catch (error) {
-    throw badArgument(`--conf ${file}: ${messageOf(error)}`, error);
+    return read(warnings);
+  } finally {
+    for (const message of warnings.messages) io.err.write(`warning: ${message}\n`);
+  }
+}
+
+function merge(settings: readonly Setting[], logger: Logger, warnings: Warnings): MergedSettings {
+  return mergeSettings(settings, { lookups: PROCESS_LOOKUPS, logger: quieter(logger) }, warnings);
+}
+
+/**
+ * The configuration of a client: the command's `defaults`, then the files, then `-D`; later ones
+ * win. Prints warnings. Throws CliError, ConfigurationFileError or ConfigurationError.
+ */
+export function loadConfiguration(
+  sources: ConfigurationSources,
+  defaults: Readonly<Record<string, string>>,
+  io: ConsoleIo,
+  logger: Logger,
+): RaftProperties {
+  return reportingTo(io, (warnings) => {
+    const { properties } = merge(settingsOf(sources, warnings), logger, warnings);
+    for (const [key, value] of Object.entries(defaults)) properties.setIfUnset(key, value);
+    return properties;
+  });
+}
+
+/** Other programs read `KONTIKI_ACCESS_CLIENTS` as a key; this one does not, and says so. */
+function checkEnvironment({ settings }: MergedSettings, warnings: Warnings): void {
+  for (const [name, value] of Object.entries(process.env)) {
+    const key = /^(kontiki|raft)[._]/i.test(name) && value !== '' ? keyWrittenAs(name) : undefined;
+    if (key === undefined || settings.has(key)) continue;
+    warnings.addOrRefuse(
+      isAccessKey(key),
+      { file: 'environment', line: undefined },
+      `${name} is not read; write ${key} = \${env.${name}} in the file of --conf, or use -D`,
+    );
+  }
+}
+
+/** A pipe has been read already, and opening a named one would block the server. */
+function refusePipes(files: readonly string[]): void {
+  for (const file of files) {
+    const stats = statSync(file, { throwIfNoEntry: false });
+    if (stats?.isFIFO() === true || stats?.isSocket() === true) {
+      throw refusal({ file, line: undefined }, 'a pipe cannot be read again; use a regular file');
+    }
+  }
+}
+
+/** A typo, or a file that is being written, must not lift an access rule of a running server. */
+function refuseLostAccessRules(
+  previous: MergedSettings,
+  next: readonly Setting[],
+  warnings: Warnings,
+): void {
+  for (const [key, { file }] of previous.settings) {
+    if (!isAccessKey(key) || next.some((setting) => setting.key === key)) continue;
+    const whole = { file, line: undefined };
+    const isEmptied = !next.some((setting) => setting.file === file);
+    if (isEmptied || warnings.messages.some((message) => message.includes(key))) {
+      const cause = isEmptied ? 'the file has no settings' : 'its key seems to be misspelled';
+      throw refusal(whole, `${key} would be lifted, as ${cause}; set it, or restart the server`);
+    }
+    warnings.add(whole, `${key} is no longer set, so its default applies`);
   }
 }
 
 /**
- * The configuration: what the command sets by itself, then the file, then `-D`, the later ones win.
- * Keys that nothing reads are warned of, with the known key that was perhaps meant. Throws CliError
- * or ConfigurationError.
+ * The configuration of a server, with the origin of each value. `previous` is the one in force when
+ * this is a reload. Prints warnings and throws like `loadConfiguration`.
  */
-export function loadConfiguration(
-  sources: ConfigurationSources,
-  own: Readonly<Record<string, string>>,
+export function loadServerConfiguration(
+  sources: ServerSources,
   io: ConsoleIo,
   logger: Logger,
-): RaftProperties {
-  return loadWithOrigins(sources, own, io, logger).properties;
-}
-
-export interface LoadedConfiguration {
-  readonly properties: RaftProperties;
-  /** Where each key that is set comes from: the name of the file, `-D`, or `kontiki`. */
-  readonly origins: ReadonlyMap<string, string>;
-}
-
-/** As `loadConfiguration`, with where each value comes from. */
-export function loadWithOrigins(
-  sources: ConfigurationSources,
-  own: Readonly<Record<string, string>>,
-  io: ConsoleIo,
-  logger: Logger,
-): LoadedConfiguration {
-  const entries = new Map<string, string>();
-  const origins = new Map<string, string>();
-  const take = (pairs: Iterable<readonly [string, string]>, origin: string) => {
-    for (const [key, value] of pairs) {
-      entries.set(key.trim(), value);
-      origins.set(key.trim(), origin);
+  previous?: MergedSettings,
+): MergedSettings {
+  return reportingTo(io, (warnings) => {
+    if (previous !== undefined) refusePipes(sources.conf ?? []);
+    const settings = settingsOf(sources, warnings);
+    if (sources.storage !== undefined) {
+      const directories = sources.storage.join(',');
+      settings.push(optionSetting('--storage', 'raft.server.storage.dir', directories));
     }
-  };
-  take(Object.entries(own), 'kontiki');
-  if (sources.conf !== undefined) take(readEntries(sources.conf), sources.conf);
-  take(sources.define, '-D');
-  const properties = RaftProperties.fromEntries(entries, {
-    lookups: PROCESS_LOOKUPS,
-    logger: quieter(logger),
+    const merged = merge(settings, logger, warnings);
+    checkEnvironment(merged, warnings);
+    if (previous !== undefined) refuseLostAccessRules(previous, settings, warnings);
+    // A reload compares raw text, and must notice a change in what `${name}` stands for.
+    const { properties } = merged;
+    for (const key of merged.settings.keys()) {
+      if (isKeyName(key)) properties.setRaw(key, properties.getExpanded(key) ?? '');
+    }
+    return merged;
   });
-  for (const warning of properties.takeWarnings()) io.err.write(`warning: ${warning}\n`);
-  return { properties, origins };
+}
+
+/** Runs `work`, and adds file and line to the error of a setting that it refuses. */
+export async function locatingErrors<T>(
+  { settings }: MergedSettings,
+  work: () => T | Promise<T>,
+): Promise<T> {
+  try {
+    return await work();
+  } catch (error) {
+    throw withLocation(error, settings);
+  }
 }

@@ -23,7 +23,7 @@ export interface TlsFiles {
 
 export interface CommonOptions extends TlsFiles {
   readonly peers: readonly RaftPeer[];
-  readonly conf?: string;
+  readonly conf?: readonly string[];
   readonly define: readonly (readonly [string, string])[];
   readonly logLevel: LogLevel;
 }
@@ -116,7 +116,11 @@ export function addCommonOptions(command: Command, kind: 'server' | 'client'): C
 /** Adds the options that give a configuration. */
 export function addConfigurationOptions(command: Command): Command {
   return command
-    .option('--conf <file>', 'configuration, key=value lines')
+    .option(
+      '--conf <file>',
+      'configuration: Java properties or Hadoop XML; repeatable',
+      collect((file) => file),
+    )
     .addOption(
       new Option('-D, --define <key=value>', 'sets a configuration key; repeatable')
         .argParser(collect(parseDefinition))

@@ -1,5 +1,7 @@
 import { toError } from '../common/errors.js';
 import type { LogLevel } from '../common/logger.js';
+import type { MergedSettings } from '../config/file/merge.js';
+import { locationText } from '../config/file/setting.js';
 import type { RaftProperties } from '../config/raft-properties.js';
 import { changeText, type Reconfigurable } from '../config/reconfiguration.js';
 import type { LevelledLogger } from '../runtime/node-logger.js';
@@ -53,10 +55,15 @@ export function reloadOnHangup(
   server: RaftServer,
   logger: LevelledLogger,
   firstLevel: LogLevel,
-  load: () => RaftProperties,
+  first: MergedSettings,
+  load: (previous: MergedSettings) => MergedSettings,
 ): () => void {
   const target = new ProcessReconfiguration(server, logger, firstLevel);
-  const task = new ReconfigurationTask(target, load);
+  let loaded = first;
+  const task = new ReconfigurationTask(target, () => {
+    loaded = load(loaded);
+    return loaded.properties;
+  });
   const onSignal = async (): Promise<void> => {
     // One signal after the other is one reading more.
     await task.settled();
@@ -64,8 +71,10 @@ export function reloadOnHangup(
     const { results, error } = await task.settled();
     if (error !== undefined) logger.log('error', `no new configuration: ${lineOf(error)}`);
     for (const result of results) {
+      const setting = loaded.settings.get(result.change.name);
+      const where = setting === undefined ? '' : `${locationText(setting)}: `;
       if (result.error === undefined) logger.log('info', `changed ${changeText(result.change)}`);
-      else logger.log('warn', lineOf(result.error));
+      else logger.log('warn', `${where}${lineOf(result.error)}`);
     }
     if (error === undefined)
       logger.log('info', `read the configuration: ${results.length} changes`);

@@ -12,28 +12,49 @@ function continues(line: string): boolean {
   return count % 2 === 1;
 }
 
+/** An entry as it is written, with its escapes. */
+export interface RawProperty {
+  /** The line on which it begins, from 1. */
+  readonly line: number;
+  /** Blanks before the key. */
+  readonly indent: number;
+  readonly key: string;
+  /** `=`, `:`, or empty when only blanks follow the key. */
+  readonly separator: string;
+  readonly value: string;
+}
+
+interface LogicalLine {
+  readonly line: number;
+  readonly indent: number;
+  readonly text: string;
+}
+
 /**
  * Natural lines joined at continuations; comments and blank lines left out, also where nothing but
  * a continuation stands before them. A backslash that ends the text leaves an empty line.
  */
-function logicalLines(text: string): string[] {
+function logicalLines(text: string): LogicalLine[] {
   const natural = text.split(/\r\n|\r|\n/);
   if (natural.at(-1) === '') natural.pop();
-  const logical: string[] = [];
+  const logical: LogicalLine[] = [];
   let begun = '';
+  let start = { line: 1, indent: 0 };
   for (const [i, raw] of natural.entries()) {
     const line = raw.replace(LEADING_BLANKS, '');
     if (begun === '' && (line === '' || line.startsWith('#') || line.startsWith('!'))) continue;
+    if (begun === '') start = { line: i + 1, indent: raw.length - line.length };
     const isLast = i === natural.length - 1;
     const goesOn = continues(line);
     const whole: string = begun + (goesOn ? line.slice(0, -1) : line);
     begun = goesOn && !isLast ? whole : '';
-    if (!goesOn || isLast) logical.push(whole);
+    if (!goesOn || isLast) logical.push({ ...start, text: whole });
   }
   return logical;
 }
 
-function decode(text: string): string {
+/** Resolves the escapes of a key or value. Throws InvalidArgumentError on a malformed `\uXXXX`. */
+export function unescapeProperty(text: string): string {
   if (!text.includes('\\')) return text;
   let result = '';
   for (let i = 0; i < text.length; i++) {
@@ -68,16 +89,24 @@ function keyEnd(line: string): number {
   return line.length;
 }
 
+/** The entries of Java `.properties` text in their order, equal keys too. */
+export function rawProperties(text: string): RawProperty[] {
+  return logicalLines(text).map(({ line, indent, text: entry }) => {
+    const end = keyEnd(entry);
+    const [gap = '', separator = ''] = /^[ \t\f]*([=:]?)[ \t\f]*/.exec(entry.slice(end)) ?? [];
+    const value = entry.slice(end + gap.length);
+    return { line, indent, key: entry.slice(0, end), separator, value };
+  });
+}
+
 /**
  * Reads Java `.properties` text (spec: storage 2): comments, continuation lines, escapes, all line
  * ends; the last of equal keys wins. Throws InvalidArgumentError on a malformed `\uXXXX` escape.
  */
 export function parseProperties(text: string): Map<string, string> {
   const entries = new Map<string, string>();
-  for (const line of logicalLines(text)) {
-    const end = keyEnd(line);
-    const value = line.slice(end).replace(/^[ \t\f]*[=:]?[ \t\f]*/, '');
-    entries.set(decode(line.slice(0, end)), decode(value));
+  for (const { key, value } of rawProperties(text)) {
+    entries.set(unescapeProperty(key), unescapeProperty(value));
   }
   return entries;
 }

@@ -16,3 +16,28 @@ export class ConfigurationError extends KontikiError {
     this.key = key;
   }
 }
+
+/**
+ * A configuration file cannot be read, has an unsupported format, or has a line that is invalid or
+ * unsafe to guess at; `file` and `line` say where. Nothing of the file was applied.
+ *
+ * What to do: correct that line; `docs/configuration-files.md` describes the formats.
+ */
+export class ConfigurationFileError extends KontikiError {
+  readonly code = 'KONTIKI_CONFIG_FILE';
+  /** The path as it was given, or the option that gave the setting, such as `-D`. */
+  readonly file: string;
+  /** From 1; undefined when the fault is not on one line. */
+  readonly line: number | undefined;
+
+  constructor(
+    file: string,
+    line: number | undefined,
+    reason: string,
+    options?: { cause?: unknown },
+  ) {
+    super(`${file}${line === undefined ? '' : `:${line}`}: ${reason}`, options);
+    this.file = file;
+    this.line = line;
+  }
+}

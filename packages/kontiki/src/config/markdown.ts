@@ -10,15 +10,16 @@ const INTRODUCTION = `# Configuration
 
 Keys have the names and the value syntax of Apache Ratis. Programs give them as \`options\` of
 \`RaftServer.create\` (values: numbers of milliseconds and bytes, or text) or as a
-\`RaftProperties\` object; the \`kontiki\` command takes \`-D key=value\` and \`--conf FILE\` (Java
-properties). \`kontiki config\` prints every key with its value, where that came from, and what it
-means. An unknown key below \`raft.\` is warned of, with the known one that was perhaps meant; a
+\`RaftProperties\` object; the \`kontiki\` command takes \`-D key=value\` and \`--conf FILE\`
+([Java properties or Hadoop XML](configuration-files.md)). \`kontiki config\` prints every key with
+its value, where that came from, and what it means.
+An unknown key is warned of, with the known one that was perhaps meant; a
 value that is not acceptable is refused with \`KONTIKI_CONFIG_INVALID\`.
 
 | kind | text |
 |---|---|
 | duration | a whole number and a unit: \`ns us ms s min h d\`; without one, that of the default |
-| size | a whole number of bytes, or with \`k m g t\` (powers of 1024); a \`b\` may follow |
+| size | a whole number of bytes, or with \`k m g t\` (powers of 1024): \`4m\`, \`4MB\`, \`4MiB\` |
 | int, long | decimal, or hexadecimal with \`0x\`; \`_\` between digits is ignored |
 | boolean | \`true\`, \`t\`, \`false\`, \`f\` in any case; anything else means the default |
 | paths, list | separated by commas |

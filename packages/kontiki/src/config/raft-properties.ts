@@ -48,7 +48,8 @@ function noBooleanWarning(name: KeyName, text: string): string | undefined {
   return `${name} = ${text} is neither true nor false: it counts as ${defaultText}, the default`;
 }
 
-function warningOf(name: string, text: string): string | undefined {
+/** Why a key and its expanded, trimmed text will not do what they seem to; else undefined. */
+export function warningOf(name: string, text: string): string | undefined {
   if (Object.hasOwn(PARAMETER_KEYS, name)) {
     return `${name} is an object that programs give; its text has no effect`;
   }

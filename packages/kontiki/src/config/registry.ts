@@ -49,6 +49,7 @@ export function nearestKey(name: string): string | undefined {
   let nearest: string | undefined;
   let smallest = Math.max(2, Math.floor(name.length / 4)) + 1;
   for (const key of [...KEY_NAMES, ...Object.keys(PARAMETER_KEYS)]) {
+    if (Math.abs(key.length - name.length) >= smallest) continue;
     const distance = editDistance(name.toLowerCase(), key.toLowerCase());
     if (distance < smallest) {
       smallest = distance;

@@ -24,6 +24,7 @@ for (const [text, bytes] of CASES) {
 }
 
 const BAD: readonly [text: string, message: RegExp][] = [
+  ['1iB', /Invalid size prefix 'i'/],
   ['1x', /Invalid size prefix 'x'/],
   ['8e', /does not fit in a Long/],
   ['9223372036854775808', /does not fit in a Long/],

@@ -11,7 +11,9 @@ function parseWhole(digits: string, text: string): bigint {
 }
 
 function parseBytes(text: string): bigint {
-  const body = text.trim().replace(/[bB]$/, '').trimEnd();
+  const unitless = text.trim().replace(/[bB]$/, '').trimEnd();
+  // `MiB` and Kubernetes' `Mi` mean what `MB` means here.
+  const body = unitless.replace(/(?<=[kmgtpe])i$/i, '');
   const last = body.slice(-1);
   if (last === '' || /[\d_]/.test(last)) return parseWhole(body, text);
   const exponent = PREFIXES.indexOf(last.toLowerCase()) + 1;
@@ -42,7 +44,7 @@ export class SizeInBytes {
   }
 
   /**
-   * Reads a count with an optional power of 1024 (`64MB`, `64m`, `8 KB`, `200_000`). Throws
+   * Reads a count with an optional power of 1024 (`64MB`, `64MiB`, `8 k`, `200_000`). Throws
    * InvalidArgumentError on an unknown prefix, an overflow of 64 bits or text that is no number.
    */
   static parse(text: string): SizeInBytes {

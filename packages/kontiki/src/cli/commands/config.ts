@@ -1,17 +1,21 @@
 import type { Command } from 'commander';
 import { NULL_LOGGER } from '../../common/logger.js';
+import { printable } from '../../common/printable.js';
 import { describeConfiguration, type KeyDescription } from '../../config/describe.js';
+import type { MergedSettings } from '../../config/file/merge.js';
 import { configurationPage } from '../../config/markdown.js';
 import { definitionOf, nearestKey } from '../../config/registry.js';
 import { checkServerProperties } from '../../config/server-checks.js';
 import { badArgument } from '../cli-error.js';
-import { type LoadedConfiguration, loadWithOrigins } from '../configuration.js';
+import {
+  type ConfigurationSources,
+  loadServerConfiguration,
+  locatingErrors,
+} from '../configuration.js';
 import type { ConsoleIo } from '../console-io.js';
 import { addConfigurationOptions } from '../options.js';
 
-interface ConfigCommandOptions {
-  readonly conf?: string;
-  readonly define: readonly (readonly [string, string])[];
+interface ConfigCommandOptions extends ConfigurationSources {
   readonly set?: boolean;
   readonly json?: boolean;
   readonly markdown?: boolean;
@@ -41,14 +45,18 @@ export function addConfigCommand(program: Command, io: ConsoleIo): void {
     .action((texts: string[], options: ConfigCommandOptions) => printConfig(texts, options, io));
 }
 
-function printConfig(texts: readonly string[], options: ConfigCommandOptions, io: ConsoleIo): void {
+async function printConfig(
+  texts: readonly string[],
+  options: ConfigCommandOptions,
+  io: ConsoleIo,
+): Promise<void> {
   if (options.markdown === true) {
     if (options.json === true) throw badArgument('--json and --markdown exclude each other');
     io.out.write(configurationPage());
     return;
   }
-  const loaded = loadWithOrigins(options, {}, io, NULL_LOGGER);
-  checkServerProperties(loaded.properties);
+  const loaded = loadServerConfiguration(options, io, NULL_LOGGER);
+  await locatingErrors(loaded, () => checkServerProperties(loaded.properties));
   const shown = describeConfiguration(loaded.properties)
     .filter(({ key }) => texts.length === 0 || texts.some((text) => key.includes(text)))
     .filter(({ source }) => options.set !== true || source === 'set');
@@ -66,22 +74,27 @@ function noSuchKey(texts: readonly string[]): Error {
   return badArgument(`no key has ${texts.join(' or ')} in its name${hint}`);
 }
 
-function originOf(
-  { key, source, fallbackKey }: KeyDescription,
-  loaded: LoadedConfiguration,
-): string {
+function originOf({ key, source, fallbackKey }: KeyDescription, loaded: MergedSettings): string {
   if (source === 'default') return 'default';
   if (source === 'fallback') return `from ${fallbackKey}`;
   const { alias, aliasOf } = definitionOf(key);
   const names = [aliasOf, key, alias].filter((name) => name !== undefined);
-  return names.map((name) => loaded.origins.get(name)).find((one) => one !== undefined) ?? 'set';
+  return (
+    names.map((name) => loaded.settings.get(name)?.file).find((one) => one !== undefined) ?? 'set'
+  );
+}
+
+/** An empty access list admits nobody, and one that is not set may admit everybody. */
+function valueText({ value, source, type }: ShownKey): string {
+  if (value !== undefined && value !== '') return `= ${value}`;
+  if (source !== 'set') return 'not set';
+  return type === 'list' || type === 'paths' ? 'is an empty list' : 'is empty';
 }
 
 function textOf(one: ShownKey): string {
-  const value = one.value === undefined || one.value === '' ? 'not set' : `= ${one.value}`;
-  const lines = [`${one.key} ${value}  (${one.origin})`, `    ${one.meaning}`];
+  const lines = [`${one.key} ${valueText(one)}  (${one.origin})`, `    ${one.meaning}`];
   const unset = one.source === 'default' ? '' : `; default: ${one.defaultText ?? 'none'}`;
   lines.push(`    ${one.type}: ${one.range}${unset}`);
   if (one.unusedReason !== undefined) lines.push(`    No effect: ${one.unusedReason}`);
-  return `${lines.join('\n')}\n`;
+  return `${lines.map(printable).join('\n')}\n`;
 }

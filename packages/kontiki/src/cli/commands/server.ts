@@ -1,5 +1,6 @@
 import { type Command, InvalidArgumentError as InvalidOption, Option } from 'commander';
 import type { Logger } from '../../common/logger.js';
+import type { MergedSettings } from '../../config/file/merge.js';
 import type { RaftProperties } from '../../config/raft-properties.js';
 import { createGroup, type RaftGroup } from '../../protocol/group.js';
 import type { RaftGroupId } from '../../protocol/ids.js';
@@ -11,7 +12,7 @@ import { RaftServer } from '../../server/index.js';
 import { listenAtOwnAddresses } from '../../server/own-listeners.js';
 import { StorageCorruptedError, StorageLockedError } from '../../storage/errors.js';
 import { badArgument, CliError, lineOf } from '../cli-error.js';
-import { loadConfiguration } from '../configuration.js';
+import { loadServerConfiguration, locatingErrors } from '../configuration.js';
 import type { ConsoleIo } from '../console-io.js';
 import { type MachineFactory, machineFactory, pairGroups } from '../machines.js';
 import {
@@ -111,24 +112,22 @@ async function runServer(options: ServerCommandOptions, io: ConsoleIo): Promise<
     throw badArgument(`--id ${options.id} is none of the peers ${names}`);
   }
   const logger = loggerOf(options, io);
-  // No file may have the data go elsewhere than the command says.
-  const storage = ['raft.server.storage.dir', options.storage.join(',')] as const;
-  const sources = { ...options, define: [...options.define, storage] };
-  const load = () => {
-    const properties = loadConfiguration(sources, {}, io, logger);
+  const load = (previous?: MergedSettings) => {
+    const loaded = loadServerConfiguration(options, io, logger, previous);
     // As a server does by itself; nothing else tells one without members its addresses.
-    listenAtOwnAddresses(properties, peer);
-    return properties;
+    listenAtOwnAddresses(loaded.properties, peer);
+    return loaded;
   };
-  const properties = load();
+  const loaded = load();
+  const { properties } = loaded;
   logger.level = levelOf(properties, options.logLevel);
-  const server = await makeServer(options, properties, logger);
+  const server = await locatingErrors(loaded, () => makeServer(options, properties, logger));
   const stopped = untilStopped(server);
-  const ignoreHangups = reloadOnHangup(server, logger, options.logLevel, load);
+  const ignoreHangups = reloadOnHangup(server, logger, options.logLevel, loaded, load);
   const keepCertificates = renewCertificates(server, options, logger);
   const releases: (() => void)[] = [];
   try {
-    await server.start().catch((error: unknown) => {
+    await locatingErrors(loaded, () => server.start()).catch((error: unknown) => {
       if (!stopped.isAsked()) throw withAdvice(error);
     });
     if (server.isStarted) {

@@ -5,8 +5,8 @@ import { tlsOf } from '../options.js';
 /** Options that may stand anywhere among the words of the shell (spec: shell 1). */
 export interface GenericOptions {
   readonly define: readonly (readonly [string, string])[];
-  /** File of key=value lines; ours, as are those for TLS. */
-  readonly conf?: string;
+  /** Configuration files; ours, as are those for TLS. */
+  readonly conf?: readonly string[];
   readonly tls?: TlsOptions;
 }
 
@@ -41,6 +41,7 @@ export function takeGenericOptions(words: readonly string[]): {
 } {
   const rest: string[] = [];
   const define: [string, string][] = [];
+  const conf: string[] = [];
   const files = tlsFilesOfEnvironment();
   for (let i = 0; i < words.length; i++) {
     const word = words[i] ?? '';
@@ -48,7 +49,8 @@ export function takeGenericOptions(words: readonly string[]): {
     if (file !== null) {
       const value = file[2] ?? words[++i];
       if (value === undefined) throw badArgument(`${word} needs the name of a file`);
-      files.set(file[1] ?? '', value);
+      if (file[1] === 'conf') conf.push(value);
+      else files.set(file[1] ?? '', value);
     } else if (word.startsWith('-D')) {
       const at = word.indexOf('=');
       // As a Java process reads it: without a value it is set to nothing.
@@ -57,7 +59,6 @@ export function takeGenericOptions(words: readonly string[]): {
       rest.push(word);
     }
   }
-  const conf = files.get('conf');
   const tls = tlsOf({
     tlsCa: files.get('tls-ca'),
     tlsCert: files.get('tls-cert'),
@@ -68,7 +69,7 @@ export function takeGenericOptions(words: readonly string[]): {
     rest,
     generic: {
       define,
-      ...(conf === undefined ? {} : { conf }),
+      ...(conf.length === 0 ? {} : { conf }),
       ...(tls === undefined ? {} : { tls }),
     },
   };
