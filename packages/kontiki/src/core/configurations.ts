@@ -1,5 +1,5 @@
 import { assert } from '../common/errors.js';
-import { type RaftConfiguration, sameConfiguration } from '../protocol/configuration.js';
+import { allPeers, type RaftConfiguration, sameConfiguration } from '../protocol/configuration.js';
 import type { RaftPeerId } from '../protocol/ids.js';
 import { RaftPeerRole } from '../protocol/peer.js';
 import type { LogView } from './log-view.js';
@@ -14,6 +14,9 @@ const NO_PEERS: RaftConfiguration = {
   index: -1,
 };
 
+/** Ids that are remembered from superseded configurations; the oldest are forgotten first. */
+const FORMER_MEMBERS_MAX = 256;
+
 /**
  * Configurations by log index; the one of the greatest index is in force (spec: consensus 0.3, C-1
  * to C-4).
@@ -27,6 +30,7 @@ export class Configurations {
   private toldInTerm: number | undefined;
   /** What a leader told last, with a piece of a snapshot. */
   private adopted: RaftConfiguration | undefined;
+  readonly #formerMembers = new Set<RaftPeerId>();
 
   /**
    * `lastIndex`: where the log ends, or the snapshot when that is later. `isOther`: the log holds
@@ -189,6 +193,29 @@ export class Configurations {
       if ((this.history[settled + 1] as RaftConfiguration).index > commitIndex) break;
       settled++;
     }
-    if (settled > 0) this.history.splice(0, settled);
+    if (settled > 0) for (const old of this.history.splice(0, settled)) this.#remember(old);
+  }
+
+  /** A committed configuration that has been superseded named this server. */
+  wasMember(id: RaftPeerId): boolean {
+    return this.#formerMembers.has(id);
+  }
+
+  /** This server is a member only by a joint configuration that is not known to be committed. */
+  isJoining(id: RaftPeerId, commitIndex: number): boolean {
+    const { old, index } = this.current;
+    if (old === undefined || index <= commitIndex) return false;
+    return ![...old.voters, ...old.listeners].some((peer) => peer.id === id);
+  }
+
+  #remember(configuration: RaftConfiguration): void {
+    // The list that a server was started with may name servers that never joined.
+    if (configuration.index < 0) return;
+    const members = this.#formerMembers;
+    for (const { id } of allPeers(configuration)) {
+      members.delete(id);
+      members.add(id);
+    }
+    for (const id of members) if (members.size > FORMER_MEMBERS_MAX) members.delete(id);
   }
 }

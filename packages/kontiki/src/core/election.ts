@@ -45,7 +45,16 @@ function onLateReply(s: CoreState, reply: VoteReply): void {
   if (!reply.shouldShutdown || s.leaderId !== undefined || s.lifeCycle !== 'running') return;
   endElection(s);
   s.timer = undefined;
-  leaveGroup(s, LEFT);
+  onToldToShutDown(s);
+}
+
+/**
+ * A server whose joint entry was lost with its leader never became a member, so it was not removed
+ * either: it waits for the change to be retried.
+ */
+function onToldToShutDown(s: CoreState): void {
+  if (s.configurations.isJoining(s.selfId, s.commitIndex)) waitForLeader(s);
+  else leaveGroup(s, LEFT);
 }
 
 /** The round's time is over (spec: consensus 2.4 step 1). */
@@ -137,7 +146,7 @@ function act(s: CoreState, election: Election, result: BallotResult): void {
       else ask(s, skipsPreVote(s, false) ? 'election' : 'preVote', false);
       return;
     case 'shutdown':
-      leaveGroup(s, LEFT);
+      onToldToShutDown(s);
       return;
     case 'rejected':
       s.roles.stepToFollower(Math.max(s.term, result.term));

@@ -47,6 +47,7 @@ import type {
   SendToken,
   SetConfigurationRequest,
   SnapshotReplyReceived,
+  SnapshotTransfer,
   StepDownReason,
   VoteReply,
   VoteRequest,
@@ -296,6 +297,10 @@ class Engine implements RaftEngine {
     nowMs: number,
   ): void {
     install.onSnapshotReply(this.at(nowMs), peerId, epoch, reply);
+  }
+
+  onSnapshotTransfer(id: RaftPeerId, epoch: number, stage: SnapshotTransfer, nowMs: number): void {
+    install.onSnapshotTransfer(this.at(nowMs), id, epoch, stage);
   }
 
   onSnapshotFailed(peerId: RaftPeerId, epoch: number, hasNone: boolean, nowMs: number): void {

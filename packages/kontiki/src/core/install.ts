@@ -6,7 +6,7 @@ import { refuseTruncated } from './reply-order.js';
 import { checkStaging } from './staging.js';
 import type { CoreState } from './state.js';
 import { isPlausibleTerm } from './term-limit.js';
-import type { InstallTicket, SnapshotReplyReceived } from './types.js';
+import type { InstallTicket, SnapshotReplyReceived, SnapshotTransfer } from './types.js';
 
 /**
  * A leader sends a piece of a snapshot, or announces one (spec: consensus 5.3 steps 2 and 3). The
@@ -99,10 +99,34 @@ export function onSnapshotReply(
     }
     return;
   }
-  if (reply.kind === 'pending') return;
+  if (reply.kind === 'loading') record.loadingSinceMs = s.nowMs;
+  if (reply.kind !== 'attempted') return;
+  if (!record.snapshotInFlight) record.endSnapshot();
   record.errors = 0;
   record.snapshotAttempted = true;
   if (!record.caughtUp) checkStaging(s);
+}
+
+/** The transfer of a snapshot to a follower has reached another stage. */
+export function onSnapshotTransfer(
+  s: CoreState,
+  peerId: RaftPeerId,
+  epoch: number,
+  transfer: SnapshotTransfer,
+): void {
+  const record = s.leader?.recordOf(peerId, epoch);
+  if (record === undefined) return;
+  if (transfer.stage === 'unanswered') {
+    // A state machine that loads synchronously keeps its server from answering anything.
+    if (record.isLoading(s.config.stagingLoadTimeoutMs, s.nowMs)) record.snapshotInFlight = false;
+    else onSnapshotFailed(s, peerId, epoch, false);
+    return;
+  }
+  // The transfer before this one was never confirmed.
+  if (transfer.stage === 'sending' && record.loadingSinceMs !== undefined) record.failedSnapshots++;
+  record.sentSnapshotIndex = transfer.index;
+  record.snapshotInFlight = true;
+  record.loadingSinceMs = transfer.stage === 'sent' ? s.nowMs : undefined;
 }
 
 /**
@@ -117,6 +141,7 @@ export function onSnapshotFailed(
 ): void {
   const record = s.leader?.recordOf(peerId, epoch);
   if (record === undefined) return;
+  record.endSnapshot();
   record.failedSnapshots++;
   if (hasNone) record.snapshotAttempted = true;
   if (!record.caughtUp) checkStaging(s);
@@ -130,6 +155,7 @@ export function onFollowerInstalled(
   index: number,
 ): void {
   const record = s.leader?.recordOf(peerId, epoch);
+  record?.endSnapshot();
   // What this leader has not committed can't be in a snapshot.
   if (record === undefined || index > s.commitIndex) return;
   record.snapshotAttempted = true;

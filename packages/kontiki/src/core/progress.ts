@@ -27,6 +27,12 @@ export class FollowerRecord {
   snapshotIndex = -1;
   caughtUp: boolean;
   snapshotAttempted = false;
+  /** Index of the last snapshot that was sent to it, unless that transfer failed. */
+  sentSnapshotIndex = -1;
+  /** The chunks of a snapshot are being sent, or the last one is not answered yet. */
+  snapshotInFlight = false;
+  /** When it got a whole snapshot, or last said that it loads one; undefined if it loads none. */
+  loadingSinceMs: number | undefined;
   /** Since when it could have answered. */
   startedMs: number;
   lastResponseMs: number;
@@ -84,6 +90,18 @@ export class FollowerRecord {
     this.lastSendMs = options.longAgoMs;
     this.lastHeartbeatSendMs = options.longAgoMs;
     this.lastRespondedSendMs = options.longAgoMs;
+  }
+
+  /** It has a snapshot to load, and has not used up the time for that. */
+  isLoading(timeoutMs: number, nowMs: number): boolean {
+    return this.loadingSinceMs !== undefined && nowMs - this.loadingSinceMs <= timeoutMs;
+  }
+
+  /** The snapshot that it was sent is loaded, or will not be. */
+  endSnapshot(): void {
+    this.sentSnapshotIndex = -1;
+    this.snapshotInFlight = false;
+    this.loadingSinceMs = undefined;
   }
 
   /** Removes the request from those in flight; undefined when it was forgotten before. */

@@ -64,8 +64,14 @@ function progressOf(s: CoreState, record: FollowerRecord, graceMs: number): Prog
   // At its start it counts as silent for an election time-out already: it has had time to answer.
   const timeToAnswerMs = Math.min(stagingTimeoutMs, rpcTimeoutMaxMs);
   const hadTime = s.nowMs - record.startedMs > timeToAnswerMs + graceMs;
-  if (hadTime && silentMs > stagingTimeoutMs + graceMs) return 'noProgress';
+  const mayBeSilent = record.isLoading(s.config.stagingLoadTimeoutMs + graceMs, s.nowMs);
+  if (hadTime && !mayBeSilent && silentMs > stagingTimeoutMs + graceMs) return 'noProgress';
   if (record.failedSnapshots >= FAILED_SNAPSHOTS_MAX) return 'noProgress';
+  // Entries travel beside a snapshot. A peer that has them all would still stall its quorum while
+  // it loads; once its commit index has passed the snapshot it has loaded it, or never will.
+  if (record.snapshotInFlight || record.commitIndex < record.sentSnapshotIndex) {
+    return 'progressing';
+  }
   const near = record.matchIndex + s.config.stagingCatchupGap >= s.commitIndex;
   // The current configuration entry is among what it must hold (RATIS-2274).
   const knows = record.matchIndex >= s.configurations.current.index;

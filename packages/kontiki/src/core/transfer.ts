@@ -97,8 +97,10 @@ export function onStartLeaderElectionReply(
 export function expireTransfer(s: CoreState): void {
   const { transfer } = s;
   if (transfer === undefined || s.nowMs < transfer.deadlineMs) return;
-  if (transfer.isYield) giveUpYield(s, transfer, 'it took too long', !transfer.isAsked);
-  else failTransfer(s, 'it took too long');
+  // Programs written for Ratis look for its name of this result.
+  const reason = 'it took too long (TIMED_OUT)';
+  if (transfer.isYield) giveUpYield(s, transfer, reason, !transfer.isAsked);
+  else failTransfer(s, reason);
 }
 
 /** `isHarmless`: the target did not campaign, and may be asked again soon. */

@@ -75,6 +75,8 @@ export interface EngineConfig {
   readonly readHeartbeatCheckEnabled: boolean;
   /** A new peer that is silent for longer fails the change (spec: consensus 4.2). */
   readonly stagingTimeoutMs: number;
+  /** The same for a new peer that has a snapshot to load. */
+  readonly stagingLoadTimeoutMs: number;
   /** Entries that a new peer may lack of what is committed. */
   readonly stagingCatchupGap: number;
   /** Allows changes whose new voters are a majority (spec: consensus 4.1 check 5). */
@@ -383,10 +385,17 @@ export interface InstallTicket {
 /** How a follower answered a piece of a snapshot or an announcement (spec: consensus 5.4). */
 export type SnapshotReplyReceived =
   | { readonly kind: 'notLeader'; readonly term: number }
-  /** It is being installed, or was refused for a reason of the follower's own. */
+  /** The follower is fetching or loading a snapshot. */
+  | { readonly kind: 'loading' }
+  /** It was refused for a reason of the follower's own. */
   | { readonly kind: 'pending' }
   /** A piece was taken, or the attempt has ended. */
   | { readonly kind: 'attempted' };
+
+/** `sent`: the last chunk has left. `unanswered`: a request timed out, but nothing else failed. */
+export type SnapshotTransfer =
+  | { readonly stage: 'sending' | 'sent'; readonly index: number }
+  | { readonly stage: 'unanswered' };
 
 /** The engine of one division. Made by `createEngine(options)` in `core/engine.ts`. */
 export interface RaftEngine {
@@ -483,6 +492,8 @@ export interface RaftEngine {
    * (`hasNone`).
    */
   onSnapshotFailed(peerId: RaftPeerId, epoch: number, hasNone: boolean, nowMs: number): void;
+  /** Leader: the transfer of a snapshot to a follower has reached another stage. */
+  onSnapshotTransfer(id: RaftPeerId, epoch: number, stage: SnapshotTransfer, nowMs: number): void;
   /** Leader: a follower answered a snapshot request. */
   onSnapshotReply(
     peerId: RaftPeerId,

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { EntryKind } from '../proto/wire/types.js';
 import { createConfiguration } from '../protocol/configuration.js';
 import { RaftPeerRole } from '../protocol/peer.js';
 import type { TermIndex } from '../protocol/term-index.js';
@@ -179,7 +180,11 @@ test('the last entry is told, (0, -1) when there is none', () => {
 });
 
 test('who was removed is told, also when its log is longer by what was never committed', () => {
-  const single = new SingleEngine({ ...state(), configurations: freshState('n1').configurations });
+  const configurations = ['n1,n2', 'n1'].map((voters, index) =>
+    createConfiguration({ voters: peersOf(voters, new Map()), listeners: [] }, undefined, index),
+  );
+  const kindAt = (index: number) => (index < 2 ? EntryKind.CONFIGURATION : EntryKind.NONE);
+  const single = new SingleEngine({ ...state(), configurations, kindAt });
   single.lead([]);
   single.apply();
   assert.equal(single.engine.lastIndex, 6);

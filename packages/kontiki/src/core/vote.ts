@@ -1,5 +1,5 @@
 import { RaftPeerRole } from '../protocol/peer.js';
-import { INITIAL_TERM_INDEX, type TermIndex } from '../protocol/term-index.js';
+import { INITIAL_TERM_INDEX } from '../protocol/term-index.js';
 import { forwardVote } from './forwarded-votes.js';
 import { compareLastEntries } from './last-entry.js';
 import { checkLeadership } from './lead.js';
@@ -141,12 +141,16 @@ function goesFirst(s: CoreState, request: VoteRequest): boolean {
 }
 
 /**
- * Whether a log that ends so is without a leader's configuration, which is of the leader's term: it
- * is shorter, or has other entries there, which were never committed.
+ * Whether the candidate's log ends before the leader's configuration entry. A longer log of an
+ * older term lacks that entry too, but that counts only for a former member: a new server may hold
+ * the joint entry of a leader that died, and has to stay up until the change is retried.
  */
-function lacks(last: TermIndex | undefined, configuration: TermIndex): boolean {
-  if (last === undefined) return configuration.index > 0;
-  return last.index < configuration.index || last.term < configuration.term;
+function lacksConfiguration(s: CoreState, request: VoteRequest): boolean {
+  const { index } = s.configurations.current;
+  const last = request.candidateLastEntry;
+  if (last === undefined) return index > 0;
+  if (last.index < index) return true;
+  return last.term < s.term && s.configurations.wasMember(request.candidateId);
 }
 
 /**
@@ -164,7 +168,7 @@ function leftGroup(s: CoreState, request: VoteRequest): boolean {
     s.commitIndex >= conf.index &&
     !isCurrentVoter(conf, request.candidateId) &&
     !isListener(conf, request.candidateId) &&
-    (isKnown || lacks(last, { term: s.term, index: conf.index })) &&
+    (isKnown || lacksConfiguration(s, request)) &&
     s.leader?.records.has(request.candidateId) !== true
   );
 }

@@ -31,6 +31,12 @@ export const KONTIKI_KEYS = defineKeys('kontiki', {
       'does not answer gets 5 s more.',
     { positive: true },
   ),
+  'kontiki.server.staging.load.timeout': duration(
+    '300s',
+    'How long a server that is being added may be silent while it loads a snapshot, in place of ' +
+      'raft.server.staging.timeout. A broken connection ends the wait early.',
+    { positive: true },
+  ),
   'kontiki.grpc.server.connections.max': int(
     '10000',
     'Connections that a listener has at a time, in each of its I/O threads; others are closed. ' +

@@ -121,7 +121,7 @@ const APPENDER_KEYS = defineKeys('server log appender', {
   'raft.server.log.appender.buffer.byte-limit': size(
     '4MB',
     'Bytes of the entries of one append request, and of one entry.',
-    { ...INT_SIZE, min: 4096, note: 'at least 1MB below raft.grpc.message.size.max' },
+    { ...INT_SIZE, min: 1024, note: 'at least 1MB below raft.grpc.message.size.max' },
   ),
   'raft.server.log.appender.snapshot.chunk.size.max': size(
     '16MB',

@@ -180,6 +180,7 @@ function engineConfig(properties: RaftProperties): EngineConfig {
     leaderLeaseTimeoutRatio: properties.get('raft.server.read.leader.lease.timeout.ratio'),
     readHeartbeatCheckEnabled: properties.get('raft.server.read.leader.heartbeat-check.enabled'),
     stagingTimeoutMs: properties.get('raft.server.staging.timeout'),
+    stagingLoadTimeoutMs: properties.get('kontiki.server.staging.load.timeout'),
     stagingCatchupGap: properties.get('raft.server.staging.catchup.gap'),
     memberMajorityAdd: properties.get('raft.server.leaderelection.member.majority-add'),
   };

@@ -116,7 +116,7 @@ raises(
     });
     const late = await transfer;
     assert.ok(late instanceof TransferLeadershipException, String(late));
-    assert.match(late.message, /transfer leadership to n1: it took too long/);
+    assert.match(late.message, /transfer leadership to n1: it took too long \(TIMED_OUT\)/);
     await client.io().send('a');
   },
 );

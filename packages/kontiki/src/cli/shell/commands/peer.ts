@@ -11,8 +11,8 @@ const NEITHER = 'Both peerId and address options are missing.';
 
 /** What keeps a server that runs and can be reached from becoming a member. */
 const ADVICE =
-  'a server that was a member before, or started as one, has to begin anew: empty its directory ' +
-  'and start it with --join';
+  'see the log of the new server; only if it was a member before, or was started as one, ' +
+  'empty its directory and start it with --join';
 
 function listText(peers: readonly RaftPeer[]): string {
   return `[${peers.map(peerText).join(', ')}]`;

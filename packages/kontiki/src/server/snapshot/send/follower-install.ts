@@ -1,5 +1,6 @@
 import { toError } from '../../../common/errors.js';
-import { RaftIOException } from '../../../protocol/exceptions.js';
+import type { SnapshotTransfer } from '../../../core/types.js';
+import { RaftIOException, TimeoutIOException } from '../../../protocol/exceptions.js';
 import type { RaftPeer } from '../../../protocol/peer.js';
 import {
   type InstallSnapshotReply,
@@ -150,6 +151,7 @@ export class FollowerInstall {
     const leaderTerm = this.#parts.engine.currentTerm;
     logger.log('info', `sending the snapshot at ${index} to ${this.#peer.id}`);
     this.#parts.meter.snapshotSent(true);
+    this.#report({ stage: 'sending', index });
     this.#active = new SnapshotSender({
       snapshot,
       requestId: uuidText(runtime.random.bytes(16)),
@@ -160,7 +162,10 @@ export class FollowerInstall {
       fs: fileSystem,
       timers: runtime.timers,
       open: (listener) => this.#stubs.openInstallStream(listener),
-      send: (stream, body) => stream.send(this.#request(leaderTerm, body)),
+      send: (stream, body) => {
+        if (body.done) this.#report({ stage: 'sent', index });
+        return stream.send(this.#request(leaderTerm, body));
+      },
       onReply: (reply) => {
         this.#place?.progressed();
         this.#replied(reply);
@@ -223,10 +228,15 @@ export class FollowerInstall {
     const received =
       result === NOT_LEADER
         ? ({ kind: 'notLeader', term } as const)
-        : isRefused || result === IN_PROGRESS || !isKnown
-          ? ({ kind: 'pending' } as const)
-          : ({ kind: 'attempted' } as const);
+        : result === IN_PROGRESS
+          ? ({ kind: 'loading' } as const)
+          : ({ kind: isRefused || !isKnown ? 'pending' : 'attempted' } as const);
     submit(() => engine.onSnapshotReply(this.#peer.id, this.#epoch, received, nowMs()));
+  }
+
+  #report(transfer: SnapshotTransfer): void {
+    const { engine, submit, nowMs } = this.#parts;
+    submit(() => engine.onSnapshotTransfer(this.#peer.id, this.#epoch, transfer, nowMs()));
   }
 
   #installed(index: number): void {
@@ -244,7 +254,8 @@ export class FollowerInstall {
     this.#leave();
     if (this.#stopped) return;
     const { engine, submit, nowMs } = this.#parts;
-    submit(() => engine.onSnapshotFailed(this.#peer.id, this.#epoch, hasNone, nowMs()));
+    if (error instanceof TimeoutIOException) this.#report({ stage: 'unanswered' });
+    else submit(() => engine.onSnapshotFailed(this.#peer.id, this.#epoch, hasNone, nowMs()));
     const pauseMs = Math.min(PAUSE_MAX_MS, PAUSE_MIN_MS * 2 ** this.#failures++);
     this.#notBeforeMs = this.#parts.nowMs() + pauseMs;
     const text = `no snapshot for ${this.#peer.id}, again in ${pauseMs} ms: ${error.message}`;
