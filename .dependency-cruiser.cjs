@@ -37,6 +37,20 @@ function orderRules(layers) {
   });
 }
 
+/** One rule for each ordered folder of `server/`. */
+function serverRules(layers) {
+  const server = `^${layers.LIBRARY_SOURCE}/server/`;
+  return layers.SERVER_FOLDERS.map((folder, index) => ({
+    name: `server-${folder}`,
+    severity: 'error',
+    from: { path: `${server}${folder}/`, pathNot: layers.TEST_FILE.source },
+    to: {
+      path: server,
+      pathNot: `${server}(${layers.SERVER_FOLDERS.slice(0, index + 1).join('|')})/`,
+    },
+  }));
+}
+
 /** What one part of the house must not know of another, beyond the order. */
 function separationRules(layers) {
   const source = layers.LIBRARY_SOURCE;
@@ -109,6 +123,7 @@ function purityRules(layers) {
 }
 
 function generalRules(layers) {
+  const testTree = '^packages/[^/]+/test/';
   const tests = layers.TEST_FILE.source;
   return [
     {
@@ -123,8 +138,8 @@ function generalRules(layers) {
     {
       name: 'only-tests-import-tests',
       severity: 'error',
-      from: { pathNot: tests },
-      to: { path: tests },
+      from: { pathNot: `${tests}|${testTree}` },
+      to: { path: `${tests}|${testTree}` },
     },
   ];
 }
@@ -134,6 +149,7 @@ module.exports = function configuration(layers) {
   return {
     forbidden: [
       ...orderRules(layers),
+      ...serverRules(layers),
       ...separationRules(layers),
       ...purityRules(layers),
       ...generalRules(layers),

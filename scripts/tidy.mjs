@@ -42,6 +42,12 @@ function isSuite(node) {
   return names !== undefined && /^(describe([A-Z]\w*)?|suite)$/.test(names.getText());
 }
 
+/** One exhaustive `switch` is easier to read in one piece, however many cases it has. */
+function isExhaustiveSwitch(node) {
+  const last = ts.isBlock(node.body) ? node.body.statements.at(-1) : undefined;
+  return last !== undefined && ts.isSwitchStatement(last) && /satisfies never/.test(last.getText());
+}
+
 function longFunctions(path, text) {
   const source = ts.createSourceFile(path, text, ts.ScriptTarget.Latest, true);
   const lineAt = (position) => source.getLineAndCharacterOfPosition(position).line + 1;
@@ -50,6 +56,7 @@ function longFunctions(path, text) {
     if (
       ts.isFunctionLike(node) &&
       node.body !== undefined &&
+      !isExhaustiveSwitch(node) &&
       !(isTestFile(path) && isSuite(node))
     ) {
       const first = lineAt(node.getStart());

@@ -19,6 +19,22 @@ export const TIERS = [
   ['cli'],
 ];
 
+/**
+ * The folders of `server/`, from the bottom up; each imports only from those before it. The files
+ * directly in `server/`, and the folders that are not listed, come last.
+ */
+export const SERVER_FOLDERS = [
+  'shared',
+  'retry-cache',
+  'telemetry',
+  'apply',
+  'write',
+  'read',
+  'snapshot',
+  'replication',
+  'division',
+];
+
 /** Layers without input and output, time, chance and promises. */
 export const PURE_LAYERS = ['common', 'config', 'metrics', 'protocol', 'proto', 'core'];
 

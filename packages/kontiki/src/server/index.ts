@@ -11,10 +11,11 @@
  * - What comes over the network arrives through the services of `rpc/ratis/server`, which know this
  *   layer by `handler.ts` only.
  */
-export type { AccessRole, Authorize } from './access/access-control.js';
+export type { Authorize } from './access/access-control.js';
 export { Division, type LifeCycleState } from './division/division.js';
 export type { BoundAddress, TlsSlots } from './listeners.js';
 export { RaftServer } from './raft-server.js';
 export type { RaftServerOptions } from './raft-server-options.js';
 export { type ReconfigurationStatus, ReconfigurationTask } from './reconfiguration-task.js';
 export type { ServerReconfiguration } from './server-reconfiguration.js';
+export type { AccessRole } from './shared/access-rules.js';

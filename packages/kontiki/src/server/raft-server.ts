@@ -34,12 +34,7 @@ import {
   StorageUnavailableError,
 } from '../storage/index.js';
 import type { StartupOption } from '../storage/types.js';
-import {
-  AccessControl,
-  type AccessRole,
-  certifiedRoles,
-  checkAccess,
-} from './access/access-control.js';
+import { AccessControl, certifiedRoles, checkAccess } from './access/access-control.js';
 import { AdminOutcomes } from './admin-outcomes.js';
 import { AdminRequests } from './admin-requests.js';
 import { Division } from './division/division.js';
@@ -55,6 +50,7 @@ import {
 } from './raft-server-options.js';
 import { RequestRouter } from './request-router.js';
 import { ServerReconfiguration } from './server-reconfiguration.js';
+import type { AccessRole } from './shared/access-rules.js';
 import { inParallel, Turns } from './shared/in-parallel.js';
 import { Scheduler } from './shared/scheduler.js';
 import { readServerConfig, type ServerConfig } from './shared/server-config.js';

@@ -18,11 +18,8 @@ import {
 } from '../../rpc/transport.js';
 import { logRejection } from '../apply/state-machine-events.js';
 import { type Services, type TlsSlots, tlsOfService } from '../listeners.js';
-import type { NamePatterns } from '../shared/name-patterns.js';
+import type { AccessRole, AccessRules } from '../shared/access-rules.js';
 import type { ServerConfig } from '../shared/server-config.js';
-
-/** What a caller wants to be, which is the service that it calls. */
-export type AccessRole = 'peer' | 'client' | 'administrator';
 
 /**
  * Decides of each call and stream whether its caller may have the role; what it throws refuses,
@@ -30,13 +27,6 @@ export type AccessRole = 'peer' | 'client' | 'administrator';
  * holds when they are not set.
  */
 export type Authorize = (role: AccessRole, caller: PeerIdentity) => boolean;
-
-/**
- * Who may have which role; read for each call, so that it can change. Undefined: of those who have
- * to show a certificate, who has one for servers. Every real peer has, as it serves itself; what
- * applications get is often for clients only.
- */
-export type AccessRules = Readonly<Record<AccessRole, NamePatterns | undefined>>;
 
 /** The key of each role, and the service that it calls. */
 const ROLES = {

@@ -1,33 +1,57 @@
 import { toError } from '../../common/errors.js';
+import type { Tracing } from '../../common/tracing.js';
+import type { RaftEngine } from '../../core/types.js';
 import {
   AlreadyClosedException,
   GroupMismatchException,
   IllegalStateException,
-  LeaderSteppingDownException,
-  type RaftException,
   ServerNotReadyException,
   StreamException,
 } from '../../protocol/exceptions.js';
+import type { RaftGroupId } from '../../protocol/ids.js';
 import { isDummy, type RaftClientRequest } from '../../protocol/requests.js';
 import type { ReplySink } from '../../rpc/ratis/server/handler.js';
 import type { ReadRequests } from '../read/read-requests.js';
+import type { RetryCache } from '../retry-cache/retry-cache.js';
+import { checkLeader } from '../shared/check-leader.js';
+import type { Replies } from '../shared/replies.js';
+import type { ServerConfig } from '../shared/server-config.js';
+import type { DivisionMeter } from '../telemetry/division-meter.js';
 import { MeasuredSink } from '../telemetry/measured-sink.js';
 import { tracedRequest } from '../telemetry/traced-sinks.js';
 import { asWrite, MessageStreams } from '../write/message-streams.js';
+import type { PendingWrite } from '../write/pending-write.js';
 import type { Watches } from '../write/watches.js';
 import type { WriteRequests } from '../write/write-requests.js';
-import type { DivisionParts } from './division-parts.js';
+
+/** What `ClientRequests` uses of its division. */
+export interface ClientRequestsDependencies {
+  readonly groupId: RaftGroupId;
+  readonly memberId: string;
+  readonly config: ServerConfig;
+  readonly meter: Pick<DivisionMeter, 'requestMeter'>;
+  readonly tracing: Tracing | undefined;
+  readonly engine: Pick<RaftEngine, 'configuration' | 'leaderCheck' | 'leaderId'>;
+  readonly retryCache: RetryCache<PendingWrite>;
+  readonly replies: Replies;
+  nowMs(): number;
+  submit(input: () => void): boolean;
+  isBusy(): boolean;
+  settleLater(): void;
+  isRunning(): boolean;
+  fail(error: Error): void;
+}
 
 /** Sends the requests of clients to what serves them (spec: consensus 7.1, wire-grpc 5.2). */
 export class ClientRequests {
-  readonly #parts: DivisionParts;
+  readonly #parts: ClientRequestsDependencies;
   readonly #writes: WriteRequests;
   readonly #reads: ReadRequests;
   readonly #watches: Watches;
   readonly #messageStreams: MessageStreams;
 
   constructor(
-    parts: DivisionParts,
+    parts: ClientRequestsDependencies,
     handlers: { writes: WriteRequests; reads: ReadRequests; watches: Watches },
   ) {
     this.#parts = parts;
@@ -99,7 +123,7 @@ export class ClientRequests {
         return;
       case 'watch':
         if (isDummy(request.message)) sink.onReply(this.#parts.replies.empty(request));
-        else if (this.#checkLeader(request, true, sink)) {
+        else if (checkLeader(this.#parts, request, true, sink)) {
           this.#watches.watch(request, type.index, type.replication, sink);
           this.#parts.settleLater();
         }
@@ -113,7 +137,8 @@ export class ClientRequests {
           return;
         }
         // Only the last part is written: a leader that may stay after all keeps the others.
-        if (this.#checkLeader(request, !type.endOfRequest, sink)) this.#messagePart(request, sink);
+        if (checkLeader(this.#parts, request, !type.endOfRequest, sink))
+          this.#messagePart(request, sink);
         return;
       case 'dataStream':
         sink.onFailure(new IllegalStateException('Unexpected request type: DATASTREAM'));
@@ -160,18 +185,5 @@ export class ClientRequests {
   #isWritten({ type, clientId, callId }: RaftClientRequest): boolean {
     if (type.kind !== 'messageStream' || !type.endOfRequest) return false;
     return this.#parts.retryCache.query(clientId.bytes, callId).kind !== 'absent';
-  }
-
-  #checkLeader(request: RaftClientRequest, readOnly: boolean, sink: ReplySink): boolean {
-    const { engine, replies, isRunning, memberId } = this.#parts;
-    const check = engine.leaderCheck(readOnly);
-    if (check === 'ok') return true;
-    let error: RaftException;
-    if (check === 'notReady') error = replies.notReady();
-    else if (check === 'notLeader') {
-      error = replies.notLeader(isRunning(), engine.leaderId, engine.configuration);
-    } else error = new LeaderSteppingDownException(`${memberId} is stepping down`);
-    sink.onReply(replies.exception(request, error));
-    return false;
   }
 }

@@ -1,15 +1,18 @@
 import { AssertionFailedError, messageOf, toError } from '../../common/errors.js';
-import type { EngineCommand, EntryHeader } from '../../core/types.js';
+import type { EngineCommand, EntryHeader, RaftEngine } from '../../core/types.js';
 import { createConfigurationEntry, createMetadataEntry } from '../../proto/wire/index.js';
 import { EntryKind, type LogEntry } from '../../proto/wire/types.js';
 import type { RaftConfiguration } from '../../protocol/configuration.js';
+import type { RaftPeerId } from '../../protocol/ids.js';
+import type { RaftLog, RaftStorage } from '../../storage/types.js';
 import type { Updater } from '../apply/updater.js';
 import type { ReadRequests } from '../read/read-requests.js';
 import type { AppendRequests } from '../replication/append-requests.js';
 import type { Appenders } from '../replication/appenders.js';
 import type { Membership } from '../replication/membership.js';
 import type { Votes } from '../replication/votes.js';
-import type { DivisionParts } from './division-parts.js';
+import type { CommitInfos } from '../shared/commit-infos.js';
+import type { DivisionMeter } from '../telemetry/division-meter.js';
 
 /** What carries the commands out. */
 export interface CommandTargets {
@@ -39,17 +42,31 @@ export interface CommandEvents {
   closeDivision(reason: string): void;
 }
 
+/** What `CommandRunner` uses of its division. */
+export interface CommandRunnerDependencies {
+  readonly selfId: RaftPeerId;
+  readonly meter: Pick<DivisionMeter, 'probe'>;
+  readonly storage: Pick<RaftStorage, 'persistMetadata'>;
+  readonly log: Pick<RaftLog, 'append' | 'truncate'>;
+  readonly engine: Pick<RaftEngine, 'onLogFailed' | 'onMetadataPersisted'>;
+  readonly commitInfos: Pick<CommitInfos, 'setConfiguration' | 'update'>;
+  nowMs(): number;
+  submit(input: () => void): boolean;
+  fail(error: Error): void;
+}
+
 /** Carries the engine's commands out, in order (core/types.ts). */
 export class CommandRunner {
-  readonly #parts: DivisionParts;
+  readonly #parts: CommandRunnerDependencies;
   readonly #to: CommandTargets;
 
-  constructor(parts: DivisionParts, targets: CommandTargets) {
+  constructor(parts: CommandRunnerDependencies, targets: CommandTargets) {
     this.#parts = parts;
     this.#to = targets;
   }
 
   run(command: EngineCommand): void {
+    const { appenders, appends, events, membership, reads, updater, votes } = this.#to;
     switch (command.kind) {
       case 'persistMetadata':
         this.#persist(command);
@@ -61,31 +78,23 @@ export class CommandRunner {
         this.#append([ownEntry(command.header)], command.generation);
         return;
       case 'replyAppend':
-        this.#to.appends.reply(command.requestId, command.reply);
+        appends.reply(command.requestId, command.reply);
         return;
       case 'failAppend':
-        this.#to.appends.fail(command.requestId, command.failure);
+        appends.fail(command.requestId, command.failure);
         return;
       case 'replyVote':
-        this.#to.votes.reply(command.requestId, command.reply);
+        votes.reply(command.requestId, command.reply);
         return;
       case 'failVote':
-        this.#to.votes.fail(command.requestId, command.malformed);
+        votes.fail(command.requestId, command.malformed);
         return;
       case 'requestVote':
-        this.#to.votes.ask(command.to, command.electionId, command.request);
+        votes.ask(command.to, command.electionId, command.request);
         return;
       case 'electionEnded':
-        this.#to.votes.ended(command.electionId);
+        votes.ended(command.electionId);
         return;
-      default:
-        this.#runMore(command);
-    }
-  }
-
-  #runMore(command: EngineCommand): void {
-    const { appenders, events, reads, updater } = this.#to;
-    switch (command.kind) {
       case 'commit':
         updater.setCommitIndex(command.commitIndex);
         this.#parts.meter.probe.committed(command.commitIndex);
@@ -102,7 +111,7 @@ export class CommandRunner {
         return;
       case 'configurationInForce':
         this.#parts.commitInfos.setConfiguration(command.configuration);
-        this.#to.events.configurationInForce(command.configuration);
+        events.configurationInForce(command.configuration);
         return;
       case 'readReady':
         reads.indices.ready(command.readId, command.readIndex);
@@ -131,14 +140,6 @@ export class CommandRunner {
       case 'closeDivision':
         events.closeDivision(command.reason);
         return;
-      default:
-        this.#runMembership(command);
-    }
-  }
-
-  #runMembership(command: EngineCommand): void {
-    const { membership } = this.#to;
-    switch (command.kind) {
       case 'configurationDone':
       case 'transferDone':
         membership.done(command.requestId);
@@ -159,7 +160,9 @@ export class CommandRunner {
         membership.answerInvitation(command.requestId, undefined);
         return;
       default:
-        throw new AssertionFailedError(`unknown command ${command.kind}`);
+        throw new AssertionFailedError(
+          `unknown command ${JSON.stringify(command satisfies never)}`,
+        );
     }
   }
 

@@ -1,11 +1,27 @@
 import { messageOf } from '../../common/errors.js';
+import type { Runtime } from '../../common/runtime.js';
+import type { RaftEngine } from '../../core/types.js';
 import type { HistogramSnapshot } from '../../metrics/histogram.js';
 import type { MemberDiagnostics } from '../../protocol/requests.js';
-import type { DivisionParts } from './division-parts.js';
+import type { VirtualFileSystem } from '../../runtime/index.js';
+import type { RaftStorage } from '../../storage/types.js';
+import type { DivisionMeter } from '../telemetry/division-meter.js';
+import type { OperatorLog } from '../telemetry/operator-log.js';
+
+/** What the functions of this file use of a division. */
+export interface DiagnosticsDependencies {
+  readonly fileSystem: VirtualFileSystem;
+  readonly runtime: Runtime;
+  readonly operatorLog: Pick<OperatorLog, 'failures'>;
+  readonly meter: Pick<DivisionMeter, 'group' | 'log' | 'logRegistry' | 'server' | 'sinceMs'>;
+  readonly storage: Pick<RaftStorage, 'isHealthy' | 'rootDirectory'>;
+  readonly engine: Pick<RaftEngine, 'currentTerm'>;
+  nowMs(): number;
+}
 
 /** What tools ask for when something is slow or broken; Java servers tell nothing of it. */
 export async function diagnosticsOf(
-  parts: DivisionParts,
+  parts: DiagnosticsDependencies,
   failure: Error | undefined,
 ): Promise<MemberDiagnostics> {
   const { meter, runtime, storage, operatorLog, fileSystem } = parts;
@@ -42,7 +58,7 @@ function addTimer(values: Record<string, number>, name: string, timer: Histogram
   values[`${name}.p99Ms`] = timer.percentile(0.99);
 }
 
-function logBytesOf({ meter }: DivisionParts): number {
+function logBytesOf({ meter }: DiagnosticsDependencies): number {
   let sum = 0;
   for (const sample of meter.logRegistry.snapshot()) {
     if (sample.name.endsWith('SizeInBytes') && 'value' in sample) sum += sample.value;

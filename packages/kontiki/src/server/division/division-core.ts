@@ -17,11 +17,11 @@ import { AppendRequests } from '../replication/append-requests.js';
 import { Appenders } from '../replication/appenders.js';
 import { Membership } from '../replication/membership.js';
 import { Votes } from '../replication/votes.js';
-import type { WriteOutcome } from '../retry-cache/retry-record-format.js';
 import { CommitInfos } from '../shared/commit-infos.js';
 import { Replies } from '../shared/replies.js';
 import { roleInfoOf } from '../shared/role-info.js';
 import type { Scheduler } from '../shared/scheduler.js';
+import type { WriteOutcome } from '../shared/write-result.js';
 import { SnapshotInstalls } from '../snapshot/receive/snapshot-installs.js';
 import { Snapshots } from '../snapshot/take.js';
 import type { DivisionView } from '../telemetry/division-gauges.js';
@@ -32,13 +32,13 @@ import { Watches } from '../write/watches.js';
 import { WriteRequests } from '../write/write-requests.js';
 import { ClientRequests } from './client-requests.js';
 import { type CommandEvents, CommandRunner } from './command-runner.js';
+import type { DivisionContext } from './division-context.js';
 import type { OpenedDivision } from './division-open.js';
-import type { DivisionParts } from './division-parts.js';
 import { Driver, type DriverHooks } from './driver.js';
 
 /** What the core gets from outside of the division. */
 export type CoreEnvironment = Pick<
-  DivisionParts,
+  DivisionContext,
   | 'selfId'
   | 'groupId'
   | 'memberId'
@@ -67,7 +67,7 @@ const POSITIONS_INTERVAL_MS = 25;
 
 /** A division at work: wires the parts together, and is what the driver drives. */
 export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
-  readonly parts: DivisionParts;
+  readonly parts: DivisionContext;
   readonly requests: ClientRequests;
   readonly reads: ReadRequests;
   readonly appends: AppendRequests;
@@ -111,7 +111,10 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
       parts.nowMs,
       parts.meter,
     );
-    this.#writes = new WriteRequests(parts, this.#watches);
+    this.#writes = new WriteRequests(parts, this.#watches, {
+      onAppended: (request, index) => this.reads.writeAppended(request, index),
+      onReplied: (index) => this.#readBase.told(index),
+    });
     this.#transactions = new Transactions(this.#writes.pending);
     opened.dataStore?.bind(this.#transactions);
     this.updater = new Updater(log, parts.stateMachine, opened.snapshotIndex, this);
@@ -120,9 +123,10 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
       base: this.#readBase,
       appliedIndex: () => this.updater.appliedIndex,
       whenPlaced: (client, next) => this.#writes.whenPlaced(client, next),
+      isFetching: () => this.installs.isFetching,
+      isReplacing: () => this.installs.isReplacing,
+      restingAt: () => this.#restingAt,
     });
-    this.#writes.onAppended = (request, index) => this.reads.writeAppended(request, index);
-    this.#writes.onReplied = (index) => this.#readBase.told(index);
     this.requests = new ClientRequests(parts, {
       writes: this.#writes,
       reads: this.reads,
@@ -131,7 +135,12 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
     this.appends = new AppendRequests(parts);
     this.votes = new Votes(parts);
     this.membership = new Membership(parts);
-    this.snapshots = new Snapshots(parts, this.updater, opened.snapshotIndex);
+    this.snapshots = new Snapshots(
+      parts,
+      this.updater,
+      opened.snapshotIndex,
+      () => this.installs.inProgress,
+    );
     this.#appenders = new Appenders(parts, this.#writes.pending, (index) => {
       this.snapshots.replaceDamaged(index);
     });
@@ -143,10 +152,6 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
       skipped: (index) => this.#skipped(index),
       failReads: () => this.reads.fetchBegins(),
     });
-    this.snapshots.isRefused = () => this.installs.inProgress;
-    this.reads.isFetching = () => this.installs.isFetching;
-    this.reads.isReplacing = () => this.installs.isReplacing;
-    this.reads.restingAt = () => this.#restingAt;
     parts.meter.observe(this.#view());
     this.#runner = new CommandRunner(parts, {
       appends: this.appends,
@@ -531,7 +536,7 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
     tellStateMachine(this.parts, tell);
   }
 
-  #createParts(environment: CoreEnvironment, opened: OpenedDivision): DivisionParts {
+  #createParts(environment: CoreEnvironment, opened: OpenedDivision): DivisionContext {
     const { selfId, groupId, runtime } = environment;
     const commitInfos = new CommitInfos(selfId, { encode: encodePeer, decode: decodePeer });
     const driver = this.#driver;

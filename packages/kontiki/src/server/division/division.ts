@@ -45,9 +45,9 @@ import { DivisionMeter } from '../telemetry/division-meter.js';
 import { OwnWrites } from '../write/own-writes.js';
 import { CloseLimit } from './close-limit.js';
 import { diagnosticsOf } from './diagnostics.js';
+import type { DivisionContext } from './division-context.js';
 import { DivisionCore } from './division-core.js';
 import { type OpenedDivision, openDivision } from './division-open.js';
-import type { DivisionParts } from './division-parts.js';
 import { readLog } from './read-log.js';
 
 /** States of a division (spec: consensus 1.1). */
@@ -63,7 +63,7 @@ export type LifeCycleState =
 
 /** The parts of a division that checkers look at. */
 export type DivisionInspection = Pick<
-  DivisionParts,
+  DivisionContext,
   'engine' | 'log' | 'storage' | 'config' | 'retryCache'
 >;
 

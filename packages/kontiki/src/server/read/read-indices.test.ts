@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualRuntime } from '../../common/manual-runtime.test-support.js';
-import type { DivisionParts } from '../division/division-parts.js';
+import type { ReadIndicesDependencies } from './read-indices.js';
 import { ReadIndices } from './read-indices.js';
 
 test('reads that answers make room for share a round', () => {
@@ -15,7 +15,7 @@ test('reads that answers make room for share a round', () => {
       return indices.start(0);
     },
     engine: { readIndex: (id: number) => asked.push(id) },
-  } as unknown as DivisionParts;
+  } as unknown as ReadIndicesDependencies;
   const indices = new ReadIndices(parts, () => undefined);
   const endTurn = () => {
     for (const callback of manual.deferred.splice(0)) callback();

@@ -1,9 +1,11 @@
+import type { Runtime } from '../../common/runtime.js';
+import type { RaftEngine } from '../../core/types.js';
 import {
   type NotLeaderException,
   type RaftException,
   ReadException,
 } from '../../protocol/exceptions.js';
-import type { DivisionParts } from '../division/division-parts.js';
+import type { Replies } from '../shared/replies.js';
 
 /** Gets a read index, or the reason why there is none. */
 export type ReadIndexCallback = (
@@ -11,12 +13,22 @@ export type ReadIndexCallback = (
   error: RaftException | undefined,
 ) => void;
 
+/** What `ReadIndices` uses of its division. */
+export interface ReadIndicesDependencies {
+  readonly memberId: string;
+  readonly runtime: Runtime;
+  readonly engine: Pick<RaftEngine, 'configuration' | 'leaderId' | 'readIndex'>;
+  readonly replies: Replies;
+  submit(input: () => void): boolean;
+  isRunning(): boolean;
+}
+
 /**
  * Read indices at the leader: reads of one turn share one confirmation of the leadership, which
  * always starts after they arrived (spec: consensus 7.4, H-3).
  */
 export class ReadIndices {
-  readonly #parts: DivisionParts;
+  readonly #parts: ReadIndicesDependencies;
   /** What reads must see at least; undefined: what is committed. */
   readonly #baseIndex: () => number | undefined;
   #gathered: ReadIndexCallback[] = [];
@@ -26,7 +38,7 @@ export class ReadIndices {
   #nextId = 1;
   #closed = false;
 
-  constructor(parts: DivisionParts, baseIndex: () => number | undefined) {
+  constructor(parts: ReadIndicesDependencies, baseIndex: () => number | undefined) {
     this.#parts = parts;
     this.#baseIndex = baseIndex;
   }

@@ -1,6 +1,6 @@
 import { toError } from '../../common/errors.js';
+import type { RaftEngine } from '../../core/types.js';
 import {
-  LeaderSteppingDownException,
   type RaftException,
   ReadException,
   ReadIndexException,
@@ -12,12 +12,18 @@ import type { RaftPeerId } from '../../protocol/ids.js';
 import { RaftPeerRole } from '../../protocol/peer.js';
 import { isDummy, type RaftClientRequest } from '../../protocol/requests.js';
 import type { Outcome, ReplySink } from '../../rpc/ratis/server/handler.js';
-import type { DivisionParts } from '../division/division-parts.js';
+import type { StateMachine } from '../../statemachine/types.js';
+import { checkLeader } from '../shared/check-leader.js';
+import type { CommitInfos } from '../shared/commit-infos.js';
 import { OpenReplies } from '../shared/open-replies.js';
+import type { Replies } from '../shared/replies.js';
+import type { ServerConfig } from '../shared/server-config.js';
 import { answerOf, isServerFault } from '../shared/state-machine-results.js';
 import { AppliedWaiters } from './applied-waiters.js';
 import type { ReadBase } from './read-base.js';
+import type { ReadIndicesDependencies } from './read-indices.js';
 import { ReadIndices } from './read-indices.js';
+import type { RemoteReadIndicesDependencies } from './remote-read-indices.js';
 import { RemoteReadIndices } from './remote-read-indices.js';
 import { WriteIndices } from './write-indices.js';
 
@@ -29,24 +35,46 @@ export interface ReadHooks {
   appliedIndex(): number;
   /** Calls back when all earlier writes of the client have their place in the log, or failed. */
   whenPlaced(clientId: string, next: () => void): void;
+  /** The state machine fetches a snapshot, so nothing is applied (spec: consensus 5.4). */
+  isFetching(): boolean;
+  /** The state machine is paused until a snapshot is in place, and cannot be queried. */
+  isReplacing(): boolean;
+  /**
+   * Where the state machine was when it was last paused. It cannot be queried until it runs again
+   * and has reached that index, because it may have loaded an older snapshot.
+   */
+  restingAt(): { readonly index: number; readonly isPaused: boolean } | undefined;
 }
+
+/** What `ReadRequests` uses of its division. */
+export type ReadRequestsDependencies = ReadIndicesDependencies &
+  RemoteReadIndicesDependencies & {
+    readonly memberId: string;
+    readonly config: ServerConfig;
+    readonly stateMachine: StateMachine;
+    readonly engine: Pick<
+      RaftEngine,
+      | 'commitIndex'
+      | 'configuration'
+      | 'lastIndex'
+      | 'leaderCheck'
+      | 'leaderId'
+      | 'pushCommit'
+      | 'role'
+    >;
+    readonly commitInfos: Pick<CommitInfos, 'listOfAll'>;
+    readonly replies: Replies;
+    nowMs(): number;
+    submit(input: () => void): boolean;
+    isRunning(): boolean;
+  };
 
 /** Reads and stale reads (spec: consensus 7.4). */
 export class ReadRequests {
   readonly indices: ReadIndices;
   readonly remote: RemoteReadIndices;
   readonly waiters = new AppliedWaiters();
-  /** The state machine fetches a snapshot: nothing is applied meanwhile (spec: consensus 5.4). */
-  isFetching: () => boolean = () => false;
-  /** The state machine is paused until a snapshot is in place: it can't be asked meanwhile. */
-  isReplacing: () => boolean = () => false;
-  /**
-   * Where the state machine was when it was paused last. It can't be asked before it runs again and
-   * has come as far: it may have loaded an older snapshot.
-   */
-  restingAt: () => { readonly index: number; readonly isPaused: boolean } | undefined = () =>
-    undefined;
-  readonly #parts: DivisionParts;
+  readonly #parts: ReadRequestsDependencies;
   readonly #hooks: ReadHooks;
   readonly #writeIndices: WriteIndices;
   /** Reads that wait for an index of the leader, elsewhere. */
@@ -54,7 +82,7 @@ export class ReadRequests {
   /** Reads that the state machine has not answered. */
   readonly #queries = new OpenReplies();
 
-  constructor(parts: DivisionParts, hooks: ReadHooks) {
+  constructor(parts: ReadRequestsDependencies, hooks: ReadHooks) {
     this.#parts = parts;
     this.#hooks = hooks;
     this.indices = new ReadIndices(parts, () => hooks.base.index);
@@ -77,7 +105,7 @@ export class ReadRequests {
     const { config, engine } = this.#parts;
     const local = type.kind === 'read' && type.preferNonLinearizable;
     if (config.readOption === 'DEFAULT' || local) {
-      if (this.#checkLeader(request, sink)) this.#query(request, sink);
+      if (checkLeader(this.#parts, request, true, sink)) this.#query(request, sink);
     } else if (engine.role === RaftPeerRole.LEADER) {
       this.#leaderIndex(request, (index, error) => this.#proceed(request, sink, index, error));
     } else {
@@ -137,19 +165,6 @@ export class ReadRequests {
     this.waiters.failAll(FETCHING);
   }
 
-  #checkLeader(request: RaftClientRequest, sink: ReplySink): boolean {
-    const { engine, replies, isRunning, memberId } = this.#parts;
-    const check = engine.leaderCheck(true);
-    if (check === 'ok') return true;
-    let error: RaftException;
-    if (check === 'notReady') error = replies.notReady();
-    else if (check === 'notLeader') {
-      error = replies.notLeader(isRunning(), engine.leaderId, engine.configuration);
-    } else error = new LeaderSteppingDownException(`${memberId} is stepping down`);
-    sink.onReply(replies.exception(request, error));
-    return false;
-  }
-
   #leaderIndex(
     request: RaftClientRequest,
     done: (index: number | undefined, error: RaftException | undefined) => void,
@@ -176,7 +191,7 @@ export class ReadRequests {
   }
 
   #readElsewhere(request: RaftClientRequest, sink: ReplySink): void {
-    if (this.isFetching()) {
+    if (this.#hooks.isFetching()) {
       sink.onReply(this.#parts.replies.exception(request, this.#readFailure(FETCHING)));
       return;
     }
@@ -204,7 +219,7 @@ export class ReadRequests {
   }
 
   #waitApplied(request: RaftClientRequest, sink: ReplySink, index: number): void {
-    if (this.isFetching()) {
+    if (this.#hooks.isFetching()) {
       sink.onReply(this.#parts.replies.exception(request, this.#readFailure(FETCHING)));
       return;
     }
@@ -257,14 +272,14 @@ export class ReadRequests {
     sink: ReplySink,
     query: () => Promise<Uint8Array> | Uint8Array,
   ): void {
-    const rest = this.restingAt();
+    const rest = this.#hooks.restingAt();
     if (rest?.isPaused === true) {
       const { memberId } = this.#parts;
       sink.onFailure(new ServerNotReadyException(`${memberId}: the state machine is paused`));
       return;
     }
     const applied = this.#hooks.appliedIndex();
-    const index = this.isReplacing() ? applied + 1 : (rest?.index ?? applied);
+    const index = this.#hooks.isReplacing() ? applied + 1 : (rest?.index ?? applied);
     if (index <= applied) this.#answer(request, sink, query);
     else this.#whenApplied(request, sink, index, () => this.#answer(request, sink, query));
   }

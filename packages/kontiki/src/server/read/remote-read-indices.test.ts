@@ -4,7 +4,7 @@ import { initialConfiguration } from '../../protocol/configuration.js';
 import { RaftGroupId } from '../../protocol/ids.js';
 import { createPeer } from '../../protocol/peer.js';
 import type { RaftClientRequest } from '../../protocol/requests.js';
-import type { DivisionParts } from '../division/division-parts.js';
+import type { RemoteReadIndicesDependencies } from './remote-read-indices.js';
 import { RemoteReadIndices } from './remote-read-indices.js';
 
 type Done = (index: number | undefined, error: Error | undefined) => void;
@@ -44,8 +44,9 @@ class Fixture {
       isRunning: () => true,
     };
     Object.defineProperty(parts.engine, 'leaderId', { get: () => this.leaderId });
-    this.indices = new RemoteReadIndices(parts as unknown as DivisionParts, ({ clientId }) =>
-      this.here.push(clientId.uuid),
+    this.indices = new RemoteReadIndices(
+      parts as unknown as RemoteReadIndicesDependencies,
+      ({ clientId }) => this.here.push(clientId.uuid),
     );
   }
 

@@ -1,9 +1,12 @@
+import type { Runtime } from '../../common/runtime.js';
+import type { RaftEngine } from '../../core/types.js';
 import { allPeers } from '../../protocol/configuration.js';
 import { type RaftException, ReadIndexException } from '../../protocol/exceptions.js';
-import type { RaftPeerId } from '../../protocol/ids.js';
+import type { RaftGroupId, RaftPeerId } from '../../protocol/ids.js';
+import type { RaftPeer } from '../../protocol/peer.js';
 import type { RaftClientRequest } from '../../protocol/requests.js';
+import type { PeerStubs } from '../../rpc/ratis/server/peer-stubs.js';
 import type { PendingCall } from '../../rpc/transport.js';
-import type { DivisionParts } from '../division/division-parts.js';
 import type { ReadIndexCallback } from './read-indices.js';
 
 /** Reads for which one call after the other can speak. */
@@ -30,18 +33,30 @@ type Ask = (request: RaftClientRequest, callback: ReadIndexCallback) => void;
 /** All reads but those that must show the own writes of their client. */
 const PLAIN = '';
 
+/** What `RemoteReadIndices` uses of its division. */
+export interface RemoteReadIndicesDependencies {
+  readonly selfId: RaftPeerId;
+  readonly groupId: RaftGroupId;
+  readonly memberId: string;
+  readonly runtime: Runtime;
+  readonly engine: Pick<RaftEngine, 'configuration' | 'leaderId'>;
+  stubsOf(peer: RaftPeer): PeerStubs | undefined;
+  submit(input: () => void): boolean;
+  isRunning(): boolean;
+}
+
 /**
  * Read indices of the leader, for reads at another server. What the leader says to a request that
  * was sent after a read had arrived holds for that read, too (spec: consensus 7.4). So there is one
  * call at a time, and reads that arrive meanwhile share the next.
  */
 export class RemoteReadIndices {
-  readonly #parts: DivisionParts;
+  readonly #parts: RemoteReadIndicesDependencies;
   readonly #askHere: Ask;
   readonly #lanes = new Map<string, Lane>();
 
   /** `askHere` gives what waits its index when this server itself comes to lead. */
-  constructor(parts: DivisionParts, askHere: Ask) {
+  constructor(parts: RemoteReadIndicesDependencies, askHere: Ask) {
     this.#parts = parts;
     this.#askHere = askHere;
   }

@@ -7,9 +7,9 @@ import type {
   AppendEntriesRequestMessage,
 } from '../../proto/wire/types.js';
 import { ServerNotReadyException } from '../../protocol/exceptions.js';
-import type { DivisionParts } from '../division/division-parts.js';
 import { CommitInfos } from '../shared/commit-infos.js';
 import { testMeter } from '../telemetry/division-meter.test-support.js';
+import type { AppendRequestsDependencies } from './append-requests.js';
 import { AppendRequests } from './append-requests.js';
 
 const REQUEST: AppendEntriesRequestMessage = {
@@ -70,7 +70,7 @@ class Fixture {
         input();
         return true;
       },
-    } as unknown as DivisionParts);
+    } as unknown as AppendRequestsDependencies);
   }
 }
 

@@ -1,5 +1,6 @@
 import { assert, toError } from '../../common/errors.js';
-import type { AppendFailure, AppendReply, EntryHeader } from '../../core/types.js';
+import type { Tracing } from '../../common/tracing.js';
+import type { AppendFailure, AppendReply, EntryHeader, RaftEngine } from '../../core/types.js';
 import { commitIndexOf, configurationOf } from '../../proto/wire/index.js';
 import {
   type AppendEntriesReplyMessage,
@@ -8,8 +9,12 @@ import {
   type LogEntry,
 } from '../../proto/wire/types.js';
 import { RaftIOException, ServerNotReadyException } from '../../protocol/exceptions.js';
+import type { RaftPeerId } from '../../protocol/ids.js';
 import type { AppendSink } from '../../rpc/ratis/server/handler.js';
-import type { DivisionParts } from '../division/division-parts.js';
+import type { RaftLog } from '../../storage/types.js';
+import type { CommitInfos } from '../shared/commit-infos.js';
+import type { ServerConfig } from '../shared/server-config.js';
+import type { DivisionMeter } from '../telemetry/division-meter.js';
 import { tracedAppend } from '../telemetry/traced-sinks.js';
 
 /** What the reply repeats of its request. */
@@ -37,9 +42,23 @@ function headerOf(entry: LogEntry): EntryHeader {
   return entry;
 }
 
+/** What `AppendRequests` uses of its division. */
+export interface AppendRequestsDependencies {
+  readonly selfId: RaftPeerId;
+  readonly memberId: string;
+  readonly config: ServerConfig;
+  readonly meter: Pick<DivisionMeter, 'server'>;
+  readonly tracing: Tracing | undefined;
+  readonly log: Pick<RaftLog, 'whenDrained'>;
+  readonly engine: Pick<RaftEngine, 'onAppendRequest'>;
+  readonly commitInfos: Pick<CommitInfos, 'merge'>;
+  nowMs(): number;
+  submit(input: () => void): boolean;
+}
+
 /** Append requests of a leader, from their arrival to their replies (spec: consensus 3.5). */
 export class AppendRequests {
-  readonly #parts: DivisionParts;
+  readonly #parts: AppendRequestsDependencies;
   readonly #held = new Map<number, Held>();
   readonly #paused = new Set<AppendSink>();
   /** The last one that came. */
@@ -47,7 +66,7 @@ export class AppendRequests {
   #logFull = false;
   #nextId = 1;
 
-  constructor(parts: DivisionParts) {
+  constructor(parts: AppendRequestsDependencies) {
     this.#parts = parts;
   }
 

@@ -1,17 +1,44 @@
 import { messageOf } from '../../common/errors.js';
-import type { RaftPeerId } from '../../protocol/ids.js';
+import type { Logger } from '../../common/logger.js';
+import type { Tracing } from '../../common/tracing.js';
+import type { RaftEngine } from '../../core/types.js';
+import type { RaftGroupId, RaftPeerId } from '../../protocol/ids.js';
 import type { RaftPeer } from '../../protocol/peer.js';
-import type { DivisionParts } from '../division/division-parts.js';
+import type { PeerStubs } from '../../rpc/ratis/server/peer-stubs.js';
+import type { RaftLog } from '../../storage/types.js';
+import type { CommitInfos } from '../shared/commit-infos.js';
+import type { ServerConfig } from '../shared/server-config.js';
+import type { FollowerInstallDependencies } from '../snapshot/send/follower-install.js';
 import { FollowerInstall } from '../snapshot/send/follower-install.js';
+import type { DivisionMeter } from '../telemetry/division-meter.js';
+import type { OperatorLog } from '../telemetry/operator-log.js';
 import type { PendingWrites } from '../write/pending-write.js';
 import { Appender, type AppenderHooks } from './appender.js';
 
 /** So long without entries, a group gives its stream to a follower up. */
 const IDLE_STREAM_MS = 10_000;
 
+/** What `Appenders` uses of its division. */
+export type AppendersDependencies = FollowerInstallDependencies & {
+  readonly selfId: RaftPeerId;
+  readonly groupId: RaftGroupId;
+  readonly config: ServerConfig;
+  readonly logger: Logger;
+  readonly operatorLog: Pick<OperatorLog, 'peerAnswered' | 'peerFailed'>;
+  readonly meter: Pick<DivisionMeter, 'follower'>;
+  readonly tracing: Tracing | undefined;
+  readonly log: RaftLog;
+  readonly engine: RaftEngine;
+  readonly commitInfos: Pick<CommitInfos, 'messages' | 'update'>;
+  stubsOf(peer: RaftPeer): PeerStubs | undefined;
+  nowMs(): number;
+  submit(input: () => void): boolean;
+  fail(error: Error): void;
+};
+
 /** The appenders of a leader, by follower. */
 export class Appenders {
-  readonly #parts: DivisionParts;
+  readonly #parts: AppendersDependencies;
   readonly #hooks: AppenderHooks;
   readonly #byPeer = new Map<RaftPeerId, Appender>();
   readonly #installs = new Map<RaftPeerId, FollowerInstall>();
@@ -23,7 +50,7 @@ export class Appenders {
    * the index of a snapshot that no follower can be given.
    */
   constructor(
-    parts: DivisionParts,
+    parts: AppendersDependencies,
     writes: Pick<PendingWrites, 'get'>,
     snapshotDamaged: (index: number) => void,
   ) {

@@ -1,6 +1,8 @@
+import type { Logger } from '../../common/logger.js';
 import type {
   ConfigurationFailure,
   EngineCommand,
+  RaftEngine,
   SetConfigurationRequest,
   TransferFailure,
 } from '../../core/types.js';
@@ -16,13 +18,16 @@ import {
   SetConfigurationException,
   TransferLeadershipException,
 } from '../../protocol/exceptions.js';
+import type { RaftGroupId } from '../../protocol/ids.js';
 import { ClientId, type RaftPeerId } from '../../protocol/ids.js';
+import type { RaftPeer } from '../../protocol/peer.js';
 import { RaftPeerRole } from '../../protocol/peer.js';
 import type { RaftClientReply } from '../../protocol/requests.js';
 import type { TermIndex } from '../../protocol/term-index.js';
 import type { Outcome } from '../../rpc/ratis/server/handler.js';
-import type { DivisionParts } from '../division/division-parts.js';
-import type { ReplyIds } from '../shared/replies.js';
+import type { PeerStubs } from '../../rpc/ratis/server/peer-stubs.js';
+import type { Replies, ReplyIds } from '../shared/replies.js';
+import type { DivisionMeter } from '../telemetry/division-meter.js';
 
 /** Of requests that the server makes by itself. */
 const NOBODY: ReplyIds = { clientId: ClientId.of(new Uint8Array(16)), callId: 0 };
@@ -33,17 +38,43 @@ interface Waiting {
   reject(error: Error): void;
 }
 
+/** What `Membership` uses of its division. */
+export interface MembershipDependencies {
+  readonly selfId: RaftPeerId;
+  readonly groupId: RaftGroupId;
+  readonly memberId: string;
+  readonly logger: Logger;
+  readonly meter: Pick<DivisionMeter, 'election'>;
+  readonly engine: Pick<
+    RaftEngine,
+    | 'configuration'
+    | 'handOver'
+    | 'leaderId'
+    | 'onStartLeaderElection'
+    | 'onStartLeaderElectionReply'
+    | 'role'
+    | 'setConfiguration'
+    | 'setElectionsPaused'
+    | 'transferLeadership'
+  >;
+  readonly replies: Replies;
+  stubsOf(peer: RaftPeer): PeerStubs | undefined;
+  nowMs(): number;
+  submit(input: () => void): boolean;
+  isRunning(): boolean;
+}
+
 /**
  * Requests that change members or leader, and what servers ask each other for that (spec: consensus
  * 2.9, 4).
  */
 export class Membership {
-  readonly #parts: DivisionParts;
+  readonly #parts: MembershipDependencies;
   readonly #waiting = new Map<number, Waiting>();
   readonly #invitations = new Map<number, Outcome<boolean>>();
   #nextId = 1;
 
-  constructor(parts: DivisionParts) {
+  constructor(parts: MembershipDependencies) {
     this.#parts = parts;
   }
 

@@ -4,7 +4,7 @@ import type { VoteReply, VoteRequest } from '../../core/types.js';
 import { initialConfiguration } from '../../protocol/configuration.js';
 import { RaftGroupId } from '../../protocol/ids.js';
 import { createPeer } from '../../protocol/peer.js';
-import type { DivisionParts } from '../division/division-parts.js';
+import type { VotesDependencies } from './votes.js';
 import { Votes } from './votes.js';
 
 type Done = (reply: VoteReply | undefined, error: Error | undefined) => void;
@@ -45,7 +45,7 @@ class Fixture {
       // It waits for the first request of a leader.
       isRunning: () => false,
     };
-    this.votes = new Votes(parts as unknown as DivisionParts);
+    this.votes = new Votes(parts as unknown as VotesDependencies);
   }
 }
 

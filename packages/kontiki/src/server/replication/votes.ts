@@ -1,24 +1,37 @@
-import type { VoteReply, VoteRequest } from '../../core/types.js';
+import type { RaftEngine, VoteReply, VoteRequest } from '../../core/types.js';
 import { allPeers } from '../../protocol/configuration.js';
 import { IllegalStateException, ServerNotReadyException } from '../../protocol/exceptions.js';
-import type { RaftPeerId } from '../../protocol/ids.js';
+import type { RaftGroupId, RaftPeerId } from '../../protocol/ids.js';
+import type { RaftPeer } from '../../protocol/peer.js';
 import type { Outcome } from '../../rpc/ratis/server/handler.js';
+import type { PeerStubs } from '../../rpc/ratis/server/peer-stubs.js';
 import type { PendingCall } from '../../rpc/transport.js';
-import type { DivisionParts } from '../division/division-parts.js';
+import type { OperatorLog } from '../telemetry/operator-log.js';
+
+/** What `Votes` uses of its division. */
+export interface VotesDependencies {
+  readonly groupId: RaftGroupId;
+  readonly memberId: string;
+  readonly operatorLog: Pick<OperatorLog, 'peerAnswered' | 'peerFailed'>;
+  readonly engine: Pick<RaftEngine, 'configuration' | 'onVoteReply' | 'onVoteRequest'>;
+  stubsOf(peer: RaftPeer): PeerStubs | undefined;
+  nowMs(): number;
+  submit(input: () => void): boolean;
+}
 
 /**
  * Vote requests, both ways: those of candidates to this server, and its own (spec: consensus 2.4,
  * 2.5).
  */
 export class Votes {
-  readonly #parts: DivisionParts;
+  readonly #parts: VotesDependencies;
   readonly #asked = new Map<number, Outcome<VoteReply>>();
   /** Elections that are not decided. */
   readonly #elections = new Set<number>();
   readonly #calls = new Set<PendingCall>();
   #nextId = 1;
 
-  constructor(parts: DivisionParts) {
+  constructor(parts: VotesDependencies) {
     this.#parts = parts;
   }
 

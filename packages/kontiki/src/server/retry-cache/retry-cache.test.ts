@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { WriteOutcome } from '../shared/write-result.js';
 import { RetryCache } from './retry-cache.js';
-import type { WriteOutcome } from './retry-record-format.js';
 import { RetryRecords } from './retry-records.js';
 
 const CLIENT = Uint8Array.from({ length: 16 }, (_, i) => i);

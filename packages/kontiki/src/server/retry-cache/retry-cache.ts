@@ -1,4 +1,5 @@
 import type { CallId } from '../../protocol/ids.js';
+import type { WriteOutcome } from '../shared/write-result.js';
 import { CallsUnderWay } from './pending-calls.js';
 import {
   ANSWER_GONE,
@@ -6,7 +7,6 @@ import {
   packOutcome,
   readRecord,
   unpackOutcome,
-  type WriteOutcome,
 } from './retry-record-format.js';
 import { RetryRecords } from './retry-records.js';
 

@@ -1,13 +1,5 @@
 import type { CallId } from '../../protocol/ids.js';
-
-/** What became of a write: enough to answer a retry with the same reply. */
-export interface WriteOutcome {
-  readonly logIndex: number;
-  /** Result of the state machine; undefined when it returned nothing or failed. */
-  readonly message: Uint8Array | undefined;
-  /** Set when the state machine failed the write. */
-  readonly failure: { readonly causeClass: string; readonly causeMessage: string } | undefined;
-}
+import type { WriteOutcome } from '../shared/write-result.js';
 
 /** An outcome as it is kept. */
 export interface PackedOutcome {

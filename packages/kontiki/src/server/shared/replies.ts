@@ -9,8 +9,8 @@ import {
 import { memberIdText, type RaftGroupId, type RaftPeerId } from '../../protocol/ids.js';
 import type { RaftPeer } from '../../protocol/peer.js';
 import type { CommitInfo, RaftClientReply, RaftClientRequest } from '../../protocol/requests.js';
-import type { WriteOutcome } from '../retry-cache/retry-record-format.js';
 import { stateMachineExceptionOf } from './state-machine-results.js';
+import type { WriteOutcome } from './write-result.js';
 
 /** Ids that a reply repeats. */
 export type ReplyIds = Pick<RaftClientRequest, 'clientId' | 'callId'>;

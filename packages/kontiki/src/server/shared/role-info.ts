@@ -1,14 +1,39 @@
+import type { RaftEngine } from '../../core/types.js';
 import { allPeers } from '../../protocol/configuration.js';
+import type { RaftPeerId } from '../../protocol/ids.js';
 import { createPeer, type RaftPeer, RaftPeerRole } from '../../protocol/peer.js';
 import type { LogInfo, RoleInfo } from '../../protocol/requests.js';
-import type { DivisionParts } from '../division/division-parts.js';
+import type { StateMachine } from '../../statemachine/types.js';
+import type { RaftLog } from '../../storage/types.js';
 
-function peerOf(parts: DivisionParts, id: string): RaftPeer | undefined {
+/** What the functions of this file use of a division. */
+export interface RoleInfoDependencies {
+  readonly selfId: RaftPeerId;
+  readonly stateMachine: StateMachine;
+  readonly log: Pick<RaftLog, 'lastTermIndex'>;
+  readonly engine: Pick<
+    RaftEngine,
+    | 'appliedIndex'
+    | 'commitIndex'
+    | 'configuration'
+    | 'currentTerm'
+    | 'followerTimer'
+    | 'followers'
+    | 'leaderId'
+    | 'noLeaderSinceMs'
+    | 'role'
+    | 'roleSinceMs'
+    | 'termAt'
+  >;
+  nowMs(): number;
+}
+
+function peerOf(parts: RoleInfoDependencies, id: string): RaftPeer | undefined {
   return allPeers(parts.engine.configuration).find((peer) => peer.id === id);
 }
 
 /** What a division says of its role (spec: consensus 1.5). */
-export function roleInfoOf(parts: DivisionParts): RoleInfo {
+export function roleInfoOf(parts: RoleInfoDependencies): RoleInfo {
   const { engine, selfId } = parts;
   const nowMs = parts.nowMs();
   const base = {
@@ -40,7 +65,7 @@ export function roleInfoOf(parts: DivisionParts): RoleInfo {
 }
 
 /** How far the division's log got. */
-export function logInfoOf(parts: DivisionParts): LogInfo {
+export function logInfoOf(parts: RoleInfoDependencies): LogInfo {
   const { engine, log, stateMachine } = parts;
   const at = (index: number) => {
     const term = engine.termAt(index);

@@ -6,7 +6,7 @@ import type { ConnectionPolicy } from '../../rpc/ratis/server/append-connections
 import type { TransportLimits } from '../../rpc/transport.js';
 import { distinctPaths } from '../../storage/paths.js';
 import type { RaftLogConfig } from '../../storage/types.js';
-import type { AccessRules } from '../access/access-control.js';
+import type { AccessRules } from './access-rules.js';
 import { NamePatterns } from './name-patterns.js';
 
 /**

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Updater } from '../apply/updater.js';
-import type { DivisionParts } from '../division/division-parts.js';
+import type { SnapshotsDependencies } from './take.js';
 import { Snapshots } from './take.js';
 
 /** A division that takes snapshots by trigger, of a state machine that may have none to give. */
@@ -53,9 +53,10 @@ class Fixture {
       exclusive: (job: () => Promise<void>) => void job(),
     };
     this.snapshots = new Snapshots(
-      parts as unknown as DivisionParts,
+      parts as unknown as SnapshotsDependencies,
       updater as unknown as Updater,
       -1,
+      () => false,
     );
   }
 

@@ -1,4 +1,6 @@
 import { AssertionFailedError, messageOf, toError } from '../../common/errors.js';
+import type { Logger } from '../../common/logger.js';
+import type { RaftEngine } from '../../core/types.js';
 import {
   RaftIOException,
   ServerNotReadyException,
@@ -6,8 +8,15 @@ import {
 } from '../../protocol/exceptions.js';
 import { INVALID_INDEX } from '../../protocol/term-index.js';
 import { takeSnapshotOf } from '../../statemachine/take-snapshot.js';
+import type { StateMachine } from '../../statemachine/types.js';
+import type { RaftLog, RaftStorage } from '../../storage/types.js';
+import type { StateMachineCalls } from '../apply/state-machine-calls.js';
 import type { Updater } from '../apply/updater.js';
-import type { DivisionParts } from '../division/division-parts.js';
+import type { RetryCacheStore } from '../retry-cache/retry-cache-store.js';
+import type { CommitInfos } from '../shared/commit-infos.js';
+import type { ServerConfig } from '../shared/server-config.js';
+import type { DivisionMeter } from '../telemetry/division-meter.js';
+import { persistCoveredConfiguration } from './covered-configuration.js';
 
 /**
  * After a try that brought no snapshot, this part of the threshold is applied before the next: a
@@ -22,12 +31,34 @@ interface Waiter {
   readonly round: number;
 }
 
+/** What `Snapshots` uses of its division. */
+export interface SnapshotsDependencies {
+  readonly config: ServerConfig;
+  readonly logger: Logger;
+  readonly meter: Pick<DivisionMeter, 'stateMachine'>;
+  readonly stateMachine: StateMachine;
+  readonly calls: Pick<StateMachineCalls, 'run'>;
+  readonly storage: Pick<RaftStorage, 'persistConfiguration'>;
+  readonly log: Pick<RaftLog, 'purge' | 'startIndex'>;
+  readonly engine: Pick<
+    RaftEngine,
+    'configurationUpTo' | 'onLogPurged' | 'onSnapshotTaken' | 'termAt'
+  >;
+  readonly commitInfos: Pick<CommitInfos, 'minimum'>;
+  readonly retryCacheStore: Pick<
+    RetryCacheStore<object>,
+    'draft' | 'needsDraft' | 'save' | 'saved'
+  >;
+  nowMs(): number;
+  submit(input: () => void): boolean;
+}
+
 /**
  * Takes snapshots on request and by trigger, and purges the log after (spec: storage 10.4,
  * consensus 5.1, 5.2).
  */
 export class Snapshots {
-  readonly #parts: DivisionParts;
+  readonly #parts: SnapshotsDependencies;
   readonly #updater: Updater;
   #lastIndex: number;
   /** What was applied when the last one was begun by trigger. */
@@ -42,9 +73,15 @@ export class Snapshots {
   /** A snapshot is there that covers entries whose applies are under way. */
   #unanswered: { readonly index: number; readonly done: () => void } | undefined;
   /** No snapshot can be taken at the moment. */
-  isRefused: () => boolean = () => false;
+  readonly #isRefused: () => boolean;
 
-  constructor(parts: DivisionParts, updater: Updater, lastIndex: number) {
+  constructor(
+    parts: SnapshotsDependencies,
+    updater: Updater,
+    lastIndex: number,
+    isRefused: () => boolean,
+  ) {
+    this.#isRefused = isRefused;
     this.#parts = parts;
     this.#updater = updater;
     this.#lastIndex = lastIndex;
@@ -58,7 +95,7 @@ export class Snapshots {
   request(creationGap: number, timeoutMs: number, done: Waiter['done']): void {
     const { config, stateMachine, nowMs } = this.#parts;
     const last = stateMachine.getLatestSnapshot()?.termIndex.index ?? 0;
-    if (this.isRefused()) {
+    if (this.#isRefused()) {
       done(undefined, new RaftIOException('a snapshot of the leader is being installed'));
       return;
     }
@@ -79,7 +116,7 @@ export class Snapshots {
   replaceDamaged(index: number): void {
     const { stateMachine, logger } = this.#parts;
     const isNewest = stateMachine.getLatestSnapshot()?.termIndex.index === index;
-    if (!isNewest || this.#running || this.isRefused()) return;
+    if (!isNewest || this.#running || this.#isRefused()) return;
     logger.log('error', `the snapshot at ${index} is damaged: another one is taken`);
     this.#start();
   }
@@ -213,19 +250,15 @@ export class Snapshots {
     this.#lastIndex = index;
     logger.log('info', `took a snapshot at ${index}`);
     try {
-      await this.#keepMembers(index);
+      await persistCoveredConfiguration(
+        this.#parts.storage,
+        this.#parts.engine.configurationUpTo(index),
+      );
     } catch (error) {
       logger.log('warn', `the log keeps its entries for now: ${messageOf(error)}`, { error });
       return;
     }
     submit(() => this.#purge(index));
-  }
-
-  /** The members go into a file of their own before the log lets go of them. */
-  async #keepMembers(index: number): Promise<void> {
-    const { engine, storage } = this.#parts;
-    const kept = engine.configurationUpTo(index);
-    if (kept !== undefined && kept.index >= 0) await storage.persistConfiguration(kept);
   }
 
   /** First the outcomes of what is applied, then the snapshot: the log may be purged then. */

@@ -1,4 +1,6 @@
 import { messageOf, toError } from '../../common/errors.js';
+import type { Logger } from '../../common/logger.js';
+import type { RaftEngine } from '../../core/types.js';
 import { clientRequestFromWire } from '../../proto/convert/index.js';
 import { createStateMachineEntry, decodeClientRequest } from '../../proto/wire/index.js';
 import type { LogEntry } from '../../proto/wire/types.js';
@@ -12,11 +14,17 @@ import {
 } from '../../protocol/exceptions.js';
 import { type RaftClientRequest, ReplicationLevel } from '../../protocol/requests.js';
 import type { ReplySink } from '../../rpc/ratis/server/handler.js';
+import type { StateMachine } from '../../statemachine/types.js';
 import { recordSize } from '../../storage/index.js';
+import type { RaftLog } from '../../storage/types.js';
+import type { StateMachineCalls } from '../apply/state-machine-calls.js';
 import { logRejection } from '../apply/state-machine-events.js';
 import { Transaction } from '../apply/transaction-context.js';
-import type { DivisionParts } from '../division/division-parts.js';
+import type { RetryCache } from '../retry-cache/retry-cache.js';
+import type { Replies } from '../shared/replies.js';
+import type { ServerConfig } from '../shared/server-config.js';
 import { isServerFault, stateMachineExceptionOf } from '../shared/state-machine-results.js';
+import type { DivisionMeter } from '../telemetry/division-meter.js';
 import { PendingLimits } from './pending-limits.js';
 import { PendingWrite, PendingWrites } from './pending-write.js';
 import { ReplicationWait } from './replication-wait.js';
@@ -26,13 +34,51 @@ import type { Watches } from './watches.js';
 /** More than an entry's head, ids and lengths take. */
 const ENTRY_HEAD_MAX_BYTES = 128;
 
+/** What the read path has to know about writes. */
+export interface WriteHooks {
+  /** Called with the log index of each client write (spec: consensus 7.4). */
+  onAppended(request: RaftClientRequest, index: number): void;
+  /** Called before a reply for the write at `index` is served from the retry cache. */
+  onReplied(index: number): void;
+}
+
+/** What `WriteRequests` uses of its division. */
+export interface WriteRequestsDependencies {
+  readonly memberId: string;
+  readonly config: ServerConfig;
+  readonly logger: Logger;
+  readonly meter: Pick<DivisionMeter, 'probe' | 'writeRefused'>;
+  readonly stateMachine: StateMachine;
+  readonly calls: Pick<StateMachineCalls, 'wait'>;
+  readonly log: Pick<RaftLog, 'append'>;
+  readonly engine: Pick<
+    RaftEngine,
+    | 'configuration'
+    | 'currentTerm'
+    | 'lastIndex'
+    | 'leaderCheck'
+    | 'leaderId'
+    | 'propose'
+    | 'proposed'
+    | 'role'
+    | 'stepDown'
+  >;
+  readonly retryCache: RetryCache<PendingWrite>;
+  readonly replies: Replies;
+  nowMs(): number;
+  submit(input: () => void): boolean;
+  settleLater(): void;
+  isRunning(): boolean;
+}
+
 /**
  * Writes at the leader (spec: consensus 7.2): checks, retry cache, state machine, permit, log.
  * Proposals of one turn are gathered and go to the log in one call.
  */
 export class WriteRequests {
-  readonly #parts: DivisionParts;
+  readonly #parts: WriteRequestsDependencies;
   readonly #watches: Watches;
+  readonly #hooks: WriteHooks;
   readonly pending = new PendingWrites();
   limits: PendingLimits;
   readonly #order = new StartOrder();
@@ -43,12 +89,9 @@ export class WriteRequests {
   #proposed = false;
   /** Truncation generation that is in force. */
   generation = 0;
-  /** Told of each log index that a client's write got (spec: consensus 7.4). */
-  onAppended: (request: RaftClientRequest, index: number) => void = () => undefined;
-  /** Told before a client hears that the write at an index is done, when it had been before. */
-  onReplied: (index: number) => void = () => undefined;
 
-  constructor(parts: DivisionParts, watches: Watches) {
+  constructor(parts: WriteRequestsDependencies, watches: Watches, hooks: WriteHooks) {
+    this.#hooks = hooks;
     this.#parts = parts;
     this.#watches = watches;
     this.limits = this.#newLimits();
@@ -103,7 +146,7 @@ export class WriteRequests {
     if (found.kind === 'absent') return false;
     if (found.kind === 'done') {
       // Its replication may not have come as far as the client asks (RATIS-270).
-      this.onReplied(found.outcome.logIndex);
+      this.#hooks.onReplied(found.outcome.logIndex);
       this.#waitFor(request, sink).onReply(replies.ofOutcome(request, found.outcome));
     } else if (ids === request) found.pending.addWaiter(this.#waitFor(request, sink));
     else found.pending.addWaiter(withIdsOf(request, sink));
@@ -204,7 +247,7 @@ export class WriteRequests {
     }
     const found = retryCache.query(request.clientId.bytes, request.callId);
     if (found.kind === 'done') {
-      this.onReplied(found.outcome.logIndex);
+      this.#hooks.onReplied(found.outcome.logIndex);
       this.#waitFor(request, sink).onReply(replies.ofOutcome(request, found.outcome));
     } else sink.onReply(replies.exception(request, replies.notReady()));
   }
@@ -271,7 +314,7 @@ export class WriteRequests {
     if (found.kind === 'done') {
       // Another leader had it meanwhile: appended once more, it would be applied twice.
       this.#cancel(write, new AlreadyExistsException(`${clientId}: call ${callId} is done`));
-      this.onReplied(found.outcome.logIndex);
+      this.#hooks.onReplied(found.outcome.logIndex);
       write.reply(replies.ofOutcome(write.request, found.outcome));
       return;
     }
@@ -340,7 +383,7 @@ export class WriteRequests {
     this.pending.add(write);
     this.#parts.meter.probe.proposed(position.index);
     this.#batch.push(entry);
-    this.onAppended(write.request, position.index);
+    this.#hooks.onAppended(write.request, position.index);
     if (this.#proposed) return;
     this.#proposed = true;
     this.#parts.settleLater();

@@ -1,8 +1,13 @@
 import { messageOf } from '../../../common/errors.js';
+import type { Logger } from '../../../common/logger.js';
+import type { Runtime } from '../../../common/runtime.js';
+import type { RaftEngine } from '../../../core/types.js';
 import { RaftIOException } from '../../../protocol/exceptions.js';
 import { InstallSnapshotResult, type SnapshotChunk } from '../../../protocol/server-messages.js';
+import type { VirtualFileSystem } from '../../../runtime/index.js';
 import { discardIncoming, IncomingSnapshot, incomingDirectory } from '../../../storage/index.js';
-import type { DivisionParts } from '../../division/division-parts.js';
+import type { RaftStorage } from '../../../storage/types.js';
+import type { RetryCacheStore } from '../../retry-cache/retry-cache-store.js';
 import type { SnapshotReload } from './snapshot-reload.js';
 
 interface Transfer {
@@ -17,17 +22,30 @@ interface Transfer {
 /** Request ids become names of directories. */
 const SAFE_ID = /^[A-Za-z0-9_-]{1,100}$/;
 
+/** What `ChunkReceiver` uses of its division. */
+export interface ChunkReceiverDependencies {
+  readonly fileSystem: VirtualFileSystem;
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  readonly storage: Pick<
+    RaftStorage,
+    'rootDirectory' | 'stateMachineDirectory' | 'temporaryDirectory'
+  >;
+  readonly engine: Pick<RaftEngine, 'commitIndex'>;
+  readonly retryCacheStore: Pick<RetryCacheStore<object>, 'pathOf'>;
+}
+
 /**
  * The pieces of a snapshot, in strict order (spec: consensus 5.3). A transfer is known by its
  * request id and the leader's term (spec: H-24); piece 0 starts a new one, and what the last one
  * left is removed.
  */
 export class ChunkReceiver {
-  readonly #parts: DivisionParts;
+  readonly #parts: ChunkReceiverDependencies;
   readonly #reload: SnapshotReload;
   #transfer: Transfer | undefined;
 
-  constructor(parts: DivisionParts, reload: SnapshotReload) {
+  constructor(parts: ChunkReceiverDependencies, reload: SnapshotReload) {
     this.#parts = parts;
     this.#reload = reload;
   }

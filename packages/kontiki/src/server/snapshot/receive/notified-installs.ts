@@ -1,11 +1,16 @@
 import { messageOf, toError } from '../../../common/errors.js';
-import type { Timer } from '../../../common/runtime.js';
+import type { Logger } from '../../../common/logger.js';
+import type { Runtime, Timer } from '../../../common/runtime.js';
+import type { RaftEngine } from '../../../core/types.js';
 import type { InstallSnapshotRequest } from '../../../protocol/server-messages.js';
 import { InstallSnapshotResult } from '../../../protocol/server-messages.js';
 import { INVALID_INDEX, type TermIndex } from '../../../protocol/term-index.js';
+import type { StateMachine } from '../../../statemachine/types.js';
+import type { RaftStorage } from '../../../storage/types.js';
 import { tellStateMachine } from '../../apply/state-machine-events.js';
-import type { DivisionParts } from '../../division/division-parts.js';
+import type { RoleInfoDependencies } from '../../shared/role-info.js';
 import { roleInfoOf } from '../../shared/role-info.js';
+import type { ServerConfig } from '../../shared/server-config.js';
 import type { SnapshotReload } from './snapshot-reload.js';
 
 type Answer = readonly [result: InstallSnapshotResult, snapshotIndex: number];
@@ -13,12 +18,23 @@ type Answer = readonly [result: InstallSnapshotResult, snapshotIndex: number];
 const { ALREADY_INSTALLED, IN_PROGRESS, SNAPSHOT_INSTALLED, SNAPSHOT_UNAVAILABLE } =
   InstallSnapshotResult;
 
+/** What `NotifiedInstalls` uses of its division. */
+export type NotifiedInstallsDependencies = RoleInfoDependencies & {
+  readonly config: ServerConfig;
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  readonly stateMachine: StateMachine;
+  readonly storage: Pick<RaftStorage, 'isFetching' | 'persistFetching'>;
+  readonly engine: Pick<RaftEngine, 'doubtsMembers' | 'setInstalling'>;
+  fail(error: Error): void;
+};
+
 /**
  * Snapshots that the state machine fetches by itself, told to by the leader (spec: consensus 5.4).
  * The leader asks again until it is done.
  */
 export class NotifiedInstalls {
-  readonly #parts: DivisionParts;
+  readonly #parts: NotifiedInstallsDependencies;
   readonly #reload: SnapshotReload;
   readonly #failReads: () => void;
   readonly #inOrder: (task: () => Promise<void>) => void;
@@ -36,7 +52,7 @@ export class NotifiedInstalls {
 
   /** `inOrder` does something after the requests that are there. */
   constructor(
-    parts: DivisionParts,
+    parts: NotifiedInstallsDependencies,
     reload: SnapshotReload,
     failReads: () => void,
     inOrder: (task: () => Promise<void>) => void,

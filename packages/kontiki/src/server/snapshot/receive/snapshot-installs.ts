@@ -1,5 +1,6 @@
 import { toError } from '../../../common/errors.js';
-import type { InstallTicket } from '../../../core/types.js';
+import type { Logger } from '../../../common/logger.js';
+import type { InstallTicket, RaftEngine } from '../../../core/types.js';
 import type { RaftConfiguration } from '../../../protocol/configuration.js';
 import { ServerNotReadyException } from '../../../protocol/exceptions.js';
 import {
@@ -8,10 +9,15 @@ import {
 } from '../../../protocol/server-messages.js';
 import type { TermIndex } from '../../../protocol/term-index.js';
 import type { InstallSnapshotAnswer, Outcome } from '../../../rpc/ratis/server/handler.js';
+import type { StateMachine } from '../../../statemachine/types.js';
+import type { RaftStorage } from '../../../storage/types.js';
 import { tellStateMachine } from '../../apply/state-machine-events.js';
-import type { DivisionParts } from '../../division/division-parts.js';
+import type { ServerConfig } from '../../shared/server-config.js';
+import type { ChunkReceiverDependencies } from './chunk-receiver.js';
 import { ChunkReceiver } from './chunk-receiver.js';
+import type { NotifiedInstallsDependencies } from './notified-installs.js';
 import { NotifiedInstalls } from './notified-installs.js';
+import type { SnapshotReloadDependencies } from './snapshot-reload.js';
 import { SnapshotReload, type SnapshotReloadHooks } from './snapshot-reload.js';
 
 type Done = Outcome<InstallSnapshotAnswer>;
@@ -29,9 +35,26 @@ const SUCCESSES: readonly number[] = [
   InstallSnapshotResult.SNAPSHOT_INSTALLED,
 ];
 
+/** What `SnapshotInstalls` uses of its division. */
+export type SnapshotInstallsDependencies = SnapshotReloadDependencies &
+  ChunkReceiverDependencies &
+  NotifiedInstallsDependencies & {
+    readonly memberId: string;
+    readonly config: ServerConfig;
+    readonly logger: Logger;
+    readonly stateMachine: StateMachine;
+    readonly storage: Pick<RaftStorage, 'persistTold'>;
+    readonly engine: Pick<
+      RaftEngine,
+      'adoptConfiguration' | 'beginInstall' | 'currentTerm' | 'endInstall'
+    >;
+    nowMs(): number;
+    submit(input: () => void): boolean;
+  };
+
 /** A leader's snapshot requests, one after the other (spec: consensus 5.3, 5.4). */
 export class SnapshotInstalls {
-  readonly #parts: DivisionParts;
+  readonly #parts: SnapshotInstallsDependencies;
   readonly #reload: SnapshotReload;
   readonly #chunks: ChunkReceiver;
   readonly #notified: NotifiedInstalls;
@@ -41,7 +64,7 @@ export class SnapshotInstalls {
   #abandons = false;
 
   constructor(
-    parts: DivisionParts,
+    parts: SnapshotInstallsDependencies,
     hooks: SnapshotReloadHooks & {
       /** Linearizable reads that wait here can't be served while the state is fetched. */
       failReads(): void;

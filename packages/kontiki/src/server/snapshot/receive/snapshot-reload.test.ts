@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { freshState, SingleEngine } from '../../../core/scenario/single.test-support.js';
 import { EntryKind } from '../../../proto/wire/types.js';
-import type { DivisionParts } from '../../division/division-parts.js';
+import type { SnapshotReloadDependencies } from './snapshot-reload.js';
 import { SnapshotReload } from './snapshot-reload.js';
 
 /** Follows n2, with the entries 0 to 9 of term 1, none of which is committed. */
@@ -44,7 +44,7 @@ test('a fetched snapshot that is newer than was said cuts what contradicts it', 
       return true;
     },
   };
-  const reload = new SnapshotReload(parts as unknown as DivisionParts, {
+  const reload = new SnapshotReload(parts as unknown as SnapshotReloadDependencies, {
     updater: { exclusive: (job) => void job(), reload: () => undefined },
     snapshotsSettled: nothing,
     truncated: () => undefined,

@@ -1,10 +1,17 @@
 import { AssertionFailedError, toError } from '../../../common/errors.js';
+import type { Logger } from '../../../common/logger.js';
+import type { RaftEngine } from '../../../core/types.js';
 import { AlreadyClosedException } from '../../../protocol/exceptions.js';
 import { RaftPeerRole } from '../../../protocol/peer.js';
 import type { TermIndex } from '../../../protocol/term-index.js';
+import type { VirtualFileSystem } from '../../../runtime/index.js';
+import type { StateMachine } from '../../../statemachine/types.js';
 import { swapSnapshot } from '../../../storage/index.js';
+import type { RaftLog, RaftStorage } from '../../../storage/types.js';
+import type { StateMachineCalls } from '../../apply/state-machine-calls.js';
 import type { Updater } from '../../apply/updater.js';
-import type { DivisionParts } from '../../division/division-parts.js';
+import type { RetryCacheStore } from '../../retry-cache/retry-cache-store.js';
+import { persistCoveredConfiguration } from '../covered-configuration.js';
 
 /** What putting a snapshot in place touches beside log, engine and state machine. */
 export interface SnapshotReloadHooks {
@@ -18,6 +25,34 @@ export interface SnapshotReloadHooks {
   skipped(index: number): void;
 }
 
+/** What `SnapshotReload` uses of its division. */
+export interface SnapshotReloadDependencies {
+  readonly memberId: string;
+  readonly fileSystem: VirtualFileSystem;
+  readonly logger: Logger;
+  readonly stateMachine: StateMachine;
+  readonly calls: Pick<StateMachineCalls, 'run'>;
+  readonly storage: Pick<
+    RaftStorage,
+    'persistConfiguration' | 'rootDirectory' | 'stateMachineDirectory' | 'temporaryDirectory'
+  >;
+  readonly log: Pick<RaftLog, 'installSnapshot' | 'settled' | 'startIndex' | 'truncate'>;
+  readonly engine: Pick<
+    RaftEngine,
+    | 'commitIndex'
+    | 'configurationUpTo'
+    | 'doubtMembers'
+    | 'onLogPurged'
+    | 'onSnapshotInstalled'
+    | 'prepareInstall'
+    | 'role'
+    | 'setInstalling'
+  >;
+  readonly retryCacheStore: Pick<RetryCacheStore<object>, 'installed'>;
+  nowMs(): number;
+  submit(input: () => void): boolean;
+}
+
 /**
  * Puts a snapshot of the leader in place of the state machine's state (spec: consensus 5.5). The
  * order is such that a crash at any point leaves a log and a snapshot that fit: first goes what
@@ -25,12 +60,12 @@ export interface SnapshotReloadHooks {
  * A failure on the way loses the division: its state is not known any more; the next start repairs.
  */
 export class SnapshotReload {
-  readonly #parts: DivisionParts;
+  readonly #parts: SnapshotReloadDependencies;
   readonly #hooks: SnapshotReloadHooks;
   #active = false;
   #replacing = false;
 
-  constructor(parts: DivisionParts, hooks: SnapshotReloadHooks) {
+  constructor(parts: SnapshotReloadDependencies, hooks: SnapshotReloadHooks) {
     this.#parts = parts;
     this.#hooks = hooks;
   }
@@ -91,7 +126,8 @@ export class SnapshotReload {
     try {
       await this.#hooks.snapshotsSettled();
       await log.settled();
-      await this.#keepMembers(index);
+      const covered = await this.inTurn(() => this.#parts.engine.configurationUpTo(index));
+      await persistCoveredConfiguration(this.#parts.storage, covered);
       this.#replacing = true;
       await calls.run('pause', () => stateMachine.pause());
       if (received !== undefined) {
@@ -117,7 +153,8 @@ export class SnapshotReload {
    * yet.
    */
   async fetchedInPause(loaded: TermIndex): Promise<void> {
-    await this.#keepMembers(loaded.index);
+    const covered = await this.inTurn(() => this.#parts.engine.configurationUpTo(loaded.index));
+    await persistCoveredConfiguration(this.#parts.storage, covered);
     await this.#goOnBehind(loaded, false);
   }
 
@@ -131,16 +168,6 @@ export class SnapshotReload {
     });
     await log.settled();
     logger.log('info', `installed the snapshot at ${loaded.index}`);
-  }
-
-  /**
-   * The snapshot may cover the entry that names them. With its state, and members of long ago, this
-   * server could win an election that it must not win.
-   */
-  async #keepMembers(index: number): Promise<void> {
-    const { engine, storage } = this.#parts;
-    const kept = await this.inTurn(() => engine.configurationUpTo(index));
-    if (kept !== undefined && kept.index >= 0) await storage.persistConfiguration(kept);
   }
 
   /** From here on no entries are taken, so that the commit index stays below the snapshot. */

@@ -10,7 +10,7 @@ import {
 import type { InstallStreamListener } from '../../../rpc/ratis/server/install-snapshot-sender.js';
 import type { PeerStubs } from '../../../rpc/ratis/server/peer-stubs.js';
 import { nodeRuntime } from '../../../runtime/index.js';
-import type { DivisionParts } from '../../division/division-parts.js';
+import type { FollowerInstallDependencies } from './follower-install.js';
 import { FollowerInstall } from './follower-install.js';
 import { SnapshotTransfers } from './snapshot-transfers.js';
 
@@ -68,7 +68,7 @@ class Fixture {
     };
     const peer = createPeer({ id: 'n2', address: 'n2:1' });
     this.#install = new FollowerInstall(
-      parts as unknown as DivisionParts,
+      parts as unknown as FollowerInstallDependencies,
       peer,
       1,
       stubs as unknown as PeerStubs,
@@ -129,7 +129,7 @@ test('the groups of a server send their snapshots to a follower in turn', async 
       },
     };
     return new FollowerInstall(
-      parts as unknown as DivisionParts,
+      parts as unknown as FollowerInstallDependencies,
       peer,
       1,
       stubs as unknown as PeerStubs,

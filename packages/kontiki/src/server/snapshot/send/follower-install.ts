@@ -1,6 +1,9 @@
 import { toError } from '../../../common/errors.js';
 import type { SnapshotTransfer } from '../../../core/types.js';
 import { RaftIOException, TimeoutIOException } from '../../../protocol/exceptions.js';
+import type { Logger } from '../../../common/logger.js';
+import type { Runtime } from '../../../common/runtime.js';
+import type { RaftEngine } from '../../../core/types.js';
 import type { RaftPeer } from '../../../protocol/peer.js';
 import {
   type InstallSnapshotReply,
@@ -8,13 +11,18 @@ import {
   InstallSnapshotResult,
 } from '../../../protocol/server-messages.js';
 import type { CallRoute, PeerStubs } from '../../../rpc/ratis/server/peer-stubs.js';
-import type { SnapshotInfo } from '../../../statemachine/types.js';
+import type { VirtualFileSystem } from '../../../runtime/index.js';
+import type { SnapshotInfo, StateMachine } from '../../../statemachine/types.js';
 import { isDamage } from '../../../storage/errors.js';
+import type { RaftLog, RaftStorage } from '../../../storage/types.js';
 import { tellStateMachine } from '../../apply/state-machine-events.js';
-import type { DivisionParts } from '../../division/division-parts.js';
+import type { RetryCacheStore } from '../../retry-cache/retry-cache-store.js';
+import type { CommitInfos } from '../../shared/commit-infos.js';
+import type { ServerConfig } from '../../shared/server-config.js';
+import type { DivisionMeter } from '../../telemetry/division-meter.js';
 import { InstallCall, type InstallCallOptions } from './install-call.js';
 import { SnapshotSender } from './snapshot-sender.js';
-import type { TransferPlace } from './snapshot-transfers.js';
+import type { SnapshotTransfers, TransferPlace } from './snapshot-transfers.js';
 
 /** Pauses after failed transfers, doubled each time. */
 const PAUSE_MIN_MS = 50;
@@ -22,13 +30,40 @@ const PAUSE_MAX_MS = 5000;
 /** For a follower that still loads the last one: that is no failure. */
 const BUSY_PAUSE_MS = 500;
 
+/** What `FollowerInstall` uses of its division. */
+export interface FollowerInstallDependencies {
+  readonly memberId: string;
+  readonly config: ServerConfig;
+  readonly fileSystem: VirtualFileSystem;
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  readonly meter: Pick<DivisionMeter, 'snapshotSent'>;
+  readonly stateMachine: StateMachine;
+  readonly storage: Pick<RaftStorage, 'stateMachineDirectory'>;
+  readonly log: Pick<RaftLog, 'startIndex' | 'termAt'>;
+  readonly engine: Pick<
+    RaftEngine,
+    | 'configuration'
+    | 'currentTerm'
+    | 'lastIndex'
+    | 'onFollowerInstalled'
+    | 'onSnapshotFailed'
+    | 'onSnapshotReply'
+  >;
+  readonly commitInfos: Pick<CommitInfos, 'update'>;
+  readonly retryCacheStore: Pick<RetryCacheStore<object>, 'fileFor'>;
+  readonly snapshotTransfers: SnapshotTransfers;
+  nowMs(): number;
+  submit(input: () => void): boolean;
+}
+
 /**
  * Brings one follower up by snapshot, in chunks or by notification as the configuration says, when
  * its appender finds that entries won't do (spec: consensus 3.8.4, 5.3, 5.4). Entries and
  * heartbeats go their own way meanwhile.
  */
 export class FollowerInstall {
-  readonly #parts: DivisionParts;
+  readonly #parts: FollowerInstallDependencies;
   readonly #peer: RaftPeer;
   readonly #epoch: number;
   readonly #stubs: PeerStubs;
@@ -42,7 +77,7 @@ export class FollowerInstall {
 
   /** `snapshotDamaged` is called with the index of a snapshot that cannot be sent as it is. */
   constructor(
-    parts: DivisionParts,
+    parts: FollowerInstallDependencies,
     peer: RaftPeer,
     epoch: number,
     stubs: PeerStubs,

@@ -19,8 +19,11 @@ import type { DivisionMeter } from '../telemetry/division-meter.js';
 import type { OperatorLog } from '../telemetry/operator-log.js';
 import type { PendingWrite } from '../write/pending-write.js';
 
-/** What the parts of one division share. Made when the division starts. */
-export interface DivisionParts {
+/**
+ * Everything that `DivisionCore` creates or receives when a division starts. Only the wiring sees
+ * this type: each component declares the members that it uses in an interface of its own.
+ */
+export interface DivisionContext {
   readonly selfId: RaftPeerId;
   readonly groupId: RaftGroupId;
   /** `peer@group`. */
