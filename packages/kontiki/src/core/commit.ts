@@ -34,7 +34,7 @@ export function updateCommit(s: CoreState): void {
   const isOfOwnTerm = s.log.termAt(commit) === s.term;
   if (commit <= s.commitIndex || !isOfOwnTerm) return;
   const before = s.commitIndex;
-  s.commitIndex = commit;
+  s.indices.commitUpTo(commit);
   noteCommitRise(s, leader);
   noteMetadata(s, leader, s.metadataEntries.takeLastOther(before, commit));
   const conf = s.configurations.current;

@@ -85,8 +85,7 @@ function ask(s: CoreState, phase: Election['phase'], forced: boolean, invited = 
   }
   if (phase === 'election') {
     s.raiseTerm(s.term + 1);
-    s.votedFor = s.selfId;
-    s.persistMetadata();
+    s.voteFor(s.selfId);
   }
   const election: Election = {
     id: s.nextElectionId++,

@@ -218,7 +218,7 @@ class Engine implements RaftEngine {
     const s = this.at(nowMs);
     if (generation !== s.generation || flushed.index <= s.flushIndex) return;
     assert(s.log.contains(flushed), `flushed entry ${flushed.index} is not in the log`);
-    s.flushIndex = flushed.index;
+    s.indices.flushedUpTo(flushed.index);
     s.followCommit();
     onDurable(s);
     updateCommit(s);
@@ -242,8 +242,7 @@ class Engine implements RaftEngine {
 
   onSnapshotTaken(snapshot: TermIndex, nowMs: number): void {
     const s = this.at(nowMs);
-    if (s.log.setSnapshot(snapshot)) s.flushIndex = snapshot.index;
-    s.commitIndex = Math.max(s.commitIndex, snapshot.index);
+    s.indices.coveredBySnapshot(snapshot.index, s.log.setSnapshot(snapshot));
     s.appliedIndex = Math.max(s.appliedIndex, snapshot.index);
   }
 

@@ -227,7 +227,7 @@ function knownEntries(s: CoreState, entries: readonly EntryHeader[]): number {
 function truncate(s: CoreState, from: number): boolean {
   s.log.truncate(from);
   s.generation++;
-  s.flushIndex = Math.min(s.flushIndex, from - 1);
+  s.indices.truncatedFrom(from);
   s.metadataEntries.truncate(from);
   refuseTruncated(s, from);
   return s.configurations.removeFrom(from);

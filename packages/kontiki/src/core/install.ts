@@ -47,7 +47,7 @@ export function prepareInstall(s: CoreState, snapshot: TermIndex): number | unde
   if (s.log.termAt(index) === term) return undefined;
   s.log.truncate(index);
   s.generation++;
-  s.flushIndex = Math.min(s.flushIndex, index - 1);
+  s.indices.truncatedFrom(index);
   s.metadataEntries.truncate(index);
   refuseTruncated(s, index);
   if (s.configurations.cutFrom(index)) s.roles.configurationChanged();
@@ -57,15 +57,12 @@ export function prepareInstall(s: CoreState, snapshot: TermIndex): number | unde
 /** The state machine has loaded a snapshot of the leader (spec: consensus 5.5). */
 export function snapshotInstalled(s: CoreState, snapshot: TermIndex): void {
   const { index } = snapshot;
-  if (s.log.setSnapshot(snapshot)) {
-    // The log starts anew behind it: what was queued for it before is history.
-    s.generation++;
-    s.flushIndex = index;
-  } else {
-    s.flushIndex = Math.max(s.flushIndex, index);
-  }
+  const logRestarted = s.log.setSnapshot(snapshot);
+  // When the log restarts after the snapshot, writes that were queued for it no longer count.
+  if (logRestarted) s.generation++;
+  else if (index > s.flushIndex) s.indices.flushedUpTo(index);
   s.metadataEntries.takeLastOther(s.commitIndex, index);
-  s.commitIndex = Math.max(s.commitIndex, index);
+  s.indices.coveredBySnapshot(index, logRestarted);
   s.provenCommit = Math.max(s.provenCommit, index);
   s.appliedIndex = Math.max(s.appliedIndex, index);
   s.configurations.settle(s.commitIndex);

@@ -1,3 +1,4 @@
+import { assert } from '../common/errors.js';
 import type { Random } from '../common/runtime.js';
 import type { CallId, RaftPeerId } from '../protocol/ids.js';
 import { Standstill } from './standstill.js';
@@ -19,8 +20,8 @@ export class FollowerRecord {
   readonly epoch: number;
   /** Where its appender connects to. */
   readonly address: string;
-  nextIndex: number;
-  matchIndex: number;
+  #nextIndex: number;
+  #matchIndex: number;
   commitIndex = -1;
   /** Greatest commit index that was sent to it. */
   toldCommit = -1;
@@ -80,9 +81,9 @@ export class FollowerRecord {
     this.peerId = options.peerId;
     this.address = options.address;
     this.epoch = options.epoch;
-    this.matchIndex = options.matchIndex;
+    this.#matchIndex = options.matchIndex;
     this.sentIndex = options.matchIndex;
-    this.nextIndex = options.nextIndex;
+    this.#nextIndex = options.nextIndex;
     this.caughtUp = options.caughtUp;
     this.startedMs = options.startedMs;
     this.matches = new Standstill(options.startedMs);
@@ -90,6 +91,16 @@ export class FollowerRecord {
     this.lastSendMs = options.longAgoMs;
     this.lastHeartbeatSendMs = options.longAgoMs;
     this.lastRespondedSendMs = options.longAgoMs;
+  }
+
+  /** Highest index that is known to be durable at the follower. */
+  get matchIndex(): number {
+    return this.#matchIndex;
+  }
+
+  /** Index of the next entry to send. */
+  get nextIndex(): number {
+    return this.#nextIndex;
   }
 
   /** It has a snapshot to load, and has not used up the time for that. */
@@ -114,17 +125,19 @@ export class FollowerRecord {
 
   /** Entries were sent. */
   sent(from: number, count: number): void {
-    this.nextIndex = from + count;
+    assert(from === this.#nextIndex, 'entries must be sent from the next index');
+    this.#nextIndex = from + count;
     this.sentIndex = Math.max(this.sentIndex, from + count - 1);
     this.unackedFrom = Math.min(this.unackedFrom, from);
   }
 
   /** Entries up to `matchIndex` are durable at the follower. */
   matched(matchIndex: number): void {
-    this.matchIndex = matchIndex;
+    assert(matchIndex >= this.#matchIndex, 'an acknowledgement must not lower the match index');
+    this.#matchIndex = matchIndex;
     this.failedSnapshots = 0;
-    if (this.nextIndex <= matchIndex) this.nextIndex = matchIndex + 1;
-    const open = matchIndex + 1 < this.nextIndex && this.unackedFrom < this.nextIndex;
+    if (this.#nextIndex <= matchIndex) this.#nextIndex = matchIndex + 1;
+    const open = matchIndex + 1 < this.#nextIndex && this.unackedFrom < this.#nextIndex;
     this.unackedFrom = open ? Math.max(this.unackedFrom, matchIndex + 1) : Infinity;
   }
 
@@ -133,7 +146,7 @@ export class FollowerRecord {
    * back. Nothing else would tell it of that before the next write.
    */
   lost(from: number): void {
-    this.matchIndex = Math.min(this.matchIndex, from - 1);
+    this.#matchIndex = Math.min(this.#matchIndex, from - 1);
   }
 
   /**
@@ -141,13 +154,14 @@ export class FollowerRecord {
    * (RATIS-1835).
    */
   rewind(): void {
-    this.nextIndex = Math.max(this.matchIndex + 1, Math.min(this.nextIndex, this.unackedFrom));
+    this.#nextIndex = Math.max(this.#matchIndex + 1, Math.min(this.#nextIndex, this.unackedFrom));
     this.forgetPending();
   }
 
   /** The follower says where to go on; what was sent before does not matter any more. */
   resumeAt(nextIndex: number): void {
-    this.nextIndex = nextIndex;
+    assert(nextIndex >= 0, 'the next index must not be negative');
+    this.#nextIndex = nextIndex;
     this.unackedFrom = Number.POSITIVE_INFINITY;
   }
 

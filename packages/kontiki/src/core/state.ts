@@ -8,8 +8,10 @@ import { Campaigns, type Candidate } from './campaigns.js';
 import { Configurations } from './configurations.js';
 import type { FollowerTimer } from './follower-timer.js';
 import type { ForwardedVote } from './forwarded-votes.js';
+import { HardState } from './hard-state.js';
 import { HeldAppends } from './held-appends.js';
 import type { LeaderState } from './leader-state.js';
+import { LogIndices } from './log-indices.js';
 import { LogView } from './log-view.js';
 import { MetadataEntries } from './metadata-entries.js';
 import type { FollowerRecord } from './progress.js';
@@ -84,21 +86,18 @@ export class CoreState implements Candidate {
   readonly campaigns: Campaigns;
   readonly roles: RoleChanges;
   readonly log: LogView;
+  readonly indices: LogIndices;
   readonly configurations: Configurations;
   readonly metadataEntries = new MetadataEntries();
   readonly appends = new HeldAppends();
   nowMs: number;
-  term: number;
-  votedFor: RaftPeerId | undefined;
   leaderId: RaftPeerId | undefined;
   noLeaderSinceMs: number;
   role: RaftPeerRole = RaftPeerRole.FOLLOWER;
   roleSinceMs: number;
   started = false;
   lifeCycle: 'starting' | 'running' | 'closed' = 'starting';
-  commitIndex: number;
   appliedIndex: number;
-  flushIndex: number;
   /** Where it stood when the office was given up for that. */
   stalledFlushIndex: number | undefined;
   /** What leaders have proven to be committed; it is followed as far as the log is durable. */
@@ -145,6 +144,7 @@ export class CoreState implements Candidate {
   nextElectionId = 1;
   nextTransferId = 1;
   nextEpoch = 1;
+  readonly #hardState: HardState;
   private readonly onDeadline: (() => void) | undefined;
   private commands: EngineCommand[] = [];
   private held: Held[] = [];
@@ -175,9 +175,7 @@ export class CoreState implements Candidate {
     this.nowMs = nowMs;
     this.noLeaderSinceMs = nowMs;
     this.roleSinceMs = nowMs;
-    this.term = state.term;
-    // An empty name is what Java stores for "nobody" (spec: H-16).
-    this.votedFor = state.votedFor === '' ? undefined : state.votedFor;
+    this.#hardState = new HardState(state.term, state.votedFor);
     this.log = new LogView(state);
     this.configurations = new Configurations(
       state.configurations,
@@ -187,17 +185,9 @@ export class CoreState implements Candidate {
     // The log was written under a term that never became durable: no vote of that term left this
     // server.
     const logTerm = this.log.lastEntry?.term ?? 0;
-    if (logTerm > this.term) {
-      this.term = logTerm;
-      this.votedFor = undefined;
-      this.persistMetadata();
-    }
+    if (logTerm > this.term) this.raiseTerm(logTerm);
     this.appliedIndex = this.log.snapshotIndex;
-    this.flushIndex = this.log.lastIndex;
-    this.commitIndex = Math.min(
-      Math.max(state.commitIndex, this.log.snapshotIndex),
-      this.log.lastIndex,
-    );
+    this.indices = new LogIndices(this.log, state.commitIndex);
     this.provenCommit = this.commitIndex;
     this.toldCommit = this.appliedIndex;
     this.lastMetadataCommitIndex = state.lastMetadataCommitIndex;
@@ -208,6 +198,22 @@ export class CoreState implements Candidate {
     ) {
       if (state.kindAt(i) === EntryKind.METADATA) this.metadataEntries.add(i);
     }
+  }
+
+  get term(): number {
+    return this.#hardState.term;
+  }
+
+  get votedFor(): RaftPeerId | undefined {
+    return this.#hardState.votedFor;
+  }
+
+  get commitIndex(): number {
+    return this.indices.commitIndex;
+  }
+
+  get flushIndex(): number {
+    return this.indices.flushIndex;
   }
 
   /** Next index by log and snapshot (spec: consensus 0.2). */
@@ -241,7 +247,7 @@ export class CoreState implements Candidate {
   }
 
   /** Has term and vote written; several changes in one call are written once. */
-  persistMetadata(): void {
+  #persistMetadata(): void {
     const fresh = this.metadataSlot < 0;
     if (fresh) {
       this.metadataSlot = this.commands.length;
@@ -275,12 +281,14 @@ export class CoreState implements Candidate {
 
   /** Raises the term and forgets the vote and leader of the old one (spec: consensus 2.7). */
   raiseTerm(newTerm: number): void {
-    assert(newTerm >= this.term, `term ${newTerm} is below ${this.term}`);
-    if (newTerm === this.term) return;
-    this.term = newTerm;
-    this.votedFor = undefined;
-    this.persistMetadata();
+    if (!this.#hardState.raiseTerm(newTerm)) return;
+    this.#persistMetadata();
     this.setLeader(undefined);
+  }
+
+  /** Raft, figure 2: at most one vote a term, durable before the reply. */
+  voteFor(candidateId: RaftPeerId): void {
+    if (this.#hardState.voteFor(candidateId)) this.#persistMetadata();
   }
 
   setLeader(leaderId: RaftPeerId | undefined): void {
@@ -373,7 +381,7 @@ export class CoreState implements Candidate {
     const commit = Math.min(this.provenCommit, this.flushIndex);
     if (commit <= this.commitIndex) return;
     this.metadataEntries.takeLastOther(this.commitIndex, commit);
-    this.commitIndex = commit;
+    this.indices.commitUpTo(commit);
     this.configurations.settle(commit);
     this.roles.followConfiguration();
   }

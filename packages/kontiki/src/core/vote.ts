@@ -36,10 +36,7 @@ export function onVoteRequest(s: CoreState, requestId: number, request: VoteRequ
   if (recognised && isElection) {
     s.roles.stepToFollower(request.candidateTerm, { freshTimer: true });
   }
-  if (granted && isElection && s.votedFor !== request.candidateId) {
-    s.votedFor = request.candidateId;
-    s.persistMetadata();
-  }
+  if (granted && isElection) s.voteFor(request.candidateId);
   if (granted) s.timer?.touch(s.nowMs);
   // Who lost its majority need not be patient any more: others can be reached, and may need it.
   else if (recognised) s.timer?.endGrace();

@@ -8,6 +8,13 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     source: 'core/vote.ts',
     from: 'if (!isFree) return false;',
     to: '',
+    also: [
+      {
+        source: 'core/hard-state.ts',
+        from: 'assert(this.#votedFor === undefined,',
+        to: 'assert(true,',
+      },
+    ],
   },
   {
     title: 'vote for a shorter log',
@@ -20,7 +27,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     title: 'a candidate does not record its own vote',
     consequence: 'a candidate that also votes for another',
     source: 'core/election.ts',
-    from: 's.votedFor = s.selfId;',
+    from: 's.voteFor(s.selfId);',
     to: '',
   },
   {
