@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { nextMessage } from './child.js';
 
-test('gives the next message, or says that the process ended', async () => {
+test('returns the next message, or rejects when the process exits', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'kontiki-child-'));
   try {
     const script = join(directory, 'child.cjs');
@@ -16,7 +16,7 @@ test('gives the next message, or says that the process ended', async () => {
     assert.equal(await nextMessage(child), 'hello');
     const next = nextMessage(child);
     child.send('go on');
-    await assert.rejects(next, /ended with 3/);
+    await assert.rejects(next, /exited with 3/);
     if (child.exitCode === null) await once(child, 'exit');
   } finally {
     rmSync(directory, { recursive: true });

@@ -2,20 +2,20 @@ import type { LoadProgress } from './load.js';
 
 const PLAIN_EVERY_SECONDS = 5;
 
-/** Shows how a load gets on: one line that changes on a terminal, a line now and then elsewhere. */
+/** Shows progress: one updating line on a terminal, or a line every few seconds elsewhere. */
 export class Display {
   readonly #name: string;
   readonly #unit: (perSecond: number) => string;
   readonly #isTerminal = process.stdout.isTTY;
   #lastPlainSeconds = 0;
 
-  /** `unit` words a rate. */
+  /** `unit` formats a rate. */
   constructor(name: string, unit: (perSecond: number) => string) {
     this.#name = name;
     this.#unit = unit;
   }
 
-  /** What is going on apart from the load. */
+  /** Prints a status line. */
   step(text: string): void {
     this.#clear();
     console.log(`${this.#name}: ${text}`);

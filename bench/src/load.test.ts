@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { closedLoop } from './load.js';
 
-/** So long that a busy machine lets some requests through. */
+/** Long enough for some requests to complete on a busy machine. */
 const SECONDS = 1;
 const QUIET = { onPhase: () => undefined, onProgress: () => undefined };
 
-test('a closed loop keeps as many requests under way as it was told', async () => {
-  let underWay = 0;
+test('a closed loop keeps the given number of requests in flight', async () => {
+  let inFlight = 0;
   let most = 0;
   const numbers: number[] = [];
   const phases: string[] = [];
@@ -19,13 +19,13 @@ test('a closed loop keeps as many requests under way as it was told', async () =
     onPhase: (phase) => phases.push(phase),
     send: async (number) => {
       numbers.push(number);
-      most = Math.max(most, ++underWay);
+      most = Math.max(most, ++inFlight);
       await new Promise((resolve) => setTimeout(resolve, 2));
-      underWay--;
+      inFlight--;
     },
   });
   assert.equal(most, 4);
-  assert.equal(underWay, 0);
+  assert.equal(inFlight, 0);
   assert.equal(result.total, numbers.length);
   assert.deepEqual(
     numbers,

@@ -5,21 +5,19 @@ import { Histogram, type HistogramSnapshot } from 'kontiki/testing';
 export const LATENCY_RESOLUTION_MS = 0.01;
 
 export interface LoadOptions {
-  /** Requests under way at once. */
+  /** Requests in flight. */
   readonly inFlight: number;
   readonly warmupSeconds: number;
-  /** Answers that there must be before the measuring begins, however long that takes. */
-  readonly leastWarmup?: number;
   readonly seconds: number;
   /**
-   * One request; the number counts from 0, the lane says which of those under way it is. A
-   * rejection ends the load with an error.
+   * Sends one request. `number` counts from 0, and `slot` is below `inFlight`. A rejection ends the
+   * load with an error.
    */
-  readonly send: (number: number, lane: number) => Promise<unknown>;
-  /** The time that is measured begins or ends. */
+  readonly send: (number: number, slot: number) => Promise<unknown>;
+  /** Called when the measurement begins and ends. */
   readonly onPhase: (phase: 'measure' | 'drain') => void;
   readonly onProgress: (progress: LoadProgress) => void;
-  /** Ends the load before its time. */
+  /** Ends the load early. */
   readonly until?: AbortSignal;
 }
 
@@ -31,32 +29,31 @@ export interface LoadProgress {
 }
 
 export interface LoadResult {
-  /** Requests answered in the time that was measured. */
+  /** Requests completed during the measurement. */
   readonly count: number;
   readonly seconds: number;
   readonly perSecond: number;
   readonly latencyMs: HistogramSnapshot;
-  /** The longest time without an answer, while it was measured. */
+  /** The longest time without a reply during the measurement. */
   readonly longestGapMs: number;
-  /** All requests, with those before and after. */
+  /** All requests, including warm-up and drain. */
   readonly total: number;
 }
 
 const PROGRESS_MS = 500;
-const ASK_AGAIN_MS = 5;
 
-/** Tells twice a second how a loop gets on, until the result is disposed of. */
-export function reportProgress(
-  loop: { readonly answered: number; readonly isWarmup: boolean },
+/** Reports a loop's rate twice a second, until the result is disposed of. */
+function reportProgress(
+  loop: { readonly completed: number; readonly isWarmup: boolean },
   onProgress: (progress: LoadProgress) => void,
 ): Disposable {
   const startMs = performance.now();
-  let last = { atMs: startMs, answered: 0 };
+  let last = { atMs: startMs, completed: 0 };
   const timer = setInterval(() => {
-    const now = { atMs: performance.now(), answered: loop.answered };
+    const now = { atMs: performance.now(), completed: loop.completed };
     onProgress({
       elapsedSeconds: (now.atMs - startMs) / 1_000,
-      perSecond: ((now.answered - last.answered) * 1_000) / (now.atMs - last.atMs),
+      perSecond: ((now.completed - last.completed) * 1_000) / (now.atMs - last.atMs),
       isWarmup: loop.isWarmup,
     });
     last = now;
@@ -64,13 +61,13 @@ export function reportProgress(
   return { [Symbol.dispose]: () => clearInterval(timer) };
 }
 
-/** A closed loop: each answer is followed by the next request at once. */
+/** A closed loop: each reply is followed by the next request at once. */
 export async function closedLoop(options: LoadOptions): Promise<LoadResult> {
   const loop = new ClosedLoop(options);
   options.until?.addEventListener('abort', () => loop.stop());
   using _progress = reportProgress(loop, options.onProgress);
   try {
-    await Promise.all(Array.from({ length: options.inFlight }, (_, lane) => loop.lane(lane)));
+    await Promise.all(Array.from({ length: options.inFlight }, (_, slot) => loop.runSlot(slot)));
     return loop.finish();
   } finally {
     loop.abandon();
@@ -83,20 +80,20 @@ class ClosedLoop {
   #measureMs = Number.POSITIVE_INFINITY;
   #endMs = Number.POSITIVE_INFINITY;
   #next = 0;
-  #answered = 0;
+  #completed = 0;
   #isAbandoned = false;
   #isDraining = false;
-  #lastAnswerMs = 0;
+  #lastReplyMs = 0;
   #longestGapMs = 0;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(options: LoadOptions) {
     this.#options = options;
-    this.#warmUp(options.warmupSeconds * 1_000);
+    this.#timer = setTimeout(() => this.#measure(), options.warmupSeconds * 1_000);
   }
 
-  get answered(): number {
-    return this.#answered;
+  get completed(): number {
+    return this.#completed;
   }
 
   get isWarmup(): boolean {
@@ -104,33 +101,33 @@ class ClosedLoop {
   }
 
   /** Sends one request after the other until the time is over. */
-  async lane(lane: number): Promise<void> {
+  async runSlot(slot: number): Promise<void> {
     for (;;) {
       const sentMs = performance.now();
       if (sentMs >= this.#endMs || this.#isAbandoned) return;
-      await this.#options.send(this.#next++, lane);
-      this.#answered++;
+      await this.#options.send(this.#next++, slot);
+      this.#completed++;
       const doneMs = performance.now();
       if (doneMs < this.#measureMs || doneMs >= this.#endMs) continue;
       this.#latency.record(doneMs - sentMs);
-      this.#longestGapMs = Math.max(this.#longestGapMs, doneMs - this.#lastAnswerMs);
-      this.#lastAnswerMs = doneMs;
+      this.#longestGapMs = Math.max(this.#longestGapMs, doneMs - this.#lastReplyMs);
+      this.#lastReplyMs = doneMs;
     }
   }
 
-  /** Ends the time that is measured now. */
+  /** Ends the measurement now. */
   stop(): void {
     this.#endMs = Math.min(this.#endMs, performance.now());
   }
 
-  /** No lane sends any more. */
+  /** Stops all sending. */
   abandon(): void {
     this.#isAbandoned = true;
     clearTimeout(this.#timer);
   }
 
   finish(): LoadResult {
-    // The lanes may see that the time is over before the timer does.
+    // The slots may see that the time is over before the timer does.
     this.#drain();
     const latencyMs = this.#latency.snapshot();
     const { count } = latencyMs;
@@ -141,21 +138,14 @@ class ClosedLoop {
       perSecond: seconds === 0 ? 0 : count / seconds,
       latencyMs,
       longestGapMs: this.#longestGapMs,
-      total: this.#answered,
+      total: this.#completed,
     };
-  }
-
-  #warmUp(delayMs: number): void {
-    this.#timer = setTimeout(() => {
-      if (this.#answered < (this.#options.leastWarmup ?? 0)) this.#warmUp(ASK_AGAIN_MS);
-      else this.#measure();
-    }, delayMs);
   }
 
   #measure(): void {
     this.#options.onPhase('measure');
     this.#measureMs = performance.now();
-    this.#lastAnswerMs = this.#measureMs;
+    this.#lastReplyMs = this.#measureMs;
     const durationMs = this.#options.seconds * 1_000;
     this.#endMs = Math.min(this.#endMs, this.#measureMs + durationMs);
     this.#timer = setTimeout(() => this.#drain(), durationMs);

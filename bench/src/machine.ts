@@ -1,49 +1,33 @@
 import { spawnSync } from 'node:child_process';
-import { cpus, release, totalmem } from 'node:os';
+import { availableParallelism, cpus, totalmem } from 'node:os';
 import { fileURLToPath } from 'node:url';
 
+export const REPOSITORY = fileURLToPath(new URL('../../', import.meta.url));
+
 /** What a result was measured on. */
-export interface MachineLine {
+export interface Machine {
   readonly node: string;
   readonly system: string;
   readonly processors: string;
   readonly memoryGibibytes: number;
-  /** Absent outside of a repository. */
+  /** Undefined outside a Git repository. */
   readonly commit: string | undefined;
   readonly date: string;
 }
 
-const REPOSITORY = fileURLToPath(new URL('../../', import.meta.url));
-/** What a figure depends on; results, pages and tests that were changed meanwhile change none. */
-const MEASURED_PATHS = [
-  ...['packages/kontiki/src', 'bench/src', 'bench/rivals', 'interop/java'],
-  ':(exclude,glob)**/*.test.ts',
-];
-
-/** Whether what is measured is the same in the files now as in a commit. */
-export function isUnchangedSince(commit: string): boolean {
-  const { status } = spawnSync('git', ['diff', '--quiet', commit, '--', ...MEASURED_PATHS], {
-    cwd: REPOSITORY,
-    stdio: 'ignore',
-  });
-  return status === 0;
-}
-
 function commit(): string | undefined {
-  const { status, stdout } = spawnSync('git', ['describe', '--always'], {
+  const { status, stdout } = spawnSync('git', ['describe', '--always', '--dirty'], {
     cwd: REPOSITORY,
     encoding: 'utf8',
   });
-  if (status !== 0) return undefined;
-  return `${stdout.trim()}${isUnchangedSince('HEAD') ? '' : '-dirty'}`;
+  return status === 0 ? stdout.trim() : undefined;
 }
 
-export function machineLine(): MachineLine {
-  const processors = cpus();
+export function describeMachine(): Machine {
   return {
     node: process.version,
-    system: `${process.platform} ${release()} ${process.arch}`,
-    processors: `${processors.length} x ${processors[0]?.model ?? 'unknown'}`,
+    system: `${process.platform} ${process.arch}`,
+    processors: `${availableParallelism()} x ${cpus()[0]?.model ?? 'unknown'}`,
     memoryGibibytes: Math.round(totalmem() / 2 ** 30),
     commit: commit(),
     date: new Date().toISOString(),

@@ -2,19 +2,19 @@ import { writeFileSync } from 'node:fs';
 import { type ProcessCluster, readProcessUsage } from 'kontiki/testing';
 
 const SAMPLE_MS = 25;
-/** What has Linux forget how large a process has been. */
+/** Written to `clear_refs`, it resets Linux's record of peak memory. */
 const RESET_PEAK = '5';
 
-/** Has the peak of a process's memory count from now on; where that can't be, from its start. */
+/** Resets a process's peak memory, where the system supports that. */
 export function resetPeakMemory(pid: number): void {
   try {
     writeFileSync(`/proc/${pid}/clear_refs`, RESET_PEAK);
   } catch {
-    // It is gone, or the system is another one.
+    // The process has exited, or this is not Linux: the peak then counts from its start.
   }
 }
 
-/** Watches the resident memory of a server process. Zeros where the system does not tell. */
+/** Watches the resident memory of a server process. Reports zeros except on Linux. */
 export class MemoryMeter {
   readonly #pid: number;
   readonly #cpuAtStart: number;
@@ -31,7 +31,6 @@ export class MemoryMeter {
     this.#timer = setInterval(() => this.#sample(), SAMPLE_MS);
   }
 
-  /** Ends it. */
   stop(): MemoryUse {
     clearInterval(this.#timer);
     const cpuSeconds = this.#sample() - this.#cpuAtStart;
@@ -46,11 +45,11 @@ export class MemoryMeter {
   }
 }
 
-/** Of one process, over some time. */
+/** What one process used over a period. */
 export interface MemoryUse {
   readonly cpuSeconds: number;
-  /** At the begin. */
+  /** At the start. */
   readonly baselineBytes: number;
-  /** The most that was seen. */
+  /** The largest sample. */
   readonly peakBytes: number;
 }

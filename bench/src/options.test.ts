@@ -4,7 +4,7 @@ import { parseOptions } from './options.js';
 
 const DEFAULTS = { inFlight: 256, sizeBytes: 128, seconds: 15, warmupSeconds: 5 };
 
-test('options that are not given are those of the workload', () => {
+test('omitted options take their defaults', () => {
   const options = parseOptions([], DEFAULTS);
   assert.deepEqual(
     { ...options },
@@ -13,23 +13,21 @@ test('options that are not given are those of the workload', () => {
       tls: true,
       directory: undefined,
       json: undefined,
-      floors: true,
       properties: {},
     },
   );
 });
 
-test('reads options and keys', () => {
-  const args = ['--plain', '--in-flight', '1', '-D', 'a=b=c', '-D', 'd=', '--skip-floors'];
+test('reads options and settings', () => {
+  const args = ['--plain', '--in-flight', '1', '-D', 'a=b=c', '-D', 'd='];
   const options = parseOptions(args, DEFAULTS);
   assert.equal(options.tls, false);
   assert.equal(options.inFlight, 1);
-  assert.equal(options.floors, false);
   assert.deepEqual(options.properties, { a: 'b=c', d: '' });
 });
 
 for (const args of [['--seconds', '0'], ['--size', 'x'], ['-D', 'key'], ['--unknown']]) {
-  test(`refuses ${args.join(' ')}`, () => {
+  test(`rejects ${args.join(' ')}`, () => {
     assert.throws(() => parseOptions(args, DEFAULTS));
   });
 }

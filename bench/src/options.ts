@@ -1,25 +1,23 @@
 import { parseArgs } from 'node:util';
 
-/** What all workloads understand. */
+/** The options that the single-group benchmarks share. */
 export interface BenchOptions {
   /** Mutual TLS between all processes. */
   readonly tls: boolean;
   readonly seconds: number;
   readonly warmupSeconds: number;
   readonly inFlight: number;
-  /** Bytes of a value, or of what else the workload is about. */
+  /** The size of a value, or of the snapshot. */
   readonly sizeBytes: number;
-  /** Where the servers keep their data; the system's temporary folder when absent. */
+  /** Where the servers keep their data; the temporary directory by default. */
   readonly directory: string | undefined;
-  /** The result is written here, too. */
+  /** A file for the result as JSON. */
   readonly json: string | undefined;
-  /** Measures the bare transport and disk in the same run. */
-  readonly floors: boolean;
-  /** Further keys for the servers. */
+  /** Extra settings for the servers. */
   readonly properties: Readonly<Record<string, string>>;
 }
 
-/** What a workload does unless told otherwise. */
+/** A benchmark's default options. */
 export interface WorkloadDefaults {
   readonly inFlight: number;
   readonly sizeBytes: number;
@@ -28,15 +26,15 @@ export interface WorkloadDefaults {
 }
 
 export const OPTIONS_HELP = `
-  --seconds N      time that is measured
-  --warmup N       seconds before that
-  --in-flight N    requests under way at once
-  --size BYTES     bytes of a value, or of the snapshot
-  --plain          without TLS
-  --directory DIR  where the servers keep their data (a tmpfs, another disk)
-  -D KEY=VALUE     a configuration key for the servers, repeatable
-  --skip-floors    do not measure the bare transport and disk
-  --json FILE      writes the result as JSON, too
+Options of writes, files and snapshot (metrics, syncs and history use those that apply):
+  --seconds N        duration of the measurement
+  --warmup N         seconds of load before it
+  --in-flight N      concurrent requests
+  --size BYTES       size of a value, or of the snapshot
+  --plain            without TLS
+  --directory DIR    where the servers keep their data
+  -D KEY=VALUE       a setting for the servers, repeatable
+  --json FILE        also write the result as JSON
 `;
 
 /** Throws on an option that is unknown or out of range. */
@@ -51,7 +49,6 @@ export function parseOptions(args: readonly string[], defaults: WorkloadDefaults
       plain: { type: 'boolean', default: false },
       directory: { type: 'string' },
       define: { type: 'string', short: 'D', multiple: true, default: [] },
-      'skip-floors': { type: 'boolean', default: false },
       json: { type: 'string' },
     },
   });
@@ -63,12 +60,11 @@ export function parseOptions(args: readonly string[], defaults: WorkloadDefaults
     sizeBytes: wholeNumber('--size', values.size, defaults.sizeBytes, 8),
     directory: values.directory,
     json: values.json,
-    floors: !values['skip-floors'],
-    properties: Object.fromEntries(values.define.map(definition)),
+    properties: Object.fromEntries(values.define.map(parseSetting)),
   };
 }
 
-/** A number of an option. Throws unless it is whole, and at least `least`. */
+/** Parses the value of an option. Throws unless it is an integer of at least `least`. */
 export function wholeNumber(
   name: string,
   text: string | undefined,
@@ -78,12 +74,12 @@ export function wholeNumber(
   if (text === undefined) return absent;
   const value = Number(text);
   if (Number.isInteger(value) && value >= least) return value;
-  throw new Error(`${name} ${text}: not a whole number from ${least} on`);
+  throw new Error(`${name} ${text}: expected an integer of at least ${least}`);
 }
 
-/** A `KEY=VALUE`. Throws when it is none. */
-export function definition(text: string): [string, string] {
+/** Parses `KEY=VALUE`. Throws on anything else. */
+export function parseSetting(text: string): [string, string] {
   const at = text.indexOf('=');
-  if (at < 1) throw new Error(`-D ${text}: not of the form KEY=VALUE`);
+  if (at < 1) throw new Error(`-D ${text}: expected KEY=VALUE`);
   return [text.slice(0, at), text.slice(at + 1)];
 }

@@ -1,14 +1,13 @@
 import { writeFileSync } from 'node:fs';
-import type { Floors } from './floors.js';
 import type { LoadResult } from './load.js';
-import { type MachineLine, machineLine } from './machine.js';
+import { describeMachine, type Machine } from './machine.js';
 import type { BenchOptions } from './options.js';
 import { type MeasuredUsage, serverCpuSeconds } from './usage.js';
 
 /** A run, as it is written to a JSON file. */
 export interface Report {
   readonly workload: string;
-  readonly machine: MachineLine;
+  readonly machine: Machine;
   readonly options: Omit<BenchOptions, 'json'>;
   readonly count: number;
   readonly seconds: number;
@@ -25,9 +24,6 @@ export interface Report {
   readonly serverCpuMicrosPerRequest: number;
   readonly clientCpuMicrosPerRequest: number;
   readonly serverCpuSecondsPerGigabyte: number;
-  readonly floors: Floors | undefined;
-  /** How often a floor holds what was measured, or the other way round: 1 is the floor itself. */
-  readonly ratios: Readonly<Record<string, number>>;
 }
 
 /** Puts the results of a run together. */
@@ -36,7 +32,6 @@ export function makeReport(
   options: BenchOptions,
   load: LoadResult,
   processes: readonly MeasuredUsage[],
-  floors: Floors | undefined,
 ): Report {
   const { json: _json, ...kept } = options;
   const { count, seconds, perSecond, latencyMs } = load;
@@ -46,7 +41,7 @@ export function makeReport(
   const megabytesPerSecond = bytes / seconds / 1e6;
   return {
     workload,
-    machine: machineLine(),
+    machine: describeMachine(),
     options: kept,
     count,
     seconds,
@@ -63,30 +58,13 @@ export function makeReport(
     serverCpuMicrosPerRequest: (serverSeconds * 1e6) / count,
     clientCpuMicrosPerRequest: ((client?.cpuSeconds ?? 0) * 1e6) / count,
     serverCpuSecondsPerGigabyte: serverSeconds / (bytes / 1e9),
-    floors,
-    ratios: floors === undefined ? {} : ratiosOf(perSecond, megabytesPerSecond, load, floors),
-  };
-}
-
-function ratiosOf(
-  perSecond: number,
-  megabytesPerSecond: number,
-  load: LoadResult,
-  floors: Floors,
-): Record<string, number> {
-  return {
-    requestsToTransportMessages: perSecond / floors.transport.messagesPerSecond,
-    bytesToTransportBytes: megabytesPerSecond / floors.transport.megabytesPerSecond,
-    bytesToDiskBytes: megabytesPerSecond / floors.disk.megabytesPerSecond,
-    p50ToFdatasyncP50: load.latencyMs.percentile(0.5) / floors.fdatasync.p50Ms,
   };
 }
 
 const whole = (value: number) => Math.round(value).toLocaleString('en-US');
 const mebibytes = (bytes: number) => `${whole(bytes / 2 ** 20)} MiB`;
-const percent = (ratio: number) => `${(ratio * 100).toFixed(1)} %`;
 
-/** Prints a report for people, and writes the JSON file when one is wanted. */
+/** Prints a report, and writes it as JSON if a path is given. */
 export function publish(report: Report, json: string | undefined): void {
   for (const line of linesOf(report)) console.log(line);
   if (json !== undefined) writeFileSync(json, `${JSON.stringify(report, null, 2)}\n`);
@@ -106,33 +84,14 @@ function linesOf(report: Report): string[] {
   for (const { role, cpuSeconds, memoryBytes, peakMemoryBytes, waits } of processes) {
     lines.push(
       `  ${role.padEnd(10)}  CPU ${cpuSeconds.toFixed(2)} s of ${report.seconds.toFixed(0)} s, ` +
-        `memory ${mebibytes(memoryBytes)}, at most ${mebibytes(peakMemoryBytes)}, ` +
-        `${(waits / report.count).toFixed(2)} waits a request`,
+        `memory ${mebibytes(memoryBytes)}, peak ${mebibytes(peakMemoryBytes)}, ` +
+        `${(waits / report.count).toFixed(2)} waits per request`,
     );
   }
   lines.push(
-    `  CPU         servers ${report.serverCpuMicrosPerRequest.toFixed(1)} µs a request ` +
+    `  CPU         servers ${report.serverCpuMicrosPerRequest.toFixed(1)} µs per request ` +
       `(${report.serverCpuSecondsPerGigabyte.toFixed(1)} s/GB), ` +
       `client ${report.clientCpuMicrosPerRequest.toFixed(1)} µs`,
   );
-  return [...lines, ...floorLines(report)];
-}
-
-function floorLines({ floors, ratios }: Report): string[] {
-  if (floors === undefined) return [];
-  const { transport, fdatasync, disk } = floors;
-  const ratio = (name: string) => percent(ratios[name] ?? 0);
-  return [
-    `  floors      transport ${whole(transport.messagesPerSecond)} messages/s, ` +
-      `${whole(transport.megabytesPerSecond)} MB/s, ` +
-      `${transport.cpuMicrosPerMessage.toFixed(1)} µs CPU a message`,
-    `              fdatasync p50 ${fdatasync.p50Ms.toFixed(2)} ms, ` +
-      `p99 ${fdatasync.p99Ms.toFixed(2)} ms; ` +
-      `disk ${whole(disk.megabytesPerSecond)} MB/s of synced 1 MiB writes, ` +
-      `${disk.cpuSecondsPerGigabyte.toFixed(2)} s CPU a GB`,
-    `  to floors   ${ratio('requestsToTransportMessages')} of the transport's messages, ` +
-      `${ratio('bytesToTransportBytes')} of its bytes, ` +
-      `${ratio('bytesToDiskBytes')} of the disk's bytes; ` +
-      `p50 is ${(ratios['p50ToFdatasyncP50'] ?? 0).toFixed(1)} fdatasyncs`,
-  ];
+  return lines;
 }

@@ -1,9 +1,7 @@
-import { tmpdir } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type RaftClient, RaftPeerRole, RaftProperties } from 'kontiki';
 import { ProcessCluster } from 'kontiki/testing';
 import { Display } from './display.js';
-import { measureFloors } from './floors.js';
 import { closedLoop } from './load.js';
 import type { BenchOptions } from './options.js';
 import { makeReport, type Report } from './report.js';
@@ -15,9 +13,9 @@ export interface Workload {
   /** The servers' state machine: a name or the path of a module. */
   readonly stateMachine: string;
   readonly properties: Readonly<Record<string, string>>;
-  /** Makes what is done with a client. */
+  /** Binds the workload to a client. */
   readonly prepare: (client: RaftClient) => PreparedWorkload;
-  /** Words a rate of requests. */
+  /** Formats a request rate. */
   readonly unit: (perSecond: number) => string;
 }
 
@@ -28,18 +26,21 @@ export interface PreparedWorkload {
   readonly check: (cluster: ProcessCluster, total: number) => Promise<void>;
 }
 
-const ASK_AGAIN_MS = 50;
-const AGREE_TIMEOUT_MS = 60_000;
+const POLL_MS = 50;
+const CATCH_UP_TIMEOUT_MS = 60_000;
 
-/** Waits until all servers have applied the same, and returns who leads. */
-export async function agreement(cluster: ProcessCluster, client: RaftClient): Promise<string> {
+/** Waits until all servers have applied the leader's whole log, and returns the leader. */
+export async function waitUntilApplied(
+  cluster: ProcessCluster,
+  client: RaftClient,
+): Promise<string> {
   const start = performance.now();
   for (;;) {
     const infos = await Promise.all(
       cluster.peers.map(({ id }) =>
         client
           .groupManagement(id)
-          .info(undefined, { signal: AbortSignal.timeout(AGREE_TIMEOUT_MS) })
+          .info(undefined, { signal: AbortSignal.timeout(CATCH_UP_TIMEOUT_MS) })
           .catch(() => undefined),
       ),
     );
@@ -52,15 +53,15 @@ export async function agreement(cluster: ProcessCluster, client: RaftClient): Pr
     ) {
       return leader.role.self.id;
     }
-    if (performance.now() - start > AGREE_TIMEOUT_MS) {
+    if (performance.now() - start > CATCH_UP_TIMEOUT_MS) {
       const positions = infos.map((info) => info?.logInfo.applied?.index ?? 'unknown').join(', ');
-      throw new Error(`the servers did not agree: they applied up to ${positions}`);
+      throw new Error(`the servers did not catch up: they applied up to ${positions}`);
     }
-    await sleep(ASK_AGAIN_MS);
+    await sleep(POLL_MS);
   }
 }
 
-/** Starts the servers, loads them, checks what they hold, and measures the floors. */
+/** Starts the servers, loads them, and checks what they hold. */
 export async function runWorkload(workload: Workload, options: BenchOptions): Promise<Report> {
   const display = new Display(workload.name, workload.unit);
   display.step('starting three servers');
@@ -77,7 +78,7 @@ export async function runWorkload(workload: Workload, options: BenchOptions): Pr
     });
     await using client = cluster.client({ properties });
     const prepared = workload.prepare(client);
-    const meter = new UsageMeter(cluster, await agreement(cluster, client));
+    const meter = new UsageMeter(cluster, await waitUntilApplied(cluster, client));
     const load = await closedLoop({
       inFlight: options.inFlight,
       warmupSeconds: options.warmupSeconds,
@@ -87,20 +88,12 @@ export async function runWorkload(workload: Workload, options: BenchOptions): Pr
       onProgress: (progress) => display.progress(progress),
     });
     display.done();
-    await agreement(cluster, client);
+    await waitUntilApplied(cluster, client);
     await prepared.check(cluster, load.total);
     display.step(`all three servers hold the ${load.total} requests that were acknowledged`);
     await client.close();
     await cluster.stop();
-    if (options.floors) display.step('measuring the floors');
-    const floors = options.floors
-      ? await measureFloors({
-          directory: options.directory ?? tmpdir(),
-          messageBytes: options.sizeBytes,
-          tls: options.tls,
-        })
-      : undefined;
-    return makeReport(workload.name, options, load, meter.results(), floors);
+    return makeReport(workload.name, options, load, meter.results());
   } finally {
     await cluster.kill();
   }

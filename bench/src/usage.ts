@@ -8,9 +8,9 @@ export interface MeasuredUsage {
   readonly cpuSeconds: number;
   /** At the end. */
   readonly memoryBytes: number;
-  /** At its largest meanwhile. */
+  /** The peak during the measurement. */
   readonly peakMemoryBytes: number;
-  /** How often its threads waited for something; the same on a busy machine, unlike latency. */
+  /** How often its threads blocked. Unlike latency, this is the same on a busy machine. */
   readonly waits: number;
 }
 
@@ -27,7 +27,7 @@ export class UsageMeter {
     this.#roles.set(process.pid, 'client');
   }
 
-  /** The time that counts begins or ends. */
+  /** Marks the start or end of the measurement. */
   note(phase: 'begin' | 'end'): void {
     const usages = phase === 'begin' ? this.#begin : this.#end;
     for (const pid of this.#roles.keys()) {
@@ -37,7 +37,7 @@ export class UsageMeter {
     }
   }
 
-  /** Empty where the system does not tell. */
+  /** Empty except on Linux. */
   results(): MeasuredUsage[] {
     return [...this.#roles].flatMap(([pid, role]) => {
       const begin = this.#begin.get(pid);

@@ -4,125 +4,87 @@ import { join } from 'node:path';
 import { createCertificateAuthority, findFreePorts } from 'kontiki/testing';
 import { LoadClient } from './load-client.js';
 import { Program } from './program.js';
-import { ServerUsage } from './servers.js';
-import type { ClusterSetup, Launch, Layout, System, TlsFiles } from './system.js';
+import type { ClusterSetup, Launch, Layout, System } from './system.js';
 
 const NAMES = ['n0', 'n1', 'n2'];
-const READY_TIMEOUT_MS = 240_000;
-async function layOut(setup: ClusterSetup): Promise<Layout> {
-  const directory = mkdtempSync(join(setup.parentDirectory, 'kontiki-compare-'));
+const READY_TIMEOUT_MS = 180_000;
+
+async function createLayout(setup: ClusterSetup): Promise<Layout> {
   const ports = await findFreePorts(2 * NAMES.length);
   const peers = NAMES.map((id, i) => ({
     id,
     address: `127.0.0.1:${ports[2 * i]}`,
     clientAddress: `127.0.0.1:${ports[2 * i + 1]}`,
   }));
-  const files = new Map<string, TlsFiles>();
-  if (setup.tls) {
-    const authority = createCertificateAuthority('kontiki bench');
-    for (const name of [...NAMES, 'client']) {
-      const issued = authority.issue({
-        commonName: name,
-        dnsNames: ['localhost'],
-        ipAddresses: ['127.0.0.1'],
-      });
-      const write = (suffix: string, content: string) => {
-        const path = join(directory, `${name}-${suffix}.pem`);
-        writeFileSync(path, content, { mode: 0o600 });
-        return path;
-      };
-      files.set(name, {
-        ca: write('ca', authority.certificatePem),
-        certificate: write('cert', issued.certificatePem),
-        key: write('key', issued.keyPem),
-      });
-    }
-  }
+  const directory = mkdtempSync(join(setup.parentDirectory, 'kontiki-compare-'));
   for (const name of NAMES) mkdirSync(join(directory, name));
+  const ca = createCertificateAuthority('kontiki bench');
+  const write = (content: string) => {
+    const path = join(directory, `${randomUUID()}.pem`);
+    writeFileSync(path, content, { mode: 0o600 });
+    return path;
+  };
+  const tlsOf = (commonName: string) => {
+    const issued = ca.issue({ commonName, dnsNames: ['localhost'], ipAddresses: ['127.0.0.1'] });
+    return {
+      tlsCa: write(ca.certificatePem),
+      tlsCert: write(issued.certificatePem),
+      tlsKey: write(issued.keyPem),
+    };
+  };
   const groupUuids = Array.from({ length: setup.groups }, () => randomUUID());
-  return { setup, directory, peers, groupUuids, tlsOf: (name) => files.get(name) };
+  return { setup, directory, peers, groupUuids, tlsOf };
 }
 
-/** Three servers of a system, and clients that load them, each a process. */
-export class ComparedCluster {
-  readonly #system: System;
+/** Three server processes of one system, and the client processes that load them. */
+export class Cluster {
   readonly #layout: Layout;
-  readonly #programs: Program[] = [];
-  readonly #servers = new Map<string, Program>();
+  readonly #servers: Program[] = [];
+  readonly #clients: Program[] = [];
 
-  private constructor(system: System, layout: Layout) {
-    this.#system = system;
+  private constructor(layout: Layout) {
     this.#layout = layout;
   }
 
-  /** Starts the servers. */
-  static async start(system: System, setup: ClusterSetup): Promise<ComparedCluster> {
-    const cluster = new ComparedCluster(system, await layOut(setup));
+  /** Starts the servers, runs `action`, and cleans up. Rejects as soon as a server exits. */
+  static async run<T>(
+    system: System,
+    setup: ClusterSetup,
+    action: (cluster: Cluster) => Promise<T>,
+  ): Promise<T> {
+    const layout = await createLayout(setup);
+    const cluster = new Cluster(layout);
+    const servers = cluster.#servers;
+    const removeFiles = () => rmSync(layout.directory, { recursive: true, force: true });
+    // After an interrupt, files left on a tmpfs would hold gigabytes of memory.
+    process.once('exit', removeFiles);
     try {
-      await Promise.all(cluster.#layout.peers.map(({ id }) => cluster.startServer(id)));
-      return cluster;
-    } catch (error) {
-      await cluster[Symbol.asyncDispose]();
-      throw error;
+      for (const peer of layout.peers) {
+        servers.push(cluster.#launch(`${system.name}-${peer.id}`, system.server(layout, peer)));
+      }
+      if (system.reportsReady) {
+        await Promise.all(servers.map((server) => server.event('ready', READY_TIMEOUT_MS)));
+      }
+      return await Promise.race([action(cluster), ...servers.map((server) => server.failure())]);
+    } finally {
+      await Promise.all([...cluster.#clients, ...servers].map((program) => program.kill()));
+      process.off('exit', removeFiles);
+      removeFiles();
     }
   }
 
-  get serverIds(): readonly string[] {
-    return this.#layout.peers.map(({ id }) => id);
-  }
-
-  /** Where a server keeps its data. */
-  storageOf(id: string): string {
-    return join(this.#layout.directory, id);
-  }
-
-  /** Starts a server that does not run, and waits until it is ready. */
-  async startServer(id: string): Promise<void> {
-    const peer = this.#layout.peers.find((one) => one.id === id);
-    if (peer === undefined) throw new Error(`there is no server ${id}`);
-    const server = this.#launch(id, this.#system.server(this.#layout, peer));
-    this.#servers.set(id, server);
-    if (this.#system.serversSayReady) await server.event('ready', READY_TIMEOUT_MS);
-  }
-
-  /** Kills a server as a crash would. */
-  async killServer(id: string): Promise<void> {
-    await this.#servers.get(id)?.kill();
-  }
-
-  /**
-   * Starts a client of all groups, or of those from one number up to another, and waits until it
-   * has found their leaders.
-   */
-  async connect(fromGroup = 0, toGroup = this.#layout.groupUuids.length): Promise<LoadClient> {
+  /** Starts a system's client for all groups or a range of them, and waits for their leaders. */
+  async connect(system: System, fromGroup = 0, toGroup?: number): Promise<LoadClient> {
     const groupUuids = this.#layout.groupUuids.slice(fromGroup, toGroup);
-    const launch = this.#system.client({ ...this.#layout, groupUuids });
-    const program = this.#launch(`client-${fromGroup}`, launch);
+    const launch = system.client({ ...this.#layout, groupUuids });
+    const program = this.#launch(`${system.name}-client-${fromGroup}`, launch);
+    this.#clients.push(program);
     await program.event('ready', READY_TIMEOUT_MS);
-    const { setup, peers } = this.#layout;
-    const tellsStages = setup.stages === true && this.#system.name === 'kontiki';
-    const metricsAddress = tellsStages ? peers[0]?.clientAddress : undefined;
-    return new LoadClient(program, this.usage, metricsAddress);
+    const serverPids = this.#servers.map(({ pid }) => pid);
+    return new LoadClient(program, serverPids);
   }
 
-  /** Of the servers that run now. */
-  get usage(): ServerUsage {
-    return new ServerUsage([...this.#servers.values()].map(({ pid }) => pid));
-  }
-
-  /** Ends everything and deletes the files. */
-  async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(this.#programs.map((program) => program.kill()));
-    rmSync(this.#layout.directory, { recursive: true, force: true });
-  }
-
-  #launch(name: string, how: Launch): Program {
-    const program = new Program({
-      name: `${this.#system.name} ${name}`,
-      logPath: join(this.#layout.directory, `${name}.log`),
-      ...how,
-    });
-    this.#programs.push(program);
-    return program;
+  #launch(name: string, launch: Launch): Program {
+    return new Program({ name, logPath: join(this.#layout.directory, `${name}.log`), ...launch });
   }
 }

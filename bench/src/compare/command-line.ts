@@ -1,4 +1,4 @@
-/** A line by which the programs of a comparison are steered. */
+/** A command for a server or client program, in the format that the Java and Go ones read too. */
 export interface CommandLine {
   readonly name: string;
   readonly arguments: ReadonlyMap<string, string>;
@@ -15,7 +15,7 @@ export function commandLine(
   return ['1', name, ...arguments_].join('\t');
 }
 
-/** Throws on a line that is none. */
+/** Throws on a malformed line. */
 export function parseCommandLine(line: string): CommandLine {
   const [, name, ...rest] = line.split('\t');
   if (name === undefined) throw new Error(`${line}: no command`);
@@ -36,5 +36,5 @@ export function textOf(command: CommandLine, key: string): string {
 export function numberOf(command: CommandLine, key: string): number {
   const value = Number(textOf(command, key));
   if (Number.isFinite(value)) return value;
-  throw new Error(`${command.name}: ${key} is no number`);
+  throw new Error(`${command.name}: ${key} is not a number`);
 }

@@ -1,27 +1,53 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { withPatience } from './compare.js';
+import { type CompareDependencies, measureAll } from './compare.js';
+import { parseCompareOptions } from './options.js';
+import { evaluate } from './result.js';
+import type { SystemName } from './system.js';
+import { ratioText } from './table.js';
+import { WORKLOADS, type Workload } from './workloads.js';
 
-test('what ends in time is left alone', async () => {
-  const ended: string[] = [];
-  assert.equal(await withPatience(Promise.resolve(5), 60_000, () => ended.push('programs')), 5);
-  assert.deepEqual(ended, []);
+const RATES = { kontiki: 100, ratis: 50, hashicorp: 200, etcd: 100 };
+
+/** Runs the real plan with workloads that only report a rate, as every figure. */
+async function run(args: string[], faults: { unbuilt?: SystemName; failing?: SystemName } = {}) {
+  const options = parseCompareOptions(args);
+  const measured: SystemName[] = [];
+  const measure: Workload['measure'] = async ({ name }) => {
+    measured.push(name);
+    if (name === faults.failing) throw new Error(`${name} exited with 1; its log ends with:\nlog`);
+    return Object.fromEntries(options.rows.map(({ figure }) => [figure, RATES[name]]));
+  };
+  const stubs = Object.entries(WORKLOADS).map(([name, real]) => [name, { ...real, measure }]);
+  const result = await measureAll(options, {
+    workloads: Object.fromEntries(stubs) as CompareDependencies['workloads'],
+    build: (name) => (name === faults.unbuilt ? `cannot build ${name}` : undefined),
+    log: () => undefined,
+  });
+  const ratios = options.rows.map((row) => ratioText(evaluate(row, result)));
+  return { result, measured, ratios };
+}
+
+test('rows share measurements, and a ratio says whether Kontiki is better', async () => {
+  const { measured, ratios } = await run(['--only', 'large', '--only', 'values']);
+  assert.deepEqual(measured, ['kontiki', 'ratis', 'kontiki', 'hashicorp', 'etcd']);
+  assert.deepEqual(ratios, ['2.00 (better)', '2.00 (worse)', '0.50 (worse)', '1.00']);
 });
 
-test('what takes too long loses its programs, and is given up if it still goes on', async () => {
-  const ended: string[] = [];
-  const forever = new Promise<never>(() => undefined);
-  await assert.rejects(
-    withPatience(forever, 5, () => ended.push('programs')),
-    /given up/,
-  );
-  assert.deepEqual(ended, ['programs']);
-  let fail = (_error: Error) => undefined as void;
-  const hung = new Promise<never>((_resolve, reject) => {
-    fail = reject;
-  });
-  await assert.rejects(
-    withPatience(hung, 5, () => fail(new Error('its server ended'))),
-    /its server ended/,
-  );
+test('a system that fails gets a row with the reason, and the run continues', async () => {
+  const { ratios } = await run(['--only', 'values'], { failing: 'hashicorp' });
+  assert.deepEqual(ratios, ['no result: hashicorp exited with 1', '1.00']);
+});
+
+test('nothing is measured that needs a system which cannot be built', async () => {
+  const { measured, ratios } = await run(['--only', 'large'], { unbuilt: 'ratis' });
+  assert.deepEqual(measured, []);
+  assert.deepEqual(ratios, ['no result: cannot build ratis', 'no result: cannot build ratis']);
+});
+
+test('the result says which flags and settings the servers had', async () => {
+  const args = ['--only', 'mixed', '--only', 'failover', '--node-option=--jitless', '-D', 'a=b'];
+  const { workloads } = (await run(args)).result;
+  assert.match(workloads['mixed']!.servers, /^embedded, `.*--jitless`, `a=b`$/);
+  assert.doesNotMatch(workloads['failover']!.servers, /jitless|a=b/);
 });

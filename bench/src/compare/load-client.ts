@@ -1,72 +1,43 @@
 import { Display } from '../display.js';
-import { hottestThreads, readThreadTimes } from '../threads.js';
 import { commandLine } from './command-line.js';
 import type { Program } from './program.js';
-import type { ServerUsage, UsedByServers } from './servers.js';
-import { readStages, type StageTimes, type StageTotals, stageTimes } from './stages.js';
+import { measureServers, type ServerUsage } from './server-usage.js';
 
-/** What is sent for some time, and measured after a while. */
+/** A closed-loop load: a warm-up, then a measurement. */
 export interface Phase {
-  /**
-   * `read` is linearizable at the leader. Of Kontiki there are `followerRead`, linearizable at a
-   * follower, and `staleRead` at a follower, too.
-   */
-  readonly kind: 'write' | 'read' | 'followerRead' | 'staleRead';
-  /** Of each group. */
+  /** Reads are linearizable, and go to the leader. */
+  readonly kind: 'write' | 'read';
+  /** Per group. */
   readonly inFlight: number;
   readonly sizeBytes: number;
-  readonly leastWarmup: number;
   readonly warmupSeconds: number;
   readonly seconds: number;
-  /**
-   * Requests a second, sent when they are due whatever is still under way; latencies count from
-   * then on.
-   */
-  readonly rate?: number;
 }
 
-/** What a phase has shown. Times of processors are in seconds, latencies in milliseconds. */
-export interface PhaseFigures extends StageTimes, UsedByServers {
-  readonly count: number;
-  readonly seconds: number;
+/** What was measured in a phase. CPU figures are those of all servers together. */
+export interface PhaseFigures extends ServerUsage {
   readonly perSecond: number;
-  readonly p50: number;
-  readonly p99: number;
-  readonly p999: number;
-  readonly max: number;
-  readonly clientCpuSeconds: number;
-  readonly clientMainThreadSeconds: number;
-  readonly clientHottestOtherThreadSeconds: number;
+  readonly megabytesPerSecond: number;
+  readonly p50Ms: number;
   readonly cpuMicrosPerRequest: number;
-  /** Of writes alone: reads carry next to nothing. */
-  readonly megabytesPerSecond?: number;
-  readonly cpuSecondsPerGigabyte?: number;
+  readonly cpuSecondsPerGigabyte: number;
 }
 
-const CHECK_TIMEOUT_MS = 120_000;
-/** Beyond what a phase is to take. */
-const SPARE_MS = 240_000;
-/** For each request of a warm-up, beside that: Java begins slowly, most of all on a disk. */
-const WARMUP_REQUEST_MS = 2;
+/** How late a client may be before it counts as hung. It waits up to 60 s for followers. */
+const GRACE_MS = 90_000;
 
-/** A client process that loads some or all groups. */
+/** Controls a client process of any system. */
 export class LoadClient {
   readonly #program: Program;
-  readonly #servers: ServerUsage;
-  readonly #metricsAddress: string | undefined;
+  readonly #serverPids: readonly number[];
 
-  /** With an address, the leader is asked there for the stages of its writes. */
-  constructor(program: Program, servers: ServerUsage, metricsAddress: string | undefined) {
+  constructor(program: Program, serverPids: readonly number[]) {
     this.#program = program;
-    this.#servers = servers;
-    this.#metricsAddress = metricsAddress;
+    this.#serverPids = serverPids;
   }
 
-  /**
-   * Loads the servers, and shows the rate meanwhile. Rejects when a request fails, or when it takes
-   * far too long.
-   */
-  async load(phase: Phase): Promise<PhaseFigures> {
+  /** Runs a phase, and calls `onWarm` after its warm-up. Rejects if a request fails or hangs. */
+  async load(phase: Phase, onWarm?: () => void): Promise<PhaseFigures> {
     const display = new Display(this.#program.name, (rate) => `${Math.round(rate)} /s`);
     const startMs = performance.now();
     let isWarmup = true;
@@ -77,6 +48,7 @@ export class LoadClient {
     try {
       return await this.#measure(phase, () => {
         isWarmup = false;
+        onWarm?.();
       });
     } finally {
       this.#program.onProgress = undefined;
@@ -84,71 +56,33 @@ export class LoadClient {
     }
   }
 
-  async #measure(phase: Phase, onWarm: () => void): Promise<PhaseFigures> {
-    const { warmupSeconds, seconds, ...others } = phase;
-    const times = {
-      warmupMs: Math.round(warmupSeconds * 1_000),
-      measureMs: Math.round(seconds * 1_000),
-    };
-    this.#program.send(commandLine('run', { ...others, ...times }));
-    const warmupMs = times.warmupMs + phase.leastWarmup * WARMUP_REQUEST_MS;
-    await this.#program.event('measure', warmupMs + SPARE_MS);
-    onWarm();
-    const measured = this.#servers.measure();
-    const ownBefore = this.#program.cpuSeconds;
-    const threadsBefore = readThreadTimes(this.#program.pid);
-    const stagesBefore = await this.#stages();
-    await this.#program.event('drain', times.measureMs + SPARE_MS);
-    const clientCpuSeconds = this.#program.cpuSeconds - ownBefore;
-    const threadsAfter = readThreadTimes(this.#program.pid);
-    const ownThreads = hottestThreads(this.#program.pid, threadsBefore, threadsAfter);
-    const usage = measured();
-    const stages = stageTimes(stagesBefore, await this.#stages());
-    const result = await this.#program.event('result', SPARE_MS);
-    const numberOf = (field: string) => Number(result[field]);
-    const count = numberOf('count');
-    const bytes = count * phase.sizeBytes;
-    return {
-      count,
-      seconds: numberOf('seconds'),
-      perSecond: count / numberOf('seconds'),
-      p50: numberOf('p50'),
-      p99: numberOf('p99'),
-      p999: numberOf('p999'),
-      max: numberOf('max'),
-      clientCpuSeconds,
-      clientMainThreadSeconds: ownThreads.mainSeconds,
-      clientHottestOtherThreadSeconds: ownThreads.otherSeconds,
-      cpuMicrosPerRequest: (usage.serverCpuSeconds * 1e6) / count,
-      ...(phase.kind !== 'write'
-        ? {}
-        : {
-            megabytesPerSecond: bytes / numberOf('seconds') / 1e6,
-            cpuSecondsPerGigabyte: (usage.serverCpuSeconds * 1e9) / bytes,
-          }),
-      ...usage,
-      ...stages,
-    };
-  }
-
-  /** The same client, which does not ask the leader for its metrics. */
-  withoutStages(): LoadClient {
-    return new LoadClient(this.#program, this.#servers, undefined);
-  }
-
-  #stages(): Promise<StageTotals> {
-    if (this.#metricsAddress === undefined) return Promise.resolve(new Map());
-    return readStages(this.#metricsAddress);
-  }
-
-  /** Rejects unless all servers hold what this client's groups have acknowledged. */
+  /** Rejects unless every server holds exactly the writes that this client saw acknowledged. */
   async check(): Promise<void> {
     this.#program.send(commandLine('check', {}));
-    await this.#program.event('checked', CHECK_TIMEOUT_MS);
+    await this.#program.event('checked', GRACE_MS);
   }
 
-  /** Ends it. */
-  async leave(): Promise<void> {
-    await this.#program.kill();
+  async #measure(phase: Phase, onWarm: () => void): Promise<PhaseFigures> {
+    const { kind, inFlight, sizeBytes } = phase;
+    const warmupMs = Math.round(phase.warmupSeconds * 1_000);
+    const measureMs = Math.round(phase.seconds * 1_000);
+    this.#program.send(commandLine('run', { kind, inFlight, sizeBytes, warmupMs, measureMs }));
+    await this.#program.event('measure', warmupMs + GRACE_MS);
+    const finish = measureServers(this.#serverPids);
+    onWarm();
+    await this.#program.event('drain', measureMs + GRACE_MS);
+    const usage = finish();
+    const result = await this.#program.event('result', GRACE_MS);
+    const count = Number(result['count']);
+    if (!(count > 0)) throw new Error('no request completed during the measurement');
+    const perSecond = count / Number(result['seconds']);
+    return {
+      ...usage,
+      perSecond,
+      megabytesPerSecond: (perSecond * sizeBytes) / 1e6,
+      p50Ms: Number(result['p50']),
+      cpuMicrosPerRequest: (usage.cpuSeconds * 1e6) / count,
+      cpuSecondsPerGigabyte: (usage.cpuSeconds * 1e9) / (count * sizeBytes),
+    };
   }
 }

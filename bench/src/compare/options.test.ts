@@ -1,19 +1,22 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseCompareOptions } from './options.js';
-import { LIMITS, ROWS } from './rows.js';
 
-test('measures everything unless told otherwise', () => {
-  const options = parseCompareOptions([]);
-  assert.deepEqual(options.rows, ROWS);
-  assert.deepEqual(options.limits, LIMITS);
-  assert.equal(options.turns, 2);
-  assert.equal(options.scale, 1);
-  assert.ok(options.minutes < 40);
+test('--only and --against select rows', () => {
+  const select = (...args: string[]) =>
+    parseCompareOptions(args).rows.map(({ name, against }) => `${name} ${against}`);
+  assert.deepEqual(select('--only', 'values'), ['values hashicorp', 'values etcd']);
+  assert.deepEqual(select('--only', 'latency', '--against', 'ratis'), ['latency ratis']);
 });
 
-test('takes single rows, and refuses those that do not exist', () => {
-  const { rows } = parseCompareOptions(['--only', 'read', '--only', 'latency', '--quick']);
-  assert.deepEqual([...new Set(rows.map(({ name }) => name))].sort(), ['latency', 'read']);
-  assert.throws(() => parseCompareOptions(['--only', 'raed']), /no such row/);
-});
+for (const [args, message] of [
+  [['--only', 'nothing'], /--only nothing: expected large, /],
+  [['--against', 'kontiki'], /expected ratis, hashicorp, etcd/],
+  [['--only', 'mixed', '--against', 'etcd'], /no row matches/],
+  [['--only', 'mixed', '--save'], /--save stores a whole run/],
+  [['--scale', 'x'], /--scale x: expected a number/],
+] as const) {
+  test(`compare rejects ${args.join(' ')}`, () => {
+    assert.throws(() => parseCompareOptions(args), message);
+  });
+}

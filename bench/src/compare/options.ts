@@ -1,36 +1,37 @@
+import { tmpdir } from 'node:os';
 import { parseArgs } from 'node:util';
-import { wholeNumber } from '../options.js';
-import { LIMITS, type Limit, ROWS, type Row } from './rows.js';
+import { parseSetting } from '../options.js';
+import { ROWS, type Row } from './rows.js';
+import { COMPARED } from './system.js';
+import type { Environment } from './workloads.js';
 
-export interface CompareOptions {
+export interface CompareOptions extends Environment {
   readonly rows: readonly Row[];
-  readonly limits: readonly Limit[];
-  /** How often each system is measured. */
-  readonly turns: number;
-  /** 1, or less for a short run. */
-  readonly scale: number;
-  /** No turn begins that would last beyond this. */
-  readonly minutes: number;
-  /** Goes on with the newest run, and adds these rows to it. */
-  readonly resume: boolean;
-  readonly disk: string | undefined;
-  readonly memory: string | undefined;
+  readonly save: boolean;
 }
 
-const QUICK_SCALE = 0.2;
-
-const ROW_NAMES = new Set([...ROWS, ...LIMITS].map(({ name }) => name));
+const SCALE_MAX = 100;
+const ROW_NAMES = [...new Set(ROWS.map(({ name }) => name))];
 
 export const COMPARE_HELP = `
-  compare          Kontiki beside Ratis (Java), hashicorp/raft and etcd (Go), row by row
-  --only ROW       only this row, repeatable: ${[...ROW_NAMES].join(', ')}
-  --quick          a fifth of the time and of the warm-up
-  --turns N        how often each system is measured (2)
-  --minutes N      begin nothing that would last longer (38)
-  --resume         go on with the newest run of the same code: measure what it lacks
-  --disk DIR       where data is synced to a disk
-  --memory DIR     a file system in memory
+Options of compare:
+  --only ROW         only these rows, repeatable: ${ROW_NAMES.join(', ')}
+  --against SYSTEM   only the rows against this system, repeatable: ${COMPARED.join(', ')}
+  --save             store the run in bench/results/ and update docs/performance.md
+  --scale N          multiply all durations by N, up to ${SCALE_MAX} (default 1)
+  --full-jit         let the JVM use its optimizing compiler; needs about --scale 10
+  --node-option=FLAG a Node flag for Kontiki's embedded servers, repeatable
+  -D KEY=VALUE       a setting for Kontiki's embedded servers, repeatable
+  --disk DIR         a directory on a disk (default: the temporary directory)
+  --tmpfs DIR        a directory in memory (default /dev/shm)
 `;
+
+/** Returns a filter for the names given to an option. No names means everything. */
+function selection(option: string, given: readonly string[], known: readonly string[]) {
+  const unknown = given.find((name) => !known.includes(name));
+  if (unknown !== undefined) throw new Error(`${option} ${unknown}: expected ${known.join(', ')}`);
+  return (name = '') => given.length === 0 || given.includes(name);
+}
 
 /** Throws on an option that is unknown or out of range. */
 export function parseCompareOptions(args: readonly string[]): CompareOptions {
@@ -38,27 +39,31 @@ export function parseCompareOptions(args: readonly string[]): CompareOptions {
     args: [...args],
     options: {
       only: { type: 'string', multiple: true, default: [] },
-      quick: { type: 'boolean', default: false },
-      turns: { type: 'string' },
-      minutes: { type: 'string' },
-      resume: { type: 'boolean', default: false },
-      disk: { type: 'string' },
-      memory: { type: 'string' },
+      against: { type: 'string', multiple: true, default: [] },
+      save: { type: 'boolean', default: false },
+      scale: { type: 'string', default: '1' },
+      'full-jit': { type: 'boolean', default: false },
+      'node-option': { type: 'string', multiple: true, default: [] },
+      define: { type: 'string', short: 'D', multiple: true, default: [] },
+      disk: { type: 'string', default: tmpdir() },
+      tmpfs: { type: 'string', default: '/dev/shm' },
     },
   });
-  for (const name of values.only) {
-    if (!ROW_NAMES.has(name)) throw new Error(`--only ${name}: no such row`);
+  const hasName = selection('--only', values.only, ROW_NAMES);
+  const hasSystem = selection('--against', values.against, COMPARED);
+  const rows = ROWS.filter(({ name, against }) => hasName(name) && hasSystem(against));
+  if (rows.length === 0) throw new Error('no row matches both --only and --against');
+  if (values.save && rows.length < ROWS.length) {
+    throw new Error('--save stores a whole run: leave out --only and --against');
   }
-  const isWanted = ({ name }: { readonly name: string }) =>
-    values.only.length === 0 || values.only.includes(name);
-  return {
-    rows: ROWS.filter(isWanted),
-    limits: LIMITS.filter(isWanted),
-    turns: wholeNumber('--turns', values.turns, 2, 1),
-    scale: values.quick ? QUICK_SCALE : 1,
-    minutes: wholeNumber('--minutes', values.minutes, 38, 1),
-    resume: values.resume,
-    disk: values.disk,
-    memory: values.memory,
+  const scale = Number(values.scale);
+  if (!(scale > 0 && scale <= SCALE_MAX)) {
+    throw new Error(`--scale ${values.scale}: expected a number above 0, up to ${SCALE_MAX}`);
+  }
+  const tuning = {
+    nodeOptions: values['node-option'],
+    properties: Object.fromEntries(values.define.map(parseSetting)),
+    fullJit: values['full-jit'],
   };
+  return { rows, save: values.save, scale, disk: values.disk, tmpfs: values.tmpfs, tuning };
 }

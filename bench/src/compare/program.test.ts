@@ -3,13 +3,12 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { IO_THREAD, readThreadTimes } from '../threads.js';
-import { killPrograms, Program } from './program.js';
+import { Program } from './program.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'kontiki-program-'));
 after(() => rmSync(directory, { recursive: true }));
 
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 function run(script: string): Program {
   return new Program({
@@ -22,18 +21,18 @@ function run(script: string): Program {
 
 test('events come in order, and what is sent arrives', async () => {
   const program = run(`
-    console.log('ready n0');
+    console.log(JSON.stringify({ event: 'ready' }));
     console.log('anything else');
     process.stdin.once('data', (data) =>
       console.log(JSON.stringify({ event: 'done', text: String(data) })));
   `);
-  await program.event('ready', PATIENCE_MS);
+  await program.event('ready', TIMEOUT_MS);
   program.send('hello');
-  assert.equal((await program.event('done', PATIENCE_MS))['text'], 'hello\n');
+  assert.equal((await program.event('done', TIMEOUT_MS))['text'], 'hello\n');
   await program.kill();
 });
 
-test('progress is told at once, while another event is waited for', async () => {
+test('progress is delivered while another event is awaited', async () => {
   const program = run(`
     console.log(JSON.stringify({ event: 'progress', perSecond: 7 }));
     process.stdin.once('data', () => console.log(JSON.stringify({ event: 'done' })));
@@ -43,34 +42,18 @@ test('progress is told at once, while another event is waited for', async () => 
     rates.push(perSecond);
     program.send('seen');
   };
-  await program.event('done', PATIENCE_MS);
+  await program.event('done', TIMEOUT_MS);
   assert.deepEqual(rates, [7]);
   await program.kill();
 });
 
-test('who waits for a program that fails gets the end of its log', async () => {
+test('the error for a failed program has the end of its log', async () => {
   const program = run(`console.error('the reason'); process.exit(3)`);
-  await assert.rejects(program.event('ready', PATIENCE_MS), /ended with 3;.*the reason/s);
+  await assert.rejects(program.event('ready', TIMEOUT_MS), /exited with 3;.*the reason/s);
 });
 
-test('who waits for a program that is killed is told', async () => {
+test('waiting for an event ends on a timeout, and when the program is killed', async () => {
   const program = run('setInterval(() => undefined, 1000)');
-  const ready = program.event('ready', PATIENCE_MS);
-  killPrograms();
-  await assert.rejects(ready, /SIGKILL/);
-});
-
-const onLinux = { skip: process.platform !== 'linux' };
-
-test('threads that a Node program starts itself can be told from others', onLinux, async () => {
-  const pacer = new URL('../pacer.js', import.meta.url).href;
-  const program = run(`
-    import(${JSON.stringify(pacer)})
-      .then(({ Pacer }) => Pacer.start(1_000))
-      .then(() => console.log('ready to be looked at'));
-  `);
-  await program.event('ready', PATIENCE_MS);
-  const names = [...readThreadTimes(program.pid).values()].map(({ name }) => name);
-  assert.equal(names.filter((name) => name === IO_THREAD).length, 1);
-  await program.kill();
+  await assert.rejects(program.event('ready', 1), /did not report "ready" within 1 ms/);
+  await Promise.all([assert.rejects(program.failure(), /SIGKILL/), program.kill()]);
 });

@@ -1,82 +1,60 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync, readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
-import { readProcessUsage } from 'kontiki/testing';
 
-/** What a program says on its standard output: a line of JSON. */
+/** A line of JSON on a program's standard output. */
 export interface ProgramEvent {
   readonly event: string;
   readonly [field: string]: unknown;
 }
 
 export interface ProgramOptions {
-  /** For errors. */
+  /** For error messages. */
   readonly name: string;
   readonly command: string;
   readonly arguments: readonly string[];
-  /** Its standard error goes there. */
+  /** Where its standard error goes. */
   readonly logPath: string;
 }
 
 const LOG_TAIL_BYTES = 1_500;
-/** Servers print this word, and the programs of this benchmark an event. */
-const READY = 'ready ';
 
-/** Lets the threads of Node programs be told apart; others do not look at it. */
-const NAME_THREADS = `--import=${new URL('../name-thread.js', import.meta.url).href}`;
-
-/** Programs that must not outlive this process, however it ends. */
+/** Programs must not outlive this process. */
 const running = new Set<ChildProcess>();
-/** Ends of what was started by other means. */
-const others = new Set<() => void>();
-process.once('exit', killPrograms);
-
-/** Ends all programs at once; whoever waits for one is told. */
-export function killPrograms(): void {
+process.once('exit', () => {
   for (const child of running) child.kill('SIGKILL');
-  for (const kill of others) kill();
-}
-
-/** Has `killPrograms` end something else as well, until the result is disposed of. */
-export function killAtEnd(kill: () => void): Disposable {
-  others.add(kill);
-  return { [Symbol.dispose]: () => void others.delete(kill) };
-}
+});
 
 interface Waiter {
   readonly name: string;
   readonly resolve: (event: ProgramEvent) => void;
 }
 
-/** A server or a client in a process of its own, which says in events how far it is. */
+/** A server or client process that reports its progress in events. */
 export class Program {
   readonly name: string;
+  /** Resolves with the reason when the process has exited. */
+  readonly ended: Promise<string>;
+  /** Receives the request rate, which a client under load reports about once a second. */
+  onProgress: ((perSecond: number) => void) | undefined;
   readonly #child: ChildProcess;
   readonly #logPath: string;
   readonly #events: ProgramEvent[] = [];
   #waiter: Waiter | undefined;
-  /** Told what a client under load says about once a second: its answers a second. */
-  onProgress: ((perSecond: number) => void) | undefined;
-  /** Resolves with the reason when it has ended. */
-  readonly ended: Promise<string>;
 
   constructor(options: ProgramOptions) {
     this.name = options.name;
     this.#logPath = options.logPath;
     const log = openSync(options.logPath, 'a');
-    const { NODE_OPTIONS: given = '' } = process.env;
-    this.#child = spawn(options.command, [...options.arguments], {
-      stdio: ['pipe', 'pipe', log],
-      env: { ...process.env, NODE_OPTIONS: `${given} ${NAME_THREADS}`.trim() },
-    });
+    this.#child = spawn(options.command, [...options.arguments], { stdio: ['pipe', 'pipe', log] });
     closeSync(log);
     running.add(this.#child);
     this.ended = new Promise((resolve) => {
-      this.#child.once('error', (error) => resolve(error.message));
-      this.#child.once('exit', (code, signal) => resolve(`ended with ${code ?? signal}`));
+      this.#child.once('error', (error) => resolve(`did not start: ${error.message}`));
+      this.#child.once('close', (code, signal) => resolve(`exited with ${code ?? signal}`));
     });
     void this.ended.then(() => running.delete(this.#child));
-    // A program that is gone is found out by `ended`.
+    // A broken pipe means that the process is gone, which `ended` reports.
     this.#child.stdin?.on('error', () => undefined);
     const { stdout } = this.#child;
     if (stdout !== null) createInterface({ input: stdout }).on('line', (line) => this.#take(line));
@@ -86,43 +64,40 @@ export class Program {
     return this.#child.pid ?? -1;
   }
 
-  /** What it has used so far. */
-  get cpuSeconds(): number {
-    return readProcessUsage(this.pid)?.cpuSeconds ?? 0;
-  }
-
   /** Writes a line to its standard input. */
   send(line: string): void {
     this.#child.stdin?.write(`${line}\n`);
   }
 
-  /** Waits for an event; those before it are dropped. Rejects when it ends or takes too long. */
+  /** Waits for an event, dropping earlier ones. Rejects on a timeout or if the process exits. */
   async event(name: string, timeoutMs: number): Promise<ProgramEvent> {
     let timer: NodeJS.Timeout | undefined;
+    const timeout = new Promise<string>((resolve) => {
+      timer = setTimeout(resolve, timeoutMs, `did not report "${name}" within ${timeoutMs} ms`);
+    });
     try {
-      return await Promise.race([
-        this.#next(name),
-        this.ended.then((reason) => this.#fail(reason)),
-        new Promise<never>((_resolve, reject) => {
-          const late = () => reject(new Error(`${this.name} said no ${name} for ${timeoutMs} ms`));
-          timer = setTimeout(late, timeoutMs);
-        }),
-      ]);
+      const outcome = await Promise.race([this.#next(name), this.ended, timeout]);
+      if (typeof outcome === 'string') throw this.#error(outcome);
+      return outcome;
     } finally {
       clearTimeout(timer);
       this.#waiter = undefined;
     }
   }
 
-  /** Ends it at once. */
+  /** Rejects when the process exits. */
+  async failure(): Promise<never> {
+    throw this.#error(await this.ended);
+  }
+
   async kill(): Promise<void> {
     this.#child.kill('SIGKILL');
     await this.ended;
   }
 
-  #fail(reason: string): never {
+  #error(reason: string): Error {
     const log = readFileSync(this.#logPath, 'utf8').slice(-LOG_TAIL_BYTES);
-    throw new Error(`${this.name} ${reason}; its log ends with:\n${log}`);
+    return new Error(`${this.name} ${reason}; its log ends with:\n${log}`);
   }
 
   #next(name: string): Promise<ProgramEvent> {
@@ -133,14 +108,11 @@ export class Program {
   }
 
   #take(line: string): void {
-    if (line.startsWith(READY)) this.#events.push({ event: 'ready' });
-    else if (line.startsWith('{')) this.#takeEvent(JSON.parse(line) as ProgramEvent);
-    this.#deliver();
-  }
-
-  #takeEvent(event: ProgramEvent): void {
+    if (!line.startsWith('{')) return;
+    const event = JSON.parse(line) as ProgramEvent;
     if (event.event === 'progress') this.onProgress?.(Number(event['perSecond']));
     else this.#events.push(event);
+    this.#deliver();
   }
 
   #deliver(): void {
@@ -148,7 +120,7 @@ export class Program {
     if (waiter === undefined) return;
     const at = this.#events.findIndex(({ event }) => event === waiter.name);
     if (at < 0) return;
-    const [event] = this.#events.splice(0, at + 1).slice(-1);
+    const event = this.#events.splice(0, at + 1).at(-1);
     if (event !== undefined) waiter.resolve(event);
   }
 }

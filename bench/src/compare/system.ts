@@ -1,62 +1,63 @@
 import type { ProgramOptions } from './program.js';
 
-export type SystemName = 'kontiki' | 'ratis' | 'hashicorp' | 'etcd';
+/** The systems that Kontiki is compared with. */
+export const COMPARED = ['ratis', 'hashicorp', 'etcd'] as const;
+export type ComparedName = (typeof COMPARED)[number];
+export type SystemName = 'kontiki' | ComparedName;
 
-/** How the servers of a measurement are to be. */
+/** What the command line changes about the servers. */
+export interface Tuning {
+  /** Node flags for Kontiki's servers. */
+  readonly nodeOptions: readonly string[];
+  /** Settings for Kontiki's servers. */
+  readonly properties: Readonly<Record<string, string>>;
+  /** Lets the JVM use its optimizing compiler, which takes minutes to warm up. */
+  readonly fullJit: boolean;
+}
+
+/** How to set up the servers of a measurement. All connections use mutual TLS. */
 export interface ClusterSetup {
-  /** Mutual TLS between all processes. */
-  readonly tls: boolean;
   readonly groups: number;
   /** Where the servers keep their data. */
   readonly parentDirectory: string;
-  /** Keys for Kontiki and Ratis. */
-  readonly properties?: Readonly<Record<string, string>>;
-  /** Has the leader tell where the time of its writes goes. Others than Kontiki ignore it. */
-  readonly stages?: boolean;
-  /** Heap of a Java server. */
-  readonly javaHeapMegabytes?: number;
-  /** What Java has of it from the start, unless values are large: then it has all. */
-  readonly javaFirstHeapMegabytes?: number;
-  /** Most of the work is with values of a megabyte, of which a run has only some thousands. */
-  readonly largeValues?: boolean;
+  /** Whether the values are about a megabyte each. */
+  readonly largeValues: boolean;
+  readonly tuning: Tuning;
 }
 
 export interface Peer {
   readonly id: string;
   readonly address: string;
-  /** For systems that serve clients elsewhere; Kontiki's metrics. */
+  /** For systems that serve clients on a separate port. */
   readonly clientAddress: string;
 }
 
+/** Paths of PEM files, under the argument names that the programs expect. */
 export interface TlsFiles {
-  readonly ca: string;
-  readonly certificate: string;
-  readonly key: string;
+  readonly tlsCa: string;
+  readonly tlsCert: string;
+  readonly tlsKey: string;
 }
 
-/** Three servers, before they are started. */
+/** The addresses and files of three servers. */
 export interface Layout {
   readonly setup: ClusterSetup;
   readonly directory: string;
   readonly peers: readonly Peer[];
   readonly groupUuids: readonly string[];
-  /** Files of a server or of `client`; undefined without TLS. */
-  readonly tlsOf: (name: string) => TlsFiles | undefined;
+  /** Issues a certificate for a server or client. */
+  readonly tlsOf: (name: string) => TlsFiles;
 }
 
 export type Launch = Pick<ProgramOptions, 'command' | 'arguments'>;
 
-/** A system under comparison: how its servers and its client are started. */
+/** How to start the servers and the client of a system. */
 export interface System {
   readonly name: SystemName;
-  /** With its version. */
-  readonly title: string;
-  /** Servers say when they are ready. Where they do not, the client finds out. */
-  readonly serversSayReady: boolean;
-  /** A server has any number of groups; the others have one. */
-  readonly hasGroups: boolean;
+  /** The product and its version. */
+  readonly title: () => string;
+  /** Whether its servers print a `ready` event. If not, the client polls them. */
+  readonly reportsReady: boolean;
   readonly server: (layout: Layout, peer: Peer) => Launch;
   readonly client: (layout: Layout) => Launch;
-  /** Small writes before anything is measured, so that what compiles itself has done so. */
-  readonly warmupWrites: number;
 }

@@ -1,18 +1,19 @@
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { REPOSITORY } from '../machine.js';
 import { commandLine } from './command-line.js';
-import type { Layout, Peer, System, SystemName } from './system.js';
+import type { Launch, Layout, Peer, System, SystemName } from './system.js';
 
-const REPOSITORY = fileURLToPath(new URL('../../../', import.meta.url));
-const KONTIKI = join(REPOSITORY, 'packages/kontiki/bin/kontiki.cjs');
+const KONTIKI_SERVER = fileURLToPath(new URL('./kontiki-server.js', import.meta.url));
 const KONTIKI_LOAD = fileURLToPath(new URL('./kontiki-load.js', import.meta.url));
-const KONTIKI_MACHINE = fileURLToPath(new URL('../machines/values.js', import.meta.url));
-const JAVA_TARGET = join(REPOSITORY, 'interop/java/target/3.2.2');
-const GO_TARGET = join(REPOSITORY, 'bench/rivals/go/target');
-export const JAVA_HEAP_MEGABYTES = 4096;
+export const GO_TARGET = join(REPOSITORY, 'bench/go/target');
+const JAVA_SERVER_HEAP_MEGABYTES = 4096;
+const JAVA_CLIENT_HEAP_MEGABYTES = 1024;
+/** Ratis needs no more than this for small values. */
+const JAVA_INITIAL_HEAP_MEGABYTES = 1024;
 
-/** A loaded leader must keep its groups, and a group must have its first leader soon. */
+/** For Kontiki and Ratis. A busy leader must keep its groups, and the first election is quick. */
 const SERVER_PROPERTIES = {
   'raft.server.rpc.timeout.min': '5s',
   'raft.server.rpc.timeout.max': '6s',
@@ -28,237 +29,152 @@ const CLIENT_PROPERTIES = {
   'raft.grpc.flow.control.window': '5MB',
 };
 
-function peersText({ peers }: Layout): string {
-  return peers.map(({ id, address, clientAddress }) => `${id}|${address}|${clientAddress}`).join();
+function versionIn(path: string, pattern: RegExp): string {
+  const version = pattern.exec(readFileSync(join(REPOSITORY, path), 'utf8'))?.[1];
+  if (version === undefined) throw new Error(`${path} has no line that matches ${pattern}`);
+  return version;
 }
 
-function tlsArguments(layout: Layout, name: string): Record<string, string> {
-  const files = layout.tlsOf(name);
-  if (files === undefined) return {};
-  return { tlsCa: files.ca, tlsCert: files.certificate, tlsKey: files.key };
-}
+const ratisVersion = () => versionIn('interop/java/pom.xml', /<ratis\.version>([^<]+)</);
+const goVersion = (module: string) => versionIn('bench/go/go.mod', new RegExp(`${module} v(\\S+)`));
 
-/** What the clients of all systems are told. */
-function clientArguments(layout: Layout, peers = peersText(layout)): Record<string, string> {
+/** The arguments of a client of Kontiki or Ratis. It makes the first server the leader. */
+function clientArguments(layout: Layout, name = 'client'): Record<string, string> {
   return {
-    peers,
+    peers: layout.peers.map(({ id, address }) => `${id}|${address}`).join(),
     groups: layout.groupUuids.join(),
     leader: layout.peers[0]?.id ?? '',
-    ...tlsArguments(layout, 'client'),
+    ...layout.tlsOf(name),
   };
 }
 
-/**
- * As docs/performance.md has it for large entries; only Node 24's V8 is known to have the first.
- */
-const NODE_FOR_LARGE_VALUES = process.versions.v8.startsWith('13.6.')
-  ? ['--external-memory-accounted-in-global-limit']
-  : ['--no-concurrent-marking'];
+function serverArguments(layout: Layout, { id }: Peer): Record<string, string> {
+  return { ...clientArguments(layout, id), id, storage: join(layout.directory, id) };
+}
+
+function loadCommand(layout: Layout): string {
+  return commandLine('load', { ...clientArguments(layout), ...CLIENT_PROPERTIES });
+}
 
 const kontiki: System = {
   name: 'kontiki',
-  title: `Kontiki, Node ${process.version}`,
-  serversSayReady: true,
-  hasGroups: true,
-  warmupWrites: 100_000,
-  server: (layout, { id, clientAddress }) => {
-    const { groupUuids, peers, setup } = layout;
-    const tls = layout.tlsOf(id);
-    const [host = '', port = ''] = clientAddress.split(':');
-    const properties = {
-      ...SERVER_PROPERTIES,
-      ...(setup.stages === true
-        ? { 'kontiki.monitoring.host': host, 'kontiki.monitoring.port': port }
-        : {}),
-      ...setup.properties,
-    };
+  title: () => 'Kontiki',
+  reportsReady: true,
+  server: (layout, peer) => {
+    const { nodeOptions, properties } = layout.setup.tuning;
+    const values = { ...serverArguments(layout, peer), ...SERVER_PROPERTIES, ...properties };
     return {
       command: process.execPath,
-      arguments: [
-        ...(setup.largeValues === true ? NODE_FOR_LARGE_VALUES : []),
-        ...[KONTIKI, 'server', '--id', id, '--log-level', 'warn'],
-        ...['--peers', peers.map((peer) => `${peer.id}:${peer.address}`).join()],
-        ...['--storage', join(layout.directory, id)],
-        ...groupUuids.flatMap((uuid) => ['--raftGroup', uuid, '--stateMachine', KONTIKI_MACHINE]),
-        ...Object.entries(properties).flatMap(([key, value]) => ['-D', `${key}=${value}`]),
-        ...(tls === undefined
-          ? []
-          : ['--tls-ca', tls.ca, '--tls-cert', tls.certificate, '--tls-key', tls.key]),
-      ],
+      arguments: [...nodeOptions, KONTIKI_SERVER, commandLine('serve', values)],
     };
   },
   client: (layout) => ({
     command: process.execPath,
-    arguments: [
-      // As the documentation has it for programs that send large values.
-      '--heap-growing-percent=800',
-      KONTIKI_LOAD,
-      commandLine('load', { ...clientArguments(layout), ...CLIENT_PROPERTIES }),
-    ],
+    arguments: [KONTIKI_LOAD, loadCommand(layout)],
   }),
 };
 
 /**
- * With large values Java runs each piece of code too seldom to have it optimized within minutes,
- * and the slower one takes new memory, which is dear in a virtual machine, from collection to
- * collection: without these a server reaches half as much.
+ * The flags help the JVM reach a steady state within the warm-up. Its heap is touched at start-up,
+ * because fresh pages are expensive in a virtual machine.
  */
-const JAVA_FOR_LARGE_VALUES = ['-XX:TieredStopAtLevel=1', '-XX:+AlwaysPreTouch'];
-
-/**
- * With small values Java needs a gigabyte at most, which it gets from the start and in huge pages,
- * and takes more only when collections have half of its time. Else it keeps growing into new memory
- * and reaches two thirds as much, after twice as long.
- */
-function javaForSmallValues(heapMegabytes: number, firstMegabytes = 1024): string[] {
-  const flags = ['-XX:+AlwaysPreTouch', '-XX:+UseTransparentHugePages', '-XX:GCTimeRatio=1'];
-  return [`-Xms${Math.min(heapMegabytes, firstMegabytes)}m`, ...flags];
-}
-
-function java({ setup }: Layout, heapMegabytes: number, program: string, line: string) {
-  const classpath = readFileSync(join(JAVA_TARGET, 'classpath.txt'), 'utf8').trim();
+function java({ setup }: Layout, heapMegabytes: number, program: string, line: string): Launch {
+  const target = join(REPOSITORY, 'interop/java/target', ratisVersion());
+  const classpath = readFileSync(join(target, 'classpath.txt'), 'utf8').trim();
   return {
     command: 'java',
     arguments: [
-      `-Xmx${heapMegabytes}m`,
-      '-XX:+UseG1GC',
-      // Compiling what is hot before going on takes half as long as doing both at once.
+      ...[`-Xmx${heapMegabytes}m`, '-XX:+UseG1GC', '-XX:+AlwaysPreTouch'],
+      // On two cores, compiling in the foreground halves the warm-up.
       '-Xbatch',
-      ...(setup.largeValues === true
-        ? [`-Xms${heapMegabytes}m`, ...JAVA_FOR_LARGE_VALUES]
-        : javaForSmallValues(heapMegabytes, setup.javaFirstHeapMegabytes)),
+      ...(setup.tuning.fullJit ? [] : ['-XX:TieredStopAtLevel=1']),
+      ...(setup.largeValues
+        ? [`-Xms${heapMegabytes}m`]
+        : [
+            `-Xms${JAVA_INITIAL_HEAP_MEGABYTES}m`,
+            '-XX:+UseTransparentHugePages',
+            '-XX:GCTimeRatio=1',
+          ]),
       '-Dorg.slf4j.simpleLogger.defaultLogLevel=error',
-      ...['-cp', `${join(JAVA_TARGET, 'classes')}:${classpath}`],
+      ...['-cp', [join(target, 'classes'), classpath].join(delimiter)],
       `kontiki.interop.${program}`,
       line,
     ],
   };
 }
 
-/** Ratis keeps large values in the state machine's memory until followers have them. */
+/** The state machine, not the log, holds large values in memory until followers have them. */
 const RATIS_PROPERTIES = { 'raft.server.log.statemachine.data.caching.enabled': 'true' };
-
-/**
- * With a hundred first elections within a second, Ratis is not ready for minutes; nor when it has
- * to hand most groups over afterwards. So the server that is to lead campaigns alone, by and by.
- */
-function ratisFirstElections({ groupUuids, peers }: Layout, id: string): Record<string, string> {
-  if (groupUuids.length < 100) return {};
-  const [min, max] = id === peers[0]?.id ? ['10s', '50s'] : ['150s', '180s'];
-  return {
-    'raft.server.rpc.first-election.timeout.min': min,
-    'raft.server.rpc.first-election.timeout.max': max,
-  };
-}
 
 const ratis: System = {
   name: 'ratis',
-  title: 'Apache Ratis 3.2.2 (Java)',
-  serversSayReady: true,
-  hasGroups: true,
-  warmupWrites: 150_000, // after 100,000 it still gains a fifth
-  server: (layout, { id }) =>
-    java(
-      layout,
-      layout.setup.javaHeapMegabytes ?? JAVA_HEAP_MEGABYTES,
-      'RivalServer',
-      commandLine('serve', {
-        ...clientArguments(layout, ratisPeers(layout)),
-        ...{ id, storage: join(layout.directory, id), ...tlsArguments(layout, id) },
-        ...{ ...SERVER_PROPERTIES, ...RATIS_PROPERTIES, ...ratisFirstElections(layout, id) },
-        ...layout.setup.properties,
-      }),
-    ),
-  client: (layout) =>
-    java(
-      layout,
-      JAVA_HEAP_MEGABYTES / 4,
-      'RivalLoad',
-      commandLine('load', {
-        ...clientArguments(layout, ratisPeers(layout)),
-        ...CLIENT_PROPERTIES,
-      }),
-    ),
+  title: () => `Apache Ratis ${ratisVersion()}`,
+  reportsReady: true,
+  server: (layout, peer) => {
+    const values = { ...serverArguments(layout, peer), ...SERVER_PROPERTIES, ...RATIS_PROPERTIES };
+    return java(layout, JAVA_SERVER_HEAP_MEGABYTES, 'BenchServer', commandLine('serve', values));
+  },
+  client: (layout) => java(layout, JAVA_CLIENT_HEAP_MEGABYTES, 'BenchLoad', loadCommand(layout)),
 };
 
-function ratisPeers({ peers }: Layout): string {
-  return peers.map(({ id, address }) => `${id}|${address}`).join();
+function goProgram(name: string, layout: Layout, command: string, values: object): Launch {
+  const peers = layout.peers.map((peer) => `${peer.id}|${peer.address}|${peer.clientAddress}`);
+  return {
+    command: join(GO_TARGET, name),
+    arguments: [commandLine(command, { ...values, peers: peers.join() })],
+  };
 }
 
-/**
- * Followers need a few. With the usual 512 each server takes new memory all the time, half a
- * gigabyte of it: that costs as much again as the writes do.
- */
+/** With the usual 512 cached entries, allocating memory costs as much as the writes themselves. */
 const HASHICORP_FOR_LARGE_VALUES = { cachedEntries: '32' };
 
 const hashicorp: System = {
   name: 'hashicorp',
-  title: 'hashicorp/raft 1.7.3 with raft-wal 0.4.0 (Go)',
-  serversSayReady: true,
-  hasGroups: false,
-  warmupWrites: 20_000,
-  server: (layout, { id }) => ({
-    command: join(GO_TARGET, 'hashicorp'),
-    arguments: [
-      commandLine('serve', {
-        id,
-        peers: peersText(layout),
-        storage: join(layout.directory, id),
-        ...tlsArguments(layout, id),
-        ...(layout.setup.largeValues === true ? HASHICORP_FOR_LARGE_VALUES : {}),
-      }),
-    ],
-  }),
-  client: (layout) => ({
-    command: join(GO_TARGET, 'hashicorp'),
-    arguments: [commandLine('load', clientArguments(layout))],
-  }),
+  title: () =>
+    `hashicorp/raft ${goVersion('hashicorp/raft')} with raft-wal ${goVersion('raft-wal')}`,
+  reportsReady: true,
+  server: (layout, peer) =>
+    goProgram('hashicorp', layout, 'serve', {
+      ...serverArguments(layout, peer),
+      ...(layout.setup.largeValues ? HASHICORP_FOR_LARGE_VALUES : {}),
+    }),
+  client: (layout) => goProgram('hashicorp', layout, 'load', layout.tlsOf('client')),
 };
 
-function etcdTls(layout: Layout, { id }: Peer): string[] {
-  const files = layout.tlsOf(id);
-  if (files === undefined) return [];
-  return ['', 'peer-'].flatMap((prefix) => [
-    `--${prefix}client-cert-auth`,
-    `--${prefix}trusted-ca-file=${files.ca}`,
-    `--${prefix}cert-file=${files.certificate}`,
-    `--${prefix}key-file=${files.key}`,
-  ]);
+function etcdServer(layout: Layout, peer: Peer): Launch {
+  const members = layout.peers.map(({ id, address }) => `${id}=https://${address}`);
+  const { tlsCa, tlsCert, tlsKey } = layout.tlsOf(peer.id);
+  return {
+    command: join(GO_TARGET, 'etcd'),
+    arguments: [
+      'serve',
+      `--name=${peer.id}`,
+      `--data-dir=${join(layout.directory, peer.id)}`,
+      `--listen-peer-urls=https://${peer.address}`,
+      `--initial-advertise-peer-urls=https://${peer.address}`,
+      `--listen-client-urls=https://${peer.clientAddress}`,
+      `--advertise-client-urls=https://${peer.clientAddress}`,
+      // If HTTP shares the port with gRPC, all calls go through the slower of Go's two servers,
+      // which halves the write rate.
+      '--listen-client-http-urls=https://127.0.0.1:0',
+      `--initial-cluster=${members.join()}`,
+      '--log-level=error',
+      ...['', 'peer-'].flatMap((prefix) => [
+        `--${prefix}client-cert-auth`,
+        `--${prefix}trusted-ca-file=${tlsCa}`,
+        `--${prefix}cert-file=${tlsCert}`,
+        `--${prefix}key-file=${tlsKey}`,
+      ]),
+    ],
+  };
 }
 
 const etcd: System = {
   name: 'etcd',
-  title: 'etcd 3.7.3 (Go)',
-  serversSayReady: false,
-  hasGroups: false,
-  warmupWrites: 20_000,
-  server: (layout, peer) => {
-    const scheme = layout.setup.tls ? 'https' : 'http';
-    const members = layout.peers.map(({ id, address }) => `${id}=${scheme}://${address}`);
-    const [host = ''] = peer.clientAddress.split(':');
-    return {
-      command: join(GO_TARGET, 'etcd'),
-      arguments: [
-        'serve',
-        `--name=${peer.id}`,
-        `--data-dir=${join(layout.directory, peer.id)}`,
-        `--listen-peer-urls=${scheme}://${peer.address}`,
-        `--initial-advertise-peer-urls=${scheme}://${peer.address}`,
-        `--listen-client-urls=${scheme}://${peer.clientAddress}`,
-        `--advertise-client-urls=${scheme}://${peer.clientAddress}`,
-        // Where HTTP shares the port with gRPC, all calls go through the slower one of Go's two
-        // servers: half as many writes.
-        `--listen-client-http-urls=${scheme}://${host}:0`,
-        `--initial-cluster=${members.join()}`,
-        '--log-level=error',
-        ...etcdTls(layout, peer),
-      ],
-    };
-  },
-  client: (layout) => ({
-    command: join(GO_TARGET, 'etcd'),
-    arguments: [commandLine('load', clientArguments(layout))],
-  }),
+  title: () => `etcd ${goVersion('etcd/server/v3')}`,
+  reportsReady: false,
+  server: etcdServer,
+  client: (layout) => goProgram('etcd', layout, 'load', layout.tlsOf('client')),
 };
 
 export const SYSTEMS: Readonly<Record<SystemName, System>> = { kontiki, ratis, hashicorp, etcd };

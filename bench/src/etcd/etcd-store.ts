@@ -6,16 +6,16 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { findFreePorts } from 'kontiki/testing';
 import { Program } from '../compare/program.js';
-import type { Answer, PlayedStore, Step } from './steps.js';
+import type { PlayedStore, Reply, Step } from './steps.js';
 
-const ETCD = fileURLToPath(new URL('../../rivals/go/target/etcd', import.meta.url));
+const ETCD = fileURLToPath(new URL('../../go/target/etcd', import.meta.url));
 
 interface Waiting {
-  readonly resolve: (answer: Answer) => void;
+  readonly resolve: (reply: Reply) => void;
   readonly reject: (error: Error) => void;
 }
 
-/** A server of etcd, asked through its own client: `rivals/go/etcd/script.go`. */
+/** An etcd server, driven through its own client: `go/etcd/script.go`. */
 export class EtcdStore implements PlayedStore {
   readonly #folder: string;
   readonly #server: Program;
@@ -54,7 +54,7 @@ export class EtcdStore implements PlayedStore {
     return new EtcdStore(folder, server, `127.0.0.1:${client}`);
   }
 
-  play(step: Step): Promise<Answer> {
+  play(step: Step): Promise<Reply> {
     const id = ++this.#steps;
     return new Promise((resolve, reject) => {
       this.#waiting.set(id, { resolve, reject });
@@ -69,9 +69,9 @@ export class EtcdStore implements PlayedStore {
   }
 
   #take(line: string): void {
-    const { id, ...answer } = JSON.parse(line) as Answer & { readonly id?: number };
+    const { id, ...reply } = JSON.parse(line) as Reply & { readonly id?: number };
     if (id === undefined) return;
-    this.#waiting.get(id)?.resolve(answer);
+    this.#waiting.get(id)?.resolve(reply);
     this.#waiting.delete(id);
   }
 

@@ -12,10 +12,10 @@ import {
 } from 'kontiki/recipes';
 import { MiniCluster } from 'kontiki/testing';
 import type {
-  Answer,
-  ItemAnswer,
-  OperationAnswer,
+  ItemReply,
+  OperationReply,
   PlayedStore,
+  Reply,
   Step,
   StoreCondition,
   StoreOperation,
@@ -28,7 +28,7 @@ interface Session {
   readonly ttlMs: number;
   readonly lease: StoreLease;
   readonly locks: Map<string, HeldLock>;
-  readonly offices: Map<string, Office>;
+  readonly leaderships: Map<string, Office>;
 }
 
 type SessionStep = Extract<Step, { readonly session: string; readonly name: string }>;
@@ -47,23 +47,23 @@ function conditionOf(condition: StoreCondition): TypedCondition {
   return { key, revision: compared(relation, revision) };
 }
 
-function itemOf(item: StoreItem): ItemAnswer {
+function itemOf(item: StoreItem): ItemReply {
   const { key, revision, createdRevision: created, version, leaseId } = item;
   return { key, value: item.text(), revision, created, version, isLeased: leaseId !== 0 };
 }
 
-function found(items: readonly StoreItem[], more = false): OperationAnswer {
+function found(items: readonly StoreItem[], more = false): OperationReply {
   return { items: items.map(itemOf), more };
 }
 
-/** In the words that the other store uses, too. */
+/** Maps an error to the name used for both stores. */
 function nameOf(error: unknown): string {
   if (error instanceof LeaseLostError) return 'the lease is over';
   if (error instanceof StateMachineException) return 'refused';
   throw error;
 }
 
-/** The store of the recipes on three servers, asked as its users ask it. */
+/** The key-value store of `kontiki/recipes` on three servers, used through its public API. */
 export class KontikiStore implements PlayedStore {
   readonly #cluster: MiniCluster;
   readonly #client: RaftClient;
@@ -81,7 +81,7 @@ export class KontikiStore implements PlayedStore {
     return new KontikiStore(await MiniCluster.start({ stateMachine }));
   }
 
-  async play(step: Step): Promise<Answer> {
+  async play(step: Step): Promise<Reply> {
     try {
       return await this.#play(step);
     } catch (error) {
@@ -98,7 +98,7 @@ export class KontikiStore implements PlayedStore {
     return [...this.#sessions.values()].map(({ client }) => client);
   }
 
-  async #play(step: Step): Promise<Answer> {
+  async #play(step: Step): Promise<Reply> {
     const store = this.#store;
     switch (step.do) {
       case 'put': {
@@ -159,24 +159,24 @@ export class KontikiStore implements PlayedStore {
     }
   }
 
-  async #transact(step: Extract<Step, { do: 'transaction' }>): Promise<Answer> {
+  async #transact(step: Extract<Step, { do: 'transaction' }>): Promise<Reply> {
     const { operations, otherwise = [] } = step;
     const { succeeded, revision, results } = await this.#store.transaction({
       if: step.if.map(conditionOf),
       do: operations.map((one) => this.#operationOf(one)),
       else: otherwise.map((one) => this.#operationOf(one)),
     });
-    const carriedOut = succeeded ? operations : otherwise;
-    const answers = carriedOut.map((operation, i): OperationAnswer => {
+    const executed = succeeded ? operations : otherwise;
+    const replies = executed.map((operation, i): OperationReply => {
       const { items = [], more } = results[i] ?? {};
       if (operation.do === 'put') return {};
       return operation.do.startsWith('delete') ? { deleted: items.length } : found(items, more);
     });
-    return { succeeded, revision, results: answers };
+    return { succeeded, revision, results: replies };
   }
 
-  async #watch({ key, count, ...options }: Extract<Step, { do: 'watch' }>): Promise<Answer> {
-    const changes: NonNullable<Answer['changes']>[number][] = [];
+  async #watch({ key, count, ...options }: Extract<Step, { do: 'watch' }>): Promise<Reply> {
+    const changes: NonNullable<Reply['changes']>[number][] = [];
     for await (const { kind, item, ...change } of this.#store.watch(key, options)) {
       changes.push({ kind, key: change.key, value: item?.text() ?? '', revision: change.revision });
       if (changes.length === count) break;
@@ -184,27 +184,27 @@ export class KontikiStore implements PlayedStore {
     return { changes };
   }
 
-  async #open({ session, ttlMs }: Extract<Step, { do: 'open' }>): Promise<Answer> {
+  async #open({ session, ttlMs }: Extract<Step, { do: 'open' }>): Promise<Reply> {
     const client = this.#cluster.client();
     const store = new StoreClient(client);
     const lease = await store.lease(ttlMs);
-    const held = { locks: new Map<string, HeldLock>(), offices: new Map<string, Office>() };
+    const held = { locks: new Map<string, HeldLock>(), leaderships: new Map<string, Office>() };
     this.#sessions.set(session, { client, store, ttlMs, lease, ...held });
     return {};
   }
 
   async #playIn(session: Session, step: SessionStep | Extract<Step, { do: 'die' | 'close' }>) {
-    const { client, lease, locks, offices } = session;
+    const { client, lease, locks, leaderships } = session;
     if (step.do === 'die') await client.close();
     else if (step.do !== 'close') return this.#hold(session, step);
     else {
       await Promise.all([lease.end(), ...[...locks.values()].map((lock) => lock.release())]);
-      await Promise.all([...offices.values()].map((office) => office.resign()));
+      await Promise.all([...leaderships.values()].map((leadership) => leadership.resign()));
     }
     return {};
   }
 
-  async #hold({ store, ttlMs, locks, offices }: Session, step: SessionStep): Promise<Answer> {
+  async #hold({ store, ttlMs, locks, leaderships }: Session, step: SessionStep): Promise<Reply> {
     const { name } = step;
     switch (step.do) {
       case 'lock':
@@ -219,16 +219,16 @@ export class KontikiStore implements PlayedStore {
         locks.delete(name);
         return {};
       case 'campaign': {
-        const office = await store.election(name, { ttlMs }).campaign(step.value);
-        offices.set(name, office);
-        return { token: office.token };
+        const leadership = await store.election(name, { ttlMs }).campaign(step.value);
+        leaderships.set(name, leadership);
+        return { token: leadership.token };
       }
       case 'proclaim':
-        await offices.get(name)?.proclaim(step.value);
+        await leaderships.get(name)?.proclaim(step.value);
         return {};
       case 'resign':
-        await offices.get(name)?.resign();
-        offices.delete(name);
+        await leaderships.get(name)?.resign();
+        leaderships.delete(name);
         return {};
       case 'leader': {
         const leader = await store.election(name).leader();

@@ -1,12 +1,12 @@
-import type { Answer, Step } from './steps.js';
+import type { Reply, Step } from './steps.js';
 
-/** Has the store do something, which the title tells people of. */
-export type Play = (title: string, step: Step) => Promise<Answer>;
+/** Executes a step. The title identifies it in the documentation. */
+export type Play = (title: string, step: Step) => Promise<Reply>;
 
 /** Short, as both stores have to wait for it. */
 const TTL_MS = 2_000;
 
-const revisionOf = ({ revision = 0 }: Answer): number => revision;
+const revisionOf = ({ revision = 0 }: Reply): number => revision;
 
 async function itemsAndRanges(play: Play): Promise<void> {
   await play('put', { do: 'put', key: 'a', value: '1' });
@@ -161,7 +161,7 @@ async function elections(play: Play): Promise<void> {
   for (const session of ['p', 'q']) {
     await play(`open ${session}`, { do: 'open', session, ttlMs: TTL_MS });
   }
-  const name = 'office';
+  const name = 'leadership';
   await play('nobody leads', { do: 'leader', session: 'q', name });
   await play('campaign', { do: 'campaign', session: 'p', name, value: 'p' });
   await play('who leads', { do: 'leader', session: 'q', name });
@@ -180,7 +180,7 @@ async function elections(play: Play): Promise<void> {
   await play('close q', { do: 'close', session: 'q' });
 }
 
-/** What etcd and the store of the recipes both have. */
+/** Runs the steps for all features that both stores have. */
 export async function playAll(play: Play): Promise<void> {
   await itemsAndRanges(play);
   await conditions(play);

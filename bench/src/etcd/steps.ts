@@ -20,13 +20,13 @@ export interface StoreCondition {
   readonly created?: number;
 }
 
-/** Something that both stores are asked for, in words of neither. */
+/** A request that both stores can execute. */
 export type Step =
   | StoreOperation
   | {
       readonly do: 'compareAndSet';
       readonly key: string;
-      /** 0: there is none. */
+      /** 0 means that the key must not exist. */
       readonly revision: number;
       readonly value: string;
     }
@@ -36,7 +36,7 @@ export type Step =
       readonly operations: readonly StoreOperation[];
       readonly otherwise?: readonly StoreOperation[];
     }
-  /** Answered when there were so many changes behind a revision. */
+  /** Completes after `count` changes that follow a revision. */
   | {
       readonly do: 'watch';
       readonly key: string;
@@ -44,7 +44,7 @@ export type Step =
       readonly after: number;
       readonly count: number;
     }
-  /** A client with a lease that it keeps; `die` has it fall silent, `close` end in good order. */
+  /** A client that renews a lease. `die` stops it silently, `close` gracefully. */
   | { readonly do: 'open'; readonly session: string; readonly ttlMs: number }
   | { readonly do: 'die'; readonly session: string }
   | { readonly do: 'close'; readonly session: string }
@@ -60,7 +60,7 @@ export type Step =
       readonly value: string;
     };
 
-export interface ItemAnswer {
+export interface ItemReply {
   readonly key: string;
   readonly value: string;
   readonly revision: number;
@@ -70,33 +70,33 @@ export interface ItemAnswer {
 }
 
 /** What an operation found. */
-export interface OperationAnswer {
-  readonly items?: readonly ItemAnswer[];
+export interface OperationReply {
+  readonly items?: readonly ItemReply[];
   readonly more?: boolean;
   readonly deleted?: number;
 }
 
-export interface Answer {
-  /** Why it was refused, in the same words for both. */
+export interface Reply {
+  /** Why it was rejected, in the same words for both. */
   readonly error?: string;
   /** Of the write. */
   readonly revision?: number;
   readonly succeeded?: boolean;
-  readonly results?: readonly OperationAnswer[];
+  readonly results?: readonly OperationReply[];
   readonly changes?: readonly {
     readonly kind: string;
     readonly key: string;
     readonly value?: string;
     readonly revision: number;
   }[];
-  /** The fencing token of a lock or an office. */
+  /** The fencing token of a lock or a leadership. */
   readonly token?: number;
-  /** What a leader says of itself. */
+  /** The value that a leader has published. */
   readonly value?: string;
 }
 
-/** A store that steps are tried with. */
+/** A store under test. */
 export interface PlayedStore {
-  play(step: Step): Promise<Answer>;
+  play(step: Step): Promise<Reply>;
   close(): Promise<void>;
 }

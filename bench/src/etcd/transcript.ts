@@ -1,14 +1,14 @@
 import { playAll } from './script.js';
-import type { Answer, PlayedStore, Step } from './steps.js';
+import type { PlayedStore, Reply, Step } from './steps.js';
 
-interface Told extends Answer {
+interface Recorded extends Reply {
   /** The fencing token is larger than all before it; its number is the store's own. */
   readonly isNewest?: boolean;
 }
 
 const REVISIONS = ['revision', 'created'];
 
-/** Without what says nothing (none, no, zero), in an order that does not depend on who wrote it. */
+/** Drops empty, false and zero fields, and sorts the others by name. */
 function plain(value: unknown, nameOf: (revision: number) => string): unknown {
   if (Array.isArray(value)) return value.map((one) => plain(one, nameOf));
   if (typeof value !== 'object' || value === null) return value;
@@ -20,25 +20,25 @@ function plain(value: unknown, nameOf: (revision: number) => string): unknown {
 }
 
 /**
- * What a store answers to the script, by title. Revisions are told by the title of the write that
- * made them: their numbers are each store's own.
+ * A store's replies to the script, by title. Revision numbers differ between the stores, so each
+ * is replaced by the title of the write that created it.
  */
 export async function transcriptOf(store: PlayedStore): Promise<ReadonlyMap<string, string>> {
-  const answers = new Map<string, Told>();
+  const replies = new Map<string, Recorded>();
   const writes = new Map<number, string>();
   let newest = 0;
   await playAll(async (title: string, step: Step) => {
-    if (answers.has(title)) throw new Error(`two steps are called "${title}"`);
-    answers.set(title, { error: 'no answer' });
-    const answer = await store.play(step);
-    const { revision, token, ...others } = answer;
+    if (replies.has(title)) throw new Error(`two steps are called "${title}"`);
+    replies.set(title, { error: 'no reply' });
+    const reply = await store.play(step);
+    const { revision, token, ...others } = reply;
     if (revision !== undefined && !writes.has(revision)) writes.set(revision, title);
-    answers.set(title, token === undefined ? others : { ...others, isNewest: token > newest });
+    replies.set(title, token === undefined ? others : { ...others, isNewest: token > newest });
     newest = Math.max(newest, token ?? 0);
-    return answer;
+    return reply;
   });
   const nameOf = (revision: number) => writes.get(revision) ?? 'no write of the script';
   return new Map(
-    [...answers].map(([title, answer]) => [title, JSON.stringify(plain(answer, nameOf))]),
+    [...replies].map(([title, reply]) => [title, JSON.stringify(plain(reply, nameOf))]),
   );
 }

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { TlsOptions } from 'kontiki';
 import { createCertificateAuthority, findFreePorts } from 'kontiki/testing';
 import { Member } from './member.js';
-import type { Question, ServerSetup } from './messages.js';
+import type { Request, ServerSetup } from './messages.js';
 import type { GroupsOptions } from './options.js';
 import {
   type GroupsReport,
@@ -16,12 +16,12 @@ import {
 } from './report.js';
 
 const NAMES = ['n0', 'n1', 'n2'] as const;
-const ASK_AGAIN_MS = 100;
+const POLL_MS = 100;
 const LEADERS_TIMEOUT_MS = 300_000;
-/** Elections and what they leave to do are over. */
+/** Time for the work that follows the elections to finish. */
 const SETTLE_MS = 5_000;
 
-/** Ratis' time-outs of 150 and 300 ms are for few groups: 2 to 3 s suit many. */
+/** Ratis' timeouts of 150 and 300 ms are for few groups: 2 to 3 s suit many. */
 const PROPERTIES = {
   'raft.server.rpc.timeout.min': '2s',
   'raft.server.rpc.timeout.max': '3s',
@@ -36,12 +36,14 @@ interface Cluster {
 export async function measureGroups(options: GroupsOptions): Promise<GroupsReport> {
   const parent = mkdtempSync(join(options.directory ?? tmpdir(), 'kontiki-groups-'));
   try {
-    const empty = await measureEmpty(await layOut(options, join(parent, 'empty'), 0));
-    const cluster = await layOut(options, join(parent, 'full'), options.groups);
+    const empty = await measureEmpty(await createLayout(options, join(parent, 'empty'), 0));
+    const cluster = await createLayout(options, join(parent, 'full'), options.groups);
     step(`starting three servers with ${options.groups} groups`);
     const first = await startAndElect(cluster, options.groups);
     try {
-      step(`all lead or follow after ${(first.figures.leadersMs / 1000).toFixed(1)} s; watching`);
+      step(
+        `all groups have leaders after ${(first.figures.leadersMs / 1000).toFixed(1)} s; watching`,
+      );
       const idle = await watchIdle(first.members, options.seconds);
       step('writing to each group');
       const writesMs = await writeEverywhere(first.members, options.groups);
@@ -76,20 +78,24 @@ async function timed(action: () => Promise<unknown>): Promise<number> {
   return performance.now() - start;
 }
 
-async function layOut(options: GroupsOptions, home: string, groups: number): Promise<Cluster> {
+async function createLayout(
+  options: GroupsOptions,
+  home: string,
+  groups: number,
+): Promise<Cluster> {
   const ports = await findFreePorts(NAMES.length);
   const peers = Object.fromEntries(NAMES.map((id, i) => [id, `127.0.0.1:${ports[i]}`]));
   const groupUuids = Array.from({ length: groups }, () => randomUUID());
-  const authority = options.tls ? createCertificateAuthority('kontiki bench') : undefined;
+  const ca = options.tls ? createCertificateAuthority('kontiki bench') : undefined;
   const tlsOf = (commonName: string): TlsOptions | undefined => {
-    if (authority === undefined) return undefined;
-    const issued = authority.issue({
+    if (ca === undefined) return undefined;
+    const issued = ca.issue({
       commonName,
       dnsNames: ['localhost'],
       ipAddresses: ['127.0.0.1'],
     });
     return {
-      trustCertificates: authority.certificatePem,
+      trustCertificates: ca.certificatePem,
       certificateChain: issued.certificatePem,
       privateKey: issued.keyPem,
       mutual: true,
@@ -140,19 +146,19 @@ async function startAndElect(
     if (performance.now() - start > LEADERS_TIMEOUT_MS) {
       throw new Error(`${leaders} of ${groups} groups have leaders`);
     }
-    await sleep(ASK_AGAIN_MS);
+    await sleep(POLL_MS);
   }
   const leadersMs = performance.now() - start;
   const leadersCpuSeconds = cpuSecondsOf(members);
   return { members, figures: { servedMs, servedCpuSeconds, leadersMs, leadersCpuSeconds } };
 }
 
-/** What the servers used since they began. */
+/** What the servers used since they started. */
 function cpuSecondsOf(members: readonly Member[]): number {
   return members.reduce((sum, { usage }) => sum + (usage?.cpuSeconds ?? 0), 0);
 }
 
-/** What the servers use while nothing is asked of them. */
+/** What the servers use while they are idle. */
 async function watchIdle(members: readonly Member[], seconds: number): Promise<MemberFigures[]> {
   await sleep(SETTLE_MS);
   const before = await Promise.all(members.map((member) => member.ask('collect')));
@@ -176,21 +182,21 @@ async function watchIdle(members: readonly Member[], seconds: number): Promise<M
 
 /**
  * One write to each group by its leader, until all servers have applied all of them. A leader that
- * lost its office meanwhile leaves the write to the next one.
+ * steps down meanwhile leaves the write to the next one.
  */
 async function writeEverywhere(members: readonly Member[], groups: number): Promise<number> {
   const start = performance.now();
-  let question: Question = 'write';
+  let request: Request = 'write';
   for (;;) {
-    const statuses = await Promise.all(members.map((member) => member.ask(question)));
+    const statuses = await Promise.all(members.map((member) => member.ask(request)));
     const written = new Set(statuses.flatMap((status) => status.written));
-    if (written.size === groups) question = 'applied';
-    if (question === 'applied' && statuses.every(({ applied }) => applied === groups)) break;
+    if (written.size === groups) request = 'applied';
+    if (request === 'applied' && statuses.every(({ applied }) => applied === groups)) break;
     if (performance.now() - start > LEADERS_TIMEOUT_MS) {
-      const reason = statuses.map(({ lastRefusal }) => lastRefusal).join(', ');
-      throw new Error(`${written.size} of ${groups} groups took a write: ${reason}`);
+      const reason = statuses.map(({ lastRejection }) => lastRejection).join(', ');
+      throw new Error(`${written.size} of ${groups} groups accepted a write: ${reason}`);
     }
-    await sleep(ASK_AGAIN_MS);
+    await sleep(POLL_MS);
   }
   return performance.now() - start;
 }

@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { readdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { type ProcessUsage, readProcessUsage } from 'kontiki/testing';
-import type { Question, ServerSetup, ServerStatus } from './messages.js';
+import type { Request, ServerSetup, ServerStatus } from './messages.js';
 
 const PROGRAM = fileURLToPath(new URL('./server.js', import.meta.url));
 
-/** One server process of the groups benchmark. It ends with this process. */
+/** One server process of the groups benchmark. It exits when this process does. */
 export class Member {
   readonly #child: ChildProcess;
   readonly #exited: Promise<unknown[]>;
@@ -26,12 +26,12 @@ export class Member {
     return member;
   }
 
-  /** Undefined where the system does not tell. */
+  /** Undefined except on Linux. */
   get usage(): ProcessUsage | undefined {
     return readProcessUsage(this.#pid);
   }
 
-  /** Threads and open descriptors; 0 where the system does not tell. */
+  /** Threads and open descriptors; 0 except on Linux. */
   get counts(): { readonly threads: number; readonly descriptors: number } {
     const entries = (name: string): number => {
       try {
@@ -43,16 +43,16 @@ export class Member {
     return { threads: entries('task'), descriptors: entries('fd') };
   }
 
-  async ask(question: Question): Promise<ServerStatus> {
-    this.#child.send(question);
+  async ask(request: Request): Promise<ServerStatus> {
+    this.#child.send(request);
     return (await this.#next()) as ServerStatus;
   }
 
-  /** Closes the server. Rejects when its process does not end by itself with 0. */
+  /** Closes the server. Rejects unless its process then exits with 0. */
   async stop(): Promise<void> {
     this.#child.send('stop');
     const [code] = await this.#exited;
-    if (code !== 0) throw new Error(`a server ended with ${String(code)}`);
+    if (code !== 0) throw new Error(`a server exited with ${String(code)}`);
   }
 
   kill(): void {
@@ -66,7 +66,7 @@ export class Member {
   #next(): Promise<unknown> {
     const message = once(this.#child, 'message').then(([first]) => first as unknown);
     const ended = this.#exited.then(([code]) => {
-      throw new Error(`a server ended with ${String(code)}`);
+      throw new Error(`a server exited with ${String(code)}`);
     });
     return Promise.race([message, ended]);
   }

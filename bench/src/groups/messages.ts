@@ -1,6 +1,6 @@
 import type { TlsOptions } from 'kontiki';
 
-/** What a server process is told at its start. */
+/** The first message to a server process. */
 export interface ServerSetup {
   readonly id: string;
   /** Peer names with their addresses. */
@@ -11,25 +11,25 @@ export interface ServerSetup {
   readonly properties: Readonly<Record<string, string>>;
 }
 
-/** What a server process is asked. It answers each with a `ServerStatus`. */
-export type Question = 'status' | 'collect' | 'write' | 'applied';
+/** A request to a server process. It replies to each with a `ServerStatus`. */
+export type Request = 'status' | 'collect' | 'write' | 'applied';
 
-/** What a server process answers. */
+/** The reply of a server process. */
 export interface ServerStatus {
   /** Groups that this server leads, ready for requests. */
   readonly leads: number;
   /** Groups whose leader this server knows. */
   readonly led: number;
-  /** Groups that have applied all that is in this server's log; 0 for `status`, asked often. */
+  /** Groups that have applied all that is in this server's log; 0 for the cheap `status`. */
   readonly applied: number;
-  /** Groups that took a write from this server, as their leader. */
+  /** Groups that accepted a write from this server, as their leader. */
   readonly written: readonly string[];
-  /** Why the last write failed that did. */
-  readonly lastRefusal: string | undefined;
+  /** The reason for the last failed write. */
+  readonly lastRejection: string | undefined;
   /** Append requests sent since the start. */
   readonly appendsSent: number;
   /** Append streams to other servers that are open. */
   readonly appendStreams: number;
-  /** Heap and buffers without garbage, bytes; 0 but for `collect`. */
+  /** Heap and buffers without garbage, bytes; 0 except for `collect`. */
   readonly heapBytes: number;
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseGroupsOptions } from './options.js';
 
-test('the groups benchmark measures 1,000 groups for 30 s unless it is told otherwise', () => {
+test('the groups benchmark measures 1,000 groups for 30 s by default', () => {
   const { groups, seconds, tls } = parseGroupsOptions([]);
   assert.deepEqual({ groups, seconds, tls }, { groups: 1000, seconds: 30, tls: true });
 });
@@ -18,7 +18,7 @@ test('the groups benchmark takes a number of groups and options for the servers'
 });
 
 for (const args of [['0'], ['many'], ['1', '2'], ['--seconds', '0'], ['-D', 'raft.a']]) {
-  test(`the groups benchmark refuses ${args.join(' ')}`, () => {
+  test(`the groups benchmark rejects ${args.join(' ')}`, () => {
     assert.throws(() => parseGroupsOptions(args));
   });
 }

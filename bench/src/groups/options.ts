@@ -1,7 +1,7 @@
 import { parseArgs } from 'node:util';
-import { definition, wholeNumber } from '../options.js';
+import { parseSetting, wholeNumber } from '../options.js';
 
-/** What the groups benchmark understands. */
+/** The options of the groups benchmark. */
 export interface GroupsOptions {
   readonly groups: number;
   readonly tls: boolean;
@@ -9,7 +9,7 @@ export interface GroupsOptions {
   readonly seconds: number;
   readonly directory: string | undefined;
   readonly json: string | undefined;
-  /** Options for the Node of the servers, such as `--cpu-prof`. */
+  /** Node flags for the servers, such as `--cpu-prof`. */
   readonly nodeOptions: readonly string[];
   readonly properties: Readonly<Record<string, string>>;
 }
@@ -29,7 +29,7 @@ export function parseGroupsOptions(args: readonly string[]): GroupsOptions {
     },
   });
   const [groups, ...others] = positionals;
-  if (others.length > 0) throw new Error(`${others.join(' ')}: there is one number of groups`);
+  if (others.length > 0) throw new Error(`${others.join(' ')}: expected a single number of groups`);
   return {
     groups: wholeNumber('groups', groups, 1000, 1),
     tls: !values.plain,
@@ -37,6 +37,6 @@ export function parseGroupsOptions(args: readonly string[]): GroupsOptions {
     directory: values.directory,
     json: values.json,
     nodeOptions: values['node-option'],
-    properties: Object.fromEntries(values.define.map(definition)),
+    properties: Object.fromEntries(values.define.map(parseSetting)),
   };
 }

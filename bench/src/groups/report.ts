@@ -1,5 +1,5 @@
 import { writeFileSync } from 'node:fs';
-import { type MachineLine, machineLine } from '../machine.js';
+import { describeMachine, type Machine } from '../machine.js';
 import type { GroupsOptions } from './options.js';
 
 /** A server process while it idles. */
@@ -10,7 +10,7 @@ export interface MemberFigures {
   readonly memoryBytes: number;
   /** Heap and buffers after a full collection. */
   readonly heapBytes: number;
-  /** Sent by this server: heartbeats, as nothing else is asked. */
+  /** Sent by this server: heartbeats, as there is no other load. */
   readonly appendsPerSecond: number;
   readonly appendStreams: number;
   readonly leads: number;
@@ -42,9 +42,9 @@ export interface GroupsFigures {
 /** A run, as it is written to a JSON file. */
 export interface GroupsReport extends GroupsFigures {
   readonly workload: 'groups';
-  readonly machine: MachineLine;
+  readonly machine: Machine;
   readonly options: Omit<GroupsOptions, 'json'>;
-  /** Bytes a group, by process, above the servers without groups. */
+  /** Bytes per group in each process, relative to a server without groups. */
   readonly memoryPerGroupBytes: readonly number[];
   readonly heapPerGroupBytes: readonly number[];
 }
@@ -58,7 +58,7 @@ export function makeGroupsReport(options: GroupsOptions, figures: GroupsFigures)
     });
   return {
     workload: 'groups',
-    machine: machineLine(),
+    machine: describeMachine(),
     options: kept,
     memoryPerGroupBytes: above(({ memoryBytes }) => memoryBytes),
     heapPerGroupBytes: above(({ heapBytes }) => heapBytes),
@@ -69,7 +69,7 @@ export function makeGroupsReport(options: GroupsOptions, figures: GroupsFigures)
 const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`;
 const kilobytes = (bytes: number) => `${(bytes / 1e3).toFixed(1)} KB`;
 
-/** Prints a report for people, and writes the JSON file when one is wanted. */
+/** Prints a report, and writes it as JSON if a path is given. */
 export function publishGroups(report: GroupsReport, json: string | undefined): void {
   for (const line of linesOf(report)) console.log(line);
   if (json !== undefined) writeFileSync(json, `${JSON.stringify(report, null, 2)}\n`);
@@ -81,7 +81,7 @@ function startText(figures: StartFigures): string {
     `after ${seconds(ms)} (CPU ${cpuSeconds.toFixed(1)} s)`;
   return (
     `all serve ${text(servedMs, servedCpuSeconds)}, ` +
-    `all groups are led ${text(leadersMs, leadersCpuSeconds)}`
+    `all groups have leaders ${text(leadersMs, leadersCpuSeconds)}`
   );
 }
 
@@ -97,10 +97,10 @@ function linesOf(report: GroupsReport): string[] {
     `  start       ${startText(start)}`,
     `  idle        CPU ${each(({ cpuShare }) => `${(cpuShare * 100).toFixed(1)} %`)} of a ` +
       `processor, over ${options.seconds} s; they lead ${each(({ leads }) => String(leads))}`,
-    `  memory      a group: ${perGroup(report.memoryPerGroupBytes)} resident, ` +
+    `  memory      per group: ${perGroup(report.memoryPerGroupBytes)} resident, ` +
       `${perGroup(report.heapPerGroupBytes)} heap and buffers`,
     `              in all ${each(({ memoryBytes }) => `${Math.round(memoryBytes / 2 ** 20)} MiB`)}`,
-    `  traffic     ${Math.round(sent)} heartbeats/s of all; streams to others: ` +
+    `  traffic     ${Math.round(sent)} heartbeats/s in total; streams to others: ` +
       each(({ appendStreams }) => String(appendStreams)),
     `  system      threads ${each(({ threads }) => String(threads))}; ` +
       `descriptors ${each(({ descriptors }) => String(descriptors))}`,

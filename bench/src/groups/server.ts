@@ -1,6 +1,6 @@
 /**
- * A server process of the groups benchmark. It is set up and asked by its parent's messages, and
- * ends when the parent does.
+ * A server process of the groups benchmark. Its parent controls it through messages, and it
+ * exits when the parent does.
  */
 import { randomUUID } from 'node:crypto';
 import {
@@ -17,11 +17,11 @@ import {
 } from 'kontiki';
 import EchoMachine from '../machines/echo.js';
 import { CountingTransport } from './counting-transport.js';
-import type { Question, ServerSetup, ServerStatus } from './messages.js';
+import type { Request, ServerSetup, ServerStatus } from './messages.js';
 
 /**
- * A server that has worked for a while has filled the room for young objects, whatever its groups:
- * V8 gives that some 32 MB. Without this, one with many groups has, and an empty one has not.
+ * Grows the young generation to its full size, about 32 MB. Otherwise only the servers with groups
+ * would have done so, and that memory would be attributed to the groups.
  */
 function fillYoungGeneration(): void {
   const kept: number[][] = [];
@@ -38,9 +38,9 @@ class GroupsServer {
   readonly #transport = new CountingTransport(new GrpcTransport({ runtime: nodeRuntime() }));
   readonly #clientId = ClientId.parse(randomUUID());
   #lastCallId = 0;
-  /** Groups that took a write from this server, as their leader. */
+  /** Groups that accepted a write from this server, as their leader. */
   readonly #written = new Set<string>();
-  #lastRefusal: Error | undefined;
+  #lastRejection: Error | undefined;
 
   constructor(setup: ServerSetup) {
     this.#groupIds = setup.groupUuids.map((uuid) => RaftGroupId.parse(uuid));
@@ -70,23 +70,23 @@ class GroupsServer {
     return this.#server.close();
   }
 
-  async answer(question: Question): Promise<ServerStatus> {
-    if (question === 'collect') {
+  async handle(request: Request): Promise<ServerStatus> {
+    if (request === 'collect') {
       fillYoungGeneration();
       for (let i = 0; i < 3; i++) globalThis.gc?.();
-    } else if (question === 'write') {
+    } else if (request === 'write') {
       await Promise.all(this.#divisions().map((division) => this.#write(division)));
     }
     const divisions = this.#divisions();
     const { heapUsed, external } =
-      question === 'collect' ? process.memoryUsage() : { heapUsed: 0, external: 0 };
+      request === 'collect' ? process.memoryUsage() : { heapUsed: 0, external: 0 };
     const count = (holds: (division: Division) => boolean) => divisions.filter(holds).length;
     return {
       leads: count((division) => division.isLeaderReady),
       led: count((division) => division.leaderId !== undefined),
-      applied: question === 'status' ? 0 : count(hasAppliedAll),
+      applied: request === 'status' ? 0 : count(hasAppliedAll),
       written: [...this.#written],
-      lastRefusal: this.#lastRefusal?.message,
+      lastRejection: this.#lastRejection?.message,
       appendsSent: this.#transport.messagesSent,
       appendStreams: this.#transport.openStreams,
       heapBytes: heapUsed + external,
@@ -114,13 +114,13 @@ class GroupsServer {
       spanContext: undefined,
     });
     if (reply.success) this.#written.add(groupId.uuid);
-    else if (reply.exception !== undefined) this.#lastRefusal = reply.exception;
+    else if (reply.exception !== undefined) this.#lastRejection = reply.exception;
   }
 }
 
 let server: GroupsServer | undefined;
 
-async function onMessage(message: ServerSetup | Question | 'stop'): Promise<void> {
+async function onMessage(message: ServerSetup | Request | 'stop'): Promise<void> {
   if (typeof message === 'object') {
     server = new GroupsServer(message);
     await server.start();
@@ -129,15 +129,15 @@ async function onMessage(message: ServerSetup | Question | 'stop'): Promise<void
     await server?.stop();
     process.disconnect();
   } else {
-    process.send?.(await server?.answer(message));
+    process.send?.(await server?.handle(message));
   }
 }
 
-process.on('message', (message: ServerSetup | Question | 'stop') => {
+process.on('message', (message: ServerSetup | Request | 'stop') => {
   onMessage(message).catch((error: unknown) => {
     console.error(error);
     process.exit(1);
   });
 });
-// Nothing is asked any more: an orderly end has closed the server before.
+// After a graceful stop the process exits by itself. This timer is for when the parent dies.
 process.once('disconnect', () => setTimeout(() => process.exit(3), 10_000).unref());

@@ -2,8 +2,8 @@ import { randomFillSync } from 'node:crypto';
 import { BaseStateMachine, type SnapshotInfo, type TransactionContext } from 'kontiki';
 import { checksumOf, encodeEchoState } from './echo.js';
 
-const HEAD_BYTES = 24;
-const PIECE_BYTES = 1 << 20;
+const HEADER_BYTES = 24;
+const CHUNK_BYTES = 1 << 20;
 
 /** A command that sets how large snapshots are. */
 export function encodeBallast(sizeBytes: number): Uint8Array {
@@ -22,9 +22,8 @@ export function encodeValue(number: number, sizeBytes: number): Uint8Array {
 }
 
 /**
- * Counts values and adds up their checksums, as the echo machine does, with snapshots of whatever
- * size: random bytes behind the real state. It holds none of them in memory, so that what a process
- * needs is for the transfer.
+ * Counts values and adds up their checksums, like the echo machine, but pads its snapshots with
+ * random bytes. It keeps none of them in memory, so that only the transfer's memory is measured.
  */
 export default class BallastMachine extends BaseStateMachine {
   #writes = 0;
@@ -46,41 +45,41 @@ export default class BallastMachine extends BaseStateMachine {
   }
 
   override takeSnapshot(captured?: () => void): Promise<number> {
-    const head = new Uint8Array(HEAD_BYTES);
-    const view = new DataView(head.buffer);
+    const header = new Uint8Array(HEADER_BYTES);
+    const view = new DataView(header.buffer);
     view.setFloat64(0, this.#writes);
     view.setFloat64(8, this.#checksum);
     view.setFloat64(16, this.#ballastBytes);
-    const saved = this.saveSnapshot(piecesOf(head, this.#ballastBytes));
+    const saved = this.saveSnapshot(chunksOf(header, this.#ballastBytes));
     captured?.();
     return saved;
   }
 
-  /** Checks all of the file, piece by piece; only the head is needed. */
+  /** Verifies the whole file, but loads only the header. */
   protected override async loadSnapshot(snapshot: SnapshotInfo): Promise<void> {
     const [file] = snapshot.files;
     if (file === undefined) return;
     await this.snapshots.verify(file);
-    const head = new Uint8Array(HEAD_BYTES);
+    const header = new Uint8Array(HEADER_BYTES);
     const opened = await this.fs.open(file.path, 'r');
     try {
-      await opened.read(head, 0);
+      await opened.read(header, 0);
     } finally {
       await opened.close();
     }
-    const view = new DataView(head.buffer);
+    const view = new DataView(header.buffer);
     this.#writes = view.getFloat64(0);
     this.#checksum = view.getFloat64(8);
     this.#ballastBytes = view.getFloat64(16);
   }
 }
 
-function* piecesOf(head: Uint8Array, ballastBytes: number): Generator<Uint8Array> {
-  yield head;
-  const piece = randomFillSync(new Uint8Array(PIECE_BYTES));
-  const view = new DataView(piece.buffer);
-  for (let at = 0; at < ballastBytes; at += PIECE_BYTES) {
+function* chunksOf(header: Uint8Array, ballastBytes: number): Generator<Uint8Array> {
+  yield header;
+  const chunk = randomFillSync(new Uint8Array(CHUNK_BYTES));
+  const view = new DataView(chunk.buffer);
+  for (let at = 0; at < ballastBytes; at += CHUNK_BYTES) {
     view.setFloat64(0, at);
-    yield piece.subarray(0, Math.min(PIECE_BYTES, ballastBytes - at));
+    yield chunk.subarray(0, Math.min(CHUNK_BYTES, ballastBytes - at));
   }
 }

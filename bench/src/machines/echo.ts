@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
 import { BaseStateMachine, type TransactionContext } from 'kontiki';
 
-/** What a server answers when it is asked for its state. */
+/** The reply to a query. */
 export interface EchoState {
   readonly writes: number;
   /** Sum of the checksums of all values, modulo 2^32. */
@@ -14,22 +14,22 @@ const stateBytes = new Uint8Array(state.buffer);
 const number = new DataView(new ArrayBuffer(8));
 const numberBytes = new Uint8Array(number.buffer);
 
-/** The answer to a write: its number. A copy costs a seventh of an array with a view of its own. */
-export function answerWith(count: number): Uint8Array {
+/** The reply to a write: its number. Copying is much cheaper than a new array and view. */
+export function encodeReply(count: number): Uint8Array {
   number.setFloat64(0, count);
   return numberBytes.slice();
 }
 
-/** Counts the values written and adds up their checksums: next to nothing beside the log. */
+/** Counts the values written and adds up their checksums, at negligible cost. */
 export default class EchoMachine extends BaseStateMachine {
   #writes = 0;
   #checksum = 0;
 
-  /** Answers the number of the write, 8 bytes. */
+  /** Replies with the number of the write, 8 bytes. */
   override applyTransaction(context: TransactionContext): Uint8Array {
     this.#writes++;
     this.#checksum = (this.#checksum + checksumOf(context.logData)) >>> 0;
-    return answerWith(this.#writes);
+    return encodeReply(this.#writes);
   }
 
   override query(_message: Uint8Array): Uint8Array {
@@ -47,9 +47,9 @@ export function encodeEchoState({ writes, checksum }: EchoState): Uint8Array {
   return stateBytes.slice();
 }
 
-/** The state in an answer. Throws when it is none. */
-export function decodeEchoState(answer: Uint8Array | undefined): EchoState {
-  if (answer?.length !== STATE_BYTES) throw new Error('a server gave no state');
-  const view = new DataView(answer.buffer, answer.byteOffset, answer.byteLength);
+/** Decodes the reply to a query. Throws if it is malformed. */
+export function decodeEchoState(reply: Uint8Array | undefined): EchoState {
+  if (reply?.length !== STATE_BYTES) throw new Error('a server sent a malformed state');
+  const view = new DataView(reply.buffer, reply.byteOffset, reply.byteLength);
   return { writes: view.getFloat64(0), checksum: view.getUint32(8) };
 }

@@ -1,14 +1,13 @@
-import { type FileHandle, mkdir, open, statfs } from 'node:fs/promises';
+import { type FileHandle, mkdir, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { crc32c } from '@node-rs/crc32';
 import type { LogEntry, StateMachineDataApi, TransactionContext } from 'kontiki';
+import { isInMemory } from '../disk.js';
 import { crcIn } from './large-value.js';
 
 const ENTRIES_PER_FILE = 16;
-/** As many as the machine of Ratis has in memory. */
+/** The same number as in the Java state machine. */
 const FILES_OPEN = 6;
-/** The type of file systems in memory, as `statfs` tells it. */
-const TMPFS = 0x01021994;
 
 interface ValueFile {
   readonly handle: Promise<FileHandle>;
@@ -16,19 +15,19 @@ interface ValueFile {
 }
 
 /**
- * Large values of one size in files of some entries each, checked as they are written. A disk
- * keeps them all. A file system in memory has no room for a long run, and new pages are dear there:
- * the files are written again in turn.
+ * Stores large values of one size, several to a file, and verifies their checksums. On a disk all
+ * files are kept. A tmpfs is too small for that, so there a few files are overwritten in rotation.
  */
 export class ValueFiles implements StateMachineDataApi {
   readonly #files = new Map<number, ValueFile>();
   #directory = '';
   #keepsAll = true;
+  #valueBytes = 0;
 
   async prepare(directory: string): Promise<void> {
     this.#directory = directory;
     await mkdir(directory, { recursive: true });
-    this.#keepsAll = (await statfs(directory)).type !== TMPFS;
+    this.#keepsAll = !isInMemory(directory);
   }
 
   async close(): Promise<void> {
@@ -39,20 +38,28 @@ export class ValueFiles implements StateMachineDataApi {
   async write(entry: LogEntry, context: TransactionContext): Promise<void> {
     const data = entry.data ?? context.stateMachineData;
     if (data === undefined) return;
-    if (crc32c(data) !== crcIn(context.logData)) throw new Error(`entry ${entry.index} is damaged`);
+    if (crc32c(data) !== crcIn(context.logData)) throw new Error(`entry ${entry.index} is corrupt`);
+    this.#valueBytes = data.length;
     const file = this.#fileOf(entry.index);
     file.isDirty = true;
     const handle = await file.handle;
     const position = (entry.index % ENTRIES_PER_FILE) * data.length;
     const { bytesWritten } = await handle.write(data, 0, data.length, position);
-    if (bytesWritten !== data.length) throw new Error(`entry ${entry.index} was cut short`);
+    if (bytesWritten !== data.length) throw new Error(`short write of entry ${entry.index}`);
     // A flush that began before this does not cover it.
     file.isDirty = true;
   }
 
-  /** The log's cache has what followers need; whoever is further behind than that is not served. */
-  read(entry: LogEntry): Promise<Uint8Array> {
-    return Promise.reject(new Error(`entry ${entry.index} is not kept any more`));
+  /** For a follower that lags beyond the log's cache. Its `write` verifies the checksum. */
+  async read(entry: LogEntry): Promise<Uint8Array> {
+    const data = Buffer.allocUnsafe(this.#valueBytes);
+    const handle = await open(join(this.#directory, `values.${this.#nameOf(entry.index)}`), 'r');
+    try {
+      await handle.read(data, 0, data.length, (entry.index % ENTRIES_PER_FILE) * data.length);
+    } finally {
+      await handle.close();
+    }
+    return data;
   }
 
   async flush(_index: number): Promise<void> {
@@ -66,12 +73,16 @@ export class ValueFiles implements StateMachineDataApi {
   }
 
   async truncate(_index: number): Promise<void> {
-    // What comes in place of an entry overwrites it.
+    // The replacing entry overwrites the old one.
+  }
+
+  #nameOf(index: number): number {
+    const number = Math.floor(index / ENTRIES_PER_FILE);
+    return this.#keepsAll ? number : number % FILES_OPEN;
   }
 
   #fileOf(index: number): ValueFile {
-    const number = Math.floor(index / ENTRIES_PER_FILE);
-    const name = this.#keepsAll ? number : number % FILES_OPEN;
+    const name = this.#nameOf(index);
     const known = this.#files.get(name);
     if (known !== undefined) return known;
     const handle = open(join(this.#directory, `values.${name}`), 'w+');

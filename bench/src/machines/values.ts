@@ -4,13 +4,13 @@ import {
   type StateMachineServer,
   type TransactionContext,
 } from 'kontiki';
-import { answerWith, decodeEchoState, encodeEchoState } from './echo.js';
-import { checksumOfValue, HEAD_BYTES, isLarge } from './large-value.js';
+import { decodeEchoState, encodeEchoState, encodeReply } from './echo.js';
+import { checksumOfValue, HEADER_BYTES, isLarge } from './large-value.js';
 import { ValueFiles } from './value-files.js';
 
 /**
- * Counts values and adds up their checksums, as the machines of the rivals do. The heads of large
- * values are logged, their content goes beside the log and is checked there.
+ * Counts values and adds up their checksums, like the state machines of the other systems. Of a
+ * large value only the header is logged; the content is state machine data.
  */
 export default class ValuesMachine extends BaseStateMachine {
   readonly #files = new ValueFiles();
@@ -33,15 +33,15 @@ export default class ValuesMachine extends BaseStateMachine {
   override startTransaction(context: TransactionContext): void {
     const value = context.logData;
     if (!isLarge(value)) return;
-    context.logData = value.slice(0, HEAD_BYTES);
-    context.stateMachineData = value.subarray(HEAD_BYTES);
+    context.logData = value.slice(0, HEADER_BYTES);
+    context.stateMachineData = value.subarray(HEADER_BYTES);
   }
 
-  /** Answers the number of the value, 8 bytes. */
+  /** Replies with the number of the value, 8 bytes. */
   override applyTransaction({ logData }: TransactionContext): Uint8Array {
     this.#writes++;
     this.#checksum = (this.#checksum + checksumOfValue(logData)) >>> 0;
-    return answerWith(this.#writes);
+    return encodeReply(this.#writes);
   }
 
   override query(_message: Uint8Array): Uint8Array {

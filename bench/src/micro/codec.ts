@@ -9,7 +9,7 @@ const ENTRIES = 64;
 const VALUE_BYTES = 128;
 const REPEATS = 50;
 
-/** Messages of many small entries, as a loaded leader sends them; the floor copies each value. */
+/** Messages of many small entries, as a loaded leader sends them. */
 export function measureCodec(durationMs: number): MicroMeasurement[] {
   const id = new Uint8Array(16).fill(7);
   const logData = new Uint8Array(VALUE_BYTES).fill(0x5a);
@@ -25,20 +25,14 @@ export function measureCodec(durationMs: number): MicroMeasurement[] {
     ...{ initializing: false, commitInfos: [], spanContext: undefined },
   };
   const message = Buffer.concat(encodeAppendEntriesRequest(header, entries));
-  const target = new Uint8Array(ENTRIES * VALUE_BYTES);
   const many = (once: () => void) => () => {
     for (let i = 0; i < REPEATS; i++) once();
     return REPEATS * ENTRIES;
   };
-  const copy = many(() => {
-    for (let i = 0; i < ENTRIES; i++) target.set(logData, i * VALUE_BYTES);
-  });
   const encode = many(() => encodeAppendEntriesRequest(header, entries));
   const decode = many(() => decodeAppendEntriesRequest(message));
-  const floor = bestRate(durationMs, copy);
-  const beside = 'copying the values';
   return [
-    { name: 'encode', unit: 'entries/s', value: bestRate(durationMs, encode), beside, floor },
-    { name: 'decode', unit: 'entries/s', value: bestRate(durationMs, decode), beside, floor },
+    { name: 'encode', unit: 'entries/s', value: bestRate(durationMs, encode) },
+    { name: 'decode', unit: 'entries/s', value: bestRate(durationMs, decode) },
   ];
 }

@@ -1,60 +1,138 @@
-import { open, rm } from 'node:fs/promises';
-import { join } from 'node:path';
-import { fillWithZeros, measureLogAppend } from '../storage.js';
+import { type LogEntry, nodeFileSystem, nodeRuntime, type RaftStorage } from 'kontiki';
+import {
+  createStateMachineEntry,
+  openLog,
+  openStorage,
+  type RaftLog,
+  type RaftLogConfig,
+} from 'kontiki/testing';
 import type { MicroMeasurement } from './measurement.js';
 
-const CASES = [
-  { name: 'log-128', entryBytes: 128, inFlight: 256 },
-  { name: 'log-1048576', entryBytes: 1 << 20, inFlight: 8 },
-];
-const PREALLOCATED_BYTES = 64 << 20;
+const MEBIBYTE = 1 << 20;
+const SILENT = { isEnabled: () => false, log: () => undefined };
 
-/** Batches of the same size, with nothing but `writev` and `fdatasync`, into preallocated space. */
-async function measureBare(
-  directory: string,
-  entryBytes: number,
-  entriesPerFlush: number,
-  durationMs: number,
-): Promise<number> {
-  const path = join(directory, 'writev-floor');
-  const file = await open(path, 'w');
-  try {
-    await fillWithZeros(file, PREALLOCATED_BYTES);
-    const batch = Array.from({ length: entriesPerFlush }, () => Buffer.alloc(entryBytes, 0x5a));
-    const batchBytes = entryBytes * entriesPerFlush;
-    const start = performance.now();
-    let entries = 0;
-    let position = 0;
-    while (performance.now() - start < durationMs) {
-      if (position + batchBytes > PREALLOCATED_BYTES) position = 0;
-      await file.writev(batch, position);
-      await file.datasync();
-      position += batchBytes;
-      entries += entriesPerFlush;
+const CONFIG: RaftLogConfig = {
+  segmentSizeMaxBytes: 32 * MEBIBYTE,
+  preallocatedSizeBytes: 4 * MEBIBYTE,
+  writeBufferSizeBytes: 8 * MEBIBYTE,
+  segmentCacheNumMax: 6,
+  segmentCacheSizeMaxBytes: 200 * MEBIBYTE,
+  queueElementLimit: 4096,
+  queueByteLimitBytes: 64 * MEBIBYTE,
+  entrySizeMaxBytes: 4 * MEBIBYTE,
+  corruptionPolicy: 'EXCEPTION',
+  purgeGap: 1024,
+  purgePreservationLogNum: 0,
+  stateMachineDataSync: true,
+  stateMachineDataSyncTimeoutMs: 10_000,
+  stateMachineDataSyncTimeoutRetry: -1,
+  stateMachineDataReadTimeoutMs: 1000,
+  stateMachineDataCachingEnabled: false,
+  asyncFlushEnabled: false,
+  unsafeFlushEnabled: false,
+};
+
+interface LogAppendOptions {
+  readonly directory: string;
+  readonly durationMs: number;
+  readonly entryBytes: number;
+  /** Entries that are appended and not yet durable. */
+  readonly inFlight: number;
+}
+
+/** Keeps a log busy, and counts what became durable. */
+class AppendLoad {
+  readonly #options: LogAppendOptions;
+  readonly #logData: Uint8Array;
+  readonly #clientId = new Uint8Array(16).fill(1);
+  flushedIndex = -1;
+
+  constructor(options: LogAppendOptions) {
+    this.#options = options;
+    this.#logData = new Uint8Array(options.entryBytes).fill(0x5a);
+  }
+
+  /** Resolves with the log when the time is over and everything is durable. */
+  async run(storage: RaftStorage): Promise<RaftLog> {
+    const endMs = performance.now() + this.#options.durationMs;
+    let finish: (error?: Error) => void = () => undefined;
+    const finished = new Promise<void>((resolve, reject) => {
+      finish = (error) => (error === undefined ? resolve() : reject(error));
+    });
+    const { log } = await openLog({
+      storage,
+      config: { ...CONFIG, queueElementLimit: this.#options.inFlight },
+      dataStore: undefined,
+      snapshotIndex: -1,
+      fs: nodeFileSystem(),
+      runtime: nodeRuntime(),
+      logger: SILENT,
+      listener: {
+        onFlushed: ({ index }) => {
+          this.flushedIndex = index;
+          log.setPositions({ appliedIndex: index, snapshotIndex: -1, followerNextIndices: [] });
+          if (performance.now() < endMs) this.#fill(log);
+          else if (log.pendingEntries === 0) finish();
+        },
+        onFailed: (error) => finish(error),
+      },
+    });
+    this.#fill(log);
+    await finished;
+    return log;
+  }
+
+  #fill(log: RaftLog): void {
+    const entries: LogEntry[] = [];
+    const last = this.flushedIndex + this.#options.inFlight;
+    for (let index = log.lastIndex + 1; index <= last; index++) {
+      entries.push(
+        createStateMachineEntry({
+          term: 1,
+          index,
+          logData: this.#logData,
+          data: undefined,
+          type: 0,
+          clientId: this.#clientId,
+          callId: index,
+        }),
+      );
     }
-    return (entries * 1_000) / (performance.now() - start);
-  } finally {
-    await file.close();
-    await rm(path);
+    log.append(entries, 0);
   }
 }
 
-/** The segmented log: entries that became durable. */
+/** Appends to a new log for a while. Returns the entries that became durable per second. */
+async function appendRate(options: LogAppendOptions): Promise<number> {
+  const fs = nodeFileSystem();
+  const storage = await openStorage({
+    volumes: [options.directory],
+    groupUuid: crypto.randomUUID(),
+    startupOption: 'FORMAT',
+    freeSpaceMinBytes: 0,
+    fs,
+    runtime: nodeRuntime(),
+    logger: SILENT,
+  });
+  const load = new AppendLoad(options);
+  const start = performance.now();
+  const log = await load.run(storage);
+  const elapsedMs = performance.now() - start;
+  await log.close();
+  await storage.close();
+  await fs.removeTree(storage.rootDirectory);
+  return ((load.flushedIndex + 1) * 1000) / elapsedMs;
+}
+
+/** The segmented log, with small and large entries. */
 export async function measureLog(
   directory: string,
   durationMs: number,
 ): Promise<MicroMeasurement[]> {
-  const results: MicroMeasurement[] = [];
-  for (const { name, entryBytes, inFlight } of CASES) {
-    const log = await measureLogAppend({ directory, durationMs, entryBytes, inFlight });
-    const entriesPerFlush = Math.max(1, Math.round(log.entriesPerFlush));
-    results.push({
-      name,
-      unit: 'entries/s',
-      value: log.entriesPerSecond,
-      beside: `writev and fdatasync of ${entriesPerFlush} at a time`,
-      floor: await measureBare(directory, entryBytes, entriesPerFlush, durationMs),
-    });
-  }
-  return results;
+  const small = await appendRate({ directory, durationMs, entryBytes: 128, inFlight: 256 });
+  const large = await appendRate({ directory, durationMs, entryBytes: MEBIBYTE, inFlight: 8 });
+  return [
+    { name: 'log-128', unit: 'entries/s', value: small },
+    { name: `log-${MEBIBYTE}`, unit: 'entries/s', value: large },
+  ];
 }

@@ -17,7 +17,7 @@ export const FILES_DEFAULTS: WorkloadDefaults = {
 
 const CHUNKS_PER_FILE = 64;
 
-/** Large values that go beside the log, into files of the file store. */
+/** Large values, which the file store keeps as state machine data. */
 export function filesWorkload(options: BenchOptions): Workload {
   const megabytes = options.sizeBytes / 1e6;
   return {
@@ -50,7 +50,7 @@ function placeOf(number: number, sizeBytes: number): { path: string; offset: num
   return { path: `bench-${file}`, offset: (number % CHUNKS_PER_FILE) * sizeBytes };
 }
 
-/** The same random bytes, behind a number that makes each chunk unique. */
+/** The same random bytes, after a number that makes each chunk unique. */
 function stamp(data: Uint8Array, content: Uint8Array, number: number): void {
   data.set(content);
   new DataView(data.buffer, data.byteOffset).setFloat64(0, number);
@@ -68,11 +68,13 @@ async function check(
     const storage = join(cluster.directory, id, 'storage');
     const names = await readdir(storage, { recursive: true });
     for (const [path, hash] of wanted) {
-      // The store puts the version of a file behind its name.
+      // The store appends a version to the name of a file.
       const found = names.filter((name) => basename(name).startsWith(`${path}@`));
       const hashes = await Promise.all(found.map((name) => hashFile(join(storage, name))));
       if (!hashes.includes(hash)) {
-        throw new Error(`${id}: ${path} is not as written (${found.length} files of that name)`);
+        throw new Error(
+          `${id}: ${path} differs from what was written (${found.length} files of that name)`,
+        );
       }
     }
   }

@@ -14,7 +14,7 @@ import {
 } from 'kontiki/testing';
 import type { WorkloadDefaults } from '../options.js';
 
-/** Only `inFlight` counts: how many operations are under way at once. */
+/** Only `inFlight` is used: the number of concurrent operations. */
 export const HISTORY_DEFAULTS: WorkloadDefaults = {
   inFlight: 30,
   sizeBytes: 8,
@@ -54,7 +54,7 @@ function measureAll<State, Input, Output>(
   clients: number,
 ): void {
   const kinds = [
-    ['all answered', {}],
+    ['all completed', {}],
     ['2 % unknown', { unknown: 0.02 }],
     ['log indices, 30 % stale reads', { logIndices: true, stale: 0.3 }],
   ] as const;
@@ -63,16 +63,16 @@ function measureAll<State, Input, Output>(
     const options = { model, random, operations: OPERATIONS, clients, draw, ...shares };
     const history = randomHistory(options);
     measure(`${model.name}, ${kind}`, model, history);
-    let damaged = history;
-    // Some damages are none.
-    for (let i = 0; i < 20; i++) damaged = plantViolation(damaged, random);
-    measure(`${model.name}, ${kind}, damaged`, model, damaged);
+    let corrupted = history;
+    // A single change may leave the history linearizable.
+    for (let i = 0; i < 20; i++) corrupted = plantViolation(corrupted, random);
+    measure(`${model.name}, ${kind}, corrupted`, model, corrupted);
   }
 }
 
 /** Time to a verdict (with its explanation), the median of five runs in this process. */
 export function runHistories(clients: number): void {
-  console.log(`${OPERATIONS} operations, ${clients} under way at once, Node ${process.version}`);
+  console.log(`${OPERATIONS} operations, ${clients} in flight, Node ${process.version}`);
   let written = 0;
   const registerDraw = (random: SeededRandom): RegisterInput<number> =>
     random.fraction() < 0.5 ? { kind: 'read' } : { kind: 'write', value: ++written };
@@ -81,10 +81,10 @@ export function runHistories(clients: number): void {
   const keyDraw = (random: SeededRandom): KeyValueInput => {
     const key = `k${Math.floor(random.fraction() * KEYS)}`;
     const some = () => `v${Math.floor(random.fraction() * 4)}`;
-    const chance = random.fraction();
-    if (chance < 0.5) return { kind: 'get', key };
-    if (chance < 0.8) return { kind: 'put', key, value: some() };
-    if (chance < 0.9) return { kind: 'delete', key };
+    const roll = random.fraction();
+    if (roll < 0.5) return { kind: 'get', key };
+    if (roll < 0.8) return { kind: 'put', key, value: some() };
+    if (roll < 0.9) return { kind: 'delete', key };
     return { kind: 'compareAndSet', key, expected: some(), value: some() };
   };
   measureAll(registerModel(0), registerDraw, clients);

@@ -1,19 +1,17 @@
 import { rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { RaftClient } from 'kontiki';
 import { ProcessCluster } from 'kontiki/testing';
 import { Display } from '../display.js';
-import { measureFloors } from '../floors.js';
 import { closedLoop, type LoadResult } from '../load.js';
 import { encodeBallast, encodeValue } from '../machines/ballast.js';
 import { checksumOf, decodeEchoState } from '../machines/echo.js';
 import { MemoryMeter } from '../memory.js';
 import type { BenchOptions, WorkloadDefaults } from '../options.js';
-import { agreement } from '../run.js';
-import { makeSnapshotReport, type SnapshotReport } from '../snapshot-report.js';
+import { waitUntilApplied } from '../run.js';
+import { makeSnapshotReport, type SnapshotReport } from './snapshot-report.js';
 
 export const SNAPSHOT_DEFAULTS: WorkloadDefaults = {
   inFlight: 16,
@@ -24,11 +22,10 @@ export const SNAPSHOT_DEFAULTS: WorkloadDefaults = {
 
 const MACHINE = fileURLToPath(new URL('../machines/ballast.js', import.meta.url));
 const VALUE_BYTES = 512;
-const ASK_AGAIN_MS = 20;
-/** Each of taking and installing. */
+const POLL_MS = 20;
+/** For taking the snapshot, and again for installing it. */
 const TIMEOUT_SECONDS = 600;
-const FLOOR_MESSAGE_BYTES = 1 << 20;
-/** They fill segments, which the snapshot purges: entries alone can't bring up an empty server. */
+/** Enough to fill segments that the snapshot purges, so that an empty server needs it. */
 const WRITES_BEFORE = 5_000;
 const PROPERTIES = {
   'raft.server.log.segment.size.max': '1MB',
@@ -36,7 +33,7 @@ const PROPERTIES = {
   'raft.server.log.purge.upto.snapshot.index': 'true',
 };
 
-/** Small values, one after the other over all loads. */
+/** Writes small values, numbered across all phases. */
 class Writer {
   readonly #client: RaftClient;
   readonly #options: BenchOptions;
@@ -65,7 +62,7 @@ class Writer {
     return result;
   }
 
-  /** Writes until the log has `count` of them, however slow the machine is. */
+  /** Writes until the log has `count` values, however slow the machine is. */
   async reach(count: number): Promise<void> {
     while (this.#next < count) {
       const missing = Math.min(this.#options.inFlight, count - this.#next);
@@ -73,7 +70,7 @@ class Writer {
     }
   }
 
-  /** Writes while something is under way. */
+  /** Writes for as long as an action takes. */
   async loadDuring<T>(action: () => Promise<T>): Promise<[LoadResult, T]> {
     const over = new AbortController();
     const acting = action().finally(() => over.abort());
@@ -86,7 +83,7 @@ class Writer {
       const { message } = await this.#client.io().sendStaleRead('', 0, id);
       const state = decodeEchoState(message);
       if (state.writes !== this.#next || state.checksum !== this.#checksum) {
-        throw new Error(`${id} holds ${state.writes} of ${this.#next} writes, or others`);
+        throw new Error(`${id} differs from what was written (${state.writes} of ${this.#next})`);
       }
     }
   }
@@ -99,7 +96,7 @@ class Writer {
 }
 
 /**
- * Two servers of three are loaded and take a snapshot; the third one starts empty then. Measures
+ * Loads two of three servers, takes a snapshot, then starts the third one empty. Measures
  * the group before, while the leader takes the snapshot, and while the third one gets it.
  */
 export async function runSnapshot(options: BenchOptions): Promise<SnapshotReport> {
@@ -116,14 +113,7 @@ export async function runSnapshot(options: BenchOptions): Promise<SnapshotReport
     const report = await measure(cluster, client, options, display);
     await client.close();
     await cluster.stop();
-    if (!options.floors) return report;
-    display.step('measuring the floors');
-    const floors = await measureFloors({
-      directory: options.directory ?? tmpdir(),
-      messageBytes: FLOOR_MESSAGE_BYTES,
-      tls: options.tls,
-    });
-    return { ...report, floors };
+    return report;
   } finally {
     await cluster.kill();
   }
@@ -135,7 +125,7 @@ async function measure(
   options: BenchOptions,
   display: Display,
 ): Promise<SnapshotReport> {
-  const leader = await agreement(cluster, client);
+  const leader = await waitUntilApplied(cluster, client);
   const empty = cluster.peers.find(({ id }) => id !== leader)?.id ?? '';
   await cluster.killServer(empty);
   await rm(join(cluster.directory, empty, 'storage'), { recursive: true });
@@ -157,7 +147,7 @@ async function measure(
     { role: 'leader', ...atLeader.stop() },
     { role: 'follower', ...atFollower.stop() },
   ];
-  await agreement(cluster, client);
+  await waitUntilApplied(cluster, client);
   await writer.check(cluster);
   display.step('all three servers hold what was acknowledged');
   return makeSnapshotReport(options, { before, taking, installing }, seconds, processes);
@@ -178,7 +168,7 @@ async function installed(client: RaftClient, id: string, index: number): Promise
     const applied = info?.logInfo.applied?.index ?? -1;
     const has = info?.logInfo.lastSnapshot?.index ?? -1;
     if (has >= index) return (performance.now() - start) / 1_000;
-    if (applied >= 0) throw new Error(`${id} was brought up to ${applied} without the snapshot`);
-    await sleep(ASK_AGAIN_MS);
+    if (applied >= 0) throw new Error(`${id} caught up to ${applied} without the snapshot`);
+    await sleep(POLL_MS);
   }
 }

@@ -6,9 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { nextMessage } from '../child.js';
-import { requireDisk } from '../compare/disk.js';
+import { requireDisk } from '../disk.js';
 import type { BenchOptions, WorkloadDefaults } from '../options.js';
-import { fillWithZeros } from '../storage.js';
 
 export const SYNCS_DEFAULTS: WorkloadDefaults = {
   inFlight: 24,
@@ -20,7 +19,7 @@ export const SYNCS_DEFAULTS: WorkloadDefaults = {
 const THREADS = [4, 8, 16, 32, 64];
 const FILE_BYTES = 4 << 20;
 
-interface Order {
+interface Job {
   readonly directory: string;
   readonly files: number;
   readonly sizeBytes: number;
@@ -28,34 +27,33 @@ interface Order {
 }
 
 /**
- * How often a disk syncs in a second when as many files as there are requests in flight are written
- * to at once, each synced after each write, as the logs of many groups are; by the number of
- * threads that the process has for files.
+ * Measures fsyncs per second for several thread pool sizes. It writes to `inFlight` files at once
+ * and syncs each after every write, as the logs of many groups do.
  */
 export async function runSyncs(options: BenchOptions): Promise<void> {
   const { inFlight: files, sizeBytes, seconds } = options;
   const parent = options.directory ?? tmpdir();
-  requireDisk(parent);
+  requireDisk(parent, '--directory');
   const directory = mkdtempSync(join(parent, 'kontiki-syncs-'));
   try {
     for (const threads of THREADS) {
-      const order: Order = { directory, files, sizeBytes, seconds };
-      const perSecond = await measureWith(threads, order);
-      console.log(`${threads} threads: ${Math.round(perSecond)} syncs/s of ${files} files`);
+      const job: Job = { directory, files, sizeBytes, seconds };
+      const perSecond = await measureWith(threads, job);
+      console.log(`${threads} threads: ${Math.round(perSecond)} fsyncs/s on ${files} files`);
     }
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
 }
 
-/** In a process of its own: the number of threads is that of its start. */
-async function measureWith(threads: number, order: Order): Promise<number> {
+/** Forks a process, because the size of the thread pool is fixed at start-up. */
+async function measureWith(threads: number, job: Job): Promise<number> {
   const child = fork(fileURLToPath(import.meta.url), ['--measure'], {
     env: { ...process.env, UV_THREADPOOL_SIZE: String(threads) },
   });
   const exited = once(child, 'exit');
   try {
-    child.send(order);
+    child.send(job);
     return (await nextMessage(child)) as number;
   } finally {
     child.kill('SIGKILL');
@@ -63,11 +61,13 @@ async function measureWith(threads: number, order: Order): Promise<number> {
   }
 }
 
-async function measure({ directory, files, sizeBytes, seconds }: Order): Promise<number> {
+async function measure({ directory, files, sizeBytes, seconds }: Job): Promise<number> {
   const block = Buffer.alloc(sizeBytes, 0x5a);
   const prepare = async (_: unknown, i: number) => {
     const file = await open(join(directory, `file-${i}`), 'w');
-    await fillWithZeros(file, FILE_BYTES);
+    // Preallocated, like a log segment.
+    await file.writeFile(Buffer.alloc(FILE_BYTES));
+    await file.sync();
     return file;
   };
   const all = await Promise.all(Array.from({ length: files }, prepare));
@@ -85,6 +85,6 @@ async function measure({ directory, files, sizeBytes, seconds }: Order): Promise
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url) && process.argv[2] === '--measure') {
-  const [order] = (await once(process, 'message')) as [Order];
-  process.send?.(await measure(order));
+  const [job] = (await once(process, 'message')) as [Job];
+  process.send?.(await measure(job));
 }

@@ -12,28 +12,35 @@ export const WRITES_DEFAULTS: WorkloadDefaults = {
   warmupSeconds: 5,
 };
 
-const MACHINE = fileURLToPath(new URL('../machines/echo.js', import.meta.url));
+export const ECHO_MACHINE = fileURLToPath(new URL('../machines/echo.js', import.meta.url));
 
 /** Small values, each different, in order on one stream. */
 export function writesWorkload(options: BenchOptions): Workload {
   return {
     name: 'writes',
-    stateMachine: MACHINE,
+    stateMachine: ECHO_MACHINE,
     properties: {},
-    prepare: (client) => prepare(client, options.sizeBytes),
+    prepare: (client) => prepareWrites(client, options.sizeBytes),
     unit: (perSecond) => `${Math.round(perSecond)} writes/s`,
   };
 }
 
-function prepare(client: RaftClient, sizeBytes: number): PreparedWorkload {
+/** Without `timeoutMs` a write waits as long as the client retries. */
+export function prepareWrites(
+  client: RaftClient,
+  sizeBytes: number,
+  timeoutMs?: number,
+): PreparedWorkload {
   let checksum = 0;
   return {
     send: async (number) => {
       const value = new Uint8Array(sizeBytes).fill(number & 0xff);
       new DataView(value.buffer).setFloat64(0, number);
       checksum = (checksum + checksumOf(value)) >>> 0;
-      const { message } = await client.async().send(value);
-      if (message?.length !== 8) throw new Error(`write ${number} got a wrong answer`);
+      const options =
+        timeoutMs === undefined ? undefined : { signal: AbortSignal.timeout(timeoutMs) };
+      const { message } = await client.async().send(value, options);
+      if (message?.length !== 8) throw new Error(`write ${number} got a wrong reply`);
     },
     check: async (cluster, total) => check(cluster, client, total, checksum),
   };
@@ -48,7 +55,7 @@ async function check(
   for (const { id } of cluster.peers) {
     const state = decodeEchoState((await client.io().sendStaleRead('', 0, id)).message);
     if (state.writes !== total || state.checksum !== checksum) {
-      throw new Error(`${id} holds ${state.writes} of ${total} writes, or others`);
+      throw new Error(`${id} differs from what was written (${state.writes} of ${total})`);
     }
   }
 }
