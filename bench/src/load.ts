@@ -1,5 +1,5 @@
 import { performance } from 'node:perf_hooks'; // the global one is a getter
-import { Histogram, type HistogramSnapshot } from 'kontiki/testing';
+import { Histogram, type HistogramSnapshot } from 'kontiki/internal';
 
 /** Latencies are recorded to a hundredth of a millisecond. */
 export const LATENCY_RESOLUTION_MS = 0.01;

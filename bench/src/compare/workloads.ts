@@ -97,7 +97,7 @@ const smallDisk: Workload = {
   measure: (system, { disk, scale, tuning }) => {
     const setup = { groups: 1, parentDirectory: disk, largeValues: false, tuning };
     return runPhases({ servers: system, client: system }, setup, scale, {
-      write256: { ...SMALL_WRITES, warmupSeconds: 5, seconds: 5 },
+      write256: { ...SMALL_WRITES, warmupSeconds: 6, seconds: 5 },
       write1: { ...SMALL_WRITES, inFlight: 1, warmupSeconds: 2, seconds: 3 },
       read256: { ...SMALL_WRITES, kind: 'read', warmupSeconds: 1.5, seconds: 3 },
     });

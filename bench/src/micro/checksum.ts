@@ -1,4 +1,4 @@
-import { crc32c } from 'kontiki/testing';
+import { crc32c } from 'kontiki/internal';
 import { bestRate, type MicroMeasurement } from './measurement.js';
 
 /** Bytes processed between two clock readings, whatever the record size. */

@@ -2,7 +2,7 @@ import {
   createStateMachineEntry,
   decodeAppendEntriesRequest,
   encodeAppendEntriesRequest,
-} from 'kontiki/testing';
+} from 'kontiki/internal';
 import { bestRate, type MicroMeasurement } from './measurement.js';
 
 const ENTRIES = 64;

@@ -5,7 +5,7 @@ import {
   openStorage,
   type RaftLog,
   type RaftLogConfig,
-} from 'kontiki/testing';
+} from 'kontiki/internal';
 import type { MicroMeasurement } from './measurement.js';
 
 const MEBIBYTE = 1 << 20;

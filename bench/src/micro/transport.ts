@@ -3,12 +3,8 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { GrpcTransport, type TlsOptions } from 'kontiki';
-import {
-  createCertificateAuthority,
-  OK_STATUS,
-  type RpcChannel,
-  type TransportLimits,
-} from 'kontiki/testing';
+import { OK_STATUS, type RpcChannel, type TransportLimits } from 'kontiki/internal';
+import { createCertificateAuthority } from 'kontiki/testing';
 import { nextMessage } from '../child.js';
 import type { MicroMeasurement } from './measurement.js';
 
