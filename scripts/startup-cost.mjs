@@ -32,13 +32,17 @@ const CASES = [
   { name: "import 'kontiki'", args: ['--input-type=module', '-e', "import 'kontiki'"], goal: 3 },
 ];
 
+// With this variable every Node process parses certificates first, which flatters each ratio.
+const { NODE_EXTRA_CA_CERTS: _, ...inherited } = process.env;
+const env = { ...inherited, LC_ALL: 'C' };
+
 /** The CPU time of one run of Node, in milliseconds. */
 function cpuTime(args) {
   const script = 'TIMEFORMAT="%3U %3S"; time "$@" >/dev/null';
   const { status, stderr, error } = spawnSync(
     'bash',
     ['-c', script, 'bash', process.execPath, ...args],
-    { cwd: home, encoding: 'utf8', env: { ...process.env, LC_ALL: 'C' } },
+    { cwd: home, encoding: 'utf8', env },
   );
   if (status !== 0) throw new Error(`node ${args.join(' ')} failed: ${error?.message ?? stderr}`);
   const [user, system] = stderr.trim().split('\n').at(-1).split(' ').map(Number);

@@ -1,53 +1,23 @@
-import { type Command, CommanderError } from 'commander';
-import { CommandEnded, ExitCode, exitCodeOf, lineOf } from './cli-error.js';
+// `kontiki --help` loads this file and its imports. They must not import the library.
+import { CommanderError } from 'commander';
 import { type ConsoleIo, processIo } from './console-io.js';
-import { endProcess } from './end-process.js';
 import { createProgram } from './program.js';
-import { isShell } from './shell/generic-options.js';
-
-/** `kontiki server`, from what the user typed. */
-function commandPath(program: Command, args: readonly string[]): string {
-  let command = program;
-  let path = program.name();
-  for (const arg of args) {
-    const next = command.commands.find((candidate) => candidate.name() === arg);
-    if (next === undefined) return path;
-    command = next;
-    path += ` ${next.name()}`;
-  }
-  return path;
-}
-
-/** What the parser does not take, and the next step: the word that was meant, or the help. */
-function refusalOf({ message }: CommanderError, path: string): string {
-  const reason = lineOf(message.replace(/^error: /, ''));
-  const [, what, suggestion] = /^(.*?)[;,]? \(Did you mean (.*)\?\)$/.exec(reason) ?? [];
-  if (what !== undefined) return `${what}; did you mean ${suggestion}?`;
-  return `${reason}${reason.endsWith('.') ? ' See' : '; see'} \`${path} --help\``;
-}
 
 /** Runs one command and gives its exit status. What goes wrong is told in one line on `err`. */
 export async function runCli(args: readonly string[], io: ConsoleIo): Promise<number> {
   // Its words follow Ratis' rules, not ours.
-  if (isShell(args)) {
+  if (args.includes('sh') && (await import('./shell/generic-options.js')).isShell(args)) {
     const { runShell } = await import('./shell/shell.js');
     return await runShell(args, io);
   }
   const program = await createProgram(args, io);
   try {
     await program.parseAsync([...args], { from: 'user' });
-    return ExitCode.OK;
+    return 0;
   } catch (error) {
-    if (error instanceof CommandEnded) return error.status;
-    const path = commandPath(program, args);
-    if (!(error instanceof CommanderError)) {
-      io.err.write(`${path}: ${lineOf(error)}\n`);
-      return exitCodeOf(error);
-    }
-    if (error.exitCode === 0) return ExitCode.OK;
-    // Help was asked for by leaving the sub-command out.
-    if (error.code !== 'commander.help') io.err.write(`${path}: ${refusalOf(error, path)}\n`);
-    return ExitCode.BAD_ARGUMENT;
+    if (error instanceof CommanderError && error.exitCode === 0) return 0;
+    const { reportFailure } = await import('./failure.js');
+    return reportFailure(error, program, args, io);
   }
 }
 
@@ -60,8 +30,8 @@ function endWithReader(isServer: boolean): void {
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (isServer) return;
     if (error.code === 'EPIPE') process.exit();
-    process.stderr.write(`kontiki: cannot write: ${lineOf(error)}\n`);
-    process.exit(ExitCode.FAILURE);
+    process.stderr.write(`kontiki: cannot write: ${error.message}\n`);
+    process.exit(1);
   });
 }
 
@@ -70,5 +40,5 @@ export async function main(args: readonly string[]): Promise<void> {
   const isServer = args[0] === 'server';
   endWithReader(isServer);
   process.exitCode = await runCli(args, processIo());
-  if (isServer) await endProcess();
+  if (isServer) await (await import('./end-process.js')).endProcess();
 }

@@ -1,6 +1,12 @@
 import { createRequire } from 'node:module';
 
-const require = createRequire(import.meta.url);
+/**
+ * Loads a package at the time of the call, out of sight of bundlers. In a CommonJS bundle there is
+ * no `import.meta.url`.
+ */
+export function requirePackage(name: string): unknown {
+  return createRequire(import.meta.url ?? __filename)(name);
+}
 
 /** A package with native code, or the error of loading it: not every platform has a build. */
 export type NativeModule<T> =
@@ -10,7 +16,7 @@ export type NativeModule<T> =
 /** Loads a package with native code. The caller names the shape that it relies on. */
 export function loadNativeModule<T>(name: string): NativeModule<T> {
   try {
-    return { module: require(name) as T };
+    return { module: requirePackage(name) as T };
   } catch (error) {
     return { error };
   }

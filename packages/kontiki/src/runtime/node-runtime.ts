@@ -1,9 +1,11 @@
 import { randomFillSync } from 'node:crypto';
-import process from 'node:process'; // the global one is a getter
 import type { Clock, Random, Runtime, Timer, Timers } from '../common/runtime.js';
 
 const NANOSECONDS_PER_MS = 1e6;
 const RANDOM_POOL_WORDS = 256;
+
+// The global is a getter, and importing `node:process` opens the standard streams.
+const { process } = globalThis;
 
 /**
  * Monotonic time is `process.hrtime`, not `performance.now`: a worker thread's `performance.now`

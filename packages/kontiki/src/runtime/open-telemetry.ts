@@ -1,4 +1,4 @@
-import { createRequire } from 'node:module';
+import { requirePackage } from './native-module.js';
 import type * as OpenTelemetry from '@opentelemetry/api';
 import { messageOf, toError } from '../common/errors.js';
 import type { Logger } from '../common/logger.js';
@@ -76,7 +76,7 @@ export function openTelemetryTracing(): Tracing {
 
 function loadApi(): typeof OpenTelemetry {
   try {
-    return createRequire(import.meta.url)('@opentelemetry/api') as typeof OpenTelemetry;
+    return requirePackage('@opentelemetry/api') as typeof OpenTelemetry;
   } catch (cause) {
     const text = `${KEY} = true needs the package @opentelemetry/api, which can't be loaded`;
     throw new ConfigurationError(KEY, text, { cause });

@@ -33,7 +33,7 @@ function nameOption(): Option {
 
 /** `kontiki arithmetic assign|get`: the client of the arithmetic example (spec: examples 4.4). */
 export function addArithmeticCommand(program: Command, io: ConsoleIo): void {
-  const arithmetic = program.command('arithmetic').description('talk to the arithmetic example');
+  const arithmetic = program.command('arithmetic');
   const assignment = arithmetic
     .command('assign')
     .description('set a variable to the value of an expression; prints both')

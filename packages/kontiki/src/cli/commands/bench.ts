@@ -51,7 +51,6 @@ export function addBenchCommand(program: Command, io: ConsoleIo): void {
   );
   const command = program
     .command('bench')
-    .description('try a cluster with writes, or reads: requests a second and their latency')
     .addOption(seconds.argParser(integerFrom(1)).default(10))
     .addOption(inFlight.argParser(integerFrom(1)).default(64))
     .addOption(size.argParser(integerFrom(1)))

@@ -108,7 +108,7 @@ const SCRIPTS = { bash: bashScript, zsh: zshScript, fish: fishScript } as const;
 
 /** `kontiki completion bash|zsh|fish`: what a shell needs to complete our commands. */
 export function addCompletionCommand(program: Command, io: ConsoleIo): void {
-  const completion = program.command('completion').description('print the completion for a shell');
+  const completion = program.command('completion');
   for (const [shell, script] of Object.entries(SCRIPTS)) {
     completion
       .command(shell)

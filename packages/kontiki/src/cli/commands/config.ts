@@ -36,7 +36,6 @@ export interface ShownKey extends KeyDescription {
 export function addConfigCommand(program: Command, io: ConsoleIo): void {
   const command = program
     .command('config')
-    .description('print the configuration keys: value, where it came from, and what it means')
     .argument('[text...]', 'print only keys with one of these in their name');
   addConfigurationOptions(command)
     .option('--set', 'print only keys that are set')

@@ -19,7 +19,7 @@ interface GetOptions extends ClientOptions {
 
 /** `kontiki counter increment|get`: the client of the counter example (spec: examples 3). */
 export function addCounterCommand(program: Command, io: ConsoleIo): void {
-  const counter = program.command('counter').description('talk to the counter example');
+  const counter = program.command('counter');
   const increment = counter
     .command('increment')
     .description('add to the counter, with ordered asynchronous writes; prints the new value')

@@ -31,7 +31,6 @@ export interface Diagnosis {
 export function addDoctorCommand(program: Command, io: ConsoleIo): void {
   const command = program
     .command('doctor')
-    .description('ask all members what is wrong, and say what to do next; status 1 on errors')
     .addOption(
       new Option(
         '--seconds <number>',

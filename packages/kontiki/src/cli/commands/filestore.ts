@@ -58,7 +58,7 @@ function sizeOption(text: string): Option {
  * 5.5, 5.6).
  */
 export function addFilestoreCommand(program: Command, io: ConsoleIo): void {
-  const filestore = program.command('filestore').description('talk to the file store example');
+  const filestore = program.command('filestore');
   const loadgen = filestore
     .command('loadgen')
     .description('write random files')

@@ -74,8 +74,7 @@ function line(fields: object): string {
 /** `kontiki kv get|put|delete|list|watch`: the store of the recipes. */
 export function addKvCommand(program: Command, io: ConsoleIo): void {
   const kv = program
-    .command('kv')
-    .description('read and write the key-value store (servers: --stateMachine store)');
+    .command('kv');
   const add = (usage: string, text: string) =>
     addClientOptions(
       kv

@@ -30,7 +30,6 @@ const PASSED_ON = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const;
 export function addLockCommand(program: Command, io: ConsoleIo): void {
   const command = program
     .command('lock <name> <command> [args...]')
-    .description('run a command while holding a lock (servers: --stateMachine store)')
     .addOption(
       new Option('--ttl <seconds>', 'the lock is free so long after its holder died')
         .argParser(integerFrom(1))

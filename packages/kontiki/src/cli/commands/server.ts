@@ -48,7 +48,6 @@ function storagePath(text: string): string {
 export function addServerCommand(program: Command, io: ConsoleIo): void {
   const command = program
     .command('server')
-    .description('run a server; it formats an empty storage directory and recovers a filled one')
     .requiredOption('-i, --id <name>', 'which of the peers this server is')
     .addOption(
       new Option(

@@ -4,6 +4,5 @@ import type { Command } from 'commander';
 export function addShellCommand(program: Command): void {
   program
     .command('sh')
-    .usage('election|group|local|peer|snapshot ...')
-    .description("Ratis' shell: its commands, options, output and exit status");
+    .usage('election|group|local|peer|snapshot ...');
 }

@@ -33,7 +33,6 @@ export function addRefreshOptions(command: Command): Command {
 export function addStatusCommand(program: Command, io: ConsoleIo): void {
   const command = program
     .command('status')
-    .description('print the members of a group: role, term, how far they are, what they lack')
     .option('--watch', 'look again and again');
   addRefreshOptions(command);
   addInspectOptions(command).action((options: StatusOptions) => runStatus(options, io));

@@ -52,7 +52,6 @@ const parseNewMembers = parsedBy((text) => {
 export function addStorageCommand(program: Command, io: ConsoleIo): void {
   const storage = program
     .command('storage')
-    .description('look into the directories of servers, mend them, copy them')
     .addHelpText(
       'after',
       "\nA group's directory is named by its id, in the storage directory of its server. That " +

@@ -14,8 +14,7 @@ interface TopOptions extends InspectOptions {
 /** `kontiki top`: what a group does now, and where its writes spend their time. */
 export function addTopCommand(program: Command, io: ConsoleIo): void {
   const command = program
-    .command('top')
-    .description('show requests a second, and the stages of a write, again and again');
+    .command('top');
   addRefreshOptions(command);
   addInspectOptions(command).action((options: TopOptions) => runTop(options, io));
 }

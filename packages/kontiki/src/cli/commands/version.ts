@@ -13,7 +13,6 @@ export function versionText(): string {
 export function addVersionCommand(program: Command, io: ConsoleIo): void {
   program
     .command('version')
-    .description('print the versions of kontiki and Node.js')
     .action(() => {
       io.out.write(`kontiki ${versionText()}, Node.js ${process.version}\n`);
     });

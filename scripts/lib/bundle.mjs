@@ -1,0 +1,147 @@
+/**
+ * Puts everything that `import 'kontiki'` loads into one file, `dist/library.js`: Node spends far
+ * more on finding and linking hundreds of modules than on running them.
+ *
+ * Each bundled module keeps its file in `dist`, which re-exports its names from the bundle. So
+ * there is one copy of each class, whichever entry point or module it is imported from.
+ */
+import { readFileSync } from 'node:fs';
+import { join, posix, relative, sep } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { build } from 'esbuild';
+
+/** The bundle, below `dist`. */
+export const BUNDLE = 'library.js';
+const ENTRY = 'index.js';
+/** The one dependency in the bundle; it is a hundred modules. */
+const PROTOBUF = '@bufbuild/protobuf';
+/** Marks the target of a dynamic import, which stays outside of the bundle. */
+const LAZY = 'dist:';
+const LAZY_DESCRIPTORS = fileURLToPath(new URL('./lazy-descriptors.mjs', import.meta.url));
+
+const sourceOf = (module) => module.replace(/\.js$/, '.ts');
+const beside = (module, specifier) => posix.join(posix.dirname(module), specifier);
+
+/** The entry and all that it imports statically, as paths below `dist`. */
+function modulesOf(compiled) {
+  const modules = new Set([ENTRY]);
+  for (const module of modules) {
+    for (const { path, kind } of compiled.get(module).imports) {
+      const imported = beside(module, path);
+      // What does not exist is left for the bundler to report.
+      if (kind === 'import-statement' && path.startsWith('.') && compiled.has(imported)) {
+        modules.add(imported);
+      }
+    }
+  }
+  return [...modules];
+}
+
+/** The names that a module exports, with those that come through `export *`. */
+function namesOf(module, compiled) {
+  const { text, exports } = compiled.get(module);
+  const passedOn = [...text.matchAll(/^export \* from "(\..*)";$/gm)].flatMap(([, specifier]) =>
+    namesOf(beside(module, specifier), compiled).filter((name) => name !== 'default'),
+  );
+  return [...new Set([...exports, ...passedOn])];
+}
+
+/** Keeps what a module means by its own URL and by its dynamic imports; leaves packages outside. */
+function relocation(home) {
+  const moduleOf = (path) =>
+    relative(join(home, 'src'), path).split(sep).join('/').replace(/\.ts$/, '.js');
+  return {
+    name: 'relocation',
+    setup(bundler) {
+      bundler.onResolve({ filter: /^[^.]/ }, ({ path, importer }) => {
+        if (path === `${PROTOBUF}/codegenv2` && importer.endsWith('.ts')) {
+          return { path: LAZY_DESCRIPTORS, sideEffects: false };
+        }
+        return path.startsWith(PROTOBUF) ? undefined : { path, external: true };
+      });
+      bundler.onLoad({ filter: /\.ts$/ }, ({ path }) => {
+        const module = moduleOf(path);
+        // A CommonJS bundle that a user makes of ours has no `import.meta.url`.
+        const url = `(import.meta.url && new URL('./${module}', import.meta.url).href)`;
+        const contents = readFileSync(path, 'utf8')
+          .replaceAll('import.meta.url', url)
+          .replace(/\bimport\('(\.[^']*)'\)/g, (_, to) => `import('${LAZY}${beside(module, to)}')`);
+        return { contents, loader: 'ts' };
+      });
+    },
+  };
+}
+
+/**
+ * The bundler renames classes that share a name or mention themselves, and errors take their `name`
+ * from their class. Its `keepNames` would also cost a call for each closure that is made.
+ */
+function restoredNames(bundle, modules, compiled) {
+  const declared = new Set(
+    modules.flatMap((module) =>
+      [...compiled.get(module).text.matchAll(/\bclass (\w+)/g)].map(([, name]) => name),
+    ),
+  );
+  return [...bundle.matchAll(/^var (\w+) = class(?: (?!extends\b)(\w+))? /gm)]
+    .map(([, variable, inner]) => {
+      const name = declared.has(variable) ? variable : variable.replace(/\d+$/, '');
+      const isRenamed = declared.has(name) && name !== (inner ?? variable);
+      return isRenamed ? `Object.defineProperty(${variable}, "name", { value: "${name}" });\n` : '';
+    })
+    .join('');
+}
+
+/** The copyright notices of the bundled dependency, which the bundler drops with all comments. */
+function noticesOf(home, inputs) {
+  const notices = Object.keys(inputs)
+    .filter((path) => path.includes(`node_modules/${PROTOBUF}/`))
+    .map((path) => /^(\/\/.*\n)*/.exec(readFileSync(join(home, path), 'utf8'))[0])
+    .filter((notice) => notice.includes('Copyright'));
+  return `// This file includes parts of ${PROTOBUF}:\n${[...new Set(notices)].join('//\n')}`;
+}
+
+/**
+ * Bundles the library in `home`. `compiled` has the `text`, `imports` and `exports` of each module
+ * by its path below `dist`. Returns the texts of the bundle, its source map and the re-exporting
+ * `modules`, by the same paths.
+ */
+export async function bundleLibrary(home, compiled) {
+  const modules = modulesOf(compiled);
+  const parts = modules.map((module) => {
+    const prefix = module.replace(/\.js$/, '').replace(/\W/g, '_');
+    return { module, pairs: namesOf(module, compiled).map((name) => [name, `${prefix}$${name}`]) };
+  });
+  const reExport = (pairs, from) =>
+    `export { ${pairs.map((pair) => pair.join(' as ')).join(', ')} } from '${from}';\n`;
+  const { outputFiles, metafile } = await build({
+    absWorkingDir: home,
+    stdin: {
+      contents: parts.map(({ module, pairs }) => reExport(pairs, `./${sourceOf(module)}`)).join(''),
+      resolveDir: join(home, 'src'),
+    },
+    outfile: join('dist', BUNDLE),
+    bundle: true,
+    format: 'esm',
+    platform: 'node',
+    target: 'es2022',
+    sourcemap: 'external',
+    sourcesContent: false,
+    metafile: true,
+    write: false,
+    logLevel: 'warning',
+    plugins: [relocation(home)],
+  });
+  const textOf = (ending) => outputFiles.find(({ path }) => path.endsWith(ending)).text;
+  const code = textOf('.js').replaceAll(`import("${LAZY}`, 'import("./');
+  const ending = restoredNames(code, modules, compiled) + noticesOf(home, metafile.inputs);
+  const files = new Map([
+    [BUNDLE, `${code}${ending}//# sourceMappingURL=${BUNDLE}.map\n`],
+    [`${BUNDLE}.map`, textOf('.map')],
+  ]);
+  for (const { module, pairs } of parts) {
+    const bundle = `${'../'.repeat(module.split('/').length - 1) || './'}${BUNDLE}`;
+    const reversed = pairs.map(([name, alias]) => [alias, name]);
+    files.set(module, reExport(reversed, bundle));
+  }
+  return { files, modules };
+}
