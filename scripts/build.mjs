@@ -1,72 +1,96 @@
 /**
- * Builds every package into its `dist`: deletes stale output, translates, copies the files that are
- * not TypeScript (scenario texts, test data).
+ * Builds every workspace: deletes stale output, strips the types, copies the files that are not
+ * TypeScript (scenario texts, test data), and bundles the library (`lib/bundle.mjs`).
  *
- *   node scripts/build.mjs [--declarations]
+ *   node scripts/build.mjs [PACKAGE ...] [--declarations]
  *
- * Types are checked by `npm run verify`, not here: this only strips them, in seconds. With
- * --declarations it writes the library's declarations instead, which only the compiler can make;
- * packing does that.
+ * A PACKAGE is the name of a workspace; the default is all of them. Types are checked by
+ * `npm run verify`, not here. With --declarations it writes only the declarations of the published
+ * packages, for which it needs the compiler.
  */
 import { spawnSync } from 'node:child_process';
-import { copyFileSync, existsSync, mkdirSync, rmSync, statSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join, relative, sep } from 'node:path';
+import { parseArgs } from 'node:util';
 import { build } from 'esbuild';
 import { cleanStale } from './clean-stale.mjs';
+import { bundleLibrary } from './lib/bundle.mjs';
 import { listFiles, REPOSITORY } from './lib/files.mjs';
+import { inDependencyOrder, workspaces } from './lib/workspaces.mjs';
 
-const PACKAGES = ['packages/kontiki', 'bench', 'interop'];
-/** The package whose declarations are published. */
-const LIBRARY = join(REPOSITORY, 'packages', 'kontiki');
 /** Source and output folders of a package. `test` is never published; it imports `#src/...`. */
 const TREES = [
   ['src', 'dist'],
   ['test', 'build-test'],
 ];
+/** The bundled modules one by one, for the tools that replace one of them with a mutant. */
+const UNBUNDLED = 'build-modules';
 const NOT_COPIED = /\.(ts|mts|cts|proto)$/;
 
-/** Copies the assets that changed. */
-function copyAssets(home, sourceFolder, outFolder) {
-  let copied = 0;
-  for (const path of listFiles(home, sourceFolder).filter((file) => !NOT_COPIED.test(file))) {
-    const from = join(home, path);
-    const to = join(home, outFolder, path.slice(sourceFolder.length));
-    const source = statSync(from);
-    const target = existsSync(to) ? statSync(to) : undefined;
-    if (target?.size !== source.size || target.mtimeMs < source.mtimeMs) {
-      mkdirSync(dirname(to), { recursive: true });
-      copyFileSync(from, to);
-      copied += 1;
-    }
-  }
-  return copied;
+const sourcesOf = (home, folder) =>
+  listFiles(home, folder).filter((path) => /(?<!\.d)\.ts$/.test(path));
+
+/** Leaves a file alone when it has this content: a running process may be loading it. */
+function update(path, content) {
+  const bytes = Buffer.from(content);
+  if (existsSync(path) && readFileSync(path).equals(bytes)) return;
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, bytes);
 }
 
-/** Strips the types of all sources. */
-async function translate(home, sourceFolder, outFolder) {
-  const sources = listFiles(home, sourceFolder).filter((path) => /(?<!\.d)\.ts$/.test(path));
-  await build({
+/** Strips the types. The `text`, `imports` and `exports` of each output, by its path. */
+async function compile(home, sourceFolder, outFolder) {
+  const { outputFiles, metafile } = await build({
     absWorkingDir: home,
-    entryPoints: sources,
+    entryPoints: sourcesOf(home, sourceFolder),
     outdir: outFolder,
     outbase: sourceFolder,
     format: 'esm',
     platform: 'node',
     target: 'es2022',
     sourcemap: true,
+    metafile: true,
+    write: false,
     logLevel: 'warning',
   });
-  return sources.length;
+  return new Map(
+    outputFiles.map(({ path, text }) => {
+      const name = relative(join(home, outFolder), path).split(sep).join('/');
+      return [name, { ...metafile.outputs[`${outFolder}/${name}`], text }];
+    }),
+  );
 }
 
-/**
- * Writes the declarations. The compiler trusts its notes on what it has written; they are worth
- * nothing when that is gone.
- */
-function declare(home) {
-  const sources = listFiles(home, 'src').filter((path) => /(?<!\.d)\.ts$/.test(path));
+/** Builds one source folder, and returns the number of its modules. */
+async function buildTree({ home, manifest }, sourceFolder, outFolder) {
+  const compiled = await compile(home, sourceFolder, outFolder);
+  const outputs = new Map([...compiled].map(([name, { text }]) => [name, text]));
+  let generated = [];
+  if (manifest.name === 'kontiki' && sourceFolder === 'src') {
+    const { files, modules } = await bundleLibrary(home, compiled);
+    const unbundled = new Set(modules);
+    for (const name of listFiles(join(home, UNBUNDLED)).filter((one) => !unbundled.has(one))) {
+      rmSync(join(home, UNBUNDLED, name));
+    }
+    for (const module of modules) {
+      update(join(home, UNBUNDLED, module), outputs.get(module).replace(/^\/\/# source.*\n/m, ''));
+      outputs.delete(`${module}.map`);
+    }
+    for (const [name, text] of files) outputs.set(name, text);
+    generated = [...files.keys()];
+  }
+  for (const path of listFiles(home, sourceFolder).filter((file) => !NOT_COPIED.test(file))) {
+    outputs.set(path.slice(sourceFolder.length + 1), readFileSync(join(home, path)));
+  }
+  cleanStale(home, sourceFolder, outFolder, generated);
+  for (const [name, content] of outputs) update(join(home, outFolder, name), content);
+  return compiled.size / 2;
+}
+
+/** Writes the declarations. The compiler's incremental state is wrong when one of them is gone. */
+function declare({ home }) {
   const declarationOf = (path) => path.replace(/^src\//, 'dist/').replace(/\.ts$/, '.d.ts');
-  if (!sources.every((path) => existsSync(join(home, declarationOf(path))))) {
+  if (!sourcesOf(home, 'src').every((path) => existsSync(join(home, declarationOf(path))))) {
     rmSync(join(home, 'dist', '.tsbuildinfo'), { force: true });
   }
   const compiler = join(REPOSITORY, 'node_modules', 'typescript', 'bin', 'tsc');
@@ -78,23 +102,31 @@ function declare(home) {
   }
 }
 
-if (process.argv.includes('--declarations')) {
-  declare(LIBRARY);
-  process.exit(0);
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { declarations: { type: 'boolean', default: false } },
+});
+const all = inDependencyOrder(workspaces());
+const names = all.map(({ manifest }) => manifest.name);
+const unknown = positionals.filter((name) => !names.includes(name));
+if (unknown.length > 0) {
+  console.error(`build: no package ${unknown.join(', ')}; there are ${names.join(', ')}`);
+  process.exit(2);
 }
-const started = performance.now();
-let removed = 0;
-let copied = 0;
-let translated = 0;
-for (const home of PACKAGES.map((name) => join(REPOSITORY, name))) {
-  for (const [sourceFolder, outFolder] of TREES) {
-    if (!existsSync(join(home, sourceFolder))) continue;
-    removed += cleanStale(home, sourceFolder, outFolder);
-    translated += await translate(home, sourceFolder, outFolder);
-    copied += copyAssets(home, sourceFolder, outFolder);
-  }
-}
-const seconds = ((performance.now() - started) / 1000).toFixed(1);
-console.log(
-  `build: ${translated} files in ${seconds} s (${removed} stale removed, ${copied} assets copied)`,
+const chosen = all.filter(
+  ({ manifest }) => positionals.length === 0 || positionals.includes(manifest.name),
 );
+
+if (values.declarations) {
+  for (const workspace of chosen) if (!workspace.manifest.private) declare(workspace);
+} else {
+  const started = performance.now();
+  let modules = 0;
+  for (const workspace of chosen) {
+    for (const [sourceFolder, outFolder] of TREES) {
+      if (!existsSync(join(workspace.home, sourceFolder))) continue;
+      modules += await buildTree(workspace, sourceFolder, outFolder);
+    }
+  }
+  console.log(`build: ${modules} files in ${((performance.now() - started) / 1000).toFixed(1)} s`);
+}

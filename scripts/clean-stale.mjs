@@ -14,13 +14,13 @@ function hasSource(sourceFolder, name) {
 }
 
 /** Cleans one folder and those below it; says how many files went. */
-function cleanFolder(sourceFolder, distFolder) {
+function cleanFolder(sourceFolder, distFolder, kept) {
   let removed = 0;
   for (const entry of readdirSync(distFolder, { withFileTypes: true })) {
     const path = join(distFolder, entry.name);
     if (entry.isDirectory()) {
-      removed += cleanFolder(join(sourceFolder, entry.name), path);
-    } else if (entry.name !== '.tsbuildinfo' && !hasSource(sourceFolder, entry.name)) {
+      removed += cleanFolder(join(sourceFolder, entry.name), path, kept);
+    } else if (!kept.has(path) && !hasSource(sourceFolder, entry.name)) {
       rmSync(path);
       removed += 1;
     }
@@ -31,8 +31,9 @@ function cleanFolder(sourceFolder, distFolder) {
   return removed;
 }
 
-/** Cleans an output folder of the package in `home`. */
-export function cleanStale(home, sourceFolder = 'src', outFolder = 'dist') {
+/** Cleans an output folder of the package in `home`; the `generated` files in it stay. */
+export function cleanStale(home, sourceFolder = 'src', outFolder = 'dist', generated = []) {
   const dist = join(home, outFolder);
-  return existsSync(dist) ? cleanFolder(join(home, sourceFolder), dist) : 0;
+  const kept = new Set(['.tsbuildinfo', ...generated].map((name) => join(dist, name)));
+  return existsSync(dist) ? cleanFolder(join(home, sourceFolder), dist, kept) : 0;
 }

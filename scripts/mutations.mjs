@@ -46,6 +46,9 @@ function copyOfBuild() {
   for (const part of ['bin', 'dist', 'package.json']) {
     cpSync(join(REPOSITORY, LIBRARY, part), join(copy, LIBRARY, part), { recursive: true });
   }
+  // Module by module in place of the bundle, so that one of them can be replaced.
+  const unbundled = join(REPOSITORY, LIBRARY, 'build-modules');
+  cpSync(unbundled, join(copy, LIBRARY, 'dist'), { recursive: true });
   cpSync(join(REPOSITORY, 'interop', 'dist'), join(copy, 'interop', 'dist'), { recursive: true });
   cpSync(join(REPOSITORY, 'interop', 'package.json'), join(copy, 'interop', 'package.json'));
   symlinkSync(join(REPOSITORY, 'interop', 'java'), join(copy, 'interop', 'java'));

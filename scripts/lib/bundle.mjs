@@ -107,10 +107,11 @@ function noticesOf(home, inputs) {
  */
 export async function bundleLibrary(home, compiled) {
   const modules = modulesOf(compiled);
-  const parts = modules.map((module) => {
-    const prefix = module.replace(/\.js$/, '').replace(/\W/g, '_');
-    return { module, pairs: namesOf(module, compiled).map((name) => [name, `${prefix}$${name}`]) };
-  });
+  // The bundle exports `name` of its module number 7 as `name$7`.
+  const parts = modules.map((module, i) => ({
+    module,
+    pairs: namesOf(module, compiled).map((name) => [name, `${name}$${i}`]),
+  }));
   const reExport = (pairs, from) =>
     `export { ${pairs.map((pair) => pair.join(' as ')).join(', ')} } from '${from}';\n`;
   const { outputFiles, metafile } = await build({

@@ -1,7 +1,6 @@
 // `kontiki --help` loads this file and its imports. They must not import the library.
-import { CommanderError } from 'commander';
 import { type ConsoleIo, processIo } from './console-io.js';
-import { createProgram } from './program.js';
+import { createProgram, isCleanExit } from './program.js';
 
 /** Runs one command and gives its exit status. What goes wrong is told in one line on `err`. */
 export async function runCli(args: readonly string[], io: ConsoleIo): Promise<number> {
@@ -15,7 +14,7 @@ export async function runCli(args: readonly string[], io: ConsoleIo): Promise<nu
     await program.parseAsync([...args], { from: 'user' });
     return 0;
   } catch (error) {
-    if (error instanceof CommanderError && error.exitCode === 0) return 0;
+    if (isCleanExit(error)) return 0;
     const { reportFailure } = await import('./failure.js');
     return reportFailure(error, program, args, io);
   }

@@ -1,6 +1,11 @@
-import { Command, Help } from 'commander';
+import { createRequire } from 'node:module';
+import type * as Commander from 'commander';
+import type { Command } from 'commander';
 import { versionText } from './commands/version.js';
 import type { ConsoleIo } from './console-io.js';
+
+// Importing a CommonJS package makes Node start a lexer for its exports; `require` does not.
+const commander = createRequire(import.meta.url)('commander') as typeof Commander;
 
 type AddCommand = (program: Command, io: ConsoleIo) => void;
 
@@ -104,7 +109,7 @@ function isOverview([word = 'help', ...rest]: readonly string[]): boolean {
  * overview, or all for words that are no command.
  */
 export async function createProgram(args: readonly string[], io: ConsoleIo): Promise<Command> {
-  const program = new Command('kontiki');
+  const program = new commander.Command('kontiki');
   program
     .description('Raft consensus for Node.js')
     .version(versionText(), '-V, --version', 'print the version')
@@ -113,7 +118,7 @@ export async function createProgram(args: readonly string[], io: ConsoleIo): Pro
     .configureHelp({
       subcommandTerm: (command) => `${command.name()} ${argumentsOf(command)}`.trimEnd(),
       optionDescription: (option) =>
-        `${new Help().optionDescription(option)}${option.mandatory ? ' (required)' : ''}`,
+        `${new commander.Help().optionDescription(option)}${option.mandatory ? ' (required)' : ''}`,
     })
     .exitOverride()
     .configureOutput({
@@ -132,4 +137,9 @@ export async function createProgram(args: readonly string[], io: ConsoleIo): Pro
   }
   if (!isOverview(args)) (await import('./examples-help.js')).addExamples(program);
   return program;
+}
+
+/** Whether the parser threw this to end after printing the help or the version. */
+export function isCleanExit(thrown: unknown): boolean {
+  return thrown instanceof commander.CommanderError && thrown.exitCode === 0;
 }

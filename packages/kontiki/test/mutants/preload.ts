@@ -1,10 +1,18 @@
 /** For `node --import`: makes the process load the library with the mutant `KONTIKI_MUTANT`. */
+import { readdirSync, readFileSync } from 'node:fs';
 import { register } from 'node:module';
 import { transformSync } from 'esbuild';
 import { mutatedSources } from './mutant.js';
 import { mutantNamed } from './table.js';
 
 const compiled = new Map<string, string>();
+// The files in `dist` take their code from one bundle. The build also keeps it module by module.
+const UNBUNDLED = new URL('../../build-modules/', import.meta.url);
+for (const path of readdirSync(UNBUNDLED, { recursive: true, encoding: 'utf8' })) {
+  if (!path.endsWith('.js')) continue;
+  const url = new URL(`../../dist/${path}`, import.meta.url);
+  compiled.set(url.href, readFileSync(new URL(path, UNBUNDLED), 'utf8'));
+}
 for (const [path, text] of mutatedSources(mutantNamed(process.env['KONTIKI_MUTANT'] ?? ''))) {
   const url = new URL(`../../dist/${path.replace(/\.ts$/, '.js')}`, import.meta.url);
   compiled.set(url.href, transformSync(text, { loader: 'ts', target: 'es2022' }).code);
