@@ -11,7 +11,9 @@ const { pathToFileURL } = require('node:url');
  */
 const FILE_THREADS = '32';
 
-if (process.env.UV_THREADPOOL_SIZE === undefined) {
+const isHelp = [undefined, 'help', '--help', '-h'].includes(process.argv[2]);
+
+if (process.env.UV_THREADPOOL_SIZE === undefined && !isHelp) {
   process.env.UV_THREADPOOL_SIZE = FILE_THREADS;
   // The first call starts them all. Programs that this one starts are to have as many as before.
   access(__filename, () => undefined);

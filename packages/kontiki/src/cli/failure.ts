@@ -24,7 +24,12 @@ function refusalOf({ message }: CommanderError, path: string): string {
 }
 
 /** Prints in one line why a command failed, and returns its exit status. */
-export function reportFailure(error: unknown, program: Command, args: readonly string[], io: ConsoleIo): number {
+export function reportFailure(
+  error: unknown,
+  program: Command,
+  args: readonly string[],
+  io: ConsoleIo,
+): number {
   if (error instanceof CommandEnded) return error.status;
   const path = commandPath(program, args);
   if (!(error instanceof CommanderError)) {

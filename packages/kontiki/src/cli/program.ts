@@ -20,70 +20,71 @@ interface CommandEntry {
  */
 const COMMANDS: Readonly<Record<string, CommandEntry>> = {
   server: {
- description: 'run a server; it formats an empty storage directory and recovers a filled one',
- load: async () => (await import('./commands/server.js')).addServerCommand,
- },
+    description: 'run a server; it formats an empty storage directory and recovers a filled one',
+    load: async () => (await import('./commands/server.js')).addServerCommand,
+  },
   demo: {
- description: 'run three servers with mutual TLS, write through a client, kill the leader, ' +
-        'and check that nothing is lost',
- load: async () => (await import('./commands/demo.js')).addDemoCommand,
- },
+    description:
+      'run three servers with mutual TLS, write through a client, kill the leader, ' +
+      'and check that nothing is lost',
+    load: async () => (await import('./commands/demo.js')).addDemoCommand,
+  },
   counter: {
- description: 'talk to the counter example',
- load: async () => (await import('./commands/counter.js')).addCounterCommand,
- },
+    description: 'talk to the counter example',
+    load: async () => (await import('./commands/counter.js')).addCounterCommand,
+  },
   filestore: {
- description: 'talk to the file store example',
- load: async () => (await import('./commands/filestore.js')).addFilestoreCommand,
- },
+    description: 'talk to the file store example',
+    load: async () => (await import('./commands/filestore.js')).addFilestoreCommand,
+  },
   arithmetic: {
- description: 'talk to the arithmetic example',
- load: async () => (await import('./commands/arithmetic.js')).addArithmeticCommand,
- },
+    description: 'talk to the arithmetic example',
+    load: async () => (await import('./commands/arithmetic.js')).addArithmeticCommand,
+  },
   kv: {
- description: 'read and write the key-value store (servers: --stateMachine store)',
- load: async () => (await import('./commands/kv.js')).addKvCommand,
- },
+    description: 'read and write the key-value store (servers: --stateMachine store)',
+    load: async () => (await import('./commands/kv.js')).addKvCommand,
+  },
   lock: {
- description: 'run a command while holding a lock (servers: --stateMachine store)',
- load: async () => (await import('./commands/lock.js')).addLockCommand,
- },
+    description: 'run a command while holding a lock (servers: --stateMachine store)',
+    load: async () => (await import('./commands/lock.js')).addLockCommand,
+  },
   storage: {
- description: 'look into the directories of servers, mend them, copy them',
- load: async () => (await import('./commands/storage.js')).addStorageCommand,
- },
+    description: 'look into the directories of servers, mend them, copy them',
+    load: async () => (await import('./commands/storage.js')).addStorageCommand,
+  },
   sh: {
- description: "Ratis' shell: its commands, options, output and exit status",
- load: async () => (await import('./commands/shell.js')).addShellCommand,
- },
+    description: "Ratis' shell: its commands, options, output and exit status",
+    load: async () => (await import('./commands/shell.js')).addShellCommand,
+  },
   config: {
- description: 'print the configuration keys: value, where it came from, and what it means',
- load: async () => (await import('./commands/config.js')).addConfigCommand,
- },
+    description: 'print the configuration keys: value, where it came from, and what it means',
+    load: async () => (await import('./commands/config.js')).addConfigCommand,
+  },
   status: {
- description: 'print the members of a group: role, term, how far they are, what they lack',
- load: async () => (await import('./commands/status.js')).addStatusCommand,
- },
+    description: 'print the members of a group: role, term, how far they are, what they lack',
+    load: async () => (await import('./commands/status.js')).addStatusCommand,
+  },
   top: {
- description: 'show requests a second, and the stages of a write, again and again',
- load: async () => (await import('./commands/top.js')).addTopCommand,
- },
+    description: 'show requests a second, and the stages of a write, again and again',
+    load: async () => (await import('./commands/top.js')).addTopCommand,
+  },
   doctor: {
- description: 'ask all members what is wrong, and say what to do next; status 1 on errors',
- load: async () => (await import('./commands/doctor.js')).addDoctorCommand,
- },
+    description: 'ask all members what is wrong, and say what to do next; status 1 on errors',
+    load: async () => (await import('./commands/doctor.js')).addDoctorCommand,
+  },
   bench: {
- description: 'try a cluster with writes, or reads: requests a second and their latency',
- load: async () => (await import('./commands/bench.js')).addBenchCommand,
- },
+    description: 'try a cluster with writes, or reads: requests a second and their latency',
+    load: async () => (await import('./commands/bench.js')).addBenchCommand,
+  },
   completion: {
- description: 'print the completion for a shell',
- load: async () => (await import('./commands/completion.js')).addCompletionCommand,
- },
+    description: 'print the completion for a shell',
+    load: async () => (await import('./commands/completion.js')).addCompletionCommand,
+  },
   version: {
- description: 'print the versions of kontiki and Node.js',
- load: async () => (await import('./commands/version.js')).addVersionCommand,
- },
+    description: 'print the versions of kontiki and Node.js',
+    load: async () => (await import('./commands/version.js')).addVersionCommand,
+  },
 };
 
 /** What a sub-command of another one takes; the list of all commands has their names alone. */

@@ -1,8 +1,8 @@
 import { createRequire } from 'node:module';
 
 /**
- * Loads a package at the time of the call, out of sight of bundlers. In a CommonJS bundle there is
- * no `import.meta.url`.
+ * Loads a package or a module of Node at the time of the call, out of sight of bundlers. A CommonJS
+ * bundle has no `import.meta.url`.
  */
 export function requirePackage(name: string): unknown {
   return createRequire(import.meta.url ?? __filename)(name);

@@ -1,10 +1,10 @@
-import { requirePackage } from './native-module.js';
 import type * as OpenTelemetry from '@opentelemetry/api';
 import { messageOf, toError } from '../common/errors.js';
 import type { Logger } from '../common/logger.js';
 import type { TraceSpan, Tracing } from '../common/tracing.js';
 import { ConfigurationError } from '../config/errors.js';
 import type { RaftProperties } from '../config/raft-properties.js';
+import { requirePackage } from './native-module.js';
 
 /** Ratis' name for it, so that the spans of both are found together. */
 const TRACER = 'org.apache.ratis';

@@ -73,8 +73,7 @@ function line(fields: object): string {
 
 /** `kontiki kv get|put|delete|list|watch`: the store of the recipes. */
 export function addKvCommand(program: Command, io: ConsoleIo): void {
-  const kv = program
-    .command('kv');
+  const kv = program.command('kv');
   const add = (usage: string, text: string) =>
     addClientOptions(
       kv

@@ -31,9 +31,7 @@ export function addRefreshOptions(command: Command): Command {
 
 /** `kontiki status`: one line a member, whoever serves it. */
 export function addStatusCommand(program: Command, io: ConsoleIo): void {
-  const command = program
-    .command('status')
-    .option('--watch', 'look again and again');
+  const command = program.command('status').option('--watch', 'look again and again');
   addRefreshOptions(command);
   addInspectOptions(command).action((options: StatusOptions) => runStatus(options, io));
 }

@@ -13,8 +13,7 @@ interface TopOptions extends InspectOptions {
 
 /** `kontiki top`: what a group does now, and where its writes spend their time. */
 export function addTopCommand(program: Command, io: ConsoleIo): void {
-  const command = program
-    .command('top');
+  const command = program.command('top');
   addRefreshOptions(command);
   addInspectOptions(command).action((options: TopOptions) => runTop(options, io));
 }

@@ -10,9 +10,7 @@ export function versionText(): string {
 
 /** `kontiki version`. */
 export function addVersionCommand(program: Command, io: ConsoleIo): void {
-  program
-    .command('version')
-    .action(() => {
-      io.out.write(`kontiki ${versionText()}, Node.js ${process.version}\n`);
-    });
+  program.command('version').action(() => {
+    io.out.write(`kontiki ${versionText()}, Node.js ${process.version}\n`);
+  });
 }

@@ -1,4 +1,4 @@
-import { type ClientHttp2Stream, constants, type IncomingHttpHeaders } from 'node:http2';
+import type { ClientHttp2Stream, IncomingHttpHeaders } from 'node:http2';
 import { toError } from '../../common/errors.js';
 import type { Runtime, Timer } from '../../common/runtime.js';
 import { messageBytes } from '../message-bytes.js';
@@ -13,6 +13,7 @@ import {
 } from '../transport.js';
 import { FrameReader } from './frame-reader.js';
 import { FrameWriter, type WriteListener } from './frame-writer.js';
+import { constants } from './http2.js';
 import { addMetadata } from './metadata.js';
 import { resetOutsideReads } from './outside-reads.js';
 import type { ClientSession } from './session.js';

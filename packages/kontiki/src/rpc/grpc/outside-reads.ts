@@ -6,14 +6,9 @@
  * versions of Node send at once and free what nghttp2 goes on to use, which corrupts the memory of
  * the process (docs/platforms.md names them). So all of that happens here, in a turn of its own.
  */
-import {
-  constants,
-  type Http2Session,
-  type Http2Stream,
-  type ServerHttp2Session,
-  type ServerHttp2Stream,
-} from 'node:http2';
+import type { Http2Session, Http2Stream, ServerHttp2Session, ServerHttp2Stream } from 'node:http2';
 import type { Timers } from '../../common/runtime.js';
+import { constants } from './http2.js';
 
 /** A peer that takes no bytes for the moment is looked at so often, milliseconds. */
 const UNSENT_PAUSE_MS = 10;

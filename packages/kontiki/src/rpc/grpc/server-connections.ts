@@ -1,16 +1,11 @@
-import {
-  constants,
-  type Http2SecureServer,
-  type Http2Server,
-  type Http2Session,
-  type ServerHttp2Session,
-} from 'node:http2';
+import type { Http2SecureServer, Http2Server, Http2Session, ServerHttp2Session } from 'node:http2';
 import type { Socket } from 'node:net';
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
 import { messageOf } from '../../common/errors.js';
 import type { Logger } from '../../common/logger.js';
 import type { Runtime, Timer } from '../../common/runtime.js';
 import { NO_CERTIFICATE, type PeerIdentity, type ServerOptions } from '../transport.js';
+import { constants } from './http2.js';
 import { type ConnectionMemory, InboundMemory } from './inbound-memory.js';
 import { Keepalive, type KeepaliveTimes, keepaliveTimes } from './keepalive.js';
 import { ConnectionOutput, OutboundMemory } from './outbound-memory.js';

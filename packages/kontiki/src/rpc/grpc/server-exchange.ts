@@ -1,4 +1,4 @@
-import { constants, type Http2Session, type ServerHttp2Stream } from 'node:http2';
+import type { Http2Session, ServerHttp2Stream } from 'node:http2';
 import { toError } from '../../common/errors.js';
 import type { Logger } from '../../common/logger.js';
 import type { Runtime, Timer } from '../../common/runtime.js';
@@ -12,6 +12,7 @@ import {
 } from '../transport.js';
 import { FrameReader } from './frame-reader.js';
 import { FrameWriter, type WriteListener } from './frame-writer.js';
+import { constants } from './http2.js';
 import { NO_DATE } from './http2-options.js';
 import type { ConnectionMemory } from './inbound-memory.js';
 import type { ConnectionOutput, OutboundStream } from './outbound-memory.js';

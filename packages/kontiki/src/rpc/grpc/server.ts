@@ -1,12 +1,9 @@
-import {
-  constants,
-  createSecureServer,
-  createServer,
-  type Http2SecureServer,
-  type Http2Server,
-  type IncomingHttpHeaders,
-  type ServerHttp2Session,
-  type ServerHttp2Stream,
+import type {
+  Http2SecureServer,
+  Http2Server,
+  IncomingHttpHeaders,
+  ServerHttp2Session,
+  ServerHttp2Stream,
 } from 'node:http2';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { InvalidArgumentError, messageOf } from '../../common/errors.js';
@@ -22,6 +19,7 @@ import {
   type TlsOptions,
 } from '../transport.js';
 import { unaryListener } from '../unary.js';
+import { constants, nodeHttp2 } from './http2.js';
 import { http2SessionOptions, NO_DATE, windowBytes } from './http2-options.js';
 import { releaseOutsideReads, resetOutsideReads } from './outside-reads.js';
 import { Revocations } from './revocations.js';
@@ -210,8 +208,8 @@ export class GrpcServer implements RpcServer {
 
 function makeServer(options: ServerOptions): AnyServer {
   const http2Options = http2SessionOptions(options.limits, true);
-  if (options.tls === undefined) return createServer(http2Options);
-  return createSecureServer({
+  if (options.tls === undefined) return nodeHttp2().createServer(http2Options);
+  return nodeHttp2().createSecureServer({
     ...http2Options,
     ...serverTlsInput(options.tls),
     minVersion: 'TLSv1.2',

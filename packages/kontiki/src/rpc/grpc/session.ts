@@ -1,10 +1,11 @@
-import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from 'node:http2';
+import type { ClientHttp2Session, ClientHttp2Stream } from 'node:http2';
 import { connect as connectTcp, isIP, type Socket, type TcpNetConnectOpts } from 'node:net';
 import { connect as connectTls, type SecureContext, type TLSSocket } from 'node:tls';
 import { messageOf, toError } from '../../common/errors.js';
 import type { Runtime, Timer } from '../../common/runtime.js';
 import type { TransportLimits } from '../transport.js';
 import { ConnectionError } from './errors.js';
+import { constants, nodeHttp2 } from './http2.js';
 import { http2SessionOptions, READS_WHILE_WRITING, windowBytes } from './http2-options.js';
 import { Keepalive, keepaliveTimes } from './keepalive.js';
 import { destroyOutsideReads } from './outside-reads.js';
@@ -212,10 +213,13 @@ export class ClientSession {
     if (secureContext === undefined) this.#step = 'peer does not speak HTTP/2';
     const options = http2SessionOptions(limits, false);
     // The socket is there, and each call has an authority of its own; not every host fits a URL.
-    const http2 = connect(secureContext === undefined ? 'http://localhost' : 'https://localhost', {
-      ...options,
-      createConnection: () => this.#socket,
-    });
+    const http2 = nodeHttp2().connect(
+      secureContext === undefined ? 'http://localhost' : 'https://localhost',
+      {
+        ...options,
+        createConnection: () => this.#socket,
+      },
+    );
     this.#http2 = http2;
     const times = keepaliveTimes(limits, PING_TIME_MS);
     destroyOutsideReads(http2, runtime.timers, times.keepaliveTimeoutMs);

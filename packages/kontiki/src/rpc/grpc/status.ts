@@ -1,6 +1,7 @@
-import { constants, type IncomingHttpHeaders } from 'node:http2';
+import type { IncomingHttpHeaders } from 'node:http2';
 import { messageOf } from '../../common/errors.js';
 import { type RpcStatus, StatusCode } from '../transport.js';
+import { constants } from './http2.js';
 import { addMetadata, headerListBytes, readMetadata } from './metadata.js';
 import { decodeMessage, encodeMessage, truncateMessage } from './percent.js';
 

@@ -1,5 +1,6 @@
-import { STATUS_CODES } from 'node:http';
+import type * as Http from 'node:http';
 import { createServer, type Server, type Socket } from 'node:net';
+import { requirePackage } from '../../runtime/native-module.js';
 
 export interface ProbeRequest {
   readonly method: string;
@@ -90,6 +91,8 @@ export class ProbeServer {
     const [, method = '', path = ''] = FIRST_LINE.exec(head) ?? [];
     const answer = method === '' ? BAD_REQUEST : await this.#answer({ method, path });
     const { status, type, body } = answer;
+    // Not imported: from Node 22 on, that also loads its HTTP client.
+    const { STATUS_CODES } = requirePackage('node:http') as typeof Http;
     socket.write(
       `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nContent-Type: ${type}\r\n` +
         `Content-Length: ${Buffer.byteLength(body)}\r\nConnection: close\r\n\r\n`,

@@ -1,0 +1,72 @@
+/** The bundle of the library (`lib/bundle.mjs`) behaves as its modules do. Needs a build. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { pathToFileURL } from 'node:url';
+import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
+import { listFiles, REPOSITORY } from './lib/files.mjs';
+
+const HOME = join(REPOSITORY, 'packages', 'kontiki');
+const urlOf = (...path) => pathToFileURL(join(HOME, ...path)).href;
+const built = (module) => import(urlOf('dist', module));
+const BUNDLED = listFiles(join(HOME, 'build-modules'));
+
+test('a class is the same from every entry point and from its own module', async () => {
+  const { BaseStateMachine, KontikiError } = await import('kontiki');
+  const { StoreStateMachine } = await import('kontiki/recipes');
+  const { CliError } = await built('cli/cli-error.js');
+  assert.equal(KontikiError, (await built('common/errors.js')).KontikiError);
+  assert.ok(StoreStateMachine.prototype instanceof BaseStateMachine);
+  assert.ok(new CliError('text') instanceof KontikiError);
+});
+
+test('every exported class keeps its name', async () => {
+  let classes = 0;
+  for (const module of BUNDLED) {
+    const text = readFileSync(join(HOME, 'build-modules', module), 'utf8');
+    const exported = await built(module);
+    for (const [, name] of text.matchAll(/^class (\w+)/gm)) {
+      if (!(name in exported)) continue;
+      assert.equal(exported[name].name, name, module);
+      classes += 1;
+    }
+  }
+  assert.ok(classes > 100, `only ${classes} classes were found`);
+});
+
+test('a lazy descriptor also works with the protobuf runtime outside of the bundle', async () => {
+  const { RaftGroupProtoSchema: schema } = await built('proto/gen/ratis/common/peers_pb.js');
+  const bytes = toBinary(schema, create(schema, { peers: [{ priority: 7 }] }));
+  assert.deepEqual([...bytes], [0x12, 2, 0x18, 7]);
+  assert.equal(fromBinary(schema, bytes).peers[0].priority, 7);
+});
+
+/** The files below `dist` that Node loads for these arguments. */
+function loadedBy(...args) {
+  const hooks = `import { writeSync } from 'node:fs';
+    export const load = (url, context, next) => (writeSync(2, url + ' '), next(url, context));`;
+  const asUrl = (code) => `data:text/javascript,${encodeURIComponent(code)}`;
+  const preload = `import { register } from 'node:module'; register("${asUrl(hooks)}");`;
+  const { status, stderr } = spawnSync(process.execPath, ['--import', asUrl(preload), ...args], {
+    cwd: HOME,
+    encoding: 'utf8',
+  });
+  assert.equal(status, 0, stderr);
+  const dist = `${urlOf('dist')}/`;
+  const urls = stderr.split(/\s/).filter((url) => url.startsWith(dist));
+  return urls.map((url) => url.slice(dist.length));
+}
+
+test('importing the library loads the entry file and the bundle', () => {
+  const loaded = loadedBy('--input-type=module', '-e', "import 'kontiki'");
+  assert.deepEqual(loaded, ['index.js', 'library.js']);
+});
+
+test('the help loads neither the library nor the code of commands', () => {
+  const loaded = loadedBy('bin/kontiki.cjs', '--help');
+  assert.ok(loaded.includes('cli/program.js'), loaded.join(' '));
+  const unwanted = loaded.filter((path) => !/^cli\/([\w-]+|commands\/version)\.js$/.test(path));
+  assert.deepEqual(unwanted, []);
+});
