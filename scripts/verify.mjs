@@ -29,6 +29,7 @@ const PARTS = {
   ],
   tidy: own('tidy.mjs'),
   purity: own('purity.mjs'),
+  spec: own('spec.mjs'),
   generated: own('generate.mjs', '--check'),
 };
 
