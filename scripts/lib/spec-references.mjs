@@ -1,7 +1,7 @@
 /** Finds the references to `spec/` in a text, and says which of them lead nowhere. */
 
-/** Written so that this file holds no reference itself. A reference ends at `)` or a full stop. */
-const REFERENCE = new RegExp(`\\b${'spec'}:\\s([^)]*?)(?:\\)|\\.\\s(?=[A-Z/])|$)`, 'g');
+/** It ends at `)` or a full stop. The lookahead leaves out properties of that name in code. */
+const REFERENCE = /\bspec:\s(?=[\w.-]+[\s,;)])([^)]*?)(?:\)|\.\s(?=[A-Z/])|$)/g;
 /** What continues a comment on its next line. */
 const LINE_BREAK = /\n[ \t]*(\*(?!\/)|\/\/|#)?[ \t]*/g;
 const RULE = /^[A-Z]-\d+$/;
@@ -41,8 +41,10 @@ function targetsOf(reference, pages) {
     for (const word of end < 0 ? words : words.slice(0, end)) {
       const parts = /^\d[\d.]*-\d[\d.]*$/.test(word) ? word.split('-') : [word];
       for (const anchor of parts.map((part) => part.replace(/[.:]$/, ''))) {
-        if (RULE.test(anchor)) targets.push(['consensus', anchor]);
-        else if (SECTION.test(anchor) || anchor.includes(' ')) {
+        if (RULE.test(anchor)) {
+          page = 'consensus';
+          targets.push([page, anchor]);
+        } else if (SECTION.test(anchor) || anchor.includes(' ')) {
           targets.push([page ?? (/^[AB]\d/.test(anchor) ? 'consensus' : undefined), anchor]);
         }
       }

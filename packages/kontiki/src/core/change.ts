@@ -25,7 +25,10 @@ export function failChange(s: CoreState, failure: ConfigurationFailure): void {
   s.emit({ kind: 'configurationFailed', requestId: change.requestId, failure });
 }
 
-/** No other change may begin before the last one is complete and committed (spec: 4.1 check 2). */
+/**
+ * No other change may begin before the last one is complete and committed (spec: consensus 4.1
+ * check 2).
+ */
 export function isChanging(s: CoreState): boolean {
   const conf = s.configurations.current;
   return conf.old !== undefined || s.leader?.change !== undefined || s.commitIndex < conf.index;

@@ -169,7 +169,9 @@ export class Configurations {
     return false;
   }
 
-  /** The server votes, or at least listens, so it may run without a leader (spec: 1.3). */
+  /**
+   * The server votes, or at least listens, so it may run without a leader (spec: consensus 1.3).
+   */
   isMember(id: RaftPeerId, commitIndex: number): boolean {
     return isListener(this.current, id) || this.hasVote(id, commitIndex);
   }

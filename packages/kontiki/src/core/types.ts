@@ -56,7 +56,7 @@ export interface EngineConfig {
   readonly appenderWaitTimeMinMs: number;
   /**
    * Pauses after consecutive errors of an appender: (milliseconds, count) pairs, walked in order
-   * (spec: 3.3, H-19).
+   * (spec: consensus 3.3, H-19).
    */
   readonly appenderRetryPauses: readonly (readonly [number, number])[];
   /** `write.follower.gap.ratio.max` and `write.element-limit`; -1 turns the throttle off. */
@@ -289,7 +289,7 @@ export type EngineCommand =
       readonly kind: 'roleChanged';
       readonly role: RaftPeerRole;
       readonly term: number;
-      /** Set when a leader lost its office: fail what is pending (spec: 3.12). */
+      /** Set when a leader lost its office: fail what is pending (spec: consensus 3.12). */
       readonly stepDownReason: StepDownReason | undefined;
     }
   | { readonly kind: 'leaderChanged'; readonly leaderId: RaftPeerId | undefined }
@@ -580,8 +580,8 @@ export interface RaftEngine {
   onAppendReply(peerId: RaftPeerId, epoch: number, reply: AppendReplyReceived, nowMs: number): void;
   /**
    * The appender's stream ended. `failed` names the request when the peer told which one; `clean`
-   * when the peer completed the stream without an error (spec: 3.8.2). Everything in flight is
-   * forgotten.
+   * when the peer completed the stream without an error (spec: consensus 3.8.2). Everything in
+   * flight is forgotten.
    */
   onAppendStreamEnded(
     peerId: RaftPeerId,
@@ -597,8 +597,8 @@ export interface RaftEngine {
   /** The same of all followers. */
   eachMatchIndex(visit: (peerId: RaftPeerId, matchIndex: number) => void): void;
   /**
-   * Milliseconds since the last message of the leader, and operations under way (spec: 2.1);
-   * undefined without a timer.
+   * Milliseconds since the last message of the leader, and operations under way (spec: consensus
+   * 2.1); undefined without a timer.
    */
   followerTimer(
     nowMs: number,

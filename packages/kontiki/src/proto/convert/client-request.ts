@@ -16,7 +16,7 @@ export function isReplicationLevel(value: number): value is ReplicationLevel {
   return LEVELS.includes(value);
 }
 
-/** Throws IllegalArgumentException on a level that is not known (spec: wire-grpc 11, quirk 19). */
+/** Throws IllegalArgumentException on a level that is not known (spec: wire-grpc 11.19). */
 function requireReplicationLevel(value: number): ReplicationLevel {
   if (isReplicationLevel(value)) return value;
   throw new IllegalArgumentException(`unknown replication level ${value}`);

@@ -67,7 +67,7 @@ describe('Exceptions in replies', () => {
     assert.equal(back.cause.message, 'too old');
   });
 
-  it('read as none when the case is unknown (spec: wire-grpc 11, quirk 19)', () => {
+  it('read as none when the case is unknown (spec: wire-grpc 11.19)', () => {
     assert.equal(replyExceptionFromWire(13, GROUP), undefined);
   });
 

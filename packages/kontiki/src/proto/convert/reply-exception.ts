@@ -173,7 +173,7 @@ function throwable(field: number, bytes: Uint8Array): RaftException | undefined 
 /**
  * The exception in a reply; stack traces and serialized causes are ignored (spec: client 14.1).
  * `memberId` is the replier, for messages. A case that is not known reads as no exception (spec:
- * wire-grpc 11, quirk 19). Throws MalformedMessageError.
+ * wire-grpc 11.19). Throws MalformedMessageError.
  */
 export function replyExceptionFromWire(
   exceptionCase: number,

@@ -28,7 +28,7 @@ for (const [operation, code] of [
   ['writev', 'EIO'],
   ['datasync', 'EIO'],
 ] as const) {
-  test(`after one ${code} of ${operation} nothing is acknowledged (spec: 6.4)`, async () => {
+  test(`after one ${code} of ${operation} no write succeeds (spec: storage 6.4)`, async () => {
     const fs = new MemoryFileSystem();
     const log = await openWithOneEntry(fs);
     failing(fs, operation, code, true);

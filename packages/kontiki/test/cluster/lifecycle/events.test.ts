@@ -169,7 +169,7 @@ async function checkLostOffice(fixture: Fixture, { first, third }: Cast): Promis
 
 for (const isFaulty of [false, true]) {
   const how = isFaulty ? ', though it throws at each' : '';
-  test(`a state machine is told of all events, in order${how} (spec: 6.2, 6.5)`, async () => {
+  test(`a state machine gets all events, in order${how} (spec: consensus 6.2, 6.5)`, async () => {
     const fixture = await Fixture.start(isFaulty);
     await using cluster = fixture.cluster;
     const ids = await cast(fixture);
