@@ -66,21 +66,21 @@ export function warningOf(name: string, text: string): string | undefined {
  * (spec: config 1 to 7). A copy does not follow later changes of its original.
  */
 export class RaftProperties {
-  private readonly entries = new Map<string, string>();
-  private readonly lookups: Lookups;
-  private readonly logger: Logger;
-  private readonly logged = new Map<string, string>();
+  readonly #entries = new Map<string, string>();
+  readonly #lookups: Lookups;
+  readonly #logger: Logger;
+  readonly #logged = new Map<string, string>();
   /** Keys that were warned of; shared with copies. */
-  private warned = new Set<string>();
+  #warned = new Set<string>();
 
   constructor(context: PropertiesContext = {}) {
-    this.lookups = context.lookups ?? NO_LOOKUPS;
-    this.logger = context.logger ?? NULL_LOGGER;
+    this.#lookups = context.lookups ?? NO_LOOKUPS;
+    this.#logger = context.logger ?? NULL_LOGGER;
   }
 
   /** From options by key. Throws ConfigurationError at the first value that is not acceptable. */
   static from(options: RaftOptions, context: PropertiesContext = {}): RaftProperties {
-    return new RaftProperties(context).withOptions(options);
+    return new RaftProperties(context).#withOptions(options);
   }
 
   /**
@@ -93,7 +93,7 @@ export class RaftProperties {
     context: PropertiesContext = {},
   ): RaftProperties {
     if (properties === undefined) return RaftProperties.from(options ?? {}, context);
-    return options === undefined ? properties : properties.copy().withOptions(options);
+    return options === undefined ? properties : properties.copy().#withOptions(options);
   }
 
   /** From raw text by key, such as a file's. Throws ConfigurationError like `from`. */
@@ -109,7 +109,7 @@ export class RaftProperties {
 
   /** The text of a key, without expansion; undefined when it is not set. */
   getRaw(name: string): string | undefined {
-    return this.entries.get(name.trim());
+    return this.#entries.get(name.trim());
   }
 
   /** The text of a key with its variables expanded, not trimmed. */
@@ -117,7 +117,7 @@ export class RaftProperties {
     const raw = this.getRaw(name);
     if (raw === undefined) return undefined;
     try {
-      return expandVariables(raw, (key) => this.getRaw(key), this.lookups);
+      return expandVariables(raw, (key) => this.getRaw(key), this.#lookups);
     } catch (cause) {
       throw new ConfigurationError(name, `${name} = ${raw}: ${messageOf(cause)}`, { cause });
     }
@@ -127,8 +127,8 @@ export class RaftProperties {
   setRaw(name: string, text: string): this {
     if (typeof name !== 'string') throw new InvalidArgumentError('name == null');
     if (typeof text !== 'string') throw new InvalidArgumentError(`value == null for ${name}`);
-    this.entries.set(name.trim(), text);
-    this.log('debug', `set ${name.trim()} = ${text}`);
+    this.#entries.set(name.trim(), text);
+    this.#log('debug', `set ${name.trim()} = ${text}`);
     return this;
   }
 
@@ -143,27 +143,27 @@ export class RaftProperties {
   }
 
   unset(name: string): this {
-    this.entries.delete(name.trim());
+    this.#entries.delete(name.trim());
     return this;
   }
 
   clear(): void {
-    this.entries.clear();
+    this.#entries.clear();
   }
 
   get size(): number {
-    return this.entries.size;
+    return this.#entries.size;
   }
 
   /** All names with their raw text. */
   rawEntries(): IterableIterator<[string, string]> {
-    return this.entries.entries();
+    return this.#entries.entries();
   }
 
   copy(): RaftProperties {
-    const copy = new RaftProperties({ lookups: this.lookups, logger: this.logger });
-    for (const [name, text] of this.entries) copy.entries.set(name, text);
-    copy.warned = this.warned;
+    const copy = new RaftProperties({ lookups: this.#lookups, logger: this.#logger });
+    for (const [name, text] of this.#entries) copy.#entries.set(name, text);
+    copy.#warned = this.#warned;
     return copy;
   }
 
@@ -181,25 +181,25 @@ export class RaftProperties {
     }
     const name =
       definition.alias !== undefined && this.getRaw(key) === undefined ? definition.alias : key;
-    const text = this.textOf(name);
+    const text = this.#textOf(name);
     const set = text === undefined ? undefined : definition.parse(text, name);
     if (set !== undefined && !definition.isUnset(set)) {
-      this.logOnce(name, `${text} (custom)`);
+      this.#logOnce(name, `${text} (custom)`);
       return { value: set, source: 'set' };
     }
-    return this.unsetValue(key);
+    return this.#unsetValue(key);
   }
 
   /** Reads every known key that is set. Throws ConfigurationError at the first bad value. */
   validate(): void {
-    for (const name of this.entries.keys()) {
-      if (isKeyName(name)) definitionOf(name).parse(this.textOf(name) ?? '', name);
+    for (const name of this.#entries.keys()) {
+      if (isKeyName(name)) definitionOf(name).parse(this.#textOf(name) ?? '', name);
     }
   }
 
   /** Names under `raft.` and `kontiki.` that are set and that nothing reads. */
   unknownKeys(): UnknownKey[] {
-    return [...this.entries.keys()]
+    return [...this.#entries.keys()]
       .filter((name) => OWN_PREFIX.test(name) && !isKeyName(name))
       .map((key) => ({ key, nearest: nearestKey(key) }));
   }
@@ -211,17 +211,17 @@ export class RaftProperties {
    */
   takeWarnings(): string[] {
     const warnings: string[] = [];
-    for (const name of this.entries.keys()) {
+    for (const name of this.#entries.keys()) {
       const text = this.getExpanded(name)?.trim() ?? '';
-      const warning = this.warned.has(name) ? undefined : warningOf(name, text);
+      const warning = this.#warned.has(name) ? undefined : warningOf(name, text);
       if (warning === undefined) continue;
-      this.warned.add(name);
+      this.#warned.add(name);
       warnings.push(warning);
     }
     return warnings;
   }
 
-  private withOptions(options: RaftOptions): this {
+  #withOptions(options: RaftOptions): this {
     for (const [key, value] of Object.entries(options)) {
       if (value === undefined) continue;
       if (typeof value === 'string' || !isKeyName(key)) this.setRaw(key, String(value));
@@ -232,44 +232,44 @@ export class RaftProperties {
   }
 
   /** A duration without a unit has that of the key that stands in for it, if there is one. */
-  private textOf(name: string): string | undefined {
+  #textOf(name: string): string | undefined {
     const text = this.getExpanded(name)?.trim();
     if (text === undefined || !isKeyName(name) || !/^[\d_]+$/.test(text)) return text;
     const { fallback, type } = definitionOf(name);
     if (type !== 'duration' || fallback === undefined || !isKeyName(fallback.key)) return text;
-    return text + this.unitOf(fallback.key);
+    return text + this.#unitOf(fallback.key);
   }
 
   /** In which unit a duration is written. Throws like `get`. */
-  private unitOf(key: KeyName): TimeUnit {
+  #unitOf(key: KeyName): TimeUnit {
     const { defaultText = '' } = definitionOf(key);
     this.get(key); // tells by its name what is no duration
     const { unit } = TimeDuration.parse(defaultText, 'ms');
-    return TimeDuration.parse(this.textOf(key) ?? defaultText, unit).unit;
+    return TimeDuration.parse(this.#textOf(key) ?? defaultText, unit).unit;
   }
 
-  private unsetValue<K extends KeyName>(key: K): SourcedValue<KeyValue<K>> {
+  #unsetValue<K extends KeyName>(key: K): SourcedValue<KeyValue<K>> {
     const { fallback, defaultText, parse } = definitionOf(key);
     if (fallback !== undefined && isKeyName(fallback.key)) {
       const other = this.get(fallback.key);
       const value = typeof other === 'number' ? other * fallback.factor : other;
-      this.logOnce(key, `${value} (fallback to ${fallback.key})`);
+      this.#logOnce(key, `${value} (fallback to ${fallback.key})`);
       return { value: value as KeyValue<K>, source: 'fallback', fallbackKey: fallback.key };
     }
-    this.logOnce(key, `${defaultText ?? 'none'} (default)`);
+    this.#logOnce(key, `${defaultText ?? 'none'} (default)`);
     // Only optional keys have neither a fallback nor a default: their value type has undefined.
     const value = defaultText === undefined ? undefined : parse(defaultText, key);
     return { value: value as KeyValue<K>, source: 'default' };
   }
 
-  private logOnce(key: string, shown: string): void {
+  #logOnce(key: string, shown: string): void {
     const level = CLIENT_KEY.test(key) ? 'debug' : 'info';
-    if (!this.logger.isEnabled(level) || this.logged.get(key) === shown) return;
-    this.logged.set(key, shown);
-    this.logger.log(level, `${key} = ${shown}`);
+    if (!this.#logger.isEnabled(level) || this.#logged.get(key) === shown) return;
+    this.#logged.set(key, shown);
+    this.#logger.log(level, `${key} = ${shown}`);
   }
 
-  private log(level: LogLevel, message: string): void {
-    if (this.logger.isEnabled(level)) this.logger.log(level, message);
+  #log(level: LogLevel, message: string): void {
+    if (this.#logger.isEnabled(level)) this.#logger.log(level, message);
   }
 }

@@ -1,7 +1,7 @@
 import { EntryKind } from '../proto/wire/types.js';
+import type { AppendRequest } from './messages.js';
 import type { CoreState } from './state.js';
 import { implausible, isPlausibleTerm } from './term-limit.js';
-import type { AppendRequest } from './types.js';
 
 /**
  * Why a request cannot come from a correct leader, or undefined (spec: consensus 3.5, pre-checks).

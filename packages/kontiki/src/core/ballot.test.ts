@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { createConfiguration } from '../protocol/configuration.js';
 import { INITIAL_TERM_INDEX, type TermIndex } from '../protocol/term-index.js';
 import { Ballot } from './ballot.js';
+import type { VoteReply } from './messages.js';
 import { peersOf } from './scenario/parse.test-support.js';
-import type { VoteReply } from './types.js';
 
 const TERM = 3;
 const OWN = {

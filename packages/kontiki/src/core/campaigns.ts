@@ -24,52 +24,52 @@ export interface Candidate {
  * the width of a path: by more at a time while all goes well.
  */
 export class Campaigns {
-  private readonly running = new Map<Candidate, Campaign>();
+  readonly #running = new Map<Candidate, Campaign>();
   /** They are told when there is room: hundreds that ask again and again would cost elections. */
-  private readonly waiting = new Set<Candidate>();
-  private limit = LIMIT_FIRST;
+  readonly #waiting = new Set<Candidate>();
+  #limit = LIMIT_FIRST;
 
   /**
    * False: `candidate` is to wait until it is told, and to ask again after a time-out all the same,
    * as nobody may be there to make room. An election may take `lengthMs`.
    */
   begin(candidate: Candidate, nowMs: number, lengthMs: number): boolean {
-    if (this.running.size >= this.limit && !this.dropLate(nowMs)) {
-      this.waiting.add(candidate);
+    if (this.#running.size >= this.#limit && !this.#dropLate(nowMs)) {
+      this.#waiting.add(candidate);
       return false;
     }
-    this.waiting.delete(candidate);
-    this.running.set(candidate, { soonMs: nowMs + lengthMs / 2, untilMs: nowMs + lengthMs });
+    this.#waiting.delete(candidate);
+    this.#running.set(candidate, { soonMs: nowMs + lengthMs / 2, untilMs: nowMs + lengthMs });
     return true;
   }
 
   /** It leads and is ready, or gave up. */
   end(candidate: Candidate, nowMs: number): void {
-    this.waiting.delete(candidate);
-    const campaign = this.running.get(candidate);
+    this.#waiting.delete(candidate);
+    const campaign = this.#running.get(candidate);
     if (campaign === undefined) return;
-    this.running.delete(candidate);
-    if (nowMs < campaign.soonMs) this.limit = Math.min(LIMIT_MAX, this.limit + 1);
-    this.tellWaiting(nowMs);
+    this.#running.delete(candidate);
+    if (nowMs < campaign.soonMs) this.#limit = Math.min(LIMIT_MAX, this.#limit + 1);
+    this.#tellWaiting(nowMs);
   }
 
   /** As many as there is room for, those that wait longest first. */
-  private tellWaiting(nowMs: number): void {
-    let room = this.limit - this.running.size;
-    for (const candidate of this.waiting) {
+  #tellWaiting(nowMs: number): void {
+    let room = this.#limit - this.#running.size;
+    for (const candidate of this.#waiting) {
       if (room <= 0) return;
-      this.waiting.delete(candidate);
+      this.#waiting.delete(candidate);
       if (candidate.onRoom(nowMs)) room--;
     }
   }
 
   /** True when there is room then. */
-  private dropLate(nowMs: number): boolean {
-    const before = this.running.size;
-    for (const [candidate, { untilMs }] of this.running) {
-      if (untilMs <= nowMs) this.running.delete(candidate);
+  #dropLate(nowMs: number): boolean {
+    const before = this.#running.size;
+    for (const [candidate, { untilMs }] of this.#running) {
+      if (untilMs <= nowMs) this.#running.delete(candidate);
     }
-    if (this.running.size < before) this.limit = Math.max(LIMIT_MIN, Math.floor(this.limit / 2));
-    return this.running.size < this.limit;
+    if (this.#running.size < before) this.#limit = Math.max(LIMIT_MIN, Math.floor(this.#limit / 2));
+    return this.#running.size < this.#limit;
   }
 }

@@ -1,6 +1,6 @@
 import type { PeerSet } from '../protocol/configuration.js';
+import type { ConfigurationFailure } from './commands.js';
 import type { CoreState } from './state.js';
-import type { ConfigurationFailure } from './types.js';
 
 /** A change of the configuration that a client waits for. One at a time. */
 export interface PendingChange {

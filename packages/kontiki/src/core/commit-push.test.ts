@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { EngineConfig } from './config.js';
+import type { AppendHeader } from './messages.js';
 import { freshState, SingleEngine } from './scenario/single.test-support.js';
-import type { AppendHeader, EngineConfig } from './types.js';
 
 /** Heartbeats that are due by themselves are seconds away. */
 const QUIET: Partial<EngineConfig> = {

@@ -3,8 +3,8 @@ import { allPeers, type RaftConfiguration, sameConfiguration } from '../protocol
 import type { RaftPeerId } from '../protocol/ids.js';
 import { RaftPeerRole } from '../protocol/peer.js';
 import type { LogView } from './log-view.js';
+import type { EntryHeader } from './messages.js';
 import { isListener, isVoter } from './quorum.js';
-import type { EntryHeader } from './types.js';
 
 type FollowerRole = typeof RaftPeerRole.FOLLOWER | typeof RaftPeerRole.LISTENER;
 
@@ -22,14 +22,14 @@ const FORMER_MEMBERS_MAX = 256;
  * to C-4).
  */
 export class Configurations {
-  private readonly history: RaftConfiguration[];
+  readonly #history: RaftConfiguration[];
   /**
    * Term of the leader that told of the configuration in force, while the log does not reach it:
    * its entry may never come.
    */
-  private toldInTerm: number | undefined;
+  #toldInTerm: number | undefined;
   /** What a leader told last, with a piece of a snapshot. */
-  private adopted: RaftConfiguration | undefined;
+  #adopted: RaftConfiguration | undefined;
   readonly #formerMembers = new Set<RaftPeerId>();
 
   /**
@@ -42,20 +42,20 @@ export class Configurations {
     isOther: (index: number) => boolean = () => false,
   ) {
     const byIndex = new Map(known.map((conf) => [conf.index, conf]));
-    this.history = [...byIndex.values()].sort((a, b) => a.index - b.index);
-    if (this.history.length === 0) this.history.push(NO_PEERS);
+    this.#history = [...byIndex.values()].sort((a, b) => a.index - b.index);
+    if (this.#history.length === 0) this.#history.push(NO_PEERS);
     // Who told of it is not known any more: whatever the log says counts.
     const { index } = this.current;
-    if (index > lastIndex || (index >= 0 && isOther(index))) this.toldInTerm = 0;
+    if (index > lastIndex || (index >= 0 && isOther(index))) this.#toldInTerm = 0;
   }
 
   get current(): RaftConfiguration {
-    return this.history[this.history.length - 1] as RaftConfiguration;
+    return this.#history[this.#history.length - 1] as RaftConfiguration;
   }
 
   /** The newest at or before `index`, if one is known. */
   upTo(index: number): RaftConfiguration | undefined {
-    return this.history.findLast((known) => known.index <= index);
+    return this.#history.findLast((known) => known.index <= index);
   }
 
   /**
@@ -66,11 +66,11 @@ export class Configurations {
     const { current } = this;
     const { index } = entry;
     const configuration = entry.configuration && { ...entry.configuration, index };
-    if (this.isRefuted(entry.term, index, configuration)) {
-      if (configuration !== undefined || this.history.length > 1) this.history.pop();
-      this.toldInTerm = undefined;
-    } else if (index >= current.index) this.toldInTerm = undefined;
-    if (configuration !== undefined) this.place(configuration);
+    if (this.#isRefuted(entry.term, index, configuration)) {
+      if (configuration !== undefined || this.#history.length > 1) this.#history.pop();
+      this.#toldInTerm = undefined;
+    } else if (index >= current.index) this.#toldInTerm = undefined;
+    if (configuration !== undefined) this.#place(configuration);
     return this.current !== current;
   }
 
@@ -81,12 +81,12 @@ export class Configurations {
    */
   adopt(conf: RaftConfiguration, leaderTerm: number, log: LogView, commitIndex: number): boolean {
     const before = this.current;
-    if (conf.index < before.index && this.outlives(leaderTerm, log, commitIndex)) return false;
+    if (conf.index < before.index && this.#outlives(leaderTerm, log, commitIndex)) return false;
     this.removeFrom(conf.index);
-    if (this.current.index >= conf.index) this.history.splice(0, this.history.length, conf);
-    else this.history.push(conf);
-    this.adopted = conf;
-    this.toldInTerm = conf.index > log.lastIndex ? leaderTerm : undefined;
+    if (this.current.index >= conf.index) this.#history.splice(0, this.#history.length, conf);
+    else this.#history.push(conf);
+    this.#adopted = conf;
+    this.#toldInTerm = conf.index > log.lastIndex ? leaderTerm : undefined;
     return !sameConfiguration(before, this.current);
   }
 
@@ -94,41 +94,42 @@ export class Configurations {
    * The configuration in force is committed, or this leader made it after all that it told before:
    * an earlier one of that leader comes late.
    */
-  private outlives(leaderTerm: number, log: LogView, commitIndex: number): boolean {
+  #outlives(leaderTerm: number, log: LogView, commitIndex: number): boolean {
     const { index } = this.current;
     if (index <= commitIndex) return true;
-    return (this.toldInTerm ?? log.termAt(index)) === leaderTerm;
+    return (this.#toldInTerm ?? log.termAt(index)) === leaderTerm;
   }
 
   /**
    * The configuration in force was told by a leader, and its entry never got here: it was lost with
    * that leader when a later one writes a configuration before it, or something else in its place.
    */
-  private isRefuted(
+  #isRefuted(
     term: number,
     index: number,
     configuration: RaftConfiguration | undefined,
   ): boolean {
-    const { current, toldInTerm } = this;
+    const { current } = this;
+    const toldInTerm = this.#toldInTerm;
     if (toldInTerm === undefined || index > current.index) return false;
     if (index < current.index) return configuration !== undefined && term > toldInTerm;
     return configuration === undefined || !sameConfiguration(configuration, current);
   }
 
   /** An index that is known already must bring an equal configuration (spec: H-20). */
-  private place(conf: RaftConfiguration): void {
-    const current = this.history[this.history.length - 1];
-    if (current === undefined || conf.index > current.index) this.history.push(conf);
-    else if (conf.index < current.index) this.placeBehind(conf);
+  #place(conf: RaftConfiguration): void {
+    const current = this.#history[this.#history.length - 1];
+    if (current === undefined || conf.index > current.index) this.#history.push(conf);
+    else if (conf.index < current.index) this.#placeBehind(conf);
     else assert(sameConfiguration(conf, current), `two configurations at index ${conf.index}`);
   }
 
   /** The one in force came with a snapshot, and the log catches up with it. */
-  private placeBehind(conf: RaftConfiguration): void {
-    const at = this.history.findIndex((known) => known.index >= conf.index);
-    const known = this.history[at];
-    if (known?.index === conf.index) this.history[at] = conf;
-    else this.history.splice(at, 0, conf);
+  #placeBehind(conf: RaftConfiguration): void {
+    const at = this.#history.findIndex((known) => known.index >= conf.index);
+    const known = this.#history[at];
+    if (known?.index === conf.index) this.#history[at] = conf;
+    else this.#history.splice(at, 0, conf);
   }
 
   /**
@@ -137,8 +138,8 @@ export class Configurations {
    */
   removeFrom(index: number): boolean {
     const { current } = this;
-    while (this.history.length > 1 && this.current.index >= index) this.history.pop();
-    if (this.current !== current) this.toldInTerm = undefined;
+    while (this.#history.length > 1 && this.current.index >= index) this.#history.pop();
+    if (this.current !== current) this.#toldInTerm = undefined;
     return this.current !== current;
   }
 
@@ -148,8 +149,8 @@ export class Configurations {
    * configuration in force changed.
    */
   cutFrom(index: number): boolean {
-    if (this.current !== this.adopted || this.current.index < index) return this.removeFrom(index);
-    this.toldInTerm = 0;
+    if (this.current !== this.#adopted || this.current.index < index) return this.removeFrom(index);
+    this.#toldInTerm = 0;
     return false;
   }
 
@@ -160,7 +161,7 @@ export class Configurations {
    * configuration.
    */
   hasVote(id: RaftPeerId, commitIndex: number): boolean {
-    const { history } = this;
+    const history = this.#history;
     for (let i = history.length - 1; i >= 0; i--) {
       const known = history[i] as RaftConfiguration;
       if (isVoter(known, id)) return true;
@@ -191,11 +192,11 @@ export class Configurations {
   /** Forgets what can never be in force again, because a later configuration is committed. */
   settle(commitIndex: number): void {
     let settled = 0;
-    while (settled + 1 < this.history.length) {
-      if ((this.history[settled + 1] as RaftConfiguration).index > commitIndex) break;
+    while (settled + 1 < this.#history.length) {
+      if ((this.#history[settled + 1] as RaftConfiguration).index > commitIndex) break;
       settled++;
     }
-    if (settled > 0) for (const old of this.history.splice(0, settled)) this.#remember(old);
+    if (settled > 0) for (const old of this.#history.splice(0, settled)) this.#remember(old);
   }
 
   /** A committed configuration that has been superseded named this server. */

@@ -1,10 +1,10 @@
 import type { RaftPeerId } from '../protocol/ids.js';
 import { RaftPeerRole } from '../protocol/peer.js';
 import { Ballot, type BallotResult } from './ballot.js';
+import type { VoteReply, VoteRequest } from './messages.js';
 import { otherVoters } from './quorum.js';
 import type { CoreState, Election } from './state.js';
 import { isPlausibleTerm } from './term-limit.js';
-import type { VoteReply, VoteRequest } from './types.js';
 
 const LEFT = 'the leader says that this server left the group';
 

@@ -5,8 +5,10 @@ import type { RaftPeerId } from '../protocol/ids.js';
 import { RaftPeerRole } from '../protocol/peer.js';
 import type { TermIndex } from '../protocol/term-index.js';
 import type { Campaigns } from './campaigns.js';
+import type { EngineCommand, StepDownReason } from './commands.js';
 import { isMetadataToRide, updateCommit } from './commit.js';
 import { noteCommitRise, pushCommitTo } from './commit-push.js';
+import type { EngineConfig, EngineState } from './config.js';
 import { onElectionDeadline, onElectionMetadata, onVoteReply } from './election.js';
 import { onAppendRequest, onDurable } from './follow.js';
 import { answerForwarded } from './forwarded-votes.js';
@@ -16,6 +18,17 @@ import { appendMetadata, leaderDeadlineMs, onLeaderTick } from './lead.js';
 import { hasLease } from './lease.js';
 import { closeEngine, failLog, startEngine } from './life-cycle.js';
 import { setConfiguration } from './membership.js';
+import type {
+  AppendHeader,
+  AppendReplyReceived,
+  AppendRequest,
+  ElectionInvitation,
+  SetConfigurationRequest,
+  SnapshotReplyReceived,
+  SnapshotTransfer,
+  VoteReply,
+  VoteRequest,
+} from './messages.js';
 import { checkOwnDisk } from './own-disk.js';
 import { readIndex } from './read-index.js';
 import { commitSend, nextFor, standInHeartbeat } from './replicate.js';
@@ -32,25 +45,12 @@ import {
   tryTransfer,
 } from './transfer.js';
 import type {
-  AppendHeader,
   AppendOffer,
-  AppendReplyReceived,
-  AppendRequest,
-  ElectionInvitation,
-  EngineCommand,
-  EngineConfig,
-  EngineState,
   FollowerInfo,
   InstallTicket,
   LeaderCheck,
   RaftEngine,
   SendToken,
-  SetConfigurationRequest,
-  SnapshotReplyReceived,
-  SnapshotTransfer,
-  StepDownReason,
-  VoteReply,
-  VoteRequest,
   WatchLevels,
 } from './types.js';
 import { followerInfos, watchLevelsOf } from './views.js';
@@ -75,81 +75,81 @@ export function createEngine(options: EngineOptions): RaftEngine {
 
 /** Hands each input to the concern it belongs to. All rules are in the files of the concerns. */
 class Engine implements RaftEngine {
-  private readonly s: CoreState;
+  readonly #s: CoreState;
 
   constructor(options: EngineOptions) {
-    this.s = new CoreState(options, createRoleChanges);
+    this.#s = new CoreState(options, createRoleChanges);
   }
 
   get selfId(): RaftPeerId {
-    return this.s.selfId;
+    return this.#s.selfId;
   }
   get role(): RaftPeerRole {
-    return this.s.role;
+    return this.#s.role;
   }
   get roleSinceMs(): number {
-    return this.s.roleSinceMs;
+    return this.#s.roleSinceMs;
   }
 
   get noLeaderSinceMs(): number {
-    return this.s.noLeaderSinceMs;
+    return this.#s.noLeaderSinceMs;
   }
   get currentTerm(): number {
-    return this.s.term;
+    return this.#s.term;
   }
   get votedFor(): RaftPeerId | undefined {
-    return this.s.votedFor;
+    return this.#s.votedFor;
   }
   get leaderId(): RaftPeerId | undefined {
-    return this.s.leaderId;
+    return this.#s.leaderId;
   }
   get commitIndex(): number {
-    return this.s.commitIndex;
+    return this.#s.commitIndex;
   }
   get appliedIndex(): number {
-    return this.s.appliedIndex;
+    return this.#s.appliedIndex;
   }
   get lastIndex(): number {
-    return this.s.log.lastIndex;
+    return this.#s.log.lastIndex;
   }
   get flushIndex(): number {
-    return this.s.flushIndex;
+    return this.#s.flushIndex;
   }
   get configuration(): RaftConfiguration {
-    return this.s.configurations.current;
+    return this.#s.configurations.current;
   }
   configurationUpTo(index: number): RaftConfiguration | undefined {
-    return this.s.configurations.upTo(index);
+    return this.#s.configurations.upTo(index);
   }
   get lifeCycle(): 'starting' | 'running' | 'closed' {
-    return this.s.lifeCycle;
+    return this.#s.lifeCycle;
   }
   get lastEntry(): TermIndex | undefined {
-    return this.s.log.lastEntry;
+    return this.#s.log.lastEntry;
   }
   get watchLevels(): WatchLevels | undefined {
-    return watchLevelsOf(this.s);
+    return watchLevelsOf(this.#s);
   }
 
   start(nowMs: number): void {
-    this.at(nowMs);
-    startEngine(this.s);
+    this.#at(nowMs);
+    startEngine(this.#s);
   }
 
   setPaused(paused: boolean, nowMs: number): void {
-    const s = this.at(nowMs);
+    const s = this.#at(nowMs);
     s.paused = paused;
     if (paused && s.role === RaftPeerRole.CANDIDATE) s.roles.stepToFollower(s.term);
     s.timer?.rearm(nowMs, s.drawTimeoutMs());
   }
 
   close(nowMs: number): void {
-    this.at(nowMs);
-    closeEngine(this.s);
+    this.#at(nowMs);
+    closeEngine(this.#s);
   }
 
   tick(nowMs: number): void {
-    const s = this.at(nowMs);
+    const s = this.#at(nowMs);
     if (s.lifeCycle === 'closed') return;
     if (s.timer !== undefined && nowMs >= s.timer.deadlineMs) {
       const timeoutMs = s.drawTimeoutMs();
@@ -178,19 +178,19 @@ class Engine implements RaftEngine {
   }
 
   deadlineMs(): number {
-    const { timer, election, leader, transfer } = this.s;
-    if (this.s.lifeCycle === 'closed') return Number.POSITIVE_INFINITY;
+    const { timer, election, leader, transfer } = this.#s;
+    if (this.#s.lifeCycle === 'closed') return Number.POSITIVE_INFINITY;
     const transferMs = transfer?.deadlineMs ?? Infinity;
     if (leader !== undefined) return Math.min(leaderDeadlineMs(leader), transferMs);
     return Math.min(timer?.deadlineMs ?? Infinity, election?.deadlineMs ?? Infinity, transferMs);
   }
 
   takeCommands(): EngineCommand[] {
-    return this.s.takeCommands();
+    return this.#s.takeCommands();
   }
 
   onVoteRequest(requestId: number, request: VoteRequest, nowMs: number): void {
-    onVoteRequest(this.at(nowMs), requestId, request);
+    onVoteRequest(this.#at(nowMs), requestId, request);
   }
 
   onVoteReply(
@@ -199,23 +199,23 @@ class Engine implements RaftEngine {
     reply: VoteReply | undefined,
     nowMs: number,
   ): void {
-    const s = this.at(nowMs);
+    const s = this.#at(nowMs);
     if (!answerForwarded(s, electionId, reply)) onVoteReply(s, electionId, from, reply);
   }
 
   onAppendRequest(requestId: number, request: AppendRequest, nowMs: number): void {
-    onAppendRequest(this.at(nowMs), requestId, request);
+    onAppendRequest(this.#at(nowMs), requestId, request);
   }
 
   onMetadataPersisted(sequence: number, nowMs: number): void {
-    const s = this.at(nowMs);
+    const s = this.#at(nowMs);
     s.metadataPersisted(sequence);
     onElectionMetadata(s);
     onDurable(s);
   }
 
   onLogFlushed(flushed: TermIndex, generation: number, nowMs: number): void {
-    const s = this.at(nowMs);
+    const s = this.#at(nowMs);
     if (generation !== s.generation || flushed.index <= s.flushIndex) return;
     assert(s.log.contains(flushed), `flushed entry ${flushed.index} is not in the log`);
     s.indices.flushedUpTo(flushed.index);
@@ -225,11 +225,11 @@ class Engine implements RaftEngine {
   }
 
   onLogFailed(message: string, nowMs: number): void {
-    failLog(this.at(nowMs), message);
+    failLog(this.#at(nowMs), message);
   }
 
   onApplied(index: number, nowMs: number): void {
-    const s = this.at(nowMs);
+    const s = this.#at(nowMs);
     if (index <= s.appliedIndex) return;
     assert(index <= s.commitIndex, `applied ${index} is above the commit index ${s.commitIndex}`);
     s.appliedIndex = index;
@@ -241,38 +241,38 @@ class Engine implements RaftEngine {
   }
 
   onSnapshotTaken(snapshot: TermIndex, nowMs: number): void {
-    const s = this.at(nowMs);
+    const s = this.#at(nowMs);
     s.indices.coveredBySnapshot(snapshot.index, s.log.setSnapshot(snapshot));
     s.appliedIndex = Math.max(s.appliedIndex, snapshot.index);
   }
 
   beginInstall(leaderId: RaftPeerId, leaderTerm: number, nowMs: number): InstallTicket {
-    return install.beginInstall(this.at(nowMs), leaderId, leaderTerm);
+    return install.beginInstall(this.#at(nowMs), leaderId, leaderTerm);
   }
 
   endInstall(ticket: InstallTicket, nowMs: number): void {
-    install.endInstall(this.at(nowMs), ticket);
+    install.endInstall(this.#at(nowMs), ticket);
   }
 
   get doubtsMembers(): boolean {
-    return this.s.doubtsMembers;
+    return this.#s.doubtsMembers;
   }
 
   doubtMembers(): void {
-    this.s.doubtsMembers = true;
+    this.#s.doubtsMembers = true;
   }
 
   trustMembers(): void {
-    this.s.doubtsMembers = false;
+    this.#s.doubtsMembers = false;
   }
 
   setInstalling(installing: boolean): void {
-    this.s.installing = installing;
-    if (!installing) this.s.replacing = false;
+    this.#s.installing = installing;
+    if (!installing) this.#s.replacing = false;
   }
 
   prepareInstall(snapshot: TermIndex, nowMs: number): ReturnType<RaftEngine['prepareInstall']> {
-    const s = this.at(nowMs);
+    const s = this.#at(nowMs);
     s.replacing = true;
     if (s.role === RaftPeerRole.CANDIDATE) s.roles.stepToFollower(s.term);
     const truncateFrom = install.prepareInstall(s, snapshot);
@@ -280,13 +280,13 @@ class Engine implements RaftEngine {
   }
 
   onSnapshotInstalled(snapshot: TermIndex, nowMs: number): number {
-    const s = this.at(nowMs);
+    const s = this.#at(nowMs);
     install.snapshotInstalled(s, snapshot);
     return s.generation;
   }
 
   adoptConfiguration(configuration: RaftConfiguration, nowMs: number): boolean {
-    return install.adoptConfiguration(this.at(nowMs), configuration);
+    return install.adoptConfiguration(this.#at(nowMs), configuration);
   }
 
   onSnapshotReply(
@@ -295,32 +295,32 @@ class Engine implements RaftEngine {
     reply: SnapshotReplyReceived,
     nowMs: number,
   ): void {
-    install.onSnapshotReply(this.at(nowMs), peerId, epoch, reply);
+    install.onSnapshotReply(this.#at(nowMs), peerId, epoch, reply);
   }
 
   onSnapshotTransfer(id: RaftPeerId, epoch: number, stage: SnapshotTransfer, nowMs: number): void {
-    install.onSnapshotTransfer(this.at(nowMs), id, epoch, stage);
+    install.onSnapshotTransfer(this.#at(nowMs), id, epoch, stage);
   }
 
   onSnapshotFailed(peerId: RaftPeerId, epoch: number, hasNone: boolean, nowMs: number): void {
-    install.onSnapshotFailed(this.at(nowMs), peerId, epoch, hasNone);
+    install.onSnapshotFailed(this.#at(nowMs), peerId, epoch, hasNone);
   }
 
   onFollowerInstalled(peerId: RaftPeerId, epoch: number, index: number, nowMs: number): void {
-    install.onFollowerInstalled(this.at(nowMs), peerId, epoch, index);
+    install.onFollowerInstalled(this.#at(nowMs), peerId, epoch, index);
   }
 
   onLogPurged(startIndex: number): void {
-    assert(startIndex <= this.s.log.snapshotIndex + 1, 'the log was purged beyond its snapshot');
-    this.s.log.purge(startIndex);
+    assert(startIndex <= this.#s.log.snapshotIndex + 1, 'the log was purged beyond its snapshot');
+    this.#s.log.purge(startIndex);
   }
 
   leaderCheck(readOnly: boolean): LeaderCheck {
-    return this.s.leaderCheck(readOnly);
+    return this.#s.leaderCheck(readOnly);
   }
 
   propose(nowMs: number): TermIndex | undefined {
-    const s = this.at(nowMs);
+    const s = this.#at(nowMs);
     if (s.leader?.ready !== true) return undefined;
     const index = s.log.nextIndex;
     s.log.append(s.term, index);
@@ -328,46 +328,46 @@ class Engine implements RaftEngine {
   }
 
   proposed(nowMs: number): void {
-    const s = this.at(nowMs);
+    const s = this.#at(nowMs);
     if (s.leader === undefined) return;
     if (isMetadataToRide(s.leader, s.nowMs)) appendMetadata(s);
     s.wakeAll();
   }
 
   readIndex(readId: number, nowMs: number, baseIndex?: number): void {
-    readIndex(this.at(nowMs), readId, baseIndex);
+    readIndex(this.#at(nowMs), readId, baseIndex);
   }
 
   setVisibleIndex(index: number, nowMs: number): void {
-    const s = this.at(nowMs);
+    const s = this.#at(nowMs);
     if (index === s.visibleIndex) return;
     s.visibleIndex = index;
     if (s.leader !== undefined) noteCommitRise(s, s.leader);
   }
 
   setCommitUrgent(isUrgent: boolean, nowMs: number): void {
-    const s = this.at(nowMs);
+    const s = this.#at(nowMs);
     if (isUrgent === s.commitIsUrgent) return;
     s.commitIsUrgent = isUrgent;
     if (isUrgent && s.leader !== undefined) noteCommitRise(s, s.leader);
   }
 
   pushCommit(peerId: RaftPeerId, nowMs: number): void {
-    pushCommitTo(this.at(nowMs), peerId);
+    pushCommitTo(this.#at(nowMs), peerId);
   }
 
   hasLease(nowMs: number): boolean {
-    const s = this.at(nowMs);
+    const s = this.#at(nowMs);
     return s.leader !== undefined && hasLease(s, s.leader);
   }
 
   stepDown(reason: StepDownReason, nowMs: number): void {
-    const s = this.at(nowMs);
+    const s = this.#at(nowMs);
     if (s.role === RaftPeerRole.LEADER) s.roles.stepToFollower(s.term, { reason });
   }
 
   setConfiguration(requestId: number, request: SetConfigurationRequest, nowMs: number): void {
-    setConfiguration(this.at(nowMs), requestId, request);
+    setConfiguration(this.#at(nowMs), requestId, request);
   }
 
   transferLeadership(
@@ -376,15 +376,15 @@ class Engine implements RaftEngine {
     timeoutMs: number,
     nowMs: number,
   ): void {
-    transferLeadership(this.at(nowMs), requestId, target, timeoutMs);
+    transferLeadership(this.#at(nowMs), requestId, target, timeoutMs);
   }
 
   handOver(requestId: number, nowMs: number): void {
-    handOver(this.at(nowMs), requestId);
+    handOver(this.#at(nowMs), requestId);
   }
 
   onStartLeaderElection(requestId: number, invitation: ElectionInvitation, nowMs: number): void {
-    onStartLeaderElection(this.at(nowMs), requestId, invitation);
+    onStartLeaderElection(this.#at(nowMs), requestId, invitation);
   }
 
   onStartLeaderElectionReply(
@@ -392,19 +392,19 @@ class Engine implements RaftEngine {
     accepted: boolean | undefined,
     nowMs: number,
   ): void {
-    onStartLeaderElectionReply(this.at(nowMs), transferId, accepted);
+    onStartLeaderElectionReply(this.#at(nowMs), transferId, accepted);
   }
 
   setElectionsPaused(paused: boolean, nowMs: number): void {
-    pauseElections(this.at(nowMs), paused);
+    pauseElections(this.#at(nowMs), paused);
   }
 
   get electionsPaused(): boolean {
-    return this.s.electionsPaused;
+    return this.#s.electionsPaused;
   }
 
   nextFor(peerId: RaftPeerId, nowMs: number): AppendOffer {
-    return nextFor(this.at(nowMs), peerId);
+    return nextFor(this.#at(nowMs), peerId);
   }
 
   commitSend(
@@ -413,11 +413,11 @@ class Engine implements RaftEngine {
     count: number,
     nowMs: number,
   ): AppendHeader | undefined {
-    return commitSend(this.at(nowMs), peerId, token, count);
+    return commitSend(this.#at(nowMs), peerId, token, count);
   }
 
   standInHeartbeat(peerId: RaftPeerId): AppendHeader | undefined {
-    return standInHeartbeat(this.s, peerId);
+    return standInHeartbeat(this.#s, peerId);
   }
 
   onAppendReply(
@@ -426,7 +426,7 @@ class Engine implements RaftEngine {
     reply: AppendReplyReceived,
     nowMs: number,
   ): void {
-    onAppendReply(this.at(nowMs), peerId, epoch, reply);
+    onAppendReply(this.#at(nowMs), peerId, epoch, reply);
   }
 
   onAppendStreamEnded(
@@ -436,35 +436,35 @@ class Engine implements RaftEngine {
     clean: boolean,
     nowMs: number,
   ): void {
-    onAppendStreamEnded(this.at(nowMs), peerId, epoch, failed, clean);
+    onAppendStreamEnded(this.#at(nowMs), peerId, epoch, failed, clean);
   }
 
   followers(nowMs: number): FollowerInfo[] {
-    return followerInfos(this.s, nowMs);
+    return followerInfos(this.#s, nowMs);
   }
 
   matchIndexOf(peerId: RaftPeerId): number | undefined {
-    return this.s.leader?.records.get(peerId)?.matchIndex;
+    return this.#s.leader?.records.get(peerId)?.matchIndex;
   }
 
   eachMatchIndex(visit: (peerId: RaftPeerId, matchIndex: number) => void): void {
-    const records = this.s.leader?.records;
+    const records = this.#s.leader?.records;
     if (records === undefined) return;
     for (const { peerId, matchIndex } of records.values()) visit(peerId, matchIndex);
   }
 
   followerTimer(nowMs: number): ReturnType<RaftEngine['followerTimer']> {
-    const { timer } = this.s;
+    const { timer } = this.#s;
     if (timer === undefined) return undefined;
     return { elapsedMs: Math.max(0, nowMs - timer.lastRpcMs), outstanding: timer.outstanding };
   }
 
   termAt(index: number): number | undefined {
-    return this.s.log.termAt(index);
+    return this.#s.log.termAt(index);
   }
 
-  private at(nowMs: number): CoreState {
-    if (nowMs > this.s.nowMs) this.s.nowMs = nowMs;
-    return this.s;
+  #at(nowMs: number): CoreState {
+    if (nowMs > this.#s.nowMs) this.#s.nowMs = nowMs;
+    return this.#s;
   }
 }

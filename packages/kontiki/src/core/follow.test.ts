@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AppendResult, EntryKind } from '../proto/wire/types.js';
 import { createConfiguration } from '../protocol/configuration.js';
+import type { EngineConfig } from './config.js';
+import type { AppendRequest, EntryHeader } from './messages.js';
 import { peersOf } from './scenario/parse.test-support.js';
 import { freshState, SingleEngine } from './scenario/single.test-support.js';
-import type { AppendRequest, EngineConfig, EntryHeader } from './types.js';
 
 function writes(term: number, from: number, to: number): EntryHeader[] {
   const kind = EntryKind.STATE_MACHINE;

@@ -2,11 +2,11 @@ import { AppendResult, EntryKind } from '../proto/wire/types.js';
 import { malformation } from './append-check.js';
 import { endElection } from './election.js';
 import type { FollowerTimer } from './follower-timer.js';
+import type { AppendReply, AppendRequest, EntryHeader } from './messages.js';
 import { clampCommit } from './progress.js';
 import { decide, hold, refuseTruncated, sendReady } from './reply-order.js';
 import { startTimer } from './roles.js';
 import type { CoreState } from './state.js';
-import type { AppendReply, AppendRequest, EntryHeader } from './types.js';
 
 /** A leader's request (spec: consensus 3.5). */
 export function onAppendRequest(s: CoreState, requestId: number, request: AppendRequest): void {

@@ -6,25 +6,25 @@
 export class FollowerTimer {
   readonly createdMs: number;
   /** No candidacy before (spec: E-4). */
-  private graceUntilMs: number;
+  #graceUntilMs: number;
   lastRpcMs: number;
   deadlineMs: number;
-  private timeoutMs: number;
-  private open = 0;
+  #timeoutMs: number;
+  #open = 0;
   /** When the leader was last heard before a firing that came late: it was let pass. */
-  private excusedRpcMs: number | undefined;
+  #excusedRpcMs: number | undefined;
 
   constructor(nowMs: number, timeoutMs: number, graceUntilMs: number) {
     this.createdMs = nowMs;
-    this.graceUntilMs = graceUntilMs;
+    this.#graceUntilMs = graceUntilMs;
     this.lastRpcMs = nowMs;
-    this.timeoutMs = timeoutMs;
+    this.#timeoutMs = timeoutMs;
     this.deadlineMs = nowMs + timeoutMs;
   }
 
   /** Operations of the leader under way. */
   get outstanding(): number {
-    return this.open;
+    return this.#open;
   }
 
   touch(nowMs: number): void {
@@ -33,24 +33,24 @@ export class FollowerTimer {
 
   begin(nowMs: number): void {
     this.lastRpcMs = nowMs;
-    this.open++;
+    this.#open++;
   }
 
   /** Must follow every `begin`, on every path (spec: E-6, H-9). */
   end(nowMs: number): void {
     this.lastRpcMs = nowMs;
-    this.open--;
+    this.#open--;
   }
 
   /** Starts to wait anew. */
   rearm(nowMs: number, timeoutMs: number): void {
-    this.timeoutMs = timeoutMs;
+    this.#timeoutMs = timeoutMs;
     this.deadlineMs = nowMs + timeoutMs;
   }
 
   /** No leader was heard for a whole time-out. */
   isSilent(nowMs: number): boolean {
-    return nowMs - this.lastRpcMs >= this.timeoutMs;
+    return nowMs - this.lastRpcMs >= this.#timeoutMs;
   }
 
   /** Its time is over, but what follows has to wait. */
@@ -60,7 +60,7 @@ export class FollowerTimer {
 
   /** A candidacy makes sense again. */
   endGrace(): void {
-    this.graceUntilMs = Number.NEGATIVE_INFINITY;
+    this.#graceUntilMs = Number.NEGATIVE_INFINITY;
   }
 
   /**
@@ -69,11 +69,11 @@ export class FollowerTimer {
    * server that is always late would never campaign.
    */
   expire(nowMs: number, deviationMs: number, nextTimeoutMs: number): boolean {
-    const late = nowMs - this.deadlineMs > deviationMs && this.excusedRpcMs !== this.lastRpcMs;
-    if (late) this.excusedRpcMs = this.lastRpcMs;
+    const late = nowMs - this.deadlineMs > deviationMs && this.#excusedRpcMs !== this.lastRpcMs;
+    if (late) this.#excusedRpcMs = this.lastRpcMs;
     const silent = this.isSilent(nowMs);
-    if (!late && silent && this.open === 0 && nowMs >= this.graceUntilMs) return true;
-    this.timeoutMs = nextTimeoutMs;
+    if (!late && silent && this.#open === 0 && nowMs >= this.#graceUntilMs) return true;
+    this.#timeoutMs = nextTimeoutMs;
     const next = this.lastRpcMs + nextTimeoutMs;
     this.deadlineMs = late || silent || next <= nowMs ? nowMs + nextTimeoutMs : next;
     return false;

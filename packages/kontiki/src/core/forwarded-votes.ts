@@ -1,8 +1,8 @@
 import { RaftPeerRole } from '../protocol/peer.js';
 import { compareLastEntries } from './last-entry.js';
+import type { VoteReply, VoteRequest } from './messages.js';
 import { isListener, isVoter } from './quorum.js';
 import type { CoreState } from './state.js';
-import type { VoteReply, VoteRequest } from './types.js';
 
 /**
  * A candidate that was removed hears so from the leader only, since others may not know yet that it

@@ -1,6 +1,6 @@
 import type { TermIndex } from '../protocol/term-index.js';
 import type { FollowerTimer } from './follower-timer.js';
-import type { AppendReply, AppendRequest } from './types.js';
+import type { AppendReply, AppendRequest } from './messages.js';
 
 /** A data request whose reply has to wait: for durable entries, or for its turn. */
 export interface HeldAppend {

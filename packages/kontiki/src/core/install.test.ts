@@ -3,9 +3,9 @@ import { test } from 'node:test';
 import { EntryKind } from '../proto/wire/types.js';
 import { createConfiguration } from '../protocol/configuration.js';
 import { RaftPeerRole } from '../protocol/peer.js';
+import type { EntryHeader } from './messages.js';
 import { peersOf } from './scenario/parse.test-support.js';
 import { freshState, SingleEngine } from './scenario/single.test-support.js';
-import type { EntryHeader } from './types.js';
 
 const PEERS = peersOf('n1,n2,n3', new Map());
 

@@ -2,11 +2,12 @@ import { type RaftConfiguration, sameConfiguration } from '../protocol/configura
 import type { RaftPeerId } from '../protocol/ids.js';
 import type { TermIndex } from '../protocol/term-index.js';
 import { onDurable } from './follow.js';
+import type { SnapshotReplyReceived, SnapshotTransfer } from './messages.js';
 import { refuseTruncated } from './reply-order.js';
 import { checkStaging } from './staging.js';
 import type { CoreState } from './state.js';
 import { isPlausibleTerm } from './term-limit.js';
-import type { InstallTicket, SnapshotReplyReceived, SnapshotTransfer } from './types.js';
+import type { InstallTicket } from './types.js';
 
 /**
  * A leader sends a piece of a snapshot, or announces one (spec: consensus 5.3 steps 2 and 3). The

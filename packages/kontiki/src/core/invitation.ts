@@ -1,8 +1,8 @@
 import { RaftPeerRole } from '../protocol/peer.js';
 import { compareLastEntries } from './last-entry.js';
+import type { ElectionInvitation } from './messages.js';
 import { isCurrentVoter } from './quorum.js';
 import type { CoreState } from './state.js';
-import type { ElectionInvitation } from './types.js';
 
 /**
  * The leader asks this server to take over: it campaigns at once, without a pre-vote (spec:

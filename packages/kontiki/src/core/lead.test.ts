@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { EntryKind } from '../proto/wire/types.js';
 import { createPeer, RaftPeerRole } from '../protocol/peer.js';
+import type { EngineConfig } from './config.js';
 import { freshState, SingleEngine } from './scenario/single.test-support.js';
-import type { EngineConfig } from './types.js';
 
 /** A ready leader of three. */
 function leader(config: Partial<EngineConfig> = {}): SingleEngine {

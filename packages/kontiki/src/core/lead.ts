@@ -141,7 +141,7 @@ function tickIntervalMs(s: CoreState): number {
  * True while a majority answers; else the leader steps down (spec: consensus 2.7). Time in which
  * this process itself stood still does not count against the followers: they were not asked.
  */
-export function checkLeadership(s: CoreState): boolean {
+export function checkQuorum(s: CoreState): boolean {
   const { leader, nowMs } = s;
   if (leader === undefined) return false;
   const maxMs = s.config.rpcTimeoutMaxMs;
@@ -187,7 +187,7 @@ export function onLeaderTick(s: CoreState): boolean {
     reportSlowness(s, record);
     record.matches.look(record.matchIndex, s.log.lastIndex, nowMs);
   }
-  return checkLeadership(s);
+  return checkQuorum(s);
 }
 
 /** A leader that only listens from now on steps down; one that was removed closes (spec: H-6). */

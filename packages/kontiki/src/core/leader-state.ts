@@ -43,11 +43,11 @@ export class LeaderState {
   readonly flushes: Standstill;
   wakeWanted = false;
   /** Records of the voters, as the commit rule walks them. */
-  private cur: VoterRecords = [];
-  private old: VoterRecords | undefined;
-  private readonly selfId: RaftPeerId;
-  private readonly scratch: number[] = [];
-  private readonly oldLevels: Levels = { min: -1, majority: -1, max: -1 };
+  #cur: VoterRecords = [];
+  #old: VoterRecords | undefined;
+  readonly #selfId: RaftPeerId;
+  readonly #scratch: number[] = [];
+  readonly #oldLevels: Levels = { min: -1, majority: -1, max: -1 };
 
   constructor(options: {
     selfId: RaftPeerId;
@@ -56,7 +56,7 @@ export class LeaderState {
     startedMs: number;
     tickAtMs: number;
   }) {
-    this.selfId = options.selfId;
+    this.#selfId = options.selfId;
     this.term = options.term;
     this.startIndex = options.startIndex;
     this.startedMs = options.startedMs;
@@ -73,8 +73,8 @@ export class LeaderState {
   /** Must follow each change of the configuration or of the records (RATIS-1751). */
   useVoters(conf: RaftConfiguration): void {
     const { cur, old } = conf;
-    this.cur = this.recordsOf(cur.voters);
-    this.old = old === undefined ? undefined : this.recordsOf(old.voters);
+    this.#cur = this.#recordsOf(cur.voters);
+    this.#old = old === undefined ? undefined : this.#recordsOf(old.voters);
   }
 
   /**
@@ -82,24 +82,24 @@ export class LeaderState {
    * (spec: consensus 3.10).
    */
   levels(value: VoterValue, own: number, out: Levels): boolean {
-    if (!this.sideLevels(this.cur, value, own, out)) return false;
-    if (this.old === undefined || !this.sideLevels(this.old, value, own, this.oldLevels)) {
+    if (!this.#sideLevels(this.#cur, value, own, out)) return false;
+    if (this.#old === undefined || !this.#sideLevels(this.#old, value, own, this.#oldLevels)) {
       return true;
     }
-    combineLevels(out, this.oldLevels);
+    combineLevels(out, this.#oldLevels);
     return true;
   }
 
-  private sideLevels(side: VoterRecords, value: VoterValue, own: number, out: Levels): boolean {
-    const { scratch } = this;
+  #sideLevels(side: VoterRecords, value: VoterValue, own: number, out: Levels): boolean {
+    const scratch = this.#scratch;
     for (let i = 0; i < side.length; i++) scratch[i] = value(side[i], own);
     return levelsOf(scratch, side.length, out);
   }
 
-  private recordsOf(voters: readonly RaftPeer[]): VoterRecords {
+  #recordsOf(voters: readonly RaftPeer[]): VoterRecords {
     return voters.map(({ id }) => {
       const record = this.records.get(id);
-      assert(id === this.selfId || record !== undefined, `voter ${id} has no record`);
+      assert(id === this.#selfId || record !== undefined, `voter ${id} has no record`);
       return record;
     });
   }

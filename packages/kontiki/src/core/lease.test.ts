@@ -2,10 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AppendResult } from '../proto/wire/types.js';
 import { createConfiguration } from '../protocol/configuration.js';
+import type { EngineConfig, EngineState } from './config.js';
+import type { VoteRequest } from './messages.js';
 import { TEST_CONFIG } from './scenario/config.test-support.js';
 import { peersOf } from './scenario/parse.test-support.js';
 import { freshState, SingleEngine } from './scenario/single.test-support.js';
-import type { EngineConfig, EngineState, VoteRequest } from './types.js';
 
 /** Time-outs of 150 to 300 ms, so a lease of 0.99 * 0.9 * 150 ms. */
 const LEASES: Partial<EngineConfig> = { leaderLeaseEnabled: true };

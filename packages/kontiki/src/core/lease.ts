@@ -1,12 +1,13 @@
 import { RaftPeerRole } from '../protocol/peer.js';
+import type { EngineConfig } from './config.js';
 import type { LeaderState, VoterValue } from './leader-state.js';
+import type { VoteRequest } from './messages.js';
 import type { Levels } from './quorum.js';
 import type { CoreState } from './state.js';
-import type { EngineConfig, VoteRequest } from './types.js';
 
 /**
  * The leader's lease (spec: consensus 7.4, H-25). A voter that answered a request has promised, by
- * `standsByLeader`, to help nobody else to the office for `rpc.timeout.min` after it had the
+ * `isInLeaderLease`, to help nobody else to the office for `rpc.timeout.min` after it had the
  * request, so after it was sent. While a majority's promises hold, nobody else can commit anything,
  * and what this leader has committed is all there is.
  */
@@ -59,7 +60,7 @@ function mayHaveLease(s: CoreState, leader: LeaderState): boolean {
  * before the leader was heard again. A candidate that the leader itself invited is free to
  * campaign. (A leader that votes steps down, and has no lease any more.)
  */
-export function standsByLeader(s: CoreState, request: VoteRequest): boolean {
+export function isInLeaderLease(s: CoreState, request: VoteRequest): boolean {
   if (!s.config.leaderLeaseEnabled || request.invited === true) return false;
   if (s.role === RaftPeerRole.LEADER || request.candidateId === s.leaderId) return false;
   // Not by the election timer: a pre-vote that was granted winds it up, too, and would then forbid

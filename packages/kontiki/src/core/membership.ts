@@ -2,10 +2,11 @@ import { messageOf } from '../common/errors.js';
 import { allPeers, type PeerSet } from '../protocol/configuration.js';
 import { sharedAddressOf } from '../protocol/misrouting.js';
 import { isChanging } from './change.js';
+import type { ConfigurationFailure } from './commands.js';
+import type { SetConfigurationRequest } from './messages.js';
 import { addsMajority, isNoChange, newcomers, newMembers } from './new-members.js';
 import { beginStaging, enterJoint } from './staging.js';
 import type { CoreState } from './state.js';
-import type { ConfigurationFailure, SetConfigurationRequest } from './types.js';
 
 type Checked = { readonly members: PeerSet } | { readonly failure: ConfigurationFailure };
 

@@ -4,7 +4,7 @@ import {
   type RaftConfiguration,
 } from '../protocol/configuration.js';
 import { type RaftPeer, RaftPeerRole } from '../protocol/peer.js';
-import type { SetConfigurationRequest } from './types.js';
+import type { SetConfigurationRequest } from './messages.js';
 
 const { FOLLOWER, LISTENER } = RaftPeerRole;
 

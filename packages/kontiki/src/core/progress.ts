@@ -155,7 +155,7 @@ export class FollowerRecord {
    */
   rewind(): void {
     this.#nextIndex = Math.max(this.#matchIndex + 1, Math.min(this.#nextIndex, this.unackedFrom));
-    this.forgetPending();
+    this.#forgetPending();
   }
 
   /** The follower says where to go on; what was sent before does not matter any more. */
@@ -166,7 +166,7 @@ export class FollowerRecord {
   }
 
   /** The stream begins again with one probe (RATIS-558). */
-  private forgetPending(): void {
+  #forgetPending(): void {
     this.pendingData.length = 0;
     this.pendingHeartbeats.length = 0;
     this.streamProven = false;

@@ -12,38 +12,38 @@ interface PendingRead {
  * many share a round.
  */
 export class ReadQueue {
-  private waiting: PendingRead[] = [];
-  private registered = 0;
+  #waiting: PendingRead[] = [];
+  #registered = 0;
 
   /** Number of reads registered so far. */
   get sequence(): number {
-    return this.registered;
+    return this.#registered;
   }
 
   get size(): number {
-    return this.waiting.length;
+    return this.#waiting.length;
   }
 
   add(readId: number, readIndex: number, deadlineMs: number): void {
-    this.registered++;
-    this.waiting.push({ readId, readIndex, sequence: this.registered, deadlineMs });
+    this.#registered++;
+    this.#waiting.push({ readId, readIndex, sequence: this.#registered, deadlineMs });
   }
 
   /** Takes the reads up to a sequence number that a majority confirmed. */
   takeConfirmed(sequence: number): readonly PendingRead[] {
-    return this.takeWhile((read) => read.sequence <= sequence);
+    return this.#takeWhile((read) => read.sequence <= sequence);
   }
 
   takeExpired(nowMs: number): readonly PendingRead[] {
-    return this.takeWhile((read) => read.deadlineMs <= nowMs);
+    return this.#takeWhile((read) => read.deadlineMs <= nowMs);
   }
 
   takeAll(): readonly PendingRead[] {
-    return this.takeWhile(() => true);
+    return this.#takeWhile(() => true);
   }
 
-  private takeWhile(test: (read: PendingRead) => boolean): readonly PendingRead[] {
-    const { waiting } = this;
+  #takeWhile(test: (read: PendingRead) => boolean): readonly PendingRead[] {
+    const waiting = this.#waiting;
     let taken = 0;
     while (taken < waiting.length && test(waiting[taken] as PendingRead)) taken++;
     return taken === 0 ? [] : waiting.splice(0, taken);

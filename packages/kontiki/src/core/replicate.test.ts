@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { EngineConfig } from './config.js';
 import { freshState, SingleEngine } from './scenario/single.test-support.js';
-import type { AppendOffer, EngineConfig } from './types.js';
+import type { AppendOffer } from './types.js';
 
 function leader(config: Partial<EngineConfig> = {}): SingleEngine {
   const single = new SingleEngine(freshState('n1,n2,n3'), { logMetadataEnabled: false, ...config });

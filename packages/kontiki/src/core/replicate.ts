@@ -1,9 +1,10 @@
 import { assert } from '../common/errors.js';
 import type { RaftPeerId } from '../protocol/ids.js';
 import type { LeaderState } from './leader-state.js';
+import type { AppendHeader } from './messages.js';
 import { clampCommit, type FollowerRecord } from './progress.js';
 import type { CoreState } from './state.js';
-import type { AppendHeader, AppendOffer, SendToken } from './types.js';
+import type { AppendOffer, SendToken } from './types.js';
 
 const NEVER: AppendOffer = { kind: 'idle', untilMs: Number.POSITIVE_INFINITY };
 

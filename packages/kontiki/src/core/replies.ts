@@ -4,6 +4,7 @@ import { INVALID_INDEX } from '../protocol/term-index.js';
 import { countError } from './back-off.js';
 import { updateCommit } from './commit.js';
 import { noteAnswer } from './commit-push.js';
+import type { AppendReplyReceived } from './messages.js';
 import {
   type FollowerRecord,
   nextAfterError,
@@ -15,7 +16,7 @@ import { checkStaging } from './staging.js';
 import type { CoreState } from './state.js';
 import { isPlausibleTerm } from './term-limit.js';
 import { tryHandOver, tryTransfer } from './transfer.js';
-import type { AppendReplyReceived, RaftEngine } from './types.js';
+import type { RaftEngine } from './types.js';
 
 /** A reply to an append request (spec: consensus 3.8). */
 export function onAppendReply(

@@ -1,9 +1,10 @@
 import { AppendResult } from '../proto/wire/types.js';
 import type { TermIndex } from '../protocol/term-index.js';
+import type { AppendFailure } from './commands.js';
 import type { FollowerTimer } from './follower-timer.js';
 import type { HeldAppend } from './held-appends.js';
+import type { AppendReply } from './messages.js';
 import type { CoreState } from './state.js';
-import type { AppendFailure, AppendReply } from './types.js';
 
 /** A data request whose reply is known; it leaves after those that came before it (RATIS-192). */
 export function decide(s: CoreState, requestId: number, reply: AppendReply): void {

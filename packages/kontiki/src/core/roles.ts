@@ -1,10 +1,10 @@
 import { assert } from '../common/errors.js';
 import { RaftPeerRole } from '../protocol/peer.js';
+import type { StepDownReason } from './commands.js';
 import { endElection, startElection } from './election.js';
 import { FollowerTimer } from './follower-timer.js';
 import { beginOffice, endOffice } from './lead.js';
 import type { CoreState, RoleChanges, StepOptions } from './state.js';
-import type { StepDownReason } from './types.js';
 
 /**
  * Starts a new timer for the present role; none while the server waits for its first leader (spec:

@@ -1,7 +1,7 @@
 /** Since when an index has not moved, although there is more for it to reach. */
 export class Standstill {
   sinceMs: number;
-  private lastIndex = Number.NEGATIVE_INFINITY;
+  #lastIndex = Number.NEGATIVE_INFINITY;
 
   constructor(nowMs: number) {
     this.sinceMs = nowMs;
@@ -9,8 +9,8 @@ export class Standstill {
 
   /** To be called regularly. */
   look(index: number, targetIndex: number, nowMs: number): void {
-    if (index === this.lastIndex && index < targetIndex) return;
-    this.lastIndex = index;
+    if (index === this.#lastIndex && index < targetIndex) return;
+    this.#lastIndex = index;
     this.sinceMs = nowMs;
   }
 }

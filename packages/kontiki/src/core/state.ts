@@ -5,6 +5,8 @@ import type { RaftPeerId } from '../protocol/ids.js';
 import { RaftPeerRole } from '../protocol/peer.js';
 import type { Ballot } from './ballot.js';
 import { Campaigns, type Candidate } from './campaigns.js';
+import type { EngineCommand, StepDownReason } from './commands.js';
+import type { EngineConfig, EngineState } from './config.js';
 import { Configurations } from './configurations.js';
 import type { FollowerTimer } from './follower-timer.js';
 import type { ForwardedVote } from './forwarded-votes.js';
@@ -16,13 +18,7 @@ import { LogView } from './log-view.js';
 import { MetadataEntries } from './metadata-entries.js';
 import type { FollowerRecord } from './progress.js';
 import { settleTransfer, type Transfer } from './transfer-state.js';
-import type {
-  EngineCommand,
-  EngineConfig,
-  EngineState,
-  LeaderCheck,
-  StepDownReason,
-} from './types.js';
+import type { LeaderCheck } from './types.js';
 import { YieldPauses } from './yield-pauses.js';
 
 /** A candidate's current round of vote requests (spec: consensus 2.3). */
@@ -145,13 +141,13 @@ export class CoreState implements Candidate {
   nextTransferId = 1;
   nextEpoch = 1;
   readonly #hardState: HardState;
-  private readonly onDeadline: (() => void) | undefined;
-  private commands: EngineCommand[] = [];
-  private held: Held[] = [];
-  private issuedSequence = 0;
-  private persistedSequence = 0;
-  private metadataSlot = -1;
-  private toldCommit = -1;
+  readonly #onDeadline: (() => void) | undefined;
+  #commands: EngineCommand[] = [];
+  #held: Held[] = [];
+  #issuedSequence = 0;
+  #persistedSequence = 0;
+  #metadataSlot = -1;
+  #toldCommit = -1;
 
   constructor(
     options: {
@@ -170,7 +166,7 @@ export class CoreState implements Candidate {
     this.config = options.config;
     this.random = options.random;
     this.campaigns = options.campaigns ?? new Campaigns();
-    this.onDeadline = options.onDeadline;
+    this.#onDeadline = options.onDeadline;
     this.roles = roles(this);
     this.nowMs = nowMs;
     this.noLeaderSinceMs = nowMs;
@@ -189,7 +185,7 @@ export class CoreState implements Candidate {
     this.appliedIndex = this.log.snapshotIndex;
     this.indices = new LogIndices(this.log, state.commitIndex);
     this.provenCommit = this.commitIndex;
-    this.toldCommit = this.appliedIndex;
+    this.#toldCommit = this.appliedIndex;
     this.lastMetadataCommitIndex = state.lastMetadataCommitIndex;
     for (
       let i = Math.max(this.commitIndex + 1, this.log.startIndex);
@@ -232,51 +228,51 @@ export class CoreState implements Candidate {
   }
 
   emit(command: EngineCommand): void {
-    this.commands.push(command);
+    this.#commands.push(command);
   }
 
   /** Emits when term and vote as they are now are durable (spec: A-2, I-3). */
   emitWhenPersisted(command: EngineCommand): void {
-    if (this.pendingMetadata === undefined) this.commands.push(command);
-    else this.held.push({ sequence: this.issuedSequence, command });
+    if (this.pendingMetadata === undefined) this.#commands.push(command);
+    else this.#held.push({ sequence: this.#issuedSequence, command });
   }
 
   /** Number of the newest metadata that is not known to be durable. */
   get pendingMetadata(): number | undefined {
-    return this.issuedSequence === this.persistedSequence ? undefined : this.issuedSequence;
+    return this.#issuedSequence === this.#persistedSequence ? undefined : this.#issuedSequence;
   }
 
   /** Has term and vote written; several changes in one call are written once. */
   #persistMetadata(): void {
-    const fresh = this.metadataSlot < 0;
+    const fresh = this.#metadataSlot < 0;
     if (fresh) {
-      this.metadataSlot = this.commands.length;
-      this.issuedSequence++;
+      this.#metadataSlot = this.#commands.length;
+      this.#issuedSequence++;
     }
-    this.commands[this.metadataSlot] = {
+    this.#commands[this.#metadataSlot] = {
       kind: 'persistMetadata',
       term: this.term,
       votedFor: this.votedFor,
-      sequence: this.issuedSequence,
+      sequence: this.#issuedSequence,
     };
   }
 
   metadataPersisted(sequence: number): void {
-    assert(sequence <= this.issuedSequence, `metadata ${sequence} was never written`);
-    if (sequence <= this.persistedSequence) return;
-    this.persistedSequence = sequence;
+    assert(sequence <= this.#issuedSequence, `metadata ${sequence} was never written`);
+    if (sequence <= this.#persistedSequence) return;
+    this.#persistedSequence = sequence;
     let released = 0;
-    for (; released < this.held.length; released++) {
-      const { sequence: needed, command } = this.held[released] as Held;
+    for (; released < this.#held.length; released++) {
+      const { sequence: needed, command } = this.#held[released] as Held;
       if (needed > sequence) break;
-      this.commands.push(command);
+      this.#commands.push(command);
     }
-    this.held.splice(0, released);
+    this.#held.splice(0, released);
   }
 
   /** Requests whose answers still wait for metadata, for a server that closes. */
   takeHeldCommands(): EngineCommand[] {
-    return this.held.splice(0).map((held) => held.command);
+    return this.#held.splice(0).map((held) => held.command);
   }
 
   /** Raises the term and forgets the vote and leader of the old one (spec: consensus 2.7). */
@@ -339,7 +335,7 @@ export class CoreState implements Candidate {
   onRoom(nowMs: number): boolean {
     if (this.timer?.isSilent(nowMs) !== true) return false;
     this.timer.postpone(nowMs);
-    this.onDeadline?.();
+    this.#onDeadline?.();
     return true;
   }
 
@@ -348,7 +344,7 @@ export class CoreState implements Candidate {
     if (isOver) this.campaigns.end(this, this.nowMs);
     this.role = role;
     this.roleSinceMs = this.nowMs;
-    this.tellCommit();
+    this.#tellCommit();
     this.emit({ kind: 'roleChanged', role, term: this.term, stepDownReason });
   }
 
@@ -358,10 +354,10 @@ export class CoreState implements Candidate {
    */
   drawTimeoutMs(): number {
     const doublings = Math.min(Math.max(0, this.silentRounds - PATIENT_ROUNDS), DOUBLINGS_MAX);
-    return this.drawPlainTimeoutMs() * 2 ** doublings;
+    return this.#drawPlainTimeoutMs() * 2 ** doublings;
   }
 
-  private drawPlainTimeoutMs(): number {
+  #drawPlainTimeoutMs(): number {
     const { config } = this;
     const { firstElectionTimeoutMinMs, firstElectionTimeoutMaxMs, rpcTimeoutMinMs } = config;
     if (!this.firstElection) {
@@ -399,7 +395,7 @@ export class CoreState implements Candidate {
 
   /** Hands over the commands; commits and wake-ups of the whole turn are told once. */
   takeCommands(): EngineCommand[] {
-    this.tellCommit();
+    this.#tellCommit();
     if (this.leader?.wakeWanted) {
       this.leader.wakeWanted = false;
       for (const record of this.leader.records.values()) {
@@ -407,15 +403,15 @@ export class CoreState implements Candidate {
         record.wakePending = false;
       }
     }
-    const { commands } = this;
-    this.commands = [];
-    this.metadataSlot = -1;
+    const commands = this.#commands;
+    this.#commands = [];
+    this.#metadataSlot = -1;
     return commands;
   }
 
-  private tellCommit(): void {
-    if (this.commitIndex <= this.toldCommit) return;
-    this.toldCommit = this.commitIndex;
+  #tellCommit(): void {
+    if (this.commitIndex <= this.#toldCommit) return;
+    this.#toldCommit = this.commitIndex;
     this.emit({ kind: 'commit', commitIndex: this.commitIndex });
   }
 }

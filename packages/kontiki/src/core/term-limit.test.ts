@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { EntryKind } from '../proto/wire/types.js';
 import { RaftPeerRole } from '../protocol/peer.js';
+import type { AppendRequest, EntryHeader } from './messages.js';
 import { freshState, GRANTED, SingleEngine } from './scenario/single.test-support.js';
-import type { AppendRequest, EntryHeader } from './types.js';
 
 const HUGE = 2 ** 53 - 1;
 

@@ -1,5 +1,5 @@
 import type { RaftPeerId } from '../protocol/ids.js';
-import type { EngineCommand } from './types.js';
+import type { EngineCommand } from './commands.js';
 
 /**
  * A transfer of leadership that is under way (spec: consensus 2.9). It outlives the office, because

@@ -1,12 +1,22 @@
-import type { AppendResult, EntryKind } from '../proto/wire/types.js';
 import type { RaftConfiguration } from '../protocol/configuration.js';
 import type { CallId, RaftPeerId } from '../protocol/ids.js';
-import type { RaftPeer, RaftPeerRole } from '../protocol/peer.js';
-import type { SetConfigurationMode } from '../protocol/requests.js';
+import type { RaftPeerRole } from '../protocol/peer.js';
 import type { TermIndex } from '../protocol/term-index.js';
+import type { EngineCommand, StepDownReason } from './commands.js';
+import type {
+  AppendHeader,
+  AppendReplyReceived,
+  AppendRequest,
+  ElectionInvitation,
+  SetConfigurationRequest,
+  SnapshotReplyReceived,
+  SnapshotTransfer,
+  VoteReply,
+  VoteRequest,
+} from './messages.js';
 
 /**
- * The consensus engine's face (design: section 2). Synchronous and deterministic; it deals in
+ * The consensus engine's face. Synchronous and deterministic; it deals in
  * terms, indices and sizes, never in entry bytes.
  *
  * Duties of whoever drives it:
@@ -33,144 +43,7 @@ import type { TermIndex } from '../protocol/term-index.js';
  * 9. Peers' replies are reported with the epoch of the appender that sent the request.
  */
 
-/** Time-outs and limits, milliseconds and counts (spec: consensus 9). */
-export interface EngineConfig {
-  readonly rpcTimeoutMinMs: number;
-  /** How much earlier than due a heartbeat may be sent, so that those of many groups meet. */
-  readonly heartbeatSlackMs: number;
-  readonly rpcTimeoutMaxMs: number;
-  readonly firstElectionTimeoutMinMs: number;
-  readonly firstElectionTimeoutMaxMs: number;
-  readonly rpcRequestTimeoutMs: number;
-  readonly rpcSlownessTimeoutMs: number;
-  readonly stepDownWaitTimeMs: number;
-  readonly preVote: boolean;
-  readonly noLeaderTimeoutMs: number;
-  readonly sleepDeviationThresholdMs: number;
-  readonly logMetadataEnabled: boolean;
-  readonly composeEnabled: boolean;
-  /** Followers fetch snapshots by themselves when told to (spec: consensus 5.4). */
-  readonly snapshotByNotification?: boolean;
-  /** Requests with entries in flight to one follower. */
-  readonly outstandingAppendsMax: number;
-  readonly appenderWaitTimeMinMs: number;
-  /**
-   * Pauses after consecutive errors of an appender: (milliseconds, count) pairs, walked in order
-   * (spec: consensus 3.3, H-19).
-   */
-  readonly appenderRetryPauses: readonly (readonly [number, number])[];
-  /** `write.follower.gap.ratio.max` and `write.element-limit`; -1 turns the throttle off. */
-  readonly followerGapRatioMax: number;
-  readonly writeElementLimit: number;
-  /** A linearizable read that is not confirmed in this time fails (spec: H-18). */
-  readonly readTimeoutMs: number;
-  /**
-   * A leader with a valid lease answers reads at once, and voters keep what leases rest on (spec:
-   * consensus 7.4, H-25). To be the same on all members.
-   */
-  readonly leaderLeaseEnabled: boolean;
-  /** Length of a lease, as a part of `rpcTimeoutMinMs`. */
-  readonly leaderLeaseTimeoutRatio: number;
-  /** False: reads are answered without asking anybody whether this is still the leader. */
-  readonly readHeartbeatCheckEnabled: boolean;
-  /** A new peer that is silent for longer fails the change (spec: consensus 4.2). */
-  readonly stagingTimeoutMs: number;
-  /** The same for a new peer that has a snapshot to load. */
-  readonly stagingLoadTimeoutMs: number;
-  /** Entries that a new peer may lack of what is committed. */
-  readonly stagingCatchupGap: number;
-  /** Allows changes whose new voters are a majority (spec: consensus 4.1 check 5). */
-  readonly memberMajorityAdd: boolean;
-}
-
-/** What the engine knows of an entry. */
-export interface EntryHeader {
-  readonly term: number;
-  readonly index: number;
-  readonly kind: EntryKind;
-  /** For CONFIGURATION entries. */
-  readonly configuration?: RaftConfiguration;
-  /** For METADATA entries: the commit index that it records. */
-  readonly metadataCommitIndex?: number;
-}
-
-/** Persistent state as it was found at start. */
-export interface EngineState {
-  readonly term: number;
-  readonly votedFor: RaftPeerId | undefined;
-  /** First and last index in the log; lastIndex = startIndex - 1 when empty. */
-  readonly startIndex: number;
-  readonly lastIndex: number;
-  /** Terms of the log as runs: the first index of each run and its term, ascending. */
-  readonly termRuns: readonly TermIndex[];
-  /** The state machine's latest snapshot. */
-  readonly snapshot: TermIndex | undefined;
-  /** max(snapshot index, commit index of the last metadata entry), -1 if none. */
-  readonly commitIndex: number;
-  /** Commit index recorded by the last metadata entry, -1 if none. */
-  readonly lastMetadataCommitIndex: number;
-  /**
-   * All configurations by ascending index: initial one or configuration file first, then the log's.
-   * Empty without any peer.
-   */
-  readonly configurations: readonly RaftConfiguration[];
-  /**
-   * Indices of entries above commitIndex that are metadata entries or configuration entries need
-   * not be told: the engine asks `kindAt`.
-   */
-  readonly kindAt: (index: number) => EntryKind;
-}
-
-export interface VoteRequest {
-  readonly candidateId: RaftPeerId;
-  readonly candidateTerm: number;
-  /** (0, 0) when absent (spec: consensus 2.5). */
-  readonly candidateLastEntry: TermIndex | undefined;
-  readonly preVote: boolean;
-  /**
-   * The leader of the term before asked this candidate to take over. Told where leases are in use:
-   * there, voters stand by a leader that they hear.
-   */
-  readonly invited?: boolean;
-  /** Index of the newest configuration that the candidate knows, if it doubts the members. */
-  readonly membersIndex?: number;
-}
-
-export interface VoteReply {
-  readonly granted: boolean;
-  readonly term: number;
-  readonly shouldShutdown: boolean;
-  /** (0, -1) when the voter's log is empty; undefined or (0, 0) from voters that do not tell. */
-  readonly lastEntry: TermIndex | undefined;
-}
-
-/** An AppendEntries request without entry bytes. */
-export interface AppendRequest {
-  readonly leaderId: RaftPeerId;
-  readonly leaderTerm: number;
-  readonly previous: TermIndex | undefined;
-  readonly entries: readonly EntryHeader[];
-  readonly leaderCommit: number;
-  readonly initializing: boolean;
-}
-
-export interface AppendReply {
-  readonly result: AppendResult;
-  readonly term: number;
-  readonly nextIndex: number;
-  readonly matchIndex: number;
-  readonly followerCommit: number;
-  readonly isHeartbeat: boolean;
-}
-
-/** A reply as the leader hears it. `callId` echoes `AppendHeader.callId`. */
-export interface AppendReplyReceived extends Omit<AppendReply, 'result'> {
-  readonly callId: CallId;
-  /** May hold a value that is not known here; such a reply is ignored. */
-  readonly result: number;
-}
-
-/** Names an offer; checked again when it is used (design: section 2). */
+/** Names an offer; checked again when it is used. */
 export interface SendToken {
   readonly term: number;
   readonly epoch: number;
@@ -191,168 +64,8 @@ export type AppendOffer =
   /** Nothing until then, or until the appender is woken. */
   | { readonly kind: 'idle'; readonly untilMs: number };
 
-/** Fields of the request that is about to be written. */
-export interface AppendHeader {
-  readonly callId: number;
-  readonly leaderTerm: number;
-  readonly previous: TermIndex | undefined;
-  readonly leaderCommit: number;
-  readonly initializing: boolean;
-}
-
-export type StepDownReason =
-  | 'HIGHER_TERM'
-  | 'LOST_MAJORITY_HEARTBEATS'
-  | 'STATE_MACHINE_EXCEPTION'
-  | 'JVM_PAUSE'
-  | 'LOG_STALLED'
-  | 'FORCE';
-
 /** Why a leader check failed (spec: consensus 7.1). */
 export type LeaderCheck = 'ok' | 'notLeader' | 'notReady' | 'steppingDown';
-
-/** A request for other members (spec: consensus 4.1). */
-export interface SetConfigurationRequest {
-  readonly mode: SetConfigurationMode;
-  readonly peers: readonly RaftPeer[];
-  readonly listeners: readonly RaftPeer[];
-  /** What COMPARE_AND_SET expects. */
-  readonly currentPeers: readonly RaftPeer[];
-  readonly currentListeners: readonly RaftPeer[];
-}
-
-export type ConfigurationFailure =
-  | { readonly kind: 'notLeader' | 'notReady' | 'steppingDown' }
-  /**
-   * `inProgress`: another change is. `refused`: the members may not become these. `invalid`: no
-   * group can have them. `timeout`: a new peer could not be brought up.
-   */
-  | {
-      readonly kind: 'inProgress' | 'refused' | 'invalid' | 'timeout';
-      readonly message: string;
-    };
-
-export type TransferFailure =
-  | { readonly kind: 'notLeader' | 'notReady' }
-  | { readonly kind: 'refused'; readonly message: string };
-
-/** What a leader asks of its successor (spec: consensus 2.9). */
-export interface ElectionInvitation {
-  readonly leaderId: RaftPeerId;
-  readonly leaderLastEntry: TermIndex | undefined;
-}
-
-export type AppendFailure =
-  | { readonly kind: 'notRunning' }
-  /** Entries with a gap, a wrong first index, or a term above the leader's. */
-  | { readonly kind: 'malformed'; readonly message: string }
-  | { readonly kind: 'logFailed'; readonly message: string };
-
-export type EngineCommand =
-  | {
-      readonly kind: 'persistMetadata';
-      readonly term: number;
-      readonly votedFor: RaftPeerId | undefined;
-      readonly sequence: number;
-    }
-  /**
-   * Follower: truncate from `truncateFrom` if set, then append the request's entries from position
-   * `skip` on.
-   */
-  | {
-      readonly kind: 'appendEntries';
-      readonly requestId: number;
-      readonly skip: number;
-      readonly truncateFrom: number | undefined;
-      readonly generation: number;
-    }
-  /** Leader: append a configuration (start-up entry) or metadata entry of its own. */
-  | { readonly kind: 'appendOwn'; readonly header: EntryHeader; readonly generation: number }
-  | { readonly kind: 'replyVote'; readonly requestId: number; readonly reply: VoteReply }
-  /** `malformed` says why the request cannot come from a correct candidate; else: not running. */
-  | { readonly kind: 'failVote'; readonly requestId: number; readonly malformed?: string }
-  | { readonly kind: 'replyAppend'; readonly requestId: number; readonly reply: AppendReply }
-  | { readonly kind: 'failAppend'; readonly requestId: number; readonly failure: AppendFailure }
-  /**
-   * Ask `to` for its vote; report by `onVoteReply(electionId, ...)`. Replaces older elections,
-   * whose calls may be cancelled.
-   */
-  | {
-      readonly kind: 'requestVote';
-      readonly to: RaftPeerId;
-      readonly electionId: number;
-      readonly request: VoteRequest;
-    }
-  /** The election that this id names is decided: calls still open may be cancelled. */
-  | { readonly kind: 'electionEnded'; readonly electionId: number }
-  | {
-      readonly kind: 'roleChanged';
-      readonly role: RaftPeerRole;
-      readonly term: number;
-      /** Set when a leader lost its office: fail what is pending (spec: consensus 3.12). */
-      readonly stepDownReason: StepDownReason | undefined;
-    }
-  | { readonly kind: 'leaderChanged'; readonly leaderId: RaftPeerId | undefined }
-  /**
-   * Start, stop or wake the appender of a follower or listener. Starting one that exists replaces
-   * it (new epoch).
-   */
-  | {
-      readonly kind: 'startAppender';
-      readonly peerId: RaftPeerId;
-      readonly epoch: number;
-      /** Where it is reached; a peer that is brought up is in no configuration yet. */
-      readonly peer: RaftPeer;
-    }
-  | { readonly kind: 'stopAppender'; readonly peerId: RaftPeerId; readonly epoch: number }
-  | { readonly kind: 'wakeAppender'; readonly peerId: RaftPeerId }
-  | { readonly kind: 'commit'; readonly commitIndex: number }
-  /** The start-up entry is applied (spec: L-2). */
-  | { readonly kind: 'leaderReady'; readonly startIndex: number }
-  /**
-   * A configuration is in force (appended or received, spec: C-1), or an older one again after
-   * truncation.
-   */
-  | { readonly kind: 'configurationInForce'; readonly configuration: RaftConfiguration }
-  | { readonly kind: 'readReady'; readonly readId: number; readonly readIndex: number }
-  /** 'notLeader': leadership was lost; 'timeout': no majority answered in time. */
-  | {
-      readonly kind: 'readFailed';
-      readonly readId: number;
-      readonly reason: 'notLeader' | 'timeout';
-    }
-  /** The configuration that was asked for is committed, or was in force before. */
-  | { readonly kind: 'configurationDone'; readonly requestId: number }
-  | {
-      readonly kind: 'configurationFailed';
-      readonly requestId: number;
-      readonly failure: ConfigurationFailure;
-    }
-  | { readonly kind: 'transferDone'; readonly requestId: number }
-  | {
-      readonly kind: 'transferFailed';
-      readonly requestId: number;
-      readonly failure: TransferFailure;
-    }
-  /** Ask `to` to campaign; report by `onStartLeaderElectionReply(transferId, ...)`. */
-  | {
-      readonly kind: 'startLeaderElection';
-      readonly to: RaftPeerId;
-      readonly transferId: number;
-      readonly leaderLastEntry: TermIndex;
-    }
-  | {
-      readonly kind: 'replyStartLeaderElection';
-      readonly requestId: number;
-      readonly accepted: boolean;
-    }
-  /** The division does not run. */
-  | { readonly kind: 'failStartLeaderElection'; readonly requestId: number }
-  | { readonly kind: 'extendedNoLeader' }
-  | { readonly kind: 'followerSlow'; readonly peerId: RaftPeerId; readonly elapsedMs: number }
-  | { readonly kind: 'becameRunning' }
-  /** Close this division: a peer or the configuration says that it left the group. */
-  | { readonly kind: 'closeDivision'; readonly reason: string };
 
 /** Progress of one follower, for replies, metrics and group info. */
 export interface FollowerInfo {
@@ -381,21 +94,6 @@ export interface InstallTicket {
   /** The election timer that is held; the engine's own affair. */
   readonly timer: { end(nowMs: number): void } | undefined;
 }
-
-/** How a follower answered a piece of a snapshot or an announcement (spec: consensus 5.4). */
-export type SnapshotReplyReceived =
-  | { readonly kind: 'notLeader'; readonly term: number }
-  /** The follower is fetching or loading a snapshot. */
-  | { readonly kind: 'loading' }
-  /** It was refused for a reason of the follower's own. */
-  | { readonly kind: 'pending' }
-  /** A piece was taken, or the attempt has ended. */
-  | { readonly kind: 'attempted' };
-
-/** `sent`: the last chunk has left. `unanswered`: a request timed out, but nothing else failed. */
-export type SnapshotTransfer =
-  | { readonly stage: 'sending' | 'sent'; readonly index: number }
-  | { readonly stage: 'unanswered' };
 
 /** The engine of one division. Made by `createEngine(options)` in `core/engine.ts`. */
 export interface RaftEngine {
@@ -580,8 +278,8 @@ export interface RaftEngine {
   onAppendReply(peerId: RaftPeerId, epoch: number, reply: AppendReplyReceived, nowMs: number): void;
   /**
    * The appender's stream ended. `failed` names the request when the peer told which one; `clean`
-   * when the peer completed the stream without an error (spec: consensus 3.8.2). Everything in
-   * flight is forgotten.
+   * when the peer completed the stream without an error (spec: consensus 3.8.2). Everything in flight is
+   * forgotten.
    */
   onAppendStreamEnded(
     peerId: RaftPeerId,
@@ -597,8 +295,8 @@ export interface RaftEngine {
   /** The same of all followers. */
   eachMatchIndex(visit: (peerId: RaftPeerId, matchIndex: number) => void): void;
   /**
-   * Milliseconds since the last message of the leader, and operations under way (spec: consensus
-   * 2.1); undefined without a timer.
+   * Milliseconds since the last message of the leader, and operations under way (spec: consensus 2.1);
+   * undefined without a timer.
    */
   followerTimer(
     nowMs: number,

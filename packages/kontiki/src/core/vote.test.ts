@@ -4,10 +4,11 @@ import { EntryKind } from '../proto/wire/types.js';
 import { createConfiguration } from '../protocol/configuration.js';
 import { RaftPeerRole } from '../protocol/peer.js';
 import type { TermIndex } from '../protocol/term-index.js';
+import type { EngineState } from './config.js';
 import { compareLastEntries } from './last-entry.js';
+import type { VoteReply, VoteRequest } from './messages.js';
 import { peersOf } from './scenario/parse.test-support.js';
 import { freshState, GRANTED, SingleEngine } from './scenario/single.test-support.js';
-import type { EngineState, VoteReply, VoteRequest } from './types.js';
 
 /** A voter whose log ends at (2, 5). */
 function state(priorities?: Map<string, number>): EngineState {

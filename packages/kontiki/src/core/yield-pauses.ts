@@ -13,19 +13,19 @@ interface Pause {
  * this outlives the office.
  */
 export class YieldPauses {
-  private readonly pauses = new Map<RaftPeerId, Pause>();
+  readonly #pauses = new Map<RaftPeerId, Pause>();
 
   isOver(peerId: RaftPeerId, nowMs: number): boolean {
-    return nowMs >= (this.pauses.get(peerId)?.untilMs ?? Number.NEGATIVE_INFINITY);
+    return nowMs >= (this.#pauses.get(peerId)?.untilMs ?? Number.NEGATIVE_INFINITY);
   }
 
   begin(peerId: RaftPeerId, nowMs: number, shortestMs: number): void {
-    const lastMs = this.pauses.get(peerId)?.lengthMs ?? 0;
+    const lastMs = this.#pauses.get(peerId)?.lengthMs ?? 0;
     const lengthMs = Math.max(shortestMs, Math.min(2 * lastMs, LONGEST_MS));
-    this.pauses.set(peerId, { untilMs: nowMs + lengthMs, lengthMs });
+    this.#pauses.set(peerId, { untilMs: nowMs + lengthMs, lengthMs });
   }
 
   end(peerId: RaftPeerId): void {
-    this.pauses.delete(peerId);
+    this.#pauses.delete(peerId);
   }
 }

@@ -1,16 +1,16 @@
 /** A count that goes up, and seldom down. */
 export class Counter {
-  private total = 0;
+  #total = 0;
 
   get value(): number {
-    return this.total;
+    return this.#total;
   }
 
   increment(by = 1): void {
-    this.total += by;
+    this.#total += by;
   }
 
   decrement(by = 1): void {
-    this.total -= by;
+    this.#total -= by;
   }
 }

@@ -1,6 +1,6 @@
 import { toError } from '../common/errors.js';
 import type { SparseWarnings } from '../common/sparse-warnings.js';
-import type { VoteReply, VoteRequest } from '../core/types.js';
+import type { VoteReply, VoteRequest } from '../core/messages.js';
 import type { AppendEntriesRequestMessage } from '../proto/wire/types.js';
 import type { RaftGroupId, RaftPeerId } from '../protocol/ids.js';
 import type { AdminRequest, RaftClientRequest } from '../protocol/requests.js';

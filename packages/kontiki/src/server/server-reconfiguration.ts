@@ -1,7 +1,7 @@
 import { RECONFIGURABLE_KEYS, type ReconfigurableKey } from '../config/keys/reconfigurable-keys.js';
 import type { RaftProperties } from '../config/raft-properties.js';
 import type { Reconfigurable } from '../config/reconfiguration.js';
-import type { EngineConfig } from '../core/types.js';
+import type { EngineConfig } from '../core/config.js';
 import { readServerConfig, type ServerConfig } from './shared/server-config.js';
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };

@@ -6,7 +6,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     title: 'vote twice in a term',
     consequence: 'two leaders in one term',
     source: 'core/vote.ts',
-    from: 'if (!isFree) return false;',
+    from: "if (s.votedFor !== undefined && s.votedFor !== candidateId) return 'already-voted';",
     to: '',
     also: [
       {
@@ -20,8 +20,8 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     title: 'vote for a shorter log',
     consequence: 'a leader that lacks committed entries',
     source: 'core/vote.ts',
-    from: 'if (order !== 0) return order < 0;',
-    to: 'if (order !== 0) return true;',
+    from: "if (order > 0) return 'log-behind';",
+    to: "if (order > 0) return 'granted';",
   },
   {
     title: 'a candidate does not record its own vote',
@@ -34,8 +34,8 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     title: 'reply before the vote is durable',
     consequence: 'a vote that a crash revokes',
     source: 'core/state.ts',
-    from: 'if (this.pendingMetadata === undefined) this.commands.push(command);',
-    to: 'if (true) this.commands.push(command);',
+    from: 'if (this.pendingMetadata === undefined) this.#commands.push(command);',
+    to: 'if (true) this.#commands.push(command);',
   },
   {
     title: 'count one vote too many',
@@ -194,7 +194,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     title: 'stop voting before the removal is committed',
     consequence: 'a membership change that nobody can complete',
     source: 'core/configurations.ts',
-    from: 'const { history } = this;\n    for',
+    from: 'const history = this.#history;\n    for',
     to: 'const history = [{ ...this.current, old: undefined }];\n    for',
   },
   {

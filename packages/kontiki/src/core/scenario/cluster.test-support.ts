@@ -6,7 +6,9 @@ import {
   type RaftConfiguration,
 } from '../../protocol/configuration.js';
 import { createPeer, type RaftPeer, RaftPeerRole } from '../../protocol/peer.js';
-import type { EngineCommand, EngineConfig, SetConfigurationRequest } from '../types.js';
+import type { EngineCommand } from '../commands.js';
+import type { EngineConfig } from '../config.js';
+import type { SetConfigurationRequest } from '../messages.js';
 import { SeededRandom, TEST_CONFIG } from './config.test-support.js';
 import type { MetadataWrite, SimEntry } from './disk.test-support.js';
 import { Invariants } from './invariants.test-support.js';

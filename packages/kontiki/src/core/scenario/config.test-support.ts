@@ -1,5 +1,5 @@
 import type { Random } from '../../common/runtime.js';
-import type { EngineConfig } from '../types.js';
+import type { EngineConfig } from '../config.js';
 
 /**
  * The defaults of the specification (spec: consensus 9), with this project's own where they differ.
@@ -53,15 +53,15 @@ export class FixedRandom implements Random {
 
 /** A small seeded generator (xorshift128-like, mulberry32). */
 export class SeededRandom implements Random {
-  private state: number;
+  #state: number;
 
   constructor(seed: number) {
-    this.state = seed >>> 0;
+    this.#state = seed >>> 0;
   }
 
   nextUint32(): number {
-    this.state = (this.state + 0x6d2b79f5) >>> 0;
-    let t = this.state;
+    this.#state = (this.#state + 0x6d2b79f5) >>> 0;
+    let t = this.#state;
     t = Math.imul(t ^ (t >>> 15), t | 1);
     t ^= t + Math.imul(t ^ (t >>> 7), t | 61);
     return (t ^ (t >>> 14)) >>> 0;

@@ -2,7 +2,8 @@ import { EntryKind } from '../../proto/wire/types.js';
 import type { RaftConfiguration } from '../../protocol/configuration.js';
 import type { RaftPeerId } from '../../protocol/ids.js';
 import type { TermIndex } from '../../protocol/term-index.js';
-import type { EngineState, EntryHeader } from '../types.js';
+import type { EngineState } from '../config.js';
+import type { EntryHeader } from '../messages.js';
 
 /** An entry as a test sees it: `payload` tells state machine entries apart. */
 export interface SimEntry extends EntryHeader {

@@ -1,8 +1,8 @@
 import { AppendResult } from '../../proto/wire/types.js';
 import type { PeerSet, RaftConfiguration } from '../../protocol/configuration.js';
 import { RaftPeerRole } from '../../protocol/peer.js';
+import type { EngineCommand } from '../commands.js';
 import { leaseLengthMs } from '../lease.js';
-import type { EngineCommand } from '../types.js';
 import { TEST_CONFIG } from './config.test-support.js';
 import type { MetadataWrite, SimEntry } from './disk.test-support.js';
 import type { Message } from './messages.test-support.js';
@@ -20,48 +20,48 @@ function check(holds: boolean, message: string): void {
  * History survives restarts.
  */
 export class Invariants {
-  private readonly nodes: ReadonlyMap<string, SimNode>;
-  private readonly leaders = new Map<number, string>();
-  private lastLeaderTerm = 0;
-  private readonly votes = new Map<string, string>();
-  private readonly persistedTerms = new Map<string, number>();
-  private readonly commits = new Map<string, number>();
+  readonly #nodes: ReadonlyMap<string, SimNode>;
+  readonly #leaders = new Map<number, string>();
+  #lastLeaderTerm = 0;
+  readonly #votes = new Map<string, string>();
+  readonly #persistedTerms = new Map<string, number>();
+  readonly #commits = new Map<string, number>();
   /** Term in which a server led after its last input. */
-  private readonly offices = new Map<string, number>();
-  private readonly configurations = new Map<string, RaftConfiguration>();
+  readonly #offices = new Map<string, number>();
+  readonly #configurations = new Map<string, RaftConfiguration>();
   /** The leader that each server heard last, and when. */
-  private readonly heard = new Map<string, { readonly leader: SimNode; readonly atMs: number }>();
+  readonly #heard = new Map<string, { readonly leader: SimNode; readonly atMs: number }>();
   /** Greatest index committed anywhere when a read was registered. */
-  private readonly reads = new Map<number, number>();
+  readonly #reads = new Map<number, number>();
   /** What is committed anywhere, by index. */
   readonly committed: SimEntry[] = [];
   /** In which term each of them was. */
-  private readonly committedIn: number[] = [];
+  readonly #committedIn: number[] = [];
 
   constructor(nodes: ReadonlyMap<string, SimNode>) {
-    this.nodes = nodes;
+    this.#nodes = nodes;
   }
 
   /** Before the command is carried out. */
   onCommand(node: SimNode, command: EngineCommand): void {
     const { engine, id } = node;
     if (command.kind === 'roleChanged' && command.role === RaftPeerRole.LEADER) {
-      const known = this.leaders.get(command.term) ?? id;
+      const known = this.#leaders.get(command.term) ?? id;
       check(known === id, `I-1: ${known} and ${id} lead in term ${command.term}`);
-      this.leaders.set(command.term, id);
-      this.lastLeaderTerm = Math.max(this.lastLeaderTerm, command.term);
-      this.checkComplete(node);
+      this.#leaders.set(command.term, id);
+      this.#lastLeaderTerm = Math.max(this.#lastLeaderTerm, command.term);
+      this.#checkComplete(node);
     } else if (command.kind === 'appendEntries' && command.truncateFrom !== undefined) {
       check(engine.role !== RaftPeerRole.LEADER, `I-4: leader ${id} truncates`);
       const cut = command.truncateFrom;
       check(cut > engine.commitIndex, `I-7: ${id} truncates ${cut}, which is committed`);
     } else if (command.kind === 'readReady') {
-      const needed = this.reads.get(command.readId) ?? -1;
+      const needed = this.#reads.get(command.readId) ?? -1;
       check(command.readIndex >= needed, `I-19: a stale read at ${command.readIndex} < ${needed}`);
     } else if (command.kind === 'appendOwn') {
       check(command.header.term === engine.currentTerm, 'I-4: an own entry of another term');
       const { configuration } = command.header;
-      const before = this.configurations.get(id);
+      const before = this.#configurations.get(id);
       const isEnd = before?.old !== undefined && configuration?.old === undefined;
       check(
         configuration === undefined || !isEnd || engine.commitIndex >= before.index,
@@ -72,19 +72,19 @@ export class Invariants {
 
   /** A read is about to be registered. */
   onRead(readId: number): void {
-    this.reads.set(readId, this.committed.length - 1);
+    this.#reads.set(readId, this.committed.length - 1);
   }
 
   /** A server has taken a message. */
   onReceived(node: SimNode, message: Message, atMs: number): void {
     if (message.kind !== 'append' || node.engine.leaderId !== message.from) return;
-    const leader = this.nodes.get(message.from);
-    if (leader !== undefined) this.heard.set(node.id, { leader, atMs });
+    const leader = this.#nodes.get(message.from);
+    if (leader !== undefined) this.#heard.set(node.id, { leader, atMs });
   }
 
   /** Whoever a lease counts on helps nobody else to a later office (spec: I-21, H-25). */
-  private checkPromise(id: string, { term, votedFor }: MetadataWrite, nowMs: number): void {
-    const { leader, atMs = 0 } = this.heard.get(id) ?? {};
+  #checkPromise(id: string, { term, votedFor }: MetadataWrite, nowMs: number): void {
+    const { leader, atMs = 0 } = this.#heard.get(id) ?? {};
     if (leader === undefined || nowMs - atMs >= LEASE_MS || votedFor === leader.id) return;
     check(
       term <= leader.engine.currentTerm || !leader.hasLease(),
@@ -95,19 +95,19 @@ export class Invariants {
   /** Term and vote are durable (spec: I-2). */
   onPersisted({ id }: SimNode, write: MetadataWrite, nowMs: number): void {
     const { term, votedFor } = write;
-    check(term >= (this.persistedTerms.get(id) ?? 0), `I-2: the term of ${id} fell`);
-    this.persistedTerms.set(id, term);
+    check(term >= (this.#persistedTerms.get(id) ?? 0), `I-2: the term of ${id} fell`);
+    this.#persistedTerms.set(id, term);
     const key = `${id}@${term}`;
-    const vote = this.votes.get(key) ?? votedFor;
+    const vote = this.#votes.get(key) ?? votedFor;
     check(vote === votedFor, `I-2: ${key} voted for ${vote} and ${votedFor}`);
     if (vote === undefined) return;
-    this.votes.set(key, vote);
-    if (vote !== id) this.checkPromise(id, write, nowMs);
+    this.#votes.set(key, vote);
+    if (vote !== id) this.#checkPromise(id, write, nowMs);
   }
 
   /** A message leaves (spec: I-3). */
   onSend(message: Message): void {
-    const sender = this.nodes.get(message.from) as SimNode;
+    const sender = this.#nodes.get(message.from) as SimNode;
     const { disk } = sender;
     if (message.kind === 'vote' && !message.request.preVote) {
       const { candidateTerm, candidateId } = message.request;
@@ -127,7 +127,7 @@ export class Invariants {
   /** After each input of a node. */
   afterInput(node: SimNode): void {
     if (!node.up || node.closed) {
-      this.offices.delete(node.id);
+      this.#offices.delete(node.id);
       return;
     }
     const { engine, id, disk } = node;
@@ -136,14 +136,14 @@ export class Invariants {
     check(commitIndex <= flushIndex && flushIndex <= lastIndex, `I-8: indices of ${id}`);
     check(lastIndex === disk.log.length - 1, `${id}: the engine's log is not the disk's`);
     const key = `${id}#${node.incarnation}`;
-    const before = this.commits.get(key) ?? -1;
+    const before = this.#commits.get(key) ?? -1;
     check(commitIndex >= before, `I-8: commit index of ${id} fell`);
-    if (commitIndex > before) this.commit(node, before + 1);
-    this.commits.set(key, commitIndex);
+    if (commitIndex > before) this.#commit(node, before + 1);
+    this.#commits.set(key, commitIndex);
     const leads = engine.role === RaftPeerRole.LEADER;
-    if (leads) this.checkRecords(node);
-    this.configurations.set(id, engine.configuration);
-    this.offices.set(id, leads ? engine.currentTerm : -1);
+    if (leads) this.#checkRecords(node);
+    this.#configurations.set(id, engine.configuration);
+    this.#offices.set(id, leads ? engine.currentTerm : -1);
   }
 
   /**
@@ -151,47 +151,47 @@ export class Invariants {
    * was elected, who could commit more.
    */
   checkLeases(): void {
-    const holders = [...this.nodes.values()].filter((node) => node.hasLease());
+    const holders = [...this.#nodes.values()].filter((node) => node.hasLease());
     check(holders.length < 2, `I-21: ${holders.map(({ id }) => id).join(' and ')} have leases`);
     for (const { id, engine } of holders) {
       check(
-        engine.currentTerm >= this.lastLeaderTerm,
-        `I-21: ${id} has a lease, and term ${this.lastLeaderTerm} has a leader, too`,
+        engine.currentTerm >= this.#lastLeaderTerm,
+        `I-21: ${id} has a lease, and term ${this.#lastLeaderTerm} has a leader, too`,
       );
       const last = this.committed.length - 1;
       check(engine.commitIndex >= last, `I-19: ${id} has a lease and does not know of ${last}`);
     }
   }
 
-  private commit(node: SimNode, from: number): void {
+  #commit(node: SimNode, from: number): void {
     const { engine, disk, id } = node;
     for (let i = from; i <= engine.commitIndex; i++) {
       const entry = disk.log[i] as SimEntry;
       const known = this.committed[i];
       if (known === undefined) {
         this.committed[i] = entry;
-        this.committedIn[i] = engine.currentTerm;
+        this.#committedIn[i] = engine.currentTerm;
         continue;
       }
       const same = known.term === entry.term && known.payload === entry.payload;
       check(same, `I-7: ${id} commits another entry ${i}`);
     }
-    if (this.offices.get(id) === engine.currentTerm) this.checkCommitRule(node);
+    if (this.#offices.get(id) === engine.currentTerm) this.#checkCommitRule(node);
   }
 
   /**
    * The entry is of the leader's term, and durable on a majority of each side (spec: I-9, I-14).
    */
-  private checkCommitRule(node: SimNode): void {
+  #checkCommitRule(node: SimNode): void {
     const { engine, disk, id } = node;
     const last = disk.log[engine.commitIndex] as SimEntry;
     check(last.term === engine.currentTerm, `I-9: ${id} commits an entry of an older term`);
     // The one in force when the input came: a joint one that is committed now has been completed
     // meanwhile.
-    const { cur, old } = this.configurations.get(id) ?? engine.configuration;
+    const { cur, old } = this.#configurations.get(id) ?? engine.configuration;
     const holds = (side: PeerSet): boolean => {
       const having = side.voters.filter(({ id: voter }) => {
-        const entry = this.nodes.get(voter)?.disk.durable[last.index];
+        const entry = this.#nodes.get(voter)?.disk.durable[last.index];
         return entry?.term === last.term;
       });
       return 2 * having.length > side.voters.length;
@@ -199,24 +199,24 @@ export class Invariants {
     check(holds(cur) && (old === undefined || holds(old)), `I-9: ${id} commits ${last.index}`);
   }
 
-  private checkComplete(node: SimNode): void {
+  #checkComplete(node: SimNode): void {
     const { disk, engine, id } = node;
     this.committed.forEach((entry, index) => {
       // Votes may come so late that another term has its leader already.
-      if ((this.committedIn[index] ?? 0) > engine.currentTerm) return;
+      if ((this.#committedIn[index] ?? 0) > engine.currentTerm) return;
       const own = disk.log[index];
       const same = own?.term === entry.term && own.payload === entry.payload;
       check(same, `I-6: leader ${id} of term ${engine.currentTerm} lacks entry ${index}`);
     });
   }
 
-  private checkRecords(node: SimNode): void {
+  #checkRecords(node: SimNode): void {
     for (const { peerId, matchIndex, nextIndex } of node.engine.followers(
       node.engine.roleSinceMs,
     )) {
       check(nextIndex >= 0 && nextIndex <= node.disk.log.length, `next index of ${peerId}`);
       // A server that follows a later leader may have cut what it promised to this one.
-      const peer = this.nodes.get(peerId);
+      const peer = this.#nodes.get(peerId);
       if (matchIndex < 0 || (peer?.engine.currentTerm ?? 0) > node.engine.currentTerm) continue;
       check(nextIndex > matchIndex, `I-10: next index of ${peerId} is behind its match index`);
       const theirs = peer?.disk.durable[matchIndex];

@@ -1,6 +1,7 @@
 import { createConfiguration } from '../../protocol/configuration.js';
 import { createPeer } from '../../protocol/peer.js';
-import type { EngineCommand, EngineConfig } from '../types.js';
+import type { EngineCommand } from '../commands.js';
+import type { EngineConfig } from '../config.js';
 import { SeededRandom, TEST_CONFIG } from './config.test-support.js';
 import type { MetadataWrite } from './disk.test-support.js';
 import { Invariants } from './invariants.test-support.js';
@@ -58,21 +59,21 @@ export class LiveCluster implements NodeHost {
   readonly events: LiveEvent[] = [];
   readonly acts: Act[] = [];
   readonly seed: number;
-  private readonly random: SeededRandom;
-  private readonly invariants = new Invariants(this.nodes);
+  readonly #random: SeededRandom;
+  readonly #invariants = new Invariants(this.nodes);
   /** When the last message of each direction arrives: none overtakes another. */
-  private readonly lastDueMs = new Map<string, number>();
-  private writes = 0;
+  readonly #lastDueMs = new Map<string, number>();
+  #writes = 0;
 
   constructor({ seed, size, priorities = {}, config = {} }: LiveOptions) {
     this.seed = seed;
-    this.random = new SeededRandom(seed);
+    this.#random = new SeededRandom(seed);
     const voters = serverIds(size).map((id) =>
       createPeer({ id, address: `${id}:6000`, priority: priorities[id] ?? 0 }),
     );
     const initial = createConfiguration({ voters, listeners: [] }, undefined, -1);
     for (const { id } of voters) {
-      const random = new SeededRandom(this.random.nextUint32());
+      const random = new SeededRandom(this.#random.nextUint32());
       const ownConfig = { ...CONFIG, ...config };
       const options = { id, initial, config: ownConfig, random, host: this, batchMax: 100 };
       this.nodes.set(id, new SimNode(options));
@@ -88,9 +89,9 @@ export class LiveCluster implements NodeHost {
       const nextMs = Math.min(wakeMs, arrivalMs);
       if (nextMs > untilMs) break;
       this.nowMs = Math.max(this.nowMs, nextMs);
-      if (arrivalMs <= this.nowMs) this.deliver(arrivalMs);
+      if (arrivalMs <= this.nowMs) this.#deliver(arrivalMs);
       else for (const node of this.nodes.values()) if (node.deadlineMs() <= this.nowMs) node.wake();
-      this.check();
+      this.#check();
     }
     this.nowMs = Math.max(this.nowMs, untilMs);
   }
@@ -102,28 +103,28 @@ export class LiveCluster implements NodeHost {
     if (kind === 'cut') this.cut.add(target);
     else if (kind === 'mend') this.cut.delete(target);
     else if (node === undefined) throw new Error(`no server ${target}`);
-    else if (kind === 'write') this.write(node);
-    else if (kind === 'stop') this.stop(node);
+    else if (kind === 'write') this.#write(node);
+    else if (kind === 'stop') this.#stop(node);
     else if (!node.up) node.restart();
-    if (kind !== 'write') this.tell(`${target}: ${kind}`);
-    this.check();
+    if (kind !== 'write') this.#tell(`${target}: ${kind}`);
+    this.#check();
   }
 
-  private write(node: SimNode): void {
+  #write(node: SimNode): void {
     if (!node.up) return;
-    const payload = `w${++this.writes}`;
+    const payload = `w${++this.#writes}`;
     const [index] = node.propose([payload]);
     const outcome = index === undefined ? 'refuses' : `appends at ${index}`;
-    this.tell(`${node.id} ${outcome} ${payload}`);
+    this.#tell(`${node.id} ${outcome} ${payload}`);
   }
 
-  private stop(node: SimNode): void {
+  #stop(node: SimNode): void {
     if (!node.up) return;
     node.crash(0);
     for (const id of this.nodes.keys()) breakStream(this.nodes, id, node.id);
   }
 
-  private deliver(arrivalMs: number): void {
+  #deliver(arrivalMs: number): void {
     const at = this.flights.findIndex(({ dueMs }) => dueMs === arrivalMs);
     const [flight] = this.flights.splice(at, 1);
     const { message } = flight as Flight;
@@ -137,32 +138,32 @@ export class LiveCluster implements NodeHost {
     return !this.cut.has(link) && this.nodes.get(to)?.up === true;
   }
 
-  private check(): void {
-    for (const node of this.nodes.values()) this.invariants.afterInput(node);
+  #check(): void {
+    for (const node of this.nodes.values()) this.#invariants.afterInput(node);
   }
 
-  private tell(text: string): void {
+  #tell(text: string): void {
     this.events.push({ atMs: this.nowMs, text });
     if (this.events.length > EVENTS_KEPT) this.events.shift();
   }
 
   send(message: Message): void {
-    this.invariants.onSend(message);
+    this.#invariants.onSend(message);
     const way = `${message.from} ${message.to}`;
-    const takesMs = LATENCY_MIN_MS + this.random.below(LATENCY_SPREAD);
-    const dueMs = Math.max(this.nowMs + takesMs, this.lastDueMs.get(way) ?? 0);
-    this.lastDueMs.set(way, dueMs);
+    const takesMs = LATENCY_MIN_MS + this.#random.below(LATENCY_SPREAD);
+    const dueMs = Math.max(this.nowMs + takesMs, this.#lastDueMs.get(way) ?? 0);
+    this.#lastDueMs.set(way, dueMs);
     this.flights.push({ message, sentMs: this.nowMs, dueMs });
   }
 
   onPersisted(node: SimNode, write: MetadataWrite): void {
-    this.invariants.onPersisted(node, write, this.nowMs);
+    this.#invariants.onPersisted(node, write, this.nowMs);
   }
 
   onCommand(node: SimNode, command: EngineCommand): void {
-    this.invariants.onCommand(node, command);
+    this.#invariants.onCommand(node, command);
     const text = TOLD.has(command.kind) ? formatCommand(command) : undefined;
-    if (text !== undefined) this.tell(`${node.id} ${text}`);
+    if (text !== undefined) this.#tell(`${node.id} ${text}`);
   }
 }
 

@@ -9,7 +9,7 @@ import type {
   EntryHeader,
   VoteReply,
   VoteRequest,
-} from '../types.js';
+} from '../messages.js';
 
 interface Addressed {
   readonly from: RaftPeerId;

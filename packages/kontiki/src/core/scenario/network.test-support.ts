@@ -1,7 +1,7 @@
 import { EntryKind } from '../../proto/wire/types.js';
 import type { RaftConfiguration } from '../../protocol/configuration.js';
 import { roleName } from '../../protocol/peer.js';
-import type { EngineCommand } from '../types.js';
+import type { EngineCommand } from '../commands.js';
 import { formatEntry, formatMessage, type Message } from './messages.test-support.js';
 import type { NodeHost, SimNode } from './node.test-support.js';
 
@@ -61,20 +61,20 @@ export class ScriptNetwork implements NodeHost {
   showHeartbeats = false;
   readonly nodes = new Map<string, SimNode>();
   readonly isolated = new Set<string>();
-  private pending: Message[] = [];
-  private trace: string[] = [];
+  #pending: Message[] = [];
+  #trace: string[] = [];
 
   print(line: string): void {
-    this.trace.push(line);
+    this.#trace.push(line);
   }
 
   takeTrace(): string[] {
-    return this.trace.splice(0);
+    return this.#trace.splice(0);
   }
 
   send(message: Message): void {
     const lost = this.isolated.has(message.from) || this.isolated.has(message.to);
-    if (!lost) this.pending.push(message);
+    if (!lost) this.#pending.push(message);
   }
 
   onPersisted(): void {}
@@ -84,7 +84,7 @@ export class ScriptNetwork implements NodeHost {
     if (text !== undefined) this.print(`${node.id} ${text}`);
   }
 
-  private isShown(message: Message): boolean {
+  #isShown(message: Message): boolean {
     if (this.showHeartbeats || !('isHeartbeat' in message) || !message.isHeartbeat) return true;
     return (
       message.kind === 'appendReply' &&
@@ -98,9 +98,9 @@ export class ScriptNetwork implements NodeHost {
    */
   deliver(path: string, limit: number): void {
     for (let delivered = 0; delivered < limit; delivered++) {
-      const message = this.take(path);
+      const message = this.#take(path);
       if (message === undefined) return;
-      if (this.isShown(message)) this.print(formatMessage(message));
+      if (this.#isShown(message)) this.print(formatMessage(message));
       this.nodes.get(message.to)?.receive(message);
     }
   }
@@ -108,7 +108,7 @@ export class ScriptNetwork implements NodeHost {
   /** Loses what is under way: calls fail, streams break. */
   drop(path: string): void {
     const lost: Message[] = [];
-    for (let m = this.take(path); m !== undefined; m = this.take(path)) lost.push(m);
+    for (let m = this.#take(path); m !== undefined; m = this.#take(path)) lost.push(m);
     for (const message of lost) {
       this.print(`lost: ${formatMessage(message)}`);
       const { from, to } = message;
@@ -123,16 +123,16 @@ export class ScriptNetwork implements NodeHost {
     }
   }
 
-  private take(path: string): Message | undefined {
+  #take(path: string): Message | undefined {
     const [from, to] = path.split('->');
     const matches = (m: Message): boolean =>
       path === 'all' || ((from === '*' || from === m.from) && (to === '*' || to === m.to));
-    const at = this.pending.findIndex(matches);
-    return at < 0 ? undefined : this.pending.splice(at, 1)[0];
+    const at = this.#pending.findIndex(matches);
+    return at < 0 ? undefined : this.#pending.splice(at, 1)[0];
   }
 
   /** Time passes up to the next deadline; false when there is none before the limit. */
-  private advanceTo(limitMs: number): boolean {
+  #advanceTo(limitMs: number): boolean {
     const next = Math.min(...[...this.nodes.values()].map((node) => node.deadlineMs()));
     if (next > limitMs) {
       this.nowMs = limitMs;
@@ -148,7 +148,7 @@ export class ScriptNetwork implements NodeHost {
     const limitMs = this.nowMs + ms;
     do {
       if (delivers) this.deliver('all', Number.POSITIVE_INFINITY);
-    } while (this.advanceTo(limitMs));
+    } while (this.#advanceTo(limitMs));
     if (delivers) this.deliver('all', Number.POSITIVE_INFINITY);
   }
 

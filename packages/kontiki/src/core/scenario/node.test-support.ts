@@ -2,8 +2,10 @@ import type { Random } from '../../common/runtime.js';
 import { EntryKind } from '../../proto/wire/types.js';
 import type { RaftConfiguration } from '../../protocol/configuration.js';
 import type { RaftPeerId } from '../../protocol/ids.js';
+import type { EngineCommand } from '../commands.js';
+import type { EngineConfig } from '../config.js';
 import { createEngine } from '../engine.js';
-import type { EngineCommand, EngineConfig, RaftEngine } from '../types.js';
+import type { RaftEngine } from '../types.js';
 import { type MetadataWrite, SimDisk, type SimEntry } from './disk.test-support.js';
 import {
   type AppendMessage,

@@ -1,6 +1,6 @@
 import { createConfiguration } from '../../protocol/configuration.js';
 import type { SetConfigurationMode } from '../../protocol/requests.js';
-import type { EngineConfig } from '../types.js';
+import type { EngineConfig } from '../config.js';
 import { FixedRandom, TEST_CONFIG } from './config.test-support.js';
 import { ScriptNetwork } from './network.test-support.js';
 import { SimNode } from './node.test-support.js';

@@ -4,8 +4,11 @@ import { createConfiguration } from '../../protocol/configuration.js';
 import { RaftPeerRole } from '../../protocol/peer.js';
 import type { TermIndex } from '../../protocol/term-index.js';
 import { Campaigns } from '../campaigns.js';
+import type { EngineCommand } from '../commands.js';
+import type { EngineConfig, EngineState } from '../config.js';
 import { createEngine } from '../engine.js';
-import type { EngineCommand, EngineConfig, EngineState, RaftEngine, VoteReply } from '../types.js';
+import type { VoteReply } from '../messages.js';
+import type { RaftEngine } from '../types.js';
 import { FixedRandom, TEST_CONFIG } from './config.test-support.js';
 import { peersOf } from './parse.test-support.js';
 

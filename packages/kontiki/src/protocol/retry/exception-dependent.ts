@@ -18,34 +18,34 @@ export interface ExceptionDependent {
  * failures; subclasses do not match (spec: client 7).
  */
 export class ExceptionDependentRetry implements RetryPolicy {
-  private readonly defaultPolicy: RetryPolicy;
-  private readonly policies = new Map<unknown, readonly [ErrorClass, RetryPolicy]>();
-  private readonly maxAttempts: number;
+  readonly #defaultPolicy: RetryPolicy;
+  readonly #policies = new Map<unknown, readonly [ErrorClass, RetryPolicy]>();
+  readonly #maxAttempts: number;
 
   /** Throws InvalidArgumentError when a class occurs twice or maxAttempts is negative. */
   constructor(parameters: ExceptionDependent) {
-    this.defaultPolicy = parameters.defaultPolicy;
+    this.#defaultPolicy = parameters.defaultPolicy;
     for (const entry of parameters.policies) {
       const [errorClass] = entry;
-      if (this.policies.has(errorClass)) {
+      if (this.#policies.has(errorClass)) {
         throw new InvalidArgumentError(`${errorClass.name} has two retry policies`);
       }
-      this.policies.set(errorClass, entry);
+      this.#policies.set(errorClass, entry);
     }
     if (parameters.maxAttempts !== undefined) checkMaxAttempts(parameters.maxAttempts);
-    this.maxAttempts = parameters.maxAttempts ?? Number.MAX_SAFE_INTEGER;
+    this.#maxAttempts = parameters.maxAttempts ?? Number.MAX_SAFE_INTEGER;
   }
 
   handle(event: RetryEvent): RetryAction {
-    if (event.attemptCount >= this.maxAttempts) return NO_RETRY_ACTION;
-    const [, policy] = this.policies.get(event.cause?.constructor) ?? [];
-    return (policy ?? this.defaultPolicy).handle({ ...event, attemptCount: event.causeCount });
+    if (event.attemptCount >= this.#maxAttempts) return NO_RETRY_ACTION;
+    const [, policy] = this.#policies.get(event.cause?.constructor) ?? [];
+    return (policy ?? this.#defaultPolicy).handle({ ...event, attemptCount: event.causeCount });
   }
 
   toString(): string {
-    const map = [...this.policies.values()].map(([{ name }, policy]) => `${name}->${policy}`);
-    const limit = this.maxAttempts === Number.MAX_SAFE_INTEGER ? 0x7fff_ffff : this.maxAttempts;
-    const inner = `maxAttempts=${limit}; defaultPolicy=${this.defaultPolicy}`;
+    const map = [...this.#policies.values()].map(([{ name }, policy]) => `${name}->${policy}`);
+    const limit = this.#maxAttempts === Number.MAX_SAFE_INTEGER ? 0x7fff_ffff : this.#maxAttempts;
+    const inner = `maxAttempts=${limit}; defaultPolicy=${this.#defaultPolicy}`;
     return `ExceptionDependentRetry(${inner}; map={${map.join(', ')}})`;
   }
 }

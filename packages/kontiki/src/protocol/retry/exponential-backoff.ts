@@ -35,24 +35,24 @@ export function checkBackoff(parameters: ExponentialBackoff): void {
 
 /** Pauses of base x 2^attemptCount, up to a longest one, times a random factor (spec: client 7). */
 export class ExponentialBackoffRetry implements RetryPolicy {
-  private readonly baseMs: number;
-  private readonly maxMs: number;
-  private readonly maxAttempts: number;
-  private readonly random: Random;
+  readonly #baseMs: number;
+  readonly #maxMs: number;
+  readonly #maxAttempts: number;
+  readonly #random: Random;
 
   /** Throws InvalidArgumentError unless 0 < base <= max and maxAttempts >= 0. */
   constructor(parameters: ExponentialBackoff, random: Random) {
     checkBackoff(parameters);
-    this.baseMs = parameters.baseSleepTime.toMs();
-    this.maxMs = parameters.maxSleepTime?.toMs() ?? Number.MAX_SAFE_INTEGER;
-    this.maxAttempts = parameters.maxAttempts ?? Number.MAX_SAFE_INTEGER;
-    this.random = random;
+    this.#baseMs = parameters.baseSleepTime.toMs();
+    this.#maxMs = parameters.maxSleepTime?.toMs() ?? Number.MAX_SAFE_INTEGER;
+    this.#maxAttempts = parameters.maxAttempts ?? Number.MAX_SAFE_INTEGER;
+    this.#random = random;
   }
 
   handle(event: Pick<RetryEvent, 'attemptCount'>): RetryAction {
-    if (event.attemptCount >= this.maxAttempts) return NO_RETRY_ACTION;
-    const sleepMs = Math.min(this.baseMs * 2 ** event.attemptCount, this.maxMs);
-    return { shouldRetry: true, sleepMs: sleepMs * jitter(this.random) };
+    if (event.attemptCount >= this.#maxAttempts) return NO_RETRY_ACTION;
+    const sleepMs = Math.min(this.#baseMs * 2 ** event.attemptCount, this.#maxMs);
+    return { shouldRetry: true, sleepMs: sleepMs * jitter(this.#random) };
   }
 
   toString(): string {

@@ -31,7 +31,7 @@ export function pauseOfAttempt<P extends { readonly count: number }>(
 /** Goes through pairs of pause and count; pauses get a random factor (spec: client 7). */
 export class MultipleLinearRandomRetry implements RetryPolicy {
   readonly pauses: readonly RetryPause[];
-  private readonly random: Random;
+  readonly #random: Random;
 
   /** Throws InvalidArgumentError without pairs, and on a time or count that is not positive. */
   constructor(pauses: readonly RetryPause[], random: Random) {
@@ -45,13 +45,13 @@ export class MultipleLinearRandomRetry implements RetryPolicy {
       }
     }
     this.pauses = [...pauses];
-    this.random = random;
+    this.#random = random;
   }
 
   handle(event: Pick<RetryEvent, 'attemptCount'>): RetryAction {
     const pause = pauseOfAttempt(this.pauses, event.attemptCount);
     if (pause === undefined) return NO_RETRY_ACTION;
-    return { shouldRetry: true, sleepMs: pause.sleepTime.toMs() * jitter(this.random) };
+    return { shouldRetry: true, sleepMs: pause.sleepTime.toMs() * jitter(this.#random) };
   }
 
   toString(): string {

@@ -29,25 +29,25 @@ function uniqueMap<V>(
 
 /** Chooses a policy, and a time after which all ends, by the kind of request (spec: client 7). */
 export class RequestTypeDependentRetryPolicy implements RetryPolicy {
-  private readonly policies: ReadonlyMap<RetryRequestKind, RetryPolicy>;
-  private readonly timeouts: ReadonlyMap<RetryRequestKind, number>;
+  readonly #policies: ReadonlyMap<RetryRequestKind, RetryPolicy>;
+  readonly #timeouts: ReadonlyMap<RetryRequestKind, number>;
 
   /** Throws InvalidArgumentError when a kind has two policies or two times. */
   constructor(parameters: RequestTypeDependent) {
-    this.policies = uniqueMap(parameters.policies, 'retry policies');
-    this.timeouts = uniqueMap(parameters.timeouts, 'timeouts');
+    this.#policies = uniqueMap(parameters.policies, 'retry policies');
+    this.#timeouts = uniqueMap(parameters.timeouts, 'timeouts');
   }
 
   handle(event: RetryEvent): RetryAction {
     const kind = event.requestKind;
     if (kind === undefined) return RETRY_FOREVER_NO_SLEEP.handle(event);
-    const timeoutMs = this.timeouts.get(kind);
+    const timeoutMs = this.#timeouts.get(kind);
     if (timeoutMs !== undefined && event.elapsedMs >= timeoutMs) return NO_RETRY_ACTION;
-    return (this.policies.get(kind) ?? RETRY_FOREVER_NO_SLEEP).handle(event);
+    return (this.#policies.get(kind) ?? RETRY_FOREVER_NO_SLEEP).handle(event);
   }
 
   toString(): string {
-    const map = [...this.policies].map(([kind, policy]) => `${kind}->${policy}`);
+    const map = [...this.#policies].map(([kind, policy]) => `${kind}->${policy}`);
     return `RequestTypeDependentRetryPolicy{${map.join(', ')}}`;
   }
 }

@@ -35,17 +35,17 @@ export function checkMaxAttempts(maxAttempts: number): void {
 /** Retries for ever, after the same pause each time. */
 export class RetryForeverWithSleep implements RetryPolicy {
   readonly sleepTime: TimeDuration;
-  private readonly action: RetryAction;
+  readonly #action: RetryAction;
 
   /** Throws InvalidArgumentError on a negative time. */
   constructor(sleepTime: TimeDuration) {
     checkSleep(sleepTime);
     this.sleepTime = sleepTime;
-    this.action = { shouldRetry: true, sleepMs: sleepTime.toMs() };
+    this.#action = { shouldRetry: true, sleepMs: sleepTime.toMs() };
   }
 
   handle(): RetryAction {
-    return this.action;
+    return this.#action;
   }
 
   toString(): string {
@@ -57,7 +57,7 @@ export class RetryForeverWithSleep implements RetryPolicy {
 export class RetryLimited implements RetryPolicy {
   readonly maxAttempts: number;
   readonly sleepTime: TimeDuration;
-  private readonly action: RetryAction;
+  readonly #action: RetryAction;
 
   /** Throws InvalidArgumentError on a negative count or time. */
   constructor(maxAttempts: number, sleepTime: TimeDuration) {
@@ -65,11 +65,11 @@ export class RetryLimited implements RetryPolicy {
     checkSleep(sleepTime);
     this.maxAttempts = maxAttempts;
     this.sleepTime = sleepTime;
-    this.action = { shouldRetry: true, sleepMs: sleepTime.toMs() };
+    this.#action = { shouldRetry: true, sleepMs: sleepTime.toMs() };
   }
 
   handle(event: Pick<RetryEvent, 'attemptCount'>): RetryAction {
-    return event.attemptCount < this.maxAttempts ? this.action : NO_RETRY_ACTION;
+    return event.attemptCount < this.maxAttempts ? this.#action : NO_RETRY_ACTION;
   }
 
   toString(): string {

@@ -1,5 +1,7 @@
 import { AssertionFailedError, messageOf, toError } from '../../common/errors.js';
-import type { EngineCommand, EntryHeader, RaftEngine } from '../../core/types.js';
+import type { EngineCommand } from '../../core/commands.js';
+import type { EntryHeader } from '../../core/messages.js';
+import type { RaftEngine } from '../../core/types.js';
 import { createConfigurationEntry, createMetadataEntry } from '../../proto/wire/index.js';
 import { EntryKind, type LogEntry } from '../../proto/wire/types.js';
 import type { RaftConfiguration } from '../../protocol/configuration.js';

@@ -1,5 +1,5 @@
 import { AssertionFailedError, messageOf, toError } from '../../common/errors.js';
-import type { EngineCommand } from '../../core/types.js';
+import type { EngineCommand } from '../../core/commands.js';
 import { decodePeer, encodePeer } from '../../proto/wire/index.js';
 import type { EntryKind, LogEntry } from '../../proto/wire/types.js';
 import { allPeers, type RaftConfiguration } from '../../protocol/configuration.js';

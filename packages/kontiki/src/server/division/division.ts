@@ -3,7 +3,7 @@ import { type Logger, withPrefix } from '../../common/logger.js';
 import type { Runtime } from '../../common/runtime.js';
 import type { Tracing } from '../../common/tracing.js';
 import type { Campaigns } from '../../core/index.js';
-import type { VoteReply, VoteRequest } from '../../core/types.js';
+import type { VoteReply, VoteRequest } from '../../core/messages.js';
 import type { MetricRegistries } from '../../metrics/metric-registries.js';
 import type { AppendEntriesRequestMessage, LogEntry } from '../../proto/wire/types.js';
 import { allPeers, type RaftConfiguration } from '../../protocol/configuration.js';

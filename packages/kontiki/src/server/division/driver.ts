@@ -1,6 +1,7 @@
 import { toError } from '../../common/errors.js';
 import type { Runtime } from '../../common/runtime.js';
-import type { EngineCommand, RaftEngine } from '../../core/types.js';
+import type { EngineCommand } from '../../core/commands.js';
+import type { RaftEngine } from '../../core/types.js';
 import type { Scheduler, Wakeup } from '../shared/scheduler.js';
 
 /** What the driver needs of its division. */

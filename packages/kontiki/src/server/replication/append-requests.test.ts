@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { AppendReply, AppendRequest } from '../../core/types.js';
+import type { AppendReply, AppendRequest } from '../../core/messages.js';
 import { createStateMachineEntry, decodePeer, encodePeer } from '../../proto/wire/index.js';
 import type {
   AppendEntriesReplyMessage,

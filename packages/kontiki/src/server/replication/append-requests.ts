@@ -1,6 +1,8 @@
 import { assert, toError } from '../../common/errors.js';
 import type { Tracing } from '../../common/tracing.js';
-import type { AppendFailure, AppendReply, EntryHeader, RaftEngine } from '../../core/types.js';
+import type { AppendFailure } from '../../core/commands.js';
+import type { AppendReply, EntryHeader } from '../../core/messages.js';
+import type { RaftEngine } from '../../core/types.js';
 import { commitIndexOf, configurationOf } from '../../proto/wire/index.js';
 import {
   type AppendEntriesReplyMessage,

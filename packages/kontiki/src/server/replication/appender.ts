@@ -1,6 +1,7 @@
 import { toError } from '../../common/errors.js';
 import type { Logger } from '../../common/logger.js';
-import type { AppendHeader, AppendOffer, RaftEngine } from '../../core/types.js';
+import type { AppendHeader } from '../../core/messages.js';
+import type { AppendOffer, RaftEngine } from '../../core/types.js';
 import type {
   AppendEntriesReplyMessage,
   CommitInfoMessage,

@@ -1,11 +1,7 @@
 import type { Logger } from '../../common/logger.js';
-import type {
-  ConfigurationFailure,
-  EngineCommand,
-  RaftEngine,
-  SetConfigurationRequest,
-  TransferFailure,
-} from '../../core/types.js';
+import type { ConfigurationFailure, EngineCommand, TransferFailure } from '../../core/commands.js';
+import type { SetConfigurationRequest } from '../../core/messages.js';
+import type { RaftEngine } from '../../core/types.js';
 import { allPeers } from '../../protocol/configuration.js';
 import {
   IllegalArgumentException,

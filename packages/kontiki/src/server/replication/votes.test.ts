@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { VoteReply, VoteRequest } from '../../core/types.js';
+import type { VoteReply, VoteRequest } from '../../core/messages.js';
 import { initialConfiguration } from '../../protocol/configuration.js';
 import { RaftGroupId } from '../../protocol/ids.js';
 import { createPeer } from '../../protocol/peer.js';

@@ -1,4 +1,5 @@
-import type { RaftEngine, VoteReply, VoteRequest } from '../../core/types.js';
+import type { VoteReply, VoteRequest } from '../../core/messages.js';
+import type { RaftEngine } from '../../core/types.js';
 import { allPeers } from '../../protocol/configuration.js';
 import { IllegalStateException, ServerNotReadyException } from '../../protocol/exceptions.js';
 import type { RaftGroupId, RaftPeerId } from '../../protocol/ids.js';

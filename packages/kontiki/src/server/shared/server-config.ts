@@ -1,6 +1,6 @@
 import type { RaftProperties } from '../../config/raft-properties.js';
 import { checkServerProperties } from '../../config/server-checks.js';
-import type { EngineConfig } from '../../core/types.js';
+import type { EngineConfig } from '../../core/config.js';
 import { parseRetryPauses } from '../../protocol/retry/parse.js';
 import type { ConnectionPolicy } from '../../rpc/ratis/server/append-connections.js';
 import type { TransportLimits } from '../../rpc/transport.js';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
+import type { AppendReply, EntryHeader } from '#src/core/messages.js';
 import { FixedRandom, TEST_CONFIG } from '#src/core/scenario/config.test-support.js';
 import type { Message } from '#src/core/scenario/messages.test-support.js';
 import { SimNode } from '#src/core/scenario/node.test-support.js';
 import { peersOf } from '#src/core/scenario/parse.test-support.js';
-import type { AppendReply, EntryHeader } from '#src/core/types.js';
 import { EntryKind } from '#src/proto/wire/types.js';
 import { createConfiguration, type RaftConfiguration } from '#src/protocol/configuration.js';
 import type { TermIndex } from '#src/protocol/term-index.js';

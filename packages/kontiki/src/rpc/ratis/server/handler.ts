@@ -1,4 +1,4 @@
-import type { VoteReply, VoteRequest } from '../../../core/types.js';
+import type { VoteReply, VoteRequest } from '../../../core/messages.js';
 import type {
   AppendEntriesReplyMessage,
   AppendEntriesRequestMessage,

@@ -1,5 +1,5 @@
 import { toError } from '../../../common/errors.js';
-import type { VoteReply, VoteRequest } from '../../../core/types.js';
+import type { VoteReply, VoteRequest } from '../../../core/messages.js';
 import {
   decodeReadIndexReply,
   decodeRequestVoteReply,

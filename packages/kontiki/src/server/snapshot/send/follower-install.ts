@@ -1,7 +1,8 @@
 import { toError } from '../../../common/errors.js';
 import type { Logger } from '../../../common/logger.js';
 import type { Runtime } from '../../../common/runtime.js';
-import type { RaftEngine, SnapshotTransfer } from '../../../core/types.js';
+import type { SnapshotTransfer } from '../../../core/messages.js';
+import type { RaftEngine } from '../../../core/types.js';
 import { RaftIOException, TimeoutIOException } from '../../../protocol/exceptions.js';
 import type { RaftPeer } from '../../../protocol/peer.js';
 import {

@@ -1,0 +1,141 @@
+/** What the engine asks its driver to do. */
+import type { RaftConfiguration } from '../protocol/configuration.js';
+import type { RaftPeerId } from '../protocol/ids.js';
+import type { RaftPeer, RaftPeerRole } from '../protocol/peer.js';
+import type { TermIndex } from '../protocol/term-index.js';
+import type { AppendReply, EntryHeader, VoteReply, VoteRequest } from './messages.js';
+
+export type StepDownReason =
+  | 'HIGHER_TERM'
+  | 'LOST_MAJORITY_HEARTBEATS'
+  | 'STATE_MACHINE_EXCEPTION'
+  | 'JVM_PAUSE'
+  | 'LOG_STALLED'
+  | 'FORCE';
+
+export type ConfigurationFailure =
+  | { readonly kind: 'notLeader' | 'notReady' | 'steppingDown' }
+  /**
+   * `inProgress`: another change is. `refused`: the members may not become these. `invalid`: no
+   * group can have them. `timeout`: a new peer could not be brought up.
+   */
+  | {
+      readonly kind: 'inProgress' | 'refused' | 'invalid' | 'timeout';
+      readonly message: string;
+    };
+
+export type TransferFailure =
+  | { readonly kind: 'notLeader' | 'notReady' }
+  | { readonly kind: 'refused'; readonly message: string };
+
+export type AppendFailure =
+  | { readonly kind: 'notRunning' }
+  /** Entries with a gap, a wrong first index, or a term above the leader's. */
+  | { readonly kind: 'malformed'; readonly message: string }
+  | { readonly kind: 'logFailed'; readonly message: string };
+
+export type EngineCommand =
+  | {
+      readonly kind: 'persistMetadata';
+      readonly term: number;
+      readonly votedFor: RaftPeerId | undefined;
+      readonly sequence: number;
+    }
+  /**
+   * Follower: truncate from `truncateFrom` if set, then append the request's entries from position
+   * `skip` on.
+   */
+  | {
+      readonly kind: 'appendEntries';
+      readonly requestId: number;
+      readonly skip: number;
+      readonly truncateFrom: number | undefined;
+      readonly generation: number;
+    }
+  /** Leader: append a configuration (start-up entry) or metadata entry of its own. */
+  | { readonly kind: 'appendOwn'; readonly header: EntryHeader; readonly generation: number }
+  | { readonly kind: 'replyVote'; readonly requestId: number; readonly reply: VoteReply }
+  /** `malformed` says why the request cannot come from a correct candidate; else: not running. */
+  | { readonly kind: 'failVote'; readonly requestId: number; readonly malformed?: string }
+  | { readonly kind: 'replyAppend'; readonly requestId: number; readonly reply: AppendReply }
+  | { readonly kind: 'failAppend'; readonly requestId: number; readonly failure: AppendFailure }
+  /**
+   * Ask `to` for its vote; report by `onVoteReply(electionId, ...)`. Replaces older elections,
+   * whose calls may be cancelled.
+   */
+  | {
+      readonly kind: 'requestVote';
+      readonly to: RaftPeerId;
+      readonly electionId: number;
+      readonly request: VoteRequest;
+    }
+  /** The election that this id names is decided: calls still open may be cancelled. */
+  | { readonly kind: 'electionEnded'; readonly electionId: number }
+  | {
+      readonly kind: 'roleChanged';
+      readonly role: RaftPeerRole;
+      readonly term: number;
+      /** Set when a leader lost its office: fail what is pending (spec: consensus 3.12). */
+      readonly stepDownReason: StepDownReason | undefined;
+    }
+  | { readonly kind: 'leaderChanged'; readonly leaderId: RaftPeerId | undefined }
+  /**
+   * Start, stop or wake the appender of a follower or listener. Starting one that exists replaces
+   * it (new epoch).
+   */
+  | {
+      readonly kind: 'startAppender';
+      readonly peerId: RaftPeerId;
+      readonly epoch: number;
+      /** Where it is reached; a peer that is brought up is in no configuration yet. */
+      readonly peer: RaftPeer;
+    }
+  | { readonly kind: 'stopAppender'; readonly peerId: RaftPeerId; readonly epoch: number }
+  | { readonly kind: 'wakeAppender'; readonly peerId: RaftPeerId }
+  | { readonly kind: 'commit'; readonly commitIndex: number }
+  /** The start-up entry is applied (spec: L-2). */
+  | { readonly kind: 'leaderReady'; readonly startIndex: number }
+  /**
+   * A configuration is in force (appended or received, spec: C-1), or an older one again after
+   * truncation.
+   */
+  | { readonly kind: 'configurationInForce'; readonly configuration: RaftConfiguration }
+  | { readonly kind: 'readReady'; readonly readId: number; readonly readIndex: number }
+  /** 'notLeader': leadership was lost; 'timeout': no majority answered in time. */
+  | {
+      readonly kind: 'readFailed';
+      readonly readId: number;
+      readonly reason: 'notLeader' | 'timeout';
+    }
+  /** The configuration that was asked for is committed, or was in force before. */
+  | { readonly kind: 'configurationDone'; readonly requestId: number }
+  | {
+      readonly kind: 'configurationFailed';
+      readonly requestId: number;
+      readonly failure: ConfigurationFailure;
+    }
+  | { readonly kind: 'transferDone'; readonly requestId: number }
+  | {
+      readonly kind: 'transferFailed';
+      readonly requestId: number;
+      readonly failure: TransferFailure;
+    }
+  /** Ask `to` to campaign; report by `onStartLeaderElectionReply(transferId, ...)`. */
+  | {
+      readonly kind: 'startLeaderElection';
+      readonly to: RaftPeerId;
+      readonly transferId: number;
+      readonly leaderLastEntry: TermIndex;
+    }
+  | {
+      readonly kind: 'replyStartLeaderElection';
+      readonly requestId: number;
+      readonly accepted: boolean;
+    }
+  /** The division does not run. */
+  | { readonly kind: 'failStartLeaderElection'; readonly requestId: number }
+  | { readonly kind: 'extendedNoLeader' }
+  | { readonly kind: 'followerSlow'; readonly peerId: RaftPeerId; readonly elapsedMs: number }
+  | { readonly kind: 'becameRunning' }
+  /** Close this division: a peer or the configuration says that it left the group. */
+  | { readonly kind: 'closeDivision'; readonly reason: string };

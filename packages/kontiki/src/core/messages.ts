@@ -1,0 +1,107 @@
+/** Requests and replies as the engine sees them: terms and indices, without entry bytes. */
+import type { AppendResult, EntryKind } from '../proto/wire/types.js';
+import type { RaftConfiguration } from '../protocol/configuration.js';
+import type { CallId, RaftPeerId } from '../protocol/ids.js';
+import type { RaftPeer } from '../protocol/peer.js';
+import type { SetConfigurationMode } from '../protocol/requests.js';
+import type { TermIndex } from '../protocol/term-index.js';
+
+/** What the engine knows of an entry. */
+export interface EntryHeader {
+  readonly term: number;
+  readonly index: number;
+  readonly kind: EntryKind;
+  /** For CONFIGURATION entries. */
+  readonly configuration?: RaftConfiguration;
+  /** For METADATA entries: the commit index that it records. */
+  readonly metadataCommitIndex?: number;
+}
+
+export interface VoteRequest {
+  readonly candidateId: RaftPeerId;
+  readonly candidateTerm: number;
+  /** (0, 0) when absent (spec: consensus 2.5). */
+  readonly candidateLastEntry: TermIndex | undefined;
+  readonly preVote: boolean;
+  /**
+   * The leader of the term before asked this candidate to take over. Told where leases are in use:
+   * there, voters stand by a leader that they hear.
+   */
+  readonly invited?: boolean;
+  /** Index of the newest configuration that the candidate knows, if it doubts the members. */
+  readonly membersIndex?: number;
+}
+
+export interface VoteReply {
+  readonly granted: boolean;
+  readonly term: number;
+  readonly shouldShutdown: boolean;
+  /** (0, -1) when the voter's log is empty; undefined or (0, 0) from voters that do not tell. */
+  readonly lastEntry: TermIndex | undefined;
+}
+
+/** An AppendEntries request without entry bytes. */
+export interface AppendRequest {
+  readonly leaderId: RaftPeerId;
+  readonly leaderTerm: number;
+  readonly previous: TermIndex | undefined;
+  readonly entries: readonly EntryHeader[];
+  readonly leaderCommit: number;
+  readonly initializing: boolean;
+}
+
+export interface AppendReply {
+  readonly result: AppendResult;
+  readonly term: number;
+  readonly nextIndex: number;
+  readonly matchIndex: number;
+  readonly followerCommit: number;
+  readonly isHeartbeat: boolean;
+}
+
+/** A reply as the leader hears it. `callId` echoes `AppendHeader.callId`. */
+export interface AppendReplyReceived extends Omit<AppendReply, 'result'> {
+  readonly callId: CallId;
+  /** May hold a value that is not known here; such a reply is ignored. */
+  readonly result: number;
+}
+
+/** Fields of the request that is about to be written. */
+export interface AppendHeader {
+  readonly callId: number;
+  readonly leaderTerm: number;
+  readonly previous: TermIndex | undefined;
+  readonly leaderCommit: number;
+  readonly initializing: boolean;
+}
+
+/** A request for other members (spec: consensus 4.1). */
+export interface SetConfigurationRequest {
+  readonly mode: SetConfigurationMode;
+  readonly peers: readonly RaftPeer[];
+  readonly listeners: readonly RaftPeer[];
+  /** What COMPARE_AND_SET expects. */
+  readonly currentPeers: readonly RaftPeer[];
+  readonly currentListeners: readonly RaftPeer[];
+}
+
+/** What a leader asks of its successor (spec: consensus 2.9). */
+export interface ElectionInvitation {
+  readonly leaderId: RaftPeerId;
+  readonly leaderLastEntry: TermIndex | undefined;
+}
+
+/** How a follower answered a piece of a snapshot or an announcement (spec: consensus 5.4). */
+export type SnapshotReplyReceived =
+  | { readonly kind: 'notLeader'; readonly term: number }
+  /** The follower is fetching or loading a snapshot. */
+  | { readonly kind: 'loading' }
+  /** It was refused for a reason of the follower's own. */
+  | { readonly kind: 'pending' }
+  /** A piece was taken, or the attempt has ended. */
+  | { readonly kind: 'attempted' };
+
+/** `sent`: the last chunk has left. `unanswered`: a request timed out, but nothing else failed. */
+export type SnapshotTransfer =
+  | { readonly stage: 'sending' | 'sent'; readonly index: number }
+  | { readonly stage: 'unanswered' };
