@@ -147,7 +147,7 @@ export class LeaderTracker {
    * `serverId` has nothing for this caller. True when another server is to be asked: this one may
    * only have left the group. False: all that are known have said so.
    */
-  onTurnedAway(serverId: RaftPeerId, error: Error): boolean {
+  onRejected(serverId: RaftPeerId, error: Error): boolean {
     if (!(error instanceof GroupMismatchException)) return false;
     this.#strangers.add(serverId);
     const others = this.#connections.peers.filter(({ id }) => !this.#strangers.has(id));

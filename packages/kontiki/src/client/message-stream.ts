@@ -5,6 +5,7 @@ import {
   StreamException,
 } from '../protocol/exceptions.js';
 import { type RaftClientReply, ReplicationLevel } from '../protocol/requests.js';
+import { AbortableDeferred } from './abortable-deferred.js';
 import type { ClientCore } from './client-core.js';
 import type { OrderedAsync } from './ordered-async.js';
 import type { OrderedCall } from './ordered-call.js';
@@ -15,7 +16,6 @@ import {
   problemOfContent,
   writeType,
 } from './request-types.js';
-import { Settler } from './settler.js';
 
 const WRITE = writeType(ReplicationLevel.MAJORITY);
 const STREAM_EXCEPTION = new StreamException('').javaClass;
@@ -155,7 +155,7 @@ export class MessageOutputStream {
 
   /** Rejects when the caller gives up: the message has no end then. */
   async #othersAnswered(signal: AbortSignal | undefined): Promise<void> {
-    const answered = new Settler<void>();
+    const answered = new AbortableDeferred<void>();
     if (signal !== undefined) answered.listenTo(signal, undefined);
     void Promise.all(this.#open).then(() => answered.resolve());
     await answered.promise;

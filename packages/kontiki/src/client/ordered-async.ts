@@ -24,7 +24,7 @@ function trace(tracing: Tracing, call: OrderedCall, serverId: RaftPeerId | undef
 }
 
 /** One target's window, and the requests that wait for a permit to enter it. */
-class Lane {
+class TargetQueue {
   readonly #core: ClientCore;
   readonly #window: SlidingWindow;
   #waiting = new Deque<OrderedCall>();
@@ -103,7 +103,7 @@ class Lane {
  */
 export class OrderedAsync {
   readonly #core: ClientCore;
-  readonly #lanes = new Map<RaftPeerId | undefined, Lane>();
+  readonly #queues = new Map<RaftPeerId | undefined, TargetQueue>();
   #dummySent: boolean;
 
   constructor(core: ClientCore) {
@@ -138,36 +138,36 @@ export class OrderedAsync {
       call.reject(refusal);
       return call;
     }
-    const lane = this.#laneOf(serverId);
+    const targetQueue = this.#queueOf(serverId);
     if (signal !== undefined) {
-      call.listenTo(signal, () => lane.onAborted(call));
+      call.listenTo(signal, () => targetQueue.onAborted(call));
       if (call.isSettled) return call;
     }
     if (this.#core.tracing !== undefined) trace(this.#core.tracing, call, serverId);
-    if (!this.#dummySent) this.#sendDummy(serverId, lane);
-    lane.enter(call);
+    if (!this.#dummySent) this.#sendDummy(serverId, targetQueue);
+    targetQueue.enter(call);
     return call;
   }
 
   onClientClosed(error: AlreadyClosedException): void {
-    for (const lane of this.#lanes.values()) lane.close(error);
+    for (const targetQueue of this.#queues.values()) targetQueue.close(error);
   }
 
-  #sendDummy(serverId: RaftPeerId | undefined, lane: Lane): void {
+  #sendDummy(serverId: RaftPeerId | undefined, targetQueue: TargetQueue): void {
     this.#dummySent = true;
     const dummy = new OrderedCall(DUMMY_WATCH, DUMMY_CONTENT, serverId === undefined, true);
     dummy.promise.catch((error: Error) => {
       this.#core.logger.log('debug', 'the first request of the client failed', { error });
     });
-    lane.enter(dummy);
+    targetQueue.enter(dummy);
   }
 
-  #laneOf(serverId: RaftPeerId | undefined): Lane {
-    let lane = this.#lanes.get(serverId);
-    if (lane === undefined) {
-      lane = new Lane(this.#core, serverId);
-      this.#lanes.set(serverId, lane);
+  #queueOf(serverId: RaftPeerId | undefined): TargetQueue {
+    let targetQueue = this.#queues.get(serverId);
+    if (targetQueue === undefined) {
+      targetQueue = new TargetQueue(this.#core, serverId);
+      this.#queues.set(serverId, targetQueue);
     }
-    return lane;
+    return targetQueue;
   }
 }

@@ -1,13 +1,13 @@
 import type { RaftClientReply, RequestType } from '../protocol/requests.js';
 import type { RequestBody } from '../rpc/ratis/client/request-encoder.js';
+import { AbortableDeferred } from './abortable-deferred.js';
 import type { Attempts } from './retry.js';
-import { Settler } from './settler.js';
 
 /**
  * One request on its way through a sliding window. Its call id and replied call ids are set when it
  * gets its permit.
  */
-export class OrderedCall extends Settler<RaftClientReply> implements RequestBody {
+export class OrderedCall extends AbortableDeferred<RaftClientReply> implements RequestBody {
   readonly type: RequestType;
   readonly content: Uint8Array | undefined;
   readonly toLeader: boolean;

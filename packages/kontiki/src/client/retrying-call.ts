@@ -18,10 +18,10 @@ import {
 import type { RaftPeerId } from '../protocol/ids.js';
 import type { RaftClientReply, RequestType } from '../protocol/requests.js';
 import { isFaultOfRequest, RpcStatusError } from '../rpc/ratis/client/status-error.js';
+import { AbortableDeferred } from './abortable-deferred.js';
 import type { ClientCore, Outstanding } from './client-core.js';
 import { Attempts } from './retry.js';
-import { Settler } from './settler.js';
-import { isTurnedAway } from './turned-away.js';
+import { isRejected } from './turned-away.js';
 
 /**
  * Exceptions that end a blocking call without another attempt (spec: client 5). Ratis repeats the
@@ -77,7 +77,10 @@ export interface CallPlan<R extends RaftClientReply> {
  * A request that is tried until it is answered, the policy ends it, or the caller gives up (spec:
  * client 5 and 8). Attempts of different calls know nothing of one another.
  */
-export class RetryingCall<R extends RaftClientReply> extends Settler<R> implements Outstanding {
+export class RetryingCall<R extends RaftClientReply>
+  extends AbortableDeferred<R>
+  implements Outstanding
+{
   readonly #core: ClientCore;
   readonly #plan: CallPlan<R>;
   readonly #attempts: Attempts;
@@ -161,10 +164,9 @@ export class RetryingCall<R extends RaftClientReply> extends Settler<R> implemen
   }
 
   #onError(serverId: RaftPeerId, error: RaftException): void {
-    if (isTurnedAway(error)) {
+    if (isRejected(error)) {
       const { serverId: named } = this.#plan;
-      if (named === undefined && this.#core.leader.onTurnedAway(serverId, error))
-        this.#retry(error);
+      if (named === undefined && this.#core.leader.onRejected(serverId, error)) this.#retry(error);
       else this.#fail(error);
       return;
     }

@@ -20,7 +20,7 @@ import { isFaultOfRequest } from '../rpc/ratis/client/status-error.js';
 import type { ClientCore } from './client-core.js';
 import type { OrderedCall } from './ordered-call.js';
 import { Attempts } from './retry.js';
-import { isTurnedAway } from './turned-away.js';
+import { isRejected } from './turned-away.js';
 
 /**
  * The ordered requests of one target: the leader, or one named server (spec: client 9, wire-grpc
@@ -188,7 +188,7 @@ export class SlidingWindow implements RequestStreamListener {
       if (this.#calls.length > 0) this.#rest(0);
       return;
     }
-    if (isTurnedAway(error) && !this.#mayHelpElsewhere(serverId, error)) {
+    if (isRejected(error) && !this.#mayHelpElsewhere(serverId, error)) {
       this.#failFrom(0, error, error);
       return;
     }
@@ -212,7 +212,7 @@ export class SlidingWindow implements RequestStreamListener {
   }
 
   #mayHelpElsewhere(serverId: RaftPeerId, error: RaftException): boolean {
-    return this.#serverId === undefined && this.#core.leader.onTurnedAway(serverId, error);
+    return this.#serverId === undefined && this.#core.leader.onRejected(serverId, error);
   }
 
   /**

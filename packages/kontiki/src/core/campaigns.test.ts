@@ -6,7 +6,7 @@ import { freshState, SingleEngine } from './scenario/single.test-support.js';
 
 /** Has no use for room that comes later. */
 function passing(): Candidate {
-  return { onRoom: () => false };
+  return { onCapacity: () => false };
 }
 
 /** Has as many begin as may; each counts for 1,000 ms. */
@@ -37,11 +37,11 @@ test('room is told to those that wait, in their order, until one has use for it'
   assert.ok(first !== undefined && second !== undefined);
   const told: string[] = [];
   for (const name of ['led', 'eager', 'next', 'last']) {
-    const onRoom = (): boolean => {
+    const onCapacity = (): boolean => {
       told.push(name);
       return name !== 'led';
     };
-    assert.equal(campaigns.begin({ onRoom }, 1, 1_000), false);
+    assert.equal(campaigns.begin({ onCapacity }, 1, 1_000), false);
   }
   // In time: the next ones may be two more.
   campaigns.end(first, 2);

@@ -14,7 +14,7 @@ interface Campaign {
 /** A group that campaigns, or would. */
 export interface Candidate {
   /** There is room for it, which it was refused. False when it has no use for it any more. */
-  onRoom(nowMs: number): boolean;
+  onCapacity(nowMs: number): boolean;
 }
 
 /**
@@ -59,7 +59,7 @@ export class Campaigns {
     for (const candidate of this.#waiting) {
       if (room <= 0) return;
       this.#waiting.delete(candidate);
-      if (candidate.onRoom(nowMs)) room--;
+      if (candidate.onCapacity(nowMs)) room--;
     }
   }
 

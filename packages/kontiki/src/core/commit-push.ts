@@ -1,6 +1,6 @@
 import type { RaftPeerId } from '../protocol/ids.js';
 import type { LeaderState } from './leader-state.js';
-import { clampCommit, type FollowerRecord } from './progress.js';
+import { clampCommit, type Progress } from './progress.js';
 import type { CoreState } from './state.js';
 
 /**
@@ -19,8 +19,8 @@ export function noteCommitRise(s: CoreState, leader: LeaderState): void {
 }
 
 /** A follower answered: what was in its way is gone. */
-export function noteAnswer(s: CoreState, leader: LeaderState, record: FollowerRecord): void {
-  if (record.toldCommit < s.tellableCommit) noteCommitRise(s, leader);
+export function noteAnswer(s: CoreState, leader: LeaderState, record: Progress): void {
+  if (record.sentCommit < s.visibleCommit) noteCommitRise(s, leader);
 }
 
 /** The time has come to tell those who lag. */
@@ -29,7 +29,7 @@ export function pushCommits(s: CoreState, leader: LeaderState): void {
   for (const record of leader.records.values()) {
     const dueMs = record.lastSendMs + PUSH_DELAY_MS;
     if (s.commitIsUrgent || s.nowMs >= dueMs) pushCommit(s, record);
-    else if (record.toldCommit < s.tellableCommit)
+    else if (record.sentCommit < s.visibleCommit)
       leader.pushAtMs = Math.min(leader.pushAtMs, dueMs);
   }
 }
@@ -41,11 +41,11 @@ export function pushCommitTo(s: CoreState, peerId: RaftPeerId): void {
 }
 
 /** While requests are in flight a heartbeat could prove nothing; their answers lead here again. */
-function pushCommit(s: CoreState, record: FollowerRecord): void {
-  if (record.pendingData.length > 0 || record.pendingHeartbeats.length > 0) return;
+function pushCommit(s: CoreState, record: Progress): void {
+  if (record.inflight.length > 0 || record.pendingHeartbeats.length > 0) return;
   if (record.nextIndex < s.log.nextIndex || record.heartbeatTriggered) return;
   const previous = s.log.previousOf(record.nextIndex)?.index;
-  if (clampCommit(s.tellableCommit, previous, 0) <= record.toldCommit) return;
+  if (clampCommit(s.visibleCommit, previous, 0) <= record.sentCommit) return;
   record.heartbeatTriggered = true;
   s.wake(record);
 }

@@ -3,7 +3,7 @@ import { finishChange } from './change.js';
 import { noteCommitRise } from './commit-push.js';
 import { appendConfiguration } from './lead.js';
 import type { LeaderState, VoterValue } from './leader-state.js';
-import { isCurrentVoter, type Levels } from './quorum.js';
+import { isCurrentVoter, type QuorumIndices } from './quorum.js';
 import type { CoreState } from './state.js';
 import { tryHandOver } from './transfer.js';
 
@@ -13,7 +13,7 @@ export const METADATA_DELAY_MS = 10;
 const METADATA_GATHER_MS = 2;
 
 const matchIndexOf: VoterValue = (record, own) => (record === undefined ? own : record.matchIndex);
-const levels: Levels = { min: -1, majority: -1, max: -1 };
+const levels: QuorumIndices = { min: -1, majority: -1, max: -1 };
 
 /**
  * Raises the leader's commit index as far as voters and the own disk allow (spec: consensus 3.10).

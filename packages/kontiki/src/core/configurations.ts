@@ -104,11 +104,7 @@ export class Configurations {
    * The configuration in force was told by a leader, and its entry never got here: it was lost with
    * that leader when a later one writes a configuration before it, or something else in its place.
    */
-  #isRefuted(
-    term: number,
-    index: number,
-    configuration: RaftConfiguration | undefined,
-  ): boolean {
+  #isRefuted(term: number, index: number, configuration: RaftConfiguration | undefined): boolean {
     const { current } = this;
     const toldInTerm = this.#toldInTerm;
     if (toldInTerm === undefined || index > current.index) return false;

@@ -98,7 +98,7 @@ function ask(s: CoreState, phase: Election['phase'], forced: boolean, invited = 
       lastEntry: s.log.lastEntry,
       emptyCommit: s.commitIndex < 0,
       // Who was asked to take over, and did not, need not be waited for.
-      mayWin: (id) => s.priorityCounts && s.yieldPauses.isOver(id, s.nowMs),
+      mayWin: (id) => s.priorityCounts && s.transferBackoff.isOver(id, s.nowMs),
     }),
     awaiting: s.pendingMetadata,
     deadlineMs: Number.POSITIVE_INFINITY,
@@ -121,7 +121,7 @@ function send(s: CoreState, election: Election): void {
     candidateLastEntry: s.log.lastEntry,
     preVote: election.phase === 'preVote',
     ...(election.invited && s.config.leaderLeaseEnabled ? { invited: true } : {}),
-    ...(s.doubtsMembers ? { membersIndex: s.configurations.current.index } : {}),
+    ...(s.isConfigurationStale ? { configurationIndex: s.configurations.current.index } : {}),
   };
   for (const { id } of otherVoters(s.configurations.current, s.selfId)) {
     s.emit({ kind: 'requestVote', to: id, electionId: election.id, request });

@@ -13,7 +13,6 @@ import { onElectionDeadline, onElectionMetadata, onVoteReply } from './election.
 import { onAppendRequest, onDurable } from './follow.js';
 import { answerForwarded } from './forwarded-votes.js';
 import * as install from './install.js';
-import { onStartLeaderElection, pauseElections } from './invitation.js';
 import { appendMetadata, leaderDeadlineMs, onLeaderTick } from './lead.js';
 import { hasLease } from './lease.js';
 import { closeEngine, failLog, startEngine } from './life-cycle.js';
@@ -22,10 +21,10 @@ import type {
   AppendHeader,
   AppendReplyReceived,
   AppendRequest,
-  ElectionInvitation,
   SetConfigurationRequest,
   SnapshotReplyReceived,
   SnapshotTransfer,
+  TimeoutNow,
   VoteReply,
   VoteRequest,
 } from './messages.js';
@@ -36,6 +35,7 @@ import { onAppendReply, onAppendStreamEnded } from './replies.js';
 import { createRoleChanges } from './roles.js';
 import { checkStaging } from './staging.js';
 import { CoreState } from './state.js';
+import { onStartLeaderElection, pauseElections } from './timeout-now.js';
 import {
   considerYield,
   expireTransfer,
@@ -254,16 +254,16 @@ class Engine implements RaftEngine {
     install.endInstall(this.#at(nowMs), ticket);
   }
 
-  get doubtsMembers(): boolean {
-    return this.#s.doubtsMembers;
+  get isConfigurationStale(): boolean {
+    return this.#s.isConfigurationStale;
   }
 
-  doubtMembers(): void {
-    this.#s.doubtsMembers = true;
+  markConfigurationStale(): void {
+    this.#s.isConfigurationStale = true;
   }
 
-  trustMembers(): void {
-    this.#s.doubtsMembers = false;
+  markConfigurationCurrent(): void {
+    this.#s.isConfigurationStale = false;
   }
 
   setInstalling(installing: boolean): void {
@@ -383,7 +383,7 @@ class Engine implements RaftEngine {
     handOver(this.#at(nowMs), requestId);
   }
 
-  onStartLeaderElection(requestId: number, invitation: ElectionInvitation, nowMs: number): void {
+  onStartLeaderElection(requestId: number, invitation: TimeoutNow, nowMs: number): void {
     onStartLeaderElection(this.#at(nowMs), requestId, invitation);
   }
 

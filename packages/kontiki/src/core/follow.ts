@@ -164,7 +164,7 @@ function store(
   const { entries } = request;
   const first = entries[0] as EntryHeader;
   const last = entries[entries.length - 1] as EntryHeader;
-  const loose = isLoose(s, request);
+  const loose = lacksPreviousEntry(s, request);
   if (request.leaderTerm < s.term || first.index > s.log.nextIndex || loose) {
     // A composed batch that waited while another leader came: its entries must not be promised any
     // more, nor those that follow what was dropped for that reason.
@@ -204,7 +204,7 @@ function store(
  * The entry before those of the request is not here: when it came, that one was still to be stored,
  * and never was.
  */
-function isLoose(s: CoreState, { previous }: AppendRequest): boolean {
+function lacksPreviousEntry(s: CoreState, { previous }: AppendRequest): boolean {
   if (previous === undefined || previous.term === 0 || previous.index <= s.settledIndex) {
     return false;
   }

@@ -295,10 +295,10 @@ test('who has fetched a snapshot says how far it knows the members', () => {
   const ask = (): number | undefined => {
     single.nowMs = engine.deadlineMs();
     engine.tick(single.nowMs);
-    return single.take('requestVote')[0]?.request.membersIndex;
+    return single.take('requestVote')[0]?.request.configurationIndex;
   };
-  engine.doubtMembers();
+  engine.markConfigurationStale();
   assert.equal(ask(), engine.configuration.index);
-  engine.trustMembers();
+  engine.markConfigurationCurrent();
   assert.equal(ask(), undefined);
 });

@@ -9,13 +9,13 @@ import { countError } from './back-off.js';
 import { failChange } from './change.js';
 import { pushCommits } from './commit-push.js';
 import { LeaderState } from './leader-state.js';
-import { FollowerRecord } from './progress.js';
+import { Progress } from './progress.js';
 import { hasMajority, isListener } from './quorum.js';
 import { expireReads, failReads, releaseReads } from './read-index.js';
 import type { CoreState } from './state.js';
 
 /** Takes office: appenders, and the start-up entry (spec: consensus 2.6, L-1). */
-export function beginOffice(s: CoreState): void {
+export function initLeadership(s: CoreState): void {
   s.setRole(RaftPeerRole.LEADER, undefined);
   s.leader = new LeaderState({
     selfId: s.selfId,
@@ -31,7 +31,7 @@ export function beginOffice(s: CoreState): void {
 }
 
 /** Gives up everything that belongs to the office (spec: consensus 3.12). */
-export function endOffice(s: CoreState): void {
+export function endLeadership(s: CoreState): void {
   const { leader } = s;
   if (leader === undefined) return;
   for (const record of leader.records.values()) stopAppender(s, record);
@@ -116,7 +116,7 @@ export function startAppender(
   },
 ): void {
   const { peer, ...position } = start;
-  const record = new FollowerRecord({
+  const record = new Progress({
     ...position,
     peerId: peer.id,
     address: peer.address,
@@ -128,7 +128,7 @@ export function startAppender(
   s.emit({ kind: 'startAppender', peerId: peer.id, epoch: record.epoch, peer });
 }
 
-export function stopAppender(s: CoreState, record: FollowerRecord): void {
+export function stopAppender(s: CoreState, record: Progress): void {
   record.wakePending = false;
   s.emit({ kind: 'stopAppender', peerId: record.peerId, epoch: record.epoch });
 }
@@ -181,7 +181,7 @@ export function onLeaderTick(s: CoreState): boolean {
       countError(s, record);
       // Nobody answers for them any more: they are sent again, which is harmless where they
       // arrived.
-      if (record.pendingData.length === 0) record.rewind();
+      if (record.inflight.length === 0) record.rewind();
       s.wake(record);
     }
     reportSlowness(s, record);
@@ -219,7 +219,7 @@ function noteStall(s: CoreState, leader: LeaderState, lateMs: number): void {
   }
 }
 
-function reportSlowness(s: CoreState, record: FollowerRecord): void {
+function reportSlowness(s: CoreState, record: Progress): void {
   const elapsedMs = s.nowMs - record.lastResponseMs;
   if (elapsedMs <= s.config.rpcSlownessTimeoutMs) return;
   if (s.nowMs - record.slowReportedMs < s.config.rpcTimeoutMaxMs) return;

@@ -3,15 +3,15 @@ import type { RaftConfiguration } from '../protocol/configuration.js';
 import type { RaftPeerId } from '../protocol/ids.js';
 import type { RaftPeer } from '../protocol/peer.js';
 import type { PendingChange } from './change.js';
-import type { FollowerRecord } from './progress.js';
-import { combineLevels, type Levels, levelsOf } from './quorum.js';
+import type { Progress } from './progress.js';
+import { combineQuorumIndices, type QuorumIndices, quorumIndices } from './quorum.js';
 import { ReadQueue } from './read-queue.js';
-import { Standstill } from './standstill.js';
+import { StallDetector } from './stall-detector.js';
 
 /** Value that a voter contributes to a level; `record` undefined stands for the leader itself. */
-export type VoterValue = (record: FollowerRecord | undefined, own: number) => number;
+export type VoterValue = (record: Progress | undefined, own: number) => number;
 
-type VoterRecords = (FollowerRecord | undefined)[];
+type VoterRecords = (Progress | undefined)[];
 
 /** Everything a leader has for one term of office. */
 export class LeaderState {
@@ -21,7 +21,7 @@ export class LeaderState {
   readonly startIndex: number;
   ready = false;
   readonly reads = new ReadQueue();
-  readonly records = new Map<RaftPeerId, FollowerRecord>();
+  readonly records = new Map<RaftPeerId, Progress>();
   /** The next look at majority, time-outs and slowness (spec: H-5). */
   tickAtMs: number;
   /** When a metadata entry has to be appended at the latest. */
@@ -34,20 +34,20 @@ export class LeaderState {
   /** Somebody else was asked to campaign then. */
   isHandedOver = false;
   /** Somebody was asked to campaign: no lease for the rest of this office. */
-  hasInvited = false;
+  hasSentTimeoutNow = false;
   change: PendingChange | undefined;
   /** Length and end of the last stall of this process that was noticed. */
   stallMs = 0;
   stallEndMs = Number.NEGATIVE_INFINITY;
   /** The own disk, as commits wait for it. */
-  readonly flushes: Standstill;
+  readonly flushes: StallDetector;
   wakeWanted = false;
   /** Records of the voters, as the commit rule walks them. */
   #cur: VoterRecords = [];
   #old: VoterRecords | undefined;
   readonly #selfId: RaftPeerId;
   readonly #scratch: number[] = [];
-  readonly #oldLevels: Levels = { min: -1, majority: -1, max: -1 };
+  readonly #oldLevels: QuorumIndices = { min: -1, majority: -1, max: -1 };
 
   constructor(options: {
     selfId: RaftPeerId;
@@ -61,11 +61,11 @@ export class LeaderState {
     this.startIndex = options.startIndex;
     this.startedMs = options.startedMs;
     this.tickAtMs = options.tickAtMs;
-    this.flushes = new Standstill(options.startedMs);
+    this.flushes = new StallDetector(options.startedMs);
   }
 
   /** The follower's record, while its appender is still the one of this number (spec: H-18). */
-  recordOf(peerId: RaftPeerId, epoch: number): FollowerRecord | undefined {
+  recordOf(peerId: RaftPeerId, epoch: number): Progress | undefined {
     const record = this.records.get(peerId);
     return record?.epoch === epoch ? record : undefined;
   }
@@ -81,19 +81,19 @@ export class LeaderState {
    * Levels of a value over the voters, jointly when there are two sides; false if nobody votes
    * (spec: consensus 3.10).
    */
-  levels(value: VoterValue, own: number, out: Levels): boolean {
+  levels(value: VoterValue, own: number, out: QuorumIndices): boolean {
     if (!this.#sideLevels(this.#cur, value, own, out)) return false;
     if (this.#old === undefined || !this.#sideLevels(this.#old, value, own, this.#oldLevels)) {
       return true;
     }
-    combineLevels(out, this.#oldLevels);
+    combineQuorumIndices(out, this.#oldLevels);
     return true;
   }
 
-  #sideLevels(side: VoterRecords, value: VoterValue, own: number, out: Levels): boolean {
+  #sideLevels(side: VoterRecords, value: VoterValue, own: number, out: QuorumIndices): boolean {
     const scratch = this.#scratch;
     for (let i = 0; i < side.length; i++) scratch[i] = value(side[i], own);
-    return levelsOf(scratch, side.length, out);
+    return quorumIndices(scratch, side.length, out);
   }
 
   #recordsOf(voters: readonly RaftPeer[]): VoterRecords {

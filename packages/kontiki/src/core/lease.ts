@@ -2,7 +2,7 @@ import { RaftPeerRole } from '../protocol/peer.js';
 import type { EngineConfig } from './config.js';
 import type { LeaderState, VoterValue } from './leader-state.js';
 import type { VoteRequest } from './messages.js';
-import type { Levels } from './quorum.js';
+import type { QuorumIndices } from './quorum.js';
 import type { CoreState } from './state.js';
 
 /**
@@ -25,7 +25,7 @@ export function leaseLengthMs(config: EngineConfig): number {
 
 const promisedAt: VoterValue = (record, own) =>
   record === undefined ? own : record.lastRespondedSendMs;
-const levels: Levels = { min: 0, majority: 0, max: 0 };
+const levels: QuorumIndices = { min: 0, majority: 0, max: 0 };
 
 /**
  * True while the lease is valid at `s.nowMs`, which the caller must have read from the clock after
@@ -49,7 +49,7 @@ function mayHaveLease(s: CoreState, leader: LeaderState): boolean {
   const { config } = s;
   // Without pre-votes this server itself would campaign against a living leader.
   if (!config.leaderLeaseEnabled || !config.preVote) return false;
-  if (!leader.ready || s.lifeCycle !== 'running' || leader.hasInvited) return false;
+  if (!leader.ready || s.lifeCycle !== 'running' || leader.hasSentTimeoutNow) return false;
   return s.transfer === undefined && leader.leaveAtMs === Number.POSITIVE_INFINITY;
 }
 

@@ -1,7 +1,7 @@
 import { assert } from '../common/errors.js';
 import { RaftPeerRole } from '../protocol/peer.js';
 import { endElection } from './election.js';
-import { endOffice } from './lead.js';
+import { endLeadership } from './lead.js';
 import { boundUntilMs } from './lease.js';
 import { failAppends } from './reply-order.js';
 import { startTimer } from './roles.js';
@@ -34,7 +34,7 @@ export function closeEngine(s: CoreState): void {
   s.timer = undefined;
   endElection(s);
   if (s.role === RaftPeerRole.LEADER) {
-    endOffice(s);
+    endLeadership(s);
     s.setLeader(undefined);
     s.setRole(RaftPeerRole.FOLLOWER, 'FORCE');
   }

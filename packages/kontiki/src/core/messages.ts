@@ -29,7 +29,7 @@ export interface VoteRequest {
    */
   readonly invited?: boolean;
   /** Index of the newest configuration that the candidate knows, if it doubts the members. */
-  readonly membersIndex?: number;
+  readonly configurationIndex?: number;
 }
 
 export interface VoteReply {
@@ -86,7 +86,7 @@ export interface SetConfigurationRequest {
 }
 
 /** What a leader asks of its successor (spec: consensus 2.9). */
-export interface ElectionInvitation {
+export interface TimeoutNow {
   readonly leaderId: RaftPeerId;
   readonly leaderLastEntry: TermIndex | undefined;
 }

@@ -1,5 +1,5 @@
 import type { VoterValue } from './leader-state.js';
-import type { Levels } from './quorum.js';
+import type { QuorumIndices } from './quorum.js';
 import type { CoreState } from './state.js';
 
 /**
@@ -8,7 +8,7 @@ import type { CoreState } from './state.js';
  */
 const PATIENCE_MS = 20_000;
 
-const levels: Levels = { min: -1, majority: -1, max: -1 };
+const levels: QuorumIndices = { min: -1, majority: -1, max: -1 };
 
 /**
  * A disk may stop answering without an error, while heartbeats go on: no write would ever be

@@ -2,16 +2,16 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
   clampCommit,
-  FollowerRecord,
   heartbeatWaitMs,
   nextAfterError,
   nextAfterInconsistency,
+  Progress,
   retryPauseMs,
 } from './progress.js';
 import { FixedRandom, TEST_CONFIG } from './scenario/config.test-support.js';
 
-function record(nextIndex: number): FollowerRecord {
-  return new FollowerRecord({
+function record(nextIndex: number): Progress {
+  return new Progress({
     peerId: 'n2',
     address: 'n2:1',
     epoch: 1,
@@ -116,11 +116,11 @@ test('requests expire in the order in which they were sent', () => {
     from: 0,
     readSequence: 0,
   });
-  follower.pendingData.push(request(0, 10), request(1, 20));
+  follower.inflight.push(request(0, 10), request(1, 20));
   follower.pendingHeartbeats.push(request(2, 30));
   assert.equal(follower.expirePending(5), false);
   assert.equal(follower.expirePending(20), true);
-  assert.equal(follower.pendingData.length, 0);
+  assert.equal(follower.inflight.length, 0);
   assert.equal(follower.takePending(2, true)?.sentMs, 30);
   assert.equal(follower.takePending(2, true), undefined);
 });

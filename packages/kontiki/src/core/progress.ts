@@ -1,7 +1,7 @@
 import { assert } from '../common/errors.js';
 import type { Random } from '../common/runtime.js';
 import type { CallId, RaftPeerId } from '../protocol/ids.js';
-import { Standstill } from './standstill.js';
+import { StallDetector } from './stall-detector.js';
 
 /** A request that waits for its reply. */
 export interface PendingAppend {
@@ -14,7 +14,7 @@ export interface PendingAppend {
 }
 
 /** What the leader knows of one follower or listener (spec: consensus 3.1). */
-export class FollowerRecord {
+export class Progress {
   readonly peerId: RaftPeerId;
   /** Names the appender; replies of an older one are ignored (spec: H-18). */
   readonly epoch: number;
@@ -24,7 +24,7 @@ export class FollowerRecord {
   #matchIndex: number;
   commitIndex = -1;
   /** Greatest commit index that was sent to it. */
-  toldCommit = -1;
+  sentCommit = -1;
   snapshotIndex = -1;
   caughtUp: boolean;
   snapshotAttempted = false;
@@ -62,10 +62,10 @@ export class FollowerRecord {
   wakePending = false;
   slowReportedMs = Number.NEGATIVE_INFINITY;
   /** Of its `matchIndex`, as the leader's timer sees it. */
-  readonly matches: Standstill;
+  readonly matches: StallDetector;
   /** Reads that this follower has confirmed. */
   readSequence = 0;
-  readonly pendingData: PendingAppend[] = [];
+  readonly inflight: PendingAppend[] = [];
   readonly pendingHeartbeats: PendingAppend[] = [];
 
   constructor(options: {
@@ -86,7 +86,7 @@ export class FollowerRecord {
     this.#nextIndex = options.nextIndex;
     this.caughtUp = options.caughtUp;
     this.startedMs = options.startedMs;
-    this.matches = new Standstill(options.startedMs);
+    this.matches = new StallDetector(options.startedMs);
     this.lastResponseMs = options.longAgoMs;
     this.lastSendMs = options.longAgoMs;
     this.lastHeartbeatSendMs = options.longAgoMs;
@@ -117,7 +117,7 @@ export class FollowerRecord {
 
   /** Removes the request from those in flight; undefined when it was forgotten before. */
   takePending(callId: CallId, isHeartbeat: boolean): PendingAppend | undefined {
-    const pending = isHeartbeat ? this.pendingHeartbeats : this.pendingData;
+    const pending = isHeartbeat ? this.pendingHeartbeats : this.inflight;
     if (pending[0]?.callId === callId) return pending.shift();
     const at = pending.findIndex((request) => request.callId === callId);
     return at < 0 ? undefined : pending.splice(at, 1)[0];
@@ -167,7 +167,7 @@ export class FollowerRecord {
 
   /** The stream begins again with one probe (RATIS-558). */
   #forgetPending(): void {
-    this.pendingData.length = 0;
+    this.inflight.length = 0;
     this.pendingHeartbeats.length = 0;
     this.streamProven = false;
     this.unackedFrom = Number.POSITIVE_INFINITY;
@@ -176,7 +176,7 @@ export class FollowerRecord {
   /** Forgets requests sent at or before `limitMs`; true if there were any (spec: consensus 3.3). */
   expirePending(limitMs: number): boolean {
     let expired = false;
-    for (const pending of [this.pendingData, this.pendingHeartbeats]) {
+    for (const pending of [this.inflight, this.pendingHeartbeats]) {
       while (pending.length > 0 && (pending[0] as PendingAppend).sentMs <= limitMs) {
         pending.shift();
         expired = true;

@@ -3,14 +3,14 @@ import { test } from 'node:test';
 import { createConfiguration, type RaftConfiguration } from '../protocol/configuration.js';
 import {
   allVoters,
-  combineLevels,
+  combineQuorumIndices,
   hasMajority,
   isSingleMode,
   isSingleton,
-  levelsOf,
   majorityRejects,
   otherVoters,
   priorityOf,
+  quorumIndices,
 } from './quorum.js';
 import { peersOf } from './scenario/parse.test-support.js';
 
@@ -28,7 +28,7 @@ function oneOf(ids: string): (id: string) => boolean {
 
 function majorityIndex(values: number[]): number {
   const out = { min: 0, majority: 0, max: 0 };
-  levelsOf(values, values.length, out);
+  quorumIndices(values, values.length, out);
   return out.majority;
 }
 
@@ -85,12 +85,12 @@ test('the majority level of sorted values (Appendix A)', () => {
 
 test('levels of two sides combine to the smaller one', () => {
   const into = { min: 3, majority: 9, max: 12 };
-  combineLevels(into, { min: 4, majority: 5, max: 10 });
+  combineQuorumIndices(into, { min: 4, majority: 5, max: 10 });
   assert.deepEqual(into, { min: 3, majority: 5, max: 10 });
 });
 
 test('no voters have no level', () => {
-  assert.equal(levelsOf([], 0, { min: 0, majority: 0, max: 0 }), false);
+  assert.equal(quorumIndices([], 0, { min: 0, majority: 0, max: 0 }), false);
 });
 
 test('voters of both sides are asked once each, and not oneself', () => {

@@ -97,7 +97,7 @@ export function priorityOf(conf: RaftConfiguration, id: RaftPeerId): number {
 }
 
 /** Order statistics of one value a voter. */
-export interface Levels {
+export interface QuorumIndices {
   min: number;
   majority: number;
   max: number;
@@ -107,7 +107,7 @@ export interface Levels {
  * Sorts the first `size` values in place and reads the levels; false when there are none (spec:
  * consensus 3.10).
  */
-export function levelsOf(values: number[], size: number, out: Levels): boolean {
+export function quorumIndices(values: number[], size: number, out: QuorumIndices): boolean {
   if (size === 0) return false;
   for (let i = 1; i < size; i++) {
     const value = values[i] as number;
@@ -125,7 +125,7 @@ export function levelsOf(values: number[], size: number, out: Levels): boolean {
  * Joint consensus: both sides must agree, so the smaller level of each kind counts (spec: consensus
  * 3.10 step 3).
  */
-export function combineLevels(into: Levels, other: Levels): void {
+export function combineQuorumIndices(into: QuorumIndices, other: QuorumIndices): void {
   into.min = Math.min(into.min, other.min);
   into.majority = Math.min(into.majority, other.majority);
   into.max = Math.min(into.max, other.max);

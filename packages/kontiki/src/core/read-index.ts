@@ -1,11 +1,11 @@
 import type { LeaderState, VoterValue } from './leader-state.js';
 import { hasLease } from './lease.js';
-import type { FollowerRecord } from './progress.js';
-import { isSingleton, type Levels } from './quorum.js';
+import type { Progress } from './progress.js';
+import { isSingleton, type QuorumIndices } from './quorum.js';
 import type { CoreState } from './state.js';
 
 const confirmedBy: VoterValue = (record, own) => (record === undefined ? own : record.readSequence);
-const levels: Levels = { min: 0, majority: 0, max: 0 };
+const levels: QuorumIndices = { min: 0, majority: 0, max: 0 };
 
 /**
  * A linearizable read at the leader (spec: consensus 7.4). The read index is at least the start-up
@@ -38,7 +38,7 @@ function needsNoRound(s: CoreState, leader: LeaderState): boolean {
  * A heartbeat that asks for confirmation, unless one that will do is on its way: then the next
  * follows its reply, so reads share rounds.
  */
-function askForConfirmation(s: CoreState, leader: LeaderState, record: FollowerRecord): void {
+function askForConfirmation(s: CoreState, leader: LeaderState, record: Progress): void {
   if (record.readSequence >= leader.reads.sequence || leader.reads.size === 0) return;
   if (record.heartbeatTriggered || record.pendingHeartbeats.length > 0) return;
   record.heartbeatTriggered = true;
@@ -49,7 +49,7 @@ function askForConfirmation(s: CoreState, leader: LeaderState, record: FollowerR
 export function confirmReads(
   s: CoreState,
   leader: LeaderState,
-  record: FollowerRecord,
+  record: Progress,
   sequence: number,
 ): void {
   if (sequence > record.readSequence) record.readSequence = sequence;
@@ -67,7 +67,7 @@ export function releaseReads(s: CoreState, leader: LeaderState): void {
 }
 
 /** Requests in flight to this follower were lost: ask again. */
-export function repeatConfirmation(s: CoreState, record: FollowerRecord): void {
+export function repeatConfirmation(s: CoreState, record: Progress): void {
   if (s.leader !== undefined) askForConfirmation(s, s.leader, record);
 }
 

@@ -2,7 +2,7 @@ import { assert } from '../common/errors.js';
 import type { RaftPeerId } from '../protocol/ids.js';
 import type { LeaderState } from './leader-state.js';
 import type { AppendHeader } from './messages.js';
-import { clampCommit, type FollowerRecord } from './progress.js';
+import { clampCommit, type Progress } from './progress.js';
 import type { CoreState } from './state.js';
 import type { AppendOffer, SendToken } from './types.js';
 
@@ -50,13 +50,13 @@ export function commitSend(
  * More than one request is in flight only after the first of a stream was answered (spec: consensus
  * 3.3).
  */
-function isFull(s: CoreState, record: FollowerRecord): boolean {
-  const inFlight = record.pendingData.length;
+function isFull(s: CoreState, record: Progress): boolean {
+  const inFlight = record.inflight.length;
   return inFlight > 0 && (inFlight >= s.config.outstandingAppendsMax || !record.streamProven);
 }
 
 /** Entries that the follower needs are gone from the log (spec: consensus 3.8.4). */
-function needsSnapshot(s: CoreState, record: FollowerRecord): boolean {
+function needsSnapshot(s: CoreState, record: Progress): boolean {
   const { log } = s;
   if (!record.caughtUp && !record.snapshotAttempted) {
     if (log.snapshot !== undefined || s.config.snapshotByNotification === true) return true;
@@ -72,27 +72,27 @@ function needsSnapshot(s: CoreState, record: FollowerRecord): boolean {
  * A request that starts at `from` can name its previous entry, or needs none (spec: consensus 3.4
  * step 3).
  */
-function canFollow(s: CoreState, record: FollowerRecord, from: number): boolean {
+function canFollow(s: CoreState, record: Progress, from: number): boolean {
   if (from === 0 || from === record.snapshotIndex + 1) return true;
   return s.log.termAt(from - 1) !== undefined;
 }
 
 /** The commit index for a request, as far as that proves it. */
-function tellCommit(
+function emitCommit(
   s: CoreState,
-  record: FollowerRecord,
+  record: Progress,
   previousIndex: number | undefined,
   count: number,
 ): number {
-  const commit = clampCommit(s.tellableCommit, previousIndex, count);
-  if (commit > record.toldCommit) record.toldCommit = commit;
+  const commit = clampCommit(s.visibleCommit, previousIndex, count);
+  if (commit > record.sentCommit) record.sentCommit = commit;
   return commit;
 }
 
 function sendEntries(
   s: CoreState,
   leader: LeaderState,
-  record: FollowerRecord,
+  record: Progress,
   token: SendToken,
   count: number,
 ): AppendHeader | undefined {
@@ -103,14 +103,14 @@ function sendEntries(
   assert(last <= s.log.lastIndex, `entry ${last} is sent but not in the log`);
   const previous = s.log.previousOf(from);
   const callId = record.nextCallId++;
-  record.pendingData.push({ callId, sentMs: s.nowMs, from, readSequence: leader.reads.sequence });
+  record.inflight.push({ callId, sentMs: s.nowMs, from, readSequence: leader.reads.sequence });
   record.sent(from, count);
   record.lastSendMs = s.nowMs;
   return {
     callId,
     leaderTerm: leader.term,
     previous,
-    leaderCommit: tellCommit(s, record, previous?.index, count),
+    leaderCommit: emitCommit(s, record, previous?.index, count),
     initializing: !record.caughtUp,
   };
 }
@@ -120,9 +120,9 @@ function sendEntries(
  * no previous entry then; and one without it proves nothing, so it carries no commit index (spec:
  * consensus 3.4 step 2, H-2).
  */
-function sendHeartbeat(s: CoreState, leader: LeaderState, record: FollowerRecord): AppendHeader {
+function sendHeartbeat(s: CoreState, leader: LeaderState, record: Progress): AppendHeader {
   const from = record.nextIndex;
-  const previous = record.pendingData.length > 0 ? undefined : s.log.previousOf(from);
+  const previous = record.inflight.length > 0 ? undefined : s.log.previousOf(from);
   const callId = record.nextCallId++;
   record.pendingHeartbeats.push({
     callId,
@@ -137,7 +137,7 @@ function sendHeartbeat(s: CoreState, leader: LeaderState, record: FollowerRecord
     callId,
     leaderTerm: leader.term,
     previous,
-    leaderCommit: tellCommit(s, record, previous?.index, 0),
+    leaderCommit: emitCommit(s, record, previous?.index, 0),
     initializing: !record.caughtUp,
   };
 }
@@ -156,7 +156,7 @@ export function standInHeartbeat(s: CoreState, peerId: RaftPeerId): AppendHeader
     callId: record.nextCallId++,
     leaderTerm: s.term,
     previous: undefined,
-    leaderCommit: clampCommit(s.tellableCommit, undefined, 0),
+    leaderCommit: clampCommit(s.visibleCommit, undefined, 0),
     initializing: false,
   };
 }

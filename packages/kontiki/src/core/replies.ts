@@ -6,10 +6,10 @@ import { updateCommit } from './commit.js';
 import { noteAnswer } from './commit-push.js';
 import type { AppendReplyReceived } from './messages.js';
 import {
-  type FollowerRecord,
   nextAfterError,
   nextAfterInconsistency,
   type PendingAppend,
+  type Progress,
 } from './progress.js';
 import { confirmReads, repeatConfirmation } from './read-index.js';
 import { checkStaging } from './staging.js';
@@ -58,7 +58,7 @@ export function onAppendReply(
  * A heartbeat's reply proves no more than its request's previous entry, so it raises nothing (spec:
  * I-11, RATIS-2605).
  */
-function onSuccess(s: CoreState, record: FollowerRecord, reply: AppendReplyReceived): void {
+function onSuccess(s: CoreState, record: Progress, reply: AppendReplyReceived): void {
   record.errors = 0;
   if (reply.isHeartbeat) return;
   record.streamProven = true;
@@ -75,7 +75,7 @@ function onSuccess(s: CoreState, record: FollowerRecord, reply: AppendReplyRecei
  * take the same entries again, would stay unproven until the next write: in a quiet group a new
  * member would never be caught up, and watches of all servers would wait for ever.
  */
-function noteCommit(s: CoreState, record: FollowerRecord, reply: AppendReplyReceived): void {
+function noteCommit(s: CoreState, record: Progress, reply: AppendReplyReceived): void {
   // The office may be lost, and such a peer may stand anywhere.
   if (s.leader === undefined || reply.result === AppendResult.NOT_LEADER) return;
   const { followerCommit } = reply;
@@ -91,7 +91,7 @@ function noteCommit(s: CoreState, record: FollowerRecord, reply: AppendReplyRece
  * brought up count as well: a removed member that campaigned on, and is added again, would follow
  * no leader of a lower term, and the change would never end.
  */
-function onNotLeader(s: CoreState, record: FollowerRecord, reply: AppendReplyReceived): boolean {
+function onNotLeader(s: CoreState, record: Progress, reply: AppendReplyReceived): boolean {
   if (reply.term > s.term && isPlausibleTerm(s, reply.term)) {
     s.roles.stepToFollower(reply.term, { reason: 'HIGHER_TERM' });
     return true;
@@ -103,7 +103,7 @@ function onNotLeader(s: CoreState, record: FollowerRecord, reply: AppendReplyRec
 
 function onInconsistency(
   s: CoreState,
-  record: FollowerRecord,
+  record: Progress,
   reply: AppendReplyReceived,
   request: PendingAppend | undefined,
 ): void {
@@ -111,7 +111,7 @@ function onInconsistency(
   // all.
   if (request === undefined) return;
   const failedFrom = reply.isHeartbeat ? -1 : request.from;
-  record.pendingData.length = 0;
+  record.inflight.length = 0;
   record.streamProven = false;
   if (request.from === record.matchIndex + 1) record.lost(reply.nextIndex);
   const next = nextAfterInconsistency(failedFrom, reply.nextIndex, record.matchIndex);

@@ -3,7 +3,7 @@ import { RaftPeerRole } from '../protocol/peer.js';
 import type { StepDownReason } from './commands.js';
 import { endElection, startElection } from './election.js';
 import { FollowerTimer } from './follower-timer.js';
-import { beginOffice, endOffice } from './lead.js';
+import { endLeadership, initLeadership } from './lead.js';
 import type { CoreState, RoleChanges, StepOptions } from './state.js';
 
 /**
@@ -25,7 +25,7 @@ function stepToFollower(s: CoreState, newTerm: number, options: StepOptions): vo
   const { LEADER, CANDIDATE, FOLLOWER } = RaftPeerRole;
   const before = s.role;
   // The old role's machinery stops before the term changes (RATIS-2154, spec: I-25).
-  if (before === LEADER) endOffice(s);
+  if (before === LEADER) endLeadership(s);
   if (before === CANDIDATE) endElection(s);
   s.raiseTerm(newTerm);
   if (before === LEADER) s.setLeader(undefined);
@@ -53,7 +53,7 @@ function becomeLeader(s: CoreState): void {
   assert(s.role === RaftPeerRole.CANDIDATE, 'only a candidate becomes leader');
   assert(s.votedFor === s.selfId && s.pendingMetadata === undefined, 'own vote is not durable');
   endElection(s);
-  beginOffice(s);
+  initLeadership(s);
 }
 
 function configurationChanged(s: CoreState): void {

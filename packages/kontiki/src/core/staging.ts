@@ -3,7 +3,7 @@ import type { RaftPeer } from '../protocol/peer.js';
 import { failChange } from './change.js';
 import { appendConfiguration, startAppender, stopAppender } from './lead.js';
 import type { LeaderState } from './leader-state.js';
-import type { FollowerRecord } from './progress.js';
+import type { Progress } from './progress.js';
 import type { CoreState } from './state.js';
 
 /**
@@ -33,7 +33,7 @@ export function enterJoint(s: CoreState, members: PeerSet): void {
 /** A new peer that lets so many snapshots fail in a row will not take the next one either. */
 const FAILED_SNAPSHOTS_MAX = 10;
 
-type Progress = 'caughtUp' | 'progressing' | 'noProgress';
+type StagingStatus = 'caughtUp' | 'progressing' | 'noProgress';
 
 /**
  * Looks after the peers that are brought up. Called for each of their replies, and on the leader's
@@ -58,7 +58,7 @@ export function checkStaging(s: CoreState): void {
   }
 }
 
-function progressOf(s: CoreState, record: FollowerRecord, graceMs: number): Progress {
+function progressOf(s: CoreState, record: Progress, graceMs: number): StagingStatus {
   const { stagingTimeoutMs, rpcTimeoutMaxMs } = s.config;
   const silentMs = s.nowMs - record.lastResponseMs;
   // At its start it counts as silent for an election time-out already: it has had time to answer.
@@ -82,8 +82,8 @@ function progressOf(s: CoreState, record: FollowerRecord, graceMs: number): Prog
 function giveUp(
   s: CoreState,
   leader: LeaderState,
-  staged: readonly FollowerRecord[],
-  dead: readonly FollowerRecord[],
+  staged: readonly Progress[],
+  dead: readonly Progress[],
 ): void {
   for (const record of staged) {
     stopAppender(s, record);

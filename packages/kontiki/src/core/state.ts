@@ -16,10 +16,10 @@ import type { LeaderState } from './leader-state.js';
 import { LogIndices } from './log-indices.js';
 import { LogView } from './log-view.js';
 import { MetadataEntries } from './metadata-entries.js';
-import type { FollowerRecord } from './progress.js';
+import type { Progress } from './progress.js';
+import { TransferBackoff } from './transfer-backoff.js';
 import { settleTransfer, type Transfer } from './transfer-state.js';
 import type { LeaderCheck } from './types.js';
-import { YieldPauses } from './yield-pauses.js';
 
 /** A candidate's current round of vote requests (spec: consensus 2.3). */
 export interface Election {
@@ -62,7 +62,7 @@ export interface RoleChanges {
 }
 
 /** So many rounds without an answer change nothing. */
-const PATIENT_ROUNDS = 3;
+const ROUNDS_BEFORE_BACKOFF = 3;
 /** The longest time-out is that of eight. */
 const DOUBLINGS_MAX = 3;
 
@@ -129,14 +129,14 @@ export class CoreState implements Candidate {
   /** The division is paused (spec: consensus 1.6). */
   paused = false;
   /** The members that are known may be those of before the snapshot. */
-  doubtsMembers = false;
+  isConfigurationStale = false;
   /** A leader spoke last although no configuration named this server yet: it is being added. */
   isStaged = false;
   /** When a request of a leader came last. */
   leaderHeardMs = Number.NEGATIVE_INFINITY;
   /** Before, no vote is given: this server may have stood by a leader before it started. */
   boundUntilMs = Number.NEGATIVE_INFINITY;
-  readonly yieldPauses = new YieldPauses();
+  readonly transferBackoff = new TransferBackoff();
   nextElectionId = 1;
   nextTransferId = 1;
   nextEpoch = 1;
@@ -147,7 +147,7 @@ export class CoreState implements Candidate {
   #issuedSequence = 0;
   #persistedSequence = 0;
   #metadataSlot = -1;
-  #toldCommit = -1;
+  #sentCommit = -1;
 
   constructor(
     options: {
@@ -185,7 +185,7 @@ export class CoreState implements Candidate {
     this.appliedIndex = this.log.snapshotIndex;
     this.indices = new LogIndices(this.log, state.commitIndex);
     this.provenCommit = this.commitIndex;
-    this.#toldCommit = this.appliedIndex;
+    this.#sentCommit = this.appliedIndex;
     this.lastMetadataCommitIndex = state.lastMetadataCommitIndex;
     for (
       let i = Math.max(this.commitIndex + 1, this.log.startIndex);
@@ -223,7 +223,7 @@ export class CoreState implements Candidate {
   }
 
   /** The commit index as followers may know it. */
-  get tellableCommit(): number {
+  get visibleCommit(): number {
     return Math.min(this.commitIndex, this.visibleIndex);
   }
 
@@ -294,7 +294,7 @@ export class CoreState implements Candidate {
     else {
       this.firstElection = false;
       this.silentRounds = 0;
-      this.yieldPauses.end(leaderId);
+      this.transferBackoff.end(leaderId);
     }
     this.emit({ kind: 'leaderChanged', leaderId });
     if (leaderId !== undefined) settleTransfer(this, leaderId);
@@ -332,7 +332,7 @@ export class CoreState implements Candidate {
     return this.nowMs - this.noLeaderSinceMs < CLAIM_TIMEOUTS * this.config.rpcTimeoutMaxMs;
   }
 
-  onRoom(nowMs: number): boolean {
+  onCapacity(nowMs: number): boolean {
     if (this.timer?.isSilent(nowMs) !== true) return false;
     this.timer.postpone(nowMs);
     this.#onDeadline?.();
@@ -344,7 +344,7 @@ export class CoreState implements Candidate {
     if (isOver) this.campaigns.end(this, this.nowMs);
     this.role = role;
     this.roleSinceMs = this.nowMs;
-    this.#tellCommit();
+    this.#emitCommit();
     this.emit({ kind: 'roleChanged', role, term: this.term, stepDownReason });
   }
 
@@ -353,7 +353,10 @@ export class CoreState implements Candidate {
    * may be too busy, with the elections of many groups, and more of them would keep them so.
    */
   drawTimeoutMs(): number {
-    const doublings = Math.min(Math.max(0, this.silentRounds - PATIENT_ROUNDS), DOUBLINGS_MAX);
+    const doublings = Math.min(
+      Math.max(0, this.silentRounds - ROUNDS_BEFORE_BACKOFF),
+      DOUBLINGS_MAX,
+    );
     return this.#drawPlainTimeoutMs() * 2 ** doublings;
   }
 
@@ -382,7 +385,7 @@ export class CoreState implements Candidate {
     this.roles.followConfiguration();
   }
 
-  wake(record: FollowerRecord): void {
+  wake(record: Progress): void {
     record.wakePending = true;
     if (this.leader !== undefined) this.leader.wakeWanted = true;
   }
@@ -395,7 +398,7 @@ export class CoreState implements Candidate {
 
   /** Hands over the commands; commits and wake-ups of the whole turn are told once. */
   takeCommands(): EngineCommand[] {
-    this.#tellCommit();
+    this.#emitCommit();
     if (this.leader?.wakeWanted) {
       this.leader.wakeWanted = false;
       for (const record of this.leader.records.values()) {
@@ -409,9 +412,9 @@ export class CoreState implements Candidate {
     return commands;
   }
 
-  #tellCommit(): void {
-    if (this.commitIndex <= this.#toldCommit) return;
-    this.#toldCommit = this.commitIndex;
+  #emitCommit(): void {
+    if (this.commitIndex <= this.#sentCommit) return;
+    this.#sentCommit = this.commitIndex;
     this.emit({ kind: 'commit', commitIndex: this.commitIndex });
   }
 }

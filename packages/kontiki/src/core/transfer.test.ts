@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { freshState, SingleEngine } from './scenario/single.test-support.js';
 
 /** Time passes until this leader asks n2, of higher priority, to take over. */
-function nextInvitation(single: SingleEngine): { transferId: number; atMs: number } {
+function nextTimeoutNowId(single: SingleEngine): { transferId: number; atMs: number } {
   const { engine } = single;
   for (;;) {
     single.nowMs = engine.deadlineMs();
@@ -27,11 +27,11 @@ function leader(): SingleEngine {
 test('a transfer that meets a yield to the same target is not given up when that refuses', () => {
   const single = leader();
   const { engine } = single;
-  const { transferId, atMs } = nextInvitation(single);
+  const { transferId, atMs } = nextTimeoutNowId(single);
   engine.transferLeadership(7, 'n2', 10_000, atMs);
   engine.onStartLeaderElectionReply(transferId, false, atMs);
   assert.deepEqual(single.take('transferFailed'), []);
-  assert.ok(nextInvitation(single).atMs <= atMs + 75);
+  assert.ok(nextTimeoutNowId(single).atMs <= atMs + 75);
 });
 
 test('who hands over waits for a voter that still gets the last entries', () => {
@@ -57,10 +57,10 @@ for (const [does, declines, pausesMs] of [
 ] as const) {
   test(`who ${does}`, () => {
     const single = leader();
-    let last = nextInvitation(single);
+    let last = nextTimeoutNowId(single);
     for (const pauseMs of pausesMs) {
       if (declines) single.engine.onStartLeaderElectionReply(last.transferId, false, last.atMs);
-      const next = nextInvitation(single);
+      const next = nextTimeoutNowId(single);
       const lateMs = next.atMs - last.atMs - pauseMs;
       assert.ok(lateMs >= 0 && lateMs <= 75, `${pauseMs} ms and ${lateMs} ms`);
       last = next;

@@ -1,7 +1,7 @@
 import type { RaftPeerId } from '../protocol/ids.js';
 import { isChanging } from './change.js';
 import type { LeaderState } from './leader-state.js';
-import type { FollowerRecord } from './progress.js';
+import type { Progress } from './progress.js';
 import { allVoters, isCurrentVoter, priorityOf } from './quorum.js';
 import type { CoreState } from './state.js';
 import { failTransfer, type Transfer } from './transfer-state.js';
@@ -111,13 +111,13 @@ function giveUpYield(
   isHarmless: boolean,
 ): void {
   if (isHarmless) {
-    s.yieldPauses.end(target);
+    s.transferBackoff.end(target);
     pauseYields(s, target);
   }
   failTransfer(s, reason);
 }
 
-const YIELD_PAUSE_TIMEOUTS = 5;
+const BACKOFF_TIMEOUTS = 5;
 
 function beginYield(
   s: CoreState,
@@ -129,8 +129,8 @@ function beginYield(
   beginTransfer(s, { target, deadlineMs: s.nowMs + timeoutMs, requestIds, isYield: true });
 }
 
-function pauseYields({ yieldPauses, nowMs, config }: CoreState, target: RaftPeerId): void {
-  yieldPauses.begin(target, nowMs, YIELD_PAUSE_TIMEOUTS * config.rpcTimeoutMaxMs);
+function pauseYields({ transferBackoff, nowMs, config }: CoreState, target: RaftPeerId): void {
+  transferBackoff.begin(target, nowMs, BACKOFF_TIMEOUTS * config.rpcTimeoutMaxMs);
 }
 
 /** A voter of higher priority that keeps up takes over (spec: consensus 2.8). */
@@ -156,9 +156,9 @@ function canTakeOver(s: CoreState, leader: LeaderState, peerId: RaftPeerId): boo
   return isAtHand(s, record) && record.matchIndex >= s.commitIndex;
 }
 
-function isAtHand(s: CoreState, record: FollowerRecord | undefined): record is FollowerRecord {
+function isAtHand(s: CoreState, record: Progress | undefined): record is Progress {
   if (record === undefined || record.errors > 0) return false;
-  if (!s.yieldPauses.isOver(record.peerId, s.nowMs)) return false;
+  if (!s.transferBackoff.isOver(record.peerId, s.nowMs)) return false;
   return s.nowMs - record.lastResponseMs <= s.config.rpcTimeoutMaxMs;
 }
 
@@ -203,11 +203,11 @@ export function tryHandOver(s: CoreState, leader: LeaderState): void {
 
 const NO_TRANSFER = 0;
 
-function ask(s: CoreState, record: FollowerRecord, transferId: Transfer['id']): boolean {
+function ask(s: CoreState, record: Progress, transferId: Transfer['id']): boolean {
   const { lastEntry } = s.log;
   if (lastEntry === undefined || record.matchIndex < lastEntry.index) return false;
   const to = record.peerId;
-  if (s.leader !== undefined) s.leader.hasInvited = true;
+  if (s.leader !== undefined) s.leader.hasSentTimeoutNow = true;
   s.emit({ kind: 'startLeaderElection', to, transferId, leaderLastEntry: lastEntry });
   return true;
 }

@@ -7,10 +7,10 @@ import type {
   AppendHeader,
   AppendReplyReceived,
   AppendRequest,
-  ElectionInvitation,
   SetConfigurationRequest,
   SnapshotReplyReceived,
   SnapshotTransfer,
+  TimeoutNow,
   VoteReply,
   VoteRequest,
 } from './messages.js';
@@ -162,10 +162,10 @@ export interface RaftEngine {
    * So its requests say how far it knows them; who knows of later ones, as one of each majority of
    * those of before, refuses.
    */
-  doubtMembers(): void;
-  readonly doubtsMembers: boolean;
+  markConfigurationStale(): void;
+  readonly isConfigurationStale: boolean;
   /** A later configuration is committed. */
-  trustMembers(): void;
+  markConfigurationCurrent(): void;
   /**
    * Before a snapshot is put in place: where the log must be cut (under the generation given),
    * because it contradicts the snapshot; undefined if nowhere. This server does not campaign until
@@ -248,7 +248,7 @@ export interface RaftEngine {
    */
   handOver(requestId: number, nowMs: number): void;
   /** A leader asks this server to campaign. */
-  onStartLeaderElection(requestId: number, invitation: ElectionInvitation, nowMs: number): void;
+  onStartLeaderElection(requestId: number, invitation: TimeoutNow, nowMs: number): void;
   /** `accepted` undefined: the call failed. */
   onStartLeaderElectionReply(
     transferId: number,
@@ -278,8 +278,8 @@ export interface RaftEngine {
   onAppendReply(peerId: RaftPeerId, epoch: number, reply: AppendReplyReceived, nowMs: number): void;
   /**
    * The appender's stream ended. `failed` names the request when the peer told which one; `clean`
-   * when the peer completed the stream without an error (spec: consensus 3.8.2). Everything in flight is
-   * forgotten.
+   * when the peer completed the stream without an error (spec: consensus 3.8.2). Everything in
+   * flight is forgotten.
    */
   onAppendStreamEnded(
     peerId: RaftPeerId,
@@ -295,8 +295,8 @@ export interface RaftEngine {
   /** The same of all followers. */
   eachMatchIndex(visit: (peerId: RaftPeerId, matchIndex: number) => void): void;
   /**
-   * Milliseconds since the last message of the leader, and operations under way (spec: consensus 2.1);
-   * undefined without a timer.
+   * Milliseconds since the last message of the leader, and operations under way (spec: consensus
+   * 2.1); undefined without a timer.
    */
   followerTimer(
     nowMs: number,

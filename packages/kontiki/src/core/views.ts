@@ -1,12 +1,10 @@
-import type { FollowerRecord } from './progress.js';
-import type { Levels } from './quorum.js';
+import type { Progress } from './progress.js';
+import type { QuorumIndices } from './quorum.js';
 import type { CoreState } from './state.js';
 import type { FollowerInfo, WatchLevels } from './types.js';
 
-const matchOf = (record: FollowerRecord | undefined, own: number): number =>
-  record?.matchIndex ?? own;
-const commitOf = (record: FollowerRecord | undefined, own: number): number =>
-  record?.commitIndex ?? own;
+const matchOf = (record: Progress | undefined, own: number): number => record?.matchIndex ?? own;
+const commitOf = (record: Progress | undefined, own: number): number => record?.commitIndex ?? own;
 
 /**
  * Levels for watches; the throttle of commits has no part in them (spec: consensus 7.5,
@@ -15,8 +13,8 @@ const commitOf = (record: FollowerRecord | undefined, own: number): number =>
 export function watchLevelsOf(s: CoreState): WatchLevels | undefined {
   const { leader } = s;
   if (leader === undefined) return undefined;
-  const match: Levels = { min: -1, majority: -1, max: -1 };
-  const commit: Levels = { min: -1, majority: -1, max: -1 };
+  const match: QuorumIndices = { min: -1, majority: -1, max: -1 };
+  const commit: QuorumIndices = { min: -1, majority: -1, max: -1 };
   leader.levels(matchOf, s.flushIndex, match);
   leader.levels(commitOf, s.commitIndex, commit);
   return {

@@ -224,9 +224,9 @@ test('a candidate that lacks a change of the members which its state covers is r
   const voters = peersOf('n1,n2', new Map());
   const changed = createConfiguration({ voters, listeners: [] }, undefined, 4);
   const configurations = [...state().configurations, changed];
-  const isGranted = (membersIndex: number | undefined): boolean | undefined => {
+  const isGranted = (configurationIndex: number | undefined): boolean | undefined => {
     const single = new SingleEngine({ ...state(), configurations });
-    return ask(single, membersIndex === undefined ? {} : { membersIndex })?.granted;
+    return ask(single, configurationIndex === undefined ? {} : { configurationIndex })?.granted;
   };
   assert.deepEqual([3, 4, undefined].map(isGranted), [false, true, true]);
 });

@@ -98,7 +98,7 @@ function checkCandidate(s: CoreState, request: VoteRequest): CandidateDecision {
 /** Figure 2: "the candidate's log is at least as up-to-date as the receiver's log". */
 function checkLog(s: CoreState, request: VoteRequest): VoteDecision {
   // The candidate counts its votes by a configuration that has been replaced.
-  if (s.configurations.current.index > (request.membersIndex ?? Infinity)) {
+  if (s.configurations.current.index > (request.configurationIndex ?? Infinity)) {
     return 'stale-configuration';
   }
   const order = compareLastEntries(s.log.lastEntry, request.candidateLastEntry);

@@ -2,8 +2,8 @@ import { roleName } from '../protocol/peer.js';
 import type { Finding } from './finding.js';
 import {
   configurationOf,
+  isAccessDenied,
   isServing,
-  isVeiled,
   leaderOf,
   type MemberView,
   type Survey,
@@ -171,7 +171,7 @@ function slowWritesFinding(survey: Survey): Finding | undefined {
 /** What is wrong with the group as a whole; `others` are the findings of its members. */
 export function groupFindings(survey: Survey, others: readonly Finding[]): Finding[] {
   return [
-    ...(isVeiled(survey) ? [] : [majorityFinding(survey), leaderFinding(survey)]),
+    ...(isAccessDenied(survey) ? [] : [majorityFinding(survey), leaderFinding(survey)]),
     ...peersFindings(survey),
     slowWritesFinding(survey),
     ...lagFindings(survey, others),

@@ -96,7 +96,7 @@ const TLS = /certificate|\bTLS\b|\bSSL\b|does not speak HTTP\/2|self.signed/i;
 const TIMED_OUT = /time.?out|timed out|aborted|deadline|no answer within/i;
 
 /** Some did not let us look: nobody can tell what is missing. */
-export function isVeiled({ members }: Survey): boolean {
+export function isAccessDenied({ members }: Survey): boolean {
   return members.some(({ silence }) => silence === 'accessDenied');
 }
 

@@ -28,7 +28,7 @@ export interface RequestVoteRequest extends ServerRpc {
    * Index of the newest configuration that the candidate knows, when its last entry may lie behind
    * a later one; Kontiki's own.
    */
-  readonly membersIndex?: number;
+  readonly configurationIndex?: number;
 }
 
 export interface RequestVoteReply extends ServerRpc {

@@ -1,10 +1,10 @@
 import { LeaseLostError } from './errors.js';
 import type { StoreLease } from './lease.js';
-import { firstOf, followFirst, type Place, prefixOf } from './line.js';
 import { holdFirstPlace } from './lock.js';
 import type { StoreClient } from './store-client.js';
 import type { StoreItem } from './store-item.js';
 import type { StoreValue } from './transaction.js';
+import { firstOf, followFirst, type Place, prefixOf } from './wait-queue.js';
 import type { WatchOptions } from './watch.js';
 
 export interface ElectionOptions {

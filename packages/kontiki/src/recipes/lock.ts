@@ -1,8 +1,8 @@
 import { LeaseLostError } from './errors.js';
 import type { StoreLease } from './lease.js';
-import { lineUp, type Place, placeOf, prefixOf, waitForTurn } from './line.js';
 import type { StoreClient } from './store-client.js';
 import type { StoreValue } from './transaction.js';
+import { enqueue, type Place, placeOf, prefixOf, waitForTurn } from './wait-queue.js';
 
 const DEFAULT_TTL_MS = 10_000;
 
@@ -65,7 +65,7 @@ export async function holdFirstPlace(
   for (;;) {
     try {
       return await withLease(store, options, async (lease, signal) => {
-        const last = await lineUp(store, prefix, options.value ?? '', lease, signal);
+        const last = await enqueue(store, prefix, options.value ?? '', lease, signal);
         const place = await waitForTurn(store, prefix, last, lease, signal);
         return { place, lease };
       });
@@ -118,7 +118,7 @@ export async function tryLock(
   const prefix = prefixOf('locks', name);
   if ((await store.list(prefix, { ...options, limit: 1 })).items.length > 0) return undefined;
   const { lease, place, isFirst } = await withLease(store, options, async (own, signal) => {
-    const taken = await lineUp(store, prefix, options.value ?? '', own, signal);
+    const taken = await enqueue(store, prefix, options.value ?? '', own, signal);
     const [first] = (await store.list(prefix, { limit: 1, signal })).items;
     const isFirst = first?.leaseId === own.id;
     return { lease: own, place: isFirst ? placeOf(first) : taken, isFirst };

@@ -1,10 +1,10 @@
 import { AlreadyClosedException } from '../protocol/exceptions.js';
 import { DeliveryLostError, LeaseLostError } from './errors.js';
 import type { StoreLease } from './lease.js';
-import { prefixOf } from './line.js';
 import type { StoreClient } from './store-client.js';
 import type { StoreItem } from './store-item.js';
 import type { StoreValue } from './transaction.js';
+import { prefixOf } from './wait-queue.js';
 import { nextChange } from './watch.js';
 
 const DEFAULT_TTL_MS = 30_000;

@@ -16,7 +16,7 @@ import {
   StoreClient,
   StoreStateMachine,
 } from './index.js';
-import { lineUp, waitForTurn } from './line.js';
+import { enqueue, waitForTurn } from './wait-queue.js';
 
 /** A holder keeps its lock, however busy the machine is. */
 const LASTING = { ttlMs: 60_000 };
@@ -258,7 +258,7 @@ test('a place that a lost answer has taken is the own one, too', async () => {
   await using client = cluster.client();
   const store = new StoreClient(client);
   await using lease = await store.lease(LASTING.ttlMs);
-  const take = () => lineUp(store, 'locks/job/', '', lease, lease.signal);
+  const take = () => enqueue(store, 'locks/job/', '', lease, lease.signal);
   const [first, second] = [await take(), await take()];
   assert.deepEqual(await waitForTurn(store, 'locks/job/', second, lease, lease.signal), first);
 });

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { InvalidArgumentError } from '../common/errors.js';
-import { prefixOf } from './line.js';
 import { encodeTransaction, rangeOf, type StoreTransaction } from './transaction.js';
+import { prefixOf } from './wait-queue.js';
 
 /** As programs without types may call it. */
 function encode(transaction: unknown): () => unknown {

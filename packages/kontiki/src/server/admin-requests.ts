@@ -11,7 +11,7 @@ import type {
   RaftClientReply,
 } from '../protocol/requests.js';
 import type { ReplySink } from '../rpc/ratis/server/handler.js';
-import type { AdminOutcomes } from './admin-outcomes.js';
+import type { AdminResults } from './admin-results.js';
 import type { Division } from './division/division.js';
 import type { Membership } from './replication/membership.js';
 
@@ -32,10 +32,10 @@ export interface AdminHost {
 /** Serves admin requests (spec: consensus 1.5, 5.2, 7.8). */
 export class AdminRequests {
   readonly #host: AdminHost;
-  readonly #outcomes: AdminOutcomes;
+  readonly #outcomes: AdminResults;
   readonly #timers: Timers;
 
-  constructor(host: AdminHost, outcomes: AdminOutcomes, timers: Timers) {
+  constructor(host: AdminHost, outcomes: AdminResults, timers: Timers) {
     this.#host = host;
     this.#outcomes = outcomes;
     this.#timers = timers;

@@ -35,8 +35,8 @@ import {
 } from '../storage/index.js';
 import type { StartupOption } from '../storage/types.js';
 import { AccessControl, certifiedRoles, checkAccess } from './access/access-control.js';
-import { AdminOutcomes } from './admin-outcomes.js';
 import { AdminRequests } from './admin-requests.js';
+import { AdminResults } from './admin-results.js';
 import { Division } from './division/division.js';
 import { type BoundAddress, Listeners, type TlsSlots } from './listeners.js';
 import { MonitoringServer } from './monitoring/monitoring-server.js';
@@ -51,7 +51,7 @@ import {
 import { RequestRouter } from './request-router.js';
 import { ServerReconfiguration } from './server-reconfiguration.js';
 import type { AccessRole } from './shared/access-rules.js';
-import { inParallel, Turns } from './shared/in-parallel.js';
+import { inParallel, Semaphore } from './shared/in-parallel.js';
 import { Scheduler } from './shared/scheduler.js';
 import { readServerConfig, type ServerConfig } from './shared/server-config.js';
 import { SnapshotTransfers } from './snapshot/send/snapshot-transfers.js';
@@ -108,7 +108,7 @@ export class RaftServer {
   readonly #divisions = new Map<string, Division>();
   readonly #usedMachines = new WeakSet<StateMachine>();
   readonly #scheduler: Scheduler;
-  readonly #lastSnapshots = new Turns(GROUPS_AT_ONCE);
+  readonly #lastSnapshots = new Semaphore(GROUPS_AT_ONCE);
   readonly #snapshotTransfers: SnapshotTransfers;
   readonly #campaigns = new Campaigns();
   readonly #tls: TlsSlots;
@@ -175,7 +175,7 @@ export class RaftServer {
       this.#monitoring = new MonitoringServer(this, monitoring, this.#runtime.clock, this.#logger);
     }
     const { clock, timers } = this.#runtime;
-    const outcomes = new AdminOutcomes(() => clock.nowMs(), this.#config.retryCacheExpiryMs);
+    const outcomes = new AdminResults(() => clock.nowMs(), this.#config.retryCacheExpiryMs);
     this.#admin = new AdminRequests(this, outcomes, timers);
     const router = new RequestRouter(this, this.#admin, new SparseWarnings(this.#logger, clock));
     this.#clientService = new ClientProtocolService(

@@ -40,7 +40,7 @@ export {
   RETRY_CACHE_NAME,
 } from './snapshot/incoming-snapshot.js';
 export {
-  type RetryCacheDraft,
+  type PrewrittenRetryCache,
   RetryCacheFiles,
   type RetryCacheFilesOptions,
 } from './snapshot/retry-cache-files.js';

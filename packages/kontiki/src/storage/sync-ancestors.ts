@@ -11,7 +11,7 @@ const FOREIGN_FOLDER = new Set(['EACCES', 'EPERM', 'EROFS', 'EINVAL', 'ENOTSUP',
  * have been made just now. Folders above the next one may be closed to this process, or can't be
  * synced; then they were made by another.
  */
-export async function syncWay(
+export async function syncAncestors(
   fs: VirtualFileSystem,
   directory: string,
   logger: Logger,

@@ -60,8 +60,8 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     also: [
       {
         source: 'core/leader-state.ts',
-        from: 'this.old = old === undefined ?',
-        to: 'this.old = true ?',
+        from: 'this.#old = old === undefined ?',
+        to: 'this.#old = true ?',
       },
     ],
   },

@@ -116,7 +116,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     also: [
       {
         source: 'server/snapshot/receive/chunk-receiver.ts',
-        from: 'return this.#parts.engine.commitIndex >= chunk.termIndex.index;',
+        from: 'return this.#deps.engine.commitIndex >= chunk.termIndex.index;',
         to: 'return false;',
       },
     ],

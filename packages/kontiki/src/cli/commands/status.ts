@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander';
 import { statusOf, statusText } from '../../inspect/status.js';
-import { isVeiled } from '../../inspect/survey.js';
+import { isAccessDenied } from '../../inspect/survey.js';
 import { CliError } from '../cli-error.js';
 import type { ConsoleIo } from '../console-io.js';
 import { openSurveyor } from '../inspect/open-surveyor.js';
@@ -55,5 +55,5 @@ async function runStatus(options: StatusOptions, io: ConsoleIo): Promise<void> {
   if (options.json === true) io.out.write(`${JSON.stringify(status, undefined, 2)}\n`);
   else io.out.write(statusText(status));
   if (status.members.some(({ role }) => role !== null)) return;
-  throw new CliError(isVeiled(survey) ? NO_ADMINISTRATOR : 'nobody answers');
+  throw new CliError(isAccessDenied(survey) ? NO_ADMINISTRATOR : 'nobody answers');
 }

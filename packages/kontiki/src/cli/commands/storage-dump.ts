@@ -8,7 +8,7 @@ import { CliError } from '../cli-error.js';
 import type { ConsoleIo } from '../console-io.js';
 import { groupDirectoryOf } from '../group-directory.js';
 import { compactPeerText } from '../shell/text-format.js';
-import { contentBesideLog, filesOfGroup } from './storage-files.js';
+import { filesOfGroup, stateMachineDataOf } from './storage-files.js';
 import { configurationFields, dumpLine } from './storage-json.js';
 
 export interface DumpOptions {
@@ -73,7 +73,7 @@ export async function runDump(path: string, options: DumpOptions, io: ConsoleIo)
   const named = groupDirectoryOf(path);
   const isDirectory = (await stat(named)).isDirectory();
   for (const file of isDirectory ? await filesOfGroup(named) : [named]) {
-    const content = await contentBesideLog(file);
+    const content = await stateMachineDataOf(file);
     if (content === undefined) await dumpSegment(file, options, io);
     else if (options.json === true) io.out.write(dumpLine(content.fields));
     else io.out.write(`file path is ${file}\n${content.text}`);

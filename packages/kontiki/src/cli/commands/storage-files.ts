@@ -91,7 +91,7 @@ async function snapshotContent(path: string, termIndex: TermIndex): Promise<File
 }
 
 /** What a file holds that is no segment; undefined for those, and for names that say nothing. */
-export async function contentBesideLog(path: string): Promise<FileContent | undefined> {
+export async function stateMachineDataOf(path: string): Promise<FileContent | undefined> {
   const name = basename(path);
   if (name === META_FILE) return await metadataContent(path);
   // Copies of it have more in their names.

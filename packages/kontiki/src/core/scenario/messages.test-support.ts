@@ -51,13 +51,13 @@ export interface AppendReplyMessage extends Addressed, StreamId {
 }
 
 /** A leader asks its successor to campaign. */
-export interface InvitationMessage extends Addressed {
+export interface TimeoutNowMessage extends Addressed {
   readonly kind: 'invite';
   readonly transferId: number;
   readonly leaderLastEntry: TermIndex;
 }
 
-export interface InvitationReplyMessage extends Addressed {
+export interface TimeoutNowReplyMessage extends Addressed {
   readonly kind: 'inviteReply';
   readonly transferId: number;
   readonly accepted: boolean | undefined;
@@ -68,8 +68,8 @@ export type Message =
   | VoteReplyMessage
   | AppendMessage
   | AppendReplyMessage
-  | InvitationMessage
-  | InvitationReplyMessage;
+  | TimeoutNowMessage
+  | TimeoutNowReplyMessage;
 
 /** The request that a leader's appender writes. */
 export function toRequest(

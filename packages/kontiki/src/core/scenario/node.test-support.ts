@@ -9,8 +9,8 @@ import type { RaftEngine } from '../types.js';
 import { type MetadataWrite, SimDisk, type SimEntry } from './disk.test-support.js';
 import {
   type AppendMessage,
-  type InvitationMessage,
   type Message,
+  type TimeoutNowMessage,
   toRequest,
   type VoteMessage,
 } from './messages.test-support.js';
@@ -57,7 +57,7 @@ export class SimNode {
   closed = false;
   readonly appenders = new Map<RaftPeerId, Appender>();
   private readonly options: NodeOptions;
-  private readonly requests = new Map<number, VoteMessage | AppendMessage | InvitationMessage>();
+  private readonly requests = new Map<number, VoteMessage | AppendMessage | TimeoutNowMessage>();
   private nextRequestId = 1;
   /** Of the newest truncation. */
   private generation = 0;
@@ -107,7 +107,7 @@ export class SimNode {
   /** One input, and everything that follows from it at once. */
   call(input: (engine: RaftEngine, nowMs: number) => void): void {
     input(this.engine, this.nowMs);
-    this.carryOut();
+    this.execute();
     this.settle();
   }
 
@@ -212,7 +212,7 @@ export class SimNode {
     else this.settle();
   }
 
-  private carryOut(): void {
+  private execute(): void {
     for (const command of this.engine.takeCommands()) {
       this.options.host.onCommand(this, command);
       this.perform(command);
@@ -269,10 +269,10 @@ export class SimNode {
         break;
       }
       case 'replyStartLeaderElection':
-        this.replyInvitation(command.requestId, command.accepted);
+        this.replyTimeoutNow(command.requestId, command.accepted);
         break;
       case 'failStartLeaderElection':
-        this.replyInvitation(command.requestId, undefined);
+        this.replyTimeoutNow(command.requestId, undefined);
         break;
       case 'startAppender':
         this.appenders.set(command.peerId, { epoch: command.epoch, stream: 0, nextMs: 0 });
@@ -303,7 +303,7 @@ export class SimNode {
     }
   }
 
-  private replyInvitation(requestId: number, accepted: boolean | undefined): void {
+  private replyTimeoutNow(requestId: number, accepted: boolean | undefined): void {
     const message = this.requests.get(requestId);
     this.requests.delete(requestId);
     if (message?.kind !== 'invite') return;

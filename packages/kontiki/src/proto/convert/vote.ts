@@ -32,7 +32,8 @@ export function encodeRequestVoteRequest(request: RequestVoteRequest): Uint8Arra
     lastEntry: request.candidateLastEntry,
     preVote: request.preVote,
     invited: request.invited === true,
-    membersUpTo: request.membersIndex === undefined ? 0 : Math.max(0, request.membersIndex) + 1,
+    membersUpTo:
+      request.configurationIndex === undefined ? 0 : Math.max(0, request.configurationIndex) + 1,
   });
 }
 
@@ -45,7 +46,7 @@ export function decodeRequestVoteRequest(bytes: Uint8Array): RequestVoteRequest 
     candidateLastEntry: lastEntry,
     preVote,
     ...(invited ? { invited: true } : {}),
-    ...(membersUpTo > 0 ? { membersIndex: membersUpTo - 1 } : {}),
+    ...(membersUpTo > 0 ? { configurationIndex: membersUpTo - 1 } : {}),
   };
 }
 

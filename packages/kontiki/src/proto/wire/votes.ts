@@ -30,7 +30,7 @@ export interface VoteReplyMessage {
 }
 
 /** Fields 1000 and 1001, which take tags of two bytes. */
-const INVITED_TAG = 8000;
+const TRANSFER_TARGET_TAG = 8000;
 const MEMBERS_TAG = 8008;
 
 function headSize(head: ServerHead): number {
@@ -90,7 +90,7 @@ export function encodeVoteRequest(m: VoteRequestMessage): Uint8Array {
   writePosition(writer, 0x1a, m.lastEntry);
   writer.boolField(0x20, m.preVote);
   if (m.invited) {
-    writer.varint(INVITED_TAG);
+    writer.varint(TRANSFER_TARGET_TAG);
     writer.byte(1);
   }
   if (m.membersUpTo > 0) {
@@ -117,7 +117,7 @@ export function decodeVoteRequest(bytes: Uint8Array): VoteRequestMessage {
     else if (tag === 0x10) m.candidateTerm = reader.safeInteger();
     else if (tag === 0x1a) m.lastEntry = readPosition(reader, m.lastEntry);
     else if (tag === 0x20) m.preVote = reader.bool();
-    else if (tag === INVITED_TAG) m.invited = reader.bool();
+    else if (tag === TRANSFER_TARGET_TAG) m.invited = reader.bool();
     else if (tag === MEMBERS_TAG) m.membersUpTo = reader.safeInteger();
     else reader.skip(tag);
   }

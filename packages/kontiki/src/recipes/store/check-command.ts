@@ -1,6 +1,6 @@
-import { MAX_VALUE_BYTES } from './answer-size.js';
 import type { Command, Operation, Put, Query, Transaction } from './gen/store_pb.js';
 import { isOfNewerVersion } from './newer-version.js';
+import { MAX_VALUE_BYTES } from './reply-size.js';
 import { SUFFIX_LENGTH } from './sequential-key.js';
 
 export const MAX_KEY_LENGTH = 4_096;

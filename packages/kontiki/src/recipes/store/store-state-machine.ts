@@ -6,8 +6,7 @@ import type { TermIndex } from '../../protocol/term-index.js';
 import { BaseStateMachine } from '../../statemachine/base-state-machine.js';
 import type { StateMachineServer, TransactionContext } from '../../statemachine/types.js';
 import type { RaftStorage } from '../../storage/types.js';
-import { AnswerSize } from './answer-size.js';
-import { ChangeAnswers } from './change-answers.js';
+import { ChangeAnswers } from './change-replies.js';
 import { problemOf, problemOfQuery } from './check-command.js';
 import {
   type Command,
@@ -24,6 +23,7 @@ import {
 import { LeaseTicker } from './lease-ticker.js';
 import { isOfNewerVersion, StoreVersionError } from './newer-version.js';
 import { readMessage } from './read-message.js';
+import { AnswerSize } from './reply-size.js';
 import { snapshotOf, stateOf } from './snapshot.js';
 import { StoreState } from './store-state.js';
 import { concerns, Watchers } from './watchers.js';

@@ -1,5 +1,4 @@
 import { create } from '@bufbuild/protobuf';
-import { ANSWER_ITEMS_MAX, AnswerSize } from './answer-size.js';
 import { ChangeHistory } from './change-history.js';
 import { holds } from './conditions.js';
 import {
@@ -20,6 +19,7 @@ import {
 import { ItemTree, withoutValue } from './item-tree.js';
 import { LeaseClock } from './lease-clock.js';
 import { type Lease, LeaseTable } from './lease-table.js';
+import { ANSWER_ITEMS_MAX, AnswerSize } from './reply-size.js';
 import { suffixOf } from './sequential-key.js';
 import { firstOf } from './sorted-tree.js';
 
@@ -86,12 +86,12 @@ export class StoreState {
     this.clock.advance(term, command.leaderTimeMs);
     for (const lease of this.leases.endedAt(this.clock.nowMs)) this.#clear(lease);
     const result = create(CommandResultSchema, { revision: index });
-    this.#carryOut(command, result);
+    this.#execute(command, result);
     for (const change of this.#changes) this.history.add(change);
     return { result, changes: this.#changes };
   }
 
-  #carryOut({ command }: Command, result: CommandResult): void {
+  #execute({ command }: Command, result: CommandResult): void {
     switch (command.case) {
       case 'transaction':
         this.#transact(command.value, result);

@@ -21,7 +21,7 @@ const ROUNDS = 6;
 const CLIENTS = 2;
 const PAUSE_MS = 1_000;
 /** An office is to outlast a few calls. */
-const OFFICE_MS = 3_000;
+const LEADERSHIP_MS = 3_000;
 /** Longer than a busy machine lets a process wait for its turn. */
 const PROPERTIES = {
   'raft.server.rpc.timeout.min': '500ms',
@@ -59,7 +59,7 @@ test('all recipes keep their promises while servers fail', async (t) => {
     new ItemTrial(() => performance.now()),
     new WatchTrial(first),
     new LockTrial(),
-    new ElectionTrial([first, first], OFFICE_MS),
+    new ElectionTrial([first, first], LEADERSHIP_MS),
     new QueueTrial(),
   ];
   let isOver = false;

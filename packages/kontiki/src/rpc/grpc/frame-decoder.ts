@@ -23,12 +23,12 @@ const CHUNK_OVERHEAD_BYTES = 128;
 /**
  * Takes the bytes of one stream in chunks and gives whole messages. Each byte is copied once, out
  * of the receive chunk: small messages that came together at once, others into a buffer of the
- * announced length, once a part of it is there and `hasRoom` agrees. A length above the limit is
- * refused at once.
+ * announced length, once a part of it is there and `hasCapacity` agrees. A length above the limit
+ * is refused at once.
  */
 export class FrameDecoder {
   readonly #maxMessageBytes: number;
-  readonly #hasRoom: (byteCount: number) => boolean;
+  readonly #hasCapacity: (byteCount: number) => boolean;
   readonly #head = new Uint8Array(FRAME_HEAD_BYTES);
   #headBytes = 0;
   #chunks: Uint8Array[] = [];
@@ -44,10 +44,12 @@ export class FrameDecoder {
   #bodyBytes = 0;
   #failure: RpcStatus | undefined;
 
-  /** `hasRoom` is asked before a buffer of more than 64 KiB is made, and again by each `next`. */
-  constructor(maxMessageBytes: number, hasRoom: (byteCount: number) => boolean = () => true) {
+  /**
+   * `hasCapacity` is asked before a buffer of more than 64 KiB is made, and again by each `next`.
+   */
+  constructor(maxMessageBytes: number, hasCapacity: (byteCount: number) => boolean = () => true) {
     this.#maxMessageBytes = maxMessageBytes;
-    this.#hasRoom = hasRoom;
+    this.#hasCapacity = hasCapacity;
   }
 
   /** Set after `next` found bytes that are no valid frame; nothing more comes out then. */
@@ -60,7 +62,7 @@ export class FrameDecoder {
     return this.#headBytes > 0 || this.#chunks.length > 0;
   }
 
-  /** What is kept in memory, apart from the buffers that `hasRoom` was asked for. */
+  /** What is kept in memory, apart from the buffers that `hasCapacity` was asked for. */
   get heldBytes(): number {
     const length = this.#body?.length ?? 0;
     return this.#chunkBytes + (length > PROMPT_BYTES ? 0 : length);
@@ -171,7 +173,7 @@ export class FrameDecoder {
   #readBody(): Uint8Array | undefined {
     if (this.#body === undefined) {
       if (!this.#isUnderWay()) return undefined;
-      if (this.#length > PROMPT_BYTES && !this.#hasRoom(this.#length)) return undefined;
+      if (this.#length > PROMPT_BYTES && !this.#hasCapacity(this.#length)) return undefined;
       this.#body = allocate(this.#length);
       this.#bodyBytes = 0;
     }

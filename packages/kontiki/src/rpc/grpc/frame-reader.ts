@@ -90,7 +90,7 @@ export class FrameReader implements InboundStream {
     this.#count();
   }
 
-  onRoom(): void {
+  onCapacity(): void {
     this.#continue();
   }
 

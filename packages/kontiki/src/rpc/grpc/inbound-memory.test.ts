@@ -24,7 +24,7 @@ class Stream implements InboundStream {
   receivedBytes = 0;
   heard = '';
 
-  onRoom(): void {
+  onCapacity(): void {
     this.heard += 'room';
   }
 

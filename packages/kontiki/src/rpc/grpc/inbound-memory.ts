@@ -16,7 +16,7 @@ export interface InboundStream {
   /** Of the large message that is arriving. */
   readonly receivedBytes: number;
   /** There is room for the large message that `reserve` refused. */
-  onRoom(): void;
+  onCapacity(): void;
   /** The stream must end, and let go of all that it holds. */
   onRefused(status: RpcStatus): void;
 }
@@ -88,7 +88,7 @@ export class InboundMemory {
     if (this.#waiting.size > 0) this.#watchStalled();
   }
 
-  hasRoomFor(byteCount: number): boolean {
+  hasCapacityFor(byteCount: number): boolean {
     return this.#largeBytes === 0 || this.#largeBytes + byteCount <= this.#limitBytes / 2;
   }
 
@@ -197,7 +197,7 @@ export class ConnectionMemory {
   admit(): boolean {
     for (const stream of this.#waiting) {
       const size = stream.wantedBytes;
-      if (!this.#server.hasRoomFor(size)) return true;
+      if (!this.#server.hasCapacityFor(size)) return true;
       if (this.#largeBytes > 0 && this.#largeBytes + size > this.#limitBytes / 2) return false;
       this.#waiting.delete(stream);
       stream.admit();
@@ -255,7 +255,7 @@ export class StreamMemory {
     if (addedBytes > 0) this.#connection.enforce(this);
   }
 
-  /** Whether there is room for a large message; when not, `onRoom` tells that there is. */
+  /** Whether there is room for a large message; when not, `onCapacity` tells that there is. */
   reserve(byteCount: number): boolean {
     if (this.#hasBuffer) return true;
     if (this.#isOver || this.#wantedBytes > 0) return false;
@@ -288,7 +288,7 @@ export class StreamMemory {
     this.#hasBuffer = true;
     this.#before = { ...this.#before, receivedBytes: 0 };
     this.#connection.change(this, this.#wantedBytes, this.#wantedBytes);
-    if (!this.#isAsking) this.#connection.enqueue(() => this.#stream.onRoom());
+    if (!this.#isAsking) this.#connection.enqueue(() => this.#stream.onCapacity());
   }
 
   refuse(reason: string): void {

@@ -121,9 +121,9 @@ export class ServerExchange implements OutboundStream {
     const size = messageBytes(message);
     const limit = this.context.limits.maxOutboundMessageBytes;
     if (size <= limit) {
-      const hasRoom = this.#writer.send(message);
+      const hasCapacity = this.#writer.send(message);
       this.#count();
-      return hasRoom;
+      return hasCapacity;
     }
     const text = `message of ${size} bytes is larger than the sending limit of ${limit}`;
     const status = localStatus(StatusCode.RESOURCE_EXHAUSTED, text);

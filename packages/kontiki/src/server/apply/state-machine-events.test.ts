@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { StateMachine } from '../../statemachine/types.js';
-import { tellStateMachine } from './state-machine-events.js';
+import { notifyStateMachine } from './state-machine-events.js';
 
 test('a listener that fails, at once or later, is logged and ends nothing', async () => {
   const lines: string[] = [];
@@ -19,7 +19,7 @@ test('a listener that fails, at once or later, is logged and ends nothing', asyn
   ];
   for (const notifyLeaderReady of listeners) {
     const stateMachine = { events: { notifyLeaderReady } } as unknown as StateMachine;
-    tellStateMachine({ stateMachine, logger }, (events) => events.notifyLeaderReady?.());
+    notifyStateMachine({ stateMachine, logger }, (events) => events.notifyLeaderReady?.());
   }
   await new Promise((resolve) => setImmediate(resolve));
   assert.deepEqual(lines, ['an event failed: at once', 'an event failed: later']);

@@ -7,7 +7,7 @@ import type { StateMachine, StateMachineEvents } from '../../statemachine/types.
  * logged, and nothing stops for it. (The two events that belong to applying an entry are not told
  * by this: there a throw loses the division, as one of `applyTransaction` does.)
  */
-export function tellStateMachine(
+export function notifyStateMachine(
   to: { readonly stateMachine: StateMachine; readonly logger: Logger },
   tell: (events: StateMachineEvents) => unknown,
 ): void {

@@ -44,33 +44,33 @@ export interface ClientRequestsDependencies {
 
 /** Sends the requests of clients to what serves them (spec: consensus 7.1, wire-grpc 5.2). */
 export class ClientRequests {
-  readonly #parts: ClientRequestsDependencies;
+  readonly #deps: ClientRequestsDependencies;
   readonly #writes: WriteRequests;
   readonly #reads: ReadRequests;
   readonly #watches: Watches;
   readonly #messageStreams: MessageStreams;
 
   constructor(
-    parts: ClientRequestsDependencies,
+    deps: ClientRequestsDependencies,
     handlers: { writes: WriteRequests; reads: ReadRequests; watches: Watches },
   ) {
-    this.#parts = parts;
+    this.#deps = deps;
     this.#writes = handlers.writes;
     this.#reads = handlers.reads;
     this.#watches = handlers.watches;
-    const { config } = parts;
+    const { config } = deps;
     const limits = {
       get byteLimit() {
         return config.writeByteLimit;
       },
       idleMs: config.retryCacheExpiryMs,
     };
-    this.#messageStreams = new MessageStreams(limits, parts.nowMs);
+    this.#messageStreams = new MessageStreams(limits, deps.nowMs);
   }
 
   submit(request: RaftClientRequest, sink: ReplySink): void {
-    const parts = this.#parts;
-    if (parts.isBusy()) parts.submit(() => this.#submitLater(request, sink));
+    const deps = this.#deps;
+    if (deps.isBusy()) deps.submit(() => this.#submitLater(request, sink));
     else this.#submitNow(request, sink);
   }
 
@@ -87,23 +87,23 @@ export class ClientRequests {
   }
 
   #submitNow(request: RaftClientRequest, origin: ReplySink): void {
-    const parts = this.#parts;
-    const { tracing, memberId, meter } = parts;
+    const deps = this.#deps;
+    const { tracing, memberId, meter } = deps;
     const told = tracing === undefined ? origin : tracedRequest(tracing, memberId, request, origin);
-    const sink = new MeasuredSink(told, meter.requestMeter(request.type), parts.nowMs);
-    if (!parts.isRunning()) {
-      sink.onFailure(new ServerNotReadyException(`${parts.memberId} is not in RUNNING state`));
+    const sink = new MeasuredSink(told, meter.requestMeter(request.type), deps.nowMs);
+    if (!deps.isRunning()) {
+      sink.onFailure(new ServerNotReadyException(`${deps.memberId} is not in RUNNING state`));
       return;
     }
-    if (!request.groupId.equals(parts.groupId)) {
-      const text = `${parts.memberId}: the request is for ${request.groupId}`;
+    if (!request.groupId.equals(deps.groupId)) {
+      const text = `${deps.memberId}: the request is for ${request.groupId}`;
       sink.onFailure(new GroupMismatchException(text));
       return;
     }
     try {
       this.#dispatch(request, sink);
     } catch (error) {
-      parts.fail(toError(error));
+      deps.fail(toError(error));
       sink.onFailure(toError(error));
     }
   }
@@ -122,10 +122,10 @@ export class ClientRequests {
         this.#reads.staleRead(request, type.minIndex, sink);
         return;
       case 'watch':
-        if (isDummy(request.message)) sink.onReply(this.#parts.replies.empty(request));
-        else if (checkLeader(this.#parts, request, true, sink)) {
+        if (isDummy(request.message)) sink.onReply(this.#deps.replies.empty(request));
+        else if (checkLeader(this.#deps, request, true, sink)) {
           this.#watches.watch(request, type.index, type.replication, sink);
-          this.#parts.settleLater();
+          this.#deps.settleLater();
         }
         return;
       case 'messageStream':
@@ -137,7 +137,7 @@ export class ClientRequests {
           return;
         }
         // Only the last part is written: a leader that may stay after all keeps the others.
-        if (checkLeader(this.#parts, request, !type.endOfRequest, sink))
+        if (checkLeader(this.#deps, request, !type.endOfRequest, sink))
           this.#messagePart(request, sink);
         return;
       case 'dataStream':
@@ -150,14 +150,14 @@ export class ClientRequests {
     try {
       whole = this.#messageStreams.add(request);
     } catch (error) {
-      const { replies } = this.#parts;
+      const { replies } = this.#deps;
       // Java clients repeat what fails without a reply, and all behind it waits.
       if (error instanceof StreamException) {
         sink.onReply(replies.exception(request, replies.stateMachineException(error)));
       } else sink.onFailure(toError(error));
       return;
     }
-    if (whole === undefined) sink.onReply(this.#parts.replies.success(request, undefined));
+    if (whole === undefined) sink.onReply(this.#deps.replies.success(request, undefined));
     else this.#writeWhole(request, whole, sink);
   }
 
@@ -184,6 +184,6 @@ export class ClientRequests {
 
   #isWritten({ type, clientId, callId }: RaftClientRequest): boolean {
     if (type.kind !== 'messageStream' || !type.endOfRequest) return false;
-    return this.#parts.retryCache.query(clientId.bytes, callId).kind !== 'absent';
+    return this.#deps.retryCache.query(clientId.bytes, callId).kind !== 'absent';
   }
 }

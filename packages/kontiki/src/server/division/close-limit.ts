@@ -2,14 +2,14 @@ import type { Runtime, Timer } from '../../common/runtime.js';
 import { StorageUnavailableError } from '../../storage/index.js';
 import type { StateMachineCalls } from '../apply/state-machine-calls.js';
 import type { Updater } from '../apply/updater.js';
-import type { Turns } from '../shared/in-parallel.js';
+import type { Semaphore } from '../shared/in-parallel.js';
 import type { ServerConfig } from '../shared/server-config.js';
 
 /** What the limit of a close needs of its division. */
 export interface CloseLimitHooks {
   readonly runtime: Runtime;
   readonly config: ServerConfig;
-  readonly lastSnapshots: Turns;
+  readonly lastSnapshots: Semaphore;
   readonly calls: StateMachineCalls;
   updater(): Updater | undefined;
   storageDirectory(): string | undefined;

@@ -59,11 +59,11 @@ export interface CommandRunnerDependencies {
 
 /** Carries the engine's commands out, in order (core/types.ts). */
 export class CommandRunner {
-  readonly #parts: CommandRunnerDependencies;
+  readonly #deps: CommandRunnerDependencies;
   readonly #to: CommandTargets;
 
-  constructor(parts: CommandRunnerDependencies, targets: CommandTargets) {
-    this.#parts = parts;
+  constructor(deps: CommandRunnerDependencies, targets: CommandTargets) {
+    this.#deps = deps;
     this.#to = targets;
   }
 
@@ -99,8 +99,8 @@ export class CommandRunner {
         return;
       case 'commit':
         updater.setCommitIndex(command.commitIndex);
-        this.#parts.meter.probe.committed(command.commitIndex);
-        this.#parts.commitInfos.update(this.#parts.selfId, command.commitIndex);
+        this.#deps.meter.probe.committed(command.commitIndex);
+        this.#deps.commitInfos.update(this.#deps.selfId, command.commitIndex);
         return;
       case 'startAppender':
         appenders.start(command.peer, command.epoch);
@@ -112,7 +112,7 @@ export class CommandRunner {
         appenders.wake(command.peerId);
         return;
       case 'configurationInForce':
-        this.#parts.commitInfos.setConfiguration(command.configuration);
+        this.#deps.commitInfos.setConfiguration(command.configuration);
         events.configurationInForce(command.configuration);
         return;
       case 'readReady':
@@ -156,10 +156,10 @@ export class CommandRunner {
         membership.invite(command);
         return;
       case 'replyStartLeaderElection':
-        membership.answerInvitation(command.requestId, command.accepted);
+        membership.replyToTimeoutNow(command.requestId, command.accepted);
         return;
       case 'failStartLeaderElection':
-        membership.answerInvitation(command.requestId, undefined);
+        membership.replyToTimeoutNow(command.requestId, undefined);
         return;
       default:
         throw new AssertionFailedError(
@@ -169,7 +169,7 @@ export class CommandRunner {
   }
 
   #persist(command: EngineCommand & { kind: 'persistMetadata' }): void {
-    const { storage, engine, submit, nowMs, fail } = this.#parts;
+    const { storage, engine, submit, nowMs, fail } = this.#deps;
     const { term, votedFor, sequence } = command;
     storage.persistMetadata({ term, votedFor }).then(
       () => submit(() => engine.onMetadataPersisted(sequence, nowMs())),
@@ -182,7 +182,7 @@ export class CommandRunner {
     const entries = this.#to.appends.entriesOf(requestId, skip);
     if (truncateFrom !== undefined) {
       this.#to.events.truncated(truncateFrom);
-      this.#parts.log.truncate(truncateFrom, generation);
+      this.#deps.log.truncate(truncateFrom, generation);
     }
     this.#append(entries, generation);
     this.#to.events.entriesTaken();
@@ -191,16 +191,16 @@ export class CommandRunner {
   #append(entries: readonly LogEntry[], generation: number): void {
     this.#to.events.generationChanged(generation);
     if (entries.length === 0) return;
-    let hasRoom: boolean;
+    let hasCapacity: boolean;
     try {
-      hasRoom = this.#parts.log.append(entries, generation);
+      hasCapacity = this.#deps.log.append(entries, generation);
     } catch (error) {
-      const { engine, submit, nowMs, fail } = this.#parts;
+      const { engine, submit, nowMs, fail } = this.#deps;
       submit(() => engine.onLogFailed(messageOf(error), nowMs()));
       fail(toError(error));
       return;
     }
-    if (!hasRoom) this.#to.appends.logFull();
+    if (!hasCapacity) this.#to.appends.logFull();
   }
 }
 

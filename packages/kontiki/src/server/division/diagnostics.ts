@@ -21,18 +21,18 @@ export interface DiagnosticsDependencies {
 
 /** What tools ask for when something is slow or broken; Java servers tell nothing of it. */
 export async function diagnosticsOf(
-  parts: DiagnosticsDependencies,
+  deps: DiagnosticsDependencies,
   failure: Error | undefined,
 ): Promise<MemberDiagnostics> {
-  const { meter, runtime, storage, operatorLog, fileSystem } = parts;
+  const { meter, runtime, storage, operatorLog, fileSystem } = deps;
   const notes: Record<string, string> = {};
   if (failure !== undefined) notes['failure'] = messageOf(failure);
   for (const [peerId, reason] of operatorLog.failures) notes[`peer.${peerId}`] = reason;
   const values: Record<string, number> = {
     wallTimeMs: runtime.clock.wallTimeMs(),
-    uptimeMs: parts.nowMs() - meter.sinceMs,
-    term: parts.engine.currentTerm,
-    logBytes: logBytesOf(parts),
+    uptimeMs: deps.nowMs() - meter.sinceMs,
+    term: deps.engine.currentTerm,
+    logBytes: logBytesOf(deps),
   };
   addTimer(values, 'write', meter.server.clientWriteRequest.snapshot());
   addTimer(values, 'read', meter.server.clientReadRequest.snapshot());

@@ -8,7 +8,7 @@ import { RaftPeerRole } from '../../protocol/peer.js';
 import { INVALID_INDEX } from '../../protocol/term-index.js';
 import type { StateMachineEvents } from '../../statemachine/types.js';
 import type { DataStore } from '../apply/data-store.js';
-import { tellStateMachine } from '../apply/state-machine-events.js';
+import { notifyStateMachine } from '../apply/state-machine-events.js';
 import type { Transaction } from '../apply/transaction-context.js';
 import { type ApplyResult, Updater, type UpdaterHooks } from '../apply/updater.js';
 import { ReadBase } from '../read/read-base.js';
@@ -21,7 +21,7 @@ import { CommitInfos } from '../shared/commit-infos.js';
 import { Replies } from '../shared/replies.js';
 import { roleInfoOf } from '../shared/role-info.js';
 import type { Scheduler } from '../shared/scheduler.js';
-import type { WriteOutcome } from '../shared/write-result.js';
+import type { WriteResult } from '../shared/write-result.js';
 import { SnapshotInstalls } from '../snapshot/receive/snapshot-installs.js';
 import { Snapshots } from '../snapshot/take.js';
 import type { DivisionView } from '../telemetry/division-gauges.js';
@@ -142,7 +142,7 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
       () => this.installs.inProgress,
     );
     this.#appenders = new Appenders(parts, this.#writes.pending, (index) => {
-      this.snapshots.replaceDamaged(index);
+      this.snapshots.replaceCorrupted(index);
     });
     this.installs = new SnapshotInstalls(parts, {
       updater: this.updater,
@@ -259,7 +259,7 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
     this.#driver.submit(() => {
       engine.close(nowMs());
     });
-    this.#loseOffice();
+    this.#releaseLeadership();
     this.#writes.close();
     this.#appenders.stopAll();
     this.appends.failAll();
@@ -311,8 +311,8 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
       did = true;
     }
     this.#readBase.update(nowMs);
-    const { tellableIndex } = this.#readBase;
-    if (tellableIndex !== undefined) engine.setVisibleIndex(tellableIndex, nowMs);
+    const { visibleIndex } = this.#readBase;
+    if (visibleIndex !== undefined) engine.setVisibleIndex(visibleIndex, nowMs);
     this.reads.waiters.update(this.updater.appliedIndex, nowMs);
     this.#watches.update(nowMs);
     this.snapshots.update(nowMs);
@@ -376,7 +376,7 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
     const { retryCache, replies } = this.parts;
     const { call } = transaction;
     if (call === undefined) return;
-    const outcome: WriteOutcome = {
+    const outcome: WriteResult = {
       logIndex: entry.index,
       message: result.message,
       failure: result.failure === undefined ? undefined : failureOf(replies, result.failure),
@@ -392,13 +392,13 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
     if (waiting !== undefined && waiting !== own) this.#answer(waiting, outcome, nowMs);
   }
 
-  #answer(write: PendingWrite, outcome: WriteOutcome, nowMs: number): void {
+  #answer(write: PendingWrite, outcome: WriteResult, nowMs: number): void {
     if (write.request !== write.logged) {
       const { clientId, callId } = write.request;
       this.parts.retryCache.complete(clientId.bytes, callId, outcome, nowMs);
     }
     if (!write.isAwaited) return;
-    this.#readBase.reply(write, this.parts.replies.ofOutcome(write.request, outcome), nowMs);
+    this.#readBase.reply(write, this.parts.replies.ofResult(write.request, outcome), nowMs);
   }
 
   committed(kind: EntryKind): void {
@@ -410,8 +410,8 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
     const failed = (error: unknown): void => fail(toError(error));
     storage.persistConfiguration(configuration).catch(failed);
     // The next snapshot may be on the disk already, and cover other changes.
-    if (!engine.doubtsMembers || this.installs.isFetching) return;
-    engine.trustMembers();
+    if (!engine.isConfigurationStale || this.installs.isFetching) return;
+    engine.markConfigurationCurrent();
     storage.persistFetching(false).catch(failed);
   }
 
@@ -446,7 +446,7 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
       this.parts.operatorLog.roleChanged(command.role, command.term, command.stepDownReason);
     }
     this.parts.meter.roleChanged(command.role);
-    this.#loseOffice();
+    this.#releaseLeadership();
     if (command.role !== RaftPeerRole.LEADER) return;
     this.#wasLeader = true;
     this.#writes.leadershipGained();
@@ -489,7 +489,7 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
   }
 
   /** Everybody who waits on this leader is told, once (spec: consensus 3.12). */
-  #loseOffice(): void {
+  #releaseLeadership(): void {
     if (!this.#wasLeader) return;
     this.#wasLeader = false;
     this.#readBase.flush();
@@ -533,7 +533,7 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
   }
 
   #notify(tell: (events: StateMachineEvents) => void): void {
-    tellStateMachine(this.parts, tell);
+    notifyStateMachine(this.parts, tell);
   }
 
   #createParts(environment: CoreEnvironment, opened: OpenedDivision): DivisionContext {

@@ -163,7 +163,7 @@ async function doubtFetched(
   if (!(await storage.readFetching())) return;
   // Without a snapshot, or with one inside of the log, the log tells of all changes.
   const isBehind = snapshotIndex !== INVALID_INDEX && log.startIndex > snapshotIndex;
-  if (isBehind) engine.doubtMembers();
+  if (isBehind) engine.markConfigurationStale();
   else await storage.persistFetching(false);
 }
 

@@ -34,9 +34,9 @@ import type { StateMachine, StateMachineEvents } from '../../statemachine/types.
 import { namedError, RaftLogIOException } from '../../storage/index.js';
 import type { RaftLogListener, StartupOption } from '../../storage/types.js';
 import { StateMachineCalls } from '../apply/state-machine-calls.js';
-import { tellStateMachine } from '../apply/state-machine-events.js';
+import { notifyStateMachine } from '../apply/state-machine-events.js';
 import type { Membership } from '../replication/membership.js';
-import type { Turns } from '../shared/in-parallel.js';
+import type { Semaphore } from '../shared/in-parallel.js';
 import { logInfoOf, roleInfoOf } from '../shared/role-info.js';
 import type { Scheduler } from '../shared/scheduler.js';
 import type { ServerConfig } from '../shared/server-config.js';
@@ -82,7 +82,7 @@ export interface DivisionOptions {
   readonly scheduler: Scheduler;
   readonly campaigns: Campaigns;
   /** Those of all groups that take a snapshot at their stop, which needs files. */
-  readonly lastSnapshots: Turns;
+  readonly lastSnapshots: Semaphore;
   readonly snapshotTransfers: SnapshotTransfers;
   readonly metrics: MetricRegistries;
   readonly tracing: Tracing | undefined;
@@ -373,7 +373,7 @@ export class Division {
     done: Outcome<boolean>,
   ): void {
     if (this.#core === undefined) done(this.#notReady(), undefined);
-    else this.#core.membership.onInvitation(leaderId, leaderLastEntry, done);
+    else this.#core.membership.onTimeoutNow(leaderId, leaderLastEntry, done);
   }
 
   /** Changes of members and leader. Throws ServerNotReadyException before the start. */
@@ -569,7 +569,7 @@ export class Division {
   }
 
   #tell(tell: (events: StateMachineEvents) => void): void {
-    tellStateMachine({ stateMachine: this.stateMachine, logger: this.#logger }, tell);
+    notifyStateMachine({ stateMachine: this.stateMachine, logger: this.#logger }, tell);
   }
 
   #checkOpen(): void {

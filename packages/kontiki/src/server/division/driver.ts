@@ -98,9 +98,9 @@ export class Driver implements Wakeup {
 
   #drain(first: () => void): void {
     this.#busy = true;
-    this.#carryOut(first);
+    this.#execute(first);
     if (this.#inputs.length > 0) {
-      for (let at = 0; at < this.#inputs.length; at++) this.#carryOut(this.#inputs[at]);
+      for (let at = 0; at < this.#inputs.length; at++) this.#execute(this.#inputs[at]);
       this.#inputs.length = 0;
     }
     this.#busy = false;
@@ -109,7 +109,7 @@ export class Driver implements Wakeup {
     this.#scheduler.set(this, atMs);
   }
 
-  #carryOut(input: (() => void) | undefined): void {
+  #execute(input: (() => void) | undefined): void {
     try {
       input?.();
       this.#settle();

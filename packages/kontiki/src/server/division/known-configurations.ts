@@ -38,8 +38,8 @@ export function knownConfigurations(sources: ConfigurationSources): RaftConfigur
   // The peers of a group that was added, before it had an entry: newer ones may be given now.
   const isInitial = fromFile?.index === INVALID_INDEX && peers.length > 0;
   const isAhead = fromFile !== undefined && fromFile.index > lastIndex;
-  const isOutdone = isAhead && fromLog.some(({ index }) => index > snapshotIndex);
-  const isPassed = fromFile === undefined || isInitial || isOutdone;
+  const isSuperseded = isAhead && fromLog.some(({ index }) => index > snapshotIndex);
+  const isPassed = fromFile === undefined || isInitial || isSuperseded;
   const known = isPassed ? fromLog : [fromFile, ...fromLog];
   for (const configuration of known) {
     const last = found.at(-1);

@@ -6,8 +6,8 @@ import { parseSegmentName, type SegmentName } from '../../storage/log/segment-fo
 import { type ScanEnd, SegmentScanner } from '../../storage/log/segment-reader.js';
 import {
   acknowledgedBytesOf,
-  GIVEN_UP_MARK,
-  readGivenUpMark,
+  readSyncFailureMarker,
+  SYNC_FAILURE_MARKER,
 } from '../../storage/log/sync-failure-marker.js';
 import { joinPath } from '../../storage/paths.js';
 
@@ -33,8 +33,8 @@ export async function readSegment(path: string, options: ReadSegmentOptions): Pr
   const name = parseSegmentName(path.slice(nameAt));
   if (name === undefined) throw new StorageCorruptedError(path, undefined, 'no segment file');
   const directory = path.slice(0, nameAt) || '.';
-  const isMarked = await fs.exists(joinPath(directory, GIVEN_UP_MARK));
-  const givenUp = isMarked ? await readGivenUpMark(fs, directory) : undefined;
+  const isMarked = await fs.exists(joinPath(directory, SYNC_FAILURE_MARKER));
+  const givenUp = isMarked ? await readSyncFailureMarker(fs, directory) : undefined;
   const file = await fs.open(path, 'r');
   try {
     const fileBytes = await file.size();

@@ -7,7 +7,7 @@ import {
   CONFIGURATION_FILE,
   FETCHING_FILE,
   removeMark,
-  TOLD_FILE,
+  SNAPSHOT_CONFIGURATION_FILE,
   writeConfigurationFile,
   writeRecovery,
 } from '../../storage/meta/raft-meta-conf.js';
@@ -63,7 +63,8 @@ export function recoverGroup(
     const copy = `${old}.before-${nowText}`;
     const hadFile = await fs.exists(old);
     if (hadFile) await copyFile(fs, old, copy);
-    for (const name of [TOLD_FILE, FETCHING_FILE]) await removeMark(fs, current, name);
+    for (const name of [SNAPSHOT_CONFIGURATION_FILE, FETCHING_FILE])
+      await removeMark(fs, current, name);
     await writeRecovery(fs, current, { term, index }, logger);
     await writeConfigurationFile(fs, current, configuration, logger);
     return { configuration, before, copy: hadFile ? copy : undefined };

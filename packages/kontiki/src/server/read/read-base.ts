@@ -31,7 +31,7 @@ export class ReadBase {
   }
 
   /** What followers may be told to be committed; undefined: all that is. */
-  get tellableIndex(): number | undefined {
+  get visibleIndex(): number | undefined {
     if (this.#replied !== undefined) return this.#replied.index;
     return this.#usesApplied ? this.#updater.appliedIndex : undefined;
   }

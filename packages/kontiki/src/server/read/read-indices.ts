@@ -28,7 +28,7 @@ export interface ReadIndicesDependencies {
  * always starts after they arrived (spec: consensus 7.4, H-3).
  */
 export class ReadIndices {
-  readonly #parts: ReadIndicesDependencies;
+  readonly #deps: ReadIndicesDependencies;
   /** What reads must see at least; undefined: what is committed. */
   readonly #baseIndex: () => number | undefined;
   #gathered: ReadIndexCallback[] = [];
@@ -38,8 +38,8 @@ export class ReadIndices {
   #nextId = 1;
   #closed = false;
 
-  constructor(parts: ReadIndicesDependencies, baseIndex: () => number | undefined) {
-    this.#parts = parts;
+  constructor(deps: ReadIndicesDependencies, baseIndex: () => number | undefined) {
+    this.#deps = deps;
     this.#baseIndex = baseIndex;
   }
 
@@ -55,7 +55,7 @@ export class ReadIndices {
     }
     this.#gathered.push(callback);
     if (this.#gathered.length > 1) return;
-    const { runtime, submit } = this.#parts;
+    const { runtime, submit } = this.#deps;
     runtime.timers.defer(() =>
       submit(() => {
         this.#isDue = true;
@@ -75,7 +75,7 @@ export class ReadIndices {
     const id = this.#nextId++;
     this.#rounds.set(id, this.#gathered);
     this.#gathered = [];
-    this.#parts.engine.readIndex(id, nowMs, this.#baseIndex());
+    this.#deps.engine.readIndex(id, nowMs, this.#baseIndex());
     return true;
   }
 
@@ -87,7 +87,7 @@ export class ReadIndices {
     const error =
       reason === 'notLeader'
         ? this.#notLeader()
-        : new ReadException(`${this.#parts.memberId}: no majority confirmed the leader in time`);
+        : new ReadException(`${this.#deps.memberId}: no majority confirmed the leader in time`);
     for (const callback of this.#take(readId)) callback(undefined, error);
   }
 
@@ -108,7 +108,7 @@ export class ReadIndices {
   }
 
   #notLeader(): NotLeaderException {
-    const { replies, engine, isRunning } = this.#parts;
+    const { replies, engine, isRunning } = this.#deps;
     return replies.notLeader(isRunning(), engine.leaderId, engine.configuration);
   }
 }

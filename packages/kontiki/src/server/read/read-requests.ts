@@ -74,7 +74,7 @@ export class ReadRequests {
   readonly indices: ReadIndices;
   readonly remote: RemoteReadIndices;
   readonly waiters = new AppliedWaiters();
-  readonly #parts: ReadRequestsDependencies;
+  readonly #deps: ReadRequestsDependencies;
   readonly #hooks: ReadHooks;
   readonly #writeIndices: WriteIndices;
   /** Reads that wait for an index of the leader, elsewhere. */
@@ -82,12 +82,12 @@ export class ReadRequests {
   /** Reads that the state machine has not answered. */
   readonly #queries = new OpenReplies();
 
-  constructor(parts: ReadRequestsDependencies, hooks: ReadHooks) {
-    this.#parts = parts;
+  constructor(deps: ReadRequestsDependencies, hooks: ReadHooks) {
+    this.#deps = deps;
     this.#hooks = hooks;
-    this.indices = new ReadIndices(parts, () => hooks.base.index);
-    this.remote = new RemoteReadIndices(parts, (request, done) => this.#leaderIndex(request, done));
-    this.#writeIndices = new WriteIndices(parts.config.writeIndexExpiryMs);
+    this.indices = new ReadIndices(deps, () => hooks.base.index);
+    this.remote = new RemoteReadIndices(deps, (request, done) => this.#leaderIndex(request, done));
+    this.#writeIndices = new WriteIndices(deps.config.writeIndexExpiryMs);
   }
 
   /** Reads without an answer, as far as they are known here. */
@@ -97,15 +97,15 @@ export class ReadRequests {
 
   /** A client's write got a place in the log. */
   writeAppended(request: RaftClientRequest, index: number): void {
-    this.#writeIndices.update(request.clientId.uuid, index, this.#parts.nowMs());
+    this.#writeIndices.update(request.clientId.uuid, index, this.#deps.nowMs());
   }
 
   read(request: RaftClientRequest, sink: ReplySink): void {
     const { type } = request;
-    const { config, engine } = this.#parts;
+    const { config, engine } = this.#deps;
     const local = type.kind === 'read' && type.preferNonLinearizable;
     if (config.readOption === 'DEFAULT' || local) {
-      if (checkLeader(this.#parts, request, true, sink)) this.#query(request, sink);
+      if (checkLeader(this.#deps, request, true, sink)) this.#query(request, sink);
     } else if (engine.role === RaftPeerRole.LEADER) {
       this.#leaderIndex(request, (index, error) => this.#proceed(request, sink, index, error));
     } else {
@@ -114,7 +114,7 @@ export class ReadRequests {
   }
 
   staleRead(request: RaftClientRequest, minIndex: number, sink: ReplySink): void {
-    const { engine, replies, stateMachine, memberId } = this.#parts;
+    const { engine, replies, stateMachine, memberId } = this.#deps;
     if (engine.commitIndex < minIndex) {
       const commit = `server commit index = ${engine.commitIndex} < min = ${minIndex}`;
       const text = `Unable to serve stale-read due to ${commit}`;
@@ -131,7 +131,7 @@ export class ReadRequests {
    * (spec: consensus 7.4).
    */
   serveReadIndex(from: RaftPeerId, request: RaftClientRequest, done: Outcome<number>): void {
-    const { engine, memberId } = this.#parts;
+    const { engine, memberId } = this.#deps;
     if (engine.role !== RaftPeerRole.LEADER) {
       done(new ReadIndexException(`${memberId} is not the leader`), undefined);
       return;
@@ -143,7 +143,7 @@ export class ReadRequests {
   }
 
   #pushCommit(peerId: RaftPeerId): void {
-    const { engine, submit, nowMs } = this.#parts;
+    const { engine, submit, nowMs } = this.#deps;
     submit(() => engine.pushCommit(peerId, nowMs()));
   }
 
@@ -177,7 +177,7 @@ export class ReadRequests {
     }
     const client = request.clientId.uuid;
     this.#hooks.whenPlaced(client, () => {
-      const { engine, nowMs } = this.#parts;
+      const { engine, nowMs } = this.#deps;
       // A write may have been cut off the log since.
       const writeIndex = Math.min(this.#writeIndices.of(client, nowMs()), engine.lastIndex);
       this.indices.ask((index, error) => {
@@ -187,12 +187,12 @@ export class ReadRequests {
   }
 
   #closing(): ServerNotReadyException {
-    return new ServerNotReadyException(`${this.#parts.memberId} closes`);
+    return new ServerNotReadyException(`${this.#deps.memberId} closes`);
   }
 
   #readElsewhere(request: RaftClientRequest, sink: ReplySink): void {
     if (this.#hooks.isFetching()) {
-      sink.onReply(this.#parts.replies.exception(request, this.#readFailure(FETCHING)));
+      sink.onReply(this.#deps.replies.exception(request, this.#readFailure(FETCHING)));
       return;
     }
     const open = this.#elsewhere.add(sink);
@@ -206,7 +206,7 @@ export class ReadRequests {
     error: RaftException | undefined,
   ): void {
     if (index === undefined) {
-      const { replies, commitInfos, memberId } = this.#parts;
+      const { replies, commitInfos, memberId } = this.#deps;
       const failure = error ?? new ReadIndexException(`${memberId}: no read index`);
       // A server that left the group may be all that the client knows of it.
       const reply = replies.exception(request, failure);
@@ -220,7 +220,7 @@ export class ReadRequests {
 
   #waitApplied(request: RaftClientRequest, sink: ReplySink, index: number): void {
     if (this.#hooks.isFetching()) {
-      sink.onReply(this.#parts.replies.exception(request, this.#readFailure(FETCHING)));
+      sink.onReply(this.#deps.replies.exception(request, this.#readFailure(FETCHING)));
       return;
     }
     this.#whenApplied(request, sink, index, () => {
@@ -234,7 +234,7 @@ export class ReadRequests {
     index: number,
     action: () => void,
   ): void {
-    const { nowMs, config, replies } = this.#parts;
+    const { nowMs, config, replies } = this.#deps;
     const fail = (reason: string) =>
       sink.onReply(replies.exception(request, this.#readFailure(reason)));
     this.waiters.add({
@@ -247,7 +247,7 @@ export class ReadRequests {
   }
 
   #readFailure(reason: string): ReadException {
-    return new ReadException(`${this.#parts.memberId}: ${reason}`);
+    return new ReadException(`${this.#deps.memberId}: ${reason}`);
   }
 
   /** A later read must not show less. */
@@ -257,7 +257,7 @@ export class ReadRequests {
   }
 
   #query(request: RaftClientRequest, sink: ReplySink): void {
-    const { stateMachine, replies } = this.#parts;
+    const { stateMachine, replies } = this.#deps;
     const { type } = request;
     if ((type.kind === 'read' && type.dummy) || isDummy(request.message)) {
       sink.onReply(replies.success(request, undefined));
@@ -274,7 +274,7 @@ export class ReadRequests {
   ): void {
     const rest = this.#hooks.restingAt();
     if (rest?.isPaused === true) {
-      const { memberId } = this.#parts;
+      const { memberId } = this.#deps;
       sink.onFailure(new ServerNotReadyException(`${memberId}: the state machine is paused`));
       return;
     }
@@ -294,7 +294,7 @@ export class ReadRequests {
     sink: ReplySink,
     query: () => Promise<Uint8Array> | Uint8Array,
   ): void {
-    const { replies } = this.#parts;
+    const { replies } = this.#deps;
     const fail = (to: ReplySink, thrown: unknown) => {
       const error = toError(thrown);
       if (isServerFault(error)) to.onFailure(error);

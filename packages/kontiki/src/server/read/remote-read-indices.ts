@@ -10,7 +10,7 @@ import type { PendingCall } from '../../rpc/transport.js';
 import type { ReadIndexCallback } from './read-indices.js';
 
 /** Reads for which one call after the other can speak. */
-interface Lane {
+interface ReadBatch {
   readonly key: string;
   /** They arrived after the call was sent, or there is none. */
   waiting: Asking[];
@@ -51,99 +51,100 @@ export interface RemoteReadIndicesDependencies {
  * call at a time, and reads that arrive meanwhile share the next.
  */
 export class RemoteReadIndices {
-  readonly #parts: RemoteReadIndicesDependencies;
+  readonly #deps: RemoteReadIndicesDependencies;
   readonly #askHere: Ask;
-  readonly #lanes = new Map<string, Lane>();
+  readonly #batches = new Map<string, ReadBatch>();
 
   /** `askHere` gives what waits its index when this server itself comes to lead. */
-  constructor(parts: RemoteReadIndicesDependencies, askHere: Ask) {
-    this.#parts = parts;
+  constructor(deps: RemoteReadIndicesDependencies, askHere: Ask) {
+    this.#deps = deps;
     this.#askHere = askHere;
   }
 
   /** The callback is called in a turn of the engine, unless the division closes before. */
   ask(request: RaftClientRequest, callback: ReadIndexCallback): void {
     const key = keyOf(request);
-    let lane = this.#lanes.get(key);
-    if (lane === undefined) {
-      lane = { key, waiting: [], call: undefined };
-      this.#lanes.set(key, lane);
+    let readBatch = this.#batches.get(key);
+    if (readBatch === undefined) {
+      readBatch = { key, waiting: [], call: undefined };
+      this.#batches.set(key, readBatch);
     }
-    lane.waiting.push({ request, callback });
-    if (lane.call === undefined && lane.waiting.length === 1) this.#askLater(lane);
+    readBatch.waiting.push({ request, callback });
+    if (readBatch.call === undefined && readBatch.waiting.length === 1) this.#askLater(readBatch);
   }
 
   /** Who leads now can answer what another one was asked. */
   leaderChanged(leaderId: RaftPeerId | undefined): void {
     if (leaderId === undefined) return;
-    for (const lane of this.#lanes.values()) {
-      const { call } = lane;
+    for (const readBatch of this.#batches.values()) {
+      const { call } = readBatch;
       if (call === undefined || call.leaderId === leaderId) continue;
-      lane.call = undefined;
-      lane.waiting = [...call.reads, ...lane.waiting];
+      readBatch.call = undefined;
+      readBatch.waiting = [...call.reads, ...readBatch.waiting];
       call.pending?.cancel();
-      this.#askLater(lane);
+      this.#askLater(readBatch);
     }
   }
 
   /** The division closes: nobody is called back any more. */
   close(): void {
-    for (const lane of this.#lanes.values()) {
-      const { call } = lane;
-      lane.call = undefined;
-      lane.waiting = [];
+    for (const readBatch of this.#batches.values()) {
+      const { call } = readBatch;
+      readBatch.call = undefined;
+      readBatch.waiting = [];
       call?.pending?.cancel();
     }
-    this.#lanes.clear();
+    this.#batches.clear();
   }
 
   /** At the end of this turn, when all reads that are there have been taken. */
-  #askLater(lane: Lane): void {
-    this.#parts.runtime.timers.defer(() => {
-      if (this.#lanes.get(lane.key) === lane && lane.call === undefined) this.#ask(lane);
+  #askLater(readBatch: ReadBatch): void {
+    this.#deps.runtime.timers.defer(() => {
+      if (this.#batches.get(readBatch.key) === readBatch && readBatch.call === undefined)
+        this.#ask(readBatch);
     });
   }
 
-  #ask(lane: Lane): void {
-    const { engine, selfId, groupId, memberId } = this.#parts;
-    const reads = lane.waiting;
+  #ask(readBatch: ReadBatch): void {
+    const { engine, selfId, groupId, memberId } = this.#deps;
+    const reads = readBatch.waiting;
     const [first] = reads;
-    lane.waiting = [];
+    readBatch.waiting = [];
     if (first === undefined) {
-      this.#lanes.delete(lane.key);
+      this.#batches.delete(readBatch.key);
       return;
     }
     const { leaderId } = engine;
     if (leaderId === selfId) {
-      this.#lanes.delete(lane.key);
+      this.#batches.delete(readBatch.key);
       for (const { request, callback } of reads) this.#askHere(request, callback);
       return;
     }
     const leader = allPeers(engine.configuration).find((peer) => peer.id === leaderId);
-    const stubs = leader === undefined ? undefined : this.#parts.stubsOf(leader);
+    const stubs = leader === undefined ? undefined : this.#deps.stubsOf(leader);
     if (leaderId === undefined || stubs === undefined) {
-      this.#lanes.delete(lane.key);
+      this.#batches.delete(readBatch.key);
       this.#tell(reads, undefined, new ReadIndexException(`${memberId}: the leader is unknown`));
       return;
     }
     const call: Call = { leaderId, reads, pending: undefined };
-    lane.call = call;
+    readBatch.call = call;
     const route = { from: selfId, to: leaderId, groupId };
     call.pending = stubs.readIndex(route, first.request, (index, error) => {
-      if (lane.call !== call) return;
-      lane.call = undefined;
+      if (readBatch.call !== call) return;
+      readBatch.call = undefined;
       this.#answered(call, index, error);
-      this.#ask(lane);
+      this.#ask(readBatch);
     });
   }
 
   #answered(call: Call, index: number | undefined, error: Error | undefined): void {
-    if (index !== undefined && this.#parts.isRunning()) {
+    if (index !== undefined && this.#deps.isRunning()) {
       this.#tell(call.reads, index, undefined);
       return;
     }
     const text = `no read index from ${call.leaderId}: ${error?.message ?? 'refused'}`;
-    const failure = new ReadIndexException(`${this.#parts.memberId}: ${text}`);
+    const failure = new ReadIndexException(`${this.#deps.memberId}: ${text}`);
     this.#tell(call.reads, undefined, failure);
   }
 
@@ -152,7 +153,7 @@ export class RemoteReadIndices {
     index: number | undefined,
     error: RaftException | undefined,
   ): void {
-    this.#parts.submit(() => {
+    this.#deps.submit(() => {
       for (const { callback } of reads) callback(index, error);
     });
   }

@@ -60,7 +60,7 @@ export interface AppendRequestsDependencies {
 
 /** Append requests of a leader, from their arrival to their replies (spec: consensus 3.5). */
 export class AppendRequests {
-  readonly #parts: AppendRequestsDependencies;
+  readonly #deps: AppendRequestsDependencies;
   readonly #held = new Map<number, Held>();
   readonly #paused = new Set<AppendSink>();
   /** The last one that came. */
@@ -68,15 +68,15 @@ export class AppendRequests {
   #logFull = false;
   #nextId = 1;
 
-  constructor(parts: AppendRequestsDependencies) {
-    this.#parts = parts;
+  constructor(deps: AppendRequestsDependencies) {
+    this.#deps = deps;
   }
 
   submit(request: AppendEntriesRequestMessage, sink: AppendSink): void {
-    const { tracing, memberId } = this.#parts;
+    const { tracing, memberId } = this.#deps;
     const isTraced = tracing !== undefined && request.entries.length > 0;
     const told = isTraced ? tracedAppend(tracing, memberId, request, sink) : sink;
-    this.#parts.submit(() => this.#take(request, told));
+    this.#deps.submit(() => this.#take(request, told));
   }
 
   /**
@@ -95,7 +95,7 @@ export class AppendRequests {
   reply(requestId: number, reply: AppendReply): void {
     const held = this.#release(requestId);
     if (held === undefined) return;
-    const { meter, nowMs } = this.#parts;
+    const { meter, nowMs } = this.#deps;
     const { follower_append_entry_latency, follower_append_entry_latency_heartbeat } = meter.server;
     const timer = reply.isHeartbeat
       ? follower_append_entry_latency_heartbeat
@@ -112,7 +112,7 @@ export class AppendRequests {
   logFull(): void {
     if (this.#logFull) return;
     this.#logFull = true;
-    this.#parts.log.whenDrained(() => {
+    this.#deps.log.whenDrained(() => {
       this.#logFull = false;
       for (const sink of this.#paused) sink.resume();
       this.#paused.clear();
@@ -126,7 +126,7 @@ export class AppendRequests {
   }
 
   #take(request: AppendEntriesRequestMessage, sink: AppendSink): void {
-    const { engine, commitInfos, nowMs } = this.#parts;
+    const { engine, commitInfos, nowMs } = this.#deps;
     const { previousTerm, previousIndex } = request;
     let entries: EntryHeader[];
     try {
@@ -167,7 +167,7 @@ export class AppendRequests {
     const held: Held = { ids, isHeartbeat: entries.length === 0, entries, sink, arrivedMs };
     // Those of the request before are with the log now, or were there already. Only composed ones
     // may have to wait for their turn.
-    const { composeEnabled } = this.#parts.config.engine;
+    const { composeEnabled } = this.#deps.config.engine;
     if (this.#newest !== undefined && !composeEnabled) this.#newest.entries = NO_ENTRIES;
     this.#newest = held;
     this.#held.set(id, held);
@@ -190,7 +190,7 @@ export class AppendRequests {
   #messageOf(ids: RequestIds, reply: AppendReply): AppendEntriesReplyMessage {
     return {
       requestorId: ids.requestorId,
-      replyId: this.#parts.selfId,
+      replyId: this.#deps.selfId,
       raftGroupId: ids.raftGroupId,
       callId: ids.callId,
       success: reply.result === 0,
@@ -204,7 +204,7 @@ export class AppendRequests {
   }
 
   #errorOf(failure: AppendFailure): Error {
-    const { memberId } = this.#parts;
+    const { memberId } = this.#deps;
     if (failure.kind === 'notRunning') {
       return new ServerNotReadyException(`${memberId} is not in STARTING or RUNNING state`);
     }

@@ -93,12 +93,12 @@ class Fixture {
       spanContextOf: () => undefined,
       nowMs: () => this.nowMs,
       submit: (input) => input(),
-      peerAnswered: () => undefined,
+      peerReplied: () => undefined,
       peerFailed: (_peerId, reason) => void this.failed.push(reason),
       followerCommit: () => undefined,
       needsSnapshot: () => undefined,
       readFailed: (_peerId, error) => void this.readFailures.push(error),
-      logDamaged: (error) => void this.damages.push(error),
+      logCorrupted: (error) => void this.damages.push(error),
     };
     const meter = testMeter().follower(ROUTE.to, 3000);
     this.appender = new Appender(1, stubs as unknown as PeerStubs, ROUTE, hooks, meter);

@@ -40,7 +40,7 @@ export interface AppenderHooks {
   /** An input to the engine, carried out in its turn. */
   submit(input: () => void): void;
   /** The follower answered. */
-  peerAnswered(peerId: RaftPeerId): void;
+  peerReplied(peerId: RaftPeerId): void;
   /** A stream to the follower broke. */
   peerFailed(peerId: RaftPeerId, reason: string): void;
   /** Commit index that a follower told. */
@@ -50,7 +50,7 @@ export interface AppenderHooks {
   /** Entries could not be read: they are tried again. */
   readFailed(peerId: RaftPeerId, error: Error): void;
   /** Entries are damaged on the disk. */
-  logDamaged(error: Error): void;
+  logCorrupted(error: Error): void;
 }
 
 /** After a failed read; the next one may fail, too. */
@@ -216,7 +216,7 @@ export class Appender {
     if (this.#stopped) return;
     // Purged meanwhile: the next offer says what the follower needs now.
     if (from < this.#hooks.log.startIndex) this.#pumpSoon();
-    else if (isDamage(error)) this.#hooks.logDamaged(error);
+    else if (isDamage(error)) this.#hooks.logCorrupted(error);
     else {
       // The disk, or the state machine that has the data, may recover; heartbeats go on meanwhile.
       this.#readAfterMs = this.#hooks.nowMs() + READ_PAUSE_MS;
@@ -348,7 +348,7 @@ export class Appender {
     }
     const { engine } = this.#hooks;
     if (!reply.isHeartbeat && this.#unanswered > 0) this.#unanswered--;
-    this.#hooks.peerAnswered(this.peerId);
+    this.#hooks.peerReplied(this.peerId);
     if (reply.result === AppendResult.SUCCESS) {
       this.#hooks.followerCommit(this.peerId, reply.followerCommit);
     }

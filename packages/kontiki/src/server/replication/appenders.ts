@@ -24,7 +24,7 @@ export type AppendersDependencies = FollowerInstallDependencies & {
   readonly groupId: RaftGroupId;
   readonly config: ServerConfig;
   readonly logger: Logger;
-  readonly operatorLog: Pick<OperatorLog, 'peerAnswered' | 'peerFailed'>;
+  readonly operatorLog: Pick<OperatorLog, 'peerReplied' | 'peerFailed'>;
   readonly meter: Pick<DivisionMeter, 'follower'>;
   readonly tracing: Tracing | undefined;
   readonly log: RaftLog;
@@ -38,25 +38,25 @@ export type AppendersDependencies = FollowerInstallDependencies & {
 
 /** The appenders of a leader, by follower. */
 export class Appenders {
-  readonly #parts: AppendersDependencies;
+  readonly #deps: AppendersDependencies;
   readonly #hooks: AppenderHooks;
   readonly #byPeer = new Map<RaftPeerId, Appender>();
   readonly #installs = new Map<RaftPeerId, FollowerInstall>();
 
-  readonly #snapshotDamaged: (index: number) => void;
+  readonly #snapshotCorrupted: (index: number) => void;
 
   /**
-   * `writes` tell the traces that entries belong to; `snapshotDamaged` is called in a turn, with
+   * `writes` tell the traces that entries belong to; `snapshotCorrupted` is called in a turn, with
    * the index of a snapshot that no follower can be given.
    */
   constructor(
-    parts: AppendersDependencies,
+    deps: AppendersDependencies,
     writes: Pick<PendingWrites, 'get'>,
-    snapshotDamaged: (index: number) => void,
+    snapshotCorrupted: (index: number) => void,
   ) {
-    this.#parts = parts;
-    this.#snapshotDamaged = (index) => parts.submit(() => snapshotDamaged(index));
-    const { config, engine, log, logger, commitInfos } = parts;
+    this.#deps = deps;
+    this.#snapshotCorrupted = (index) => deps.submit(() => snapshotCorrupted(index));
+    const { config, engine, log, logger, commitInfos } = deps;
     this.#hooks = {
       engine,
       log,
@@ -71,14 +71,14 @@ export class Appenders {
       idleStreamMs: IDLE_STREAM_MS,
       commitInfos: () => commitInfos.messages,
       spanContextOf: ({ term, index }) =>
-        parts.tracing === undefined ? undefined : writes.get(term, index)?.request.spanContext,
-      nowMs: parts.nowMs,
-      submit: parts.submit,
-      peerAnswered: (peerId) => parts.operatorLog.peerAnswered(peerId),
-      peerFailed: (peerId, reason) => parts.operatorLog.peerFailed(peerId, reason),
+        deps.tracing === undefined ? undefined : writes.get(term, index)?.request.spanContext,
+      nowMs: deps.nowMs,
+      submit: deps.submit,
+      peerReplied: (peerId) => deps.operatorLog.peerReplied(peerId),
+      peerFailed: (peerId, reason) => deps.operatorLog.peerFailed(peerId, reason),
       followerCommit: (peerId, commitIndex) => commitInfos.update(peerId, commitIndex),
       needsSnapshot: (peerId) => this.#installs.get(peerId)?.start(),
-      logDamaged: (error) => parts.fail(error),
+      logCorrupted: (error) => deps.fail(error),
       readFailed: (peerId, error) =>
         logger.log('error', `no entries for ${peerId}, tried again soon: ${messageOf(error)}`, {
           error,
@@ -89,18 +89,18 @@ export class Appenders {
   start(peer: RaftPeer, epoch: number): void {
     const peerId = peer.id;
     this.#drop(peerId);
-    const { selfId, groupId, logger } = this.#parts;
-    const stubs = this.#parts.stubsOf(peer);
+    const { selfId, groupId, logger } = this.#deps;
+    const stubs = this.#deps.stubsOf(peer);
     if (stubs === undefined) {
       logger.log('warn', `peer ${peerId} has no address: nothing is replicated to it`);
       return;
     }
     const route = { from: selfId, to: peerId, groupId };
-    const meter = this.#parts.meter.follower(peerId, this.#parts.config.rpcRequestTimeoutMs);
+    const meter = this.#deps.meter.follower(peerId, this.#deps.config.rpcRequestTimeoutMs);
     this.#byPeer.set(peerId, new Appender(epoch, stubs, route, this.#hooks, meter));
     this.#installs.set(
       peerId,
-      new FollowerInstall(this.#parts, peer, epoch, stubs, route, this.#snapshotDamaged),
+      new FollowerInstall(this.#deps, peer, epoch, stubs, route, this.#snapshotCorrupted),
     );
   }
 

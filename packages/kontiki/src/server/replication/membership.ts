@@ -65,13 +65,13 @@ export interface MembershipDependencies {
  * 2.9, 4).
  */
 export class Membership {
-  readonly #parts: MembershipDependencies;
+  readonly #deps: MembershipDependencies;
   readonly #waiting = new Map<number, Waiting>();
   readonly #invitations = new Map<number, Outcome<boolean>>();
   #nextId = 1;
 
-  constructor(parts: MembershipDependencies) {
-    this.#parts = parts;
+  constructor(deps: MembershipDependencies) {
+    this.#deps = deps;
   }
 
   /**
@@ -79,14 +79,14 @@ export class Membership {
    * Rejects with what ends the RPC (spec: consensus 4.1).
    */
   setConfiguration(ids: ReplyIds, request: SetConfigurationRequest): Promise<RaftClientReply> {
-    const { engine, nowMs } = this.#parts;
+    const { engine, nowMs } = this.#deps;
     this.#checkAddresses(request);
     return this.#submit(ids, (requestId) => engine.setConfiguration(requestId, request, nowMs()));
   }
 
   /** Nobody could correct an address later that keeps a majority from each other. */
   #checkAddresses({ peers, listeners }: SetConfigurationRequest): void {
-    const { engine, isRunning, stubsOf } = this.#parts;
+    const { engine, isRunning, stubsOf } = this.#deps;
     if (engine.role !== RaftPeerRole.LEADER || !isRunning()) return;
     const wrong = [...peers, ...listeners].find(
       (peer) => peer.address !== '' && stubsOf(peer) === undefined,
@@ -102,7 +102,7 @@ export class Membership {
     target: RaftPeerId | undefined,
     timeoutMs: number,
   ): Promise<RaftClientReply> {
-    const { engine, nowMs } = this.#parts;
+    const { engine, nowMs } = this.#deps;
     return this.#submit(ids, (requestId) =>
       engine.transferLeadership(requestId, target, timeoutMs, nowMs()),
     );
@@ -114,7 +114,7 @@ export class Membership {
    * division closes meanwhile.
    */
   async handOver(): Promise<boolean> {
-    const { engine, nowMs } = this.#parts;
+    const { engine, nowMs } = this.#deps;
     await this.setElectionsPaused(NOBODY, true);
     for (;;) {
       const reply = await this.#submit(NOBODY, (requestId) => engine.handOver(requestId, nowMs()));
@@ -124,7 +124,7 @@ export class Membership {
   }
 
   setElectionsPaused(ids: ReplyIds, paused: boolean): Promise<RaftClientReply> {
-    const { engine, nowMs } = this.#parts;
+    const { engine, nowMs } = this.#deps;
     return this.#submit(ids, (requestId) => {
       engine.setElectionsPaused(paused, nowMs());
       this.#take(requestId, (waiting) => this.#succeed(waiting));
@@ -132,12 +132,12 @@ export class Membership {
   }
 
   /** A leader asks this server to campaign. */
-  onInvitation(
+  onTimeoutNow(
     leaderId: RaftPeerId,
     leaderLastEntry: TermIndex | undefined,
     done: Outcome<boolean>,
   ): void {
-    const { submit, engine, nowMs, isRunning } = this.#parts;
+    const { submit, engine, nowMs, isRunning } = this.#deps;
     const isOpen = submit(() => {
       if (!isRunning()) {
         done(this.#notReady(), undefined);
@@ -150,7 +150,7 @@ export class Membership {
     if (!isOpen) done(this.#notReady(), undefined);
   }
 
-  answerInvitation(requestId: number, accepted: boolean | undefined): void {
+  replyToTimeoutNow(requestId: number, accepted: boolean | undefined): void {
     const done = this.#invitations.get(requestId);
     this.#invitations.delete(requestId);
     done?.(accepted === undefined ? this.#notReady() : undefined, accepted);
@@ -158,11 +158,11 @@ export class Membership {
 
   /** Asks a peer to campaign. */
   invite(command: EngineCommand & { kind: 'startLeaderElection' }): void {
-    const { engine, selfId, groupId, submit, nowMs, logger } = this.#parts;
+    const { engine, selfId, groupId, submit, nowMs, logger } = this.#deps;
     const { to, transferId, leaderLastEntry } = command;
-    this.#parts.meter.election.transferLeadershipCount.increment();
+    this.#deps.meter.election.transferLeadershipCount.increment();
     const peer = allPeers(engine.configuration).find((one) => one.id === to);
-    const stubs = peer === undefined ? undefined : this.#parts.stubsOf(peer);
+    const stubs = peer === undefined ? undefined : this.#deps.stubsOf(peer);
     const told = (accepted: boolean | undefined): void => {
       submit(() => engine.onStartLeaderElectionReply(transferId, accepted, nowMs()));
     };
@@ -215,11 +215,11 @@ export class Membership {
     for (const id of [...this.#waiting.keys()]) {
       this.#take(id, (waiting) => waiting.reject(this.#notReady()));
     }
-    for (const id of [...this.#invitations.keys()]) this.answerInvitation(id, undefined);
+    for (const id of [...this.#invitations.keys()]) this.replyToTimeoutNow(id, undefined);
   }
 
   #submit(ids: ReplyIds, input: (requestId: number) => void): Promise<RaftClientReply> {
-    const { submit, isRunning } = this.#parts;
+    const { submit, isRunning } = this.#deps;
     return new Promise((resolve, reject) => {
       const isOpen = submit(() => {
         if (!isRunning()) {
@@ -241,16 +241,16 @@ export class Membership {
   }
 
   #succeed({ ids, resolve }: Waiting): void {
-    resolve(this.#parts.replies.success(ids, undefined));
+    resolve(this.#deps.replies.success(ids, undefined));
   }
 
   #except({ ids, resolve }: Waiting, exception: RaftException): void {
-    resolve(this.#parts.replies.exception(ids, exception));
+    resolve(this.#deps.replies.exception(ids, exception));
   }
 
   /** A leader check failed (spec: consensus 7.1). */
   #notTaken(waiting: Waiting, kind: 'notLeader' | 'notReady' | 'steppingDown'): void {
-    const { replies, engine, isRunning, memberId } = this.#parts;
+    const { replies, engine, isRunning, memberId } = this.#deps;
     if (kind === 'notReady') this.#except(waiting, replies.notReady());
     else if (kind === 'steppingDown') {
       this.#except(waiting, new LeaderSteppingDownException(`${memberId} is stepping down`));
@@ -261,6 +261,6 @@ export class Membership {
   }
 
   #notReady(): ServerNotReadyException {
-    return new ServerNotReadyException(`${this.#parts.memberId} is not in RUNNING state`);
+    return new ServerNotReadyException(`${this.#deps.memberId} is not in RUNNING state`);
   }
 }

@@ -37,7 +37,7 @@ class Fixture {
         },
       }),
       operatorLog: {
-        peerAnswered: () => undefined,
+        peerReplied: () => undefined,
         peerFailed: (_peer: string, reason: string) => this.failures.push(reason),
       },
       submit: (input: () => void) => input(),

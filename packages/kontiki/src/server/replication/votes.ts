@@ -13,7 +13,7 @@ import type { OperatorLog } from '../telemetry/operator-log.js';
 export interface VotesDependencies {
   readonly groupId: RaftGroupId;
   readonly memberId: string;
-  readonly operatorLog: Pick<OperatorLog, 'peerAnswered' | 'peerFailed'>;
+  readonly operatorLog: Pick<OperatorLog, 'peerReplied' | 'peerFailed'>;
   readonly engine: Pick<RaftEngine, 'configuration' | 'onVoteReply' | 'onVoteRequest'>;
   stubsOf(peer: RaftPeer): PeerStubs | undefined;
   nowMs(): number;
@@ -25,20 +25,20 @@ export interface VotesDependencies {
  * 2.5).
  */
 export class Votes {
-  readonly #parts: VotesDependencies;
+  readonly #deps: VotesDependencies;
   readonly #asked = new Map<number, Outcome<VoteReply>>();
   /** Elections that are not decided. */
   readonly #elections = new Set<number>();
   readonly #calls = new Set<PendingCall>();
   #nextId = 1;
 
-  constructor(parts: VotesDependencies) {
-    this.#parts = parts;
+  constructor(deps: VotesDependencies) {
+    this.#deps = deps;
   }
 
   /** A candidate asks. Servers that wait for their first leader may have a vote, too. */
   onRequest(request: VoteRequest, done: Outcome<VoteReply>): void {
-    const { submit, engine, nowMs } = this.#parts;
+    const { submit, engine, nowMs } = this.#deps;
     submit(() => {
       const id = this.#nextId++;
       this.#asked.set(id, done);
@@ -57,9 +57,9 @@ export class Votes {
 
   /** Asks a peer for its vote, or a leader what it says to another candidate. */
   ask(to: RaftPeerId, electionId: number, request: VoteRequest): void {
-    const { engine, groupId, submit, nowMs } = this.#parts;
+    const { engine, groupId, submit, nowMs } = this.#deps;
     const peer = allPeers(engine.configuration).find((one) => one.id === to);
-    const stubs = peer === undefined ? undefined : this.#parts.stubsOf(peer);
+    const stubs = peer === undefined ? undefined : this.#deps.stubsOf(peer);
     if (stubs === undefined) {
       submit(() => engine.onVoteReply(electionId, to, undefined, nowMs()));
       return;
@@ -72,8 +72,8 @@ export class Votes {
         this.#calls.delete(call);
         // Nobody waits for the answer when the election is decided.
         const isOpen = this.#elections.has(electionId);
-        if (error === undefined) this.#parts.operatorLog.peerAnswered(to);
-        else if (isOpen) this.#parts.operatorLog.peerFailed(to, error.message);
+        if (error === undefined) this.#deps.operatorLog.peerReplied(to);
+        else if (isOpen) this.#deps.operatorLog.peerFailed(to, error.message);
         submit(() => engine.onVoteReply(electionId, to, reply, nowMs()));
       },
     );
@@ -103,6 +103,6 @@ export class Votes {
   }
 
   #notReady(): ServerNotReadyException {
-    return new ServerNotReadyException(`${this.#parts.memberId} is not in RUNNING state`);
+    return new ServerNotReadyException(`${this.#deps.memberId} is not in RUNNING state`);
   }
 }

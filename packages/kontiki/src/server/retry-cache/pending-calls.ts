@@ -10,7 +10,7 @@ interface Call<P> {
 }
 
 /** What stands for each write that has no outcome yet, by client id and call id. */
-export class CallsUnderWay<P extends object> {
+export class PendingCalls<P extends object> {
   /** By hash of the call: its place plus one. */
   readonly #table = new CallTable();
   readonly #calls: (Call<P> | undefined)[] = [];

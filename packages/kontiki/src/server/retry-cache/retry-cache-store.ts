@@ -4,7 +4,7 @@ import { stateMachineBodyOf } from '../../proto/wire/index.js';
 import { EntryKind } from '../../proto/wire/types.js';
 import { INVALID_INDEX, type TermIndex } from '../../protocol/term-index.js';
 import {
-  type RetryCacheDraft,
+  type PrewrittenRetryCache,
   RetryCacheFiles,
   type RetryCacheFilesOptions,
   StorageCorruptedError,
@@ -20,7 +20,7 @@ const READ_LIMITS = { maxBytes: 4 * 1024 * 1024, maxCount: 1024, withData: false
 /** Has the outcomes up to `index`, once there is a file. */
 interface Draft {
   readonly index: number;
-  file?: RetryCacheDraft;
+  file?: PrewrittenRetryCache;
 }
 
 /** Fewer outcomes are written in some ten milliseconds. */

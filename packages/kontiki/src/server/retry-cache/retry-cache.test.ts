@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { WriteOutcome } from '../shared/write-result.js';
+import type { WriteResult } from '../shared/write-result.js';
 import { RetryCache } from './retry-cache.js';
 import { RetryRecords } from './retry-records.js';
 
 const CLIENT = Uint8Array.from({ length: 16 }, (_, i) => i);
 const OTHER = Uint8Array.from({ length: 16 }, (_, i) => 255 - i);
 
-function outcome(logIndex: number, message?: Uint8Array): WriteOutcome {
+function outcome(logIndex: number, message?: Uint8Array): WriteResult {
   return { logIndex, message, failure: undefined };
 }
 
@@ -46,7 +46,7 @@ test('R-4, R-5: completing twice keeps the first outcome', () => {
 
 test('an application error comes back as it was', () => {
   const cache = new RetryCache<object>(60_000);
-  const failed: WriteOutcome = {
+  const failed: WriteResult = {
     logIndex: 4,
     message: undefined,
     failure: { causeClass: 'RangeError', causeMessage: 'too "large"' },

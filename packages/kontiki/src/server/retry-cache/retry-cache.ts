@@ -1,12 +1,12 @@
 import type { CallId } from '../../protocol/ids.js';
-import type { WriteOutcome } from '../shared/write-result.js';
-import { CallsUnderWay } from './pending-calls.js';
+import type { WriteResult } from '../shared/write-result.js';
+import { PendingCalls } from './pending-calls.js';
 import {
   ANSWER_GONE,
-  OutcomeKind,
-  packOutcome,
+  packResult,
+  ResultKind,
   readRecord,
-  unpackOutcome,
+  unpackResult,
 } from './retry-record-format.js';
 import { RetryRecords } from './retry-records.js';
 
@@ -21,7 +21,7 @@ export interface RetryCacheStatistics {
 export type RetryLookup<P> =
   | { readonly kind: 'absent' }
   | { readonly kind: 'pending'; readonly pending: P }
-  | { readonly kind: 'done'; readonly outcome: WriteOutcome };
+  | { readonly kind: 'done'; readonly outcome: WriteResult };
 
 const ABSENT = { kind: 'absent' } as const;
 /** Old outcomes are looked for so many times in an expiry time at most. */
@@ -37,7 +37,7 @@ const SWEEPS = 64;
 export class RetryCache<P extends object> {
   readonly #expiryMs: number;
   readonly #records: RetryRecords;
-  readonly #pending = new CallsUnderWay<P>();
+  readonly #pending = new PendingCalls<P>();
   #nextSweepMs = 0;
   /** Never too late. Looked at with each input of a division, so that it is not made then. */
   #deadlineMs = Number.POSITIVE_INFINITY;
@@ -75,7 +75,7 @@ export class RetryCache<P extends object> {
     const pending = this.#pending.get(clientId, callId);
     if (pending !== undefined) return { kind: 'pending', pending };
     const outcome = this.#records.read(clientId, callId);
-    return outcome === undefined ? ABSENT : { kind: 'done', outcome: unpackOutcome(outcome) };
+    return outcome === undefined ? ABSENT : { kind: 'done', outcome: unpackResult(outcome) };
   }
 
   /** A write starts whose call has no outcome. */
@@ -98,12 +98,12 @@ export class RetryCache<P extends object> {
   complete(
     clientId: Uint8Array,
     callId: CallId,
-    outcome: WriteOutcome,
+    outcome: WriteResult,
     nowMs: number,
   ): P | undefined {
     const found = this.#pending.remove(clientId, callId);
     if (found === undefined && this.#records.has(clientId, callId)) return undefined;
-    this.#records.write(clientId, callId, packOutcome(outcome), nowMs);
+    this.#records.write(clientId, callId, packResult(outcome), nowMs);
     this.#added(nowMs);
     return found;
   }
@@ -111,7 +111,7 @@ export class RetryCache<P extends object> {
   /** The entry was applied before this server started, and nobody knows what it was answered. */
   completeUnanswered(clientId: Uint8Array, callId: CallId, logIndex: number, nowMs: number): void {
     if (this.#records.has(clientId, callId)) return;
-    const outcome = { logIndex, kind: OutcomeKind.FAILURE, body: ANSWER_GONE };
+    const outcome = { logIndex, kind: ResultKind.FAILURE, body: ANSWER_GONE };
     this.#records.write(clientId, callId, outcome, nowMs);
     this.#added(nowMs);
   }

@@ -1,5 +1,5 @@
 import type { CallId } from '../../protocol/ids.js';
-import { ANSWER_GONE, OutcomeKind, type PackedOutcome } from './retry-record-format.js';
+import { ANSWER_GONE, type PackedResult, ResultKind } from './retry-record-format.js';
 
 /**
  * Outcomes in a row of bytes, made of heads and outcomes. Head: first byte, client id, call id of
@@ -74,7 +74,7 @@ export function* headsIn(chunk: Chunk): Generator<number> {
 }
 
 /** An outcome, its place, and where its head is. */
-interface PlacedOutcome extends PackedOutcome {
+interface PlacedOutcome extends PackedResult {
   readonly head: number;
   readonly place: number;
 }
@@ -103,7 +103,7 @@ export function withoutAnswers(chunk: Chunk, moved: (from: number, to: number) =
     }
     view.setUint16(start + OUTCOME_HEAD, heads.get(chunk.view.getUint16(at + OUTCOME_HEAD)) ?? 0);
     if (!isDropped) continue;
-    bytes[start] = (OutcomeKind.FAILURE << 6) | ((chunk.bytes[at] ?? 0) & (CALLS - 1));
+    bytes[start] = (ResultKind.FAILURE << 6) | ((chunk.bytes[at] ?? 0) & (CALLS - 1));
     bytes[start + OUTCOME_LENGTH] = ANSWER_GONE.length;
     bytes.set(ANSWER_GONE, used);
     used += ANSWER_GONE.length;
@@ -121,7 +121,7 @@ export function* outcomesFrom(chunk: Chunk, from: number): Generator<PlacedOutco
     const first = bytes[at] ?? 0;
     yield {
       logIndex: firstLogIndex + view.getInt16(at + OUTCOME_LOG_INDEX),
-      kind: (first >> 6) as OutcomeKind,
+      kind: (first >> 6) as ResultKind,
       body: bytes.subarray(end - lengthAt(chunk, at), end),
       head: view.getUint16(at + OUTCOME_HEAD),
       place: first & (CALLS - 1),

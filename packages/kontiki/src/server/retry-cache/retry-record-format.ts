@@ -1,19 +1,19 @@
 import type { CallId } from '../../protocol/ids.js';
-import type { WriteOutcome } from '../shared/write-result.js';
+import type { WriteResult } from '../shared/write-result.js';
 
 /** An outcome as it is kept. */
-export interface PackedOutcome {
+export interface PackedResult {
   readonly logIndex: number;
-  readonly kind: OutcomeKind;
+  readonly kind: ResultKind;
   /** The message, or the failure as JSON. */
   readonly body: Uint8Array;
 }
 
-export const OutcomeKind = { NOTHING: 0, MESSAGE: 1, FAILURE: 2 } as const;
-export type OutcomeKind = (typeof OutcomeKind)[keyof typeof OutcomeKind];
+export const ResultKind = { NOTHING: 0, MESSAGE: 1, FAILURE: 2 } as const;
+export type ResultKind = (typeof ResultKind)[keyof typeof ResultKind];
 
 /** An outcome in a file, and whose it is. */
-export interface RetryRecord extends PackedOutcome {
+export interface RetryRecord extends PackedResult {
   readonly clientId: Uint8Array;
   readonly callId: CallId;
   readonly sizeBytes: number;
@@ -34,19 +34,19 @@ const decoder = new TextDecoder();
 /** The body of a failure without class and message: what the write was answered is not known. */
 export const ANSWER_GONE = encoder.encode('["",""]');
 
-export function packOutcome({ logIndex, message, failure }: WriteOutcome): PackedOutcome {
+export function packResult({ logIndex, message, failure }: WriteResult): PackedResult {
   if (failure !== undefined) {
     const body = encoder.encode(JSON.stringify([failure.causeClass, failure.causeMessage]));
-    return { logIndex, kind: OutcomeKind.FAILURE, body };
+    return { logIndex, kind: ResultKind.FAILURE, body };
   }
-  if (message === undefined) return { logIndex, kind: OutcomeKind.NOTHING, body: NO_BYTES };
-  return { logIndex, kind: OutcomeKind.MESSAGE, body: message };
+  if (message === undefined) return { logIndex, kind: ResultKind.NOTHING, body: NO_BYTES };
+  return { logIndex, kind: ResultKind.MESSAGE, body: message };
 }
 
 /** The message is a copy. When the answer is gone, a failure says so. */
-export function unpackOutcome({ logIndex, kind, body }: PackedOutcome): WriteOutcome {
-  if (kind !== OutcomeKind.FAILURE) {
-    const message = kind === OutcomeKind.MESSAGE ? body.slice() : undefined;
+export function unpackResult({ logIndex, kind, body }: PackedResult): WriteResult {
+  if (kind !== ResultKind.FAILURE) {
+    const message = kind === ResultKind.MESSAGE ? body.slice() : undefined;
     return { logIndex, message, failure: undefined };
   }
   const failure = failureOf(body);
@@ -82,7 +82,7 @@ export class RecordBlock {
     return this.#bytes.subarray(0, this.#end);
   }
 
-  hasRoomFor(body: Uint8Array): boolean {
+  hasCapacityFor(body: Uint8Array): boolean {
     return this.#end + recordBytes(body) <= this.#bytes.length;
   }
 
@@ -90,7 +90,7 @@ export class RecordBlock {
    * Client id (16 bytes), call id (f64 or i64), log index (f64), length of the rest (u32), flags
    * (u8), and the rest: the body.
    */
-  add(clientId: Uint8Array, callId: CallId, { logIndex, kind, body }: PackedOutcome): void {
+  add(clientId: Uint8Array, callId: CallId, { logIndex, kind, body }: PackedResult): void {
     const at = this.#end;
     const view = this.#view;
     this.#bytes.set(clientId, at);
@@ -113,7 +113,7 @@ export function readRecord(bytes: Uint8Array, at: number): RetryRecord | undefin
   const kind = flags & ~BIG_CALL_ID;
   if (end > bytes.length || !isKind(kind)) return undefined;
   const body = bytes.subarray(at + HEAD_BYTES, end);
-  if (kind === OutcomeKind.FAILURE && !isFailure(body)) return undefined;
+  if (kind === ResultKind.FAILURE && !isFailure(body)) return undefined;
   return {
     clientId: bytes.subarray(at, at + CALL_ID),
     callId: flags === kind ? view.getFloat64(at + CALL_ID) : view.getBigInt64(at + CALL_ID),
@@ -124,8 +124,8 @@ export function readRecord(bytes: Uint8Array, at: number): RetryRecord | undefin
   };
 }
 
-function isKind(value: number): value is OutcomeKind {
-  return value <= OutcomeKind.FAILURE;
+function isKind(value: number): value is ResultKind {
+  return value <= ResultKind.FAILURE;
 }
 
 function isFailure(body: Uint8Array): boolean {

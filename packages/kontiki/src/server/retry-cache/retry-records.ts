@@ -21,7 +21,7 @@ import {
   placeOf,
   withoutAnswers,
 } from './retry-chunk.js';
-import { type PackedOutcome, RecordBlock, recordBytes } from './retry-record-format.js';
+import { type PackedResult, RecordBlock, recordBytes } from './retry-record-format.js';
 
 /**
  * Chunk ids and places of heads in a chunk make one number, which must stay exact for as long as a
@@ -85,7 +85,7 @@ export class RetryRecords {
   }
 
   /** The body is a view. */
-  read(clientId: Uint8Array, callId: CallId): PackedOutcome | undefined {
+  read(clientId: Uint8Array, callId: CallId): PackedResult | undefined {
     const address = this.#chunkWith(clientId, callId);
     if (address === undefined) return undefined;
     const chunk = this.#chunks.get(Math.floor(address / ADDRESS_BASE)) as Chunk;
@@ -98,7 +98,7 @@ export class RetryRecords {
   }
 
   /** Keeps the outcome of a call that has none here. */
-  write(clientId: Uint8Array, callId: CallId, outcome: PackedOutcome, nowMs: number): void {
+  write(clientId: Uint8Array, callId: CallId, outcome: PackedResult, nowMs: number): void {
     const { logIndex, kind, body } = outcome;
     const lengthBytes = body.length < LONG ? 0 : 4;
     const sizeBytes = OUTCOME_BYTES + lengthBytes + body.length;
@@ -138,7 +138,7 @@ export class RetryRecords {
       for (const outcome of outcomesFrom(chunk, 0)) {
         if (outcome.logIndex < firstIndex || outcome.logIndex > lastIndex) continue;
         const { head, place, body } = outcome;
-        if (!block.hasRoomFor(body)) {
+        if (!block.hasCapacityFor(body)) {
           if (block.content.length > 0) yield block.content;
           block = new RecordBlock(Math.max(blockBytes, recordBytes(body)));
         }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { inParallel, Turns } from './in-parallel.js';
+import { inParallel, Semaphore } from './in-parallel.js';
 
 const turn = () => new Promise((resolve) => setImmediate(resolve));
 
@@ -33,7 +33,7 @@ test('after a failure nothing is begun, and what is under way goes on', async ()
 });
 
 test('jobs take turns, and a failed one gives its turn on', async () => {
-  const turns = new Turns(2);
+  const turns = new Semaphore(2);
   let running = 0;
   let most = 0;
   const jobs = Array.from({ length: 7 }, (_, i) =>

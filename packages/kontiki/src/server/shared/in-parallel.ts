@@ -1,5 +1,5 @@
 /** Has at most `limit` jobs at work at once; others wait for their turn. */
-export class Turns {
+export class Semaphore {
   readonly #limit: number;
   readonly #waiting: (() => void)[] = [];
   #running = 0;

@@ -10,7 +10,7 @@ import { memberIdText, type RaftGroupId, type RaftPeerId } from '../../protocol/
 import type { RaftPeer } from '../../protocol/peer.js';
 import type { CommitInfo, RaftClientReply, RaftClientRequest } from '../../protocol/requests.js';
 import { stateMachineExceptionOf } from './state-machine-results.js';
-import type { WriteOutcome } from './write-result.js';
+import type { WriteResult } from './write-result.js';
 
 /** Ids that a reply repeats. */
 export type ReplyIds = Pick<RaftClientRequest, 'clientId' | 'callId'>;
@@ -46,7 +46,7 @@ export class Replies {
    * The reply to a write that was applied, the same whenever it is asked for (spec: I-17), but for
    * the commit infos, which are those of now.
    */
-  ofOutcome(ids: ReplyIds, outcome: WriteOutcome): RaftClientReply {
+  ofResult(ids: ReplyIds, outcome: WriteResult): RaftClientReply {
     const { failure } = outcome;
     const exception =
       failure === undefined

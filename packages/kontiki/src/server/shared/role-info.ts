@@ -28,22 +28,22 @@ export interface RoleInfoDependencies {
   nowMs(): number;
 }
 
-function peerOf(parts: RoleInfoDependencies, id: string): RaftPeer | undefined {
-  return allPeers(parts.engine.configuration).find((peer) => peer.id === id);
+function peerOf(deps: RoleInfoDependencies, id: string): RaftPeer | undefined {
+  return allPeers(deps.engine.configuration).find((peer) => peer.id === id);
 }
 
 /** What a division says of its role (spec: consensus 1.5). */
-export function roleInfoOf(parts: RoleInfoDependencies): RoleInfo {
-  const { engine, selfId } = parts;
-  const nowMs = parts.nowMs();
+export function roleInfoOf(deps: RoleInfoDependencies): RoleInfo {
+  const { engine, selfId } = deps;
+  const nowMs = deps.nowMs();
   const base = {
-    self: peerOf(parts, selfId) ?? createPeer({ id: selfId }),
+    self: peerOf(deps, selfId) ?? createPeer({ id: selfId }),
     role: engine.role,
     roleElapsedMs: Math.floor(nowMs - engine.roleSinceMs),
   };
   if (engine.role === RaftPeerRole.LEADER) {
     const followers = engine.followers(nowMs).map((follower) => ({
-      peer: peerOf(parts, follower.peerId),
+      peer: peerOf(deps, follower.peerId),
       lastRpcElapsedMs: Math.floor(follower.lastResponseElapsedMs),
     }));
     return { ...base, leaderInfo: { followers, term: engine.currentTerm } };
@@ -54,7 +54,7 @@ export function roleInfoOf(parts: RoleInfoDependencies): RoleInfo {
   }
   const timer = engine.followerTimer(nowMs);
   const { leaderId } = engine;
-  const leader = leaderId === undefined ? undefined : peerOf(parts, leaderId);
+  const leader = leaderId === undefined ? undefined : peerOf(deps, leaderId);
   return {
     ...base,
     followerInfo: {
@@ -65,8 +65,8 @@ export function roleInfoOf(parts: RoleInfoDependencies): RoleInfo {
 }
 
 /** How far the division's log got. */
-export function logInfoOf(parts: RoleInfoDependencies): LogInfo {
-  const { engine, log, stateMachine } = parts;
+export function logInfoOf(deps: RoleInfoDependencies): LogInfo {
+  const { engine, log, stateMachine } = deps;
   const at = (index: number) => {
     const term = engine.termAt(index);
     return term === undefined ? undefined : { term, index };

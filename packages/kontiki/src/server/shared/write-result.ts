@@ -1,5 +1,5 @@
 /** What became of a write: enough to answer a retry with the same reply. */
-export interface WriteOutcome {
+export interface WriteResult {
   readonly logIndex: number;
   /** Result of the state machine; undefined when it returned nothing or failed. */
   readonly message: Uint8Array | undefined;

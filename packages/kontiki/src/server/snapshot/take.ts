@@ -58,7 +58,7 @@ export interface SnapshotsDependencies {
  * consensus 5.1, 5.2).
  */
 export class Snapshots {
-  readonly #parts: SnapshotsDependencies;
+  readonly #deps: SnapshotsDependencies;
   readonly #updater: Updater;
   #lastIndex: number;
   /** What was applied when the last one was begun by trigger. */
@@ -76,13 +76,13 @@ export class Snapshots {
   readonly #isRefused: () => boolean;
 
   constructor(
-    parts: SnapshotsDependencies,
+    deps: SnapshotsDependencies,
     updater: Updater,
     lastIndex: number,
     isRefused: () => boolean,
   ) {
     this.#isRefused = isRefused;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#updater = updater;
     this.#lastIndex = lastIndex;
   }
@@ -93,7 +93,7 @@ export class Snapshots {
 
   /** On request. `done` gets the index of the snapshot that covers it. */
   request(creationGap: number, timeoutMs: number, done: Waiter['done']): void {
-    const { config, stateMachine, nowMs } = this.#parts;
+    const { config, stateMachine, nowMs } = this.#deps;
     const last = stateMachine.getLatestSnapshot()?.termIndex.index ?? 0;
     if (this.#isRefused()) {
       done(undefined, new RaftIOException('a snapshot of the leader is being installed'));
@@ -113,8 +113,8 @@ export class Snapshots {
    * The snapshot at this index can't be read. If it is the newest one, another takes its place,
    * even with the same state: the log may have let go of what only it has, and followers need it.
    */
-  replaceDamaged(index: number): void {
-    const { stateMachine, logger } = this.#parts;
+  replaceCorrupted(index: number): void {
+    const { stateMachine, logger } = this.#deps;
     const isNewest = stateMachine.getLatestSnapshot()?.termIndex.index === index;
     if (!isNewest || this.#running || this.#isRefused()) return;
     logger.log('error', `the snapshot at ${index} is damaged: another one is taken`);
@@ -123,11 +123,11 @@ export class Snapshots {
 
   /** Looks whether a snapshot is due, and whom it comes too late for. */
   update(nowMs: number): void {
-    const { autoTrigger, autoTriggerThreshold } = this.#parts.config.snapshot;
+    const { autoTrigger, autoTriggerThreshold } = this.#deps.config.snapshot;
     if (this.#waiters.length > 0) this.#expire(nowMs);
     if (this.#unanswered !== undefined) this.#lookForAnswers(this.#unanswered);
     if (!autoTrigger || this.#running) return;
-    const applied = this.#parts.stateMachine.lastAppliedTermIndex.index;
+    const applied = this.#deps.stateMachine.lastAppliedTermIndex.index;
     if (applied - this.#lastIndex < autoTriggerThreshold) return;
     if (applied - this.#triedIndex < autoTriggerThreshold * RETRY_PART) return;
     this.#triedIndex = applied;
@@ -144,9 +144,9 @@ export class Snapshots {
 
   /** At the close, when no apply is under way; `isRemoval` when the group is removed. */
   async atStop(isRemoval: boolean): Promise<void> {
-    const { autoTrigger, triggerWhenStop, triggerWhenRemove } = this.#parts.config.snapshot;
+    const { autoTrigger, triggerWhenStop, triggerWhenRemove } = this.#deps.config.snapshot;
     const isWanted = autoTrigger && (isRemoval ? triggerWhenRemove : triggerWhenStop);
-    const applied = this.#parts.stateMachine.lastAppliedTermIndex.index;
+    const applied = this.#deps.stateMachine.lastAppliedTermIndex.index;
     // A state that is not that of any index must not pass for one after the next start.
     const isWhole = !this.#updater.hasFailed && !this.#updater.isPaused;
     try {
@@ -172,7 +172,7 @@ export class Snapshots {
   #start(): void {
     if (this.#running) return;
     this.#running = true;
-    const { retryCacheStore } = this.#parts;
+    const { retryCacheStore } = this.#deps;
     if (!retryCacheStore.needsDraft || this.#updater.isFinishing) {
       this.#takeInTurn();
       return;
@@ -213,7 +213,7 @@ export class Snapshots {
     try {
       await this.#take(captured);
     } catch (error) {
-      this.#parts.logger.log('error', `no snapshot: ${messageOf(error)}`, { error });
+      this.#deps.logger.log('error', `no snapshot: ${messageOf(error)}`, { error });
       this.#failWaiters(round, toError(error));
     }
     this.#running = false;
@@ -234,7 +234,7 @@ export class Snapshots {
   }
 
   async #take(captured: () => void = () => undefined): Promise<void> {
-    const { stateMachine, calls, logger, config, submit } = this.#parts;
+    const { stateMachine, calls, logger, config, submit } = this.#deps;
     const round = this.#round++;
     const index = await this.#takeWithRetries(captured);
     for (const waiter of this.#takeWaiters(round)) waiter.done(index, undefined);
@@ -251,8 +251,8 @@ export class Snapshots {
     logger.log('info', `took a snapshot at ${index}`);
     try {
       await persistCoveredConfiguration(
-        this.#parts.storage,
-        this.#parts.engine.configurationUpTo(index),
+        this.#deps.storage,
+        this.#deps.engine.configurationUpTo(index),
       );
     } catch (error) {
       logger.log('warn', `the log keeps its entries for now: ${messageOf(error)}`, { error });
@@ -263,7 +263,7 @@ export class Snapshots {
 
   /** First the outcomes of what is applied, then the snapshot: the log may be purged then. */
   async #takeWithRetries(captured: () => void): Promise<number> {
-    const { stateMachine, calls, engine, retryCacheStore, meter, nowMs } = this.#parts;
+    const { stateMachine, calls, engine, retryCacheStore, meter, nowMs } = this.#deps;
     const index = this.#updater.appliedIndex;
     const fromMs = nowMs();
     const term = engine.termAt(index) ?? stateMachine.lastAppliedTermIndex.term;
@@ -310,7 +310,7 @@ export class Snapshots {
     if (!Number.isSafeInteger(taken)) {
       throw new TypeError(`takeSnapshot answered ${taken}: the snapshot's index or -1 is wanted`);
     }
-    const known = this.#parts.stateMachine.getLatestSnapshot()?.termIndex.index ?? INVALID_INDEX;
+    const known = this.#deps.stateMachine.getLatestSnapshot()?.termIndex.index ?? INVALID_INDEX;
     if ((taken as number) <= known) return;
     throw new AssertionFailedError(
       `takeSnapshot answered ${taken}, but the newest that getLatestSnapshot knows is ${known}`,
@@ -318,7 +318,7 @@ export class Snapshots {
   }
 
   #purge(index: number): void {
-    const { engine, log, config, commitInfos, nowMs } = this.#parts;
+    const { engine, log, config, commitInfos, nowMs } = this.#deps;
     const term = engine.termAt(index);
     if (term !== undefined) engine.onSnapshotTaken({ term, index }, nowMs());
     const upTo = config.snapshot.purgeUptoSnapshotIndex

@@ -50,11 +50,11 @@ test('tells of an election once, until there is a leader', () => {
 
 test('tells that a peer fails once, and that it answers again', () => {
   const { log, lines } = recorded();
-  log.peerAnswered('n2');
+  log.peerReplied('n2');
   log.peerFailed('n2', 'connection refused');
   log.peerFailed('n2', 'connection refused');
   log.peerFailed('n3', 'timed out');
-  log.peerAnswered('n2');
+  log.peerReplied('n2');
   log.peerFailed('n2', 'connection refused');
   assert.deepEqual(lines, [
     'warn no answer from n2: connection refused',

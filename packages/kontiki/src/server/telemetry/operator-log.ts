@@ -78,7 +78,7 @@ export class OperatorLog {
     this.#logger.log(isKnown ? 'debug' : 'warn', `no answer from ${peerId}: ${reason}`);
   }
 
-  peerAnswered(peerId: string): void {
+  peerReplied(peerId: string): void {
     if (!this.#silentPeers.delete(peerId)) return;
     this.#misrouted.delete(peerId);
     this.#logger.log('info', `${peerId} answers again`);

@@ -76,7 +76,7 @@ export interface WriteRequestsDependencies {
  * Proposals of one turn are gathered and go to the log in one call.
  */
 export class WriteRequests {
-  readonly #parts: WriteRequestsDependencies;
+  readonly #deps: WriteRequestsDependencies;
   readonly #watches: Watches;
   readonly #hooks: WriteHooks;
   readonly pending = new PendingWrites();
@@ -90,9 +90,9 @@ export class WriteRequests {
   /** Truncation generation that is in force. */
   generation = 0;
 
-  constructor(parts: WriteRequestsDependencies, watches: Watches, hooks: WriteHooks) {
+  constructor(deps: WriteRequestsDependencies, watches: Watches, hooks: WriteHooks) {
     this.#hooks = hooks;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#watches = watches;
     this.limits = this.#newLimits();
   }
@@ -108,7 +108,7 @@ export class WriteRequests {
   }
 
   submit(request: RaftClientRequest, sink: ReplySink): void {
-    const { retryCache, engine } = this.#parts;
+    const { retryCache, engine } = this.#deps;
     const check = engine.leaderCheck(false);
     if (check === 'notLeader' || check === 'notReady') {
       this.#refuseHere(request, sink, check);
@@ -126,8 +126,8 @@ export class WriteRequests {
     if (logged !== request && this.#isKnown(logged, request, sink)) return;
     if (check === 'steppingDown') {
       // Clients take this for final. So it must not answer a retry, whose write may be in the log.
-      const error = new LeaderSteppingDownException(`${this.#parts.memberId} is stepping down`);
-      sink.onReply(this.#parts.replies.exception(request, error));
+      const error = new LeaderSteppingDownException(`${this.#deps.memberId} is stepping down`);
+      sink.onReply(this.#deps.replies.exception(request, error));
       return;
     }
     const transaction = Transaction.ofRequest(engine.role, logged);
@@ -141,13 +141,13 @@ export class WriteRequests {
 
   /** True when the write of `ids` is done or under way: `request` gets its outcome (spec: R-2). */
   #isKnown(ids: RaftClientRequest, request: RaftClientRequest, sink: ReplySink): boolean {
-    const { replies, retryCache } = this.#parts;
+    const { replies, retryCache } = this.#deps;
     const found = retryCache.query(ids.clientId.bytes, ids.callId);
     if (found.kind === 'absent') return false;
     if (found.kind === 'done') {
       // Its replication may not have come as far as the client asks (RATIS-270).
       this.#hooks.onReplied(found.outcome.logIndex);
-      this.#waitFor(request, sink).onReply(replies.ofOutcome(request, found.outcome));
+      this.#waitFor(request, sink).onReply(replies.ofResult(request, found.outcome));
     } else if (ids === request) found.pending.addWaiter(this.#waitFor(request, sink));
     else found.pending.addWaiter(withIdsOf(request, sink));
     return true;
@@ -164,14 +164,14 @@ export class WriteRequests {
     if (this.#batch.length === 0) return;
     const batch = this.#batch;
     this.#batch = [];
-    this.#parts.log.append(batch, this.generation);
+    this.#deps.log.append(batch, this.generation);
   }
 
   /** Tells the engine once of all proposals of a turn. */
   announce(nowMs: number): void {
     if (!this.#proposed) return;
     this.#proposed = false;
-    this.#parts.engine.proposed(nowMs);
+    this.#deps.engine.proposed(nowMs);
   }
 
   get hasProposals(): boolean {
@@ -195,7 +195,7 @@ export class WriteRequests {
     const error = this.#notLeader();
     for (const write of writes) {
       this.#failCalls(write);
-      write.reply(this.#parts.replies.exception(write.request, error));
+      write.reply(this.#deps.replies.exception(write.request, error));
     }
   }
 
@@ -210,14 +210,14 @@ export class WriteRequests {
     for (const write of this.pending.all()) {
       write.limits = undefined;
       transactions.push(write.transaction);
-      write.reply(this.#parts.replies.exception(write.request, error));
+      write.reply(this.#deps.replies.exception(write.request, error));
     }
     return transactions;
   }
 
   /** The division closes: nobody waits for transactions that are still starting. */
   close(): void {
-    const { replies } = this.#parts;
+    const { replies } = this.#deps;
     for (const write of this.#starting) {
       write.reply(replies.exception(write.request, this.#notLeader()));
     }
@@ -230,17 +230,17 @@ export class WriteRequests {
   }
 
   #newLimits(): PendingLimits {
-    return new PendingLimits(this.#parts.config);
+    return new PendingLimits(this.#deps.config);
   }
 
   #notLeader() {
-    const { replies, engine, isRunning } = this.#parts;
+    const { replies, engine, isRunning } = this.#deps;
     return replies.notLeader(isRunning(), engine.leaderId, engine.configuration);
   }
 
   /** This is no leader, or not yet (spec: consensus 7.1). */
   #refuseHere(request: RaftClientRequest, sink: ReplySink, check: 'notLeader' | 'notReady'): void {
-    const { replies, retryCache } = this.#parts;
+    const { replies, retryCache } = this.#deps;
     if (check === 'notLeader') {
       sink.onReply(replies.exception(request, this.#notLeader()));
       return;
@@ -248,7 +248,7 @@ export class WriteRequests {
     const found = retryCache.query(request.clientId.bytes, request.callId);
     if (found.kind === 'done') {
       this.#hooks.onReplied(found.outcome.logIndex);
-      this.#waitFor(request, sink).onReply(replies.ofOutcome(request, found.outcome));
+      this.#waitFor(request, sink).onReply(replies.ofResult(request, found.outcome));
     } else sink.onReply(replies.exception(request, replies.notReady()));
   }
 
@@ -256,7 +256,7 @@ export class WriteRequests {
   #waitFor(request: RaftClientRequest, sink: ReplySink): ReplySink {
     const { type } = request;
     if (type.kind !== 'write' || type.replication === ReplicationLevel.MAJORITY) return sink;
-    return new ReplicationWait(request, type.replication, sink, this.#watches, this.#parts.replies);
+    return new ReplicationWait(request, type.replication, sink, this.#watches, this.#deps.replies);
   }
 
   #start(write: PendingWrite): void {
@@ -268,7 +268,7 @@ export class WriteRequests {
     }
     let started: Promise<void> | void;
     try {
-      started = this.#parts.stateMachine.startTransaction(write.transaction);
+      started = this.#deps.stateMachine.startTransaction(write.transaction);
     } catch (error) {
       this.#startFailed(write, toError(error));
       return;
@@ -279,7 +279,7 @@ export class WriteRequests {
       else this.#order.add(client, Promise.resolve(), this.#afterWait(write));
       return;
     }
-    const { calls } = this.#parts;
+    const { calls } = this.#deps;
     this.#order.add(client, calls.wait('startTransaction', started), this.#afterWait(write));
   }
 
@@ -294,8 +294,8 @@ export class WriteRequests {
     return (error) => {
       this.#starting.delete(write);
       if (error !== undefined) this.#startFailed(write, error);
-      else if (!this.#parts.submit(() => this.#appendAfterWait(write))) {
-        this.#refuse(write, new ServerNotReadyException(`${this.#parts.memberId} is closed`));
+      else if (!this.#deps.submit(() => this.#appendAfterWait(write))) {
+        this.#refuse(write, new ServerNotReadyException(`${this.#deps.memberId} is closed`));
       }
     };
   }
@@ -304,7 +304,7 @@ export class WriteRequests {
    * The leader checks again, because the state machine took its time (spec: consensus 7.2 step 6).
    */
   #appendAfterWait(write: PendingWrite): void {
-    const { engine, replies, retryCache } = this.#parts;
+    const { engine, replies, retryCache } = this.#deps;
     if (write.origin.isAbandoned === true) {
       this.#refuse(write, new AlreadyClosedException('an earlier request was sent back'));
       return;
@@ -315,10 +315,10 @@ export class WriteRequests {
       // Another leader had it meanwhile: appended once more, it would be applied twice.
       this.#cancel(write, new AlreadyExistsException(`${clientId}: call ${callId} is done`));
       this.#hooks.onReplied(found.outcome.logIndex);
-      write.reply(replies.ofOutcome(write.request, found.outcome));
+      write.reply(replies.ofResult(write.request, found.outcome));
       return;
     }
-    if (this.#parts.isRunning() && engine.leaderCheck(false) === 'ok') {
+    if (this.#deps.isRunning() && engine.leaderCheck(false) === 'ok') {
       this.#append(write);
       return;
     }
@@ -341,7 +341,7 @@ export class WriteRequests {
     }
     let unusable = this.#dataRefusal(write);
     if (unusable === undefined) {
-      const { stateMachine, logger } = this.#parts;
+      const { stateMachine, logger } = this.#deps;
       try {
         const answer: unknown = stateMachine.preAppendTransaction(transaction);
         logRejection(answer, 'preAppendTransaction', logger);
@@ -363,17 +363,17 @@ export class WriteRequests {
       write.limits = this.limits;
       return undefined;
     }
-    if (refusal !== 'closed') this.#parts.meter.writeRefused(refusal);
+    if (refusal !== 'closed') this.#deps.meter.writeRefused(refusal);
     const text = refusal === 'closed' ? 'the leader stops' : `too many pending writes: ${refusal}`;
-    return new ResourceUnavailableException(`${this.#parts.memberId}: ${text}`);
+    return new ResourceUnavailableException(`${this.#deps.memberId}: ${text}`);
   }
 
   #propose(write: PendingWrite): void {
-    const position = this.#parts.engine.propose(this.#parts.nowMs());
+    const position = this.#deps.engine.propose(this.#deps.nowMs());
     if (position === undefined) {
       const error = this.#notLeader();
       this.#cancel(write, error);
-      write.reply(this.#parts.replies.exception(write.request, error));
+      write.reply(this.#deps.replies.exception(write.request, error));
       return;
     }
     const entry = this.#entryAt(write, position.term, position.index);
@@ -381,12 +381,12 @@ export class WriteRequests {
     write.index = position.index;
     write.transaction.setLogEntry(entry);
     this.pending.add(write);
-    this.#parts.meter.probe.proposed(position.index);
+    this.#deps.meter.probe.proposed(position.index);
     this.#batch.push(entry);
     this.#hooks.onAppended(write.request, position.index);
     if (this.#proposed) return;
     this.#proposed = true;
-    this.#parts.settleLater();
+    this.#deps.settleLater();
   }
 
   #entryAt(write: PendingWrite, term: number, index: number): LogEntry {
@@ -407,7 +407,7 @@ export class WriteRequests {
    * is made, and without a change of leader (spec: H-29).
    */
   #dataRefusal(write: PendingWrite): Error | undefined {
-    const { memberId, config, engine } = this.#parts;
+    const { memberId, config, engine } = this.#deps;
     const { logData, stateMachineData } = write.transaction;
     for (const data of [logData, stateMachineData] as readonly unknown[]) {
       if (data === undefined || data instanceof Uint8Array) continue;
@@ -429,16 +429,16 @@ export class WriteRequests {
 
   /** By its `preAppendTransaction`, which has taken back itself what it did (spec: W-2). */
   #refusedByMachine(write: PendingWrite, error: Error): void {
-    const { replies } = this.#parts;
+    const { replies } = this.#deps;
     this.#forgetStarted(write);
     write.reply(replies.exception(write.request, replies.stateMachineException(error)));
     if (stateMachineExceptionOf(error)?.leaderShouldStepDown === false) return;
-    const { engine, nowMs, submit } = this.#parts;
+    const { engine, nowMs, submit } = this.#deps;
     submit(() => engine.stepDown('STATE_MACHINE_EXCEPTION', nowMs()));
   }
 
   #replyRefused(write: PendingWrite, error: Error): void {
-    const { replies } = this.#parts;
+    const { replies } = this.#deps;
     this.#cancel(write, error);
     write.reply(replies.exception(write.request, replies.stateMachineException(error)));
   }
@@ -458,13 +458,13 @@ export class WriteRequests {
   }
 
   #failCalls(write: PendingWrite): void {
-    const { retryCache } = this.#parts;
+    const { retryCache } = this.#deps;
     for (const { clientId, callId } of write.calls) retryCache.fail(clientId.bytes, callId, write);
   }
 
   /** A started transaction is not appended: what the machine prepared goes, too. */
   #cancel(write: PendingWrite, error: Error): void {
-    const { stateMachine, logger } = this.#parts;
+    const { stateMachine, logger } = this.#deps;
     this.#forgetStarted(write);
     write.transaction.exception ??= error;
     try {

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { Disk } from '../../testing/faults/index.js';
 import { RaftLogIOException, StorageCorruptedError } from '../errors.js';
 import { entryOf, TestLog, temporaryFolder } from '../log.test-support.js';
-import { GIVEN_UP_MARK } from './sync-failure-marker.js';
+import { SYNC_FAILURE_MARKER } from './sync-failure-marker.js';
 
 const EIO = Object.assign(new Error('EIO'), { code: 'EIO' });
 
@@ -96,7 +96,7 @@ test('a write that failed in the middle, and could not be cut, is no damage', as
   await log.failed();
   await log.log.close();
   outage.end();
-  const mark = join(folder, GIVEN_UP_MARK);
+  const mark = join(folder, SYNC_FAILURE_MARKER);
   const [fileName, durableBytes] = (await readFile(mark, 'utf8')).trim().split(' ');
   // A byte later it would be an entry that counted.
   await writeFile(mark, `${fileName} ${Number(durableBytes) + 1}\n`);

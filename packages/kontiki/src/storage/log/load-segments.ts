@@ -14,9 +14,9 @@ import { SegmentList } from './segment-list.js';
 import { type ScanEnd, SegmentScanner } from './segment-reader.js';
 import {
   acknowledgedBytesOf,
-  GIVEN_UP_MARK,
-  type GivenUp,
-  readGivenUpMark,
+  readSyncFailureMarker,
+  SYNC_FAILURE_MARKER,
+  type SyncFailureMarker,
 } from './sync-failure-marker.js';
 
 export interface LoadOptions {
@@ -65,7 +65,7 @@ class SegmentLoader {
   #directoryChanged = false;
   #isGivenUp = false;
   #wasKilled = false;
-  #givenUp: GivenUp | undefined;
+  #givenUp: SyncFailureMarker | undefined;
   /** The first that the policy lets pass. */
   #damage: StorageCorruptedError | undefined;
   /** Carried out when all segments fit together: what is refused stays as it was. */
@@ -107,9 +107,9 @@ class SegmentLoader {
     const { fs, directory, logger } = this.#options;
     const names: SegmentName[] = [];
     for (const { name, isDirectory } of await fs.list(directory)) {
-      if (name === GIVEN_UP_MARK) {
+      if (name === SYNC_FAILURE_MARKER) {
         this.#isGivenUp = true;
-        this.#givenUp = await readGivenUpMark(fs, directory);
+        this.#givenUp = await readSyncFailureMarker(fs, directory);
       }
       const parsed = isDirectory ? undefined : parseSegmentName(name);
       if (parsed === undefined) continue;

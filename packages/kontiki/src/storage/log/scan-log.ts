@@ -4,7 +4,11 @@ import { joinPath } from '../paths.js';
 import { FileWindow } from './file-window.js';
 import { parseSegmentName } from './segment-format.js';
 import { SegmentScanner } from './segment-reader.js';
-import { acknowledgedBytesOf, GIVEN_UP_MARK, readGivenUpMark } from './sync-failure-marker.js';
+import {
+  acknowledgedBytesOf,
+  readSyncFailureMarker,
+  SYNC_FAILURE_MARKER,
+} from './sync-failure-marker.js';
 
 /** What a look at the log found, from its first entry to the first damage. */
 export interface SegmentsScan {
@@ -22,8 +26,8 @@ export async function scanSegments(
 ): Promise<SegmentsScan> {
   const directory = joinPath(groupDirectory, 'current');
   const listed = await fs.list(directory);
-  const isMarked = listed.some(({ name }) => name === GIVEN_UP_MARK);
-  const givenUp = isMarked ? await readGivenUpMark(fs, directory) : undefined;
+  const isMarked = listed.some(({ name }) => name === SYNC_FAILURE_MARKER);
+  const givenUp = isMarked ? await readSyncFailureMarker(fs, directory) : undefined;
   const names = listed
     .map(({ name, isDirectory }) => (isDirectory ? undefined : parseSegmentName(name)))
     .filter((name) => name !== undefined)

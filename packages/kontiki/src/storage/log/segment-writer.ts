@@ -3,13 +3,13 @@ import { systemCodeOf } from '../../runtime/vfs/errors.js';
 import type { VirtualFile, VirtualFileSystem } from '../../runtime/vfs/types.js';
 import { isOutOfSpace } from '../errors.js';
 import { joinPath } from '../paths.js';
-import { tryAgain } from '../retry-with-backoff.js';
+import { retryWithBackoff } from '../retry-with-backoff.js';
 import type { RaftLogConfig } from '../types.js';
 import type { LoadedSegments } from './load-segments.js';
 import type { Segment } from './segment.js';
 import { closedName, HEADER_BYTES, openName, SEGMENT_HEADER } from './segment-format.js';
 import type { TruncationPlan } from './segment-list.js';
-import { GIVEN_UP_MARK, writeGivenUpMark } from './sync-failure-marker.js';
+import { SYNC_FAILURE_MARKER, writeSyncFailureMarker } from './sync-failure-marker.js';
 
 /** What tells that some of an open segment may be on no disk. */
 type LeftBehind = Pick<LoadedSegments, 'isGivenUp' | 'wasKilled'>;
@@ -41,7 +41,7 @@ export class SegmentWriter {
   #durableBytes = 0;
   #writes = 0;
   /** The disk had no room for zeros: what it has left is for entries. */
-  #isShortOfRoom = false;
+  #isShortOfSpace = false;
   /** To be removed, lowest start first. */
   readonly #purged: Segment[] = [];
 
@@ -66,7 +66,7 @@ export class SegmentWriter {
     this.#fileBytes = 0;
     this.#durableBytes = 0;
     this.#writes = 0;
-    this.#isShortOfRoom = false;
+    this.#isShortOfSpace = false;
     await this.#fs.syncDirectory(this.#directory);
   }
 
@@ -90,7 +90,7 @@ export class SegmentWriter {
     this.#fileBytes = segment.sizeBytes;
     this.#durableBytes = segment.sizeBytes;
     this.#writes = 0;
-    this.#isShortOfRoom = false;
+    this.#isShortOfSpace = false;
   }
 
   /** Writes at the end, without a sync. */
@@ -225,19 +225,19 @@ export class SegmentWriter {
     this.#file = undefined;
     if (file === undefined) return;
     try {
-      await tryAgain(this.#timers, () => this.#cutGivenUp(file));
+      await retryWithBackoff(this.#timers, () => this.#truncateAfterSyncFailure(file));
     } finally {
       await file.close();
     }
   }
 
-  async #cutGivenUp(file: VirtualFile): Promise<void> {
+  async #truncateAfterSyncFailure(file: VirtualFile): Promise<void> {
     try {
       await file.truncate(this.#durableBytes);
       await file.sync();
     } catch {
       // Whether it is this error or the next one that is told makes no difference.
-      await this.#markGivenUp(this.#durableBytes);
+      await this.#markSyncFailure(this.#durableBytes);
     }
   }
 
@@ -255,7 +255,7 @@ export class SegmentWriter {
     try {
       await file.datasync();
     } catch (error) {
-      if (!isGivenUp) await tryAgain(this.#timers, () => this.#markGivenUp(sizeBytes));
+      if (!isGivenUp) await retryWithBackoff(this.#timers, () => this.#markSyncFailure(sizeBytes));
       throw error;
     }
     if (isGivenUp) await this.forgetGivenUp();
@@ -263,14 +263,14 @@ export class SegmentWriter {
 
   /** The next start need not write the open segment again. */
   async forgetGivenUp(): Promise<void> {
-    await this.#fs.unlink(this.#path(GIVEN_UP_MARK));
+    await this.#fs.unlink(this.#path(SYNC_FAILURE_MARKER));
     await this.#fs.syncDirectory(this.#directory);
   }
 
   /** Has the next start write the open segment again: the system may show what no disk has. */
-  #markGivenUp(durableBytes: number): Promise<void> {
+  #markSyncFailure(durableBytes: number): Promise<void> {
     const fileName = this.#fileName;
-    return writeGivenUpMark(this.#fs, this.#directory, { fileName, durableBytes });
+    return writeSyncFailureMarker(this.#fs, this.#directory, { fileName, durableBytes });
   }
 
   /** Each removal is durable before the next: a crash must leave no gap. */
@@ -316,7 +316,7 @@ export class SegmentWriter {
   async #preallocate(file: VirtualFile, sizeBytes: number): Promise<boolean> {
     const end = this.#position + sizeBytes;
     if (end < this.#fileBytes || this.#writes < SUSTAINED_WRITES) return false;
-    if (this.#isShortOfRoom) return false;
+    if (this.#isShortOfSpace) return false;
     const step = Math.min(
       this.#preallocatedSizeBytes,
       Math.max(PREALLOCATION_STEP_MIN_BYTES, this.#position),
@@ -328,7 +328,7 @@ export class SegmentWriter {
       await file.allocate(target);
     } catch (error) {
       if (!isOutOfSpace(error)) throw error;
-      this.#isShortOfRoom = true;
+      this.#isShortOfSpace = true;
       await file.truncate(this.#fileBytes);
       return false;
     }

@@ -6,8 +6,8 @@ import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
 import { copyFile } from '../copy-file.js';
 import { toUnavailableError } from '../name-error.js';
 import { joinPath } from '../paths.js';
-import { tryAgain } from '../retry-with-backoff.js';
-import { syncWay } from '../sync-ancestors.js';
+import { retryWithBackoff } from '../retry-with-backoff.js';
+import { syncAncestors } from '../sync-ancestors.js';
 
 /** Up to this many times a removal goes on when files vanish meanwhile (spec: storage 1.5). */
 const REMOVE_ATTEMPTS = 5;
@@ -47,7 +47,7 @@ export async function removeGroupStorage(options: RemoveGroupOptions): Promise<v
   if (!deleteDirectory && !renameDirectory) return;
   let aside = deleteDirectory ? rootDirectory + DELETED : '';
   try {
-    await tryAgain(timers, async () => {
+    await retryWithBackoff(timers, async () => {
       // A further attempt goes on with the name that the first one gave.
       if (aside === '') aside = rootDirectory + (await freeNumber(options)) + MOVED;
       await setAside(options, rootDirectory, aside);
@@ -160,7 +160,7 @@ async function dispose(context: RemovalContext, aside: string): Promise<void> {
   if (aside.endsWith(MOVED)) {
     const target = joinPath(archiveOf(context, aside), basename(aside, MOVED));
     await context.fs.mkdir(target, { recursive: true });
-    await syncWay(context.fs, target, context.logger);
+    await syncAncestors(context.fs, target, context.logger);
     await moveTree(context, aside, target);
   }
   await removeTree(context.fs, aside);

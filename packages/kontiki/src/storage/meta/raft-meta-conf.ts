@@ -16,7 +16,7 @@ import type { StoredConfiguration } from '../types.js';
 
 export const CONFIGURATION_FILE = 'raft-meta.conf';
 /** What a leader told with a snapshot, before the log or the snapshot is that far. */
-export const TOLD_FILE = 'raft-meta.told';
+export const SNAPSHOT_CONFIGURATION_FILE = 'raft-meta.told';
 /** Is there while a state machine fetches a snapshot, until a later configuration is committed. */
 export const FETCHING_FILE = 'raft-meta.fetching';
 /** Tells that an operator wrote the configuration of one index, and the term of the group then. */
@@ -41,24 +41,27 @@ export async function readConfigurationFile(
   return { configuration, recoveredInTerm: isRecovered ? Number(term) : undefined };
 }
 
-/** What a leader told last, and `writeTold` has written; undefined when there is nothing. */
+/**
+ * What a leader told last, and `writeSnapshotConfiguration` has written; undefined when there is
+ * nothing.
+ */
 export function readTold(
   fs: VirtualFileSystem,
   directory: string,
   logger: Logger,
 ): Promise<RaftConfiguration | undefined> {
-  return read(fs, joinPath(directory, TOLD_FILE), logger);
+  return read(fs, joinPath(directory, SNAPSHOT_CONFIGURATION_FILE), logger);
 }
 
 /** Apart from the members that are known to be committed: these may be lost with the leader. */
-export function writeTold(
+export function writeSnapshotConfiguration(
   fs: VirtualFileSystem,
   directory: string,
   configuration: RaftConfiguration,
   logger: Logger,
 ): Promise<void> {
   const content = createConfigurationEntry(undefined, configuration).stored;
-  return replaceFile(fs, directory, TOLD_FILE, content, logger);
+  return replaceFile(fs, directory, SNAPSHOT_CONFIGURATION_FILE, content, logger);
 }
 
 /** Removes a file that may not be there, durably. */

@@ -16,7 +16,7 @@ import {
 import { toUnavailableError } from '../name-error.js';
 import { joinPath } from '../paths.js';
 import { repairSnapshotSwap } from '../snapshot/snapshot-swap.js';
-import { syncWay } from '../sync-ancestors.js';
+import { syncAncestors } from '../sync-ancestors.js';
 import type { RaftMetadata, RaftStorage, StartupOption, StoredConfiguration } from '../types.js';
 import { encodeMetadata, META_FILE, readMetadata, writeMetadata } from './raft-meta.js';
 import {
@@ -24,9 +24,9 @@ import {
   readConfigurationFile,
   readTold,
   removeMark,
-  TOLD_FILE,
+  SNAPSHOT_CONFIGURATION_FILE,
   writeConfigurationFile,
-  writeTold,
+  writeSnapshotConfiguration,
 } from './raft-meta-conf.js';
 
 const LOCK_FILE = 'in_use.lock';
@@ -132,8 +132,13 @@ export class StorageRoot implements RaftStorage {
     this.#toldIndex = configuration?.index ?? -1;
     return this.#inOrder(() =>
       configuration === undefined
-        ? removeMark(this.#fs, this.currentDirectory, TOLD_FILE)
-        : writeTold(this.#fs, this.currentDirectory, configuration, this.#options.logger),
+        ? removeMark(this.#fs, this.currentDirectory, SNAPSHOT_CONFIGURATION_FILE)
+        : writeSnapshotConfiguration(
+            this.#fs,
+            this.currentDirectory,
+            configuration,
+            this.#options.logger,
+          ),
     );
   }
 
@@ -283,7 +288,7 @@ export class StorageRoot implements RaftStorage {
     // before. Its own name becomes so with whatever comes into the directory next: without that,
     // there is nothing to lose.
     const { logger, runtime } = this.#options;
-    const way = syncWay(this.#fs, this.rootDirectory, logger);
+    const way = syncAncestors(this.#fs, this.rootDirectory, logger);
     await Promise.all([this.#fs.syncDirectory(this.rootDirectory), way]);
     const content = encodeMetadata(INITIAL_METADATA, runtime.clock.wallTimeMs());
     await putFile(this.#fs, this.currentDirectory, META_FILE, content, logger);

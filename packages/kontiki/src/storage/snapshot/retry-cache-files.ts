@@ -25,7 +25,7 @@ export interface RetryCacheFile {
 }
 
 /** The beginning of a file, which counts for nothing until `write` has completed it. */
-export interface RetryCacheDraft {
+export interface PrewrittenRetryCache {
   readonly path: string;
   readonly sizeBytes: number;
 }
@@ -67,7 +67,7 @@ export class RetryCacheFiles {
   }
 
   /** Writes and syncs the first blocks of a file. There is one at a time; `cleanup` removes it. */
-  async draft(blocks: Iterable<Uint8Array>): Promise<RetryCacheDraft> {
+  async draft(blocks: Iterable<Uint8Array>): Promise<PrewrittenRetryCache> {
     const path = joinPath(this.#directory, DRAFT);
     return { path, sizeBytes: await this.#append({ path, sizeBytes: 0 }, blocks, false) };
   }
@@ -76,7 +76,7 @@ export class RetryCacheFiles {
   async write(
     termIndex: TermIndex,
     blocks: Iterable<Uint8Array>,
-    draft?: RetryCacheDraft,
+    draft?: PrewrittenRetryCache,
   ): Promise<void> {
     const path = this.pathOf(termIndex);
     const temporary = draft ?? { path: path + TEMPORARY_SUFFIX, sizeBytes: 0 };
@@ -92,7 +92,7 @@ export class RetryCacheFiles {
 
   /** Returns the size of the file, which is synced; it is removed when that fails. */
   async #append(
-    { path, sizeBytes }: RetryCacheDraft,
+    { path, sizeBytes }: PrewrittenRetryCache,
     blocks: Iterable<Uint8Array>,
     isLast: boolean,
   ): Promise<number> {

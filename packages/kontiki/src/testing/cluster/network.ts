@@ -5,7 +5,7 @@ import { GrpcTransport } from '../../rpc/grpc/index.js';
 import { MemoryNetwork, MemoryTransport } from '../../rpc/memory/index.js';
 import type { RpcTransport, TlsOptions } from '../../rpc/transport.js';
 import { createTlsIssuer } from '../certificates.js';
-import { DisturbedTransport } from '../faults/disturbed-transport.js';
+import { DisturbedTransport } from '../faults/faulty-transport.js';
 import { Links } from '../faults/links.js';
 import { findFreePorts } from '../process/free-ports.js';
 import type { MiniClusterOptions } from './options.js';

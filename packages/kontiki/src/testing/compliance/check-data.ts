@@ -1,7 +1,7 @@
 import { RaftPeerRole } from '../../protocol/peer.js';
 import { Transaction } from '../../server/apply/transaction-context.js';
 import { appendAll, checkState, countAt, follow } from './agreement.js';
-import { messagesOf } from './check-answers.js';
+import { messagesOf } from './check-replies.js';
 import { pointsOf } from './check-snapshots.js';
 import type { Run, RunEntry } from './entries.js';
 import type { Environment } from './environment.js';

@@ -1,7 +1,7 @@
 import { InvalidArgumentError } from '../../common/errors.js';
-import { checkAnswers } from './check-answers.js';
 import { checkCloses } from './check-close.js';
 import { checkData, hasData } from './check-data.js';
+import { checkAnswers } from './check-replies.js';
 import { checkPauses, checkRestarts } from './check-restarts.js';
 import { checkSnapshots } from './check-snapshots.js';
 import { checkUnknown } from './check-unknown.js';

@@ -15,7 +15,7 @@ import {
 import { nodeRuntime } from '../../runtime/index.js';
 import { eventually } from '../eventually.js';
 import { bytes, text } from '../recording-state-machine.js';
-import { DisturbedTransport } from './disturbed-transport.js';
+import { DisturbedTransport } from './faulty-transport.js';
 import { Links } from './links.js';
 
 const runtime = nodeRuntime();

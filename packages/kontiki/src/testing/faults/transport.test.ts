@@ -4,7 +4,7 @@ import { GrpcTransport } from '../../rpc/grpc/index.js';
 import { MemoryTransport } from '../../rpc/memory/index.js';
 import type { RpcTransport } from '../../rpc/transport.js';
 import { nodeRuntime } from '../../runtime/index.js';
-import { DisturbedTransport } from './disturbed-transport.js';
+import { DisturbedTransport } from './faulty-transport.js';
 import { Links } from './links.js';
 
 const runtime = nodeRuntime();

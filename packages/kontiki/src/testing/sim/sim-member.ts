@@ -6,11 +6,11 @@ import type { VirtualFileSystem } from '../../runtime/index.js';
 import type { Division } from '../../server/division/division.js';
 import { RaftServer } from '../../server/raft-server.js';
 import type { StateMachine } from '../../statemachine/types.js';
-import { keepDataBesideLog } from './data-beside-log.js';
 import { type DiskSpeed, SimDisk } from './disk/sim-disk.js';
-import { disturb, type MachineFaults } from './disturbed-machine.js';
+import { disturb, type MachineFaults } from './faulty-machine.js';
 import { fetchSnapshots } from './fetched-snapshots.js';
 import type { SimWorld } from './sim-world.js';
+import { keepStateMachineData } from './state-machine-data.js';
 import type { SimProcess } from './time/sim-process.js';
 import type { SimMachineContext } from './workload.js';
 
@@ -118,7 +118,7 @@ export class SimMember {
     const { stateMachine, hasDataBesideLog, sources } = this.#options;
     const machine = stateMachine({ fileSystem, runtime });
     if (sources !== undefined) fetchSnapshots(machine, this.id, fileSystem, sources);
-    return hasDataBesideLog ? keepDataBesideLog(machine, fileSystem) : machine;
+    return hasDataBesideLog ? keepStateMachineData(machine, fileSystem) : machine;
   }
 
   /** The process ends at once. Files keep what was written, as the system has it. */

@@ -153,7 +153,7 @@ async function checkSlowFollower(fixture: Fixture, { first, second }: Cast): Pro
 }
 
 /** The office is lost with a write that waits. Returns the next leader. */
-async function checkLostOffice(fixture: Fixture, { first, third }: Cast): Promise<string> {
+async function checkLostLeadership(fixture: Fixture, { first, third }: Cast): Promise<string> {
   const { cluster } = fixture;
   cluster.isolate(first);
   const lost = cluster.division(first).submitClientRequest(cluster.request(bytes('lost')));
@@ -177,7 +177,7 @@ for (const isFaulty of [false, true]) {
     await checkNewLeader(fixture, ids);
     await checkChange(fixture, ids);
     await checkSlowFollower(fixture, ids);
-    const next = await checkLostOffice(fixture, ids);
+    const next = await checkLostLeadership(fixture, ids);
 
     // A log that fails closes its division; the others go on.
     const failing = [first, third].find((id) => id !== next) ?? '';

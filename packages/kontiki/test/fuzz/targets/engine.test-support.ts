@@ -189,7 +189,7 @@ class AmongHostilePeers {
       candidateLastEntry: this.#choices.near(engine.lastIndex) < 0 ? undefined : this.#termIndex(),
       preVote: this.#choices.flag(),
       invited: this.#choices.flag(),
-      ...(this.#choices.flag() ? { membersIndex: this.#choices.near(engine.lastIndex) } : {}),
+      ...(this.#choices.flag() ? { configurationIndex: this.#choices.near(engine.lastIndex) } : {}),
     };
     return { kind: 'vote', ...ids, electionId: 1, request };
   }

@@ -15,7 +15,7 @@ import type { RaftGroupId } from '../../../protocol/ids.js';
 import type { RaftClientReply, RaftClientRequest } from '../../../protocol/requests.js';
 import { OK_STATUS, type ServerStream, type StreamListener } from '../../transport.js';
 import { lastingReply, type RaftServerHandler, type ReplySink } from './handler.js';
-import { ReadRoom } from './read-room.js';
+import { ReadLimiter } from './read-limiter.js';
 import type { ReplyEncoder } from './reply-encoder.js';
 import { statusOfError } from './status.js';
 
@@ -89,7 +89,7 @@ export class OrderedStream implements StreamListener {
   readonly #slots = new Deque<Slot>();
   /** Requests that were not submitted, by sequence number. They may come in any order. */
   readonly #waiting = new Map<number, RaftClientRequest>();
-  readonly #room = new ReadRoom();
+  readonly #room = new ReadLimiter();
   #processing = false;
   #paused = false;
   #groupId: RaftGroupId | undefined;
@@ -238,10 +238,10 @@ export class OrderedStream implements StreamListener {
     // A reply may come while its request is submitted.
     if (this.#processing) return;
     this.#processing = true;
-    const hasRoom = this.#submitHeld();
+    const hasCapacity = this.#submitHeld();
     this.#processing = false;
     if (this.#isOver) return;
-    if (!hasRoom || this.#room.isFull) this.#pause();
+    if (!hasCapacity || this.#room.isFull) this.#pause();
     else if (this.#paused) {
       this.#paused = false;
       this.#stream.resume();

@@ -49,7 +49,9 @@ export class RaftServerProtocolService {
       candidateLastEntry: request.candidateLastEntry,
       preVote: request.preVote,
       invited: request.invited === true,
-      ...(request.membersIndex === undefined ? {} : { membersIndex: request.membersIndex }),
+      ...(request.configurationIndex === undefined
+        ? {}
+        : { configurationIndex: request.configurationIndex }),
     };
     this.#handler.requestVote(request.groupId, vote, (error, reply) => {
       if (reply === undefined) call.fail(statusOfError(error ?? new Error('no vote')));

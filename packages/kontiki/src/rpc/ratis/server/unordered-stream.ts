@@ -5,7 +5,7 @@ import { decodeClientRequest } from '../../../proto/wire/index.js';
 import type { RaftClientReply, RaftClientRequest } from '../../../protocol/requests.js';
 import { OK_STATUS, type ServerStream, type StreamListener } from '../../transport.js';
 import type { RaftServerHandler, ReplySink } from './handler.js';
-import { ReadRoom } from './read-room.js';
+import { ReadLimiter } from './read-limiter.js';
 import type { ReplyEncoder } from './reply-encoder.js';
 import { statusOfError } from './status.js';
 
@@ -37,7 +37,7 @@ export class UnorderedStream implements StreamListener {
   readonly #stream: ServerStream;
   readonly #handler: RaftServerHandler;
   readonly #encoder: ReplyEncoder;
-  readonly #room = new ReadRoom();
+  readonly #room = new ReadLimiter();
   /** Requests that wait for room, oldest first; the stream is paused meanwhile. */
   readonly #waiting = new Deque<RaftClientRequest>();
   #submitting = false;

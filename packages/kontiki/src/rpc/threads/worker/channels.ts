@@ -38,7 +38,7 @@ export class ThreadChannels {
     this.#clock = clock;
   }
 
-  carryOut(record: ToThreadRecord): void {
+  execute(record: ToThreadRecord): void {
     switch (record[0]) {
       case ToThread.CHANNEL: {
         const [, id, target, options] = record;

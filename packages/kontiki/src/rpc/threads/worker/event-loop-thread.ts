@@ -62,9 +62,9 @@ export class EventLoopThread {
       if (record[0] === ToThread.SERVER) {
         this.#port.limit(record[2].inboundMemoryBytes ?? INBOUND_MEMORY_BYTES);
       }
-      this.#streams.carryOut(record, messages);
-      this.#channels.carryOut(record);
-      this.#servers.carryOut(record);
+      this.#streams.execute(record, messages);
+      this.#channels.execute(record);
+      this.#servers.execute(record);
     }
     return true;
   }

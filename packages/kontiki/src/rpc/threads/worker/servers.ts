@@ -36,7 +36,7 @@ export class ThreadServers {
     this.#outbox = outbox;
   }
 
-  carryOut(record: ToThreadRecord): void {
+  execute(record: ToThreadRecord): void {
     switch (record[0]) {
       case ToThread.SERVER: {
         const [, id, options] = record;

@@ -39,7 +39,7 @@ export class SocketStreams {
     return stream;
   }
 
-  carryOut(record: ToThreadRecord, messages: PacketReader): void {
+  execute(record: ToThreadRecord, messages: PacketReader): void {
     switch (record[0]) {
       case ToThread.MESSAGES: {
         const stream = this.#streams.get(record[1]);

@@ -41,12 +41,12 @@ export interface ChunkReceiverDependencies {
  * left is removed.
  */
 export class ChunkReceiver {
-  readonly #parts: ChunkReceiverDependencies;
+  readonly #deps: ChunkReceiverDependencies;
   readonly #reload: SnapshotReload;
   #transfer: Transfer | undefined;
 
-  constructor(parts: ChunkReceiverDependencies, reload: SnapshotReload) {
-    this.#parts = parts;
+  constructor(deps: ChunkReceiverDependencies, reload: SnapshotReload) {
+    this.#deps = deps;
     this.#reload = reload;
   }
 
@@ -78,15 +78,15 @@ export class ChunkReceiver {
   }
 
   /** The log has brought what was on its way, or another leader did. */
-  get isOutdone(): boolean {
+  get isSuperseded(): boolean {
     const transfer = this.#transfer;
-    return transfer?.incoming !== undefined && transfer.index <= this.#parts.engine.commitIndex;
+    return transfer?.incoming !== undefined && transfer.index <= this.#deps.engine.commitIndex;
   }
 
   /** Removes what has arrived in vain; the pieces that still come are told that all is there. */
-  async dropOutdone(): Promise<void> {
+  async dropSuperseded(): Promise<void> {
     const transfer = this.#transfer;
-    if (transfer === undefined || !this.isOutdone) return;
+    if (transfer === undefined || !this.isSuperseded) return;
     this.#transfer = { ...transfer, incoming: undefined };
     await this.#remove(transfer.incoming);
   }
@@ -103,13 +103,13 @@ export class ChunkReceiver {
       await incoming?.abandon();
     } catch (error) {
       const text = `files of a broken transfer stay: ${messageOf(error)}`;
-      this.#parts.logger.log('warn', text, { error });
+      this.#deps.logger.log('warn', text, { error });
     }
   }
 
   async #start(leaderTerm: number, chunk: SnapshotChunk): Promise<void> {
     const { requestId } = chunk;
-    const { storage, fileSystem, logger, runtime, retryCacheStore } = this.#parts;
+    const { storage, fileSystem, logger, runtime, retryCacheStore } = this.#deps;
     await this.abandon();
     if (!SAFE_ID.test(requestId)) throw new RaftIOException('the request id is not acceptable');
     let incoming: IncomingSnapshot | undefined;
@@ -129,7 +129,7 @@ export class ChunkReceiver {
   }
 
   #isCovered(chunk: SnapshotChunk): boolean {
-    return this.#parts.engine.commitIndex >= chunk.termIndex.index;
+    return this.#deps.engine.commitIndex >= chunk.termIndex.index;
   }
 
   async #install(incoming: IncomingSnapshot, chunk: SnapshotChunk): Promise<InstallSnapshotResult> {

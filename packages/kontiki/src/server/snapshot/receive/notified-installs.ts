@@ -7,7 +7,7 @@ import { InstallSnapshotResult } from '../../../protocol/server-messages.js';
 import { INVALID_INDEX, type TermIndex } from '../../../protocol/term-index.js';
 import type { StateMachine } from '../../../statemachine/types.js';
 import type { RaftStorage } from '../../../storage/types.js';
-import { tellStateMachine } from '../../apply/state-machine-events.js';
+import { notifyStateMachine } from '../../apply/state-machine-events.js';
 import type { RoleInfoDependencies } from '../../shared/role-info.js';
 import { roleInfoOf } from '../../shared/role-info.js';
 import type { ServerConfig } from '../../shared/server-config.js';
@@ -25,7 +25,7 @@ export type NotifiedInstallsDependencies = RoleInfoDependencies & {
   readonly logger: Logger;
   readonly stateMachine: StateMachine;
   readonly storage: Pick<RaftStorage, 'isFetching' | 'persistFetching'>;
-  readonly engine: Pick<RaftEngine, 'doubtsMembers' | 'setInstalling'>;
+  readonly engine: Pick<RaftEngine, 'isConfigurationStale' | 'setInstalling'>;
   fail(error: Error): void;
 };
 
@@ -34,7 +34,7 @@ export type NotifiedInstallsDependencies = RoleInfoDependencies & {
  * The leader asks again until it is done.
  */
 export class NotifiedInstalls {
-  readonly #parts: NotifiedInstallsDependencies;
+  readonly #deps: NotifiedInstallsDependencies;
   readonly #reload: SnapshotReload;
   readonly #failReads: () => void;
   readonly #inOrder: (task: () => Promise<void>) => void;
@@ -52,12 +52,12 @@ export class NotifiedInstalls {
 
   /** `inOrder` does something after the requests that are there. */
   constructor(
-    parts: NotifiedInstallsDependencies,
+    deps: NotifiedInstallsDependencies,
     reload: SnapshotReload,
     failReads: () => void,
     inOrder: (task: () => Promise<void>) => void,
   ) {
-    this.#parts = parts;
+    this.#deps = deps;
     this.#reload = reload;
     this.#failReads = failReads;
     this.#inOrder = inOrder;
@@ -69,7 +69,7 @@ export class NotifiedInstalls {
 
   async take(request: InstallSnapshotRequest, first: TermIndex): Promise<Answer> {
     if (this.#answer === undefined && !this.inProgress) {
-      const own = this.#parts.stateMachine.getLatestSnapshot()?.termIndex.index ?? INVALID_INDEX;
+      const own = this.#deps.stateMachine.getLatestSnapshot()?.termIndex.index ?? INVALID_INDEX;
       if (own >= 0 && first.index >= 0 && own + 1 >= first.index) return [ALREADY_INSTALLED, own];
       await this.#tell(request, first);
     }
@@ -95,7 +95,7 @@ export class NotifiedInstalls {
    * more of the log: it would never ask, and be refused its entries for ever (spec: H-14).
    */
   #fetched(installed: TermIndex | undefined): void {
-    const { runtime, config } = this.#parts;
+    const { runtime, config } = this.#deps;
     this.#outcome = { installed };
     if (this.#isClosed) return;
     this.#unasked = runtime.timers.schedule(config.engine.rpcTimeoutMaxMs, () => {
@@ -129,8 +129,8 @@ export class NotifiedInstalls {
    */
   entriesTaken(): void {
     this.#answer = undefined;
-    const { engine, storage, fail } = this.#parts;
-    if (storage.isFetching && !engine.doubtsMembers && !this.inProgress) {
+    const { engine, storage, fail } = this.#deps;
+    if (storage.isFetching && !engine.isConfigurationStale && !this.inProgress) {
       storage.persistFetching(false).catch((error) => fail(toError(error)));
     }
     if (this.#justInstalled === INVALID_INDEX) return;
@@ -139,16 +139,16 @@ export class NotifiedInstalls {
   }
 
   async #tell(request: InstallSnapshotRequest, first: TermIndex): Promise<void> {
-    const { engine, stateMachine, logger } = this.#parts;
+    const { engine, stateMachine, logger } = this.#deps;
     const failed = (error: unknown): void => this.#failed(error);
     this.#firstIndex = first.index;
     await this.#reload.inTurn(() => engine.setInstalling(true));
     this.#failReads();
     logger.log('info', `${request.requestorId} has the log from ${first.index} on only`);
     try {
-      await this.#parts.storage.persistFetching(true);
+      await this.#deps.storage.persistFetching(true);
       const fetching = stateMachine.events?.notifyInstallSnapshotFromLeader?.(
-        roleInfoOf(this.#parts),
+        roleInfoOf(this.#deps),
         first,
       );
       if (isNothing(fetching)) this.#fetched(undefined);
@@ -161,20 +161,20 @@ export class NotifiedInstalls {
   /** The leader tells again, and the state machine tries anew (spec: H-14). */
   #failed(error: unknown): void {
     const text = `a snapshot was not fetched, or not put in place: ${messageOf(error)}`;
-    this.#parts.logger.log('error', text, { error });
+    this.#deps.logger.log('error', text, { error });
     void this.#finish().catch(() => undefined);
   }
 
   async #finish(): Promise<void> {
     this.#firstIndex = INVALID_INDEX;
-    const { engine } = this.#parts;
+    const { engine } = this.#deps;
     await this.#reload.inTurn(() => engine.setInstalling(false));
   }
 
   /** This server may not know yet that it is to be a member. */
   #event(result: string, index: number): void {
-    tellStateMachine(this.#parts, (events) => {
-      const { self } = roleInfoOf(this.#parts);
+    notifyStateMachine(this.#deps, (events) => {
+      const { self } = roleInfoOf(this.#deps);
       return events.notifySnapshotInstalled?.(result, index, self);
     });
   }

@@ -11,7 +11,7 @@ import type { TermIndex } from '../../../protocol/term-index.js';
 import type { InstallSnapshotAnswer, Outcome } from '../../../rpc/ratis/server/handler.js';
 import type { StateMachine } from '../../../statemachine/types.js';
 import type { RaftStorage } from '../../../storage/types.js';
-import { tellStateMachine } from '../../apply/state-machine-events.js';
+import { notifyStateMachine } from '../../apply/state-machine-events.js';
 import type { ServerConfig } from '../../shared/server-config.js';
 import type { ChunkReceiverDependencies } from './chunk-receiver.js';
 import { ChunkReceiver } from './chunk-receiver.js';
@@ -54,7 +54,7 @@ export type SnapshotInstallsDependencies = SnapshotReloadDependencies &
 
 /** A leader's snapshot requests, one after the other (spec: consensus 5.3, 5.4). */
 export class SnapshotInstalls {
-  readonly #parts: SnapshotInstallsDependencies;
+  readonly #deps: SnapshotInstallsDependencies;
   readonly #reload: SnapshotReload;
   readonly #chunks: ChunkReceiver;
   readonly #notified: NotifiedInstalls;
@@ -64,19 +64,19 @@ export class SnapshotInstalls {
   #abandons = false;
 
   constructor(
-    parts: SnapshotInstallsDependencies,
+    deps: SnapshotInstallsDependencies,
     hooks: SnapshotReloadHooks & {
       /** Linearizable reads that wait here can't be served while the state is fetched. */
       failReads(): void;
     },
   ) {
-    this.#parts = parts;
-    this.#reload = new SnapshotReload(parts, hooks);
-    this.#chunks = new ChunkReceiver(parts, this.#reload);
+    this.#deps = deps;
+    this.#reload = new SnapshotReload(deps, hooks);
+    this.#chunks = new ChunkReceiver(deps, this.#reload);
     const inOrder = (task: () => Promise<void>): void => {
       this.#last = this.#last.then(() => (this.#closed ? undefined : task()));
     };
-    this.#notified = new NotifiedInstalls(parts, this.#reload, () => hooks.failReads(), inOrder);
+    this.#notified = new NotifiedInstalls(deps, this.#reload, () => hooks.failReads(), inOrder);
   }
 
   /** A snapshot is being fetched or put in place: none is taken meanwhile (spec: consensus 5.2). */
@@ -107,7 +107,7 @@ export class SnapshotInstalls {
     // to load the last one.
     if (request.body?.kind !== 'chunk' && this.#reload.isActive) {
       const none = { kind: 'snapshotIndex', snapshotIndex: 0 } as const;
-      const { currentTerm } = this.#parts.engine;
+      const { currentTerm } = this.#deps.engine;
       settle(undefined, answerOf(currentTerm, InstallSnapshotResult.IN_PROGRESS, none));
       return;
     }
@@ -123,11 +123,11 @@ export class SnapshotInstalls {
   entriesTaken(): void {
     this.#notified.entriesTaken();
     // Nobody goes on with it: its files are as large as the state.
-    if (!this.#chunks.isOutdone || this.#reload.isActive || this.#abandons) return;
+    if (!this.#chunks.isSuperseded || this.#reload.isActive || this.#abandons) return;
     this.#abandons = true;
     this.#last = this.#last.then(async () => {
       this.#abandons = false;
-      await this.#chunks.dropOutdone();
+      await this.#chunks.dropSuperseded();
     });
   }
 
@@ -153,7 +153,7 @@ export class SnapshotInstalls {
   }
 
   async #serve(request: InstallSnapshotRequest): Promise<InstallSnapshotAnswer> {
-    const { engine, config } = this.#parts;
+    const { engine, config } = this.#deps;
     if (this.#closed) throw this.#notReady();
     const { body } = request;
     const wanted = config.snapshot.install.chunksEnabled ? 'chunk' : 'notification';
@@ -182,7 +182,7 @@ export class SnapshotInstalls {
           : await this.#notified.take(request, body.firstAvailable);
       return answerOf(ticket.term, result, indexBody(index));
     } finally {
-      this.#parts.submit(() => engine.endInstall(ticket, this.#parts.nowMs()));
+      this.#deps.submit(() => engine.endInstall(ticket, this.#deps.nowMs()));
     }
   }
 
@@ -191,7 +191,7 @@ export class SnapshotInstalls {
    * later, another leader may have a say.
    */
   #begin(request: InstallSnapshotRequest): Promise<Begun> {
-    const { engine, nowMs } = this.#parts;
+    const { engine, nowMs } = this.#deps;
     const { requestorId, leaderTerm, lastConfiguration } = request;
     return this.#reload.inTurn(() => {
       const ticket = engine.beginInstall(requestorId, leaderTerm, nowMs());
@@ -208,14 +208,14 @@ export class SnapshotInstalls {
    * win an election that it must not win.
    */
   async #keep(configuration: RaftConfiguration): Promise<void> {
-    await this.#parts.storage.persistTold(configuration);
-    tellStateMachine(this.#parts, (events) => {
+    await this.#deps.storage.persistTold(configuration);
+    notifyStateMachine(this.#deps, (events) => {
       return events.notifyConfigurationChanged?.(0, configuration.index, configuration);
     });
   }
 
   #notReady(): ServerNotReadyException {
-    return new ServerNotReadyException(`${this.#parts.memberId} is closing`);
+    return new ServerNotReadyException(`${this.#deps.memberId} is closing`);
   }
 }
 

@@ -54,5 +54,5 @@ test('a fetched snapshot that is newer than was said cuts what contradicts it', 
   assert.equal(await reload.install({ term: 1, index: 5 }, undefined), true);
   assert.deepEqual(cuts, [8]);
   assert.deepEqual(engine.lastEntry, { term: 2, index: 8 });
-  assert.equal(engine.doubtsMembers, true);
+  assert.equal(engine.isConfigurationStale, true);
 });

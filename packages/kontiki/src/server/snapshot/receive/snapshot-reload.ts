@@ -41,7 +41,7 @@ export interface SnapshotReloadDependencies {
     RaftEngine,
     | 'commitIndex'
     | 'configurationUpTo'
-    | 'doubtMembers'
+    | 'markConfigurationStale'
     | 'onLogPurged'
     | 'onSnapshotInstalled'
     | 'prepareInstall'
@@ -60,13 +60,13 @@ export interface SnapshotReloadDependencies {
  * A failure on the way loses the division: its state is not known any more; the next start repairs.
  */
 export class SnapshotReload {
-  readonly #parts: SnapshotReloadDependencies;
+  readonly #deps: SnapshotReloadDependencies;
   readonly #hooks: SnapshotReloadHooks;
   #active = false;
   #replacing = false;
 
-  constructor(parts: SnapshotReloadDependencies, hooks: SnapshotReloadHooks) {
-    this.#parts = parts;
+  constructor(deps: SnapshotReloadDependencies, hooks: SnapshotReloadHooks) {
+    this.#deps = deps;
     this.#hooks = hooks;
   }
 
@@ -89,7 +89,7 @@ export class SnapshotReload {
     return new Promise((resolve, reject) => {
       const dropped = (): void => {
         this.#active = false;
-        reject(new AlreadyClosedException(`${this.#parts.memberId} has failed`));
+        reject(new AlreadyClosedException(`${this.#deps.memberId} has failed`));
       };
       this.#hooks.updater.exclusive(async () => {
         try {
@@ -107,7 +107,7 @@ export class SnapshotReload {
   /** Does something with the engine in its turn. Rejects when the division is closed. */
   inTurn<T>(action: () => T): Promise<T> {
     return new Promise((resolve, reject) => {
-      const accepted = this.#parts.submit(() => {
+      const accepted = this.#deps.submit(() => {
         try {
           resolve(action());
         } catch (error) {
@@ -115,19 +115,19 @@ export class SnapshotReload {
           throw error;
         }
       });
-      if (!accepted) reject(new AlreadyClosedException(`${this.#parts.memberId} is closed`));
+      if (!accepted) reject(new AlreadyClosedException(`${this.#deps.memberId} is closed`));
     });
   }
 
   async #run(termIndex: TermIndex, received: string | undefined): Promise<boolean> {
-    const { stateMachine, calls, storage, fileSystem, log, logger, engine } = this.#parts;
+    const { stateMachine, calls, storage, fileSystem, log, logger, engine } = this.#deps;
     const { index } = termIndex;
     if (!(await this.inTurn(() => this.#prepare(termIndex)))) return false;
     try {
       await this.#hooks.snapshotsSettled();
       await log.settled();
-      const covered = await this.inTurn(() => this.#parts.engine.configurationUpTo(index));
-      await persistCoveredConfiguration(this.#parts.storage, covered);
+      const covered = await this.inTurn(() => this.#deps.engine.configurationUpTo(index));
+      await persistCoveredConfiguration(this.#deps.storage, covered);
       this.#replacing = true;
       await calls.run('pause', () => stateMachine.pause());
       if (received !== undefined) {
@@ -153,18 +153,18 @@ export class SnapshotReload {
    * yet.
    */
   async fetchedInPause(loaded: TermIndex): Promise<void> {
-    const covered = await this.inTurn(() => this.#parts.engine.configurationUpTo(loaded.index));
-    await persistCoveredConfiguration(this.#parts.storage, covered);
+    const covered = await this.inTurn(() => this.#deps.engine.configurationUpTo(loaded.index));
+    await persistCoveredConfiguration(this.#deps.storage, covered);
     await this.#goOnBehind(loaded, false);
   }
 
   /** `hasMembers`: the members were told with the snapshot. */
   async #goOnBehind(loaded: TermIndex, hasMembers: boolean): Promise<void> {
-    const { log, logger, engine, retryCacheStore } = this.#parts;
+    const { log, logger, engine, retryCacheStore } = this.#deps;
     await retryCacheStore.installed(loaded);
     await this.inTurn(() => {
       this.#loaded(loaded);
-      if (!hasMembers) engine.doubtMembers();
+      if (!hasMembers) engine.markConfigurationStale();
     });
     await log.settled();
     logger.log('info', `installed the snapshot at ${loaded.index}`);
@@ -172,7 +172,7 @@ export class SnapshotReload {
 
   /** From here on no entries are taken, so that the commit index stays below the snapshot. */
   #prepare(termIndex: TermIndex): boolean {
-    const { engine } = this.#parts;
+    const { engine } = this.#deps;
     // A leader has all that is committed in its log.
     const isLeader = engine.role === RaftPeerRole.LEADER;
     const isCovered = isLeader || engine.commitIndex >= termIndex.index;
@@ -187,7 +187,7 @@ export class SnapshotReload {
 
   /** What contradicts the snapshot was never committed. */
   #cutFor(snapshot: TermIndex): void {
-    const { engine, log, nowMs } = this.#parts;
+    const { engine, log, nowMs } = this.#deps;
     const cut = engine.prepareInstall(snapshot, nowMs());
     if (cut === undefined) return;
     this.#hooks.truncated(cut.truncateFrom);
@@ -196,7 +196,7 @@ export class SnapshotReload {
   }
 
   #loaded(snapshot: TermIndex): void {
-    const { engine, log, nowMs } = this.#parts;
+    const { engine, log, nowMs } = this.#deps;
     this.#replacing = false;
     // A state machine that fetches by itself may have a newer one by now.
     this.#cutFor(snapshot);

@@ -15,7 +15,7 @@ import type { VirtualFileSystem } from '../../../runtime/index.js';
 import type { SnapshotInfo, StateMachine } from '../../../statemachine/types.js';
 import { isDamage } from '../../../storage/errors.js';
 import type { RaftLog, RaftStorage } from '../../../storage/types.js';
-import { tellStateMachine } from '../../apply/state-machine-events.js';
+import { notifyStateMachine } from '../../apply/state-machine-events.js';
 import type { RetryCacheStore } from '../../retry-cache/retry-cache-store.js';
 import type { CommitInfos } from '../../shared/commit-infos.js';
 import type { ServerConfig } from '../../shared/server-config.js';
@@ -64,38 +64,38 @@ export interface FollowerInstallDependencies {
  * heartbeats go their own way meanwhile.
  */
 export class FollowerInstall {
-  readonly #parts: FollowerInstallDependencies;
+  readonly #deps: FollowerInstallDependencies;
   readonly #peer: RaftPeer;
   readonly #epoch: number;
   readonly #stubs: PeerStubs;
   readonly #route: CallRoute;
-  readonly #snapshotDamaged: (index: number) => void;
+  readonly #snapshotCorrupted: (index: number) => void;
   #active: { stop(): void } | undefined;
   #place: TransferPlace | undefined;
   #failures = 0;
   #notBeforeMs = 0;
   #stopped = false;
 
-  /** `snapshotDamaged` is called with the index of a snapshot that cannot be sent as it is. */
+  /** `snapshotCorrupted` is called with the index of a snapshot that cannot be sent as it is. */
   constructor(
-    parts: FollowerInstallDependencies,
+    deps: FollowerInstallDependencies,
     peer: RaftPeer,
     epoch: number,
     stubs: PeerStubs,
     route: CallRoute,
-    snapshotDamaged: (index: number) => void,
+    snapshotCorrupted: (index: number) => void,
   ) {
-    this.#parts = parts;
+    this.#deps = deps;
     this.#peer = peer;
     this.#epoch = epoch;
     this.#stubs = stubs;
     this.#route = route;
-    this.#snapshotDamaged = snapshotDamaged;
+    this.#snapshotCorrupted = snapshotCorrupted;
   }
 
   /** Starts a transfer, unless one is under way or it is too early after a failed one. */
   start(): void {
-    const { nowMs, config } = this.#parts;
+    const { nowMs, config } = this.#deps;
     if (this.#stopped || this.#active !== undefined || nowMs() < this.#notBeforeMs) return;
     if (config.snapshot.install.chunksEnabled) this.#waitForTurn();
     else this.#notify();
@@ -111,7 +111,7 @@ export class FollowerInstall {
   /** The follower may need snapshots of many groups. To wait is no failure: heartbeats go on. */
   #waitForTurn(): void {
     this.#active = { stop: () => undefined };
-    this.#place = this.#parts.snapshotTransfers.enter(this.#peer.id, () => {
+    this.#place = this.#deps.snapshotTransfers.enter(this.#peer.id, () => {
       this.#active = undefined;
       this.#prepare();
     });
@@ -124,7 +124,7 @@ export class FollowerInstall {
 
   /** Looks for outcomes of writes to send along. */
   #prepare(): void {
-    const { stateMachine, memberId, retryCacheStore } = this.#parts;
+    const { stateMachine, memberId, retryCacheStore } = this.#deps;
     const snapshot = stateMachine.getLatestSnapshot();
     if (snapshot === undefined || snapshot.files.length === 0) {
       const text = `${memberId} has no snapshot that could be sent`;
@@ -153,14 +153,14 @@ export class FollowerInstall {
    * twice.)
    */
   #ask(then: (accepts: boolean) => void): void {
-    const { engine } = this.#parts;
+    const { engine } = this.#deps;
     this.#active = this.#call(this.#request(engine.currentTerm, undefined), (reply, error) => {
       if (reply === undefined) this.#failed(error ?? new RaftIOException('no reply'));
       else if (reply.result === InstallSnapshotResult.CONF_MISMATCH) then(reply.acceptsRetryCache);
       else if (reply.result === InstallSnapshotResult.IN_PROGRESS) {
         this.#leave();
         this.#replied(reply);
-        this.#notBeforeMs = this.#parts.nowMs() + BUSY_PAUSE_MS;
+        this.#notBeforeMs = this.#deps.nowMs() + BUSY_PAUSE_MS;
       } else {
         this.#replied(reply);
         this.#failed(new RaftIOException(`the follower answered ${reply.result}`));
@@ -171,8 +171,8 @@ export class FollowerInstall {
   #call(request: InstallSnapshotRequest, done: InstallCallOptions['onEnd']): InstallCall {
     return new InstallCall({
       request,
-      timeoutMs: this.#parts.config.rpcRequestTimeoutMs,
-      timers: this.#parts.runtime.timers,
+      timeoutMs: this.#deps.config.rpcRequestTimeoutMs,
+      timers: this.#deps.runtime.timers,
       open: (listener) => this.#stubs.openInstallStream(listener),
       onEnd: (reply, error) => {
         this.#active = undefined;
@@ -182,11 +182,11 @@ export class FollowerInstall {
   }
 
   #sendSnapshot(snapshot: SnapshotInfo, retryCacheFile: string | undefined): void {
-    const { storage, config, fileSystem, runtime, logger } = this.#parts;
+    const { storage, config, fileSystem, runtime, logger } = this.#deps;
     const { index } = snapshot.termIndex;
-    const leaderTerm = this.#parts.engine.currentTerm;
+    const leaderTerm = this.#deps.engine.currentTerm;
     logger.log('info', `sending the snapshot at ${index} to ${this.#peer.id}`);
-    this.#parts.meter.snapshotSent(true);
+    this.#deps.meter.snapshotSent(true);
     this.#report({ stage: 'sending', index });
     this.#active = new SnapshotSender({
       snapshot,
@@ -210,7 +210,7 @@ export class FollowerInstall {
         this.#active = undefined;
         if (error === undefined) this.#installed(index);
         else {
-          if (isDamage(error)) this.#snapshotDamaged(index);
+          if (isDamage(error)) this.#snapshotCorrupted(index);
           this.#failed(error);
         }
       },
@@ -218,7 +218,7 @@ export class FollowerInstall {
   }
 
   #notify(): void {
-    const { engine, log, config, nowMs, meter } = this.#parts;
+    const { engine, log, config, nowMs, meter } = this.#deps;
     meter.snapshotSent(false);
     const term = log.termAt(log.startIndex);
     const firstAvailable =
@@ -239,16 +239,16 @@ export class FollowerInstall {
     const { ALREADY_INSTALLED, SNAPSHOT_INSTALLED, SNAPSHOT_UNAVAILABLE } = InstallSnapshotResult;
     this.#replied(reply);
     const index = reply.body?.kind === 'snapshotIndex' ? reply.body.snapshotIndex : -1;
-    const { log } = this.#parts;
+    const { log } = this.#deps;
     const tell = (result: string, at: number): void =>
-      tellStateMachine(this.#parts, (events) => {
+      notifyStateMachine(this.#deps, (events) => {
         return events.notifySnapshotInstalled?.(result, at, this.#peer);
       });
     if (reply.result === SNAPSHOT_UNAVAILABLE) tell('SNAPSHOT_UNAVAILABLE', -1);
     if (reply.result !== ALREADY_INSTALLED && reply.result !== SNAPSHOT_INSTALLED) return;
     // What was fetched may cover a change of the members that no entry tells the follower any more:
     // it has to hear of it with one more request.
-    if (request.lastConfiguration?.index !== this.#parts.engine.configuration.index) return;
+    if (request.lastConfiguration?.index !== this.#deps.engine.configuration.index) return;
     this.#installed(index);
     const isEnough = reply.result === SNAPSHOT_INSTALLED && index + 1 >= log.startIndex;
     if (isEnough) tell('SUCCESS', index);
@@ -256,7 +256,7 @@ export class FollowerInstall {
 
   #replied(reply: InstallSnapshotReply): void {
     const { NOT_LEADER, IN_PROGRESS, CONF_MISMATCH, SNAPSHOT_EXPIRED } = InstallSnapshotResult;
-    const { engine, submit, nowMs, logger } = this.#parts;
+    const { engine, submit, nowMs, logger } = this.#deps;
     const { result, term } = reply;
     const isRefused = result === CONF_MISMATCH || result === SNAPSHOT_EXPIRED;
     if (isRefused) logger.log('warn', `${this.#peer.id} refuses snapshots: result ${result}`);
@@ -271,12 +271,12 @@ export class FollowerInstall {
   }
 
   #report(transfer: SnapshotTransfer): void {
-    const { engine, submit, nowMs } = this.#parts;
+    const { engine, submit, nowMs } = this.#deps;
     submit(() => engine.onSnapshotTransfer(this.#peer.id, this.#epoch, transfer, nowMs()));
   }
 
   #installed(index: number): void {
-    const { engine, submit, nowMs, logger, commitInfos } = this.#parts;
+    const { engine, submit, nowMs, logger, commitInfos } = this.#deps;
     this.#leave();
     this.#failures = 0;
     logger.log('info', `${this.#peer.id} has the snapshot at ${index}`);
@@ -289,13 +289,13 @@ export class FollowerInstall {
   #failed(error: Error, hasNone = false): void {
     this.#leave();
     if (this.#stopped) return;
-    const { engine, submit, nowMs } = this.#parts;
+    const { engine, submit, nowMs } = this.#deps;
     if (error instanceof TimeoutIOException) this.#report({ stage: 'unanswered' });
     else submit(() => engine.onSnapshotFailed(this.#peer.id, this.#epoch, hasNone, nowMs()));
     const pauseMs = Math.min(PAUSE_MAX_MS, PAUSE_MIN_MS * 2 ** this.#failures++);
-    this.#notBeforeMs = this.#parts.nowMs() + pauseMs;
+    this.#notBeforeMs = this.#deps.nowMs() + pauseMs;
     const text = `no snapshot for ${this.#peer.id}, again in ${pauseMs} ms: ${error.message}`;
-    this.#parts.logger.log('warn', text);
+    this.#deps.logger.log('warn', text);
   }
 
   #request(leaderTerm: number, body: InstallSnapshotRequest['body']): InstallSnapshotRequest {
@@ -308,7 +308,7 @@ export class FollowerInstall {
       callId: 0,
       leaderTerm,
       body,
-      lastConfiguration: this.#parts.engine.configuration,
+      lastConfiguration: this.#deps.engine.configuration,
     };
   }
 }

@@ -196,7 +196,7 @@ export class SnapshotSender implements InstallStreamListener {
 
   #sendPiece(piece: SnapshotChunk['fileChunks'][number], done: boolean): void {
     const { snapshot, requestId } = this.#options;
-    const hasRoom = this.#options.send(this.#stream, {
+    const hasCapacity = this.#options.send(this.#stream, {
       kind: 'chunk',
       requestId,
       requestIndex: this.#sent++,
@@ -205,7 +205,7 @@ export class SnapshotSender implements InstallStreamListener {
       totalSizeBytes: sizeOf(snapshot),
       done,
     });
-    this.#full = !hasRoom;
+    this.#full = !hasCapacity;
     if (this.#sent === this.#answered + 1) this.#watch();
   }
 

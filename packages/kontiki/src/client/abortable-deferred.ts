@@ -26,7 +26,7 @@ function unlisten(signal: AbortSignal, callback: () => void): void {
 }
 
 /** The two ends of a promise that is settled from elsewhere, and the caller's AbortSignal, once. */
-export class Settler<T> {
+export class AbortableDeferred<T> {
   readonly promise: Promise<T>;
   #resolve: (value: T) => void = () => undefined;
   #reject: (reason: Error) => void = () => undefined;

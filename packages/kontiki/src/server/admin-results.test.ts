@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ClientId, RaftGroupId } from '../protocol/ids.js';
 import type { AdminRequest, RaftClientReply } from '../protocol/requests.js';
-import { AdminOutcomes } from './admin-outcomes.js';
+import { AdminResults } from './admin-results.js';
 
 const CLIENT = ClientId.parse('01234567-89ab-cdef-0123-456789abcdef');
 const GROUP = RaftGroupId.parse('02511d47-d67c-49a3-9011-abb3109a44c1');
@@ -24,7 +24,7 @@ function reply(success: boolean): RaftClientReply {
 test('a change that is asked for again is carried out once, for a while', async () => {
   let nowMs = 0;
   let changes = 0;
-  const outcomes = new AdminOutcomes(() => nowMs, 60_000);
+  const outcomes = new AdminResults(() => nowMs, 60_000);
   const change = async () => {
     changes++;
     await new Promise((resolve) => setImmediate(resolve));
@@ -43,7 +43,7 @@ test('a change that is asked for again is carried out once, for a while', async 
 });
 
 test('a change that failed is tried again', async () => {
-  const outcomes = new AdminOutcomes(() => 0, 60_000);
+  const outcomes = new AdminResults(() => 0, 60_000);
   const fail = () => Promise.reject(new RangeError('no room'));
   await assert.rejects(outcomes.once(request(1), fail), RangeError);
   assert.equal((await outcomes.once(request(1), async () => reply(false))).success, false);

@@ -1,5 +1,5 @@
 /** Since when an index has not moved, although there is more for it to reach. */
-export class Standstill {
+export class StallDetector {
   sinceMs: number;
   #lastIndex = Number.NEGATIVE_INFINITY;
 

@@ -11,7 +11,7 @@ interface Known {
  * for the answer; the client then asks again with the same ids, and must not be refused because of
  * what it has changed itself.
  */
-export class AdminOutcomes {
+export class AdminResults {
   readonly #nowMs: () => number;
   readonly #expiryMs: number;
   readonly #known = new Map<string, Known>();

@@ -18,7 +18,7 @@ function isQuery({ type }: RaftClientRequest): boolean {
  * Says when a client stream has room for another query: a client that asks much and takes little
  * must not fill the memory (design: section 3). Writes have limits of their own.
  */
-export class ReadRoom {
+export class ReadLimiter {
   /** The client does not take its replies as fast as they come. */
   isFull = false;
   #reads = 0;

@@ -54,7 +54,7 @@ class DataFiles implements StateMachineDataApi {
 }
 
 /** Has a state machine keep writes beside the log too, as those do whose writes are large. */
-export function keepDataBesideLog(machine: StateMachine, fs: VirtualFileSystem): StateMachine {
+export function keepStateMachineData(machine: StateMachine, fs: VirtualFileSystem): StateMachine {
   const start = machine.startTransaction.bind(machine);
   Object.defineProperty(machine, 'dataApi', { value: new DataFiles(fs) });
   machine.startTransaction = (context) => {

@@ -23,7 +23,7 @@ const LARGE = new Uint8Array(1_025);
 class Fixture {
   readonly submitted: { request: RaftClientRequest; sink: ReplySink }[] = [];
   readonly flow: string[] = [];
-  hasRoom = true;
+  hasCapacity = true;
   sent = 0;
   status: RpcStatus | undefined;
   readonly stream: StreamListener;
@@ -40,7 +40,7 @@ class Fixture {
       peer: { remoteAddress: 'test', ...NO_CERTIFICATE },
       send: () => {
         this.sent++;
-        return this.hasRoom;
+        return this.hasCapacity;
       },
       end: (status) => {
         this.status = status;
@@ -122,7 +122,7 @@ for (const ordered of [true, false]) {
   test(`${name} carries out no query while its client takes no replies`, () => {
     const f = new Fixture(ordered);
     f.ask(LIMIT + 1);
-    f.hasRoom = false;
+    f.hasCapacity = false;
     f.answer(0);
     assert.equal(f.submitted.length, LIMIT);
     f.stream.onDrain?.();

@@ -1,6 +1,6 @@
 import { RaftPeerRole } from '../protocol/peer.js';
 import { compareLastEntries } from './last-entry.js';
-import type { ElectionInvitation } from './messages.js';
+import type { TimeoutNow } from './messages.js';
 import { isCurrentVoter } from './quorum.js';
 import type { CoreState } from './state.js';
 
@@ -11,7 +11,7 @@ import type { CoreState } from './state.js';
 export function onStartLeaderElection(
   s: CoreState,
   requestId: number,
-  invitation: ElectionInvitation,
+  invitation: TimeoutNow,
 ): void {
   if (s.lifeCycle !== 'running') {
     s.emit({ kind: 'failStartLeaderElection', requestId });
@@ -24,7 +24,7 @@ export function onStartLeaderElection(
   s.emit({ kind: 'replyStartLeaderElection', requestId, accepted });
 }
 
-function accepts(s: CoreState, { leaderId, leaderLastEntry }: ElectionInvitation): boolean {
+function accepts(s: CoreState, { leaderId, leaderLastEntry }: TimeoutNow): boolean {
   if (leaderLastEntry === undefined || s.electionsPaused || s.replacing) return false;
   if (s.logFailure !== undefined) return false;
   const { term } = leaderLastEntry;

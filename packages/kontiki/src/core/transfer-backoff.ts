@@ -12,7 +12,7 @@ interface Pause {
  * requests reach nobody cannot win, but costs the present leader its office by the higher term. So
  * this outlives the office.
  */
-export class YieldPauses {
+export class TransferBackoff {
   readonly #pauses = new Map<RaftPeerId, Pause>();
 
   isOver(peerId: RaftPeerId, nowMs: number): boolean {

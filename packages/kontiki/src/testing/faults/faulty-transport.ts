@@ -13,7 +13,7 @@ import type {
   StreamListener,
 } from '../../rpc/transport.js';
 import { UnaryCallListener } from '../../rpc/unary.js';
-import { DisturbedClientStream } from './disturbed-stream.js';
+import { DisturbedClientStream } from './faulty-stream.js';
 import type { Links } from './links.js';
 import { kindOfPath } from './messages.js';
 

@@ -29,7 +29,7 @@ export function placeOf({ key, createdRevision }: StoreItem): Place {
  * Takes the last place in the line of `prefix`, for as long as the lease lives. Rejects with the
  * signal's reason; the place may be taken all the same.
  */
-export async function lineUp(
+export async function enqueue(
   store: StoreClient,
   prefix: string,
   value: StoreValue,
