@@ -99,6 +99,13 @@ export class SnapshotInstalls {
     const settle = (error: Error | undefined, answer: InstallSnapshotAnswer | undefined): void => {
       if (this.#open.delete(done)) done(error, answer);
     };
+    const reply = (served: Promise<InstallSnapshotAnswer>): Promise<void> =>
+      served
+        .then((answer) => this.#termDurable().then(() => answer))
+        .then(
+          (answer) => settle(undefined, answer),
+          (error) => settle(toError(error), undefined),
+        );
     if (this.#closed) {
       settle(this.#notReady(), undefined);
       return;
@@ -108,15 +115,16 @@ export class SnapshotInstalls {
     if (request.body?.kind !== 'chunk' && this.#reload.isActive) {
       const none = { kind: 'snapshotIndex', snapshotIndex: 0 } as const;
       const { currentTerm } = this.#deps.engine;
-      settle(undefined, answerOf(currentTerm, InstallSnapshotResult.IN_PROGRESS, none));
+      void reply(Promise.resolve(answerOf(currentTerm, InstallSnapshotResult.IN_PROGRESS, none)));
       return;
     }
-    this.#last = this.#last
-      .then(() => this.#serve(request))
-      .then(
-        (answer) => settle(undefined, answer),
-        (error) => settle(toError(error), undefined),
-      );
+    this.#last = reply(this.#last.then(() => this.#serve(request)));
+  }
+
+  /** No reply leaves before its term is durable. This only waits for the engine's own write. */
+  #termDurable(): Promise<void> {
+    const { engine, storage } = this.#deps;
+    return storage.persistMetadata({ term: engine.currentTerm, votedFor: engine.votedFor });
   }
 
   /** Entries of the leader go to the log. */
