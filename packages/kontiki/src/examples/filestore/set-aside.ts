@@ -33,6 +33,7 @@ export class SetAsideFiles {
   async takeBack(): Promise<void> {
     if (!(await this.#fs.exists(this.#aside))) {
       await this.#fs.mkdir(this.#root, { recursive: true });
+      await this.#fs.syncDirectory(joinPath(this.#root, '..'));
       await this.#removeDigests();
       return;
     }

@@ -202,6 +202,8 @@ async function moveTree(context: RemovalContext, from: string, to: string): Prom
     }
   }
   if (failure !== undefined) throw failure;
+  // The new names are durable before the directory with the old ones goes.
+  await fs.syncDirectory(to);
 }
 
 async function moveFile(fs: VirtualFileSystem, source: string, target: string): Promise<void> {
