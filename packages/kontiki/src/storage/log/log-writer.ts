@@ -1,4 +1,4 @@
-import { type KontikiError, messageOf } from '../../common/errors.js';
+import { assert, type KontikiError, messageOf } from '../../common/errors.js';
 import type { Logger } from '../../common/logger.js';
 import type { Runtime } from '../../common/runtime.js';
 import type { LogEntry } from '../../proto/wire/types.js';
@@ -224,6 +224,10 @@ export class LogWriter {
     const failed = await data.beforeWrite(batch);
     if (failed !== undefined) return this.#failData(failed);
     if (this.#failure !== undefined) return;
+    assert(
+      batch.isCut || files.nextRecordAt === segment.offsetOf(batch.firstIndex),
+      'records are written where the index of their segment does not expect them',
+    );
     const fromMs = meter.nowMs();
     // The data of entries that were cut meanwhile may be missing: their records must not be found.
     const sizeBytes = batch.isCut ? validBytesOf(segment, batch) : batch.recordBytes;
@@ -307,6 +311,11 @@ export class LogWriter {
     if (this.#failure !== undefined || !this.#pending.delete(batch)) return;
     this.#pendingBytes -= batch.fullBytes;
     this.#pendingEntries -= batch.count;
+    assert(this.#pendingEntries >= 0, 'more entries are flushed than were appended');
+    assert(
+      batch.isVoid || batch.firstIndex === this.#flushIndex + 1,
+      'entries are flushed out of order',
+    );
     this.#options.meter.flushed(batch);
     this.#flushIndex = Math.max(this.#flushIndex, batch.validLastIndex);
     const { last } = batch;

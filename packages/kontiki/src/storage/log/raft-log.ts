@@ -1,4 +1,4 @@
-import { InvalidArgumentError } from '../../common/errors.js';
+import { assert, InvalidArgumentError } from '../../common/errors.js';
 import { isDataStream, withData, withoutData } from '../../proto/wire/index.js';
 import type { EntryKind, LogEntry } from '../../proto/wire/types.js';
 import type { TermIndex } from '../../protocol/term-index.js';
@@ -77,6 +77,7 @@ export class SegmentedRaftLog implements RaftLog {
   append(entries: readonly LogEntry[], generation: number): boolean {
     this.#checkUsable();
     this.#checkEntries(entries);
+    assert(this.flushIndex <= this.lastIndex, 'more of the log is flushed than was appended');
     for (const entry of entries) this.#appendOne(entry, generation);
     this.#parts.meter.metrics.appendEntryCount.increment(entries.length);
     return !this.#writer.isOverLimit;
@@ -211,6 +212,7 @@ export class SegmentedRaftLog implements RaftLog {
     const { data } = this.#parts;
     const work = data.isActive ? data.start(entry, isDataStream(entry)) : undefined;
     const segment = this.#segmentFor(entry);
+    assert(segment.endIndex + 1 === entry.index, 'an entry leaves a gap in its segment');
     const bytes = recordSize(entry.stored.length);
     segment.add(entry.term, entry.kind, entry.hasData, bytes, entry.fullSizeBytes);
     this.#cache.add(segment, this.#cachedForm(entry));

@@ -1,3 +1,4 @@
+import { assert } from '../../common/errors.js';
 import type { Timers } from '../../common/runtime.js';
 import { systemCodeOf } from '../../runtime/vfs/errors.js';
 import type { VirtualFile, VirtualFileSystem } from '../../runtime/vfs/types.js';
@@ -53,11 +54,17 @@ export class SegmentWriter {
     this.#preallocatedSizeBytes = config.preallocatedSizeBytes;
   }
 
+  /** Where the next record of the open segment goes. */
+  get nextRecordAt(): number {
+    return Math.max(this.#position, HEADER_BYTES);
+  }
+
   /**
    * Creates the file of a new segment; its name is durable when this resolves (spec: storage 6.2).
    * The header comes with the first entries.
    */
   async create(startIndex: number): Promise<void> {
+    assert(this.#file === undefined, 'a segment is created while another one is open');
     const name = openName(startIndex);
     const file = await this.#fs.open(this.#path(name), 'wx+');
     this.#file = file;
@@ -135,15 +142,17 @@ export class SegmentWriter {
     // The zeros get their place on the disk now: else each write into them would have to wait for
     // it.
     if (await this.#preallocate(file, sizeBytes)) await file.datasync();
+    // Such a write syncs only itself.
+    assert(this.#durableBytes === this.#position, 'a synced write follows one that is not');
     await file.writeThrough(this.#padded(buffers, this.#position + sizeBytes), this.#position);
     this.#advance(sizeBytes);
-    this.#durableBytes = this.#position;
+    this.#synced(this.#position);
   }
 
   async datasync(): Promise<void> {
     const position = this.#position;
     await this.#openFile().datasync();
-    this.#durableBytes = position;
+    this.#synced(position);
   }
 
   /**
@@ -206,6 +215,7 @@ export class SegmentWriter {
   async closeFile(): Promise<void> {
     const file = this.#file;
     if (file === undefined) return;
+    assert(this.#durableBytes === this.#position, 'a segment is closed before it is synced');
     this.#file = undefined;
     try {
       if (this.#fileBytes > this.#position) await file.truncate(this.#position);
@@ -294,14 +304,21 @@ export class SegmentWriter {
     return end < this.#fileBytes ? buffers : [...buffers, ONE_ZERO];
   }
 
+  #synced(position: number): void {
+    assert(position >= this.#durableBytes, 'the durable position of a segment goes back');
+    assert(position <= this.#position, 'more of a segment is durable than was written');
+    this.#durableBytes = position;
+  }
+
   #advance(sizeBytes: number): void {
+    assert(sizeBytes > 0, 'a write does not advance the position in its segment');
     this.#position += sizeBytes;
     this.#fileBytes = Math.max(this.#fileBytes, this.#position + ONE_ZERO.length);
     this.#writes++;
   }
 
   #openFile(): VirtualFile {
-    if (this.#file === undefined) throw new Error('no segment file is open');
+    assert(this.#file !== undefined, 'no segment file is open');
     return this.#file;
   }
 

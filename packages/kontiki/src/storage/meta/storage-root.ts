@@ -1,5 +1,5 @@
 import { hostname } from 'node:os';
-import { messageOf } from '../../common/errors.js';
+import { assert, messageOf } from '../../common/errors.js';
 import type { Logger } from '../../common/logger.js';
 import type { Runtime } from '../../common/runtime.js';
 import type { RaftConfiguration } from '../../protocol/configuration.js';
@@ -110,6 +110,8 @@ export class StorageRoot implements RaftStorage {
     return this.#inOrder(async () => {
       const { term, votedFor } = this.#metadata;
       if (metadata.term === term && metadata.votedFor === votedFor) return;
+      assert(metadata.term >= term, `the stored term ${term} goes back to ${metadata.term}`);
+      assert(metadata.term > term || votedFor === undefined, `the vote of term ${term} changes`);
       await this.#writeMetadata(metadata);
     });
   }
