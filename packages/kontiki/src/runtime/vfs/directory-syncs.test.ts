@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { tmpdir } from 'node:os';
 import { test } from 'node:test';
+import { setImmediate as nextTick } from 'node:timers/promises';
 import { DirectorySyncs } from './directory-syncs.js';
 
 interface Started {
@@ -19,25 +20,35 @@ function withStarted(): { syncs: DirectorySyncs; started: Started[] } {
   return { syncs, started };
 }
 
-test('who asks during a sync shares one that begins afterwards', async () => {
+test('callers that ask during an fsync share one that begins after it', async () => {
   const { syncs, started } = withStarted();
-  const first = syncs.sync('/a');
-  const others = Promise.all([syncs.sync('/a'), syncs.sync('/a')]);
-  const elsewhere = syncs.sync('/b');
-  assert.deepEqual(
-    started.map(({ path }) => path),
-    ['/a', '/b'],
-  );
-  started[0]?.end();
-  await first;
-  const late = syncs.sync('/a');
-  started[1]?.end();
-  await elsewhere;
-  started[2]?.end();
-  await others;
-  started[3]?.end();
-  await late;
-  assert.ok(started.length <= 4);
+  const resolved: string[] = [];
+  const ask = (name: string, path: string) => void syncs.sync(path).then(() => resolved.push(name));
+  const paths = () => started.map(({ path }) => path);
+  const end = (number: number) => {
+    (started[number] as Started).end();
+    return nextTick();
+  };
+  ask('first', '/a');
+  ask('second', '/a');
+  ask('third', '/a');
+  ask('elsewhere', '/b');
+  assert.deepEqual(paths(), ['/a', '/b']);
+
+  // The first fsync may have begun before the changes of the second and third caller.
+  await end(0);
+  assert.deepEqual(resolved, ['first']);
+  assert.deepEqual(paths(), ['/a', '/b', '/a']);
+
+  ask('late', '/a');
+  await end(2);
+  assert.deepEqual(resolved, ['first', 'second', 'third']);
+  assert.deepEqual(paths(), ['/a', '/b', '/a', '/a']);
+
+  await end(3);
+  await end(1);
+  assert.deepEqual(resolved, ['first', 'second', 'third', 'late', 'elsewhere']);
+  assert.equal(started.length, 4);
 });
 
 test('a failure is told to those who shared the sync, and the next one is tried', async () => {
@@ -46,11 +57,13 @@ test('a failure is told to those who shared the sync, and the next one is tried'
   const second = syncs.sync('/a');
   started[0]?.end(new Error('first'));
   await assert.rejects(first, /first/);
-  while (started.length < 2) await Promise.resolve();
+  await nextTick();
+  assert.equal(started.length, 2);
   started[1]?.end(new Error('second'));
   await assert.rejects(second, /second/);
   const third = syncs.sync('/a');
-  while (started.length < 3) await Promise.resolve();
+  await nextTick();
+  assert.equal(started.length, 3);
   started[2]?.end();
   await third;
 });
