@@ -4,6 +4,7 @@
  */
 import { messageOf } from '#src/common/errors.js';
 import { RandomCluster } from '#src/core/scenario/cluster.test-support.js';
+import { InvariantViolation } from '#src/testing/sim/invariants/violation.js';
 import { drawScenario } from '#src/testing/sim/scenario.js';
 import { simulate } from '#src/testing/sim/simulate.js';
 
@@ -43,7 +44,8 @@ function answer(failed: FailedSeed | undefined): void {
 
 function report(failure: unknown): void {
   const message = messageOf(failure);
-  const invariant = /\bI-\d+\b/.exec(message)?.[0] ?? 'own acts';
+  const named = failure instanceof InvariantViolation ? failure.invariant : undefined;
+  const invariant = named ?? /\bI-\d+\b/.exec(message)?.[0] ?? 'own acts';
   const failed: FailedSeed = { seed, invariant, message };
   answer(failed);
 }

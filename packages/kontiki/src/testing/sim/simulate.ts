@@ -124,6 +124,7 @@ class Simulation {
       this.#watch.delivery = delivery;
       if (this.#timeline !== undefined) this.#recordMessage(this.#timeline, delivery);
     };
+    this.#cluster.world.network.observeSent = (departure) => this.#watch.sends(departure);
     if (options.timeline !== undefined) this.#recordFaults(options.timeline);
   }
 

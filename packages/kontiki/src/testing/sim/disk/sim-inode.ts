@@ -16,12 +16,15 @@ const NOTHING: Change = { bytes: new Uint8Array(0), position: 0 };
 class Content {
   #bytes = new Uint8Array(0);
   sizeBytes = 0;
+  /** The lowest position that has changed since this was last reset. */
+  changedFrom = Number.POSITIVE_INFINITY;
 
   get view(): Uint8Array {
     return this.#bytes.subarray(0, this.sizeBytes);
   }
 
   apply({ bytes, position }: Change): void {
+    if (bytes?.length !== 0) this.changedFrom = Math.min(this.changedFrom, position);
     if (bytes === undefined) this.#resize(position);
     else {
       if (position + bytes.length > this.sizeBytes) this.#resize(position + bytes.length);
@@ -67,6 +70,13 @@ export class SimInode {
   /** What is there after any loss of power. */
   get durable(): Uint8Array {
     return this.#durable.view;
+  }
+
+  /** The lowest position of `durable` that has changed since the last call; for one reader. */
+  takeDurableChange(): number {
+    const { changedFrom } = this.#durable;
+    this.#durable.changedFrom = Number.POSITIVE_INFINITY;
+    return changedFrom;
   }
 
   /** Whether any loss of power leaves all that programs see now, zeros at the end aside. */

@@ -42,6 +42,16 @@ export class SimTree {
     return node instanceof SimFolder ? node.entries.get(last) : undefined;
   }
 
+  /** What any power failure leaves at a path, or undefined. */
+  findDurable(path: string): SimNode | undefined {
+    let node: SimNode | undefined = this.#root;
+    for (const name of this.#namesOf(path)) {
+      if (!(node instanceof SimFolder)) return undefined;
+      node = node.durable.get(name);
+    }
+    return node;
+  }
+
   #namesOf(path: string): readonly string[] {
     let names = this.#names.get(path);
     if (names === undefined) {

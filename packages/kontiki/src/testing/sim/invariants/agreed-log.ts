@@ -21,6 +21,14 @@ export interface CommittedEntry extends TermIndex {
   readonly inTerm: number;
 }
 
+/** A client's write, and when it was first seen to be committed. */
+export interface CommittedWrite {
+  readonly clientId: Uint8Array;
+  readonly callId: CallId;
+  readonly index: number;
+  readonly atMs: number;
+}
+
 /** Which call of which client. */
 export function callKey(clientId: Uint8Array, callId: CallId): string {
   return `${Buffer.from(clientId).toString('hex')} ${callId}`;
@@ -31,9 +39,9 @@ export class AgreedLog {
   readonly #known = new Map<number, KnownEntry>();
   readonly #committed = new Map<number, number>();
   /** Committed entries for the state machine. */
-  readonly #writes = new Set<number>();
+  readonly #writes = new Map<number, CommittedWrite>();
   /** Where the writes of clients are, and since when. */
-  readonly #calls = new Map<string, { readonly index: number; readonly atMs: number }>();
+  readonly #calls = new Map<string, CommittedWrite>();
   /** The last one that any server knew to be committed. */
   last: CommittedEntry = { term: 0, index: -1, inTerm: 0 };
 
@@ -91,14 +99,20 @@ export class AgreedLog {
   #noteCall(server: string, log: RaftLog, index: number, nowMs: number): void {
     const entry = log.getCached(index);
     if (entry?.kind !== EntryKind.STATE_MACHINE) return;
-    this.#writes.add(index);
     const { clientId, callId } = stateMachineBodyOf(entry);
     const call = callKey(clientId, callId);
     const known = this.#calls.get(call);
     check(known === undefined || nowMs - known.atMs > RETRY_MS, 'I-17', () => {
       return `${server} commits a client's write at ${index}, which is at ${known?.index} already`;
     });
-    this.#calls.set(call, { index, atMs: nowMs });
+    const write = { clientId: Uint8Array.from(clientId), callId, index, atMs: nowMs };
+    this.#calls.set(call, write);
+    this.#writes.set(index, write);
+  }
+
+  /** The client's write that is committed at `index`, if it is one. */
+  writeAt(index: number): CommittedWrite | undefined {
+    return this.#writes.get(index);
   }
 
   /** Whether the state machine is given a committed entry between these two. */

@@ -10,6 +10,8 @@ const NONE = Number.NEGATIVE_INFINITY;
 /** Holds what servers tell clients against what the servers have (spec: I-18, I-20). */
 export class ClientClaims implements ClientObserver {
   readonly read: ClientObserver['read'];
+  /** The highest index of a write that a client has a reply for. */
+  acknowledgedIndex = -1;
   readonly #agreed: AgreedLog;
   readonly #claims: (() => void)[] = [];
   /** How far each level of replication ever came. */
@@ -52,6 +54,7 @@ export class ClientClaims implements ClientObserver {
   }
 
   wrote({ clientId, callId, logIndex }: RaftClientReply): void {
+    this.acknowledgedIndex = Math.max(this.acknowledgedIndex, logIndex);
     this.#claims.push(() => {
       const index = this.#agreed.indexOf(callKey(clientId.bytes, callId));
       const { last } = this.#agreed;

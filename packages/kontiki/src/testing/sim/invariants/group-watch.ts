@@ -2,7 +2,7 @@ import type { RaftEngine } from '../../../core/types.js';
 import { allPeers } from '../../../protocol/configuration.js';
 import type { StateMachine } from '../../../statemachine/types.js';
 import type { SeenBehaviour } from '../behaviours.js';
-import type { Delivery } from '../network/sim-stream.js';
+import type { Delivery, Departure } from '../network/sim-stream.js';
 import type { SimMember } from '../sim-member.js';
 import { AgreedLog } from './agreed-log.js';
 import { ApplyWatch } from './apply-watch.js';
@@ -10,6 +10,7 @@ import { ClientClaims } from './client-claims.js';
 import { Departures } from './departures.js';
 import { MemberWatch } from './member-watch.js';
 import { Office, voterSets } from './office.js';
+import type { ReadTruth } from './read-beliefs.js';
 import type { GroupKnowledge } from './replication-watch.js';
 import { check } from './violation.js';
 
@@ -17,7 +18,7 @@ import { check } from './violation.js';
  * The invariants of a group (spec: consensus 10), looked at after every event of one of its
  * servers. What was seen is kept over restarts.
  */
-export class GroupWatch implements GroupKnowledge {
+export class GroupWatch implements GroupKnowledge, ReadTruth {
   readonly agreed = new AgreedLog();
   readonly claims = new ClientClaims(this.agreed, (id) => this.#answeredRead(id));
   readonly departures = new Departures();
@@ -99,6 +100,24 @@ export class GroupWatch implements GroupKnowledge {
     const watch = this.#watchOf(member);
     watch.ended();
     this.#offices.delete(watch);
+  }
+
+  /** Some process sends a message now. */
+  sends(message: Departure): void {
+    const watch = this.#watches.get(message.from.host);
+    if (watch?.member.process === message.from) watch.sends(message);
+  }
+
+  committedIndex(): number {
+    return this.agreed.last.index;
+  }
+
+  acknowledgedIndex(): number {
+    return this.claims.acknowledgedIndex;
+  }
+
+  sender(): string | undefined {
+    return this.delivery?.from;
   }
 
   /** Spec: I-25. */

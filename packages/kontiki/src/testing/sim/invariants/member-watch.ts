@@ -3,10 +3,16 @@ import { RaftPeerRole } from '../../../protocol/peer.js';
 import type { TermIndex } from '../../../protocol/term-index.js';
 import type { Division, DivisionInspection } from '../../../server/division/division.js';
 import { isMistake } from '../behaviours.js';
+import { DurableState } from '../disk/durable-state.js';
+import type { Departure } from '../network/sim-stream.js';
 import type { SimMember } from '../sim-member.js';
 import type { AgreedLog } from './agreed-log.js';
 import type { ApplyWatch } from './apply-watch.js';
+import { LogBeliefs } from './log-beliefs.js';
+import { brokenPromise, type Sender } from './promises.js';
+import { ReadBeliefs, type ReadTruth } from './read-beliefs.js';
 import { type GroupKnowledge, ReplicationWatch } from './replication-watch.js';
+import { RetryBeliefs } from './retry-beliefs.js';
 import { check, InvariantViolation } from './violation.js';
 
 const SEGMENT = /\/log_\w+(-\d+)?$/;
@@ -25,20 +31,28 @@ export class MemberWatch {
   /** It leads in this term. */
   leaderTerm: number | undefined;
   readonly #agreed: AgreedLog;
-  readonly #group: GroupKnowledge;
+  readonly #group: GroupKnowledge & ReadTruth;
   readonly #votes = new Map<number, string>();
+  /** Its log is fsynced before it is reported as flushed. */
+  #isSynced = true;
+  /** The highest index that its log ever started behind. */
+  #snapshotIndex = -1;
   #persistedTerm = 0;
   #votedFor: string | undefined;
   #life: DivisionInspection | undefined;
   /** What the log was when the server went down. */
   #before: DivisionInspection['engine'] | undefined;
   #replication: ReplicationWatch | undefined;
+  #beliefs: { log: LogBeliefs; reads: ReadBeliefs; retries: RetryBeliefs } | undefined;
+  #sender: Sender | undefined;
+  /** Thrown after the event, outside of the server that sent the message. */
+  #brokenPromise: InvariantViolation | undefined;
   #commitIndex = -1;
   #appliedIndex = -1;
   #last: TermIndex | undefined;
   #configuration: RaftConfiguration | undefined;
 
-  constructor(member: SimMember, agreed: AgreedLog, group: GroupKnowledge) {
+  constructor(member: SimMember, agreed: AgreedLog, group: GroupKnowledge & ReadTruth) {
     this.member = member;
     this.#agreed = agreed;
     this.#group = group;
@@ -49,6 +63,24 @@ export class MemberWatch {
     this.#before = this.#life?.engine ?? this.#before;
     this.#life = undefined;
     this.leaderTerm = undefined;
+  }
+
+  /** The server sends a message now. */
+  sends(message: Departure): void {
+    if (this.#life === undefined || this.#sender === undefined) return;
+    this.#brokenPromise ??= brokenPromise(this.#sender, message);
+  }
+
+  /** Whether its disk has this entry; also true where that can't be told, as behind a snapshot. */
+  mayHold({ term, index }: TermIndex): boolean {
+    const { disk } = this.#sender ?? {};
+    if (disk === undefined || index <= this.#snapshotIndex || !this.#isDiskReliable) return true;
+    return disk.termAt(index) === term;
+  }
+
+  get #isDiskReliable(): boolean {
+    const { isRotten, isLost } = this.member;
+    return !isRotten && !isLost && this.#isSynced;
   }
 
   /** The last term that it stored. */
@@ -65,7 +97,8 @@ export class MemberWatch {
     if (isMistake(failure)) {
       throw new InvariantViolation('own acts', failure.message, { cause: failure });
     }
-    if (life !== this.#life) this.#begin(life);
+    if (this.#brokenPromise !== undefined) throw this.#brokenPromise;
+    if (life !== this.#life) this.#begin(division, life);
     this.#replication?.look();
     this.applies?.look();
     const { term, votedFor } = life.storage.metadata;
@@ -77,7 +110,27 @@ export class MemberWatch {
     if (commitIndex !== this.#commitIndex || appliedIndex !== this.#appliedIndex) {
       this.#lookAtCommit(life, nowMs);
     }
+    this.#snapshotIndex = Math.max(this.#snapshotIndex, life.log.startIndex - 1);
+    this.#beliefs?.log.look();
+    this.#beliefs?.reads.look();
+    this.#beliefs?.retries.look(nowMs);
     return this.#lookAtRole(life);
+  }
+
+  #watchBeliefs({ groupId, stateMachine }: Division, life: DivisionInspection): void {
+    const { id } = this.member;
+    const disk = new DurableState(this.member.disk, life.storage.currentDirectory);
+    this.#isSynced = !life.config.log.unsafeFlushEnabled;
+    const log = new LogBeliefs(life, {
+      id,
+      disk,
+      isDiskReliable: () => this.#isDiskReliable,
+      latestSnapshot: () => stateMachine.getLatestSnapshot(),
+    });
+    const reads = new ReadBeliefs(id, life, this.#group);
+    this.#beliefs = { log, reads, retries: new RetryBeliefs(id, life, this.#agreed) };
+    const currentTerm = () => life.engine.currentTerm;
+    this.#sender = { id, groupId, disk, currentTerm, missingAt: (index) => log.missingAt(index) };
   }
 
   /** A new life counts on all that it has found in its log, so that must last (spec: I-3). */
@@ -91,19 +144,20 @@ export class MemberWatch {
   }
 
   /** A new life: what was durable must be there (spec: I-3). */
-  #begin(life: DivisionInspection): void {
+  #begin(division: Division, life: DivisionInspection): void {
     this.#life = life;
     this.#commitIndex = -1;
     this.#appliedIndex = -1;
     this.#last = undefined;
     this.leaderTerm = undefined;
-    const { stateMachine, groupId } = this.member.division ?? {};
-    if (groupId !== undefined) this.#lookAtDisk(groupId.uuid);
+    const { stateMachine, groupId } = division;
+    this.#lookAtDisk(groupId.uuid);
+    this.#watchBeliefs(division, life);
     this.#replication = new ReplicationWatch(
       this.member.id,
       life,
       this.#group,
-      () => stateMachine?.getLatestSnapshot()?.termIndex.index ?? -1,
+      () => stateMachine.getLatestSnapshot()?.termIndex.index ?? -1,
     );
     const { durable } = this;
     if (durable === undefined) return;
@@ -111,7 +165,7 @@ export class MemberWatch {
     const term = engine.termAt(durable.index);
     const isCovered = durable.index < log.startIndex && engine.commitIndex >= durable.index;
     // A state machine that fetches by itself has it before the log hears of it.
-    const snapshot = stateMachine?.getLatestSnapshot()?.termIndex;
+    const snapshot = stateMachine.getLatestSnapshot()?.termIndex;
     const replaced = snapshot && this.#before?.termAt(snapshot.index);
     const isRefuted = replaced !== undefined && replaced !== snapshot?.term;
     check(term === durable.term || isCovered || isRefuted, 'I-3', () => {

@@ -19,6 +19,9 @@ export class Office {
   readonly #watchOf: (id: string) => MemberWatch | undefined;
   #configuration: RaftConfiguration | undefined;
   #term = 0;
+  #engine: RaftEngine | undefined;
+  /** The match index of each follower that was last compared with its disk. */
+  readonly #matched = new Map<string, number>();
 
   constructor(
     watch: MemberWatch,
@@ -36,21 +39,24 @@ export class Office {
       this.#lookAtMembers(configuration, engine.commitIndex);
     }
     this.#term = engine.currentTerm;
+    this.#engine = engine;
     engine.eachMatchIndex(this.#lookAtFollower);
   }
 
   /** Spec: I-10. One function for the whole office: it is called after every event. */
   readonly #lookAtFollower = (peerId: string, matchIndex: number): void => {
+    if (this.#matched.get(peerId) === matchIndex) return;
+    this.#matched.set(peerId, matchIndex);
     const peer = this.#watchOf(peerId);
     // Who follows a later leader may have cut what it promised to this one.
     if (peer === undefined || peer.persistedTerm > this.#term) return;
     const { durable } = peer.most;
-    if (durable >= matchIndex) return;
+    const term = this.#engine?.termAt(matchIndex);
+    const isHeld = term === undefined || peer.mayHold({ term, index: matchIndex });
+    if (durable >= matchIndex && isHeld) return;
     const { id } = this.#watch.member;
-    throw new InvariantViolation(
-      'I-10',
-      `${id} counts on ${peerId} for ${matchIndex}; it had ${durable} at most`,
-    );
+    const truth = durable < matchIndex ? `it had ${durable} at most` : 'its disk lacks that entry';
+    throw new InvariantViolation('I-10', `${id} counts on ${peerId} for ${matchIndex}; ${truth}`);
   };
 
   /** Spec: I-13, I-14. */

@@ -57,6 +57,7 @@ export class SimChannel implements RpcChannel {
       peer,
       path,
       observe: this.#network.observe,
+      observeSent: this.#network.observeSent,
     });
     if (this.#isClosed) this.#refuse(stream, 'channel closed');
     else {

@@ -7,7 +7,7 @@ import type { SimProcess } from '../time/sim-process.js';
 import { type Delays, Link } from './link.js';
 import { SimChannel } from './sim-channel.js';
 import { SimServer } from './sim-server.js';
-import type { Delivery, SimStream } from './sim-stream.js';
+import type { Delivery, Departure, SimStream } from './sim-stream.js';
 
 const FIRST_FREE_PORT = 49_152;
 
@@ -26,6 +26,8 @@ export class SimNetwork {
   readonly loop: EventLoop;
   /** Is told of each message that arrives; to be set before the first one. */
   observe: ((delivery: Delivery) => void) | undefined;
+  /** The same for each message that is sent. */
+  observeSent: ((departure: Departure) => void) | undefined;
   readonly #random: SeededRandom;
   readonly #delays: Delays;
   readonly #links = new Map<string, Link>();

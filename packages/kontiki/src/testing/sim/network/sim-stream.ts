@@ -30,6 +30,16 @@ export interface Delivery {
   readonly sentUs: number;
 }
 
+/** A message at the moment it is sent. */
+export interface Departure {
+  readonly from: SimProcess;
+  readonly path: string;
+  readonly isRequest: boolean;
+  readonly bytes: Uint8Array;
+  /** The first request of its stream: for a unary call, the one that a reply is for. */
+  readonly request: Uint8Array;
+}
+
 /** What a stream is made of. */
 export interface SimStreamOptions {
   readonly loop: EventLoop;
@@ -43,6 +53,8 @@ export interface SimStreamOptions {
   readonly path: string;
   /** Is told of each message, before its receiver. */
   readonly observe: ((delivery: Delivery) => void) | undefined;
+  /** Is told of each message when it is sent. */
+  readonly observeSent: ((departure: Departure) => void) | undefined;
 }
 
 /**
@@ -64,6 +76,7 @@ export class SimStream {
   #clientListener: StreamListener | undefined;
   #serverListener: StreamListener | undefined;
   #onHandlerError: ((error: Error) => void) | undefined;
+  #firstRequest: Uint8Array | undefined;
   #isHalfClosed = false;
   /** The server may still send. */
   #isServed = true;
@@ -218,7 +231,7 @@ export class SimStream {
     const bytes = joined(message);
     const { maxOutboundMessageBytes } = this.#options.limits;
     const refusal = tooLarge(bytes.length, maxOutboundMessageBytes, 'sending ');
-    if (refusal === undefined) return this.#toServer.push({ kind: 'message', bytes });
+    if (refusal === undefined) return this.#send(this.#toServer, bytes);
     this.#isHalfClosed = true;
     this.#leaveLater(refusal);
     return true;
@@ -229,10 +242,22 @@ export class SimStream {
     if (!this.#isServed) return true;
     const bytes = joined(message);
     const refusal = tooLarge(bytes.length, this.#serverLimits.maxOutboundMessageBytes, 'sending ');
-    if (refusal === undefined) return this.#toClient.push({ kind: 'message', bytes });
+    if (refusal === undefined) return this.#send(this.#toClient, bytes);
     this.#endServer(refusal);
     this.#options.loop.after(0, 'turn', this.serverProcess, () => this.#tellServerEnd(refusal));
     return true;
+  }
+
+  #send(pipe: SimPipe, bytes: Uint8Array): boolean {
+    const { observeSent, path } = this.#options;
+    const { from } = pipe;
+    const isRequest = pipe === this.#toServer;
+    if (isRequest) this.#firstRequest ??= bytes;
+    const request = this.#firstRequest;
+    if (from !== undefined && request !== undefined) {
+      observeSent?.({ from, path, isRequest, bytes, request });
+    }
+    return pipe.push({ kind: 'message', bytes });
   }
 
   /** In a fresh turn: the caller may be in the midst of something. */

@@ -1,0 +1,116 @@
+import {
+  decodeInstallSnapshotReply,
+  decodeInstallSnapshotRequest,
+  decodeRequestVoteReply,
+  decodeRequestVoteRequest,
+} from '../../../proto/convert/index.js';
+import { decodeAppendEntriesReply, decodeAppendEntriesRequest } from '../../../proto/wire/index.js';
+import { AppendResult } from '../../../proto/wire/types.js';
+import type { RaftGroupId } from '../../../protocol/ids.js';
+import type { DurableState } from '../disk/durable-state.js';
+import type { Departure } from '../network/sim-stream.js';
+import { InvariantViolation } from './violation.js';
+
+/** What is needed of the member that sends a message. */
+export interface Sender {
+  readonly id: string;
+  readonly groupId: RaftGroupId;
+  readonly disk: DurableState;
+  /** The term that its engine is in. */
+  currentTerm(): number;
+  /** What the disk lacks of the entry that the member has at `index`; undefined if nothing. */
+  missingAt(index: number): string | undefined;
+}
+
+/**
+ * Whatever a message promises is on the sender's disk at the moment it is sent: its term, a vote,
+ * the entries that it acknowledges (spec: I-3). Returns the violation, since a throw would reach
+ * the server that sends.
+ */
+export function brokenPromise(sender: Sender, message: Departure): InvariantViolation | undefined {
+  const broken = examine(sender, message);
+  if (broken === undefined) return undefined;
+  return new InvariantViolation('durable promises', `${sender.id} ${broken}`);
+}
+
+function examine(sender: Sender, { path, isRequest, bytes, request }: Departure) {
+  if (path.endsWith('/appendEntries')) {
+    return isRequest ? appendRequest(sender, bytes) : appendReply(sender, bytes);
+  }
+  if (path.endsWith('/requestVote')) {
+    return isRequest ? voteRequest(sender, bytes) : voteReply(sender, bytes, request);
+  }
+  if (path.endsWith('/installSnapshot')) {
+    return isRequest ? snapshotRequest(sender, bytes) : snapshotReply(sender, bytes);
+  }
+  return undefined;
+}
+
+/** Spares the decoding of large requests: no message names a term above the engine's. */
+function isTermDurable(sender: Sender): boolean {
+  return sender.disk.metadata.term >= sender.currentTerm();
+}
+
+function isOfGroup({ groupId }: Sender, id: Uint8Array): boolean {
+  return Buffer.compare(groupId.bytes, id) === 0;
+}
+
+function missingTerm({ disk }: Sender, term: number, what: string): string | undefined {
+  const durable = disk.metadata.term;
+  if (durable >= term) return undefined;
+  return `sends ${what} in term ${term}, and its disk has term ${durable}`;
+}
+
+function missingVote({ disk }: Sender, term: number, candidateId: string): string | undefined {
+  const durable = disk.metadata;
+  // In a later term it can't vote in this one again.
+  if (durable.term > term || (durable.term === term && durable.votedFor === candidateId)) {
+    return undefined;
+  }
+  const found = `a vote for ${durable.votedFor ?? 'nobody'} in term ${durable.term}`;
+  return `votes for ${candidateId} in term ${term}, and its disk has ${found}`;
+}
+
+function appendRequest(sender: Sender, bytes: Uint8Array): string | undefined {
+  if (isTermDurable(sender)) return undefined;
+  const { raftGroupId, leaderTerm } = decodeAppendEntriesRequest(bytes);
+  if (!isOfGroup(sender, raftGroupId)) return undefined;
+  return missingTerm(sender, leaderTerm, 'an append request');
+}
+
+function appendReply(sender: Sender, bytes: Uint8Array): string | undefined {
+  const { raftGroupId, term, result, isHeartbeat, matchIndex } = decodeAppendEntriesReply(bytes);
+  if (!isOfGroup(sender, raftGroupId)) return undefined;
+  const isAcknowledgement = result === AppendResult.SUCCESS && !isHeartbeat;
+  const missing = isAcknowledgement ? sender.missingAt(matchIndex) : undefined;
+  if (missing !== undefined) return `acknowledges ${missing}`;
+  return missingTerm(sender, term, 'an append reply');
+}
+
+function voteRequest(sender: Sender, bytes: Uint8Array): string | undefined {
+  const { groupId, preVote, candidateTerm } = decodeRequestVoteRequest(bytes);
+  if (preVote || !isOfGroup(sender, groupId.bytes)) return undefined;
+  return missingVote(sender, candidateTerm, sender.id);
+}
+
+function voteReply(sender: Sender, bytes: Uint8Array, request: Uint8Array): string | undefined {
+  const { groupId, granted, term } = decodeRequestVoteReply(bytes);
+  if (!isOfGroup(sender, groupId.bytes)) return undefined;
+  const { preVote, candidateTerm, requestorId } = decodeRequestVoteRequest(request);
+  if (granted && !preVote) return missingVote(sender, candidateTerm, requestorId);
+  return missingTerm(sender, term, 'a vote reply');
+}
+
+function snapshotRequest(sender: Sender, bytes: Uint8Array): string | undefined {
+  if (isTermDurable(sender)) return undefined;
+  const { groupId, leaderTerm } = decodeInstallSnapshotRequest(bytes);
+  if (!isOfGroup(sender, groupId.bytes)) return undefined;
+  return missingTerm(sender, leaderTerm, 'a snapshot request');
+}
+
+function snapshotReply(sender: Sender, bytes: Uint8Array): string | undefined {
+  if (isTermDurable(sender)) return undefined;
+  const { groupId, term } = decodeInstallSnapshotReply(bytes);
+  if (!isOfGroup(sender, groupId.bytes)) return undefined;
+  return missingTerm(sender, term, 'a snapshot reply');
+}

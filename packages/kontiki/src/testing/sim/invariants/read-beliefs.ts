@@ -1,0 +1,147 @@
+import type { RaftEngine } from '../../../core/types.js';
+import type { RaftConfiguration } from '../../../protocol/configuration.js';
+import type { CallId } from '../../../protocol/ids.js';
+import type { DivisionInspection } from '../../../server/division/division.js';
+import { voterSets } from './office.js';
+import { InvariantViolation } from './violation.js';
+
+/** What the whole group knows, and one server cannot. */
+export interface ReadTruth {
+  /** The highest index that any server has committed. */
+  committedIndex(): number;
+  /** The highest index of a write that a client has a reply for. */
+  acknowledgedIndex(): number;
+  /** The machine that sent the message which is being delivered. */
+  sender(): string | undefined;
+}
+
+/** When something happened: its place among the reads and requests, and the server's clock. */
+interface Moment {
+  readonly order: number;
+  readonly atMs: number;
+}
+
+interface Read extends Moment {
+  /** What it has to see. */
+  readonly minIndex: number;
+}
+
+/** Requests of one appender that have no reply yet, and the newest one that has. */
+interface Follower {
+  readonly epoch: number;
+  readonly term: number;
+  readonly sent: Map<CallId, Moment>;
+  confirmed: Moment | undefined;
+}
+
+/**
+ * Checks each read index when the engine gives it out, during one life of a server. It covers all
+ * that was committed when the read arrived, and a quorum has replied to requests that were sent
+ * after the read arrived, or within the lease before it.
+ */
+export class ReadBeliefs {
+  readonly #id: string;
+  readonly #life: DivisionInspection;
+  readonly #truth: ReadTruth;
+  readonly #reads = new Map<number, Read>();
+  readonly #followers = new Map<string, Follower>();
+  /** In force before the engine's last input, which may release a read and then change it. */
+  #before: RaftConfiguration;
+  #order = 0;
+  /** Thrown outside of the server, which would take it for a failure of its own. */
+  #violation: InvariantViolation | undefined;
+
+  constructor(id: string, life: DivisionInspection, truth: ReadTruth) {
+    this.#id = id;
+    this.#life = life;
+    this.#truth = truth;
+    this.#before = life.engine.configuration;
+    this.#watchReads(life.engine);
+    this.#watchRequests(life.engine);
+  }
+
+  /** After an event. Throws InvariantViolation. */
+  look(): void {
+    if (this.#violation !== undefined) throw this.#violation;
+  }
+
+  #watchReads(engine: RaftEngine): void {
+    const readIndex = engine.readIndex.bind(engine);
+    const isOfCommit = this.#life.config.readIndexType === 'COMMIT_INDEX';
+    engine.readIndex = (readId, atMs, baseIndex) => {
+      const truth = this.#truth;
+      const minIndex = isOfCommit ? truth.committedIndex() : truth.acknowledgedIndex();
+      this.#reads.set(readId, { order: this.#order++, atMs, minIndex });
+      readIndex(readId, atMs, baseIndex);
+    };
+    const takeCommands = engine.takeCommands.bind(engine);
+    engine.takeCommands = () => {
+      const commands = takeCommands();
+      if (this.#reads.size > 0) {
+        for (const command of commands) {
+          if (command.kind === 'readReady') this.#ready(command.readId, command.readIndex);
+          else if (command.kind === 'readFailed') this.#reads.delete(command.readId);
+        }
+      }
+      this.#before = engine.configuration;
+      return commands;
+    };
+  }
+
+  #watchRequests(engine: RaftEngine): void {
+    const commitSend = engine.commitSend.bind(engine);
+    engine.commitSend = (peerId, token, count, atMs) => {
+      const header = commitSend(peerId, token, count, atMs);
+      if (header === undefined) return undefined;
+      const { epoch, term } = token;
+      let follower = this.#followers.get(peerId);
+      if (follower?.epoch !== epoch || follower.term !== term) {
+        const confirmed = follower?.term === term ? follower.confirmed : undefined;
+        follower = { epoch, term, sent: new Map(), confirmed };
+        this.#followers.set(peerId, follower);
+      }
+      follower.sent.set(header.callId, { order: this.#order++, atMs });
+      return header;
+    };
+    const onAppendReply = engine.onAppendReply.bind(engine);
+    engine.onAppendReply = (peerId, epoch, reply, nowMs) => {
+      const follower = this.#followers.get(peerId);
+      if (follower?.epoch === epoch && reply.term <= follower.term) {
+        const sent = follower.sent.get(reply.callId);
+        follower.sent.delete(reply.callId);
+        const isNewer = sent !== undefined && sent.order > (follower.confirmed?.order ?? -1);
+        if (isNewer && this.#truth.sender() === peerId) follower.confirmed = sent;
+      }
+      onAppendReply(peerId, epoch, reply, nowMs);
+    };
+  }
+
+  #ready(readId: number, readIndex: number): void {
+    const read = this.#reads.get(readId);
+    this.#reads.delete(readId);
+    const { engine, config } = this.#life;
+    // Without that check a deposed leader may answer: the operator has accepted it.
+    if (read === undefined || !config.engine.readHeartbeatCheckEnabled) return;
+    if (!this.#isConfirmed(read, engine.configuration) && !this.#isConfirmed(read, this.#before)) {
+      this.#fail('releases a read, and no quorum has confirmed its leadership for it');
+    } else if (readIndex < read.minIndex) {
+      this.#fail(`gives a read the index ${readIndex}, which has to see ${read.minIndex}`);
+    }
+  }
+
+  #isConfirmed(read: Read, configuration: RaftConfiguration): boolean {
+    const { leaderLeaseEnabled, rpcTimeoutMinMs } = this.#life.config.engine;
+    const confirms = (id: string): boolean => {
+      if (id === this.#id) return true;
+      const sent = this.#followers.get(id)?.confirmed;
+      if (sent === undefined) return false;
+      if (sent.order > read.order) return true;
+      return leaderLeaseEnabled && read.atMs - sent.atMs < rpcTimeoutMinMs;
+    };
+    return voterSets(configuration).every((ids) => 2 * ids.filter(confirms).length > ids.length);
+  }
+
+  #fail(what: string): void {
+    this.#violation ??= new InvariantViolation('read beliefs', `${this.#id} ${what}`);
+  }
+}

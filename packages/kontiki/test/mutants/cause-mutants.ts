@@ -1,0 +1,57 @@
+import type { Mutant } from './mutant.js';
+
+/**
+ * Bugs whose consequence needs a rare coincidence, such as a power failure in the right moment.
+ * The invariants that check the cause find them within a few seeds.
+ */
+export const CAUSE_MUTANTS: readonly Mutant[] = [
+  {
+    title: 'report the vote as stored before its fsync',
+    consequence: 'two leaders in a term after a power failure',
+    source: 'storage/meta/storage-root.ts',
+    from: 'await this.#writeMetadata(metadata);',
+    to: 'this.#writeMetadata(metadata).catch(() => {});',
+  },
+  {
+    title: 'replace a file without a directory fsync',
+    consequence: 'a vote is forgotten in a power failure',
+    source: 'storage/atomic-file.ts',
+    from: 'await fs.syncDirectory(directory);',
+    to: '',
+  },
+  {
+    title: 'reply to a snapshot request before the term is durable',
+    consequence: 'a term that was announced is forgotten in a power failure',
+    source: 'server/snapshot/receive/snapshot-installs.ts',
+    from: 'this.#termDurable().then(() => answer)',
+    to: 'answer',
+  },
+  {
+    title: 'report a flush while its fsync runs',
+    consequence: 'acknowledged entries lost in a power failure',
+    source: 'storage/log/log-writer.ts',
+    from: 'await files.writeDurably(records, sizeBytes);',
+    to: 'await files.write(records, sizeBytes); this.#complete(batch); await files.datasync();',
+  },
+  {
+    title: 'save a snapshot without fsync',
+    consequence: 'the state is lost in a power failure after the log was purged',
+    source: 'statemachine/simple-snapshot-storage.ts',
+    from: 'await file.sync();',
+    to: '',
+  },
+  {
+    title: 'give a read the index before the commit index',
+    consequence: 'a stale read at a follower',
+    source: 'core/read-index.ts',
+    from: 'Math.max(baseIndex, leader.startIndex)',
+    to: 'Math.max(baseIndex - 1, leader.startIndex)',
+  },
+  {
+    title: 'restore only the first result of a retry cache block',
+    consequence: 'a retry after a restart is applied twice',
+    source: 'server/retry-cache/retry-cache.ts',
+    from: 'this.#records.write(clientId, callId, record, nowMs);',
+    to: 'if (count === 0) this.#records.write(clientId, callId, record, nowMs);',
+  },
+];
