@@ -17,16 +17,24 @@ import { ProcessCluster } from '#src/testing/process/index.js';
 import { SeededRandom } from '#src/testing/random.js';
 import type { ChaosHistory } from './client-process.js';
 import { ClientProcesses } from './client-processes.js';
+import { Writers } from './exactly-once/writers.js';
 import { FaultyDisks } from './faulty-disk.js';
 import { decodeAnswer, encodeJson, type ProcessState } from './key-value-machine.js';
 import { Nemesis } from './nemesis.js';
+import type { Profile } from './profiles.js';
 import { FaultyNetwork } from './proxy.js';
 import { SmallDisk } from './small-disk.js';
 
 export interface ChaosOptions {
+  readonly profile: Profile;
   readonly minutes: number;
   readonly members: number;
   readonly seed: number;
+  readonly tls: boolean;
+  /** The last part goes on until the run has had so many. */
+  readonly atLeast: { readonly serverFaults: number; readonly writes: number };
+  /** Throws where no disk can be made that loses unsynced writes. */
+  readonly requiresLossyDisk?: boolean;
   readonly onPart: (part: ChaosPart) => void;
   /** What this system cannot do, and why. */
   readonly onSkipped: (what: string, why: string) => void;
@@ -37,6 +45,8 @@ export interface ChaosPart {
   readonly answered: number;
   readonly unknown: number;
   readonly failed: number;
+  /** Acknowledged writes of the exactly-once check. */
+  readonly records: number;
   /** Since the start, by kind. */
   readonly faults: ReadonlyMap<string, number>;
   /** Of each server, when all was quiet. */
@@ -49,7 +59,8 @@ export interface ChaosPart {
 
 const MACHINE_PATH = fileURLToPath(new URL('./key-value-machine.js', import.meta.url));
 const PART_MS = 60_000;
-const CLIENT_PROCESSES = 2;
+/** How much longer the last part may take to reach `atLeast`. */
+const EXTRA_MS = 400_000;
 const LANES = 4;
 const KEYS = 6;
 const SMALL_DISK_MB = 48;
@@ -77,7 +88,8 @@ class ChaosRun {
   readonly #smallDisks = new Map<RaftPeerId, SmallDisk>();
   readonly #network: FaultyNetwork;
   readonly #disks: FaultyDisks | undefined;
-  readonly #clients = new ClientProcesses(CLIENT_PROCESSES);
+  readonly #clients: ClientProcesses;
+  #records = 0;
   #cluster: ProcessCluster | undefined;
 
   constructor(options: ChaosOptions) {
@@ -87,18 +99,24 @@ class ChaosRun {
       return cluster?.isRunning(id) === true ? cluster.server(id).pid : undefined;
     });
     const disks = FaultyDisks.compile(this.#folder);
+    if (typeof disks === 'string' && options.requiresLossyDisk === true) {
+      rmSync(this.#folder, { recursive: true });
+      throw new Error(`no disk can be made that loses unsynced writes: ${disks}`);
+    }
     if (typeof disks === 'string') options.onSkipped('lost and failing writes', disks);
+    this.#clients = new ClientProcesses(options.profile.clientProcesses);
     this.#disks = typeof disks === 'string' ? undefined : disks;
   }
 
   async run(): Promise<boolean> {
-    const { minutes, members, onPart, seed } = this.#options;
+    const { minutes, members, onPart, profile, seed, tls } = this.#options;
     const cluster = await ProcessCluster.start({
       stateMachine: MACHINE_PATH,
       size: members,
+      tls,
       parentDirectory: this.#folder,
       properties: PROPERTIES,
-      route: (id, port) => this.#network.route(id, port),
+      route: async (id, port) => (profile.hasNetworkFaults ? this.#network.route(id, port) : port),
       prepare: (id, folder) => this.#prepare(id, folder),
     });
     this.#cluster = cluster;
@@ -109,10 +127,13 @@ class ChaosRun {
       disks: this.#disks,
       smallDisks: this.#smallDisks,
     };
-    const nemesis = new Nemesis(tools);
+    const nemesis = new Nemesis(tools, profile);
     const endMs = performance.now() + minutes * 60_000;
-    for (let part = 0; part === 0 || performance.now() < endMs; part++) {
-      const outcome = await this.#part(cluster, nemesis, part, endMs - performance.now());
+    for (let part = 0, isLast = false; !isLast; part++) {
+      const leftMs = endMs - performance.now();
+      isLast = leftMs <= PART_MS;
+      const durationMs = Math.min(PART_MS, Math.max(leftMs, 1_000));
+      const outcome = await this.#part(cluster, nemesis, { part, durationMs, isLast });
       onPart(outcome);
       if (outcome.findings.length > 0) return false;
     }
@@ -135,7 +156,8 @@ class ChaosRun {
   #prepare(id: RaftPeerId, folder: string): Readonly<Record<string, string>> {
     const storage = join(folder, 'storage');
     const mounted = join(this.#folder, `disk-${id}`);
-    const disk = id === 'n0' ? SmallDisk.mount(mounted, SMALL_DISK_MB) : undefined;
+    const canFill = this.#options.profile.serverFaults?.includes('disk full') ?? true;
+    const disk = id === 'n0' && canFill ? SmallDisk.mount(mounted, SMALL_DISK_MB) : undefined;
     if (typeof disk === 'string') this.#options.onSkipped('full disks', disk);
     if (!(disk instanceof SmallDisk)) return this.#disks?.environmentOf(id, folder, storage) ?? {};
     this.#smallDisks.set(id, disk);
@@ -146,31 +168,55 @@ class ChaosRun {
   async #part(
     cluster: ProcessCluster,
     nemesis: Nemesis,
-    part: number,
-    leftMs: number,
+    { part, durationMs, isLast }: { part: number; durationMs: number; isLast: boolean },
   ): Promise<ChaosPart> {
     const { group, peers, clientTls: tls } = cluster;
     const seed = this.#options.seed + 10_000 * (part + 1);
     const keys = Array.from({ length: KEYS }, (_, i) => `${part}/${i}`);
     const groupUuid = group.groupId.uuid;
     this.#clients.begin({ groupUuid, peers, tls, lanes: LANES, seed, keys });
-    await nemesis.run(Math.min(PART_MS, Math.max(leftMs, 1_000)));
-    const findings = [...nemesis.unexpected];
+    const writers = new Writers(cluster, this.#options.profile.load, part);
+    const endMs = performance.now() + durationMs;
+    const lacking = () => (isLast ? this.#lacking(nemesis, writers) : []);
+    await nemesis.run(() => performance.now() >= endMs + (lacking().length > 0 ? EXTRA_MS : 0));
+    const findings = [...nemesis.unexpected, ...lacking()];
     await cluster.waitForLeader(RECOVERY_MS);
     const lastReads = await readAll(cluster, keys);
     const history = [...(await this.#clients.stop()), ...lastReads];
-    findings.push(...judge(history));
+    findings.push(...(await writers.stop()), ...judge(history), ...(await writers.judge()));
+    this.#records += writers.acknowledged;
+    const states = await processStates(cluster);
+    if (isLast) findings.push(...(await judgeFromDisks(cluster, writers)));
     const count = (wanted: string) => history.filter(({ outcome }) => outcome === wanted).length;
     return {
       answered: count('ok'),
       unknown: count('unknown'),
       failed: count('failed'),
+      records: writers.acknowledged,
       faults: nemesis.counts,
-      states: await processStates(cluster),
+      states,
       findings,
       directory: this.#folder,
     };
   }
+
+  /** What the run has not had enough of. */
+  #lacking({ serverFaults }: Nemesis, { acknowledged }: Writers): string[] {
+    const { atLeast } = this.#options;
+    const writes = this.#records + acknowledged;
+    return [
+      ...(serverFaults < atLeast.serverFaults ? [`only ${serverFaults} server faults`] : []),
+      ...(writes < atLeast.writes ? [`only ${writes} records were acknowledged`] : []),
+    ];
+  }
+}
+
+/** Kills all servers at once: what they know afterwards, they know from their disks alone. */
+async function judgeFromDisks(cluster: ProcessCluster, writers: Writers): Promise<string[]> {
+  const ids = cluster.peers.map(({ id }) => id);
+  await Promise.all(ids.map((id) => cluster.killServer(id)));
+  await Promise.all(ids.map((id) => cluster.startServer(id)));
+  return (await writers.judge()).map((finding) => `after the restart of all: ${finding}`);
 }
 
 /** Has every server tell every key, once the faults are over: what was lost is missed here. */
@@ -215,8 +261,9 @@ async function processStates(cluster: ProcessCluster): Promise<Map<RaftPeerId, P
 
 /**
  * Servers in processes of their own take reads and writes of clients in others, while processes,
- * disks and connections fail. True when all that clients saw is linearizable, and no server ended
- * but by a fault. The files of a failed run stay.
+ * disks and connections fail. True when all that clients saw is linearizable, every acknowledged
+ * record is applied exactly once, and no server ended but by a fault. The files of a failed run
+ * stay.
  */
 export async function runChaos(options: ChaosOptions): Promise<boolean> {
   const run = new ChaosRun(options);

@@ -55,12 +55,21 @@ async function kill(tools: FaultTools, servers: readonly RaftPeerId[]): Promise<
   await Promise.all(running(tools, servers).map((id) => tools.cluster.killServer(id)));
 }
 
+/** Kills the leader or another server; `server` is the choice where it has that role. */
+function killByRole(isLeader: boolean): Fault {
+  return async (tools, server, lastingMs) => {
+    const leader = (await tools.cluster.leader())?.id ?? server;
+    const others = tools.cluster.peers.map(({ id }) => id).filter((id) => id !== leader);
+    const follower = server === leader ? (tools.random.pick(others) ?? server) : server;
+    await kill(tools, [isLeader ? leader : follower]);
+    await sleep(lastingMs / 2);
+  };
+}
+
 /** Faults of processes and disks: one at a time. */
 export const SERVER_FAULTS: Readonly<Record<string, Fault>> = {
-  killed: async (tools, server, lastingMs) => {
-    await kill(tools, [server]);
-    await sleep(lastingMs / 2);
-  },
+  'leader killed': killByRole(true),
+  'follower killed': killByRole(false),
   'all killed': (tools) => {
     return kill(
       tools,

@@ -4,6 +4,7 @@ import { runInNewContext } from 'node:vm';
 import { BaseStateMachine, type TransactionContext } from '#src/statemachine/index.js';
 import type { KeyValueInput, KeyValueOutput } from '#src/testing/linearizability/index.js';
 import { keyValueModel } from '#src/testing/linearizability/index.js';
+import { Ledger } from './exactly-once/ledger.js';
 
 /** What a server process holds, after a collection. */
 export interface ProcessState {
@@ -14,11 +15,15 @@ export interface ProcessState {
   readonly fileDescriptors: number;
 }
 
-/** What the clients of a chaos run ask: an operation, to forget all keys, or for the process. */
+/** What the clients of a chaos run ask: an operation, to forget all keys, or for a report. */
 export type ChaosRequest =
   | KeyValueInput
   | { readonly kind: 'clear' }
-  | { readonly kind: 'process' };
+  | { readonly kind: 'process' }
+  | { readonly kind: 'ledger' };
+
+/** What JSON requests begin with, and records never do. */
+const OPENING_BRACE = 0x7b;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -56,14 +61,16 @@ function processState(): ProcessState {
   };
 }
 
-/** The model of the checker as a state machine, with snapshots. */
+/** The model of the checker and the ledger of records as a state machine, with snapshots. */
 export default class KeyValueMachine extends BaseStateMachine {
   #values = new Map<string, string>();
+  #ledger = new Ledger();
 
   override applyTransaction(context: TransactionContext): Uint8Array {
+    if (context.logData[0] !== OPENING_BRACE) return this.#ledger.apply(context.logData);
     const request = decodeRequest(context.logData);
     if (request.kind === 'clear') this.#values.clear();
-    if (request.kind === 'clear' || request.kind === 'process') return encodeJson({});
+    if (!('key' in request)) return encodeJson({});
     const { state, output } = keyValueModel.apply(this.#values.get(request.key), request);
     if (state === undefined) this.#values.delete(request.key);
     else this.#values.set(request.key, state);
@@ -73,14 +80,19 @@ export default class KeyValueMachine extends BaseStateMachine {
   override query(message: Uint8Array): Uint8Array {
     const request = decodeRequest(message);
     if (request.kind === 'process') return encodeJson(processState());
+    if (request.kind === 'ledger') return this.#ledger.encode();
     return encodeJson({ output: 'key' in request ? this.#values.get(request.key) : undefined });
   }
 
   override takeSnapshot(): Promise<number> {
-    return this.saveSnapshot(encodeJson([...this.#values]));
+    return this.saveSnapshot(
+      encodeJson([[...this.#values], decoder.decode(this.#ledger.encode())]),
+    );
   }
 
   protected override restore(content: Uint8Array): void {
-    this.#values = new Map(JSON.parse(decoder.decode(content)) as [string, string][]);
+    const [values, ledger] = JSON.parse(decoder.decode(content)) as [[string, string][], string];
+    this.#values = new Map(values);
+    this.#ledger = Ledger.decode(encoder.encode(ledger));
   }
 }

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RaftPeerId } from '#src/protocol/ids.js';
 import { type FaultTools, NETWORK_FAULTS, possibleServerFaults, SERVER_FAULTS } from './faults.js';
+import type { Profile } from './profiles.js';
 
 const LASTING_MIN_MS = 300;
 const LASTING_MAX_MS = 5_000;
-const CALM_MAX_MS = 2_500;
 /** So long a server may take to end after its disk has failed. */
 const ENDING_MS = 2_000;
 
@@ -14,21 +14,24 @@ export class Nemesis {
   readonly counts = new Map<string, number>();
   /** Servers that ended without a reason. */
   readonly unexpected: string[] = [];
+  /** How many faults of processes and disks there were. */
+  serverFaults = 0;
+  readonly #profile: Profile;
   readonly #tools: FaultTools;
   readonly #mayEnd = new Set<RaftPeerId>();
 
-  constructor(tools: Omit<FaultTools, 'expectEnd'>) {
+  constructor(tools: Omit<FaultTools, 'expectEnd'>, profile: Profile) {
+    this.#profile = profile;
     this.#tools = { ...tools, expectEnd: (id) => this.#mayEnd.add(id) };
   }
 
   /** Resolves when all faults have ended and all servers run. */
-  async run(durationMs: number): Promise<void> {
-    const endMs = performance.now() + durationMs;
-    const isOver = () => performance.now() >= endMs;
+  async run(isOver: () => boolean): Promise<void> {
     await Promise.all([this.#disturbNetwork(isOver), this.#disturbServers(isOver)]);
   }
 
   async #disturbNetwork(isOver: () => boolean): Promise<void> {
+    if (!this.#profile.hasNetworkFaults) return;
     await this.#pause();
     while (!isOver()) {
       const name = this.#tools.random.pick(Object.keys(NETWORK_FAULTS)) ?? '';
@@ -39,12 +42,13 @@ export class Nemesis {
   }
 
   async #disturbServers(isOver: () => boolean): Promise<void> {
-    const names = possibleServerFaults(this.#tools);
+    const names = this.#profile.serverFaults ?? possibleServerFaults(this.#tools);
     await this.#pause();
     while (!isOver()) {
       const name = this.#tools.random.pick(names) ?? '';
       const server = name === 'disk full' ? this.#smallDiskServer() : this.#anyServer();
       this.#count(name);
+      this.serverFaults++;
       await SERVER_FAULTS[name]?.(this.#tools, server, this.#lastingMs());
       await this.#startThoseThatEnded();
       await this.#pause();
@@ -79,7 +83,7 @@ export class Nemesis {
   }
 
   #pause(): Promise<void> {
-    return sleep(this.#tools.random.between(0, CALM_MAX_MS));
+    return sleep(this.#tools.random.between(0, this.#profile.calmMaxMs));
   }
 
   #count(name: string): void {

@@ -1,7 +1,7 @@
 import { mix } from '#src/testing/random.js';
 
 /**
- * The values that the kill loop writes: each is unique, and tells whether it was damaged on its
+ * The values of the exactly-once check: each is unique, and tells whether it was damaged on its
  * way.
  */
 export interface WriteRecord {

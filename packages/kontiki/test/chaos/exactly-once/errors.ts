@@ -1,7 +1,7 @@
 import { KontikiError } from '#src/common/errors.js';
 
 /**
- * A value is not what the kill loop wrote.
+ * A value is not what a chaos run wrote.
  *
  * What to do: keep the directories: something was lost or damaged.
  */

@@ -1,5 +1,5 @@
 import { InvalidRecordError } from './errors.js';
-import type { AppliedWrites } from './recording-machine.js';
+import type { AppliedWrites } from './ledger.js';
 import { SequenceSet } from './sequence-set.js';
 
 /** What one server has applied of one writer. */

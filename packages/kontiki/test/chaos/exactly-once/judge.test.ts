@@ -1,21 +1,19 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { BaseStateMachine, type TransactionContext } from '#src/statemachine/index.js';
 import { judge, sameStates } from './judge.js';
+import { Ledger } from './ledger.js';
 import { decodeState, type MachineState } from './machine-state.js';
-import RecordingMachine from './recording-machine.js';
 import { encodeRecord } from './records.js';
 import { SequenceSet } from './sequence-set.js';
 
-/** The state after writes of writer 1. */
+/** The state after writes of writer 1, with a snapshot and a restart after each. */
 function stateAfter(...sequences: number[]): MachineState {
-  const machine = new RecordingMachine();
-  assert.ok(machine instanceof BaseStateMachine);
+  let ledger = new Ledger();
   for (const sequence of sequences) {
-    const logData = encodeRecord({ writer: 1, sequence });
-    machine.applyTransaction({ logData } as TransactionContext);
+    ledger.apply(encodeRecord({ writer: 1, sequence }));
+    ledger = Ledger.decode(ledger.encode());
   }
-  return decodeState(machine.query(new Uint8Array(0)));
+  return decodeState(ledger.encode());
 }
 
 function account(...sequences: number[]) {
@@ -74,6 +72,5 @@ test('tells servers apart that applied the same writes in another order', () => 
 test('a machine refuses a damaged write', () => {
   const logData = encodeRecord({ writer: 1, sequence: 5 });
   logData[20] = (logData[20] ?? 0) ^ 1;
-  const machine = new RecordingMachine();
-  assert.throws(() => machine.applyTransaction({ logData } as TransactionContext), /damaged/);
+  assert.throws(() => new Ledger().apply(logData), /damaged/);
 });

@@ -1,8 +1,6 @@
-import type { TransactionContext } from '#src/statemachine/index.js';
-import { BaseStateMachine } from '#src/statemachine/index.js';
 import { mix } from '#src/testing/random.js';
 import { InvalidRecordError } from './errors.js';
-import { encodeState } from './machine-state.js';
+import { decodeState, encodeState } from './machine-state.js';
 import { decodeRecord, encodeAnswer } from './records.js';
 import { SequenceSet } from './sequence-set.js';
 
@@ -13,38 +11,43 @@ export interface AppliedWrites {
   duplicates: number;
   /** Applications of something older than what was applied before. */
   disorders: number;
-  last: number;
 }
 
-/**
- * Notes which writes were applied, how often and in which order. It keeps no snapshot: after a
- * restart, all it knows is what the log holds.
- */
-export default class RecordingMachine extends BaseStateMachine {
+/** The part of a state machine that notes which records were applied, how often, in which order. */
+export class Ledger {
   readonly #writers = new Map<number, AppliedWrites>();
   #writes = 0;
   /** Depends on every write and its place. */
   #digest = 0;
 
-  override applyTransaction(context: TransactionContext): Uint8Array {
-    const record = decodeRecord(context.body?.logData ?? context.logData);
-    // Whatever was taken in whole must come out whole.
+  /** The opposite of `encode`. */
+  static decode(bytes: Uint8Array): Ledger {
+    const { writes, digest, writers } = decodeState(bytes);
+    const ledger = new Ledger();
+    ledger.#writes = writes;
+    ledger.#digest = Number.parseInt(digest, 16);
+    for (const [writer, state] of writers) ledger.#writers.set(writer, { ...state });
+    return ledger;
+  }
+
+  /** Returns the reply. Throws InvalidRecordError for a record that is corrupt. */
+  apply(message: Uint8Array): Uint8Array {
+    const record = decodeRecord(message);
     if (record === undefined) throw new InvalidRecordError('a write was damaged on its way');
     let writes = this.#writers.get(record.writer);
     if (writes === undefined) {
-      writes = { applied: new SequenceSet(), duplicates: 0, disorders: 0, last: -1 };
+      writes = { applied: new SequenceSet(), duplicates: 0, disorders: 0 };
       this.#writers.set(record.writer, writes);
     }
+    if (record.sequence < writes.applied.highest) writes.disorders++;
     if (!writes.applied.add(record.sequence)) writes.duplicates++;
-    if (record.sequence < writes.last) writes.disorders++;
-    writes.last = record.sequence;
     this.#writes++;
     this.#digest = mix(this.#digest, mix(record.writer, record.sequence));
     return encodeAnswer(record);
   }
 
-  /** Everything that is known, whatever is asked; see `decodeState`. */
-  override query(_message: Uint8Array): Uint8Array {
+  /** Everything that is known; see `decodeState`. */
+  encode(): Uint8Array {
     return encodeState(this.#writes, this.#digest, this.#writers);
   }
 }

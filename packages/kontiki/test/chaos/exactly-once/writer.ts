@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { RaftClient } from '#src/client/index.js';
 import { messageOf } from '#src/common/errors.js';
 import { encodeRecord, isAnswerTo } from './records.js';
@@ -10,8 +11,10 @@ export interface WriterOptions {
   readonly kind: WriterKind;
   readonly inFlight: number;
   readonly client: RaftClient;
-  /** Called at every acknowledgement. */
-  readonly onAcknowledged: () => void;
+  /** Between a reply and the next write. */
+  readonly pauseMs: number;
+  /** A write that fails ends the writer; without this it is a complaint, too. */
+  readonly mayFail: boolean;
 }
 
 /**
@@ -25,6 +28,7 @@ export class Writer {
   readonly complaints: string[] = [];
   readonly #options: WriterOptions;
   #next = 0;
+  #failed = 0;
   #stopped = false;
   #finished: Promise<unknown> = Promise.resolve();
 
@@ -36,7 +40,7 @@ export class Writer {
 
   /** How many writes have no answer. */
   get unanswered(): number {
-    return this.#next - this.acknowledged.count;
+    return this.#next - this.acknowledged.count - this.#failed;
   }
 
   start(): void {
@@ -51,11 +55,15 @@ export class Writer {
   }
 
   async #lane(): Promise<void> {
-    while (!this.#stopped) await this.#write(this.#next++);
+    const { pauseMs } = this.#options;
+    while (!this.#stopped) {
+      await this.#write(this.#next++);
+      if (pauseMs > 0) await sleep(pauseMs);
+    }
   }
 
   async #write(sequence: number): Promise<void> {
-    const { client, onAcknowledged } = this.#options;
+    const { client, mayFail } = this.#options;
     const record = { writer: this.writer, sequence };
     try {
       const message = encodeRecord(record);
@@ -64,9 +72,9 @@ export class Writer {
         : client.io().send(message));
       if (!isAnswerTo(reply.message, record)) this.#complain(sequence, 'has the answer of another');
       this.acknowledged.add(sequence);
-      onAcknowledged();
     } catch (error) {
-      this.#complain(sequence, `was refused: ${messageOf(error)}`);
+      this.#failed++;
+      if (!mayFail) this.#complain(sequence, `was refused: ${messageOf(error)}`);
       this.#stopped = true;
     }
   }

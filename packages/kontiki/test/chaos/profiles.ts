@@ -1,0 +1,48 @@
+import type { WriteLoad } from './exactly-once/writers.js';
+
+/** What goes wrong in a run, and under which load. */
+export interface Profile {
+  /** Names in `SERVER_FAULTS`; all that the system can make when absent. */
+  readonly serverFaults?: readonly string[];
+  /** Servers are reached through proxies that delay, drop and reset. */
+  readonly hasNetworkFaults: boolean;
+  /** The longest pause between two faults. */
+  readonly calmMaxMs: number;
+  /** Processes of clients that read and write keys, for the linearizability check. */
+  readonly clientProcesses: number;
+  readonly load: WriteLoad;
+}
+
+export const PROFILES = {
+  /** Every kind of fault, under a light load. */
+  all: {
+    hasNetworkFaults: true,
+    calmMaxMs: 2_500,
+    clientProcesses: 2,
+    load: {
+      writers: [
+        { kind: 'ordered', inFlight: 4 },
+        { kind: 'unordered', inFlight: 2 },
+      ],
+      pauseMs: 100,
+      mayFail: true,
+    },
+  },
+  /** Kills only, under as many writes as the group takes; none of them may fail. */
+  kill: {
+    serverFaults: ['leader killed', 'follower killed'],
+    hasNetworkFaults: false,
+    calmMaxMs: 10_000,
+    clientProcesses: 1,
+    load: {
+      writers: [
+        { kind: 'ordered', inFlight: 48 },
+        { kind: 'ordered', inFlight: 8 },
+        { kind: 'unordered', inFlight: 16 },
+        { kind: 'unordered', inFlight: 4 },
+      ],
+      pauseMs: 0,
+      mayFail: false,
+    },
+  },
+} satisfies Record<string, Profile>;
