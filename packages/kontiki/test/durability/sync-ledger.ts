@@ -35,7 +35,7 @@ export class SyncLedger {
 
   /** Watches until the end of the test, and removes the folder then. */
   constructor(t: TestContext) {
-    // Node's recursive removal keeps the functions that it finds at its first use. It is not watched.
+    // Recursive removal keeps the functions that it finds at its first use; it is not watched.
     fs.rmSync(join(this.folder, 'nothing'), { recursive: true, force: true });
     this.#watchFiles();
     this.#watchNames();
