@@ -54,4 +54,28 @@ export const CAUSE_MUTANTS: readonly Mutant[] = [
     from: 'this.#records.write(clientId, callId, record, nowMs);',
     to: 'if (count === 0) this.#records.write(clientId, callId, record, nowMs);',
   },
+  {
+    title: 'count whoever answers at the address of a peer',
+    consequence: 'an acknowledged write is lost when a host name leads to another member',
+    source: 'rpc/ratis/server/addressee.ts',
+    from: 'throw error;',
+    to: '',
+    also: [
+      {
+        source: 'server/replication/appender.ts',
+        from: 'reply.replyId !== this.peerId',
+        to: 'false',
+      },
+      {
+        source: 'rpc/ratis/server/peer-stubs.ts',
+        from: 'decoded.replyId !== route.to',
+        to: 'false',
+      },
+      {
+        source: 'rpc/ratis/server/install-snapshot-sender.ts',
+        from: 'reply.replyId !== this.#addressee',
+        to: 'false',
+      },
+    ],
+  },
 ];

@@ -1,10 +1,11 @@
 import { InvalidArgumentError } from '../../common/errors.js';
 import { RaftProperties } from '../../config/raft-properties.js';
 import type { RaftOptions } from '../../config/registry.js';
-import { SeededRandom } from '../random.js';
+import { mix, SeededRandom } from '../random.js';
 import { CLIENT_WAYS, type ClientHabits, type ClientWay } from './clients/sim-client.js';
 import type { DiskSpeed } from './disk/sim-disk.js';
 import { FAULTS, type PlannedFault } from './faults/index.js';
+import { MISTAKES } from './faults/mistakes.js';
 import { NETWORK_FAULTS } from './faults/network-faults.js';
 import type { ClockFault } from './time/sim-process.js';
 
@@ -68,6 +69,10 @@ const AT_ONCE = 3;
 const SOON_MS = 200;
 /** Troubles that come together: so long after the one before, and for so long, ms. */
 const BURST_MS = 20;
+
+/** Runs in which names and arguments are mixed up, too; and how long that lasts at most. */
+const MISTAKEN_PERCENT = 30;
+const MISTAKE_MS = 1_500;
 
 /** Reads that are answered from the present state, whatever clients know of it. */
 const SEES_UNANSWERED: readonly ClientWay[] = ['stale', 'nonLinearizable'];
@@ -201,7 +206,28 @@ export function drawScenario(seed: number, events = 5_000): Scenario {
     events,
   };
   const isShort = patienceMs === SHORT_PATIENCE_MS && isPunctual(scenario) && random.chance(50);
-  return isShort ? { ...scenario, options: { ...options, ...SHORT_MEMORY } } : scenario;
+  return {
+    ...scenario,
+    options: isShort ? { ...options, ...SHORT_MEMORY } : options,
+    faults: [...scenario.faults, ...drawMistakes(seed, servers)].sort((a, b) => a.atMs - b.atMs),
+  };
+}
+
+/** From random numbers of their own, so that they leave the rest of a seed's scenario as it is. */
+function drawMistakes(seed: number, servers: number): PlannedFault[] {
+  const random = new SeededRandom(mix(seed, 1));
+  if (!random.chance(MISTAKEN_PERCENT)) return [];
+  const names = Object.keys(MISTAKES);
+  const kinds = random.shuffle(names).slice(0, 1 + random.below(names.length));
+  const faults: PlannedFault[] = [];
+  for (let atMs = random.below(MISTAKE_MS); atMs < PLANNED_MS; ) {
+    const forMs = 1 + random.below(MISTAKE_MS);
+    const target = random.chance(25) ? 'leader' : random.below(servers);
+    const kind = random.pick(kinds) ?? 'misroute';
+    faults.push({ atMs, kind, target, forMs, choice: random.nextUint32() });
+    atMs += forMs + 1 + random.below(MISTAKE_MS);
+  }
+  return faults;
 }
 
 /** Nothing comes so late that a server may have forgotten the retry that was carried out. */
@@ -217,7 +243,7 @@ function drawClock(random: SeededRandom): ClockFault {
 }
 
 function drawFaults(random: SeededRandom, servers: number): PlannedFault[] {
-  const names = Object.keys(FAULTS);
+  const names = Object.keys(FAULTS).filter((name) => !Object.hasOwn(MISTAKES, name));
   // Of few kinds, each comes often, and at many moments of the same run.
   const most = random.pick([FEW_KINDS, names.length]) ?? names.length;
   const kinds = random.shuffle(names).slice(0, 1 + random.below(most));

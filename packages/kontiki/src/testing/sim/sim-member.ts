@@ -71,12 +71,12 @@ export class SimMember {
     return this.server?.findDivision(this.#options.group.groupId);
   }
 
-  /** A new life begins with what the disk has. */
-  start(): void {
+  /** A new life begins with what the disk has; `group` names the peers that it is started with. */
+  start(group = this.#options.group): void {
     if (this.isLost) return;
     this.#isWanted = true;
     if (this.process !== undefined) return;
-    const { group, options, logger = NULL_LOGGER } = this.#options;
+    const { options, logger = NULL_LOGGER } = this.#options;
     const process = this.#world.startProcess(this.id);
     const fileSystem = this.disk.mount(process);
     this.process = process;

@@ -2,6 +2,7 @@ import { DISK_FAULTS } from './disk-faults.js';
 import type { Fault } from './fault.js';
 import { LIFE } from './life.js';
 import { MACHINE_FAULTS } from './machine-faults.js';
+import { MISTAKES } from './mistakes.js';
 import { NETWORK_FAULTS } from './network-faults.js';
 import { PROCESS_FAULTS } from './process-faults.js';
 
@@ -12,6 +13,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   ...DISK_FAULTS,
   ...MACHINE_FAULTS,
   ...LIFE,
+  ...MISTAKES,
 };
 
 export type { Fault, FaultContext, PlannedFault } from './fault.js';

@@ -40,17 +40,19 @@ export class SimChannel implements RpcChannel {
 
   get state(): ChannelState {
     if (this.#isClosed) return 'closed';
-    return this.#isUsed && this.#network.find(this.target) !== undefined ? 'ready' : 'idle';
+    const address = this.#network.resolve(this.#process.host, this.target);
+    return this.#isUsed && this.#network.find(address) !== undefined ? 'ready' : 'idle';
   }
 
   openStream(path: string, listener: StreamListener, call: CallOptions = {}): ClientStream {
     this.#isUsed = true;
     const { limits } = this.#options;
     const peer = { remoteAddress: `${this.#process.host}:0`, ...NO_CERTIFICATE };
+    const address = this.#network.resolve(this.#process.host, this.target);
     const stream = new SimStream({
       loop: this.#network.loop,
       client: this.#process,
-      links: this.#network.linksOf(this.#process.host, this.target),
+      links: this.#network.linksOf(this.#process.host, address),
       limits,
       listener,
       call,
@@ -62,7 +64,7 @@ export class SimChannel implements RpcChannel {
     if (this.#isClosed) this.#refuse(stream, 'channel closed');
     else {
       this.#streams.add(stream.ends.client);
-      this.#network.connect(stream, this.target, path, {
+      this.#network.connect(stream, address, path, {
         timeoutMs: call.timeoutMs,
         connectTimeoutMs: limits.connectTimeoutMs,
         refuse: (reason) => this.#refuse(stream, reason),

@@ -11,6 +11,9 @@ import type { Delivery, Departure, SimStream } from './sim-stream.js';
 
 const FIRST_FREE_PORT = 49_152;
 
+/** The machine that a host name leads to for connections from `from`; undefined: no opinion. */
+export type Route = (from: string, name: string) => string | undefined;
+
 /** How a new stream gets to its server. */
 interface Connecting {
   readonly timeoutMs: number | undefined;
@@ -33,6 +36,7 @@ export class SimNetwork {
   readonly #links = new Map<string, Link>();
   readonly #servers = new Map<string, SimServer>();
   readonly #streams = new Set<SimStream>();
+  #routes: Route[] = [];
   #nextPort = FIRST_FREE_PORT;
 
   constructor(loop: EventLoop, random: SeededRandom, delays: Delays) {
@@ -63,6 +67,24 @@ export class SimNetwork {
   /** Streams of which an end has not heard that they are over, by their path. */
   get openStreams(): readonly string[] {
     return [...this.#streams].map(({ path }) => path);
+  }
+
+  /** Has new connections follow a route, before all older ones. Returns what ends that. */
+  route(route: Route): () => void {
+    this.#routes.unshift(route);
+    return () => {
+      this.#routes = this.#routes.filter((one) => one !== route);
+    };
+  }
+
+  /** The address at which a connection from a machine to `target` arrives. */
+  resolve(from: string, target: string): string {
+    const colon = target.lastIndexOf(':');
+    for (const route of this.#routes) {
+      const host = route(from, target.slice(0, colon));
+      if (host !== undefined) return host + target.slice(colon);
+    }
+    return target;
   }
 
   /** There and back. */

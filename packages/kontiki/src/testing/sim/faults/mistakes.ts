@@ -1,0 +1,40 @@
+import { createGroup } from '../../../protocol/group.js';
+import { createPeer } from '../../../protocol/peer.js';
+import type { Fault } from './fault.js';
+
+/** What goes wrong when names, addresses and arguments are mixed up. */
+export const MISTAKES = {
+  misroute: {
+    expected:
+      'The name of a server leads to another member. That one is not counted twice, for a ' +
+      'commit, an election or a read, and the right one is found again afterwards.',
+    begin: ({ cluster, target, random }) => {
+      const { network } = cluster.world;
+      const other = random.pick(cluster.present.filter((member) => member !== target));
+      if (other === undefined) return false;
+      const isForAll = random.chance(50);
+      const isMisled = (host: string) => isForAll || cluster.members.some(({ id }) => id === host);
+      const end = network.route((from, name) => {
+        return name === target.id && isMisled(from) ? other.id : undefined;
+      });
+      network.reset((client, { host }) => host === target.id && isMisled(client.host), 5_000);
+      return end;
+    },
+  },
+  otherPeers: {
+    expected:
+      'A member is restarted with other peers: itself alone, or some that never were members. ' +
+      'The configuration on its disk counts; it forms no group of its own.',
+    begin: ({ cluster, target, random }) => {
+      if ((target.division?.commitIndex ?? -1) < 0) return false;
+      const unknown = createPeer({ id: 'unknown', address: 'unknown:1' });
+      const others = [unknown, ...cluster.members.map(({ peer }) => peer)].filter(
+        ({ id }) => id !== target.id,
+      );
+      const some = random.chance(50) ? [] : others.filter(() => random.chance(50));
+      target.kill();
+      target.start(createGroup(cluster.group.groupId, [target.peer, ...some]));
+      return undefined;
+    },
+  },
+} satisfies Record<string, Fault>;
