@@ -29,6 +29,11 @@ test('an edit that matches nowhere, or twice, is refused', () => {
 const SAMPLES: readonly (readonly [title: string, Level, invariant: string])[] = [
   ['reply before the vote is durable', 'engines', 'I-3'],
   ['apply an entry again after a restart', 'servers', 'I-7'],
+  ['report the vote as stored before its fsync', 'servers', 'durable promises'],
+  ['report a flush while its fsync runs', 'servers', 'log beliefs'],
+  ['give a read the index before the commit index', 'servers', 'read beliefs'],
+  ['restore only the first result of a retry cache block', 'servers', 'retry beliefs'],
+  ['count whoever answers at the address of a peer', 'servers', 'I-10'],
 ];
 
 for (const [title, level, invariant] of SAMPLES) {

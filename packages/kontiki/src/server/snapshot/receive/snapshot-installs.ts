@@ -43,10 +43,10 @@ export type SnapshotInstallsDependencies = SnapshotReloadDependencies &
     readonly config: ServerConfig;
     readonly logger: Logger;
     readonly stateMachine: StateMachine;
-    readonly storage: Pick<RaftStorage, 'persistTold'>;
+    readonly storage: Pick<RaftStorage, 'persistMetadata' | 'persistTold'>;
     readonly engine: Pick<
       RaftEngine,
-      'adoptConfiguration' | 'beginInstall' | 'currentTerm' | 'endInstall'
+      'adoptConfiguration' | 'beginInstall' | 'currentTerm' | 'endInstall' | 'votedFor'
     >;
     nowMs(): number;
     submit(input: () => void): boolean;
