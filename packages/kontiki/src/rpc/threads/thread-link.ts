@@ -36,8 +36,20 @@ export interface ThreadData {
 /** Starts a thread; tests keep what it returns, to end it. */
 export type CreateThread = (name: string, data: ThreadData) => Worker;
 
+/**
+ * A thread inherits Node's options, and under `--input-type` Node refuses a file as entry point. It
+ * does accept one that a data URL imports, which keeps all other options, such as loaders.
+ */
+function entryPoint(): URL {
+  const file = new URL('./worker/main.js', import.meta.url);
+  const options = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ');
+  if (!/--input[-_]type/.test(options)) return file;
+  const source = `import ${JSON.stringify(file.href)};`;
+  return new URL(`data:text/javascript,${encodeURIComponent(source)}`);
+}
+
 export const createWorker: CreateThread = (name, workerData) =>
-  new Worker(new URL('./worker/main.js', import.meta.url), { name, workerData });
+  new Worker(entryPoint(), { name, workerData });
 
 /** A stream, channel or server of the main thread, whose other half is in the thread. */
 export interface ThreadEnd {
