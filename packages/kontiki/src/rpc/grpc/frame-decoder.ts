@@ -29,6 +29,7 @@ const CHUNK_OVERHEAD_BYTES = 128;
 export class FrameDecoder {
   readonly #maxMessageBytes: number;
   readonly #hasCapacity: (byteCount: number) => boolean;
+  readonly #isEncodingUnsupported: boolean;
   readonly #head = new Uint8Array(FRAME_HEAD_BYTES);
   #headBytes = 0;
   #chunks: Uint8Array[] = [];
@@ -45,9 +46,16 @@ export class FrameDecoder {
   #failure: RpcStatus | undefined;
 
   /**
-   * `hasCapacity` is asked before a buffer of more than 64 KiB is made, and again by each `next`.
+   * `hasCapacity` is asked before a buffer of more than 64 KiB is made, and again by each `next`. By
+   * gRPC's rules a compressed message is UNIMPLEMENTED only in a request that named its encoding
+   * (`isEncodingUnsupported`); in any other request, and in a response, it is INTERNAL.
    */
-  constructor(maxMessageBytes: number, hasCapacity: (byteCount: number) => boolean = () => true) {
+  constructor(
+    maxMessageBytes: number,
+    hasCapacity: (byteCount: number) => boolean = () => true,
+    isEncodingUnsupported = false,
+  ) {
+    this.#isEncodingUnsupported = isEncodingUnsupported;
     this.#maxMessageBytes = maxMessageBytes;
     this.#hasCapacity = hasCapacity;
   }
@@ -147,10 +155,8 @@ export class FrameDecoder {
 
   #check(flag: number, length: number): RpcStatus | undefined {
     if (flag === 1) {
-      return localStatus(
-        StatusCode.UNIMPLEMENTED,
-        'compressed message: only identity is supported',
-      );
+      const code = this.#isEncodingUnsupported ? StatusCode.UNIMPLEMENTED : StatusCode.INTERNAL;
+      return localStatus(code, 'compressed message: only identity is supported');
     }
     if (flag !== 0) {
       return localStatus(StatusCode.INTERNAL, `malformed frame: compressed flag is ${flag}`);

@@ -8,6 +8,8 @@ export interface FrameReaderOptions {
   readonly maxMessageBytes: number;
   readonly timers: Timers;
   readonly isPaused: boolean;
+  /** The stream is a request that named a `grpc-encoding` other than identity. */
+  readonly isEncodingUnsupported?: boolean;
   /** Counts what is held; undefined: nobody does. */
   readonly memory?: ConnectionMemory;
 }
@@ -50,6 +52,7 @@ export class FrameReader implements InboundStream {
     this.#decoder = new FrameDecoder(
       options.maxMessageBytes,
       (byteCount) => this.#memory?.reserve(byteCount) ?? true,
+      options.isEncodingUnsupported,
     );
     source.on('data', (chunk: Uint8Array) => {
       if (this.#queuedBytes > 0) this.#queuedBytes -= chunkSize(chunk);

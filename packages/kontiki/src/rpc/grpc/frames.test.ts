@@ -172,7 +172,7 @@ describe('frame decoder', () => {
 
   it('refuses compressed messages and unknown flags, after the good messages before them', () => {
     for (const [flag, code] of [
-      [1, StatusCode.UNIMPLEMENTED],
+      [1, StatusCode.INTERNAL],
       [2, StatusCode.INTERNAL],
       [255, StatusCode.INTERNAL],
     ] as const) {

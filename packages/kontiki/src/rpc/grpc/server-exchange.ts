@@ -25,6 +25,8 @@ export interface ExchangeContext {
   readonly runtime: Runtime;
   readonly logger: Logger;
   readonly path: string;
+  /** The request named a `grpc-encoding` other than identity; uncompressed messages still work. */
+  readonly isEncodingUnsupported: boolean;
   readonly peer: PeerIdentity;
   readonly memory: ConnectionMemory;
   readonly output: ConnectionOutput;
@@ -40,12 +42,14 @@ export interface ExchangeListener {
   onDrain(): void;
 }
 
+const ACCEPTED_ENCODINGS = { 'grpc-accept-encoding': 'identity' } as const;
+
 /** Response headers in Java's order; they go out with the first message (spec: wire-grpc 3.1). */
 const RESPONSE_HEADERS = {
   ':status': 200,
   'content-type': 'application/grpc',
   'grpc-encoding': 'identity',
-  'grpc-accept-encoding': 'identity',
+  ...ACCEPTED_ENCODINGS,
 } as const;
 
 /** The server's end of one HTTP/2 stream, shared by unary calls and bidirectional streams. */
@@ -97,7 +101,7 @@ export class ServerExchange implements OutboundStream {
   start(listener: ExchangeListener, paused: boolean, writeListener?: WriteListener): void {
     this.#writeListener = writeListener;
     if (this.#ended) return;
-    const { limits, runtime, memory } = this.context;
+    const { limits, runtime, memory, isEncodingUnsupported } = this.context;
     this.#listener = listener;
     this.#attachWriter();
     this.#reader = new FrameReader(
@@ -106,6 +110,7 @@ export class ServerExchange implements OutboundStream {
         maxMessageBytes: limits.maxInboundMessageBytes,
         timers: runtime.timers,
         isPaused: paused,
+        isEncodingUnsupported,
         memory,
       },
       {
@@ -188,8 +193,9 @@ export class ServerExchange implements OutboundStream {
     if (!this.#responded) {
       this.#responded = true;
       const { ':status': status, 'content-type': contentType } = RESPONSE_HEADERS;
+      const accepted = this.context.isEncodingUnsupported ? ACCEPTED_ENCODINGS : {};
       http2.respond(
-        { ':status': status, 'content-type': contentType, ...trailers },
+        { ':status': status, 'content-type': contentType, ...accepted, ...trailers },
         { endStream: true, ...NO_DATE },
       );
       releaseOutsideReads(http2, this.context.runtime.timers);

@@ -184,6 +184,7 @@ export class GrpcServer implements RpcServer {
       runtime: this.#runtime,
       logger: this.#logger,
       path,
+      isEncodingUnsupported: (headers['grpc-encoding'] ?? 'identity') !== 'identity',
       peer: identity,
       memory,
       output,

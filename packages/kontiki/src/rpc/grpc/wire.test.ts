@@ -128,7 +128,33 @@ describe('what goes over the wire', () => {
         stream.end(Buffer.from(bytes));
         codes.push(await answered);
       }
-      assert.deepEqual(codes, ['12', '13', '8', '13']);
+      assert.deepEqual(codes, ['13', '13', '8', '13']);
+    });
+  });
+
+  it('refuses only compressed messages of another encoding, and names its own', async () => {
+    await withHttp2Client(async (request) => {
+      const replies: unknown[] = [];
+      for (const [encoding, flag] of [
+        ['gzip', 1],
+        ['identity', 1],
+        ['gzip', 0],
+      ] as const) {
+        const stream = request('/test.Echo/stream', { 'grpc-encoding': encoding });
+        const fields: Record<string, unknown> = {};
+        for (const event of ['response', 'trailers']) {
+          stream.on(event, (received) => Object.assign(fields, received));
+        }
+        const closed = new Promise((resolve) => stream.on('close', resolve));
+        stream.resume().end(Buffer.of(flag, 0, 0, 0, 1, 65));
+        await closed;
+        replies.push([fields['grpc-status'], fields['grpc-accept-encoding']]);
+      }
+      assert.deepEqual(replies, [
+        ['12', 'identity'],
+        ['13', undefined],
+        ['0', 'identity'],
+      ]);
     });
   });
 
