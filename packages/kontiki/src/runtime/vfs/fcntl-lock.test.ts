@@ -126,3 +126,19 @@ test('a Java process is excluded, and excludes us (spec: storage 1.6)', javaOpti
   assert.ok(again !== undefined);
   await again.release();
 });
+
+const ON_ALPINE = `
+import fs from 'node:fs';
+const { existsSync } = fs;
+fs.existsSync = (path) => path === '/etc/alpine-release' || existsSync(path);
+${NODE_HOLDER}`;
+
+test('locks exclude each other where the package looks for a musl build', {
+  skip: !isLinux,
+}, async (t) => {
+  const path = join(await folderOf(t), 'in_use.lock');
+  const onAlpine = () => start(t, process.execPath, ['--input-type=module', '-e', ON_ALPINE, path]);
+  assert.equal((await onAlpine()).answer, 'locked');
+  assert.equal((await onAlpine()).answer, 'refused');
+  assert.equal(await tryLockFile(path, 'me'), undefined);
+});

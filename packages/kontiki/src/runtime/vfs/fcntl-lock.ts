@@ -1,8 +1,10 @@
 import { constants } from 'node:fs';
+import { createRequire } from 'node:module';
+import { dirname, join } from 'node:path';
 import { messageOf } from '../../common/errors.js';
 import { loadNativeModule, type NativeModule } from '../native-module.js';
 import { Descriptor } from './descriptor.js';
-import { FileLockUnsupportedError } from './errors.js';
+import { FileLockUnsupportedError, systemCodeOf } from './errors.js';
 import type { FileLock } from './types.js';
 
 /** The part of `fs-native-extensions` that is used. */
@@ -11,10 +13,45 @@ interface NativeLocks {
   unlock(fd: number): void;
 }
 
+/** The package's addon, without the JavaScript around it. */
+interface LockAddon {
+  tryLock(fd: number, offset: number, length: number, isExclusive: boolean): void;
+  unlock(fd: number, offset: number, length: number): void;
+}
+
+const PACKAGE = 'fs-native-extensions';
+
+/**
+ * On Alpine the package looks for a musl build, which it does not ship. Its Linux build uses only
+ * functions that musl has too, so that one is loaded directly.
+ */
+function loadLinuxBuild(): NativeModule<NativeLocks> {
+  const root = dirname(createRequire(import.meta.url).resolve(PACKAGE));
+  const file = join(root, 'prebuilds', `linux-${process.arch}`, `${PACKAGE}.node`);
+  const { module: addon, error } = loadNativeModule<LockAddon>(file);
+  if (addon === undefined) return { error };
+  const tryLock = (fd: number): boolean => {
+    try {
+      addon.tryLock(fd, 0, 0, true);
+      return true;
+    } catch (refusal) {
+      if (systemCodeOf(refusal) === 'EAGAIN') return false;
+      throw refusal;
+    }
+  };
+  return { module: { tryLock, unlock: (fd) => addon.unlock(fd, 0, 0) } };
+}
+
+function loadLocks(): NativeModule<NativeLocks> {
+  const loaded = loadNativeModule<NativeLocks>(PACKAGE);
+  const hasNoBuild = systemCodeOf(loaded.error) === 'ADDON_NOT_FOUND';
+  return hasNoBuild && process.platform === 'linux' ? loadLinuxBuild() : loaded;
+}
+
 let native: NativeModule<NativeLocks> | undefined;
 
 function nativeLocks(): NativeLocks {
-  native ??= loadNativeModule<NativeLocks>('fs-native-extensions');
+  native ??= loadLocks();
   if (native.module === undefined) {
     throw new FileLockUnsupportedError(
       `no file locks on ${process.platform}-${process.arch}: ${messageOf(native.error)}`,
