@@ -62,6 +62,16 @@ test('writes a timer as a histogram in seconds', () => {
   assert.equal(values.get('sum{peer="n1"}'), '60.0013');
 });
 
+test('a histogram has the same series before and after its first value', () => {
+  const registries = new MetricRegistries();
+  const latency = registries.acquireSet(SET, 'm').timer('<peer>_latency', { peer: 'n1' });
+  const series = () => prometheusText(registries.list()).match(/^\S+_latency_seconds\S+ /gm);
+  const before = series();
+  latency.record(5);
+  assert.equal(before?.length, 21);
+  assert.deepEqual(series(), before);
+});
+
 test('all metrics have exported names of their own', () => {
   const names = METRIC_SETS.flatMap((set) =>
     Object.entries(set.metrics).map(([name, one]) => exportNameOf(set, name, one)),

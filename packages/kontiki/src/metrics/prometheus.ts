@@ -71,15 +71,17 @@ export class PrometheusText {
   }
 }
 
-/** An empty one has no buckets but the last: most timers of a server with many groups are empty. */
+/**
+ * An empty histogram has all its buckets too: a series that first appears with a value shows no
+ * increase to Prometheus, which would put the first events into the highest bucket.
+ */
 function addHistogram(family: Family, labels: string, histogram: Histogram): void {
   const { name, factor, bounds, bucketLabels, lines } = family;
   const { count, sum } = histogram;
   const start = `${name}_bucket{${labels}${labels === '' ? '' : ','}`;
-  if (count > 0) {
-    const counts = histogram.countsBelow(bounds);
-    for (const [i, below] of counts.entries()) lines.push(`${start}${bucketLabels[i]}} ${below}\n`);
-  }
+  const counts = count > 0 ? histogram.countsBelow(bounds) : [];
+  for (const [i, label] of bucketLabels.entries())
+    lines.push(`${start}${label}} ${counts[i] ?? 0}\n`);
   const braced = labels === '' ? '' : `{${labels}}`;
   lines.push(
     `${start}le="+Inf"} ${count}\n` +
