@@ -271,7 +271,7 @@ export class FileDataStore implements StateMachineDataApi {
     const { path, offset } = header;
     const versions = this.table.versionsOf(path).filter((version) => version.id < index);
     if (offset === 0) {
-      for (const stale of this.table.versionsOf(path)) {
+      for (const stale of [...this.table.versionsOf(path)]) {
         // The log was cut below it, or never had the write that made it.
         if (stale.id >= index) this.drop(stale).catch(() => undefined);
       }

@@ -19,15 +19,19 @@ const FORMAT = 1;
 export class FileTable {
   /** Ascending by id. */
   readonly #byPath = new Map<string, FileVersion[]>();
-  /** Found at start and not confirmed yet; ascending by id. */
-  #uncertain: FileVersion[] = [];
+  /** Found at start and not confirmed yet. */
+  readonly #uncertain = new Set<FileVersion>();
+  /** The same, and some that have left the set since; descending by id when `#isSorted`. */
+  #found: FileVersion[] = [];
+  #isSorted = true;
 
   clear(): void {
     this.#byPath.clear();
-    this.#uncertain = [];
+    this.#uncertain.clear();
+    this.#found = [];
   }
 
-  /** Versions of a path, ascending by id. */
+  /** Versions of a path, ascending by id. `add` and `remove` change the array. */
   versionsOf(path: string): readonly FileVersion[] {
     return this.#byPath.get(path) ?? [];
   }
@@ -38,7 +42,9 @@ export class FileTable {
   }
 
   find(path: string, id: number): FileVersion | undefined {
-    return this.versionsOf(path).find((version) => version.id === id);
+    const versions = this.versionsOf(path);
+    const version = versions[positionOf(versions, id)];
+    return version?.id === id ? version : undefined;
   }
 
   *all(): IterableIterator<FileVersion> {
@@ -47,26 +53,27 @@ export class FileTable {
 
   add(version: FileVersion): void {
     const versions = this.#byPath.get(version.path) ?? [];
-    versions.push(version);
-    versions.sort((a, b) => a.id - b.id);
+    versions.splice(positionOf(versions, version.id + 1), 0, version);
     this.#byPath.set(version.path, versions);
     if (version.isCertain) return;
-    this.#uncertain.push(version);
-    this.#uncertain.sort((a, b) => a.id - b.id);
+    this.#uncertain.add(version);
+    this.#found.push(version);
+    this.#isSorted = false;
   }
 
   remove(version: FileVersion): void {
-    const rest = this.versionsOf(version.path).filter((other) => other !== version);
-    if (rest.length === 0) this.#byPath.delete(version.path);
-    else this.#byPath.set(version.path, rest);
-    this.#uncertain = this.#uncertain.filter((other) => other !== version);
+    const versions = this.#byPath.get(version.path) ?? [];
+    const at = versions.indexOf(version, positionOf(versions, version.id));
+    if (at >= 0) versions.splice(at, 1);
+    if (versions.length === 0) this.#byPath.delete(version.path);
+    this.#uncertain.delete(version);
   }
 
   /** The write that made this version is applied. */
   confirm(version: FileVersion): void {
     version.isCertain = true;
     version.isApplied = true;
-    this.#uncertain = this.#uncertain.filter((other) => other !== version);
+    this.#uncertain.delete(version);
   }
 
   /**
@@ -75,10 +82,13 @@ export class FileTable {
    */
   takeStale(index: number): FileVersion[] {
     const stale: FileVersion[] = [];
-    for (let first = this.#uncertain[0]; first !== undefined && first.id < index; ) {
-      this.remove(first);
-      stale.push(first);
-      first = this.#uncertain[0];
+    if (!this.#isSorted) this.#found.sort((a, b) => b.id - a.id);
+    this.#isSorted = true;
+    while ((this.#found.at(-1)?.id ?? index) < index) {
+      const oldest = this.#found.pop();
+      if (oldest === undefined || !this.#uncertain.has(oldest)) continue;
+      this.remove(oldest);
+      stale.push(oldest);
     }
     return stale;
   }
@@ -110,6 +120,18 @@ export class FileTable {
       this.confirm(version);
     }
   }
+}
+
+/** Where the first version with at least this id is, or would be. */
+function positionOf(versions: readonly FileVersion[], id: number): number {
+  let low = 0;
+  let high = versions.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((versions[middle]?.id ?? id) < id) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }
 
 function parseSavedFiles(bytes: Uint8Array): SavedFile[] {
