@@ -200,6 +200,7 @@ describe('readConfigurationFile', () => {
 
   it('accepts names that only resemble mistakes', () => {
     const names = ["O'Brien", 'Jane Doe', 'spiffe://a/b#c', '*.raft.example.com', '::1'];
+    names.push('علی\u200cرضا', '👩\u200d🔬');
     assert.deepEqual(read(`${CLIENTS}=${names.join(',')}`).properties.get(CLIENTS), names);
   });
 

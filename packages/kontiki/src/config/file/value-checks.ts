@@ -36,6 +36,9 @@ const PATH_DOUBTS: readonly Doubt[] = [
   [/^file:\//, 'write a path, not a URI'],
 ];
 
+/** Invisible, but part of the spelling in Persian, Indic scripts and emoji. */
+const JOINERS = /(?<=[^\p{ASCII}\p{Script=Latin}])(?:\u200c|\u200d|\ufe0f)/gu;
+
 /** A second setting: a line end is missing, or a backslash joined two lines. */
 const SWALLOWED_SETTING = /(?:raft|kontiki)\.[\w.-]{1,100}(?=\s*=|\s*:\s)/g;
 
@@ -76,7 +79,8 @@ export function checkValue(setting: Setting, expanded: string, warnings: Warning
     ...(isPathKey(key) ? PATH_DOUBTS : []),
   ];
   for (const element of (isList ? expanded.split(',') : [expanded]).map((part) => part.trim())) {
-    const reason = doubts.find(([pattern]) => pattern.test(element))?.[1];
+    const letters = element.replace(JOINERS, '');
+    const reason = doubts.find(([pattern]) => pattern.test(letters))?.[1];
     if (reason === undefined) continue;
     const origin = expanded === setting.value ? '' : ` (from ${excerpt(setting.value.trim())})`;
     const text = `${key} has <${excerpt(element)}>${origin}: ${reason}`;
