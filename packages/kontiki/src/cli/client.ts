@@ -1,5 +1,6 @@
 import { type Command, Option } from 'commander';
 import { RaftClient } from '../client/index.js';
+import { escaped } from '../common/printable.js';
 import { GroupMismatchException, IllegalArgumentException } from '../protocol/exceptions.js';
 import { createGroup } from '../protocol/group.js';
 import type { RaftGroupId } from '../protocol/ids.js';
@@ -113,7 +114,7 @@ export async function withClient<T>(
   const hint = setTimeout(
     () => {
       const reason = lastFailure === '' ? '' : `: ${lastFailure}`;
-      io.err.write(`no answer yet, trying for ${options.timeout} s${reason}\n`);
+      io.err.write(escaped`no answer yet, trying for ${options.timeout} s${reason}\n`);
     },
     Math.min(HINT_MS, options.timeout * 500),
   );

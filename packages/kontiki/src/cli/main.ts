@@ -1,9 +1,10 @@
 // `kontiki --help` loads this file and its imports. They must not import the library.
-import { type ConsoleIo, processIo } from './console-io.js';
+import { type ConsoleIo, escapingIo, processIo } from './console-io.js';
 import { createProgram, isCleanExit } from './program.js';
 
 /** Runs one command and gives its exit status. What goes wrong is told in one line on `err`. */
-export async function runCli(args: readonly string[], io: ConsoleIo): Promise<number> {
+export async function runCli(args: readonly string[], streams: ConsoleIo): Promise<number> {
+  const io = escapingIo(streams);
   // Its words follow Ratis' rules, not ours.
   if (args.includes('sh') && (await import('./shell/generic-options.js')).isShell(args)) {
     const { runShell } = await import('./shell/shell.js');

@@ -1,3 +1,5 @@
+import { printableMessage } from './printable.js';
+
 /** Severity of a log line, lowest first. */
 export const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error'] as const;
 export type LogLevel = (typeof LOG_LEVELS)[number];
@@ -29,7 +31,7 @@ export function guarded(logger: Logger): Logger {
     },
     log: (level, message, fields) => {
       try {
-        logger.log(level, message, fields);
+        logger.log(level, printableMessage(message), fields);
       } catch {
         // there is nobody to tell
       }

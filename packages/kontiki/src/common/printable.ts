@@ -22,3 +22,13 @@ export function printable(text: string): string {
 export function printableLines(text: string): string {
   return text.replace(UNSAFE, (one) => (one === '\n' || one === '\t' ? one : escapeCharacter(one)));
 }
+
+/** A template tag: the values are made printable, and the line ends and tabs around them stay. */
+export function escaped(parts: TemplateStringsArray, ...values: readonly unknown[]): string {
+  return parts.reduce((text, part, i) => `${text}${printable(String(values[i - 1]))}${part}`);
+}
+
+/** A log message on one line, since a line break would look like another message. */
+export function printableMessage(text: string): string {
+  return printable(text.replace(/\r?\n\s*/g, ' | '));
+}

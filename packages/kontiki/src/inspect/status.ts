@@ -1,3 +1,4 @@
+import { printable } from '../common/printable.js';
 import { roleName } from '../protocol/peer.js';
 import { groupOf, headLine, leaderOf, type MemberView, type Survey } from './survey.js';
 
@@ -66,7 +67,8 @@ export function statusOf(survey: Survey): GroupStatus {
 }
 
 /** Columns as wide as their widest cell; numbers stand at the right. */
-export function tableText(rows: readonly (readonly string[])[]): string {
+export function tableText(cells: readonly (readonly string[])[]): string {
+  const rows = cells.map((row) => row.map(printable));
   const widths = (rows[0] ?? []).map((_cell, i) =>
     Math.max(...rows.map((row) => (row[i] ?? '').length)),
   );

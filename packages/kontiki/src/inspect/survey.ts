@@ -1,6 +1,7 @@
 import { connect } from 'node:net';
 import { RaftClient, type RaftClientOptions } from '../client/index.js';
 import { InvalidArgumentError, toError } from '../common/errors.js';
+import { escaped } from '../common/printable.js';
 import type { PeerSet } from '../protocol/configuration.js';
 import { AccessDeniedException, GroupMismatchException } from '../protocol/exceptions.js';
 import { createGroup } from '../protocol/group.js';
@@ -122,7 +123,7 @@ export function groupOf({ groupId }: Survey): string | null {
 /** How a text about a group begins. */
 export function headLine(group: string | null, leader: string | null): string {
   const name = group === null ? 'unknown group' : `group ${group}`;
-  return `${name}, ${leader === null ? 'no leader' : `leader ${leader}`}\n`;
+  return escaped`${name}, ${leader === null ? 'no leader' : `leader ${leader}`}\n`;
 }
 
 /** Whom a {@link Surveyor} asks, and how it connects. */

@@ -1,4 +1,5 @@
 import { messageOf } from '../common/errors.js';
+import { escaped } from '../common/printable.js';
 import type { Runtime } from '../common/runtime.js';
 import type { MetricRegistries } from '../metrics/metric-registries.js';
 import type { MetricRegistry, MetricSample } from '../metrics/metric-registry.js';
@@ -38,7 +39,7 @@ function samplesOf(registry: MetricRegistry, stream: LogStream): MetricSample[] 
   try {
     return registry.snapshot();
   } catch (error) {
-    stream.write(`some metrics cannot be read: ${messageOf(error)}\n`);
+    stream.write(escaped`some metrics cannot be read: ${messageOf(error)}\n`);
     return [];
   }
 }
@@ -67,7 +68,7 @@ export function reportMetrics(
         const before = counts.get(sample.fullName) ?? 0;
         counts.set(sample.fullName, count);
         if (count === 0 && sample.kind !== 'gauge') return [];
-        return [`${lineOf(sample, (count - before) / seconds)}\n`];
+        return [escaped`${lineOf(sample, (count - before) / seconds)}\n`];
       }),
     );
     stream.write(lines.join(''));

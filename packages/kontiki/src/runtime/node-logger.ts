@@ -1,4 +1,5 @@
 import { LOG_LEVELS, type Logger, type LogLevel } from '../common/logger.js';
+import { printableMessage } from '../common/printable.js';
 
 /** What the logger needs of a stream. */
 export interface LogStream {
@@ -24,11 +25,6 @@ function fieldText(value: unknown): string {
   );
 }
 
-/** A line break inside a message would look like another message. */
-function onOneLine(text: string): string {
-  return text.replace(/\r?\n\s*/g, ' | ');
-}
-
 /** A logger whose lowest level can be changed while it is in use. */
 export interface LevelledLogger extends Logger {
   level: LogLevel;
@@ -52,7 +48,7 @@ export function createConsoleLogger(options: ConsoleLoggerOptions = {}): Levelle
       let line = `${new Date().toISOString()} ${level.toUpperCase().padEnd(5)} ${message}`;
       for (const [key, value] of Object.entries(fields ?? {}))
         line += ` ${key}=${fieldText(value)}`;
-      stream.write(`${onOneLine(line)}\n`);
+      stream.write(`${printableMessage(line)}\n`);
     },
   };
 }

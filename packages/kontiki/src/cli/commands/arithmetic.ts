@@ -1,5 +1,6 @@
 import { type Command, Option } from 'commander';
 import type { RaftClient } from '../../client/index.js';
+import { escaped } from '../../common/printable.js';
 import {
   assign,
   type Expression,
@@ -62,5 +63,5 @@ async function run(
   work: (client: RaftClient) => Promise<number | undefined>,
 ): Promise<void> {
   const value = await withClient(options, io, work);
-  io.out.write(`${options.name}=${value === undefined ? 'null' : javaNumberText(value)}\n`);
+  io.out.write(escaped`${options.name}=${value === undefined ? 'null' : javaNumberText(value)}\n`);
 }

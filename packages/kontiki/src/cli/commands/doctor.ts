@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
+import { escaped } from '../../common/printable.js';
 import type { Finding } from '../../inspect/finding.js';
 import { groupFindings } from '../../inspect/group-findings.js';
 import { memberFindings } from '../../inspect/member-findings.js';
@@ -7,7 +8,7 @@ import { recent } from '../../inspect/recent.js';
 import { storageFindings } from '../../inspect/storage-findings.js';
 import { groupOf, headLine, leaderOf } from '../../inspect/survey.js';
 import { CliError } from '../cli-error.js';
-import type { ConsoleIo } from '../console-io.js';
+import { type ConsoleIo, writeVerbatim } from '../console-io.js';
 import { groupDirectoryOf } from '../group-directory.js';
 import { openSurveyor } from '../inspect/open-surveyor.js';
 import { addInspectOptions, type InspectOptions } from '../inspect/options.js';
@@ -81,7 +82,8 @@ async function runDoctor(options: DoctorOptions, io: ConsoleIo): Promise<void> {
   else {
     io.out.write(headLine(group, leader));
     for (const { severity, what, next } of findings) {
-      io.out.write(`\n${coloured(severity, io)}: ${what}\n  next: ${next}\n`);
+      writeVerbatim(io.out, `\n${coloured(severity, io)}`);
+      io.out.write(escaped`: ${what}\n  next: ${next}\n`);
     }
     if (findings.length === 0) io.out.write('nothing is wrong\n');
   }

@@ -3,6 +3,7 @@ import { createWriteStream } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { type Command, Option } from 'commander';
+import { escaped } from '../../common/printable.js';
 import {
   FileStoreClient,
   generateLoad,
@@ -125,7 +126,7 @@ async function runLoadgen(options: LoadgenOptions, io: ConsoleIo): Promise<void>
 
 function reportLoad(result: LoadResult, options: LoadgenOptions, io: ConsoleIo): void {
   const { files, totalBytes, elapsedMs } = result;
-  for (const { path, sha256 } of files) io.out.write(`${sha256}  ${path}\n`);
+  for (const { path, sha256 } of files) io.out.write(escaped`${sha256}  ${path}\n`);
   const rate = totalBytes / 1e3 / Math.max(elapsedMs, 1);
   io.out.write(
     `Total files written: ${files.length}\nEach files size: ${options.size}\n` +
@@ -149,7 +150,7 @@ async function runPut(
         onWritten: alive,
       }),
     );
-    io.out.write(`${written.sha256}  ${path} ${sizeBytes}\n`);
+    io.out.write(escaped`${written.sha256}  ${path} ${sizeBytes}\n`);
   } finally {
     await handle.close();
   }
@@ -189,7 +190,7 @@ async function runGet(
       await failed;
     }
   });
-  io.out.write(`${path} -> ${file} (${options.size} bytes)\n`);
+  io.out.write(escaped`${path} -> ${file} (${options.size} bytes)\n`);
 }
 
 async function runRead(paths: string[], options: SizedOptions, io: ConsoleIo): Promise<void> {
@@ -198,7 +199,7 @@ async function runRead(paths: string[], options: SizedOptions, io: ConsoleIo): P
     for (const path of paths) {
       const transfer = { ...transferOf(options), onRead: alive };
       const sha256 = await hashFile(files, path, options.size, transfer);
-      io.out.write(`${sha256}  ${path}\n`);
+      io.out.write(escaped`${sha256}  ${path}\n`);
     }
   });
 }

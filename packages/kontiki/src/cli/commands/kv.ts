@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { type Command, Option } from 'commander';
 import { KontikiError } from '../../common/errors.js';
+import { escaped, printable } from '../../common/printable.js';
 import {
   IllegalArgumentException,
   RaftIOException,
@@ -10,7 +11,7 @@ import {
 import { type StoreChange, StoreClient, type StoreItem } from '../../recipes/index.js';
 import { CliError, CommandEnded } from '../cli-error.js';
 import { addClientOptions, type ClientOptions, type Silence, withClient } from '../client.js';
-import type { ConsoleIo } from '../console-io.js';
+import { type ConsoleIo, writeVerbatim } from '../console-io.js';
 import { DEMO_GROUP_ID } from '../machines.js';
 import { integerFrom } from '../options.js';
 
@@ -98,7 +99,7 @@ export function addKvCommand(program: Command, io: ConsoleIo): void {
   add('delete <key>', 'delete an item; status 1 when there is none').action(
     (key: string, options: OutputOptions) => runDelete(key, options, io),
   );
-  add('list [prefix]', 'print keys and values in the order of the keys').action(
+  add('list [prefix]', 'print keys and values in key order; control characters are escaped').action(
     (prefix: string | undefined, options: OutputOptions) => runList(prefix ?? '', options, io),
   );
   add('watch <key>', 'print changes as they happen, until it is interrupted')
@@ -159,7 +160,8 @@ async function runGet(key: string, options: OutputOptions, io: ConsoleIo): Promi
   }
   // Bytes that are no text go into a file as they are.
   const text = textIn(item);
-  io.out.write(text === undefined ? item.value : `${text}\n`);
+  if (text === undefined) io.out.write(item.value);
+  else writeVerbatim(io.out, `${text}\n`);
 }
 
 async function runPut(
@@ -186,14 +188,17 @@ async function runDelete(key: string, options: OutputOptions, io: ConsoleIo): Pr
 async function runList(prefix: string, options: OutputOptions, io: ConsoleIo): Promise<void> {
   await withStore(options, io, async (store) => {
     for await (const item of store.entries(prefix)) {
-      io.out.write(options.json === true ? line(describe(item)) : `${item.key}\t${item.text()}\n`);
+      io.out.write(
+        options.json === true ? line(describe(item)) : escaped`${item.key}\t${item.text()}\n`,
+      );
     }
   });
 }
 
 function changeLine({ kind, key, revision, item }: StoreChange, asJson: boolean): string {
   if (asJson) return line({ kind, ...(item === undefined ? { key, revision } : describe(item)) });
-  return `${revision}\t${kind}\t${key}${item === undefined ? '' : `\t${item.text()}`}\n`;
+  const fields = [String(revision), kind, key, ...(item === undefined ? [] : [item.text()])];
+  return `${fields.map(printable).join('\t')}\n`;
 }
 
 async function runWatch(key: string, options: WatchOptions, io: ConsoleIo): Promise<void> {

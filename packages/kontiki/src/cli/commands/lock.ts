@@ -2,6 +2,7 @@ import { constants } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
 import { messageOf } from '../../common/errors.js';
+import { escaped } from '../../common/printable.js';
 import type { HeldLock, StoreClient } from '../../recipes/index.js';
 import { CliError, CommandEnded, lineOf } from '../cli-error.js';
 import { addClientOptions, type ClientOptions } from '../client.js';
@@ -126,7 +127,7 @@ async function release(lock: HeldLock, timeoutMs: number, io: ConsoleIo): Promis
     await Promise.race([lock.release(), isLate]);
   } catch (error) {
     io.err.write(
-      `kontiki lock: ${lock.name} is not released, but free when its time is over: ` +
+      escaped`kontiki lock: ${lock.name} is not released, but free when its time is over: ` +
         `${lineOf(error)}\n`,
     );
   }
@@ -159,7 +160,9 @@ async function run(
     });
     const ended = job.ended().then(() => true);
     if ((await Promise.race([ended, pause(PATIENCE_MS)])) !== true) {
-      io.err.write(`kontiki lock: ${lock.name} is held until all that ${program} started ends\n`);
+      io.err.write(
+        escaped`kontiki lock: ${lock.name} is held until all that ${program} started ends\n`,
+      );
     }
     await ended;
     if (lock.signal.aborted) throw new CliError(`the lock was lost while ${program} ran`);

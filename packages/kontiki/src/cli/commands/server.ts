@@ -1,5 +1,6 @@
 import { type Command, InvalidArgumentError as InvalidOption, Option } from 'commander';
 import type { Logger } from '../../common/logger.js';
+import { escaped } from '../../common/printable.js';
 import type { MergedSettings } from '../../config/file/merge.js';
 import type { RaftProperties } from '../../config/raft-properties.js';
 import { createGroup, type RaftGroup } from '../../protocol/group.js';
@@ -148,7 +149,7 @@ async function runServer(options: ServerCommandOptions, io: ConsoleIo): Promise<
 function readyLine({ id, address: { host, port }, groupIds }: RaftServer): string {
   const groups = groupIds.map(({ uuid }) => uuid).join(',');
   const address = host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
-  return `ready ${id} ${address} ${groups}\n`;
+  return escaped`ready ${id} ${address} ${groups}\n`;
 }
 
 /** What an operator does next about a directory with which a server does not start. */

@@ -1,4 +1,5 @@
 import { stat } from 'node:fs/promises';
+import { escaped, printable } from '../../common/printable.js';
 import { commitIndexOf, configurationOf, stateMachineBodyOf } from '../../proto/wire/index.js';
 import { EntryKind, type LogEntry } from '../../proto/wire/types.js';
 import type { RaftPeer } from '../../protocol/peer.js';
@@ -76,7 +77,7 @@ export async function runDump(path: string, options: DumpOptions, io: ConsoleIo)
     const content = await stateMachineDataOf(file);
     if (content === undefined) await dumpSegment(file, options, io);
     else if (options.json === true) io.out.write(dumpLine(content.fields));
-    else io.out.write(`file path is ${file}\n${content.text}`);
+    else io.out.write(`file path is ${printable(file)}\n${content.text}`);
   }
 }
 
@@ -84,7 +85,7 @@ async function dumpSegment(path: string, options: DumpOptions, io: ConsoleIo): P
   const asJson = options.json === true;
   const count: Record<EntryKind, number> = [0, 0, 0, 0];
   let total = 0;
-  const print = (line: string) => io.out.write(`${line}\n`);
+  const print = (line: string) => io.out.write(escaped`${line}\n`);
   if (!asJson) {
     print(`file path is ${path}`);
     print(`Processing Raft Log file: ${path} size:${(await stat(path)).size}`);

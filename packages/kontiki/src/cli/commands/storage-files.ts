@@ -1,6 +1,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { messageOf } from '../../common/errors.js';
+import { escaped } from '../../common/printable.js';
 import { configurationOf, parseStoredEntry } from '../../proto/wire/index.js';
 import { EntryKind } from '../../proto/wire/types.js';
 import type { RaftConfiguration } from '../../protocol/configuration.js';
@@ -55,7 +56,7 @@ export async function filesOfGroup(path: string): Promise<string[]> {
 
 async function metadataContent(path: string): Promise<FileContent> {
   const { term, votedFor = null } = decodeMetadata(path, await readFile(path));
-  const vote = votedFor === null ? '' : `votedFor: ${votedFor}\n`;
+  const vote = votedFor === null ? '' : escaped`votedFor: ${votedFor}\n`;
   return { text: `term: ${term}\n${vote}`, fields: { kind: 'raftMeta', term, votedFor } };
 }
 

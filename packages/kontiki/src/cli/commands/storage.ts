@@ -2,6 +2,7 @@ import { lchown, readdir, stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import { NULL_LOGGER } from '../../common/logger.js';
+import { escaped } from '../../common/printable.js';
 import { allPeers, initialConfiguration } from '../../protocol/configuration.js';
 import { RaftGroupId } from '../../protocol/ids.js';
 import type { RaftPeer } from '../../protocol/peer.js';
@@ -137,7 +138,7 @@ function reportLines(report: StorageReport): string[] {
 async function runCheck(directory: string, options: CheckOptions, io: ConsoleIo): Promise<void> {
   const report = await inspectStorage(groupDirectoryOf(directory), INSPECTION);
   if (options.json === true) io.out.write(`${JSON.stringify(reportFields(report))}\n`);
-  else for (const line of reportLines(report)) io.out.write(`${line}\n`);
+  else for (const line of reportLines(report)) io.out.write(escaped`${line}\n`);
   const { canStart, problems } = report;
   if (!canStart) throw new CliError('a server does not start with this directory');
   if (problems.length > 0) throw new CliError(`problems found: ${problems.length}`);
@@ -174,8 +175,8 @@ async function runRecover(
   if (options.yes !== true) {
     const report = await inspectStorage(root, INSPECTION);
     io.out.write(`${RISK}\nlast entry    ${lastEntryText(report)}\n`);
-    io.out.write(`members now   ${membersText(report)}\n`);
-    io.out.write(`members then  ${options.peers.map(({ id }) => id).join(', ')}\n`);
+    io.out.write(escaped`members now   ${membersText(report)}\n`);
+    io.out.write(escaped`members then  ${options.peers.map(({ id }) => id).join(', ')}\n`);
     throw new CliError('nothing was changed; --yes does it');
   }
   const recovered = await recoverGroup(root, options.peers, {
@@ -186,8 +187,8 @@ async function runRecover(
   await giveToOwner(root);
   const { configuration, copy } = recovered;
   const names = configuration.cur.voters.map(({ id }) => id).join(', ');
-  io.out.write(`The members are ${names} from index ${configuration.index} on.\n`);
-  if (copy !== undefined) io.out.write(`The old configuration is kept as ${copy}.\n`);
+  io.out.write(escaped`The members are ${names} from index ${configuration.index} on.\n`);
+  if (copy !== undefined) io.out.write(escaped`The old configuration is kept as ${copy}.\n`);
 }
 
 async function runBackup(directory: string, target: string, io: ConsoleIo): Promise<void> {
@@ -225,7 +226,7 @@ async function runRestore(backup: string, options: RestoreOptions, io: ConsoleIo
       await recoverGroup(copy, peers, settings);
     },
   });
-  io.out.write(`restored ${bytes} bytes as ${target}\n`);
+  io.out.write(escaped`restored ${bytes} bytes as ${target}\n`);
 }
 
 /** Directories of groups have their id as name, and so have backups under the same name. */

@@ -1,4 +1,5 @@
-import type { ConsoleIo, OutputStream } from '../console-io.js';
+import { escaped } from '../../common/printable.js';
+import { type ConsoleIo, type OutputStream, writeVerbatim } from '../console-io.js';
 
 const REFRESH_MS = 100;
 const PLAIN_REFRESH_MS = 1_000;
@@ -53,11 +54,12 @@ export class Display {
       return;
     }
     const columns = this.#out.columns ?? DEFAULT_COLUMNS;
-    this.#out.write(`\r\x1b[2K${`         ${status}`.slice(0, columns - 1)}`);
+    const line = escaped`         ${status}`.slice(0, columns - 1);
+    writeVerbatim(this.#out, `\r\x1b[2K${line}`);
   }
 
   #clear(): void {
-    if (this.#isLive) this.#out.write('\r\x1b[2K');
+    if (this.#isLive) writeVerbatim(this.#out, '\r\x1b[2K');
   }
 }
 

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ConsoleIo } from '../console-io.js';
+import { printableLines } from '../../common/printable.js';
+import { type ConsoleIo, writeVerbatim } from '../console-io.js';
 
 const CLEAR = '\x1b[H\x1b[2J';
 
@@ -27,7 +28,8 @@ export async function refresh(
       }
       if (signal.aborted) return;
       const next = await text();
-      io.out.write(io.out.isTTY === true ? `${CLEAR}${next}` : next);
+      if (io.out.isTTY === true) writeVerbatim(io.out, `${CLEAR}${printableLines(next)}`);
+      else io.out.write(next);
     }
   } finally {
     process.off('SIGINT', stop);

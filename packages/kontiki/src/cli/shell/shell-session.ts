@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { RaftClient } from '../../client/index.js';
+import { escaped, printable } from '../../common/printable.js';
 import type { RaftProperties } from '../../config/raft-properties.js';
 import { TimeDuration } from '../../config/time-duration.js';
 import { RaftException, SetConfigurationException } from '../../protocol/exceptions.js';
@@ -85,11 +86,16 @@ export class ShellSession implements AsyncDisposable {
   }
 
   print(text: string): void {
-    this.#context.io.out.write(text);
+    this.#context.io.out.write(printable(text));
   }
 
   printLine(text: string): void {
-    this.print(`${text}\n`);
+    this.printBlock(printable(text));
+  }
+
+  /** Several lines, in which the caller has escaped users' text. */
+  printBlock(text: string): void {
+    this.#context.io.out.write(`${text}\n`);
   }
 
   /** Members that vote; all of them when the server does not say. */
@@ -144,7 +150,7 @@ export class ShellSession implements AsyncDisposable {
     };
     const started = async (server: RaftPeer) => {
       if (await answers(server)) return;
-      this.#context.io.err.write(`Waiting for ${peerText(server)} to answer\n`);
+      this.#context.io.err.write(escaped`Waiting for ${peerText(server)} to answer\n`);
       do await sleep(START_CHECK_MS);
       while (!signal.aborted && !(await answers(server)));
     };
@@ -192,7 +198,7 @@ async function firstAnswer<T>(
     try {
       return await ask(peer);
     } catch (error) {
-      context.io.err.write(`${javaTextOf(error)}\n`);
+      context.io.err.write(escaped`${javaTextOf(error)}\n`);
     }
   }
   return undefined;
@@ -204,7 +210,7 @@ function listText(items: readonly unknown[]): string {
 
 /** Says it at once, and again as the reason why the command failed: so does Ratis' shell. */
 function failure(context: ShellContext, text: string): CliError {
-  context.io.out.write(`${text}\n`);
+  context.io.out.write(escaped`${text}\n`);
   return new CliError(text);
 }
 

@@ -1,4 +1,5 @@
 import { messageOf } from '../../common/errors.js';
+import { escaped, printable } from '../../common/printable.js';
 import { adminAddressOf } from '../../protocol/peer.js';
 import { lineOf } from '../cli-error.js';
 import type { ConsoleIo } from '../console-io.js';
@@ -40,7 +41,7 @@ function refuse(
   reason: string,
   command: { readonly usage: string; readonly description: string },
 ): ShellResult {
-  io.out.write(`${reason}\nUsage: ${command.usage}\n${command.description}\n`);
+  io.out.write(`${printable(reason)}\nUsage: ${command.usage}\n${command.description}\n`);
   return ShellResult.FAILURE;
 }
 
@@ -80,7 +81,7 @@ async function runWords(context: ShellContext, words: readonly string[]): Promis
   const [parentName, name, ...rest] = words;
   const parent = PARENTS.find((candidate) => candidate.name === parentName);
   if (parent === undefined) {
-    if (parentName !== undefined) io.err.write(`${parentName} is an unknown command.\n`);
+    if (parentName !== undefined) io.err.write(escaped`${parentName} is an unknown command.\n`);
     io.out.write(usage());
     return ShellResult.FAILURE;
   }
@@ -90,7 +91,7 @@ async function runWords(context: ShellContext, words: readonly string[]): Promis
   try {
     return await runCommand(context, command, rest);
   } catch (error) {
-    io.out.write(`${messageOf(error)}\n`);
+    io.out.write(escaped`${messageOf(error)}\n`);
     return ShellResult.FAILURE;
   }
 }

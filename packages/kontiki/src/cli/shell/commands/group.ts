@@ -1,3 +1,4 @@
+import { escaped } from '../../../common/printable.js';
 import { CliError } from '../../cli-error.js';
 import { type ParentCommand, type RemoteCommand, ShellResult, usageOf } from '../shell-command.js';
 import { leaderOf } from '../shell-leader.js';
@@ -13,9 +14,9 @@ const INFO: RemoteCommand = {
     const { info, group } = session;
     const leader = leaderOf(info.role);
     session.printLine(`group id: ${group.groupId.uuid}`);
-    session.printLine(`leader info: ${leader?.id ?? ''}(${leader?.address ?? ''})\n`);
-    session.printLine(commitInfosText(info.commitInfos));
-    session.printLine(logInfoText(info.logInfo));
+    session.printBlock(escaped`leader info: ${leader?.id ?? ''}(${leader?.address ?? ''})\n`);
+    session.printBlock(commitInfosText(info.commitInfos));
+    session.printBlock(logInfoText(info.logInfo));
     return ShellResult.OK;
   },
 };

@@ -1,5 +1,6 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { printable } from '../../../common/printable.js';
 import { createConfigurationEntry, parseStoredEntry } from '../../../proto/wire/index.js';
 import { createConfiguration } from '../../../protocol/configuration.js';
 import { createPeer, type RaftPeer } from '../../../protocol/peer.js';
@@ -70,7 +71,7 @@ const RAFT_META_CONF: LocalCommand = {
     }
     const peers = peersOrProblem(peersText);
     if (typeof peers === 'string') {
-      io.out.write(peers);
+      io.out.write(printable(peers));
       return ShellResult.FAILURE;
     }
     const index = await indexIn(join(path, CONFIGURATION_FILE));
