@@ -7,7 +7,8 @@ import { createPeer } from '../protocol/peer.js';
 import { StoreClient, StoreStateMachine } from '../recipes/index.js';
 import { RaftServer } from '../server/index.js';
 import { freePorts, kontiki, temporaryFolder } from './cli.test-support.js';
-import { escapingIo, writeVerbatim } from './console-io.js';
+import { writeVerbatim } from './console-io.js';
+import { escapingIo } from './escaping-io.js';
 
 const ODD = 'a\x1b[2J\rb\nFORGED';
 const SHOWN = String.raw`a\u001b[2J\rb\nFORGED`;

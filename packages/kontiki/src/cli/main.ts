@@ -1,10 +1,14 @@
 // `kontiki --help` loads this file and its imports. They must not import the library.
-import { type ConsoleIo, escapingIo, processIo } from './console-io.js';
+import { type ConsoleIo, processIo } from './console-io.js';
 import { createProgram, isCleanExit } from './program.js';
+
+/** These print no text of others, so they need not load the library for its escaping. */
+const OWN_TEXT = /^(-h|-V|(--)?(help|version))$/;
 
 /** Runs one command and gives its exit status. What goes wrong is told in one line on `err`. */
 export async function runCli(args: readonly string[], streams: ConsoleIo): Promise<number> {
-  const io = escapingIo(streams);
+  const isOwnText = OWN_TEXT.test(args[0] ?? 'help');
+  const io = isOwnText ? streams : (await import('./escaping-io.js')).escapingIo(streams);
   // Its words follow Ratis' rules, not ours.
   if (args.includes('sh') && (await import('./shell/generic-options.js')).isShell(args)) {
     const { runShell } = await import('./shell/shell.js');

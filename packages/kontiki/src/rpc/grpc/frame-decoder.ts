@@ -46,8 +46,8 @@ export class FrameDecoder {
   #failure: RpcStatus | undefined;
 
   /**
-   * `hasCapacity` is asked before a buffer of more than 64 KiB is made, and again by each `next`. By
-   * gRPC's rules a compressed message is UNIMPLEMENTED only in a request that named its encoding
+   * `hasCapacity` is asked before a buffer of more than 64 KiB is made, and again by each `next`.
+   * By gRPC's rules a compressed message is UNIMPLEMENTED only in a request that named its encoding
    * (`isEncodingUnsupported`); in any other request, and in a response, it is INTERNAL.
    */
   constructor(
