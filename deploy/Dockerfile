@@ -3,7 +3,6 @@ FROM node:24-bookworm-slim AS package
 WORKDIR /source
 COPY . .
 RUN npm ci --no-audit --no-fund \
-  && node scripts/build.mjs \
   && mkdir /package \
   && npm pack --workspace packages/kontiki --pack-destination /package
 

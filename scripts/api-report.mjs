@@ -1,17 +1,16 @@
 /**
  * Keeps a report of the public API, so that a review sees each change of it: one file for each
- * entry point of the package, in `packages/kontiki/api`. Needs the declarations (`npm run build`).
+ * entry point of each published package, in its `api`. Needs the declarations (`npm run build`).
  *
  *   node scripts/api-report.mjs [--check]     --check compares only, and fails on a difference
  */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { Extractor, ExtractorConfig } from '@microsoft/api-extractor';
-import { REPOSITORY, report } from './lib/files.mjs';
+import { report } from './lib/files.mjs';
+import { workspaces } from './lib/workspaces.mjs';
 
-const HOME = join(REPOSITORY, 'packages', 'kontiki');
-const REPORTS = join(HOME, 'api');
 const SILENT = { default: { logLevel: 'none' } };
 const COMPILER_OPTIONS = {
   module: 'nodenext',
@@ -23,18 +22,19 @@ const COMPILER_OPTIONS = {
 };
 
 /** True when the report of an entry point is in step, or was written. */
-function describe(name, declarations, temporary, isCheck) {
-  const file = join(HOME, declarations);
+function describe({ home, name, types }, temporary, isCheck) {
+  const file = join(home, types);
+  mkdirSync(join(home, 'api'), { recursive: true });
   const config = ExtractorConfig.prepare({
     configObject: {
-      projectFolder: HOME,
+      projectFolder: home,
       mainEntryPointFilePath: file,
       newlineKind: 'lf',
       compiler: { overrideTsconfig: { compilerOptions: COMPILER_OPTIONS, files: [file] } },
       apiReport: {
         enabled: true,
         reportFileName: `${name}.api.md`,
-        reportFolder: REPORTS,
+        reportFolder: join(home, 'api'),
         reportTempFolder: temporary,
       },
       docModel: { enabled: false },
@@ -47,7 +47,7 @@ function describe(name, declarations, temporary, isCheck) {
       },
     },
     configObjectFullPath: undefined,
-    packageJsonFullPath: join(HOME, 'package.json'),
+    packageJsonFullPath: join(home, 'package.json'),
   });
   const { apiReportChanged } = Extractor.invoke(config, {
     localBuild: !isCheck,
@@ -59,17 +59,21 @@ function describe(name, declarations, temporary, isCheck) {
 }
 
 const isCheck = process.argv.includes('--check');
-const { exports } = JSON.parse(readFileSync(join(HOME, 'package.json'), 'utf8'));
-const entries = Object.entries(exports).filter(
-  ([entry, { types }]) => types !== undefined && entry !== './internal',
-);
+const entries = workspaces()
+  .filter(({ manifest }) => !manifest.private)
+  .flatMap(({ folder, home, manifest }) =>
+    Object.entries(manifest.exports ?? {})
+      .filter(([entry, { types }]) => types !== undefined && entry !== './internal')
+      .map(([entry, { types }]) => {
+        const name = entry === '.' ? basename(folder) : entry.slice('./'.length);
+        return { folder, home, name, types };
+      }),
+  );
 const temporary = mkdtempSync(join(tmpdir(), 'kontiki-api-'));
-mkdirSync(REPORTS, { recursive: true });
 try {
   const problems = entries
-    .map(([entry, { types }]) => [entry === '.' ? 'kontiki' : entry.slice('./'.length), types])
-    .filter(([name, types]) => !describe(name, types, temporary, isCheck))
-    .map(([name]) => `packages/kontiki/api/${name}.api.md: out of step, write it by npm run api`);
+    .filter((entry) => !describe(entry, temporary, isCheck))
+    .map(({ folder, name }) => `${folder}/api/${name}.api.md: out of step, run npm run api`);
   report('API report', problems, `${entries.length} entry points`);
 } finally {
   rmSync(temporary, { recursive: true });

@@ -4,9 +4,9 @@
  *
  *   node scripts/build.mjs [PACKAGE ...] [--declarations]
  *
- * A PACKAGE is the name of a workspace; the default is all of them. Types are checked by
- * `npm run verify`, not here. With --declarations it writes only the declarations of the published
- * packages, for which it needs the compiler.
+ * A PACKAGE is the name of a workspace, which is built with those that it depends on; the default
+ * is all of them. Types are checked by `npm run verify`, not here. With --declarations it writes
+ * only the declarations of the published packages, for which it needs the compiler.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -90,11 +90,13 @@ async function buildTree({ home, manifest }, sourceFolder, outFolder) {
 /** Writes the declarations. The compiler's incremental state is wrong when one of them is gone. */
 function declare({ home }) {
   const declarationOf = (path) => path.replace(/^src\//, 'dist/').replace(/\.ts$/, '.d.ts');
-  if (!sourcesOf(home, 'src').every((path) => existsSync(join(home, declarationOf(path))))) {
+  const published = sourcesOf(home, 'src').filter((path) => !/\.test(-support)?\./.test(path));
+  if (!published.every((path) => existsSync(join(home, declarationOf(path))))) {
     rmSync(join(home, 'dist', '.tsbuildinfo'), { force: true });
   }
   const compiler = join(REPOSITORY, 'node_modules', 'typescript', 'bin', 'tsc');
-  const options = ['-p', home, '--emitDeclarationOnly'];
+  const project = ['tsconfig.build.json', 'tsconfig.json'].map((name) => join(home, name));
+  const options = ['-p', project.find(existsSync), '--emitDeclarationOnly'];
   const { status } = spawnSync(process.execPath, [compiler, ...options], { stdio: 'inherit' });
   if (status !== 0) {
     console.error('build: the compiler found errors');
@@ -106,16 +108,14 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: { declarations: { type: 'boolean', default: false } },
 });
-const all = inDependencyOrder(workspaces());
+const all = workspaces();
 const names = all.map(({ manifest }) => manifest.name);
 const unknown = positionals.filter((name) => !names.includes(name));
 if (unknown.length > 0) {
   console.error(`build: no package ${unknown.join(', ')}; there are ${names.join(', ')}`);
   process.exit(2);
 }
-const chosen = all.filter(
-  ({ manifest }) => positionals.length === 0 || positionals.includes(manifest.name),
-);
+const chosen = inDependencyOrder(all, positionals.length === 0 ? names : positionals);
 
 if (values.declarations) {
   for (const workspace of chosen) if (!workspace.manifest.private) declare(workspace);

@@ -1,7 +1,7 @@
 /**
  * Generates the code of our `.proto` files, those of the wire protocol, of the examples and of
- * the recipes, and the reference of configuration keys in `docs`. Works without a network: the
- * plugin is a dev dependency.
+ * the recipes, the reference of configuration keys in `docs`, and the fields of the root
+ * `package.json` that mirror the library. Works without a network: the plugin is a dev dependency.
  *
  *   node scripts/generate.mjs             writes
  *   node scripts/generate.mjs --check     compares, and fails when the generated files are out of
@@ -14,6 +14,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { listFiles, REPOSITORY, report, rootArgument } from './lib/files.mjs';
 import { generateReference } from './lib/reference.mjs';
+import { generateManifests } from './lib/root-manifest.mjs';
 
 /** Where `.proto` files are, each with its own template, and where the code goes. */
 const MODULES = [
@@ -100,7 +101,7 @@ if (!modules.some(({ source }) => source === 'src/proto')) {
     }
     const reference = await generateReference(root, { check });
     count += reference.count;
-    problems.push(...reference.problems);
+    problems.push(...reference.problems, ...generateManifests(root, { check }));
     if (check) {
       report('generated files', problems, `${count} in step`);
     } else {

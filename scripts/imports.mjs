@@ -10,14 +10,15 @@ import { cruise } from 'dependency-cruiser';
 import extractTsConfig from 'dependency-cruiser/config-utl/extract-ts-config';
 import { report, rootArgument } from './lib/files.mjs';
 import * as layers from './lib/layers.mjs';
+import { workspaces } from './lib/workspaces.mjs';
 
 const configuration = createRequire(import.meta.url)('../.dependency-cruiser.cjs')(layers);
 
 const root = rootArgument();
 const tsConfig = join(root, 'tsconfig.verify.json');
-const folders = ['packages/kontiki/src', 'bench/src', 'interop/src'].filter((path) =>
-  existsSync(join(root, path)),
-);
+const folders = workspaces()
+  .map(({ folder }) => `${folder}/src`)
+  .filter((path) => existsSync(join(root, path)));
 const result = await cruise(
   folders,
   {

@@ -1,18 +1,67 @@
 /**
- * Makes the package that is about to be packed whole, once it is built: writes its declarations,
- * and puts the README and the licence of the repository beside it. npm runs it by `prepack`, in the
- * folder of the package; the copies are not committed.
+ * Makes a package complete before npm packs it. npm runs this in the folder of the package.
+ *
+ *   node scripts/prepack.mjs            `prepack` of a workspace, `prepare` of the root
+ *   node scripts/prepack.mjs --clean    `postpack` of a workspace
+ *
+ * It builds the package and its declarations. A workspace also gets a copy of the licence, and the
+ * library gets the README and the manual; --clean removes the copies of those two.
  */
 import { spawnSync } from 'node:child_process';
-import { copyFileSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { REPOSITORY } from './lib/files.mjs';
+import { listFiles, REPOSITORY } from './lib/files.mjs';
+import { withoutDeadLinks } from './lib/links.mjs';
+import { manualOf } from './lib/root-manifest.mjs';
+import { manifestOf } from './lib/workspaces.mjs';
 
-for (const name of ['README.md', 'LICENSE']) {
-  copyFileSync(join(REPOSITORY, name), join(process.cwd(), name));
+const home = realpathSync(process.cwd());
+const { name } = manifestOf(home);
+const isRoot = home === REPOSITORY;
+const copies = name === 'kontiki' && !isRoot ? ['README.md', ...manualOf(REPOSITORY)] : [];
+
+/**
+ * `prepare` is the only script that npm runs when it installs from Git. It also runs it for
+ * `npm ci`, `npm install` and `npx` within the checkout, which need no package and must be quick.
+ */
+function isWorkInCheckout() {
+  const { npm_command: command, npm_config_local_prefix: project } = process.env;
+  const isInCheckout = project !== undefined && realpathSync(project) === REPOSITORY;
+  return isInCheckout && command !== undefined && !['pack', 'publish'].includes(command);
 }
 
-// npm's own output may be read by a program: what the build says goes to the other stream.
-const build = [join(REPOSITORY, 'scripts', 'build.mjs'), '--declarations'];
-const { status } = spawnSync(process.execPath, build, { stdio: ['ignore', 2, 2] });
-process.exit(status ?? 1);
+function build(...options) {
+  const args = [join(REPOSITORY, 'scripts', 'build.mjs'), name, ...options];
+  // A program may be reading npm's standard output.
+  const { status } = spawnSync(process.execPath, args, { stdio: ['ignore', 2, 2] });
+  if (status !== 0) {
+    console.error(`prepack: ${name} could not be built; was \`npm ci\` run at the root?`);
+    process.exit(status ?? 1);
+  }
+}
+
+function copyManual() {
+  for (const path of copies) cpSync(join(REPOSITORY, path), join(home, path), { recursive: true });
+  const isCopy = (path) => copies.some((copy) => path === copy || path.startsWith(`${copy}/`));
+  const isPacked = (path) => (path === 'LICENSE' || isCopy(path)) && existsSync(join(home, path));
+  for (const page of listFiles(home).filter((path) => path.endsWith('.md') && isCopy(path))) {
+    const path = join(home, page);
+    writeFileSync(path, withoutDeadLinks(page, readFileSync(path, 'utf8'), isPacked));
+  }
+}
+
+function removeCopies() {
+  for (const path of copies) rmSync(join(home, path), { recursive: true, force: true });
+}
+
+if (process.argv.includes('--clean')) {
+  removeCopies();
+} else if (!(isRoot && isWorkInCheckout())) {
+  build();
+  build('--declarations');
+  if (!isRoot) {
+    cpSync(join(REPOSITORY, 'LICENSE'), join(home, 'LICENSE'));
+    removeCopies();
+    copyManual();
+  }
+}

@@ -4,13 +4,14 @@
  *   node scripts/test.mjs [FILE_FILTER ...] [--name PATTERN] [--slow] [--list]
  *
  * A file filter is a part of the path, such as `core/` or `storage/segment`. Tests named
- * `*.slow.test.js` are slow by design and run only with --slow. Finding no test is a failure.
+ * `*.slow.test.*` are slow by design and run only with --slow. Finding no test is a failure.
  */
 import { spawn } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { parseArgs } from 'node:util';
 import { REPOSITORY } from './lib/files.mjs';
+import { workspaces } from './lib/workspaces.mjs';
 
 /** What takes longer hangs. Node 20 counts this for a whole file, later versions for each test. */
 const TEST_TIMEOUT_MS = 900_000;
@@ -36,14 +37,16 @@ function testsBelow(folder, suffix) {
 }
 
 const files = [
-  ...testsBelow('packages/kontiki/dist', '.test.js'),
-  ...testsBelow('packages/kontiki/build-test', '.test.js'),
-  ...testsBelow('bench/dist', '.test.js'),
+  // Those against Java have a runner of their own.
+  ...workspaces()
+    .filter(({ folder }) => folder !== 'interop')
+    .flatMap(({ folder }) => [`${folder}/dist`, `${folder}/build-test`])
+    .flatMap((folder) => testsBelow(folder, '.test.js')),
   ...testsBelow('scripts', '.test.mjs'),
   ...testsBelow('site/lib', '.test.mjs'),
 ]
   .map((path) => relative(REPOSITORY, path))
-  .filter((path) => values.slow || !path.endsWith('.slow.test.js'))
+  .filter((path) => values.slow || !path.includes('.slow.test.'))
   .filter((path) => {
     const plain = path.split('\\').join('/');
     return positionals.length === 0 || positionals.some((filter) => plain.includes(filter));

@@ -24,8 +24,8 @@ export function workspaces(root = REPOSITORY) {
     });
 }
 
-/** These workspaces, each after those that it depends on. */
-export function inDependencyOrder(all) {
+/** The workspaces with these names and those that they depend on, dependencies first. */
+export function inDependencyOrder(all, names) {
   const seen = new Set();
   const visit = (workspace) => {
     if (seen.has(workspace)) return [];
@@ -34,5 +34,5 @@ export function inDependencyOrder(all) {
     const needs = { ...dependencies, ...peerDependencies };
     return [...all.filter(({ manifest }) => manifest.name in needs).flatMap(visit), workspace];
   };
-  return all.flatMap(visit);
+  return all.filter(({ manifest }) => names.includes(manifest.name)).flatMap(visit);
 }

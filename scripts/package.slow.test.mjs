@@ -1,57 +1,49 @@
 /**
- * What users get: packs the library, installs the tarball into a project outside of the repository,
- * and uses it there as users do. Needs a build, and npm's cache or a registry.
+ * What users get. Packs a fresh clone, at its root and in the library's folder, and installs these
+ * tarballs and the Git repository into projects outside of it. Needs npm's cache or a registry.
  */
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import {
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
   statSync,
-  symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { pathToFileURL } from 'node:url';
+import { build } from 'esbuild';
+import { findFreePorts } from 'kontiki/testing';
 import { REPOSITORY } from './lib/files.mjs';
+import { firstProgram, freshClone, NPM_OPTIONS, projectWith, runIn } from './lib/installation.mjs';
+import { linkedPaths } from './lib/links.mjs';
+import { manifestOf } from './lib/workspaces.mjs';
 
-const PACKAGE = join(REPOSITORY, 'packages/kontiki');
-const MODULES = join(REPOSITORY, 'node_modules');
-/** Packing writes the declarations, which takes a slow machine its time. */
-const TIMEOUT_MS = 600_000;
+const TSC = join(REPOSITORY, 'node_modules/typescript/bin/tsc');
 const MAX_TARBALL_BYTES = 1_500_000;
 /** What `npm install kontiki` may bring, itself included. */
 const MAX_PACKAGES = 12;
 const MAX_INSTALLED_BYTES = 10_000_000;
 
 const root = mkdtempSync(join(tmpdir(), 'kontiki-package-'));
+const clone = join(root, 'clone');
+const library = join(clone, 'packages/kontiki');
+/** The project that has the library's own tarball, which is the one to be published. */
 const project = join(root, 'project');
 let packed;
+let packedRoot;
+let isBuiltByInstall;
 
 after(() => rmSync(root, { recursive: true, force: true }));
 
-/** Runs a command to its end and returns what it printed; fails the test unless it ends with 0. */
-function run(command, args, cwd = project) {
-  const { status, stdout, stderr, error } = spawnSync(command, args, {
-    cwd,
-    encoding: 'utf8',
-    timeout: TIMEOUT_MS,
-    killSignal: 'SIGKILL',
-    shell: process.platform === 'win32' && command === 'npm',
-  });
-  assert.equal(error, undefined);
-  assert.equal(status, 0, `${command} ${args.join(' ')}:\n${stdout}\n${stderr}`);
-  return stdout;
-}
-
 const installed = () => join(project, 'node_modules/kontiki');
 
-const node = (...args) => run(process.execPath, args);
+const node = (...args) => runIn(project, process.execPath, ...args);
 
 /** A file of the user's project. */
 function write(name, text) {
@@ -59,15 +51,81 @@ function write(name, text) {
   return name;
 }
 
+/** Packs a folder; what npm says of the tarball, and its `path`. */
+function pack(folder) {
+  const destination = mkdtempSync(join(root, 'tarball-'));
+  const reply = runIn(folder, 'npm', 'pack', '--json', '--pack-destination', destination);
+  const [tarball] = JSON.parse(reply);
+  return { ...tarball, path: join(destination, tarball.filename) };
+}
+
 before(() => {
-  mkdirSync(project);
-  const answer = run('npm', ['pack', '--json', '--pack-destination', root], PACKAGE);
-  [packed] = JSON.parse(answer);
-  write('package.json', '{ "name": "project", "private": true, "type": "module" }\n');
-  const tarball = join(root, packed.filename);
-  run('npm', ['install', '--prefer-offline', '--no-audit', '--no-fund', tarball]);
-  // The compiler's types of Node are the user's own business.
-  symlinkSync(join(MODULES, '@types'), join(project, 'node_modules/@types'), 'junction');
+  freshClone(clone);
+  runIn(clone, 'npm', 'ci', ...NPM_OPTIONS);
+  isBuiltByInstall = existsSync(join(library, 'dist'));
+  packed = pack(library);
+  // The second pack has to build, too, but may keep the declarations, which take longest.
+  for (const name of ['index.js', 'library.js']) rmSync(join(library, 'dist', name));
+  packedRoot = pack(clone);
+  projectWith(project, packed.path);
+});
+
+test('npm ci builds nothing, and packing leaves the clone clean', () => {
+  assert.equal(isBuiltByInstall, false);
+  assert.equal(runIn(clone, 'git', 'status', '--porcelain'), '');
+  assert.equal(existsSync(join(library, 'docs')), false);
+});
+
+/** Does in a project what the README tells a new user to do. */
+async function followReadme(folder) {
+  const npx = (...args) => runIn(folder, 'npx', '--offline', 'kontiki', ...args);
+  assert.equal(npx('--version').trim(), manifestOf(library).version);
+  assert.match(npx('demo'), /nothing lost, nothing applied twice/);
+
+  writeFileSync(join(folder, 'first.mjs'), firstProgram(await findFreePorts(3)));
+  // The program keeps its directories.
+  const temporary = join(folder, 'tmp');
+  mkdirSync(temporary);
+  const inFolder = `data:text/javascript,process.env.TMPDIR=${JSON.stringify(temporary)}`;
+  const output = runIn(folder, process.execPath, '--import', inFolder, 'first.mjs');
+  assert.match(output, /^stored hello at index \d+\nhello$/m);
+
+  // Without declarations, the import is an error under --strict.
+  const options = '--noEmit --strict --allowJs --checkJs --skipLibCheck --types node'.split(' ');
+  runIn(folder, process.execPath, TSC, ...options, '--module', 'nodenext', 'first.mjs');
+
+  const home = join(folder, 'node_modules/kontiki');
+  assert.deepEqual(deadLinks(home, 'README.md'), []);
+  for (const [entry, { types }] of Object.entries(manifestOf(home).exports)) {
+    if (types !== undefined) assert.ok(existsSync(join(home, types)), `${entry} has no types`);
+  }
+}
+
+function deadLinks(home, page) {
+  const links = linkedPaths(page, readFileSync(join(home, page), 'utf8'));
+  return links.filter((path) => !existsSync(join(home, path)));
+}
+
+test("the library's tarball gives the command, the first program and types", async () => {
+  await followReadme(project);
+});
+
+test("the root's tarball gives the command, the first program and types", async () => {
+  const folder = join(root, 'from-root');
+  projectWith(folder, packedRoot.path);
+  await followReadme(folder);
+});
+
+test('an installation from Git gives the command, the first program and types', async () => {
+  const folder = join(root, 'from-git');
+  projectWith(folder, `git+${pathToFileURL(clone)}`);
+  await followReadme(folder);
+});
+
+test('every link of the packed manual works', () => {
+  const pages = packed.files.map(({ path }) => path).filter((path) => path.endsWith('.md'));
+  assert.ok(pages.includes('docs/tutorial.md'));
+  for (const page of pages) assert.deepEqual(deadLinks(installed(), page), [], page);
 });
 
 /** A group of one server that takes three writes; `types` are for the compiler. */
@@ -140,7 +198,8 @@ test('the tarball holds library, README and licence, and nothing of our tests', 
     );
   }
   const unwanted = /\.test\.|\.test-support\.|testdata|test-data|\/scenario\/|\.map$|\.tsbuildinfo/;
-  const stray = names.filter((name) => unwanted.test(name) || name.startsWith('src/'));
+  const all = [...names, ...packedRoot.files.map(({ path }) => path)];
+  const stray = all.filter((name) => unwanted.test(name) || /(^|\/)(src|build-\w+)\//.test(name));
   assert.deepEqual(stray, []);
   context.diagnostic(`${packed.size} bytes packed, ${packed.unpackedSize} unpacked`);
   assert.ok(packed.size < MAX_TARBALL_BYTES, `the tarball has ${packed.size} bytes`);
@@ -173,7 +232,7 @@ for (const [resolution, module] of [
     };
     const config = { compilerOptions, files: [`${name}.ts`] };
     write(`tsconfig.${resolution}.json`, JSON.stringify(config));
-    node(join(MODULES, 'typescript/bin/tsc'), '-p', `tsconfig.${resolution}.json`);
+    node(TSC, '-p', `tsconfig.${resolution}.json`);
     assert.match(node(`out-${resolution}/${name}.js`), /the sum is 6/);
   });
 }
@@ -187,23 +246,61 @@ const { findFreePorts } = require('kontiki/testing');`;
   assert.match(node(write('common.cjs', program({ imports }))), /the sum is 6/);
 });
 
-test('a bundle made by esbuild runs a server and a client', async () => {
-  const { build } = createRequire(import.meta.url)('esbuild');
-  write('bundled.mjs', program({ imports: MODULE_IMPORTS }));
-  await build({
-    absWorkingDir: project,
-    entryPoints: ['bundled.mjs'],
-    outfile: 'bundle/main.mjs',
-    bundle: true,
-    platform: 'node',
-    format: 'esm',
-    logLevel: 'silent',
+for (const [format, outfile] of [
+  ['esm', 'bundle/main.mjs'],
+  ['cjs', 'bundle/main.cjs'],
+]) {
+  test(`a bundle made by esbuild (${format}) runs a server and a client`, async () => {
+    write('bundled.mjs', program({ imports: MODULE_IMPORTS }));
+    await build({
+      absWorkingDir: project,
+      entryPoints: ['bundled.mjs'],
+      outfile,
+      bundle: true,
+      platform: 'node',
+      format,
+      logLevel: 'silent',
+    });
+    assert.doesNotMatch(
+      readFileSync(join(project, outfile), 'utf8'),
+      /(from |import\(|require\()["']kontiki/,
+    );
+    assert.match(node(outfile), /the sum is 6/);
   });
-  assert.doesNotMatch(
-    readFileSync(join(project, 'bundle/main.mjs'), 'utf8'),
-    /from ["']kontiki|import\(["']kontiki/,
+}
+
+test('a CommonJS bundle of a client works where no package is installed', async () => {
+  write(
+    'client.mjs',
+    `import { createGroup, createPeer, RaftClient, RaftGroupId } from 'kontiki';
+const peer = createPeer({ id: 'n0', address: process.argv[2] });
+const group = createGroup(RaftGroupId.parse('packageTestGroup'), [peer]);
+const client = RaftClient.create({ group });
+client.io().send(Uint8Array.of(6))
+  .then((reply) => console.log('the sum is', reply.message[0]))
+  .then(() => client.close());
+`,
   );
-  assert.match(node('bundle/main.mjs'), /the sum is 6/);
+  const outfile = join(root, 'alone/client.cjs');
+  const options = { bundle: true, platform: 'node', logLevel: 'silent' };
+  await build({ ...options, absWorkingDir: project, entryPoints: ['client.mjs'], outfile });
+  const imports = `${MODULE_IMPORTS}
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';`;
+  const main = program({ imports }).replace(
+    /const client = [\s\S]*?await client\.close\(\);/,
+    `const args = [${JSON.stringify(outfile)}, peer.address];
+  console.log((await promisify(execFile)(process.execPath, args)).stdout);`,
+  );
+  assert.match(node(write('serve.mjs', main)), /the sum is 6/);
+});
+
+test('I/O threads find their files', () => {
+  const threaded = program({ imports: MODULE_IMPORTS }).replace(
+    'options: {',
+    "options: { 'raft.grpc.server.worker-group.size': '1',",
+  );
+  assert.match(node(write('io-threads.mjs', threaded)), /the sum is 6/);
 });
 
 test('a worker thread runs a client of a server in the main thread', () => {
@@ -250,11 +347,11 @@ test('little comes with it', (context) => {
 });
 
 test('the reports of the API are in step with the declarations', () => {
-  node(join(REPOSITORY, 'scripts/api-report.mjs'), '--check');
+  node(join(clone, 'scripts/api-report.mjs'), '--check');
 });
 
 test('npm would publish it', () => {
-  run('npm', ['publish', '--dry-run', join(root, packed.filename)]);
+  runIn(project, 'npm', 'publish', '--dry-run', packed.path);
 });
 
 test('it contains none of our own test tools', () => {
@@ -263,11 +360,4 @@ test('it contains none of our own test tools', () => {
     names.filter((name) => /mutant|chaos|fuzz|campaign|^(build-)?test\//.test(name)),
     [],
   );
-});
-
-test('the command runs from the tarball', () => {
-  const { version } = JSON.parse(readFileSync(join(PACKAGE, 'package.json'), 'utf8'));
-  const command = (...args) => run('npm', ['exec', '--offline', '--', 'kontiki', ...args]);
-  assert.ok(command('--version').includes(version));
-  assert.match(command('demo'), /nothing lost, nothing applied twice/);
 });
