@@ -43,7 +43,7 @@ test('a lazy descriptor also works with the protobuf runtime outside of the bund
   assert.equal(fromBinary(schema, bytes).peers[0].priority, 7);
 });
 
-/** The files below `dist` that Node loads for these arguments. */
+/** The ES modules that Node loads for these arguments, those below `dist` by their path in it. */
 function loadedBy(...args) {
   const hooks = `import { writeSync } from 'node:fs';
     export const load = (url, context, next) => (writeSync(2, url + ' '), next(url, context));`;
@@ -55,11 +55,11 @@ function loadedBy(...args) {
   });
   assert.equal(status, 0, stderr);
   const dist = `${urlOf('dist')}/`;
-  const urls = stderr.split(/\s/).filter((url) => url.startsWith(dist));
-  return urls.map((url) => url.slice(dist.length));
+  const urls = stderr.split(/\s/).filter((url) => /^file:.*\.[cm]?js$/.test(url));
+  return urls.filter((url) => url !== urlOf('bin/kontiki.cjs')).map((url) => url.replace(dist, ''));
 }
 
-test('importing the library loads the entry file and the bundle', () => {
+test('importing the library loads the entry file, the bundle and no package', () => {
   const loaded = loadedBy('--input-type=module', '-e', "import 'kontiki'");
   assert.deepEqual(loaded, ['index.js', 'library.js']);
 });
