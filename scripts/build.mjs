@@ -8,7 +8,7 @@
  * is all of them. Types are checked by `npm run verify`, not here. With --declarations it writes
  * only the declarations of the published packages, for which it needs the compiler.
  */
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -25,6 +25,8 @@ const TREES = [
 ];
 /** The bundled modules one by one, for the tools that replace one of them with a mutant. */
 const UNBUNDLED = 'build-modules';
+/** Below `dist`: the output of `kontiki --help`, which `bin/kontiki.cjs` prints. */
+const HELP = 'cli/help.txt';
 const NOT_COPIED = /\.(ts|mts|cts|proto)$/;
 
 const sourcesOf = (home, folder) =>
@@ -66,7 +68,8 @@ async function buildTree({ home, manifest }, sourceFolder, outFolder) {
   const compiled = await compile(home, sourceFolder, outFolder);
   const outputs = new Map([...compiled].map(([name, { text }]) => [name, text]));
   let generated = [];
-  if (manifest.name === 'kontiki' && sourceFolder === 'src') {
+  const isLibrary = manifest.name === 'kontiki' && sourceFolder === 'src';
+  if (isLibrary) {
     const { files, modules } = await bundleLibrary(home, compiled);
     const unbundled = new Set(modules);
     for (const name of listFiles(join(home, UNBUNDLED)).filter((one) => !unbundled.has(one))) {
@@ -77,13 +80,17 @@ async function buildTree({ home, manifest }, sourceFolder, outFolder) {
       outputs.delete(`${module}.map`);
     }
     for (const [name, text] of files) outputs.set(name, text);
-    generated = [...files.keys()];
+    generated = [...files.keys(), HELP];
   }
   for (const path of listFiles(home, sourceFolder).filter((file) => !NOT_COPIED.test(file))) {
     outputs.set(path.slice(sourceFolder.length + 1), readFileSync(join(home, path)));
   }
   cleanStale(home, sourceFolder, outFolder, generated);
   for (const [name, content] of outputs) update(join(home, outFolder, name), content);
+  if (isLibrary) {
+    const help = execFileSync(process.execPath, [join(home, outFolder, 'cli/run.js'), '--help']);
+    update(join(home, outFolder, HELP), help);
+  }
   return compiled.size / 2;
 }
 

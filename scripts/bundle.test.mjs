@@ -1,6 +1,6 @@
 /** The bundle of the library (`lib/bundle.mjs`) behaves as its modules do. Needs a build. */
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -64,8 +64,15 @@ test('importing the library loads the entry file, the bundle and no package', ()
   assert.deepEqual(loaded, ['index.js', 'library.js']);
 });
 
-test('the help loads neither the library nor the code of commands', () => {
-  const loaded = loadedBy('bin/kontiki.cjs', '--help');
+test('the help loads no module, and is what the program would print', () => {
+  assert.deepEqual(loadedBy('bin/kontiki.cjs', '--help'), []);
+  const printed = (file) => execFileSync(process.execPath, [join(HOME, file), '--help']).toString();
+  assert.match(printed('bin/kontiki.cjs'), /^ {2}server +run a server/m);
+  assert.equal(printed('bin/kontiki.cjs'), printed('dist/cli/run.js'));
+});
+
+test('the version loads neither the library nor the code of other commands', () => {
+  const loaded = loadedBy('bin/kontiki.cjs', '--version');
   assert.ok(loaded.includes('cli/program.js'), loaded.join(' '));
   const unwanted = loaded.filter((path) => !/^cli\/([\w-]+|commands\/version)\.js$/.test(path));
   assert.deepEqual(unwanted, []);

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // Node 20 starts its threads for files before the first line of a module: only a script is in time.
 'use strict';
-const { access, existsSync } = require('node:fs');
+const { access, existsSync, readFileSync, writeSync } = require('node:fs');
 const { join } = require('node:path');
 const { pathToFileURL } = require('node:url');
 
@@ -11,19 +11,33 @@ const { pathToFileURL } = require('node:url');
  */
 const FILE_THREADS = '32';
 
-const isHelp = [undefined, 'help', '--help', '-h'].includes(process.argv[2]);
+/** Prints the help as the build saved it, which spares loading any module. False if it cannot. */
+function printSavedHelp() {
+  try {
+    writeSync(1, readFileSync(join(__dirname, '../dist/cli/help.txt')));
+    return true;
+  } catch {
+    // The program then prints the help itself, or says what is wrong.
+    return false;
+  }
+}
 
-if (process.env.UV_THREADPOOL_SIZE === undefined && !isHelp) {
-  process.env.UV_THREADPOOL_SIZE = FILE_THREADS;
-  // The first call starts them all. Programs that this one starts are to have as many as before.
-  access(__filename, () => undefined);
-  delete process.env.UV_THREADPOOL_SIZE;
+function startProgram() {
+  if (process.env.UV_THREADPOOL_SIZE === undefined) {
+    process.env.UV_THREADPOOL_SIZE = FILE_THREADS;
+    // The first call starts them all. Programs that this one starts are to have as many as before.
+    access(__filename, () => undefined);
+    delete process.env.UV_THREADPOOL_SIZE;
+  }
+  const program = join(__dirname, '../dist/cli/run.js');
+  if (existsSync(program)) {
+    void import(pathToFileURL(program).href);
+  } else {
+    // In a clone of the repository.
+    console.error('kontiki: it is not built yet: run `npm run build` first');
+    process.exitCode = 1;
+  }
 }
-const program = join(__dirname, '../dist/cli/run.js');
-if (existsSync(program)) {
-  void import(pathToFileURL(program).href);
-} else {
-  // In a clone of the repository.
-  console.error('kontiki: it is not built yet: run `npm run build` first');
-  process.exitCode = 1;
-}
+
+const isHelp = process.argv.length === 3 && ['help', '--help', '-h'].includes(process.argv[2]);
+if (!(isHelp && printSavedHelp())) startProgram();

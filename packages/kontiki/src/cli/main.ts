@@ -1,4 +1,4 @@
-// `kontiki --help` loads this file and its imports. They must not import the library.
+// Every start loads this file and its imports, so they must not import the library.
 import { type ConsoleIo, processIo } from './console-io.js';
 import { createProgram, isCleanExit } from './program.js';
 
