@@ -1,7 +1,7 @@
-import { createRequire } from 'node:module';
 import type * as Saxes from 'saxes';
 import { refusal } from '../config/file/setting.js';
 import type { XmlHandler } from '../config/file/xml-format.js';
+import { requirePackage } from './native-module.js';
 
 /**
  * Reports a well-formed XML document to `handler`. It reads no other file and knows no entities but
@@ -9,7 +9,7 @@ import type { XmlHandler } from '../config/file/xml-format.js';
  */
 export function parseXml(text: string, file: string, handler: XmlHandler): void {
   // Loaded on first use: most commands never see XML, and start-up time counts.
-  const { SaxesParser } = createRequire(import.meta.url)('saxes') as typeof Saxes;
+  const { SaxesParser } = requirePackage('saxes') as typeof Saxes;
   const parser = new SaxesParser();
   let tagLine = 1;
   parser.on('error', (error) => {

@@ -62,7 +62,7 @@ interface Member {
 
 const STOP_TIMEOUT_MS = 60_000;
 const LEADER_WAIT_MS = 60_000;
-const COMMAND_PATH = fileURLToPath(new URL('../../../bin/kontiki.cjs', import.meta.url));
+const ownCommand = () => fileURLToPath(new URL('../../../bin/kontiki.cjs', import.meta.url));
 
 /**
  * Servers of one group, each a `kontiki server` process on this machine, in a temporary folder.
@@ -273,7 +273,7 @@ export class ProcessCluster {
     const home = join(this.directory, peer.id);
     mkdirSync(home);
     const known = (members ?? [peer]).map(({ id, address }) => `${id}:${address}`).join(',');
-    const arguments_ = [options.commandPath ?? COMMAND_PATH, 'server'];
+    const arguments_ = [options.commandPath ?? ownCommand(), 'server'];
     arguments_.push('--id', peer.id, '--peers', known);
     if (members === undefined) arguments_.push('--join');
     arguments_.push('--raftGroup', this.group.groupId.uuid);
