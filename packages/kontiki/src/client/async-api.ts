@@ -24,7 +24,7 @@ export interface ReadOptions extends CallOptions {
 }
 
 /**
- * Requests that share long-lived streams (spec: client 3). Those on the ordered path are carried
+ * Requests that share long-lived streams. Those on the ordered path are carried
  * out in the order of the calls; at most `raft.client.async.outstanding-requests.max` are on their
  * way, the others wait in memory, so await some before you send more.
  *
@@ -87,7 +87,7 @@ export class AsyncApi {
 
   /**
    * Waits until the entry at `index` is replicated so far; rejects with NotReplicatedException when
-   * that takes too long (spec: client 13).
+   * that takes too long.
    */
   watch(
     index: number,

@@ -15,7 +15,7 @@ import {
 } from './request-types.js';
 
 /**
- * Requests that each have a stream of their own and know no order (spec: client 3, 5): Ratis'
+ * Requests that each have a stream of their own and know no order: Ratis'
  * blocking calls. An abort cancels the attempt that is on its way. Calls reject as those of
  * AsyncApi do.
  */

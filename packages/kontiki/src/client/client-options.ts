@@ -10,10 +10,7 @@ import type { RetryPolicy } from '../protocol/retry/policy.js';
 import type { RpcTransport, TlsOptions, TransportLimits } from '../rpc/transport.js';
 import type { ClientSettings } from './client-core.js';
 
-/**
- * TLS slots of a client; an unset one falls back to `default`, and that to plain text (spec:
- * wire-grpc 9.2).
- */
+/** TLS slots of a client; an unset one falls back to `default`, and that to plain text. */
 export interface ClientTls {
   readonly default?: TlsOptions;
   readonly client?: TlsOptions;
@@ -21,7 +18,7 @@ export interface ClientTls {
   readonly admin?: TlsOptions;
 }
 
-/** What RaftClient.create takes (spec: client 2). */
+/** What RaftClient.create takes. */
 export interface RaftClientOptions {
   /** The group and where to find it; needs at least one peer. */
   readonly group: RaftGroup;

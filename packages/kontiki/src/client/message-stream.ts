@@ -21,8 +21,7 @@ const WRITE = writeType(ReplicationLevel.MAJORITY);
 const STREAM_EXCEPTION = new StreamException('').javaClass;
 
 /**
- * Messages that are sent in parts; the leader joins the parts of each and writes the sum as one
- * (spec: client 11).
+ * Messages that are sent in parts; the leader joins the parts of each and writes the sum as one.
  *
  * A leader of Java takes the parts of a message from whichever comes first there, so what follows a
  * change of the leader, or its restart, would become a message of its own, without its beginning.
@@ -202,7 +201,7 @@ function rethrow(error: unknown): never {
 }
 
 /**
- * Large messages in parts (spec: client 11). A part that fails makes the whole message fail; what
+ * Large messages in parts. A part that fails makes the whole message fail; what
  * was sent vanishes with the leader.
  */
 export class MessageStreamApi {

@@ -9,8 +9,8 @@ export interface OutputStreamClient {
 }
 
 /**
- * Bytes that go to the state machine in messages of at most one buffer each, in order (spec: client
- * 10). Owns its client.
+ * Bytes that go to the state machine in messages of at most one buffer each, in order. Owns its
+ * client.
  */
 export class RaftOutputStream {
   readonly #client: OutputStreamClient;

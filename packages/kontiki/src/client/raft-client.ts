@@ -39,7 +39,7 @@ function randomClientId(runtime: Runtime): ClientId {
 }
 
 /**
- * A client of one group (spec: client 2, 3). It finds the leader, follows it when it changes, and
+ * A client of one group. It finds the leader, follows it when it changes, and
  * repeats what failed as its retry policy says; servers carry out a repeated write once, as long as
  * they remember it (`raft.server.retrycache.expirytime`, a minute).
  *

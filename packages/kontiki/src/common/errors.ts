@@ -12,7 +12,7 @@ export abstract class KontikiError extends Error {
 }
 
 /**
- * A fault of Kontiki (design: section 2). The group closes itself on that server; others go on.
+ * A fault of Kontiki. The group closes itself on that server; others go on.
  *
  * What to do: report it with the log; a restart brings the group back.
  */

@@ -1,6 +1,6 @@
 /**
  * The world as the library sees it. Everything that is not a pure function of its input comes in
- * through these interfaces, so that a simulator can replace them (design: section 5). Nothing in
+ * through these interfaces, so that a simulator can replace them. Nothing in
  * the library may read a clock, set a timer or draw a random number in another way.
  */
 

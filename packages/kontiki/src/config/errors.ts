@@ -1,7 +1,7 @@
 import { KontikiError } from '../common/errors.js';
 
 /**
- * A configuration value, or a combination of some, is not acceptable (spec: config 7); `key` names
+ * A configuration value, or a combination of some, is not acceptable; `key` names
  * the first.
  *
  * What to do: correct it; `docs/configuration.md` has the limits.

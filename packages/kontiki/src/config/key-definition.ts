@@ -1,4 +1,4 @@
-/** Kinds of configuration values (spec: config 4). */
+/** Kinds of configuration values. */
 export type KeyType =
   | 'duration'
   | 'size'
@@ -13,7 +13,7 @@ export type KeyType =
   | 'list'
   | 'retryPolicy';
 
-/** The key that stands in for an unset one, and the factor on its number (spec: config 5). */
+/** The key that stands in for an unset one, and the factor on its number. */
 export interface Fallback {
   readonly key: string;
   readonly factor: number;

@@ -62,8 +62,8 @@ export function warningOf(name: string, text: string): string | undefined {
 }
 
 /**
- * The configuration of a server or client: raw text by key name, read as typed values
- * (spec: config 1 to 7). A copy does not follow later changes of its original.
+ * The configuration of a server or client: raw text by key name, read as typed values. A copy does
+ * not follow later changes of its original.
  */
 export class RaftProperties {
   readonly #entries = new Map<string, string>();
@@ -132,7 +132,7 @@ export class RaftProperties {
     return this;
   }
 
-  /** Stores a value. Throws ConfigurationError when it is not acceptable (spec: config 7). */
+  /** Stores a value. Throws ConfigurationError when it is not acceptable. */
   set<K extends KeyName>(key: K, value: KeyValue<K>): this {
     return this.setRaw(key, definitionOf(key).format(value, key));
   }

@@ -8,13 +8,13 @@ export interface PropertyChange {
   readonly oldValue: string | undefined;
 }
 
-/** `name from "old" to "new"` (spec: config 11). */
+/** `name from "old" to "new"`. */
 export function changeText({ name, newValue, oldValue }: PropertyChange): string {
   return `${name} from "${oldValue ?? '<default>'}" to "${newValue ?? '<default>'}"`;
 }
 
 /**
- * A property could not be changed at run time (spec: config 11); `change` says which.
+ * A property could not be changed at run time; `change` says which.
  *
  * What to do: restart with the new value, or correct it.
  */
@@ -70,9 +70,7 @@ function applyChange(target: Reconfigurable, change: PropertyChange): void {
   else target.properties.setRaw(name, effective);
 }
 
-/**
- * Applies every difference to `target`, whatever fails, and tells each result (spec: config 11).
- */
+/** Applies every difference to `target`, whatever fails, and tells each result. */
 export function reconfigure(target: Reconfigurable, next: RaftProperties): ChangeResult[] {
   return computeChanges(target.properties, next).map((change) => {
     try {

@@ -25,7 +25,7 @@ function parseCount(text: string): bigint | undefined {
   return count > MAX_LONG || count < MIN_LONG ? undefined : count;
 }
 
-/** A 64-bit count of a unit of time, immutable; compared by length (spec: config 4.1). */
+/** A 64-bit count of a unit of time, immutable; compared by length. */
 export class TimeDuration {
   readonly count: bigint;
   readonly unit: TimeUnit;

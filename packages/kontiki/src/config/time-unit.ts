@@ -1,4 +1,4 @@
-/** Units of time, finest first, with the suffixes that a value may carry (spec: config 4.1). */
+/** Units of time, finest first, with the suffixes that a value may carry. */
 export const TIME_UNITS = ['ns', 'μs', 'ms', 's', 'min', 'hr', 'day'] as const;
 export type TimeUnit = (typeof TIME_UNITS)[number];
 

@@ -75,7 +75,7 @@ export type EngineCommand =
       readonly kind: 'roleChanged';
       readonly role: RaftPeerRole;
       readonly term: number;
-      /** Set when a leader lost its office: fail what is pending (spec: consensus 3.12). */
+      /** Set when a leader lost its office: fail what is pending. */
       readonly stepDownReason: StepDownReason | undefined;
     }
   | { readonly kind: 'leaderChanged'; readonly leaderId: RaftPeerId | undefined }

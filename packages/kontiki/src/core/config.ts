@@ -4,7 +4,7 @@ import type { RaftConfiguration } from '../protocol/configuration.js';
 import type { RaftPeerId } from '../protocol/ids.js';
 import type { TermIndex } from '../protocol/term-index.js';
 
-/** Time-outs and limits, milliseconds and counts (spec: consensus 9). */
+/** Time-outs and limits, milliseconds and counts. */
 export interface EngineConfig {
   readonly rpcTimeoutMinMs: number;
   /** How much earlier than due a heartbeat may be sent, so that those of many groups meet. */
@@ -20,37 +20,36 @@ export interface EngineConfig {
   readonly sleepDeviationThresholdMs: number;
   readonly logMetadataEnabled: boolean;
   readonly composeEnabled: boolean;
-  /** Followers fetch snapshots by themselves when told to (spec: consensus 5.4). */
+  /** Followers fetch snapshots by themselves when told to. */
   readonly snapshotByNotification?: boolean;
   /** Requests with entries in flight to one follower. */
   readonly outstandingAppendsMax: number;
   readonly appenderWaitTimeMinMs: number;
   /**
-   * Pauses after consecutive errors of an appender: (milliseconds, count) pairs, walked in order
-   * (spec: consensus 3.3, H-19).
+   * Pauses after consecutive errors of an appender: (milliseconds, count) pairs, walked in order.
    */
   readonly appenderRetryPauses: readonly (readonly [number, number])[];
   /** `write.follower.gap.ratio.max` and `write.element-limit`; -1 turns the throttle off. */
   readonly followerGapRatioMax: number;
   readonly writeElementLimit: number;
-  /** A linearizable read that is not confirmed in this time fails (spec: H-18). */
+  /** A linearizable read that is not confirmed in this time fails. */
   readonly readTimeoutMs: number;
   /**
-   * A leader with a valid lease answers reads at once, and voters keep what leases rest on (spec:
-   * consensus 7.4, H-25). To be the same on all members.
+   * A leader with a valid lease answers reads at once, and voters keep what leases rest on. To be
+   * the same on all members.
    */
   readonly leaderLeaseEnabled: boolean;
   /** Length of a lease, as a part of `rpcTimeoutMinMs`. */
   readonly leaderLeaseTimeoutRatio: number;
   /** False: reads are answered without asking anybody whether this is still the leader. */
   readonly readHeartbeatCheckEnabled: boolean;
-  /** A new peer that is silent for longer fails the change (spec: consensus 4.2). */
+  /** A new peer that is silent for longer fails the change. */
   readonly stagingTimeoutMs: number;
   /** The same for a new peer that has a snapshot to load. */
   readonly stagingLoadTimeoutMs: number;
   /** Entries that a new peer may lack of what is committed. */
   readonly stagingCatchupGap: number;
-  /** Allows changes whose new voters are a majority (spec: consensus 4.1 check 5). */
+  /** Allows changes whose new voters are a majority. */
   readonly memberMajorityAdd: boolean;
 }
 

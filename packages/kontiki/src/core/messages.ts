@@ -20,7 +20,7 @@ export interface EntryHeader {
 export interface VoteRequest {
   readonly candidateId: RaftPeerId;
   readonly candidateTerm: number;
-  /** (0, 0) when absent (spec: consensus 2.5). */
+  /** (0, 0) when absent. */
   readonly candidateLastEntry: TermIndex | undefined;
   readonly preVote: boolean;
   /**
@@ -75,7 +75,7 @@ export interface AppendHeader {
   readonly initializing: boolean;
 }
 
-/** A request for other members (spec: consensus 4.1). */
+/** A request for other members. */
 export interface SetConfigurationRequest {
   readonly mode: SetConfigurationMode;
   readonly peers: readonly RaftPeer[];
@@ -85,13 +85,13 @@ export interface SetConfigurationRequest {
   readonly currentListeners: readonly RaftPeer[];
 }
 
-/** What a leader asks of its successor (spec: consensus 2.9). */
+/** What a leader asks of its successor. */
 export interface TimeoutNow {
   readonly leaderId: RaftPeerId;
   readonly leaderLastEntry: TermIndex | undefined;
 }
 
-/** How a follower answered a piece of a snapshot or an announcement (spec: consensus 5.4). */
+/** How a follower answered a piece of a snapshot or an announcement. */
 export type SnapshotReplyReceived =
   | { readonly kind: 'notLeader'; readonly term: number }
   /** The follower is fetching or loading a snapshot. */

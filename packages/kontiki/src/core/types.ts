@@ -64,7 +64,7 @@ export type AppendOffer =
   /** Nothing until then, or until the appender is woken. */
   | { readonly kind: 'idle'; readonly untilMs: number };
 
-/** Why a leader check failed (spec: consensus 7.1). */
+/** Why a leader check failed. */
 export type LeaderCheck = 'ok' | 'notLeader' | 'notReady' | 'steppingDown';
 
 /** Progress of one follower, for replies, metrics and group info. */
@@ -77,7 +77,7 @@ export interface FollowerInfo {
   readonly lastResponseElapsedMs: number;
 }
 
-/** Levels for watches (spec: consensus 7.5). */
+/** Levels for watches. */
 export interface WatchLevels {
   readonly majority: number;
   readonly all: number;
@@ -107,10 +107,7 @@ export interface RaftEngine {
   readonly lastIndex: number;
   readonly flushIndex: number;
   readonly configuration: RaftConfiguration;
-  /**
-   * STARTING until a leader contacts a server that is not in its configuration (spec: consensus
-   * 1.3).
-   */
+  /** STARTING until a leader contacts a server that is not in its configuration. */
   readonly lifeCycle: 'starting' | 'running' | 'closed';
   /** Last entry, or the snapshot's position when the log is empty. */
   readonly lastEntry: TermIndex | undefined;
@@ -120,9 +117,7 @@ export interface RaftEngine {
   /** The newest configuration that is known at or before `index`, for what the log lets go of. */
   configurationUpTo(index: number): RaftConfiguration | undefined;
   start(nowMs: number): void;
-  /**
-   * While the division is paused it does not campaign; its role stays (spec: consensus 1.6, E-3).
-   */
+  /** While the division is paused it does not campaign; its role stays. */
   setPaused(paused: boolean, nowMs: number): void;
   /** Stops everything; answers what is held with failures. */
   close(nowMs: number): void;
@@ -146,9 +141,9 @@ export interface RaftEngine {
   onLogFlushed(flushed: TermIndex, generation: number, nowMs: number): void;
   onLogFailed(message: string, nowMs: number): void;
   onApplied(index: number, nowMs: number): void;
-  /** The state machine took or loaded a snapshot (spec: storage 7.3). */
+  /** The state machine took or loaded a snapshot. */
   onSnapshotTaken(snapshot: TermIndex, nowMs: number): void;
-  /** A leader's snapshot request; end it by `endInstall` (spec: consensus 5.3). */
+  /** A leader's snapshot request; end it by `endInstall`. */
   beginInstall(leaderId: RaftPeerId, leaderTerm: number, nowMs: number): InstallTicket;
   endInstall(ticket: InstallTicket, nowMs: number): void;
   /**
@@ -180,10 +175,7 @@ export interface RaftEngine {
    * appended from now on has the generation that this returns.
    */
   onSnapshotInstalled(snapshot: TermIndex, nowMs: number): number;
-  /**
-   * The configuration bundled with an accepted snapshot request; true if it is another one (spec:
-   * H-10).
-   */
+  /** The configuration bundled with an accepted snapshot request; true if it is another one. */
   adoptConfiguration(configuration: RaftConfiguration, nowMs: number): boolean;
   /**
    * Leader: a snapshot did not arrive at a follower, or there is none that could be sent
@@ -215,7 +207,7 @@ export interface RaftEngine {
    * `baseIndex`, by default the commit index.
    */
   readIndex(readId: number, nowMs: number, baseIndex?: number): void;
-  /** Followers are told of no commit index above this; it only rises (spec: H-28). */
+  /** Followers are told of no commit index above this; it only rises. */
   setVisibleIndex(index: number, nowMs: number): void;
   /** While true, followers are told of commits at once: somebody waits until they know. */
   setCommitUrgent(isUrgent: boolean, nowMs: number): void;
@@ -225,14 +217,11 @@ export interface RaftEngine {
   hasLease(nowMs: number): boolean;
   stepDown(reason: StepDownReason, nowMs: number): void;
 
-  /**
-   * Changes the members; answered by `configurationDone` or `configurationFailed` (spec: consensus
-   * 4).
-   */
+  /** Changes the members; answered by `configurationDone` or `configurationFailed`. */
   setConfiguration(requestId: number, request: SetConfigurationRequest, nowMs: number): void;
   /**
    * Has `target` take over, or gives up the office when it is undefined; answered by `transferDone`
-   * or `transferFailed` (spec: consensus 2.9). `timeoutMs` 0 is the time of an RPC.
+   * or `transferFailed`. `timeoutMs` 0 is the time of an RPC.
    */
   transferLeadership(
     requestId: number,
@@ -255,7 +244,7 @@ export interface RaftEngine {
     accepted: boolean | undefined,
     nowMs: number,
   ): void;
-  /** While paused, this server starts no election (spec: consensus 2.9). */
+  /** While paused, this server starts no election. */
   setElectionsPaused(paused: boolean, nowMs: number): void;
   readonly electionsPaused: boolean;
 
@@ -278,7 +267,7 @@ export interface RaftEngine {
   onAppendReply(peerId: RaftPeerId, epoch: number, reply: AppendReplyReceived, nowMs: number): void;
   /**
    * The appender's stream ended. `failed` names the request when the peer told which one; `clean`
-   * when the peer completed the stream without an error (spec: consensus 3.8.2). Everything in
+   * when the peer completed the stream without an error. Everything in
    * flight is forgotten.
    */
   onAppendStreamEnded(
@@ -295,8 +284,8 @@ export interface RaftEngine {
   /** The same of all followers. */
   eachMatchIndex(visit: (peerId: RaftPeerId, matchIndex: number) => void): void;
   /**
-   * Milliseconds since the last message of the leader, and operations under way (spec: consensus
-   * 2.1); undefined without a timer.
+   * Milliseconds since the last message of the leader, and operations under way; undefined without
+   * a timer.
    */
   followerTimer(
     nowMs: number,

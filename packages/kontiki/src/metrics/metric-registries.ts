@@ -19,7 +19,7 @@ function keyOf(info: RegistryInfo): string {
 
 /**
  * The registries of a process or of a test, counted by use: parts that name the same registry share
- * it, and the last one to leave drops it (spec: metrics 1).
+ * it, and the last one to leave drops it.
  */
 export class MetricRegistries {
   readonly #entries = new Map<string, Entry>();

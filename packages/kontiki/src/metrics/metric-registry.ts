@@ -13,7 +13,7 @@ import { Timer } from './timer.js';
 /** Names and values that tell metrics of one name apart for an exporter. */
 export type Labels = Readonly<Record<string, string>>;
 
-/** What a registry is known by; all four parts together (spec: metrics 1). */
+/** What a registry is known by; all four parts together. */
 export interface RegistryInfo {
   /** Usually the member id. */
   readonly prefix: string;
@@ -157,7 +157,7 @@ export class MetricRegistry {
     return this.#find(name, 'histogram', labels, () => new Histogram(resolution));
   }
 
-  /** Registers a function to read; the first one under a name stays (spec: metrics 1). */
+  /** Registers a function to read; the first one under a name stays. */
   gauge(name: string, read: Gauge, labels: Labels = NO_LABELS): void {
     this.#find(name, 'gauge', labels, () => read);
   }

@@ -8,10 +8,7 @@ export interface PeerSet {
   readonly listeners: readonly RaftPeer[];
 }
 
-/**
- * Members of a group from one log index on. `old` is present during joint consensus (spec:
- * consensus 0.3).
- */
+/** Members of a group from one log index on. `old` is present during joint consensus. */
 export interface RaftConfiguration {
   readonly cur: PeerSet;
   readonly old: PeerSet | undefined;
@@ -42,7 +39,7 @@ export function createConfiguration(
   return { cur, old: joint ? old : undefined, index };
 }
 
-/** The configuration a group starts with: roles by startupRole (spec: consensus 0.3). */
+/** The configuration a group starts with: roles by startupRole. */
 export function initialConfiguration(peers: readonly RaftPeer[]): RaftConfiguration {
   return createConfiguration(
     {
@@ -63,7 +60,7 @@ function sameSet(a: PeerSet | undefined, b: PeerSet | undefined): boolean {
   return sameList(a.voters, b.voters) && sameList(a.listeners, b.listeners);
 }
 
-/** Full comparison: index, both sides, every field of every peer (spec: H-20). */
+/** Full comparison: index, both sides, every field of every peer. */
 export function sameConfiguration(a: RaftConfiguration, b: RaftConfiguration): boolean {
   return a.index === b.index && sameSet(a.cur, b.cur) && sameSet(a.old, b.old);
 }

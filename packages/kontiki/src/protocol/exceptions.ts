@@ -3,10 +3,7 @@ import type { CallId, RaftPeerId } from './ids.js';
 import { peerText, type RaftPeer } from './peer.js';
 import type { CommitInfo, ReplicationLevel } from './requests.js';
 
-/**
- * Base of the exceptions that Ratis knows (spec: client 14). `javaClass` is the name that travels
- * on the wire.
- */
+/** Base of the exceptions that Ratis knows. `javaClass` is the name that travels on the wire. */
 export abstract class RaftException extends KontikiError {
   abstract readonly javaClass: string;
 }
@@ -14,7 +11,7 @@ export abstract class RaftException extends KontikiError {
 const PACKAGE = 'org.apache.ratis.protocol.exceptions';
 
 /**
- * The server is not the leader (spec: client 14); `suggestedLeader` and `peers` say whom to ask.
+ * The server is not the leader; `suggestedLeader` and `peers` say whom to ask.
  *
  * What to do: nothing, the client goes on to the leader. Seen by a program when the policy gave up:
  * is there a majority?
@@ -35,7 +32,7 @@ export class NotLeaderException extends RaftException {
 }
 
 /**
- * The leader is new and has not yet applied its first entry (spec: L-3).
+ * The leader is new and has not yet applied its first entry.
  *
  * What to do: nothing, the client waits and retries.
  */
@@ -89,7 +86,7 @@ export class StateMachineException extends RaftException {
   /** Class name of the cause as it travels: Java's full name, or the JavaScript error's name. */
   readonly causeClass: string;
   readonly causeMessage: string;
-  /** preAppend only: whether the leader gives up its office (spec: W-2). Local. */
+  /** preAppend only: whether the leader gives up its office. Local. */
   readonly leaderShouldStepDown: boolean;
 
   constructor(

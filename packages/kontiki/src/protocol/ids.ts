@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from '../common/errors.js';
 
-/** Name of a server within its groups: non-empty text (spec: wire-grpc 2.3). */
+/** Name of a server within its groups: non-empty text. */
 export type RaftPeerId = string;
 
 /**
@@ -57,7 +57,7 @@ abstract class Uuid16 {
   }
 }
 
-/** Id of a Raft group (spec: client 1). */
+/** Id of a Raft group. */
 export class RaftGroupId extends Uuid16 {
   private constructor(bytes: Uint8Array) {
     super(bytes, 'group id');
@@ -67,7 +67,7 @@ export class RaftGroupId extends Uuid16 {
     return new RaftGroupId(bytes);
   }
 
-  /** From UUID text, or from text of exactly 16 UTF-8 bytes (spec: examples 1). */
+  /** From UUID text, or from text of exactly 16 UTF-8 bytes. */
   static parse(text: string): RaftGroupId {
     const utf8 = new TextEncoder().encode(text);
     if (utf8.length === 16) return new RaftGroupId(utf8);
@@ -83,7 +83,7 @@ export class RaftGroupId extends Uuid16 {
   }
 }
 
-/** Id of a client: with the call id the key of the retry cache (spec: client 1). */
+/** Id of a client: with the call id the key of the retry cache. */
 export class ClientId extends Uuid16 {
   private constructor(bytes: Uint8Array) {
     super(bytes, 'client id');
@@ -106,7 +106,7 @@ export class ClientId extends Uuid16 {
   }
 }
 
-/** `peer@group`, as errors and logs name a division (spec: client 1). */
+/** `peer@group`, as errors and logs name a division. */
 export function memberIdText(peerId: RaftPeerId, groupId: RaftGroupId): string {
   return `${peerId}@${groupId}`;
 }

@@ -14,7 +14,7 @@ function isPort(text: string): boolean {
 }
 
 /**
- * A peer from `name:host:port[:dataStreamPort[:clientPort[:adminPort]]]` (spec: examples 1). Every
+ * A peer from `name:host:port[:dataStreamPort[:clientPort[:adminPort]]]`. Every
  * further port belongs to the same host; ports beyond the fourth are ignored. Throws
  * InvalidArgumentError.
  */

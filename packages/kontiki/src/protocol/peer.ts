@@ -10,10 +10,7 @@ export function roleName(role: RaftPeerRole): 'LEADER' | 'CANDIDATE' | 'FOLLOWER
   return (['LEADER', 'CANDIDATE', 'FOLLOWER', 'LISTENER'] as const)[role];
 }
 
-/**
- * A server as the members of a group know it (spec: client 1). Addresses are `host:port`, empty
- * when unset.
- */
+/** A server as the members of a group know it. Addresses are `host:port`, empty when unset. */
 export interface RaftPeer {
   readonly id: RaftPeerId;
   /** Server to server, and everything else whose own address is empty. */
@@ -21,7 +18,7 @@ export interface RaftPeer {
   readonly clientAddress: string;
   readonly adminAddress: string;
   readonly dataStreamAddress: string;
-  /** Election priority, 0 to 2^31-1; larger wins (spec: P-1). */
+  /** Election priority, 0 to 2^31-1; larger wins. */
   readonly priority: number;
   readonly startupRole: StartupRole;
 }
@@ -55,9 +52,7 @@ export function adminAddressOf(peer: RaftPeer): string {
   return peer.adminAddress === '' ? peer.address : peer.adminAddress;
 }
 
-/**
- * `id|address`, or the id alone where there is no address, as errors name a peer (spec: client 1).
- */
+/** `id|address`, or the id alone where there is no address, as errors name a peer. */
 export function peerText(peer: RaftPeer): string {
   return peer.address === '' ? peer.id : `${peer.id}|${peer.address}`;
 }

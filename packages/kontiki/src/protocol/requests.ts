@@ -13,7 +13,7 @@ export const ReplicationLevel = {
 } as const;
 export type ReplicationLevel = (typeof ReplicationLevel)[keyof typeof ReplicationLevel];
 
-/** What a client asks for (spec: client 3.1). */
+/** What a client asks for. */
 export type RequestType =
   | { readonly kind: 'write'; readonly replication: ReplicationLevel }
   | {
@@ -38,7 +38,7 @@ export interface SlidingWindowEntry {
   readonly isFirst: boolean;
 }
 
-/** A client's request, as the server and the state machine see it (spec: client 3.1). */
+/** A client's request, as the server and the state machine see it. */
 export interface RaftClientRequest {
   readonly clientId: ClientId;
   readonly serverId: RaftPeerId;
@@ -57,16 +57,13 @@ export interface RaftClientRequest {
   readonly spanContext: Uint8Array | undefined;
 }
 
-/** How far a server has committed, as gossip tells it (spec: consensus 3.10). */
+/** How far a server has committed, as gossip tells it. */
 export interface CommitInfo {
   readonly server: RaftPeer;
   readonly commitIndex: number;
 }
 
-/**
- * The answer to a client or admin request (spec: client 3.3). Never success together with an
- * exception.
- */
+/** The answer to a client or admin request. Never success together with an exception. */
 export interface RaftClientReply {
   readonly clientId: ClientId;
   readonly serverId: RaftPeerId;
@@ -83,7 +80,7 @@ export interface RaftClientReply {
 
 export type SetConfigurationMode = 'SET_UNCONDITIONALLY' | 'ADD' | 'COMPARE_AND_SET';
 
-/** The operation of an admin request (spec: wire-grpc 8). */
+/** The operation of an admin request. */
 export type AdminOperation =
   | {
       readonly kind: 'setConfiguration';
@@ -127,7 +124,7 @@ export interface ServerRpcInfo {
   readonly lastRpcElapsedMs: number;
 }
 
-/** What a division says of its role (spec: consensus 1.5). */
+/** What a division says of its role. */
 export interface RoleInfo {
   readonly self: RaftPeer;
   readonly role: RaftPeerRole;
@@ -161,18 +158,12 @@ export interface GroupInfoReply extends RaftClientReply {
   readonly diagnostics?: MemberDiagnostics | undefined;
 }
 
-/**
- * WRITE, FORWARD, streams change state; reads, stale reads and watches do not (spec: consensus
- * 7.1).
- */
+/** WRITE, FORWARD, streams change state; reads, stale reads and watches do not. */
 export function isReadOnly(type: RequestType): boolean {
   return type.kind === 'read' || type.kind === 'staleRead' || type.kind === 'watch';
 }
 
-/**
- * Content that asks for all checks of a read or watch but no answer of the state machine (spec:
- * wire-grpc 5.2).
- */
+/** Content that asks for all checks of a read or watch but no answer of the state machine. */
 export const DUMMY_CONTENT: Uint8Array = new TextEncoder().encode('DUMMY');
 
 export function isDummy(message: Uint8Array): boolean {

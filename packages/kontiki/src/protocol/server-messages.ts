@@ -4,7 +4,7 @@ import type { RaftClientRequest } from './requests.js';
 import type { TermIndex } from './term-index.js';
 
 /**
- * Head of what servers say to each other (spec: wire-grpc 2.4, 2.5). A reply keeps the requestor of
+ * Head of what servers say to each other. A reply keeps the requestor of
  * its request, it does not swap the ids.
  */
 export interface ServerRpc {
@@ -60,7 +60,7 @@ export interface ReadIndexReply extends ServerRpc {
   readonly readIndex: number;
 }
 
-/** One piece of one file of a snapshot (spec: wire-grpc 7.5). */
+/** One piece of one file of a snapshot. */
 export interface FileChunk {
   /** Relative to the group's storage root, below `sm/`. */
   readonly filename: string;
@@ -122,7 +122,7 @@ export interface InstallSnapshotReply extends ServerRpc {
   readonly term: number;
   /** May hold a value that is not known here. */
   readonly result: number;
-  /** Of the kind of the request's body; always written, even when 0 (spec: wire-grpc 7.6). */
+  /** Of the kind of the request's body; always written, even when 0. */
   readonly body:
     | { readonly kind: 'requestIndex'; readonly requestIndex: number }
     | { readonly kind: 'snapshotIndex'; readonly snapshotIndex: number }

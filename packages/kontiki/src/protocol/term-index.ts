@@ -1,4 +1,4 @@
-/** Position of a log entry. Ordered by term, then by index (spec: consensus 0.1). */
+/** Position of a log entry. Ordered by term, then by index. */
 export interface TermIndex {
   readonly term: number;
   readonly index: number;

@@ -2,7 +2,7 @@
  * The interface between the Ratis services (`rpc/ratis`) and a transport (`rpc/grpc` over HTTP/2,
  * `rpc/memory` in process, the simulator's network). A transport knows nothing of Raft.
  *
- * Contract (design: section 4): messages of a stream arrive in order and at most once; a broken
+ * Contract: messages of a stream arrive in order and at most once; a broken
  * stream loses a suffix in each direction; a unary call that failed may have been carried out;
  * nothing is repeated but by the caller. Every callback is called from a fresh turn or from the
  * transport's own input handling, never from inside a call that the user makes on the same object.
@@ -231,7 +231,7 @@ export interface RpcServer {
 /** Bytes of PEM files, or in-memory PEM text. */
 export type PemSource = string | Uint8Array;
 
-/** One TLS slot (spec: wire-grpc 9). */
+/** One TLS slot. */
 export interface TlsOptions {
   /** Certificates that the other end must be signed by. */
   readonly trustCertificates?: PemSource;
@@ -246,7 +246,7 @@ export interface TlsOptions {
   readonly mutual: boolean;
 }
 
-/** Limits and windows shared by the channels and servers of one transport (spec: wire-grpc 3.1). */
+/** Limits and windows shared by the channels and servers of one transport. */
 export interface TransportLimits {
   /**
    * Largest message taken from a peer, bytes; a larger one ends the stream with RESOURCE_EXHAUSTED.

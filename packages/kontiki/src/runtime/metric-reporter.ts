@@ -46,7 +46,7 @@ function samplesOf(registry: MetricRegistry, stream: LogStream): MetricSample[] 
 
 /**
  * Writes the metrics again and again, as Ratis' reporter for the console does: rates in a second,
- * durations in milliseconds (spec: metrics 1). What never happened is left out. Does not keep the
+ * durations in milliseconds. What never happened is left out. Does not keep the
  * process alive. Returns how to stop it.
  */
 export function reportMetrics(

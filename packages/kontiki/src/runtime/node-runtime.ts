@@ -9,7 +9,7 @@ const { process } = globalThis;
 
 /**
  * Monotonic time is `process.hrtime`, not `performance.now`: a worker thread's `performance.now`
- * has another origin, and times cross threads (design: section 4).
+ * has another origin, and times cross threads.
  */
 const nodeClock: Clock = {
   nowMs: () => {

@@ -2,10 +2,7 @@ import type { RpcServer, RpcTransport, ServiceDefinition, TlsOptions } from '../
 import { memoryBytes, openFilesMax } from '../runtime/index.js';
 import type { ServerConfig } from './shared/server-config.js';
 
-/**
- * TLS by purpose; an unset one falls back to `default`, and that to plain text (spec: wire-grpc
- * 9.2).
- */
+/** TLS by purpose; an unset one falls back to `default`, and that to plain text. */
 export interface TlsSlots {
   readonly default?: TlsOptions;
   readonly server?: TlsOptions;

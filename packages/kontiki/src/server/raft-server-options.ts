@@ -18,7 +18,7 @@ import { listenAtOwnAddresses } from './own-listeners.js';
 export interface RaftServerOptions {
   /** Name of this server in its groups. */
   readonly id: RaftPeerId;
-  /** The groups to serve; groups found on disk are served besides (spec: M-2). */
+  /** The groups to serve; groups found on disk are served besides. */
   readonly group?: RaftGroup;
   readonly groups?: readonly RaftGroup[];
   /**
@@ -32,7 +32,7 @@ export interface RaftServerOptions {
   /** Configuration that exists already; `options` are set on a copy of it. */
   readonly properties?: RaftProperties;
   /**
-   * For the given groups. FORMAT wants no directory, RECOVER wants one (spec: consensus 1.5); AUTO,
+   * For the given groups. FORMAT wants no directory, RECOVER wants one; AUTO,
    * the default, recovers what is there and formats what is not.
    */
   readonly startupOption?: StartupOption | 'AUTO';

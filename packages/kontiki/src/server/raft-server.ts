@@ -87,7 +87,7 @@ function settled(work: Promise<void> | undefined): () => Promise<void> {
   };
 }
 
-/** A server that takes part in any number of groups (spec: consensus 1.5). */
+/** A server that takes part in any number of groups. */
 export class RaftServer {
   readonly id: RaftPeerId;
   readonly properties: RaftProperties;
@@ -298,8 +298,7 @@ export class RaftServer {
   }
 
   /**
-   * Carries a client's request out, without a socket. Rejects with errors that no reply can tell
-   * (spec: consensus 7.9).
+   * Carries a client's request out, without a socket. Rejects with errors that no reply can tell.
    */
   async submit(request: RaftClientRequest): Promise<RaftClientReply> {
     return this.getDivision(request.groupId).submitClientRequest(request);
@@ -313,7 +312,7 @@ export class RaftServer {
   }
 
   /**
-   * Hosts another group from now on (spec: consensus 1.5). Rejects with AlreadyExistsException,
+   * Hosts another group from now on. Rejects with AlreadyExistsException,
    * AlreadyClosedException, or what its start fails with.
    */
   async addGroup(group: RaftGroup, format: boolean): Promise<void> {
@@ -330,7 +329,7 @@ export class RaftServer {
   }
 
   /**
-   * Hosts a group no longer, and disposes of its directory if asked (spec: consensus 1.5). Rejects
+   * Hosts a group no longer, and disposes of its directory if asked. Rejects
    * with GroupMismatchException, or with StorageUnavailableError when the directory stays: the
    * group is closed then, and another attempt goes on from there.
    */

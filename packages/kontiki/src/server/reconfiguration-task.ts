@@ -3,7 +3,7 @@ import type { RaftProperties } from '../config/raft-properties.js';
 import { type ChangeResult, type Reconfigurable, reconfigure } from '../config/reconfiguration.js';
 import { IllegalStateException } from '../protocol/exceptions.js';
 
-/** How far the last reconfiguration got (spec: config 11). */
+/** How far the last reconfiguration got. */
 export interface ReconfigurationStatus {
   /** Milliseconds since the epoch; undefined before the first one. */
   readonly startTimeMs: number | undefined;
@@ -22,7 +22,7 @@ const NEVER: ReconfigurationStatus = {
 };
 
 /**
- * Applies a new configuration in the background, one at a time (spec: config 11). `load` gets it,
+ * Applies a new configuration in the background, one at a time. `load` gets it,
  * such as from a file.
  */
 export class ReconfigurationTask {

@@ -20,7 +20,7 @@ export class StateMachineNotInitializedError extends KontikiError {
 
 /**
  * `applyTransaction` threw something that is no `StateMachineException`: the group is not served
- * any more (spec: consensus 6.1).
+ * any more.
  *
  * What to do: mend the state machine, so that it takes the entry at `logIndex`, and start again.
  * Tell what a client did wrong by `context.exception` in `startTransaction`, or a
@@ -37,9 +37,8 @@ export class StateMachineFailedError extends KontikiError {
 }
 
 /**
- * A group closed without waiting any longer for calls of its state machine that do not settle
- * (spec: consensus 1.4); `openCalls` counts them by method. It is logged, and is the division's
- * `failure`.
+ * A group closed without waiting any longer for calls of its state machine that do not settle;
+ * `openCalls` counts them by method. It is logged, and is the division's `failure`.
  *
  * What to do: mend the state machine, so that its promises settle, or raise
  * `kontiki.server.close.timeout`.

@@ -25,15 +25,12 @@ interface FoundSnapshot {
   readonly digest: Uint8Array | undefined;
 }
 
-/** Name of the file that holds the state after `termIndex` (spec: storage 10.1). */
+/** Name of the file that holds the state after `termIndex`. */
 export function snapshotFileName(termIndex: TermIndex): string {
   return `snapshot.${termIndex.term}_${termIndex.index}`;
 }
 
-/**
- * The position in a snapshot's file name; undefined when it is not such a name (spec: storage
- * 10.1).
- */
+/** The position in a snapshot's file name; undefined when it is not such a name. */
 export function parseSnapshotFileName(name: string): TermIndex | undefined {
   const match = SNAPSHOT_NAME.exec(name);
   if (match === null) return undefined;
@@ -44,7 +41,7 @@ export function parseSnapshotFileName(name: string): TermIndex | undefined {
 
 /**
  * Snapshots of one file each, with an MD5 file beside it: `snapshot.<term>_<index>` and
- * `snapshot.<term>_<index>.md5` (spec: storage 10.1 to 10.3).
+ * `snapshot.<term>_<index>.md5`.
  */
 export class SimpleSnapshotStorage {
   readonly #directory: string;
@@ -73,7 +70,7 @@ export class SimpleSnapshotStorage {
 
   /**
    * Looks on the disk for the newest snapshot: the highest index that has an MD5 file, else the
-   * highest index (spec: storage 10.2). When the MD5 file is damaged, its content is taken
+   * highest index. When the MD5 file is damaged, its content is taken
    * unchecked with a warning: to go on with an older one, or with none, would forget what this
    * server has acknowledged. Rejects with the error of the file system.
    */
@@ -174,7 +171,7 @@ export class SimpleSnapshotStorage {
   /**
    * Deletes every snapshot behind the `retentionCount`-th newest one that has a readable MD5 file,
    * MD5 files without a snapshot, and what a crash left of the writing of older ones. 0 and less
-   * keep all; what cannot be deleted is logged (spec: storage 10.3).
+   * keep all; what cannot be deleted is logged.
    */
   async cleanup(retentionCount: number): Promise<void> {
     if (retentionCount <= 0) return;

@@ -16,7 +16,7 @@ export interface SnapshotFile {
   readonly digest: Uint8Array | undefined;
 }
 
-/** A snapshot on disk: state after `termIndex` (spec: consensus 6.1). */
+/** A snapshot on disk: state after `termIndex`. */
 export interface SnapshotInfo {
   readonly termIndex: TermIndex;
   readonly files: readonly SnapshotFile[];
@@ -40,7 +40,7 @@ export interface StateMachineServer {
 }
 
 /**
- * A write on its way through the state machine (spec: consensus 6.1). The same object from
+ * A write on its way through the state machine. The same object from
  * `startTransaction` to `applyTransaction` on the leader; made from the log entry elsewhere.
  */
 export interface TransactionContext {
@@ -52,10 +52,7 @@ export interface TransactionContext {
    * `startTransaction`.
    */
   logData: Uint8Array;
-  /**
-   * Large data that goes beside the log (spec: consensus 6.4). Leader: may be set in
-   * `startTransaction`.
-   */
+  /** Large data that goes beside the log. Leader: may be set in `startTransaction`. */
   stateMachineData: Uint8Array | undefined;
   /** Set by `startTransaction` to refuse the request: the client gets a StateMachineException. */
   exception: Error | undefined;
@@ -67,7 +64,7 @@ export interface TransactionContext {
   stateMachineContext: unknown;
 }
 
-/** Large data beside the log (spec: consensus 6.4). Every call is made in log order. */
+/** Large data beside the log. Every call is made in log order. */
 export interface StateMachineDataApi {
   /** Store the data of an entry; the log entry counts as durable only when this resolves. */
   write(entry: LogEntry, context: TransactionContext): Promise<void>;
@@ -84,7 +81,7 @@ export interface StateMachineDataApi {
 }
 
 /**
- * Things that happen to a division (spec: consensus 6.2). All optional; called inside the
+ * Things that happen to a division. All optional; called inside the
  * division's unit: be quick, do not call back.
  */
 export interface StateMachineEvents {
@@ -110,7 +107,7 @@ export interface StateMachineEvents {
 }
 
 /**
- * The application (spec: consensus 6.1). `BaseStateMachine` gives defaults for all but
+ * The application. `BaseStateMachine` gives defaults for all but
  * `applyTransaction`, `query` and `takeSnapshot`. Whatever `applyTransaction` and `query` return
  * may be a value or a promise; synchronous state machines stay synchronous.
  */
@@ -141,7 +138,7 @@ export interface StateMachine {
    */
   takeSnapshot(captured?: () => void): Promise<number> | number;
   getLatestSnapshot(): SnapshotInfo | undefined;
-  /** Deletes old snapshots; -1 keeps all (spec: storage 10.3). */
+  /** Deletes old snapshots; -1 keeps all. */
   cleanupOldSnapshots(retentionCount: number): Promise<void> | void;
 
   /**
@@ -160,7 +157,7 @@ export interface StateMachine {
   startTransaction(context: TransactionContext): Promise<void> | void;
   /**
    * Leader, in log order, inside the division's unit. A throw refuses the request; the transaction
-   * is not cancelled then: take back what was prepared before you throw (spec: W-2).
+   * is not cancelled then: take back what was prepared before you throw.
    */
   preAppendTransaction(context: TransactionContext): void;
   /** A started transaction is not appended; `context.exception` says why. */

@@ -2,7 +2,7 @@ import { KontikiError, messageOf } from '../common/errors.js';
 import { systemCodeOf } from '../runtime/vfs/errors.js';
 
 /**
- * Another process, or another server in this one, has the directory open (spec: storage 1.6).
+ * Another process, or another server in this one, has the directory open.
  *
  * What to do: stop it; two servers never share a directory.
  */
@@ -11,7 +11,7 @@ export class StorageLockedError extends KontikiError {
 }
 
 /**
- * The directory of the group is neither empty nor formatted (spec: storage 1.2).
+ * The directory of the group is neither empty nor formatted.
  *
  * What to do: check the path; move foreign files away.
  */
@@ -20,7 +20,7 @@ export class StorageNotFormattedError extends KontikiError {
 }
 
 /**
- * The group was to be formatted, but has a directory already (spec: storage 1.3).
+ * The group was to be formatted, but has a directory already.
  *
  * What to do: start with RECOVER or AUTO, or move the directory away.
  */
@@ -29,7 +29,7 @@ export class StorageExistsError extends KontikiError {
 }
 
 /**
- * The group to recover is on none of several volumes, or on more than one (spec: storage 1.3).
+ * The group to recover is on none of several volumes, or on more than one.
  *
  * What to do: give the volumes of before; remove the wrong copy.
  */
@@ -56,7 +56,7 @@ export class NoSpaceError extends KontikiError {
 }
 
 /**
- * A file is damaged (spec: storage 5); `file` and `position` say where. Nothing was changed.
+ * A file is damaged; `file` and `position` say where. Nothing was changed.
  *
  * What to do: replace the member by a new one, which gets all from the others. Coming back empty,
  * it would have forgotten its votes.
@@ -76,7 +76,7 @@ export class StorageCorruptedError extends KontikiError {
 }
 
 /**
- * The log cannot be written or read (spec: storage 6.4). It stays failed until it is opened again.
+ * The log cannot be written or read. It stays failed until it is opened again.
  *
  * What to do: look at the disk, then restart the server.
  */
@@ -85,8 +85,8 @@ export class RaftLogIOException extends KontikiError {
 }
 
 /**
- * Pieces of a snapshot that a leader sends do not fit together, or a file arrived damaged (spec:
- * storage 11). The transfer starts over.
+ * Pieces of a snapshot that a leader sends do not fit together, or a file arrived damaged. The
+ * transfer starts over.
  *
  * What to do: nothing; when it goes on, look at the leader's disk.
  */
@@ -95,7 +95,7 @@ export class SnapshotTransferError extends KontikiError {
 }
 
 /**
- * The state machine did not write its data in time (spec: storage 8).
+ * The state machine did not write its data in time.
  *
  * What to do: look at its storage; `raft.server.log.statemachine.data.sync.timeout` is the limit.
  */

@@ -3,10 +3,10 @@ import type { RaftConfiguration } from '../protocol/configuration.js';
 import type { RaftPeerId } from '../protocol/ids.js';
 import type { TermIndex } from '../protocol/term-index.js';
 
-/** What one group's storage root is opened for (spec: storage 1.2, 1.3). */
+/** What one group's storage root is opened for. */
 export type StartupOption = 'FORMAT' | 'RECOVER';
 
-/** Persistent term and vote; `votedFor` undefined is none (spec: H-16). */
+/** Persistent term and vote; `votedFor` undefined is none. */
 export interface RaftMetadata {
   readonly term: number;
   readonly votedFor: RaftPeerId | undefined;
@@ -23,7 +23,7 @@ export interface StoredConfiguration {
 }
 
 /**
- * Storage root of one group: directory, lock, raft-meta, raft-meta.conf (spec: storage 1-3). Made
+ * Storage root of one group: directory, lock, raft-meta, raft-meta.conf. Made
  * by `openStorage(options)`, which chooses the volume, takes the lock and formats or recovers.
  */
 export interface RaftStorage {
@@ -41,7 +41,7 @@ export interface RaftStorage {
   persistMetadata(metadata: RaftMetadata): Promise<void>;
   /** The configuration of raft-meta.conf, undefined when missing or unreadable (logged). */
   readConfiguration(): Promise<StoredConfiguration | undefined>;
-  /** Writes raft-meta.conf atomically (spec: storage 3). */
+  /** Writes raft-meta.conf atomically. */
   persistConfiguration(configuration: RaftConfiguration): Promise<void>;
   /** What `persistTold` kept; undefined when there is nothing. */
   readTold(): Promise<RaftConfiguration | undefined>;
@@ -54,7 +54,7 @@ export interface RaftStorage {
   readonly toldIndex: number;
   /**
    * Whether the state machine may have put a snapshot into its directory whose members are not
-   * known here: the next start has to know (spec: consensus 5.4).
+   * known here: the next start has to know.
    */
   persistFetching(isFetching: boolean): Promise<void>;
   /** As last persisted or read. */
@@ -68,7 +68,7 @@ export interface RaftStorage {
 }
 
 /**
- * State machine data beside the log (spec: consensus 6.4, storage 8), as the log calls it; `server`
+ * State machine data beside the log, as the log calls it; `server`
  * adapts the user's DataApi to it. Calls are made in log order. Absent when the state machine has
  * no data API.
  */
@@ -83,10 +83,7 @@ export interface LogDataStore {
    * size.
    */
   read(entry: LogEntry): Promise<Uint8Array>;
-  /**
-   * Called as a DATASTREAM entry without data is queued; awaited before the entry is durable (spec:
-   * H-15).
-   */
+  /** Called as a DATASTREAM entry without data is queued; awaited before the entry is durable. */
   link(entry: LogEntry): Promise<void>;
   /**
    * Everything up to `index` was handed over; awaited before (sync) or after (not sync) the log's
@@ -108,14 +105,14 @@ export interface RaftLogListener {
    */
   onFlushed(flushed: TermIndex, generation: number): void;
   /**
-   * The log failed; nothing more becomes durable until restart (spec: storage 6.4). `entry` names
+   * The log failed; nothing more becomes durable until restart. `entry` names
    * the write that failed.
    */
   onFailed(error: Error, entry: LogEntry | undefined): void;
 }
 
 /**
- * The log of one division (spec: storage 4-7). `append`, `truncate`, `purge` change the memory
+ * The log of one division. `append`, `truncate`, `purge` change the memory
  * state at once (reads see it) and queue the disk work; everything is written strictly in order,
  * all that is queued in one `writev` and one `fdatasync`. Made by `openLog(options)`.
  */
@@ -142,14 +139,13 @@ export interface RaftLog {
   truncate(index: number, generation: number): void;
   /**
    * Removes whole closed segments with end <= index; subject to the gap and preservation rules
-   * unless `force` (spec: storage 7). Returns the new start index.
+   * unless `force`. Returns the new start index.
    */
   purge(index: number, force?: boolean): number;
 
   /**
    * A snapshot at `snapshotIndex` is in place: everything that it covers is removed as `purge`
-   * does, and a log that ends before it goes on behind it. Entries behind it stay (spec: storage
-   * 11, 14.6 to 14.8).
+   * does, and a log that ends before it goes on behind it. Entries behind it stay.
    */
   installSnapshot(snapshotIndex: number): void;
   /** Resolves when everything asked for so far is on disk; rejects when the log failed. */
@@ -163,10 +159,9 @@ export interface RaftLog {
   /** The entry if it is cached (its data may be absent). */
   getCached(index: number): LogEntry | undefined;
   /**
-   * Entries from..to (inclusive), in order, with their state machine data when `withData` (spec:
-   * storage 8, reading for replication), cut at `maxBytes` of wire size (but at least one) and
-   * `maxCount`. Rejects with RaftLogIOException when an entry is gone or unreadable. Synchronous
-   * when everything is cached.
+   * Entries from..to (inclusive), in order, with their state machine data when `withData`, cut at
+   * `maxBytes` of wire size (but at least one) and `maxCount`. Rejects with RaftLogIOException when
+   * an entry is gone or unreadable. Synchronous when everything is cached.
    */
   read(
     from: number,
@@ -176,14 +171,14 @@ export interface RaftLog {
 
   /** Entries are in memory, and `setPositions` says which of them are needed. */
   readonly isCaching: boolean;
-  /** For cache eviction (spec: storage 5.7). */
+  /** For cache eviction. */
   setPositions(positions: {
     readonly appliedIndex: number;
     readonly snapshotIndex: number;
     /** nextIndex of each follower when leader, else empty. */
     readonly followerNextIndices: readonly number[];
   }): void;
-  /** Flushes what is queued, cuts the padding, closes the files (spec: storage 6.5). Idempotent. */
+  /** Flushes what is queued, cuts the padding, closes the files. Idempotent. */
   close(): Promise<void>;
 }
 
@@ -197,7 +192,7 @@ export interface OpenedLog {
   readonly lastMetadataCommitIndex: number;
 }
 
-/** Options of a log, from `raft.server.log.*` (spec: storage 13). */
+/** Options of a log, from `raft.server.log.*`. */
 export interface RaftLogConfig {
   readonly segmentSizeMaxBytes: number;
   readonly preallocatedSizeBytes: number;

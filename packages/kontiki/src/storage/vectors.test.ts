@@ -38,7 +38,7 @@ interface Expected {
 const expected = JSON.parse(readFileSync(join(TEST_DATA, 'expected.json'), 'utf8')) as Expected;
 
 /**
- * Where Kontiki departs from what Java does with a vector, on purpose (design: section 3; spec:
+ * Where Kontiki departs from what Java does with a vector, on purpose (spec:
  * storage 14).
  */
 const DIVERGENCES: Readonly<

@@ -70,7 +70,7 @@ export class MiniCluster extends ServersWithRoles {
 
   /**
    * Sends a request over the network to the server that it names, once, without the retries of a
-   * client (spec: test-harness 1.6). Rejects with what the RPC fails with; refusals of the server
+   * client. Rejects with what the RPC fails with; refusals of the server
    * are replies with an exception.
    */
   send(request: RaftClientRequest, timeoutMs = WAIT_MS): Promise<RaftClientReply> {

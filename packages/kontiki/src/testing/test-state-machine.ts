@@ -35,7 +35,7 @@ export interface TestStateMachineOptions extends BaseStateMachineOptions {
 const DATA = bytes('beside the log');
 
 /**
- * A state machine for tests of servers (spec: test-harness 6): it keeps the texts that were written
+ * A state machine for tests of servers: it keeps the texts that were written
  * and takes snapshots of them, notes what is called, and a test can hold each of its methods up.
  */
 export class TestStateMachine extends RecordingStateMachine {

@@ -6,7 +6,7 @@ import type { ClientCore } from '../client-core.js';
 import type { CallOptions } from '../request-types.js';
 import { sendAdmin } from './admin-call.js';
 
-/** The members that a group is to have (spec: client 3). */
+/** The members that a group is to have. */
 export interface SetConfigurationArguments {
   readonly servers: readonly RaftPeer[];
   readonly listeners?: readonly RaftPeer[];
@@ -29,7 +29,7 @@ function checkUnique(peers: readonly RaftPeer[], what: string): void {
   if (ids.size !== peers.length) throw new InvalidArgumentError(`a peer occurs twice in ${what}`);
 }
 
-/** Changes of membership and leadership, carried out by the leader (spec: client 3, 15). */
+/** Changes of membership and leadership, carried out by the leader. */
 export class AdminApi {
   readonly #core: ClientCore;
 

@@ -17,7 +17,7 @@ export interface GroupRemoveOptions extends CallOptions {
   readonly renameDirectory?: boolean;
 }
 
-/** The groups of one server (spec: client 3, 15). */
+/** The groups of one server. */
 export class GroupManagementApi {
   readonly #core: ClientCore;
   readonly #serverId: RaftPeerId;

@@ -4,7 +4,7 @@ import type { ClientCore } from '../client-core.js';
 import type { CallOptions } from '../request-types.js';
 import { sendAdmin } from './admin-call.js';
 
-/** Whether one server may start elections (spec: client 3, 15). */
+/** Whether one server may start elections. */
 export class LeaderElectionManagementApi {
   readonly #core: ClientCore;
   readonly #serverId: RaftPeerId;

@@ -15,7 +15,7 @@ export interface SnapshotOptions extends CallOptions {
   readonly creationGap?: number;
 }
 
-/** Snapshots of one server, or of the leader (spec: client 3, 15). */
+/** Snapshots of one server, or of the leader. */
 export class SnapshotManagementApi {
   readonly #core: ClientCore;
   readonly #serverId: RaftPeerId | undefined;

@@ -15,7 +15,7 @@ import {
 import { decodeArithmeticSnapshot, encodeArithmeticSnapshot } from './snapshot.js';
 
 /**
- * Variables with values, assigned by expressions (spec: examples 4). Messages and snapshots are
+ * Variables with values, assigned by expressions. Messages and snapshots are
  * those of the Java example. An assignment that cannot be carried out fails for its client, and
  * changes nothing; the servers of Ratis end there.
  */

@@ -1,7 +1,7 @@
 import { IllegalArgumentException, IllegalStateException } from '../../protocol/exceptions.js';
 import { javaNumberText } from './java-number-text.js';
 
-/** Operators between two values; the index of each is its byte on the wire (spec: examples 4.1). */
+/** Operators between two values; the index of each is its byte on the wire. */
 export const BINARY_OPERATORS = ['+', '-', '*', '/'] as const;
 export type BinaryOperator = (typeof BINARY_OPERATORS)[number];
 
@@ -96,8 +96,8 @@ function calculate(token: Token, [a, b]: readonly number[]): number {
 }
 
 /**
- * The value; undefined for null, which is no operand. Division is that of IEEE 754 (spec: examples
- * 4.2). Throws IllegalStateException when a variable is not defined or an operand is null.
+ * The value; undefined for null, which is no operand. Division is that of IEEE 754. Throws
+ * IllegalStateException when a variable is not defined or an operand is null.
  */
 export function evaluate(
   expression: Expression,
@@ -115,7 +115,7 @@ export function evaluate(
   return values[0]?.kind === 'null' ? undefined : fold(values, calculate);
 }
 
-/** Text as Java writes it (spec: examples 4.1). */
+/** Text as Java writes it. */
 export function expressionText(expression: Expression): string {
   return fold<string>(expression, (token, [left = '', right = '']) => {
     if (token.kind === 'binary') return `(${left} ${token.operator} ${right})`;

@@ -9,7 +9,7 @@ function longText(value: number): string {
 }
 
 /**
- * A number as the arithmetic example of Ratis writes it (spec: examples 4.1): a whole one that fits
+ * A number as the arithmetic example of Ratis writes it: a whole one that fits
  * a long without a point, any other as `Double.toString` does, with the fewest digits that tell it
  * from its neighbours.
  */

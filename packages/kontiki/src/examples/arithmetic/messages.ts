@@ -47,12 +47,12 @@ function encodeToken(token: Token): Uint8Array {
   }
 }
 
-/** An expression as it travels (spec: examples 4.1). */
+/** An expression as it travels. */
 export function encodeExpression(expression: Expression): Uint8Array {
   return Buffer.concat(expression.map(encodeToken));
 }
 
-/** The write that assigns (spec: examples 4.2). */
+/** The write that assigns. */
 export function encodeAssignment({ name, expression }: Assignment): Uint8Array {
   return encodeExpression([...variable(name), ...expression]);
 }
@@ -163,7 +163,7 @@ function readAssignment(reader: Reader): Assignment {
   return { name: target.name, expression: reader.expression() };
 }
 
-/** A reply: the value, or null for none (spec: examples 4.2). */
+/** A reply: the value, or null for none. */
 export function encodeValue(value: number | undefined): Uint8Array {
   return encodeToken(value === undefined ? { kind: 'null' } : { kind: 'number', value });
 }

@@ -26,7 +26,7 @@ function pick<T extends string>(operators: readonly T[], symbol: string | undefi
 
 /**
  * The expression that a user typed: a number, a variable, two of them with an operator in between,
- * or one behind `√`, `~` or `-` (spec: examples 4.4). Throws InvalidArgumentError when it is none,
+ * or one behind `√`, `~` or `-`. Throws InvalidArgumentError when it is none,
  * IllegalArgumentException when a name is too long.
  */
 export function parseExpression(text: string): Expression {

@@ -14,10 +14,7 @@ function textOf(bytes: Uint8Array): string {
   return new TextDecoder().decode(bytes);
 }
 
-/**
- * A counter of 32 bits that wraps (spec: examples 3). Its messages and snapshots are those of the
- * Java example.
- */
+/** A counter of 32 bits that wraps. Its messages and snapshots are those of the Java example. */
 export class CounterStateMachine extends BaseStateMachine {
   #value = 0;
 

@@ -1,12 +1,12 @@
 import { InvalidArgumentError } from '../../common/errors.js';
 import { RaftGroupId } from '../../protocol/ids.js';
 
-/** Group id of the counter example (spec: examples 2). */
+/** Group id of the counter example. */
 export const COUNTER_GROUP_ID = RaftGroupId.parse('02511d47-d67c-49a3-9011-abb3109a44c1');
 
-/** The write that adds one (spec: examples 3.1). */
+/** The write that adds one. */
 export const INCREMENT: Uint8Array = new TextEncoder().encode('INCREMENT');
-/** The query for the current value (spec: examples 3.1). */
+/** The query for the current value. */
 export const GET: Uint8Array = new TextEncoder().encode('GET');
 
 const VALUE_BYTES = 4;
@@ -34,7 +34,7 @@ export function decodeCounterValue(bytes: Uint8Array | undefined): number {
   return dataView(bytes).getInt32(0);
 }
 
-/** Content of a snapshot file: 10 bytes, as the Java example writes them (spec: examples 3.2). */
+/** Content of a snapshot file: 10 bytes, as the Java example writes them. */
 export function encodeCounterSnapshot(value: number): Uint8Array {
   const bytes = new Uint8Array(SNAPSHOT_HEAD.length + VALUE_BYTES);
   bytes.set(SNAPSHOT_HEAD);

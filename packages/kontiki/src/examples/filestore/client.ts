@@ -39,7 +39,7 @@ export interface FileRead {
 }
 
 /**
- * Calls of the file store over a RaftClient (spec: examples 5.2). All of them reject with the
+ * Calls of the file store over a RaftClient. All of them reject with the
  * exception of the reply.
  */
 export class FileStoreClient {

@@ -10,7 +10,7 @@ import {
 import { normalizePath } from './paths.js';
 import { refusal } from './proposals.js';
 
-/** Bytes that one read returns at most (spec: examples 5.3). */
+/** Bytes that one read returns at most. */
 export const READ_BYTES_MAX = 64 * 1024 * 1024;
 /** Watches that wait at once. */
 const WATCHES_MAX = 10_000;

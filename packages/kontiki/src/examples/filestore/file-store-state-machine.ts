@@ -46,7 +46,7 @@ const FILES_DIRECTORY = 'files';
 const ASIDE_DIRECTORY = 'files.aside';
 
 /**
- * Files, written through the log (spec: examples 5). The log holds the headers of writes; the data
+ * Files, written through the log. The log holds the headers of writes; the data
  * goes into files beside it, is synced before an entry counts as durable, and is read back for
  * followers that need it. Files survive restarts: the table of files comes back from the snapshot
  * and the log.

@@ -188,7 +188,7 @@ async function sendPieces(
 
 /**
  * Writes `numFiles` files of random content, `file-<uuid>-<i>`, as the Java load generator names
- * them (spec: examples 5.5).
+ * them.
  */
 export async function generateLoad(
   client: FileStoreClient,

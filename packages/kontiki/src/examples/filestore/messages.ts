@@ -12,7 +12,7 @@ import {
 import { crc32c } from '../../storage/crc32c.js';
 import { FileStoreRequestProtoSchema } from './gen/filestore_pb.js';
 
-/** WriteRequestHeaderProto (spec: examples 5.1). */
+/** WriteRequestHeaderProto. */
 export interface WriteHeader {
   readonly path: string;
   readonly close: boolean;
@@ -25,7 +25,7 @@ export interface WriteHeader {
   readonly checksum: number | undefined;
 }
 
-/** FileStoreRequestProto (spec: examples 5.1). */
+/** FileStoreRequestProto. */
 export type FileStoreRequest =
   | { readonly kind: 'writeHeader'; readonly header: WriteHeader }
   /** `data` is a view on the decoded bytes. */
@@ -156,7 +156,7 @@ function writeHeader(writer: Writer, path: Uint8Array, header: WriteHeader): voi
   for (let shift = 0; shift < 32; shift += 8) writer.byte((header.checksum >>> shift) & 0xff);
 }
 
-/** What the log holds of a write: FileStoreRequest{writeHeader} (spec: examples 5.3). */
+/** What the log holds of a write: FileStoreRequest{writeHeader}. */
 export function encodeLogHeader(header: WriteHeader): Uint8Array {
   const path = encoder.encode(header.path);
   const size = headerSize(path, header);

@@ -88,7 +88,7 @@ function joinedSize(header: AppendEntriesRequestHeader, entries: readonly LogEnt
 }
 
 /**
- * AppendEntriesRequestProto as parts in order (spec: wire-grpc 7.3.2). All is joined into one
+ * AppendEntriesRequestProto as parts in order. All is joined into one
  * buffer, except state machine data of at least `SEPARATE_PART_BYTES` and entries without such of
  * at least `SEPARATE_ENTRY_BYTES`, which are parts by themselves and not copied. Entries with data
  * must have it at hand (else AssertionFailedError).
@@ -199,7 +199,7 @@ function readField(reader: Reader, m: Mutable, tag: number): void {
 
 /**
  * AppendEntriesRequestProto. Entries and other byte fields are views on `bytes`; an entry whose
- * form is not canonical is written anew, with what is unknown in it (spec: wire-grpc 2.2). Throws
+ * form is not canonical is written anew, with what is unknown in it. Throws
  * MalformedMessageError, NumberOutOfRangeException.
  */
 export function decodeAppendEntriesRequest(bytes: Uint8Array): AppendEntriesRequestMessage {

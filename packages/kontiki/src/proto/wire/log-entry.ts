@@ -195,7 +195,7 @@ function bodySize(fields: StateMachineEntryFields, separate: number): number {
   );
 }
 
-/** The entry of a transaction (spec: wire-grpc 2.7). `logData` is copied, `data` is kept. */
+/** The entry of a transaction. `logData` is copied, `data` is kept. */
 export function createStateMachineEntry(fields: StateMachineEntryFields): LogEntry {
   const { term, index } = fields;
   const kind = EntryKind.STATE_MACHINE;

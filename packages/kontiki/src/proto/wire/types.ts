@@ -3,15 +3,15 @@ import type { CallId } from '../../protocol/ids.js';
 /**
  * The hot messages as the hand codec gives and takes them: flat, one object a message, byte fields
  * as views on the frame (the caller copies what it keeps). 64-bit fields are numbers while they are
- * safe integers and bigints beyond, read as signed (spec: wire-grpc 2.1); terms and indices that
+ * safe integers and bigints beyond, read as signed; terms and indices that
  * are not safe integers make the decoder throw NumberOutOfRangeException, call ids pass as they
- * are. Names are those of the protobuf fields (spec: wire-grpc 1.4), flattened.
+ * are. Names are those of the protobuf fields, flattened.
  */
 
 export const EntryKind = { NONE: 0, STATE_MACHINE: 1, CONFIGURATION: 2, METADATA: 3 } as const;
 export type EntryKind = (typeof EntryKind)[keyof typeof EntryKind];
 
-/** One log entry in the forms that file and wire need (design: section 3; spec: storage 8). */
+/** One log entry in the forms that file and wire need. */
 export interface LogEntry {
   readonly term: number;
   readonly index: number;

@@ -15,7 +15,7 @@ export interface ExceptionDependent {
 
 /**
  * Chooses a policy by the exact class of the failure and asks it with that class's own count of
- * failures; subclasses do not match (spec: client 7).
+ * failures; subclasses do not match.
  */
 export class ExceptionDependentRetry implements RetryPolicy {
   readonly #defaultPolicy: RetryPolicy;

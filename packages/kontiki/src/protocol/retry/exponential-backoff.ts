@@ -33,7 +33,7 @@ export function checkBackoff(parameters: ExponentialBackoff): void {
   if (maxAttempts !== undefined) checkMaxAttempts(maxAttempts);
 }
 
-/** Pauses of base x 2^attemptCount, up to a longest one, times a random factor (spec: client 7). */
+/** Pauses of base x 2^attemptCount, up to a longest one, times a random factor. */
 export class ExponentialBackoffRetry implements RetryPolicy {
   readonly #baseMs: number;
   readonly #maxMs: number;

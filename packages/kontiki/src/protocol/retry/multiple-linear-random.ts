@@ -28,7 +28,7 @@ export function pauseOfAttempt<P extends { readonly count: number }>(
   return undefined;
 }
 
-/** Goes through pairs of pause and count; pauses get a random factor (spec: client 7). */
+/** Goes through pairs of pause and count; pauses get a random factor. */
 export class MultipleLinearRandomRetry implements RetryPolicy {
   readonly pauses: readonly RetryPause[];
   readonly #random: Random;

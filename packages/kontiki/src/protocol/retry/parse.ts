@@ -77,7 +77,7 @@ function withKey<T>(text: string, key: string, parse: () => T): T {
 }
 
 /**
- * The policy that a text describes (spec: client 7.1); `key` is the configuration key it comes
+ * The policy that a text describes; `key` is the configuration key it comes
  * from. Throws ConfigurationError naming key and text.
  */
 export function parseRetryPolicy(text: string, key: string, random: Random): RetryPolicy {

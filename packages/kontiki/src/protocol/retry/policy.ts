@@ -1,6 +1,6 @@
 import type { Random } from '../../common/runtime.js';
 
-/** Kinds of requests that a policy may tell apart (spec: client 7). */
+/** Kinds of requests that a policy may tell apart. */
 export type RetryRequestKind =
   | 'WRITE'
   | 'READ'
@@ -28,7 +28,7 @@ export interface RetryAction {
   readonly sleepMs: number;
 }
 
-/** Decides after a failed attempt whether and when there is another one (spec: client 7). */
+/** Decides after a failed attempt whether and when there is another one. */
 export interface RetryPolicy {
   handle(event: RetryEvent): RetryAction;
   /** The form in which logs show the policy. */

@@ -27,7 +27,7 @@ function uniqueMap<V>(
   return map;
 }
 
-/** Chooses a policy, and a time after which all ends, by the kind of request (spec: client 7). */
+/** Chooses a policy, and a time after which all ends, by the kind of request. */
 export class RequestTypeDependentRetryPolicy implements RetryPolicy {
   readonly #policies: ReadonlyMap<RetryRequestKind, RetryPolicy>;
   readonly #timeouts: ReadonlyMap<RetryRequestKind, number>;

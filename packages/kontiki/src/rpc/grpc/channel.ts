@@ -25,7 +25,7 @@ const STATE_ORDER: readonly ChannelState[] = ['closed', 'ready', 'connecting', '
 /**
  * A channel to one address. Streams share one connection, unary calls another (each opened when
  * first used), because Node 20 servers end a connection after about 1,000 streams that the peer
- * reset, and cancelled calls are common (design: section 4).
+ * reset, and cancelled calls are common.
  */
 export class GrpcChannel implements RpcChannel {
   readonly target: string;

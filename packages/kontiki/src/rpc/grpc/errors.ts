@@ -1,8 +1,7 @@
 import { KontikiError } from '../../common/errors.js';
 
 /**
- * A key, certificate or list of trusted certificates is missing or unreadable (spec: wire-grpc
- * 9.1).
+ * A key, certificate or list of trusted certificates is missing or unreadable.
  *
  * What to do: correct the TLS options.
  */

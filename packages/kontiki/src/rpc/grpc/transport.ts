@@ -10,7 +10,7 @@ export interface GrpcTransportOptions {
   readonly logger?: Logger;
 }
 
-/** gRPC over HTTP/2 in the calling thread, with `node:http2` (design: section 4). */
+/** gRPC over HTTP/2 in the calling thread, with `node:http2`. */
 export class GrpcTransport implements RpcTransport {
   readonly #runtime: Runtime;
   readonly #logger: Logger;

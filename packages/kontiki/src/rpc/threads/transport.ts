@@ -42,7 +42,7 @@ export interface ThreadedTransportOptions {
 }
 
 /**
- * gRPC over HTTP/2 with sockets, TLS and framing in event-loop threads (design: section 4). One
+ * gRPC over HTTP/2 with sockets, TLS and framing in event-loop threads. One
  * group of threads serves what this process opens, another what it accepts.
  */
 export class ThreadedTransport implements RpcTransport {

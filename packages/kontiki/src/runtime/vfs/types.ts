@@ -27,7 +27,7 @@ export interface VirtualFile {
   close(): Promise<void>;
 }
 
-/** An exclusive lock on a file, held against other processes, Java included (spec: storage 1.6). */
+/** An exclusive lock on a file, held against other processes, Java included. */
 export interface FileLock {
   release(): Promise<void>;
 }
@@ -51,7 +51,7 @@ export interface VirtualFileSystem {
   isWritable(path: string): Promise<boolean>;
   /** Makes creations, renames and removals in the directory durable. */
   syncDirectory(path: string): Promise<void>;
-  /** Free bytes, root-reserved blocks included (spec: storage 1.1). */
+  /** Free bytes, root-reserved blocks included. */
   freeBytes(path: string): Promise<number>;
   /**
    * Takes the lock and writes `content` at the file's start; undefined when somebody else holds it.

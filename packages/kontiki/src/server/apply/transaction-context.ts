@@ -8,7 +8,7 @@ import type { TransactionContext } from '../../statemachine/types.js';
 /** Names a call of a client. */
 export type CallIdentity = Pick<StateMachineBody, 'clientId' | 'callId'>;
 
-/** A write on its way through the state machine (spec: consensus 6.1). */
+/** A write on its way through the state machine. */
 export class Transaction implements TransactionContext {
   readonly serverRole: RaftPeerRole;
   readonly clientRequest: RaftClientRequest | undefined;

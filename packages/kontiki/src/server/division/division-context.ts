@@ -60,7 +60,7 @@ export interface DivisionContext {
   isBusy(): boolean;
   /** Has commands and work looked after at the end of this turn. */
   settleLater(): void;
-  /** The division serves: its life cycle is RUNNING (spec: consensus 1.1). */
+  /** The division serves: its life cycle is RUNNING. */
   isRunning(): boolean;
   /** This division is lost: logged, closed, clients get errors. */
   fail(error: Error): void;

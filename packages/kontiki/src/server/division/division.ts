@@ -50,7 +50,7 @@ import { DivisionCore } from './division-core.js';
 import { type OpenedDivision, openDivision } from './division-open.js';
 import { readLog } from './read-log.js';
 
-/** States of a division (spec: consensus 1.1). */
+/** States of a division. */
 export type LifeCycleState =
   | 'NEW'
   | 'STARTING'
@@ -154,7 +154,7 @@ export class Division {
     return this.role === RaftPeerRole.LEADER;
   }
 
-  /** Leader that has applied the first entry of its term (spec: L-2). */
+  /** Leader that has applied the first entry of its term. */
   get isLeaderReady(): boolean {
     return this.#core?.parts.engine.leaderCheck(true) === 'ok';
   }
@@ -289,9 +289,9 @@ export class Division {
   }
 
   /**
-   * Stops serving, and pauses the state machine; role and time-outs stay as they are (spec:
-   * consensus 1.6). False when the division does not run. Rejects with what the state machine
-   * throws: the division is closed then.
+   * Stops serving, and pauses the state machine; role and time-outs stay as they are. False when
+   * the division does not run. Rejects with what the state machine throws: the division is closed
+   * then.
    */
   async pause(): Promise<boolean> {
     const core = this.#core;
@@ -331,8 +331,7 @@ export class Division {
   }
 
   /**
-   * Carries a client's request out, without a socket. Rejects with errors that no reply can tell
-   * (spec: consensus 7.9).
+   * Carries a client's request out, without a socket. Rejects with errors that no reply can tell.
    */
   submitClientRequest(request: RaftClientRequest): Promise<RaftClientReply> {
     return new Promise((resolve, reject) => {
@@ -387,13 +386,13 @@ export class Division {
     return core === undefined || !core.parts.isRunning() || core.membership.handOver();
   }
 
-  /** A leader gives up its office, because its process stood still (spec: consensus 1.7). */
+  /** A leader gives up its office, because its process stood still. */
   stepDownAfterPause(): void {
     const parts = this.#core?.parts;
     if (this.isLeader) parts?.submit(() => parts.engine.stepDown('JVM_PAUSE', parts.nowMs()));
   }
 
-  /** Takes a snapshot now, or names the one that is new enough (spec: consensus 5.2). */
+  /** Takes a snapshot now, or names the one that is new enough. */
   takeSnapshot(creationGap: number, timeoutMs: number): Promise<number> {
     return new Promise((resolve, reject) => {
       const core = this.#core;
@@ -411,7 +410,7 @@ export class Division {
   }
 
   /**
-   * Applies what is committed, then closes state machine, log and storage (spec: consensus 1.4).
+   * Applies what is committed, then closes state machine, log and storage.
    * Idempotent; never rejects. `isRemoval` when the server is to host the group no longer.
    */
   close(isRemoval = false): Promise<void> {
@@ -429,7 +428,7 @@ export class Division {
     this.#tell((events) => events.notifyGroupRemove?.());
   }
 
-  /** The whole server closes (spec: M-4). */
+  /** The whole server closes. */
   serverCloses(): void {
     const parts = this.#core?.parts;
     if (parts === undefined || this.#closing !== undefined) return;
@@ -485,7 +484,7 @@ export class Division {
 
   /**
    * A broken invariant, a failed log, a throwing state machine: the division is lost, others live
-   * on (design: section 2).
+   * on.
    */
   #fail(error: Error): void {
     if (this.#failure !== undefined || this.#closing !== undefined) return;

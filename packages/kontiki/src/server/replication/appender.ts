@@ -60,7 +60,7 @@ type Channel = 'entries' | 'heartbeats';
 
 /**
  * Replicates to one follower or listener: asks the engine what the follower needs, reads it, and
- * writes it to the stream while that has room (design: section 2; spec: consensus 3.3). Heartbeats
+ * writes it to the stream while that has room (spec: consensus 3.3). Heartbeats
  * go on a stream and connection of their own, so bulk data never delays them.
  */
 export class Appender {

@@ -60,10 +60,7 @@ export interface MembershipDependencies {
   isRunning(): boolean;
 }
 
-/**
- * Requests that change members or leader, and what servers ask each other for that (spec: consensus
- * 2.9, 4).
- */
+/** Requests that change members or leader, and what servers ask each other for that. */
 export class Membership {
   readonly #deps: MembershipDependencies;
   readonly #waiting = new Map<number, Waiting>();
@@ -76,7 +73,7 @@ export class Membership {
 
   /**
    * Resolves when the new configuration is committed, or with an exception that replies carry.
-   * Rejects with what ends the RPC (spec: consensus 4.1).
+   * Rejects with what ends the RPC.
    */
   setConfiguration(ids: ReplyIds, request: SetConfigurationRequest): Promise<RaftClientReply> {
     const { engine, nowMs } = this.#deps;

@@ -1,7 +1,7 @@
 const SMALLEST = 16;
 
 /**
- * Numbers by hash, in two arrays and without an object for each (design: section 3). Many values
+ * Numbers by hash, in two arrays and without an object for each. Many values
  * may have one hash: `first` and `next` go through them.
  */
 export class CallTable {

@@ -27,7 +27,7 @@ interface Draft {
 const DRAFT_FROM_OUTCOMES = 16_384;
 
 /**
- * Keeps the outcomes of writes with the snapshots that cover them (design: section 3). Their file
+ * Keeps the outcomes of writes with the snapshots that cover them. Their file
  * is durable before the snapshot is there: whichever a crash leaves, outcomes are never missing.
  */
 export class RetryCacheStore<P extends object> {

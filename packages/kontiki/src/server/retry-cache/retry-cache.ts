@@ -10,7 +10,7 @@ import {
 } from './retry-record-format.js';
 import { RetryRecords } from './retry-records.js';
 
-/** Numbers for metrics (spec: R-7). */
+/** Numbers for metrics. */
 export interface RetryCacheStatistics {
   readonly size: number;
   readonly hits: number;
@@ -28,11 +28,11 @@ const ABSENT = { kind: 'absent' } as const;
 const SWEEPS = 64;
 
 /**
- * Outcomes of writes by client id and call id, so that a retry is answered and not applied again
- * (spec: R-1 to R-7). A call whose write was not appended, or was cut from the log, is simply
- * forgotten: the next try makes a new entry (spec: R-2, R-3). An outcome stays for its time, also
- * when its client says that it has the reply (spec: R-6): an earlier attempt may still be on its
- * way over another connection. `P` is what stands for a write under way.
+ * Outcomes of writes by client id and call id, so that a retry is answered and not applied again. A
+ * call whose write was not appended, or was cut from the log, is simply forgotten: the next try
+ * makes a new entry. An outcome stays for its time, also when its client says that it has the
+ * reply: an earlier attempt may still be on its way over another connection. `P` is what stands for
+ * a write under way.
  */
 export class RetryCache<P extends object> {
   readonly #expiryMs: number;
@@ -93,7 +93,7 @@ export class RetryCache<P extends object> {
 
   /**
    * The entry was applied; returns the write under way that stood for it. Done already: nothing
-   * changes (spec: R-4, R-5).
+   * changes.
    */
   complete(
     clientId: Uint8Array,

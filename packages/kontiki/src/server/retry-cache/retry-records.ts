@@ -39,7 +39,7 @@ const MAX_DISTANCE = 2 ** 15 - 1;
 
 /**
  * Outcomes of writes, packed into chunks of bytes, because each server keeps one for each entry of
- * the last minute (design: section 3). Chunks are dropped whole when all that is in them is old.
+ * the last minute. Chunks are dropped whole when all that is in them is old.
  * When the answers in them take too much, the oldest go before their time: what stays says that the
  * write was carried out.
  */

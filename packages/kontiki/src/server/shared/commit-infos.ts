@@ -12,7 +12,7 @@ export interface PeerCodec {
 }
 
 /**
- * The greatest commit index that was heard of each server (spec: consensus 3.10). The lists that
+ * The greatest commit index that was heard of each server. The lists that
  * ride in messages are made anew only when a number changed, and are never changed once given out.
  */
 export class CommitInfos {
@@ -74,7 +74,7 @@ export class CommitInfos {
     return this.#known.get(id) ?? -1;
   }
 
-  /** The lowest commit index of all members; -1 while one is unknown (spec: consensus 5.1). */
+  /** The lowest commit index of all members; -1 while one is unknown. */
   get minimum(): number {
     return this.#peers.reduce((min, peer) => Math.min(min, this.of(peer.id)), Infinity);
   }

@@ -15,7 +15,7 @@ import type { WriteResult } from './write-result.js';
 /** Ids that a reply repeats. */
 export type ReplyIds = Pick<RaftClientRequest, 'clientId' | 'callId'>;
 
-/** Builds the replies of one division (spec: wire-grpc 6). */
+/** Builds the replies of one division. */
 export class Replies {
   readonly #selfId: RaftPeerId;
   readonly #groupId: RaftGroupId;
@@ -37,13 +37,13 @@ export class Replies {
     return this.#reply(ids, false, undefined, exception, logIndex, this.#commitInfos());
   }
 
-  /** Success false without an exception: the answer to a DUMMY watch (spec: consensus 7.5). */
+  /** Success false without an exception: the answer to a DUMMY watch. */
   empty(ids: ReplyIds): RaftClientReply {
     return this.#reply(ids, false, undefined, undefined, 0, []);
   }
 
   /**
-   * The reply to a write that was applied, the same whenever it is asked for (spec: I-17), but for
+   * The reply to a write that was applied, the same whenever it is asked for, but for
    * the commit infos, which are those of now.
    */
   ofResult(ids: ReplyIds, outcome: WriteResult): RaftClientReply {
@@ -62,9 +62,7 @@ export class Replies {
     );
   }
 
-  /**
-   * A write that was applied, but not replicated as far as the client asked (spec: consensus 7.2).
-   */
+  /** A write that was applied, but not replicated as far as the client asked. */
   withWatch(write: RaftClientReply, watch: RaftClientReply): RaftClientReply {
     return {
       ...write,
@@ -78,7 +76,7 @@ export class Replies {
     return new LeaderNotReadyException(this.#memberId, this.#selfId, this.#groupId.bytes);
   }
 
-  /** Names leader and voters, unless the division does not run (spec: consensus 7.1). */
+  /** Names leader and voters, unless the division does not run. */
   notLeader(
     isRunning: boolean,
     leaderId: RaftPeerId | undefined,

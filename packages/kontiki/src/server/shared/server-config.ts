@@ -32,7 +32,7 @@ export interface ServerConfig {
   readonly freeSpaceMinBytes: number;
   /** Undefined: beside the groups of the same volume. */
   readonly removedGroupsDir: string | undefined;
-  /** A pause of the process beyond it closes the server (spec: consensus 1.7). */
+  /** A pause of the process beyond it closes the server. */
   readonly closeThresholdMs: number;
   /** How long a closing group waits for its state machine. */
   readonly closeTimeoutMs: number;
@@ -56,7 +56,7 @@ export interface ServerConfig {
   /** Connections for entries to each peer, and how groups are spread over them. */
   readonly appendConnections: number;
   readonly connectionPolicy: ConnectionPolicy;
-  /** The log is in memory only (spec: storage 12). */
+  /** The log is in memory only. */
   readonly useMemoryLog: boolean;
 }
 
@@ -67,7 +67,7 @@ const PIECE_HEAD_MAX_BYTES = 64 * 1024;
 /** Smaller pieces are for those who ask for them. */
 const PIECE_MIN_BYTES = 64 * 1024;
 
-/** When snapshots are taken, and what is purged after (spec: storage 10.4). */
+/** When snapshots are taken, and what is purged after. */
 export interface SnapshotConfig {
   readonly autoTrigger: boolean;
   readonly autoTriggerThreshold: number;
@@ -79,7 +79,7 @@ export interface SnapshotConfig {
   readonly install: SnapshotInstallConfig;
 }
 
-/** How snapshots get to followers (spec: consensus 5.3, 5.4). */
+/** How snapshots get to followers. */
 export interface SnapshotInstallConfig {
   /** Files are sent in chunks; false: followers are told, and fetch them by themselves. */
   readonly chunksEnabled: boolean;
@@ -90,7 +90,7 @@ export interface SnapshotInstallConfig {
   readonly requestTimeoutMs: number;
 }
 
-/** Addresses of the three services (spec: wire-grpc 3.2); a port of -1 is the server's. */
+/** Addresses of the three services; a port of -1 is the server's. */
 export interface ListenerConfig {
   readonly server: { readonly host: string | undefined; readonly port: number };
   readonly client: { readonly host: string | undefined; readonly port: number };

@@ -36,7 +36,7 @@ const LEVEL_NAMES = Object.entries(ReplicationLevel)
   .sort(([, a], [, b]) => a - b)
   .map(([name]) => name);
 
-/** Measures one division (spec: metrics 2 to 7). */
+/** Measures one division. */
 export class DivisionMeter {
   readonly log: LogMetrics;
   readonly server: ServerMetrics;

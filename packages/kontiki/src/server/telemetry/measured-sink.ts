@@ -5,7 +5,7 @@ import type { ReplySink } from '../../rpc/ratis/server/handler.js';
 
 /** How one kind of request is measured. */
 export interface RequestMeter {
-  /** Kinds without a timer are counted only when they fail (spec: metrics 6). */
+  /** Kinds without a timer are counted only when they fail. */
   readonly time: Timer | undefined;
   readonly failures: Counter;
 }

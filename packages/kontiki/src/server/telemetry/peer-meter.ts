@@ -68,7 +68,7 @@ class Requests {
   }
 }
 
-/** Measures the append requests to one follower (spec: metrics 7). */
+/** Measures the append requests to one follower. */
 export class PeerMeter {
   readonly #registry: MetricRegistry;
   readonly #peer: RaftPeerId;

@@ -9,12 +9,12 @@ const WAITERS_MIN = 8;
 
 /**
  * A write of this leader: from its first check until its entry was applied or cut. It stands in the
- * retry cache meanwhile, so that retries wait for the same outcome (spec: R-2).
+ * retry cache meanwhile, so that retries wait for the same outcome.
  */
 export class PendingWrite {
   /** As the client sent it: names the entry of the retry cache and the ids of the reply. */
   readonly request: RaftClientRequest;
-  /** What is logged: the inner request of a FORWARD, else `request` (spec: consensus 7.2). */
+  /** What is logged: the inner request of a FORWARD, else `request`. */
   readonly logged: RaftClientRequest;
   readonly transaction: Transaction;
   /** Where the request came from. */

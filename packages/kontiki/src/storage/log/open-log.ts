@@ -52,7 +52,7 @@ function checkConfig(config: RaftLogConfig): void {
 
 /**
  * Opens the log of a division: loads the segments, repairs what a crash left, and continues the
- * open segment (spec: storage 5.4). Rejects with StorageCorruptedError on damage, with
+ * open segment. Rejects with StorageCorruptedError on damage, with
  * InvalidArgumentError on contradictory settings, with RaftLogIOException or NoSpaceError when the
  * disk fails: the next try finds all that was there.
  */

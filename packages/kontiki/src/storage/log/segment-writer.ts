@@ -17,7 +17,7 @@ type LeftBehind = Pick<LoadedSegments, 'isGivenUp' | 'wasKilled'>;
 
 /**
  * A segment is preallocated once it saw this many writes: an idle group must not hold megabytes of
- * zeros (design: section 3).
+ * zeros.
  */
 const SUSTAINED_WRITES = 8;
 const PREALLOCATION_STEP_MIN_BYTES = 64 << 10;

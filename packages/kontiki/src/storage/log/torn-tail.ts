@@ -70,7 +70,7 @@ async function coversZeroSector(window: FileWindow, from: number, to: number): P
 
 /**
  * Whether the bad record at `position` is one whose writing was cut short, rather than a damaged
- * one (design: section 3). It is, when it runs past the end of the file; or when a 512-byte sector
+ * one. It is, when it runs past the end of the file; or when a 512-byte sector
  * that it covers is all zero and only zeros follow it. The caller has checked that the segment is
  * open, and that no known commit index reaches the record.
  *

@@ -92,10 +92,9 @@ async function removeHalfMade(options: OpenOptions, volume: string): Promise<voi
 }
 
 /**
- * Opens the storage of a group: chooses the volume, takes the lock, formats or recovers (spec:
- * storage 1.2, 1.3). Rejects with one of StorageExistsError, StorageVolumeError,
- * StorageLockedError, StorageNotFormattedError, StorageUnavailableError, NoSpaceError,
- * StorageCorruptedError.
+ * Opens the storage of a group: chooses the volume, takes the lock, formats or recovers. Rejects
+ * with one of StorageExistsError, StorageVolumeError, StorageLockedError, StorageNotFormattedError,
+ * StorageUnavailableError, NoSpaceError, StorageCorruptedError.
  */
 export async function openStorage(options: OpenOptions): Promise<RaftStorage> {
   const { fs, volumes, groupUuid, startupOption, logger } = options;

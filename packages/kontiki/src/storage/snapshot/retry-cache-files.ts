@@ -38,7 +38,7 @@ export interface RetryCacheFilesOptions {
 
 /**
  * Outcomes of writes that a snapshot covers, in files `current/retry-cache.<term>_<index>`, so that
- * a retry is not applied again when the log starts behind them (design: section 3). Java ignores
+ * a retry is not applied again when the log starts behind them. Java ignores
  * these names.
  *
  * A file: `kontiki retries`, the version (u8), blocks of {length u32, CRC-32C u32, bytes}, and a

@@ -1,7 +1,7 @@
 import { KontikiError } from '../../common/errors.js';
 
 /**
- * Two servers of a test's cluster lead in one term (spec: test-harness 1.5).
+ * Two servers of a test's cluster lead in one term.
  *
  * What to do: report it, with the logs: this must never be.
  */

@@ -121,7 +121,7 @@ export class ServersWithRoles extends ServerSet {
 
   /**
    * Has another server become leader: the present one is not heard until then, and still hears the
-   * others (spec: test-harness 5). Resolves with the new one.
+   * others. Resolves with the new one.
    */
   async changeLeader(group = this.group, timeoutMs = WAIT_MS): Promise<Division> {
     const old = this.idOf(await this.waitForLeader(group, timeoutMs));
@@ -203,12 +203,12 @@ export class ServersWithRoles extends ServerSet {
     );
   }
 
-  /** What a server asks of the others waits (spec: test-harness 1.7). Its answers do not. */
+  /** What a server asks of the others waits. Its answers do not. */
   blockRequestsFrom(id: RaftPeerId): Disturbance {
     return this.links.hold({ from: id, phase: 'request' });
   }
 
-  /** What the others, and clients, ask of a server waits (spec: test-harness 1.7). */
+  /** What the others, and clients, ask of a server waits. */
   blockRequestsTo(id: RaftPeerId): Disturbance {
     return this.links.hold({ to: id, phase: 'request' });
   }

@@ -5,7 +5,7 @@ import { type RaftPeer, RaftPeerRole } from '../../protocol/peer.js';
 import { eventually, WAIT_MS } from '../eventually.js';
 import type { ServersWithRoles } from './leadership.js';
 
-/** A change of members that is prepared, not made (spec: test-harness 1.4). */
+/** A change of members that is prepared, not made. */
 export interface PeerChanges {
   readonly peersInNewConf: readonly RaftPeer[];
   readonly addedPeers: readonly RaftPeer[];
@@ -104,7 +104,7 @@ export class Members {
   /**
    * Waits until a leader and all running members know these voters, and these listeners if any, by
    * a configuration that is no longer open, and running servers that have left know that, or have
-   * closed (spec: test-harness 7); not so listeners that have left, which may never hear of it.
+   * closed; not so listeners that have left, which may never hear of it.
    * Rejects with ConditionTimeoutError.
    */
   async waitFor(
@@ -132,7 +132,7 @@ export class Members {
     );
   }
 
-  /** The members, with priority 2 for one and 1 for the others (spec: test-harness 1.4). */
+  /** The members, with priority 2 for one and 1 for the others. */
   withPriority(leaderId: RaftPeerId): RaftPeer[] {
     return this.#cluster.peers.map((peer) => ({ ...peer, priority: peer.id === leaderId ? 2 : 1 }));
   }

@@ -53,7 +53,7 @@ export class Links {
 
   /**
    * Has messages wait on their way until the end of the disturbance; then they arrive in order.
-   * Time limits of who waits for them run on (spec: test-harness 4, block requests).
+   * Time limits of who waits for them run on.
    */
   hold(filter: MessageFilter = {}): Disturbance {
     return this.rules.add({ action: 'hold', filter });
@@ -66,7 +66,7 @@ export class Links {
 
   /**
    * Calls a function for each message, which goes on when its promise is fulfilled, and is lost
-   * when that gives `'lose'` (spec: test-harness 4, code injection).
+   * when that gives `'lose'`.
    */
   intercept(filter: MessageFilter, interceptor: Interceptor): Disturbance {
     return this.rules.add({ action: 'intercept', filter, interceptor });

@@ -102,7 +102,7 @@ function isSimple<State, Input, Output>(
 
 /**
  * Tells whether the operations can be put in one order, each at a moment between its call and its
- * answer, in which the model gives these answers (spec: I-19). Operations of unknown outcome may
+ * answer, in which the model gives these answers. Operations of unknown outcome may
  * come at any later time or never, failed ones never, and each read where its guarantee lets it.
  * Throws InvalidArgumentError when the history cannot be one.
  */

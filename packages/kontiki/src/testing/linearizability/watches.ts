@@ -90,9 +90,9 @@ const LEVELS = [
 ] as const;
 
 /**
- * The acknowledged levels that had not held at any time up to their answer (spec: I-20; consensus
- * 7.5): MAJORITY and ALL speak of what is durable, the others of what servers know to be committed.
- * Only voters count. A level that held once is reached for ever.
+ * The acknowledged levels that had not held at any time up to their answer: MAJORITY and ALL speak
+ * of what is durable, the others of what servers know to be committed. Only voters count. A level
+ * that held once is reached for ever.
  */
 export function checkWatches(
   facts: readonly ReplicationFact[],

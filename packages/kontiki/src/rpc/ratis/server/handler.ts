@@ -25,7 +25,7 @@ export interface ReplySink {
   /** Its stream is over: nobody hears the outcome. */
   readonly isOver?: boolean;
   /**
-   * A reply, successful or with an exception that replies can carry (spec: consensus 7.9). Its
+   * A reply, successful or with an exception that replies can carry. Its
    * message may be a buffer that the state machine uses again: who keeps the reply takes
    * `lastingReply` of it.
    */

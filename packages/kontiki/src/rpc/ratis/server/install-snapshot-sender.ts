@@ -26,7 +26,7 @@ export interface InstallStreamListener {
   onEnd(error: Error | undefined): void;
 }
 
-/** The leader's side of one snapshot transfer, or of one notification (spec: wire-grpc 7.4). */
+/** The leader's side of one snapshot transfer, or of one notification. */
 export class InstallStream implements StreamListener {
   readonly #listener: InstallStreamListener;
   readonly #stream: ClientStream;

@@ -48,7 +48,7 @@ const RECONNECT_INTERVAL_MS = 1_000;
 /**
  * The connections to one peer's main listener, shared by all groups: one or more for entries, of
  * which the first carries snapshots too, one for heartbeats, and one for unary calls, because
- * cancelled calls can cost a connection its life (design: section 4).
+ * cancelled calls can cost a connection its life.
  */
 export class PeerStubs {
   readonly address: string;
@@ -109,7 +109,7 @@ export class PeerStubs {
     return this.#heartbeatStream.join(groupId, listener);
   }
 
-  /** For one snapshot, or one notification; on the main connection (spec: wire-grpc 7.4). */
+  /** For one snapshot, or one notification; on the main connection. */
   openInstallStream(listener: InstallStreamListener): InstallStream {
     this.resetBackoff();
     return new InstallStream(this.#main, {
@@ -136,9 +136,7 @@ export class PeerStubs {
     return this.#call(Paths.requestVote, route, bytes, decodeRequestVoteReply, done);
   }
 
-  /**
-   * The leader's read index for `request`, which is sent without its message (spec: consensus 7.4).
-   */
+  /** The leader's read index for `request`, which is sent without its message. */
   readIndex(
     route: CallRoute,
     request: RaftClientRequest,
@@ -151,7 +149,7 @@ export class PeerStubs {
     });
   }
 
-  /** Asks the peer to campaign; false when it refuses (spec: consensus 2.9). */
+  /** Asks the peer to campaign; false when it refuses. */
   startLeaderElection(
     route: CallRoute,
     leaderLastEntry: TermIndex,
@@ -166,7 +164,7 @@ export class PeerStubs {
 
   /**
    * The next use of any connection tries at once. Whoever uses them pauses by itself after a
-   * failure (spec: wire-grpc 7.3.4).
+   * failure.
    */
   resetBackoff(): void {
     for (const channel of this.#channels) channel.resetBackoff();

@@ -16,7 +16,7 @@ function isQuery({ type }: RaftClientRequest): boolean {
 
 /**
  * Says when a client stream has room for another query: a client that asks much and takes little
- * must not fill the memory (design: section 3). Writes have limits of their own.
+ * must not fill the memory. Writes have limits of their own.
  */
 export class ReadLimiter {
   /** The client does not take its replies as fast as they come. */

@@ -24,7 +24,7 @@ export function statusOfError(error: Error, failed?: FailedCall): RpcStatus {
   return { code: StatusCode.INTERNAL, message, metadata };
 }
 
-/** The error that a status tells (spec: wire-grpc 4.2). */
+/** The error that a status tells. */
 export function errorOfStatus(status: RpcStatus): Error {
   if (status.code === StatusCode.DEADLINE_EXCEEDED) return new TimeoutIOException(status.message);
   return (

@@ -1,7 +1,7 @@
 import { KontikiError } from '../../../common/errors.js';
 
 /**
- * The simulator saw something that must never happen (spec: consensus 10); the message names the
+ * The simulator saw something that must never happen; the message names the
  * rule and the seed.
  *
  * What to do: replay the seed: a fault of the state machine, or of Kontiki.
