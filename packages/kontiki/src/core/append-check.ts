@@ -4,7 +4,8 @@ import type { CoreState } from './state.js';
 import { implausible, isPlausibleTerm } from './term-limit.js';
 
 /**
- * Why a request cannot come from a correct leader, or undefined (spec: consensus 3.5, pre-checks).
+ * Why a request cannot come from a correct leader; undefined when it is well formed (spec:
+ * consensus 3.5, pre-checks).
  */
 export function malformation(s: CoreState, request: AppendRequest): string | undefined {
   const { leaderId, leaderTerm } = request;

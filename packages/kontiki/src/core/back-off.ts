@@ -1,7 +1,7 @@
 import { type Progress, retryPauseMs } from './progress.js';
 import type { CoreState } from './state.js';
 
-/** Counts an error of an appender, and has it pause (spec: consensus 3.3). */
+/** Counts an appender error and starts the back-off (spec: consensus 3.3). */
 export function countError(s: CoreState, record: Progress): void {
   record.errors++;
   const pauseMs = retryPauseMs(s.config.appenderRetryPauses, record.errors, s.random);

@@ -31,13 +31,13 @@ function refused(term = TERM): VoteReply {
 const EMPTY = granted(INITIAL_TERM_INDEX);
 
 test('in a new group votes of servers without any entry count', () => {
-  assert.deepEqual(ballot({ emptyCommit: true }).answer('n2', EMPTY), { kind: 'passed' });
+  assert.deepEqual(ballot({ emptyCommit: true }).onReply('n2', EMPTY), { kind: 'passed' });
 });
 
 test('a candidate with a commit is not elected by servers that lost their logs', () => {
   const votes = ballot();
-  assert.equal(votes.answer('n2', EMPTY), undefined);
-  assert.deepEqual(votes.answer('n3', EMPTY), { kind: 'rejected', term: TERM });
+  assert.equal(votes.onReply('n2', EMPTY), undefined);
+  assert.deepEqual(votes.onReply('n3', EMPTY), { kind: 'rejected', term: TERM });
 });
 
 test('the vote of a server without entries counts where all vote and half have a log', () => {
@@ -45,8 +45,8 @@ test('the vote of a server without entries counts where all vote and half have a
   const before = peersOf('n1,n2,n3', new Map());
   const conf = createConfiguration({ voters, listeners: [] }, { voters: before, listeners: [] }, 0);
   const votes = new Ballot(conf, 'n1', OWN);
-  assert.equal(votes.answer('n2', EMPTY), undefined);
-  assert.deepEqual(votes.answer('n3', granted({ term: 2, index: 7 })), { kind: 'passed' });
+  assert.equal(votes.onReply('n2', EMPTY), undefined);
+  assert.deepEqual(votes.onReply('n3', granted({ term: 2, index: 7 })), { kind: 'passed' });
 });
 
 test('members without entries do not keep a change to them from having a leader', () => {
@@ -54,46 +54,46 @@ test('members without entries do not keep a change to them from having a leader'
   const before = peersOf('n1,n2,n3', new Map());
   const conf = createConfiguration({ voters, listeners: [] }, { voters: before, listeners: [] }, 0);
   const votes = new Ballot(conf, 'n1', OWN);
-  assert.equal(votes.answer('n2', granted({ term: 2, index: 7 })), undefined);
-  assert.deepEqual(votes.answer('n3', EMPTY), { kind: 'passed' });
+  assert.equal(votes.onReply('n2', granted({ term: 2, index: 7 })), undefined);
+  assert.deepEqual(votes.onReply('n3', EMPTY), { kind: 'passed' });
   const alone = new Ballot(conf, 'n1', OWN);
-  assert.equal(alone.answer('n2', EMPTY), undefined);
-  assert.deepEqual(alone.answer('n3', EMPTY), { kind: 'rejected', term: TERM });
+  assert.equal(alone.onReply('n2', EMPTY), undefined);
+  assert.deepEqual(alone.onReply('n3', EMPTY), { kind: 'rejected', term: TERM });
 });
 
 test('one voter that has entries is enough beside one that lost its log', () => {
   const votes = ballot();
-  assert.equal(votes.answer('n2', EMPTY), undefined);
-  assert.deepEqual(votes.answer('n3', granted({ term: 2, index: 7 })), { kind: 'passed' });
+  assert.equal(votes.onReply('n2', EMPTY), undefined);
+  assert.deepEqual(votes.onReply('n3', granted({ term: 2, index: 7 })), { kind: 'passed' });
 });
 
 test('a voter of an old version, which does not tell its last entry, counts', () => {
   for (const lastEntry of [undefined, { term: 0, index: 0 }]) {
-    assert.deepEqual(ballot().answer('n2', granted(lastEntry)), { kind: 'passed' });
+    assert.deepEqual(ballot().onReply('n2', granted(lastEntry)), { kind: 'passed' });
   }
 });
 
 test('a second answer of a voter, or one of a stranger, changes nothing', () => {
   const votes = ballot();
-  assert.equal(votes.answer('n2', refused()), undefined);
-  assert.equal(votes.answer('n2', granted({ term: 2, index: 7 })), undefined);
-  assert.equal(votes.answer('n9', granted({ term: 2, index: 7 })), undefined);
-  assert.deepEqual(votes.answer('n3', undefined), { kind: 'rejected', term: TERM });
+  assert.equal(votes.onReply('n2', refused()), undefined);
+  assert.equal(votes.onReply('n2', granted({ term: 2, index: 7 })), undefined);
+  assert.equal(votes.onReply('n9', granted({ term: 2, index: 7 })), undefined);
+  assert.deepEqual(votes.onReply('n3', undefined), { kind: 'rejected', term: TERM });
 });
 
 test('a higher term, or the word that this server left, ends the round at once', () => {
-  assert.deepEqual(ballot().answer('n2', refused(TERM + 4)), { kind: 'newTerm', term: TERM + 4 });
+  assert.deepEqual(ballot().onReply('n2', refused(TERM + 4)), { kind: 'newTerm', term: TERM + 4 });
   const left = { ...refused(), shouldShutdown: true };
-  assert.deepEqual(ballot().answer('n2', left), { kind: 'shutdown' });
+  assert.deepEqual(ballot().onReply('n2', left), { kind: 'shutdown' });
 });
 
 test('RATIS-1047: a majority waits for a voter of higher priority, until the time is over', () => {
   const votes = ballot({ priorities: new Map([['n3', 1]]) });
-  assert.equal(votes.answer('n2', granted({ term: 2, index: 7 })), undefined);
+  assert.equal(votes.onReply('n2', granted({ term: 2, index: 7 })), undefined);
   assert.deepEqual(votes.expired(), { kind: 'passed' });
   const other = ballot({ priorities: new Map([['n3', 1]]) });
-  other.answer('n2', granted({ term: 2, index: 7 }));
-  assert.deepEqual(other.answer('n3', refused()), { kind: 'rejected', term: TERM });
+  other.onReply('n2', granted({ term: 2, index: 7 }));
+  assert.deepEqual(other.onReply('n3', refused()), { kind: 'rejected', term: TERM });
 });
 
 function refusedAt(index: number): VoteReply {
@@ -104,16 +104,16 @@ test('a server alone that grows to two is elected though the second refuses (sin
   const alone = { voters: peersOf('n1', new Map()), listeners: [] };
   const two = { voters: peersOf('n1,n2', new Map()), listeners: [] };
   const growing = new Ballot(createConfiguration(two, alone, 7), 'n1', OWN);
-  assert.deepEqual(growing.answer('n2', refusedAt(2)), { kind: 'passed' });
+  assert.deepEqual(growing.onReply('n2', refusedAt(2)), { kind: 'passed' });
   const grown = new Ballot(createConfiguration(two, undefined, 7), 'n1', OWN);
-  assert.equal(grown.answer('n2', refusedAt(2))?.kind, 'rejected');
+  assert.equal(grown.onReply('n2', refusedAt(2))?.kind, 'rejected');
 });
 
 test('a refusal by a voter of higher priority whose log is older is one among others', () => {
   const votes = ballot({ priorities: new Map([['n2', 1]]) });
-  assert.equal(votes.answer('n2', refusedAt(6)), undefined);
-  assert.deepEqual(votes.answer('n3', granted({ term: 2, index: 7 })), { kind: 'passed' });
+  assert.equal(votes.onReply('n2', refusedAt(6)), undefined);
+  assert.deepEqual(votes.onReply('n3', granted({ term: 2, index: 7 })), { kind: 'passed' });
   const untold = { ...refused(), lastEntry: { term: 0, index: 0 } };
   const other = ballot({ priorities: new Map([['n2', 1]]) });
-  assert.equal(other.answer('n2', untold)?.kind, 'rejected');
+  assert.equal(other.onReply('n2', untold)?.kind, 'rejected');
 });

@@ -7,21 +7,21 @@ import { allVoters, hasMajority, isSingleMode, majorityRejects, priorityOf } fro
 
 export type BallotResult =
   | { readonly kind: 'passed' | 'timeout' | 'shutdown' }
-  /** `term`: the greatest that was heard. */
+  /** `term` is the highest term in any reply. */
   | { readonly kind: 'rejected' | 'newTerm'; readonly term: number };
 
 const PASSED: BallotResult = { kind: 'passed' };
 
 /**
- * (0, -1) tells an empty log; absent or (0, 0) comes from voters that do not tell (spec: consensus
- * 2.4 step 6).
+ * A last entry of (0, -1) means an empty log; an absent one or (0, 0) means unknown (spec:
+ * consensus 2.4 step 6).
  */
 function mayHoldEntries(reply: VoteReply): boolean {
   const last = reply.lastEntry;
   return last === undefined || last.term > 0 || last.index !== -1;
 }
 
-/** Counts the answers to one round of vote requests (spec: consensus 2.4). */
+/** Counts the replies to one round of vote requests (spec: consensus 2.4). */
 export class Ballot {
   readonly #conf: RaftConfiguration;
   readonly #singleMode: boolean;
@@ -30,12 +30,12 @@ export class Ballot {
   readonly #emptyCommit: boolean;
   readonly #voted: Set<RaftPeerId>;
   readonly #rejected = new Set<RaftPeerId>();
-  /** They grant their votes, but may have lost their disks: these count only with all others. */
+  /** Voters that granted with an empty log. They may have lost their disks: see `#isUnanimous`. */
   readonly #withoutLog = new Set<RaftPeerId>();
-  readonly #unanswered: Set<RaftPeerId>;
-  /** Somebody answered, whatever it was. */
+  readonly #pending: Set<RaftPeerId>;
+  /** At least one voter replied. */
   isHeard = false;
-  /** Peers of higher priority that may win, and did not answer yet. */
+  /** Higher-priority peers that may win and have not replied yet. */
   readonly #higher: Set<RaftPeerId>;
 
   constructor(
@@ -46,7 +46,7 @@ export class Ballot {
       readonly lastEntry: TermIndex | undefined;
       /** Nothing is committed here yet. */
       readonly emptyCommit: boolean;
-      /** A voter of higher priority may win, so it has a veto. */
+      /** Whether a higher-priority voter may win, in which case it has a veto. */
       readonly mayWin: (id: RaftPeerId) => boolean;
     },
   ) {
@@ -58,27 +58,29 @@ export class Ballot {
     this.#voted = new Set([selfId]);
     const voters = allVoters(conf);
     const priority = priorityOf(conf, selfId);
-    this.#unanswered = new Set(voters.map((peer) => peer.id).filter((id) => id !== selfId));
+    this.#pending = new Set(voters.map((peer) => peer.id).filter((id) => id !== selfId));
     const higher = voters.filter((peer) => peer.priority > priority && own.mayWin(peer.id));
     this.#higher = new Set(higher.map((peer) => peer.id));
   }
 
-  /** What is decided without any answer: a server that needs nobody else has passed. */
+  /** The result before any reply: a server that needs no other vote has passed. */
   initial(): BallotResult | undefined {
-    return this.#unanswered.size === 0 ? PASSED : undefined;
+    return this.#pending.size === 0 ? PASSED : undefined;
   }
 
-  /** `reply` undefined: the call failed. Undefined while the outcome is open. */
-  answer(from: RaftPeerId, reply: VoteReply | undefined): BallotResult | undefined {
-    if (!this.#unanswered.delete(from)) return undefined;
+  /**
+   * Records a reply (undefined when the call failed). Returns undefined while the round is open.
+   */
+  onReply(from: RaftPeerId, reply: VoteReply | undefined): BallotResult | undefined {
+    if (!this.#pending.delete(from)) return undefined;
     if (reply !== undefined) this.isHeard = true;
     const decided = reply === undefined ? undefined : this.#count(from, reply);
-    if (decided !== undefined || this.#unanswered.size > 0) return decided;
+    if (decided !== undefined || this.#pending.size > 0) return decided;
     if (this.#hasMajority() || this.#singleMode || this.#isUnanimous()) return PASSED;
     return { kind: 'rejected', term: this.#term };
   }
 
-  /** The time is over. Silent peers of higher priority do not matter any more (RATIS-1047). */
+  /** The round timed out. Silent higher-priority peers lose their veto (RATIS-1047). */
   expired(): BallotResult {
     return this.#hasMajority() || this.#singleMode ? PASSED : { kind: 'timeout' };
   }
@@ -97,8 +99,8 @@ export class Ballot {
     }
     if (reply.granted) this.#withoutLog.add(from);
     else this.#rejected.add(from);
-    // Nobody can be elected without this server's vote, and nothing was committed without it: a new
-    // voter that does not know yet that it is one must not keep it out of office.
+    // In single mode nobody can be elected, and nothing was committed, without this server. A new
+    // voter that does not know of its membership yet must not block its election.
     if (this.#singleMode) return undefined;
     if (this.#rejected.size === 0) return undefined;
     const isNoVote = (id: RaftPeerId): boolean =>
@@ -107,11 +109,10 @@ export class Ballot {
   }
 
   /**
-   * Everybody votes for this server, and those with an empty log are no majority of the members
-   * that committed what there is: of each majority that committed something, one has its log still,
-   * and votes for this server. Members that a change brings may all be without entries. Without
-   * this, a change to members that need the vote of one with an empty log could leave the group
-   * without a leader for ever.
+   * Every voter granted, and those with an empty log are not a majority of the configuration that
+   * committed the existing entries. So every committing majority includes a voter that still has
+   * its log. Without this rule, a change whose quorum needs a new member with an empty log could
+   * leave the group without a leader forever.
    */
   #isUnanimous(): boolean {
     const { cur, old } = this.#conf;
@@ -123,8 +124,8 @@ export class Ballot {
   }
 
   /**
-   * The voter's log is older, so it does not refuse for the sake of its priority: it could not
-   * lead. (It may be a listener that does not know yet that it was promoted.)
+   * The voter's log is older, so it could not lead and its refusal is no veto. It may be a listener
+   * that does not know of its promotion yet.
    */
   #isBehind({ lastEntry }: VoteReply): boolean {
     if (lastEntry === undefined || (lastEntry.term === 0 && lastEntry.index !== -1)) return false;

@@ -1,37 +1,36 @@
-/** How many candidates of one server there may be at first, at least and at most. */
+/** The initial, lowest and highest number of concurrent candidates on one server. */
 const LIMIT_FIRST = 8;
 const LIMIT_MIN = 4;
 const LIMIT_MAX = 64;
 
-/** Times of one candidate. */
+/** The deadlines of one candidate. */
 interface Campaign {
-  /** Over by then, it leaves room for more. */
+  /** An election that ends before this time raises the limit. */
   readonly soonMs: number;
-  /** It does not count any more: one without answers must not keep others from the office. */
+  /** From this time it is not counted, so that a candidate without replies blocks no others. */
   readonly untilMs: number;
 }
 
-/** A group that campaigns, or would. */
+/** A group that campaigns or waits to. */
 export interface Candidate {
-  /** There is room for it, which it was refused. False when it has no use for it any more. */
+  /** A slot is free for this waiting candidate. Returns false when it does not need it. */
   onCapacity(nowMs: number): boolean;
 }
 
 /**
- * How many groups of one server campaign at once. When hundreds lose their leader together, or
- * start together, all their elections would slow each other down until none is over in time, and
- * each would be tried again and again. What the server and its peers can bear is found as TCP finds
- * the width of a path: by more at a time while all goes well.
+ * Limits how many groups of one server campaign at once. When hundreds start or lose their leader
+ * together, their elections would slow each other until all time out and repeat. The limit adapts
+ * like a TCP congestion window: additive increase, multiplicative decrease.
  */
 export class Campaigns {
   readonly #running = new Map<Candidate, Campaign>();
-  /** They are told when there is room: hundreds that ask again and again would cost elections. */
+  /** Notified when a slot is free; hundreds of groups polling would delay the elections. */
   readonly #waiting = new Set<Candidate>();
   #limit = LIMIT_FIRST;
 
   /**
-   * False: `candidate` is to wait until it is told, and to ask again after a time-out all the same,
-   * as nobody may be there to make room. An election may take `lengthMs`.
+   * Takes a slot for an election that may last `lengthMs`. On false the candidate waits for
+   * `onCapacity`, and also retries after a timeout, in case no slot is ever released.
    */
   begin(candidate: Candidate, nowMs: number, lengthMs: number): boolean {
     if (this.#running.size >= this.#limit && !this.#dropLate(nowMs)) {
@@ -43,27 +42,27 @@ export class Campaigns {
     return true;
   }
 
-  /** It leads and is ready, or gave up. */
+  /** The candidate became a ready leader, or gave up. */
   end(candidate: Candidate, nowMs: number): void {
     this.#waiting.delete(candidate);
     const campaign = this.#running.get(candidate);
     if (campaign === undefined) return;
     this.#running.delete(candidate);
     if (nowMs < campaign.soonMs) this.#limit = Math.min(LIMIT_MAX, this.#limit + 1);
-    this.#tellWaiting(nowMs);
+    this.#wakeWaiting(nowMs);
   }
 
-  /** As many as there is room for, those that wait longest first. */
-  #tellWaiting(nowMs: number): void {
-    let room = this.#limit - this.#running.size;
+  /** Fills the free slots, longest-waiting candidate first. */
+  #wakeWaiting(nowMs: number): void {
+    let free = this.#limit - this.#running.size;
     for (const candidate of this.#waiting) {
-      if (room <= 0) return;
+      if (free <= 0) return;
       this.#waiting.delete(candidate);
-      if (candidate.onCapacity(nowMs)) room--;
+      if (candidate.onCapacity(nowMs)) free--;
     }
   }
 
-  /** True when there is room then. */
+  /** Drops overdue candidates. True when that frees a slot. */
   #dropLate(nowMs: number): boolean {
     const before = this.#running.size;
     for (const [candidate, { untilMs }] of this.#running) {

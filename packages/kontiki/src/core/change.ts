@@ -2,10 +2,10 @@ import type { PeerSet } from '../protocol/configuration.js';
 import type { ConfigurationFailure } from './commands.js';
 import type { CoreState } from './state.js';
 
-/** A change of the configuration that a client waits for. One at a time. */
+/** A configuration change that a client waits for. There is at most one. */
 export interface PendingChange {
   readonly requestId: number;
-  /** What the group is to become, while new peers are brought up (spec: consensus 4.2). */
+  /** The target configuration, while new peers catch up (spec: consensus 4.2). */
   staging: PeerSet | undefined;
 }
 
@@ -17,7 +17,7 @@ export function finishChange(s: CoreState): void {
   s.emit({ kind: 'configurationDone', requestId: change.requestId });
 }
 
-/** The client is told why; what was appended may be committed nevertheless. */
+/** Fails the client's request. An entry that was already appended may still be committed. */
 export function failChange(s: CoreState, failure: ConfigurationFailure): void {
   const change = s.leader?.change;
   if (s.leader === undefined || change === undefined) return;
@@ -26,8 +26,8 @@ export function failChange(s: CoreState, failure: ConfigurationFailure): void {
 }
 
 /**
- * No other change may begin before the last one is complete and committed (spec: consensus 4.1
- * check 2).
+ * No change may start until the previous one is complete and committed (spec: consensus 4.1 check
+ * 2).
  */
 export function isChanging(s: CoreState): boolean {
   const conf = s.configurations.current;

@@ -16,8 +16,8 @@ export type StepDownReason =
 export type ConfigurationFailure =
   | { readonly kind: 'notLeader' | 'notReady' | 'steppingDown' }
   /**
-   * `inProgress`: another change is. `refused`: the members may not become these. `invalid`: no
-   * group can have them. `timeout`: a new peer could not be brought up.
+   * `inProgress`: another change is running. `refused`: this change is not allowed. `invalid`: no
+   * group can have these members. `timeout`: a new peer did not catch up.
    */
   | {
       readonly kind: 'inProgress' | 'refused' | 'invalid' | 'timeout';
@@ -52,10 +52,12 @@ export type EngineCommand =
       readonly truncateFrom: number | undefined;
       readonly generation: number;
     }
-  /** Leader: append a configuration (start-up entry) or metadata entry of its own. */
+  /** Leader: append a configuration or metadata entry of its own. */
   | { readonly kind: 'appendOwn'; readonly header: EntryHeader; readonly generation: number }
   | { readonly kind: 'replyVote'; readonly requestId: number; readonly reply: VoteReply }
-  /** `malformed` says why the request cannot come from a correct candidate; else: not running. */
+  /**
+   * `malformed` says why no correct candidate sends this; without it, the server is not running.
+   */
   | { readonly kind: 'failVote'; readonly requestId: number; readonly malformed?: string }
   | { readonly kind: 'replyAppend'; readonly requestId: number; readonly reply: AppendReply }
   | { readonly kind: 'failAppend'; readonly requestId: number; readonly failure: AppendFailure }
@@ -69,13 +71,16 @@ export type EngineCommand =
       readonly electionId: number;
       readonly request: VoteRequest;
     }
-  /** The election that this id names is decided: calls still open may be cancelled. */
+  /** This election round is over; its open calls may be cancelled. */
   | { readonly kind: 'electionEnded'; readonly electionId: number }
   | {
       readonly kind: 'roleChanged';
       readonly role: RaftPeerRole;
       readonly term: number;
-      /** Set when a leader lost its office: fail what is pending. */
+      /**
+       * Set when a leader stepped down; the driver fails its pending requests (spec: consensus
+       * 3.12).
+       */
       readonly stepDownReason: StepDownReason | undefined;
     }
   | { readonly kind: 'leaderChanged'; readonly leaderId: RaftPeerId | undefined }
@@ -87,13 +92,13 @@ export type EngineCommand =
       readonly kind: 'startAppender';
       readonly peerId: RaftPeerId;
       readonly epoch: number;
-      /** Where it is reached; a peer that is brought up is in no configuration yet. */
+      /** The peer's addresses; a staged peer is in no configuration yet. */
       readonly peer: RaftPeer;
     }
   | { readonly kind: 'stopAppender'; readonly peerId: RaftPeerId; readonly epoch: number }
   | { readonly kind: 'wakeAppender'; readonly peerId: RaftPeerId }
   | { readonly kind: 'commit'; readonly commitIndex: number }
-  /** The start-up entry is applied (spec: L-2). */
+  /** The leader's no-op entry is applied (spec: L-2). */
   | { readonly kind: 'leaderReady'; readonly startIndex: number }
   /**
    * A configuration is in force (appended or received, spec: C-1), or an older one again after
@@ -101,13 +106,13 @@ export type EngineCommand =
    */
   | { readonly kind: 'configurationInForce'; readonly configuration: RaftConfiguration }
   | { readonly kind: 'readReady'; readonly readId: number; readonly readIndex: number }
-  /** 'notLeader': leadership was lost; 'timeout': no majority answered in time. */
+  /** 'notLeader': leadership was lost; 'timeout': no quorum replied in time. */
   | {
       readonly kind: 'readFailed';
       readonly readId: number;
       readonly reason: 'notLeader' | 'timeout';
     }
-  /** The configuration that was asked for is committed, or was in force before. */
+  /** The requested configuration is committed, or was already in force. */
   | { readonly kind: 'configurationDone'; readonly requestId: number }
   | {
       readonly kind: 'configurationFailed';
@@ -120,7 +125,7 @@ export type EngineCommand =
       readonly requestId: number;
       readonly failure: TransferFailure;
     }
-  /** Ask `to` to campaign; report by `onStartLeaderElectionReply(transferId, ...)`. */
+  /** Send TimeoutNow to `to`; report with `onStartLeaderElectionReply(transferId, ...)`. */
   | {
       readonly kind: 'startLeaderElection';
       readonly to: RaftPeerId;
@@ -132,7 +137,7 @@ export type EngineCommand =
       readonly requestId: number;
       readonly accepted: boolean;
     }
-  /** The division does not run. */
+  /** The division is not running. */
   | { readonly kind: 'failStartLeaderElection'; readonly requestId: number }
   | { readonly kind: 'extendedNoLeader' }
   | { readonly kind: 'followerSlow'; readonly peerId: RaftPeerId; readonly elapsedMs: number }

@@ -7,30 +7,31 @@ import { isCurrentVoter, type QuorumIndices } from './quorum.js';
 import type { CoreState } from './state.js';
 import { tryHandOver } from './transfer.js';
 
-/** How long the record of a commit may wait for an entry to ride with. */
+/** How long a metadata entry may wait to be written together with another entry. */
 export const METADATA_DELAY_MS = 10;
-/** Before that it waits for later commits, or each write by itself would be two entries. */
+/** The minimum wait, which batches commits; otherwise every single write would cost two entries. */
 const METADATA_GATHER_MS = 2;
 
 const matchIndexOf: VoterValue = (record, own) => (record === undefined ? own : record.matchIndex);
-const levels: QuorumIndices = { min: -1, majority: -1, max: -1 };
+const quorum: QuorumIndices = { min: -1, majority: -1, max: -1 };
 
 /**
- * Raises the leader's commit index as far as voters and the own disk allow (spec: consensus 3.10).
+ * Advances the leader's commit index as far as the quorum and its own flush index allow (spec:
+ * consensus 3.10).
  */
 export function updateCommit(s: CoreState): void {
   const { leader, config } = s;
   if (leader === undefined) return;
   const own = s.flushIndex;
-  if (!leader.levels(matchIndexOf, own, levels)) return;
-  let { majority } = levels;
+  if (!leader.quorumOf(matchIndexOf, own, quorum)) return;
+  let { majority } = quorum;
   const gap = config.followerGapRatioMax;
   if (gap > 0 && gap <= 1) {
     const slowest = slowestIndex(s, leader, own);
     if (majority - slowest > Math.floor(gap * config.writeElementLimit)) majority = slowest;
   }
   const commit = Math.min(majority, own);
-  // Only entries of the own term are committed by counting (RATIS-748).
+  // Raft, section 5.4.2: only entries of the current term are committed by counting (RATIS-748).
   const isOfOwnTerm = s.log.termAt(commit) === s.term;
   if (commit <= s.commitIndex || !isOfOwnTerm) return;
   const before = s.commitIndex;
@@ -43,8 +44,8 @@ export function updateCommit(s: CoreState): void {
 }
 
 /**
- * The least that a voter has. One that is silent, or whose disk hangs, does not count: it would
- * hold commits back for as long as it is, even that of the change which is to replace it.
+ * The lowest match index of a live voter. A silent voter, or one whose disk hangs, is ignored: it
+ * would block all commits, including the change that replaces it.
  */
 function slowestIndex(s: CoreState, leader: LeaderState, own: number): number {
   const aliveFromMs = s.nowMs - s.config.rpcTimeoutMaxMs;
@@ -53,13 +54,13 @@ function slowestIndex(s: CoreState, leader: LeaderState, own: number): number {
     if (record === undefined || record.lastResponseMs < aliveFromMs) return ownIndex;
     return record.matches.sinceMs < movedFromMs ? ownIndex : record.matchIndex;
   };
-  leader.levels(indexOf, own, levels);
-  return levels.min;
+  leader.quorumOf(indexOf, own, quorum);
+  return quorum.min;
 }
 
 /**
- * The commit index is written to the log, together with the next entry or a little later (spec:
- * consensus 3.10 step 5, RATIS-2134).
+ * Schedules a metadata entry that records the commit index in the log (spec: consensus 3.10 step 5,
+ * RATIS-2134).
  */
 function noteMetadata(s: CoreState, leader: LeaderState, last: number): void {
   if (!s.config.logMetadataEnabled || last <= 0 || last <= s.lastMetadataCommitIndex) return;
@@ -67,14 +68,14 @@ function noteMetadata(s: CoreState, leader: LeaderState, last: number): void {
   leader.metadataDueMs = Math.min(leader.metadataDueMs, s.nowMs + METADATA_DELAY_MS);
 }
 
-/** Whether the record of commits goes with a proposal. */
-export function isMetadataToRide({ metadataDueMs }: LeaderState, nowMs: number): boolean {
+/** Whether the pending metadata entry should be appended together with a proposal. */
+export function isMetadataDue({ metadataDueMs }: LeaderState, nowMs: number): boolean {
   return metadataDueMs - nowMs <= METADATA_DELAY_MS - METADATA_GATHER_MS;
 }
 
 /**
- * The configuration in force is committed: a joint one is completed; a server that it leaves out
- * goes (spec: consensus 4.4).
+ * The current configuration is committed. A joint one is followed by the new one; a leader that is
+ * no longer a voter prepares to leave (spec: consensus 4.4).
  */
 function onConfigurationCommitted(s: CoreState, leader: LeaderState): void {
   const conf = s.configurations.current;
@@ -84,7 +85,7 @@ function onConfigurationCommitted(s: CoreState, leader: LeaderState): void {
   }
   finishChange(s);
   if (isCurrentVoter(conf, s.selfId)) return;
-  // The entry needs time to spread, outside of this call (spec: H-27).
+  // Leaving is delayed so that followers learn of the commit (spec: H-27).
   leader.leaveAtMs = s.nowMs + s.config.rpcTimeoutMinMs;
   tryHandOver(s, leader);
 }

@@ -4,10 +4,10 @@ import type { RaftConfiguration } from '../protocol/configuration.js';
 import type { RaftPeerId } from '../protocol/ids.js';
 import type { TermIndex } from '../protocol/term-index.js';
 
-/** Time-outs and limits, milliseconds and counts. */
+/** Timeouts in milliseconds, and limits (spec: consensus 9). */
 export interface EngineConfig {
   readonly rpcTimeoutMinMs: number;
-  /** How much earlier than due a heartbeat may be sent, so that those of many groups meet. */
+  /** How early a heartbeat may be sent, so that those of many groups can be batched. */
   readonly heartbeatSlackMs: number;
   readonly rpcTimeoutMaxMs: number;
   readonly firstElectionTimeoutMinMs: number;
@@ -20,13 +20,14 @@ export interface EngineConfig {
   readonly sleepDeviationThresholdMs: number;
   readonly logMetadataEnabled: boolean;
   readonly composeEnabled: boolean;
-  /** Followers fetch snapshots by themselves when told to. */
+  /** Followers fetch snapshots by themselves when notified (spec: consensus 5.4). */
   readonly snapshotByNotification?: boolean;
   /** Requests with entries in flight to one follower. */
   readonly outstandingAppendsMax: number;
   readonly appenderWaitTimeMinMs: number;
   /**
-   * Pauses after consecutive errors of an appender: (milliseconds, count) pairs, walked in order.
+   * Back-off after consecutive errors of an appender: (milliseconds, count) pairs, in order (spec:
+   * consensus 3.3, H-19).
    */
   readonly appenderRetryPauses: readonly (readonly [number, number])[];
   /** `write.follower.gap.ratio.max` and `write.element-limit`; -1 turns the throttle off. */
@@ -35,19 +36,19 @@ export interface EngineConfig {
   /** A linearizable read that is not confirmed in this time fails. */
   readonly readTimeoutMs: number;
   /**
-   * A leader with a valid lease answers reads at once, and voters keep what leases rest on. To be
-   * the same on all members.
+   * A leader with a valid lease serves reads at once, and voters enforce leader stickiness (spec:
+   * consensus 7.4, H-25). Must be the same on all members.
    */
   readonly leaderLeaseEnabled: boolean;
-  /** Length of a lease, as a part of `rpcTimeoutMinMs`. */
+  /** Length of a lease, as a fraction of `rpcTimeoutMinMs`. */
   readonly leaderLeaseTimeoutRatio: number;
-  /** False: reads are answered without asking anybody whether this is still the leader. */
+  /** When false, reads are served without confirming leadership. */
   readonly readHeartbeatCheckEnabled: boolean;
   /** A new peer that is silent for longer fails the change. */
   readonly stagingTimeoutMs: number;
   /** The same for a new peer that has a snapshot to load. */
   readonly stagingLoadTimeoutMs: number;
-  /** Entries that a new peer may lack of what is committed. */
+  /** How many committed entries a new peer may lack and still count as caught up. */
   readonly stagingCatchupGap: number;
   /** Allows changes whose new voters are a majority. */
   readonly memberMajorityAdd: boolean;
@@ -73,9 +74,6 @@ export interface EngineState {
    * Empty without any peer.
    */
   readonly configurations: readonly RaftConfiguration[];
-  /**
-   * Indices of entries above commitIndex that are metadata entries or configuration entries need
-   * not be told: the engine asks `kindAt`.
-   */
+  /** The kind of an entry; the engine asks this for uncommitted entries at start. */
   readonly kindAt: (index: number) => EntryKind;
 }

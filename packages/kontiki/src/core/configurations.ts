@@ -18,23 +18,23 @@ const NO_PEERS: RaftConfiguration = {
 const FORMER_MEMBERS_MAX = 256;
 
 /**
- * Configurations by log index; the one of the greatest index is in force (spec: consensus 0.3, C-1
+ * Configurations by log index; the one with the highest index is in force (spec: consensus 0.3, C-1
  * to C-4).
  */
 export class Configurations {
   readonly #history: RaftConfiguration[];
   /**
-   * Term of the leader that told of the configuration in force, while the log does not reach it:
-   * its entry may never come.
+   * Term of the leader that sent the current configuration with a snapshot, while the log does not
+   * reach it. Its entry may never arrive.
    */
-  #toldInTerm: number | undefined;
-  /** What a leader told last, with a piece of a snapshot. */
+  #receivedInTerm: number | undefined;
+  /** The last configuration that a leader sent with a snapshot chunk. */
   #adopted: RaftConfiguration | undefined;
   readonly #formerMembers = new Set<RaftPeerId>();
 
   /**
-   * `lastIndex`: where the log ends, or the snapshot when that is later. `isOther`: the log holds
-   * something at an index that is no configuration.
+   * `lastIndex` is the end of the log, or of the snapshot when that is later. `isOther` says
+   * whether the log holds an entry of another kind at an index.
    */
   constructor(
     known: readonly RaftConfiguration[],
@@ -44,23 +44,23 @@ export class Configurations {
     const byIndex = new Map(known.map((conf) => [conf.index, conf]));
     this.#history = [...byIndex.values()].sort((a, b) => a.index - b.index);
     if (this.#history.length === 0) this.#history.push(NO_PEERS);
-    // Who told of it is not known any more: whatever the log says counts.
+    // The sender's term is unknown after a restart, so any entry of the log overrides it.
     const { index } = this.current;
-    if (index > lastIndex || (index >= 0 && isOther(index))) this.#toldInTerm = 0;
+    if (index > lastIndex || (index >= 0 && isOther(index))) this.#receivedInTerm = 0;
   }
 
   get current(): RaftConfiguration {
     return this.#history[this.#history.length - 1] as RaftConfiguration;
   }
 
-  /** The newest at or before `index`, if one is known. */
+  /** The newest known configuration at or before `index`. */
   upTo(index: number): RaftConfiguration | undefined {
     return this.#history.findLast((known) => known.index <= index);
   }
 
   /**
-   * An entry takes its place in the log; a configuration in it is in force from now on (spec: C-1,
-   * C-2). True if another one is in force.
+   * Records an appended entry; a configuration takes effect at once (spec: C-1, C-2). True when the
+   * current configuration changed.
    */
   enter(entry: EntryHeader): boolean {
     const { current } = this;
@@ -68,16 +68,16 @@ export class Configurations {
     const configuration = entry.configuration && { ...entry.configuration, index };
     if (this.#isRefuted(entry.term, index, configuration)) {
       if (configuration !== undefined || this.#history.length > 1) this.#history.pop();
-      this.#toldInTerm = undefined;
-    } else if (index >= current.index) this.#toldInTerm = undefined;
+      this.#receivedInTerm = undefined;
+    } else if (index >= current.index) this.#receivedInTerm = undefined;
     if (configuration !== undefined) this.#place(configuration);
     return this.current !== current;
   }
 
   /**
-   * The configuration of a leader that came with a snapshot: it may stand in the log far behind
-   * what is known here, or replace what is known at the same index and above (spec: consensus 5.3).
-   * True if another one is in force.
+   * Adopts the configuration that a leader sent with a snapshot. It may lie far beyond the log, or
+   * replace those known at its index and above (spec: consensus 5.3). True when the current
+   * configuration changed.
    */
   adopt(conf: RaftConfiguration, leaderTerm: number, log: LogView, commitIndex: number): boolean {
     const before = this.current;
@@ -86,33 +86,33 @@ export class Configurations {
     if (this.current.index >= conf.index) this.#history.splice(0, this.#history.length, conf);
     else this.#history.push(conf);
     this.#adopted = conf;
-    this.#toldInTerm = conf.index > log.lastIndex ? leaderTerm : undefined;
+    this.#receivedInTerm = conf.index > log.lastIndex ? leaderTerm : undefined;
     return !sameConfiguration(before, this.current);
   }
 
   /**
-   * The configuration in force is committed, or this leader made it after all that it told before:
-   * an earlier one of that leader comes late.
+   * The current configuration is committed, or comes from the same leader, so an older one from
+   * that leader is a delayed message.
    */
   #outlives(leaderTerm: number, log: LogView, commitIndex: number): boolean {
     const { index } = this.current;
     if (index <= commitIndex) return true;
-    return (this.#toldInTerm ?? log.termAt(index)) === leaderTerm;
+    return (this.#receivedInTerm ?? log.termAt(index)) === leaderTerm;
   }
 
   /**
-   * The configuration in force was told by a leader, and its entry never got here: it was lost with
-   * that leader when a later one writes a configuration before it, or something else in its place.
+   * The current configuration came with a snapshot and its entry never arrived. It was lost with
+   * its leader if a later leader writes a configuration before it, or another entry at its index.
    */
   #isRefuted(term: number, index: number, configuration: RaftConfiguration | undefined): boolean {
     const { current } = this;
-    const toldInTerm = this.#toldInTerm;
-    if (toldInTerm === undefined || index > current.index) return false;
-    if (index < current.index) return configuration !== undefined && term > toldInTerm;
+    const receivedInTerm = this.#receivedInTerm;
+    if (receivedInTerm === undefined || index > current.index) return false;
+    if (index < current.index) return configuration !== undefined && term > receivedInTerm;
     return configuration === undefined || !sameConfiguration(configuration, current);
   }
 
-  /** An index that is known already must bring an equal configuration (spec: H-20). */
+  /** A known index must carry an equal configuration (spec: H-20). */
   #place(conf: RaftConfiguration): void {
     const current = this.#history[this.#history.length - 1];
     if (current === undefined || conf.index > current.index) this.#history.push(conf);
@@ -120,7 +120,7 @@ export class Configurations {
     else assert(sameConfiguration(conf, current), `two configurations at index ${conf.index}`);
   }
 
-  /** The one in force came with a snapshot, and the log catches up with it. */
+  /** The current configuration came with a snapshot, and the log is catching up with it. */
   #placeBehind(conf: RaftConfiguration): void {
     const at = this.#history.findIndex((known) => known.index >= conf.index);
     const known = this.#history[at];
@@ -129,32 +129,31 @@ export class Configurations {
   }
 
   /**
-   * Drops configurations at `index` and above; the first one stays (spec: C-3). True if the one in
-   * force changed.
+   * Drops the configurations from `index` on, except the first (spec: C-3). True when the current
+   * one changed.
    */
   removeFrom(index: number): boolean {
     const { current } = this;
     while (this.#history.length > 1 && this.current.index >= index) this.#history.pop();
-    if (this.current !== current) this.#toldInTerm = undefined;
+    if (this.current !== current) this.#receivedInTerm = undefined;
     return this.current !== current;
   }
 
   /**
-   * A snapshot is about to replace the log from `index` on. What its leader told with it stays,
-   * until the log says otherwise: members of long ago could elect each other. True if the
-   * configuration in force changed.
+   * A snapshot is about to replace the log from `index` on. The configuration that came with it
+   * stays until the log contradicts it; otherwise former members could elect each other. True when
+   * the current configuration changed.
    */
-  cutFrom(index: number): boolean {
+  replaceFrom(index: number): boolean {
     if (this.current !== this.#adopted || this.current.index < index) return this.removeFrom(index);
-    this.#toldInTerm = 0;
+    this.#receivedInTerm = 0;
     return false;
   }
 
   /**
-   * The server has a vote: as a voter of the configuration in force, or of one before it, back to
-   * the last that is known to be committed. A leader that leaves the group may be the only one
-   * whose log can win an election then (dissertation on Raft, 4.2.2); each office adds a
-   * configuration.
+   * Whether the server is a voter of the current configuration, or of an earlier one back to the
+   * last that is known to be committed. A leader that leaves the group may have the only log that
+   * can win an election (Raft dissertation, 4.2.2), and each new leader adds a configuration.
    */
   hasVote(id: RaftPeerId, commitIndex: number): boolean {
     const history = this.#history;
@@ -167,17 +166,17 @@ export class Configurations {
   }
 
   /**
-   * The server votes, or at least listens, so it may run without a leader (spec: consensus 1.3).
+   * The server is a voter or a listener, so it may run without hearing from a leader (spec:
+   * consensus 1.3).
    */
   isMember(id: RaftPeerId, commitIndex: number): boolean {
     return isListener(this.current, id) || this.hasVote(id, commitIndex);
   }
 
   /**
-   * Role that a server without office has (spec: H-6, consensus 2.10). A voter of either side has
-   * to vote: the old side's until the change is complete and committed, and the new side's as soon
-   * as its majority counts, or one failure more would leave nobody to elect. Who is no member keeps
-   * the present role.
+   * The role of a server that is not the leader (spec: H-6, consensus 2.10). An old voter votes
+   * until the change is committed, and a new one as soon as its majority counts; otherwise one more
+   * failure would leave no quorum. A non-member keeps its role.
    */
   roleOf(id: RaftPeerId, commitIndex: number, present: RaftPeerRole): FollowerRole {
     const { FOLLOWER, LISTENER } = RaftPeerRole;
@@ -185,7 +184,7 @@ export class Configurations {
     return isListener(this.current, id) || present === LISTENER ? LISTENER : FOLLOWER;
   }
 
-  /** Forgets what can never be in force again, because a later configuration is committed. */
+  /** Forgets configurations that a later committed one has superseded. */
   settle(commitIndex: number): void {
     let settled = 0;
     while (settled + 1 < this.#history.length) {

@@ -6,12 +6,12 @@ import { RaftPeerRole } from '../protocol/peer.js';
 import type { TermIndex } from '../protocol/term-index.js';
 import type { Campaigns } from './campaigns.js';
 import type { EngineCommand, StepDownReason } from './commands.js';
-import { isMetadataToRide, updateCommit } from './commit.js';
+import { isMetadataDue, updateCommit } from './commit.js';
 import { noteCommitRise, pushCommitTo } from './commit-push.js';
 import type { EngineConfig, EngineState } from './config.js';
 import { onElectionDeadline, onElectionMetadata, onVoteReply } from './election.js';
 import { onAppendRequest, onDurable } from './follow.js';
-import { answerForwarded } from './forwarded-votes.js';
+import { replyForwarded } from './forwarded-votes.js';
 import * as install from './install.js';
 import { appendMetadata, leaderDeadlineMs, onLeaderTick } from './lead.js';
 import { hasLease } from './lease.js';
@@ -62,18 +62,18 @@ export interface EngineOptions {
   readonly state: EngineState;
   readonly random: Random;
   readonly nowMs: number;
-  /** Shared by all groups of a server; as if there were no others when absent. */
+  /** Shared by all groups of a server; without it, this group campaigns without a limit. */
   readonly campaigns?: Campaigns;
-  /** `deadlineMs()` has come forward, by what another group did. */
+  /** Called when another group has made `deadlineMs()` earlier. */
   readonly onDeadline?: () => void;
 }
 
-/** The engine of one division, from its persistent state. It does nothing before `start`. */
+/** Creates the engine of one division from its persistent state. It does nothing before `start`. */
 export function createEngine(options: EngineOptions): RaftEngine {
   return new Engine(options);
 }
 
-/** Hands each input to the concern it belongs to. All rules are in the files of the concerns. */
+/** Dispatches each input to the module that handles it. The rules are in those modules. */
 class Engine implements RaftEngine {
   readonly #s: CoreState;
 
@@ -154,7 +154,7 @@ class Engine implements RaftEngine {
     if (s.timer !== undefined && nowMs >= s.timer.deadlineMs) {
       const timeoutMs = s.drawTimeoutMs();
       if (s.timer.expire(nowMs, s.config.sleepDeviationThresholdMs, timeoutMs)) {
-        // The others need the usual time for their answers.
+        // From now on the regular election timeout applies.
         s.firstElection = false;
         const mayCampaign = s.mayCampaign && s.role !== RaftPeerRole.LISTENER;
         if (mayCampaign && s.campaigns.begin(s, nowMs, s.config.rpcTimeoutMinMs)) {
@@ -170,7 +170,7 @@ class Engine implements RaftEngine {
     }
     expireTransfer(s);
     if (!onLeaderTick(s) || !checkOwnDisk(s)) return;
-    // Somebody for whom commits were held back may have fallen silent.
+    // A follower that was throttling commits may have fallen silent.
     updateCommit(s);
     checkStaging(s);
     tryTransfer(s);
@@ -200,7 +200,7 @@ class Engine implements RaftEngine {
     nowMs: number,
   ): void {
     const s = this.#at(nowMs);
-    if (!answerForwarded(s, electionId, reply)) onVoteReply(s, electionId, from, reply);
+    if (!replyForwarded(s, electionId, reply)) onVoteReply(s, electionId, from, reply);
   }
 
   onAppendRequest(requestId: number, request: AppendRequest, nowMs: number): void {
@@ -330,7 +330,7 @@ class Engine implements RaftEngine {
   proposed(nowMs: number): void {
     const s = this.#at(nowMs);
     if (s.leader === undefined) return;
-    if (isMetadataToRide(s.leader, s.nowMs)) appendMetadata(s);
+    if (isMetadataDue(s.leader, s.nowMs)) appendMetadata(s);
     s.wakeAll();
   }
 
@@ -383,8 +383,8 @@ class Engine implements RaftEngine {
     handOver(this.#at(nowMs), requestId);
   }
 
-  onStartLeaderElection(requestId: number, invitation: TimeoutNow, nowMs: number): void {
-    onStartLeaderElection(this.#at(nowMs), requestId, invitation);
+  onStartLeaderElection(requestId: number, timeoutNow: TimeoutNow, nowMs: number): void {
+    onStartLeaderElection(this.#at(nowMs), requestId, timeoutNow);
   }
 
   onStartLeaderElectionReply(

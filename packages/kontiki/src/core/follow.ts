@@ -8,7 +8,7 @@ import { decide, hold, refuseTruncated, sendReady } from './reply-order.js';
 import { startTimer } from './roles.js';
 import type { CoreState } from './state.js';
 
-/** A leader's request (spec: consensus 3.5). */
+/** The receiver of AppendEntries (spec: consensus 3.5). */
 export function onAppendRequest(s: CoreState, requestId: number, request: AppendRequest): void {
   if (!s.started || s.lifeCycle === 'closed') {
     s.emit({ kind: 'failAppend', requestId, failure: { kind: 'notRunning' } });
@@ -25,8 +25,8 @@ export function onAppendRequest(s: CoreState, requestId: number, request: Append
     return;
   }
   const term = s.term;
-  if (!recognises(s, request)) {
-    answer(s, requestId, request, term, AppendResult.NOT_LEADER, s.nextIndex);
+  if (!acceptsLeader(s, request)) {
+    sendReply(s, requestId, request, term, AppendResult.NOT_LEADER, s.nextIndex);
     return;
   }
   follow(s, request);
@@ -34,12 +34,12 @@ export function onAppendRequest(s: CoreState, requestId: number, request: Append
   timer?.begin(s.nowMs);
   const nextIndex = inconsistency(s, request);
   if (nextIndex !== undefined) {
-    answer(s, requestId, request, term, AppendResult.INCONSISTENCY, nextIndex);
+    sendReply(s, requestId, request, term, AppendResult.INCONSISTENCY, nextIndex);
   } else if (request.entries.length === 0) {
-    // What is queued may have to replace entries that are in the log still: they are not proven.
+    // A queued batch may still replace entries of the log, so it proves no match yet.
     const { previous } = request;
     if (previous === undefined || !s.appends.isQueued(previous)) prove(s, request);
-    answer(s, requestId, request, term, AppendResult.SUCCESS, s.nextIndex);
+    sendReply(s, requestId, request, term, AppendResult.SUCCESS, s.nextIndex);
   } else if (s.config.composeEnabled) {
     compose(s, requestId, request, term, timer);
     return;
@@ -50,7 +50,9 @@ export function onAppendRequest(s: CoreState, requestId: number, request: Append
   timer?.end(s.nowMs);
 }
 
-/** Log or metadata are durable further: replies that waited, and the next composed batch. */
+/**
+ * More of the log or the metadata is durable: sends held replies and stores the next queued batch.
+ */
 export function onDurable(s: CoreState): void {
   sendReady(s);
   while (s.appends.held.length === 0) {
@@ -60,7 +62,7 @@ export function onDurable(s: CoreState): void {
   }
 }
 
-function recognises(s: CoreState, request: AppendRequest): boolean {
+function acceptsLeader(s: CoreState, request: AppendRequest): boolean {
   if (request.leaderTerm !== s.term) return request.leaderTerm > s.term;
   return s.leaderId === undefined || s.leaderId === request.leaderId;
 }
@@ -69,15 +71,15 @@ function follow(s: CoreState, request: AppendRequest): void {
   s.roles.stepToFollower(request.leaderTerm);
   s.setLeader(request.leaderId);
   s.leaderHeardMs = s.nowMs;
-  // A late answer to an earlier candidacy is about members of long ago.
+  // A late reply to an earlier candidacy would refer to an outdated configuration.
   if (s.rejectedElectionId !== undefined) endElection(s);
   s.isStaged = request.initializing || !s.configurations.isMember(s.selfId, s.commitIndex);
   beginToRun(s);
 }
 
 /**
- * A new server runs when its group counts on it (spec: consensus 1.3): not before it holds the
- * entry that names it, or it would take itself for one that was removed if the leader died now.
+ * A new server starts running once it holds the entry that names it (spec: consensus 1.3). Any
+ * earlier, it would consider itself removed if the leader died.
  */
 function beginToRun(s: CoreState): void {
   if (s.lifeCycle !== 'starting' || s.isStaged) return;
@@ -87,8 +89,8 @@ function beginToRun(s: CoreState): void {
 }
 
 /**
- * The next index to answer, when the request does not fit the log (spec: consensus 3.5 checks 4 and
- * 5).
+ * The next index for an INCONSISTENCY reply; undefined when the request matches the log (spec:
+ * consensus 3.5 checks 4 and 5).
  */
 function inconsistency(s: CoreState, request: AppendRequest): number | undefined {
   const first = request.entries[0];
@@ -101,7 +103,10 @@ function inconsistency(s: CoreState, request: AppendRequest): number | undefined
   return Math.min(s.nextIndex, previous.index);
 }
 
-/** What the request proves to be shared and committed (spec: consensus 3.6, I-12). */
+/**
+ * Follows the leader's commit index as far as the request proves that the logs match (spec:
+ * consensus 3.6, I-12).
+ */
 function prove(s: CoreState, request: AppendRequest): void {
   const previous = request.previous?.term === 0 ? undefined : request.previous;
   const last = request.entries.at(-1);
@@ -113,7 +118,7 @@ function prove(s: CoreState, request: AppendRequest): void {
   s.followCommit();
 }
 
-function answer(
+function sendReply(
   s: CoreState,
   requestId: number,
   request: AppendRequest,
@@ -139,8 +144,8 @@ function refuse(s: CoreState, requestId: number, message: string): void {
 }
 
 /**
- * One batch at a time: the next is handed to the log when the one before is durable (spec:
- * consensus 3.7, compose).
+ * Compose mode: a batch goes to the log only when the previous one is durable (spec: consensus 3.7,
+ * compose).
  */
 function compose(
   s: CoreState,
@@ -153,7 +158,7 @@ function compose(
   else s.appends.queued.push({ requestId, request, term, timer });
 }
 
-/** Hands the entries to the log that it does not hold yet (spec: consensus 3.7). */
+/** Appends the entries that the log does not hold yet (spec: consensus 3.7). */
 function store(
   s: CoreState,
   requestId: number,
@@ -164,14 +169,14 @@ function store(
   const { entries } = request;
   const first = entries[0] as EntryHeader;
   const last = entries[entries.length - 1] as EntryHeader;
-  const loose = lacksPreviousEntry(s, request);
-  if (request.leaderTerm < s.term || first.index > s.log.nextIndex || loose) {
-    // A composed batch that waited while another leader came: its entries must not be promised any
-    // more, nor those that follow what was dropped for that reason.
+  const hasGap = lacksPreviousEntry(s, request);
+  if (request.leaderTerm < s.term || first.index > s.log.nextIndex || hasGap) {
+    // A queued batch whose leader was replaced meanwhile must not be acknowledged, and neither must
+    // the batches that follow it.
     const stale = request.leaderTerm < s.term;
     const result = stale ? AppendResult.NOT_LEADER : AppendResult.INCONSISTENCY;
-    const nextIndex = loose ? Math.min(s.nextIndex, first.index - 1) : s.nextIndex;
-    answer(s, requestId, request, s.term, result, nextIndex);
+    const nextIndex = hasGap ? Math.min(s.nextIndex, first.index - 1) : s.nextIndex;
+    sendReply(s, requestId, request, s.term, result, nextIndex);
     timer?.end(s.nowMs);
     return;
   }
@@ -200,10 +205,7 @@ function store(
   sendReady(s);
 }
 
-/**
- * The entry before those of the request is not here: when it came, that one was still to be stored,
- * and never was.
- */
+/** The previous entry was still queued when this request arrived, and was then dropped. */
 function lacksPreviousEntry(s: CoreState, { previous }: AppendRequest): boolean {
   if (previous === undefined || previous.term === 0 || previous.index <= s.settledIndex) {
     return false;
@@ -211,9 +213,7 @@ function lacksPreviousEntry(s: CoreState, { previous }: AppendRequest): boolean 
   return !s.log.contains(previous);
 }
 
-/**
- * Number of leading entries that the log holds already; nothing behind them is cut for their sake.
- */
+/** The number of leading entries that the log already holds; they never cause a truncation. */
 function knownEntries(s: CoreState, entries: readonly EntryHeader[]): number {
   let known = 0;
   for (const entry of entries) {
@@ -223,7 +223,7 @@ function knownEntries(s: CoreState, entries: readonly EntryHeader[]): number {
   return known;
 }
 
-/** True if another configuration is in force now (spec: C-3, H-23). */
+/** True when the truncation changed the current configuration (spec: C-3, H-23). */
 function truncate(s: CoreState, from: number): boolean {
   s.log.truncate(from);
   s.generation++;
@@ -233,7 +233,7 @@ function truncate(s: CoreState, from: number): boolean {
   return s.configurations.removeFrom(from);
 }
 
-/** True if there was a configuration among the entries (spec: C-2). */
+/** True when the entries included a configuration (spec: C-2). */
 function append(s: CoreState, entries: readonly EntryHeader[], skip: number): boolean {
   let changed = false;
   for (let i = skip; i < entries.length; i++) {

@@ -1,17 +1,17 @@
 /**
- * The election timer of a server without office (spec: consensus 2.1); a listener only learns by it
- * that its leader is gone. Each step to follower makes a new one, so that an operation that began
- * under an older timer cannot disturb this one.
+ * The election timer of a follower (spec: consensus 2.1); a listener uses it only to notice that
+ * its leader is gone. Each step to follower creates a new one, so an operation that began under an
+ * older timer cannot affect it.
  */
 export class FollowerTimer {
   readonly createdMs: number;
-  /** No candidacy before (spec: E-4). */
+  /** The server does not campaign before this time (spec: E-4). */
   #graceUntilMs: number;
   lastRpcMs: number;
   deadlineMs: number;
   #timeoutMs: number;
   #open = 0;
-  /** When the leader was last heard before a firing that came late: it was let pass. */
+  /** The value of `lastRpcMs` when a late expiry was last ignored. */
   #excusedRpcMs: number | undefined;
 
   constructor(nowMs: number, timeoutMs: number, graceUntilMs: number) {
@@ -22,7 +22,7 @@ export class FollowerTimer {
     this.deadlineMs = nowMs + timeoutMs;
   }
 
-  /** Operations of the leader under way. */
+  /** The leader's requests that are in progress. */
   get outstanding(): number {
     return this.#open;
   }
@@ -42,30 +42,30 @@ export class FollowerTimer {
     this.#open--;
   }
 
-  /** Starts to wait anew. */
+  /** Starts a new timeout. */
   rearm(nowMs: number, timeoutMs: number): void {
     this.#timeoutMs = timeoutMs;
     this.deadlineMs = nowMs + timeoutMs;
   }
 
-  /** No leader was heard for a whole time-out. */
+  /** No leader was heard for a whole timeout. */
   isSilent(nowMs: number): boolean {
     return nowMs - this.lastRpcMs >= this.#timeoutMs;
   }
 
-  /** Its time is over, but what follows has to wait. */
+  /** Delays an expiry that cannot be acted on yet. */
   postpone(untilMs: number): void {
     this.deadlineMs = untilMs;
   }
 
-  /** A candidacy makes sense again. */
+  /** Allows campaigning again. */
   endGrace(): void {
     this.#graceUntilMs = Number.NEGATIVE_INFINITY;
   }
 
   /**
-   * The deadline is reached: true if the server shall become candidate (spec: E-2, E-3); else the
-   * timer is armed again. A firing that comes late is let pass, but once in the same silence: a
+   * Called at the deadline. True when the server should become a candidate (spec: E-2, E-3);
+   * otherwise the timer is rearmed. A late expiry is ignored, but only once for each silence, or a
    * server that is always late would never campaign.
    */
   expire(nowMs: number, deviationMs: number, nextTimeoutMs: number): boolean {

@@ -5,16 +5,16 @@ import { isListener, isVoter } from './quorum.js';
 import type { CoreState } from './state.js';
 
 /**
- * A candidate that was removed hears so from the leader only, since others may not know yet that it
- * came back. But it may know nobody who leads now. So whoever follows a leader asks that leader on
- * the candidate's behalf, and answers when it knows (spec: I-15).
+ * Only the leader may report that a candidate was removed, because a follower may not know that it
+ * was added again. But the candidate may not know the current leader. So a follower asks its leader
+ * on the candidate's behalf, and replies afterwards (spec: I-15).
  */
 export interface ForwardedVote {
   readonly requestId: number;
   readonly reply: VoteReply;
 }
 
-/** True when the leader is asked, and the candidate has to wait. */
+/** True when the request was forwarded, and the reply is deferred. */
 export function forwardVote(
   s: CoreState,
   requestId: number,
@@ -29,7 +29,7 @@ export function forwardVote(
   }
   const isMember = isVoter(conf, candidateId) || isListener(conf, candidateId);
   if (isMember || conf.index > s.commitIndex) return false;
-  // It may know members that are not known here.
+  // A candidate with a newer log may know a later configuration.
   if (compareLastEntries(s.log.lastEntry, request.candidateLastEntry) <= 0) return false;
   const electionId = s.nextElectionId++;
   s.forwardedVotes.set(electionId, { requestId, reply });
@@ -43,18 +43,18 @@ export function forwardVote(
   return true;
 }
 
-/** True when the answer was one for somebody else; `reply` undefined: the call failed. */
-export function answerForwarded(
+/** True when the reply belongs to a forwarded request. It is undefined when the call failed. */
+export function replyForwarded(
   s: CoreState,
   electionId: number,
-  answer: VoteReply | undefined,
+  leaderReply: VoteReply | undefined,
 ): boolean {
   const forwarded = s.forwardedVotes.get(electionId);
   if (forwarded === undefined) return false;
   s.forwardedVotes.delete(electionId);
   s.emit({ kind: 'electionEnded', electionId });
   const { requestId, reply } = forwarded;
-  const shouldShutdown = answer?.shouldShutdown === true;
+  const shouldShutdown = leaderReply?.shouldShutdown === true;
   s.emitWhenPersisted({ kind: 'replyVote', requestId, reply: { ...reply, shouldShutdown } });
   return true;
 }

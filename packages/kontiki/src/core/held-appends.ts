@@ -2,14 +2,14 @@ import type { TermIndex } from '../protocol/term-index.js';
 import type { FollowerTimer } from './follower-timer.js';
 import type { AppendReply, AppendRequest } from './messages.js';
 
-/** A data request whose reply has to wait: for durable entries, or for its turn. */
+/** A request with entries whose reply waits for the flush, or for earlier replies. */
 export interface HeldAppend {
   readonly requestId: number;
   /** Set when the reply does not depend on the log. */
   readonly decided: AppendReply | undefined;
   /** Last entry of the request. */
   readonly last: TermIndex | undefined;
-  /** Term of this server when the request came (spec: consensus 3.5). */
+  /** This server's term when the request arrived (spec: consensus 3.5). */
   readonly term: number;
   /** The timer that counts it as outstanding. */
   readonly timer: FollowerTimer | undefined;
@@ -23,7 +23,7 @@ export interface QueuedAppend {
   readonly timer: FollowerTimer | undefined;
 }
 
-/** Data requests of leaders that are not answered yet, in order of arrival. */
+/** Requests with entries that have no reply yet, in order of arrival. */
 export class HeldAppends {
   /** Entries handed to the log, waiting for the flush. Replies leave in this order (RATIS-192). */
   readonly held: HeldAppend[] = [];

@@ -10,8 +10,8 @@ import { isPlausibleTerm } from './term-limit.js';
 import type { InstallTicket } from './types.js';
 
 /**
- * A leader sends a piece of a snapshot, or announces one (spec: consensus 5.3 steps 2 and 3). The
- * election timer does not fire until the ticket is given back.
+ * A leader sends a snapshot chunk or a notification (spec: consensus 5.3 steps 2 and 3). The
+ * election timer does not fire until `endInstall` returns the ticket.
  */
 export function beginInstall(
   s: CoreState,
@@ -36,9 +36,10 @@ export function endInstall(s: CoreState, ticket: InstallTicket): void {
 }
 
 /**
- * From where on the log contradicts a snapshot of the leader: that part is not committed, and goes
- * before the snapshot takes its place, so that a crash in between leaves a log that fits either
- * (spec: consensus 5.5). Undefined when nothing contradicts it.
+ * Truncates the part of the log that contradicts the leader's snapshot, and returns its first
+ * index, or undefined when there is none. That part is uncommitted. It is removed before the
+ * snapshot is installed, so a crash in between leaves a log that fits either state (spec: consensus
+ * 5.5).
  */
 export function prepareInstall(s: CoreState, snapshot: TermIndex): number | undefined {
   const { index, term } = snapshot;
@@ -51,7 +52,7 @@ export function prepareInstall(s: CoreState, snapshot: TermIndex): number | unde
   s.indices.truncatedFrom(index);
   s.metadataEntries.truncate(index);
   refuseTruncated(s, index);
-  if (s.configurations.cutFrom(index)) s.roles.configurationChanged();
+  if (s.configurations.replaceFrom(index)) s.roles.configurationChanged();
   return index;
 }
 
@@ -67,8 +68,7 @@ export function snapshotInstalled(s: CoreState, snapshot: TermIndex): void {
   s.provenCommit = Math.max(s.provenCommit, index);
   s.appliedIndex = Math.max(s.appliedIndex, index);
   s.configurations.settle(s.commitIndex);
-  // The configuration that came with it is committed: a voter of the one before may only listen
-  // now.
+  // The snapshot's configuration is committed, so a former voter may be a listener now.
   s.roles.followConfiguration();
   onDurable(s);
 }
@@ -81,7 +81,7 @@ export function adoptConfiguration(s: CoreState, configuration: RaftConfiguratio
   return true;
 }
 
-/** A follower answered a piece or an announcement (spec: consensus 5.4, 3.8). */
+/** A follower replied to a chunk or a notification (spec: consensus 5.4, 3.8). */
 export function onSnapshotReply(
   s: CoreState,
   peerId: RaftPeerId,
@@ -115,7 +115,7 @@ export function onSnapshotTransfer(
   const record = s.leader?.recordOf(peerId, epoch);
   if (record === undefined) return;
   if (transfer.stage === 'unanswered') {
-    // A state machine that loads synchronously keeps its server from answering anything.
+    // A state machine that loads synchronously keeps its server from replying at all.
     if (record.isLoading(s.config.stagingLoadTimeoutMs, s.nowMs)) record.snapshotInFlight = false;
     else onSnapshotFailed(s, peerId, epoch, false);
     return;
@@ -128,8 +128,8 @@ export function onSnapshotTransfer(
 }
 
 /**
- * No snapshot arrived at a follower. `hasNone`: there is none to send, so that only the log can
- * help, as far as that goes back.
+ * A snapshot did not reach a follower. With `hasNone` there is none to send, and only the log can
+ * bring the follower up to date.
  */
 export function onSnapshotFailed(
   s: CoreState,
@@ -154,7 +154,7 @@ export function onFollowerInstalled(
 ): void {
   const record = s.leader?.recordOf(peerId, epoch);
   record?.endSnapshot();
-  // What this leader has not committed can't be in a snapshot.
+  // A snapshot cannot cover entries that this leader has not committed.
   if (record === undefined || index > s.commitIndex) return;
   record.snapshotAttempted = true;
   record.errors = 0;

@@ -1,6 +1,9 @@
 import type { TermIndex } from '../protocol/term-index.js';
 
-/** A position that is absent counts as one of term 0 (spec: consensus 2.5, Appendix A). */
+/**
+ * Negative when the candidate's log is newer. An absent entry counts as one of term 0 (spec:
+ * consensus 2.5, Appendix A).
+ */
 export function compareLastEntries(
   own: TermIndex | undefined,
   candidate: TermIndex | undefined,

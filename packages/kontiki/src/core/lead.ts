@@ -14,7 +14,10 @@ import { hasMajority, isListener } from './quorum.js';
 import { expireReads, failReads, releaseReads } from './read-index.js';
 import type { CoreState } from './state.js';
 
-/** Takes office: appenders, and the start-up entry (spec: consensus 2.6, L-1). */
+/**
+ * Becomes leader: starts the appenders and appends the leader's no-op entry, which in Ratis is a
+ * configuration entry (spec: consensus 2.6, L-1).
+ */
 export function initLeadership(s: CoreState): void {
   s.setRole(RaftPeerRole.LEADER, undefined);
   s.leader = new LeaderState({
@@ -25,12 +28,12 @@ export function initLeadership(s: CoreState): void {
     tickAtMs: s.nowMs + tickIntervalMs(s),
   });
   s.setLeader(s.selfId);
-  // A joint configuration is inherited whole: the change is not decided yet (spec: H-1).
+  // A joint configuration is kept as it is, because the change is not decided yet (spec: H-1).
   const { cur, old } = s.configurations.current;
   appendConfiguration(s, createConfiguration(cur, old, s.log.nextIndex));
 }
 
-/** Gives up everything that belongs to the office (spec: consensus 3.12). */
+/** Releases everything that belongs to the leadership (spec: consensus 3.12). */
 export function endLeadership(s: CoreState): void {
   const { leader } = s;
   if (leader === undefined) return;
@@ -40,7 +43,7 @@ export function endLeadership(s: CoreState): void {
   s.leader = undefined;
 }
 
-/** Appends a configuration of the leader's own; it is in force at once (spec: C-1). */
+/** Appends a configuration entry, which takes effect at once (spec: C-1). */
 export function appendConfiguration(s: CoreState, configuration: RaftConfiguration): void {
   const { index } = configuration;
   s.log.append(s.term, index);
@@ -52,9 +55,9 @@ export function appendConfiguration(s: CoreState, configuration: RaftConfigurati
 }
 
 /**
- * Appends a metadata entry that records what is committed (spec: consensus 3.10 step 5). It waits
- * while somebody was asked to campaign, whose log would lack it: the leader and others would refuse
- * their votes.
+ * Appends a metadata entry that records the commit index (spec: consensus 3.10 step 5). It is
+ * deferred after TimeoutNow, because the target's log would lack it and voters would refuse the
+ * target.
  */
 export function appendMetadata(s: CoreState): void {
   const { leader } = s;
@@ -76,7 +79,7 @@ export function appendMetadata(s: CoreState): void {
 }
 
 /**
- * Appenders for the members of the configuration, and for nobody else (spec: consensus 2.6, 4.4).
+ * Keeps exactly one appender for each other member of the configuration (spec: consensus 2.6, 4.4).
  */
 function followConfiguration(s: CoreState, nextIndex: number): void {
   const { leader } = s;
@@ -93,18 +96,19 @@ function followConfiguration(s: CoreState, nextIndex: number): void {
     if (record === undefined) {
       startAppender(s, leader, { peer, nextIndex, matchIndex: -1, caughtUp: true });
     } else if (record.address !== peer.address) {
-      // It is reached elsewhere now; what it holds it holds.
+      // The address changed; the match index still holds.
       const { matchIndex, caughtUp } = record;
       startAppender(s, leader, { peer, nextIndex: matchIndex + 1, matchIndex, caughtUp });
     }
   }
   leader.useVoters(conf);
-  // Those that are left may have confirmed them all; where one is left nobody will answer.
+  // The remaining voters may already have confirmed the reads, and a lone voter gets no more
+  // replies.
   releaseReads(s, leader);
   s.wakeAll();
 }
 
-/** A record and an appender of its own for a peer; they replace those that it had. */
+/** Starts an appender with fresh progress for a peer, replacing any earlier one. */
 export function startAppender(
   s: CoreState,
   leader: LeaderState,
@@ -138,8 +142,8 @@ function tickIntervalMs(s: CoreState): number {
 }
 
 /**
- * True while a majority answers; else the leader steps down (spec: consensus 2.7). Time in which
- * this process itself stood still does not count against the followers: they were not asked.
+ * True while a quorum replies; otherwise the leader steps down (spec: consensus 2.7). A pause of
+ * this process does not count against the followers, which got no requests meanwhile.
  */
 export function checkQuorum(s: CoreState): boolean {
   const { leader, nowMs } = s;
@@ -151,7 +155,7 @@ export function checkQuorum(s: CoreState): boolean {
     if (id === s.selfId) return true;
     const record = leader.records.get(id);
     if (record === undefined) return false;
-    // Who has a new appender, as its address has changed, was not asked before.
+    // A follower with a new appender, after an address change, had no earlier chance to reply.
     const heardMs = Math.max(record.lastResponseMs, record.startedMs);
     return nowMs - heardMs <= maxMs + graceMs;
   });
@@ -160,8 +164,8 @@ export function checkQuorum(s: CoreState): boolean {
 }
 
 /**
- * The leader's regular look at time-outs, on a timer that traffic does not disturb (spec: H-5).
- * True when it was due, and the office is kept.
+ * The leader's periodic checks, on a timer that traffic does not reset (spec: H-5). True when they
+ * were due and the server is still the leader.
  */
 export function onLeaderTick(s: CoreState): boolean {
   const { leader, nowMs } = s;
@@ -179,18 +183,17 @@ export function onLeaderTick(s: CoreState): boolean {
   for (const record of leader.records.values()) {
     if (record.expirePending(nowMs - s.config.rpcRequestTimeoutMs)) {
       countError(s, record);
-      // Nobody answers for them any more: they are sent again, which is harmless where they
-      // arrived.
+      // Expired entries are sent again, which is harmless if they did arrive.
       if (record.inflight.length === 0) record.rewind();
       s.wake(record);
     }
     reportSlowness(s, record);
-    record.matches.look(record.matchIndex, s.log.lastIndex, nowMs);
+    record.matches.observe(record.matchIndex, s.log.lastIndex, nowMs);
   }
   return checkQuorum(s);
 }
 
-/** A leader that only listens from now on steps down; one that was removed closes (spec: H-6). */
+/** A leader that became a listener steps down; one that was removed closes (spec: H-6). */
 function leave(s: CoreState, leader: LeaderState): void {
   if (isListener(s.configurations.current, s.selfId)) {
     s.roles.stepToFollower(s.term, { reason: 'FORCE' });
@@ -200,7 +203,7 @@ function leave(s: CoreState, leader: LeaderState): void {
   s.emit({ kind: 'closeDivision', reason: `${s.selfId} was removed from the group` });
 }
 
-/** When the leader wants to be called. */
+/** When the leader next needs a tick. */
 export function leaderDeadlineMs(leader: LeaderState): number {
   const { tickAtMs, metadataDueMs, leaveAtMs, pushAtMs } = leader;
   return Math.min(tickAtMs, metadataDueMs, leaveAtMs, pushAtMs);
@@ -211,7 +214,7 @@ function noteStall(s: CoreState, leader: LeaderState, lateMs: number): void {
   leader.stallMs = lateMs;
   leader.stallEndMs = s.nowMs;
   leader.flushes.sinceMs += lateMs;
-  // Who is brought up has its whole time yet.
+  // The pause does not count against a peer that is being staged.
   for (const record of leader.records.values()) {
     if (record.caughtUp) continue;
     record.startedMs += lateMs;

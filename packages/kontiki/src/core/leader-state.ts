@@ -8,46 +8,46 @@ import { combineQuorumIndices, type QuorumIndices, quorumIndices } from './quoru
 import { ReadQueue } from './read-queue.js';
 import { StallDetector } from './stall-detector.js';
 
-/** Value that a voter contributes to a level; `record` undefined stands for the leader itself. */
+/** The value that a voter contributes to a quorum; an undefined `record` stands for the leader. */
 export type VoterValue = (record: Progress | undefined, own: number) => number;
 
 type VoterRecords = (Progress | undefined)[];
 
-/** Everything a leader has for one term of office. */
+/** The state of a leader during one term. */
 export class LeaderState {
   readonly term: number;
   readonly startedMs: number;
-  /** Index of the start-up entry (spec: L-1). */
+  /** Index of the leader's no-op entry (spec: L-1). */
   readonly startIndex: number;
   ready = false;
   readonly reads = new ReadQueue();
   readonly records = new Map<RaftPeerId, Progress>();
-  /** The next look at majority, time-outs and slowness (spec: H-5). */
+  /** Time of the next check of quorum, timeouts and slow followers (spec: H-5). */
   tickAtMs: number;
   /** When a metadata entry has to be appended at the latest. */
   metadataDueMs = Number.POSITIVE_INFINITY;
   metadataCommitIndex = -1;
-  /** When followers that were not told of the commit index get a heartbeat for it. */
+  /** When followers that lack the commit index get a heartbeat for it. */
   pushAtMs = Number.POSITIVE_INFINITY;
-  /** When a leader that is no voter any more leaves its office (spec: consensus 4.4, H-27). */
+  /** When a leader that is no longer a voter steps down (spec: consensus 4.4, H-27). */
   leaveAtMs = Number.POSITIVE_INFINITY;
-  /** Somebody else was asked to campaign then. */
+  /** That leader has sent TimeoutNow to a successor. */
   isHandedOver = false;
-  /** Somebody was asked to campaign: no lease for the rest of this office. */
+  /** TimeoutNow was sent, so there is no lease for the rest of this term. */
   hasSentTimeoutNow = false;
   change: PendingChange | undefined;
-  /** Length and end of the last stall of this process that was noticed. */
+  /** Length and end of the last detected pause of this process. */
   stallMs = 0;
   stallEndMs = Number.NEGATIVE_INFINITY;
-  /** The own disk, as commits wait for it. */
+  /** Detects that the leader's own flush index has stalled. */
   readonly flushes: StallDetector;
   wakeWanted = false;
-  /** Records of the voters, as the commit rule walks them. */
+  /** The progress of the voters, in the form that the quorum computation reads. */
   #cur: VoterRecords = [];
   #old: VoterRecords | undefined;
   readonly #selfId: RaftPeerId;
   readonly #scratch: number[] = [];
-  readonly #oldLevels: QuorumIndices = { min: -1, majority: -1, max: -1 };
+  readonly #oldQuorum: QuorumIndices = { min: -1, majority: -1, max: -1 };
 
   constructor(options: {
     selfId: RaftPeerId;
@@ -64,13 +64,13 @@ export class LeaderState {
     this.flushes = new StallDetector(options.startedMs);
   }
 
-  /** The follower's record, while its appender is still the one of this number (spec: H-18). */
+  /** The follower's progress, if its appender still has this epoch (spec: H-18). */
   recordOf(peerId: RaftPeerId, epoch: number): Progress | undefined {
     const record = this.records.get(peerId);
     return record?.epoch === epoch ? record : undefined;
   }
 
-  /** Must follow each change of the configuration or of the records (RATIS-1751). */
+  /** Must be called after each change of the configuration or of `records` (RATIS-1751). */
   useVoters(conf: RaftConfiguration): void {
     const { cur, old } = conf;
     this.#cur = this.#recordsOf(cur.voters);
@@ -78,19 +78,19 @@ export class LeaderState {
   }
 
   /**
-   * Levels of a value over the voters, jointly when there are two sides; false if nobody votes
-   * (spec: consensus 3.10).
+   * Computes the minimum, majority and maximum of a value over the voters, jointly during a change.
+   * False when there are no voters (spec: consensus 3.10).
    */
-  levels(value: VoterValue, own: number, out: QuorumIndices): boolean {
-    if (!this.#sideLevels(this.#cur, value, own, out)) return false;
-    if (this.#old === undefined || !this.#sideLevels(this.#old, value, own, this.#oldLevels)) {
+  quorumOf(value: VoterValue, own: number, out: QuorumIndices): boolean {
+    if (!this.#quorumOfSide(this.#cur, value, own, out)) return false;
+    if (this.#old === undefined || !this.#quorumOfSide(this.#old, value, own, this.#oldQuorum)) {
       return true;
     }
-    combineQuorumIndices(out, this.#oldLevels);
+    combineQuorumIndices(out, this.#oldQuorum);
     return true;
   }
 
-  #sideLevels(side: VoterRecords, value: VoterValue, own: number, out: QuorumIndices): boolean {
+  #quorumOfSide(side: VoterRecords, value: VoterValue, own: number, out: QuorumIndices): boolean {
     const scratch = this.#scratch;
     for (let i = 0; i < side.length; i++) scratch[i] = value(side[i], own);
     return quorumIndices(scratch, side.length, out);

@@ -210,7 +210,7 @@ test('under leases who grants a pre-vote after its leader fell silent also votes
 test('a candidate that the leader invited gets its vote', () => {
   const single = voter();
   hear(single, 'n3', 2);
-  assert.equal(isGranted(single, { invited: true }), true);
+  assert.equal(isGranted(single, { isTransferTarget: true }), true);
 });
 
 test('without leases a voter keeps to the wire rules: a higher term is recognised', () => {
@@ -225,11 +225,11 @@ test('an invited candidate says so in its first round only', () => {
   const leaderLastEntry = { term: 2, index: 5 };
   single.engine.onStartLeaderElection(1, { leaderId: 'n3', leaderLastEntry }, single.nowMs);
   const asked = single.persistAll().filter((command) => command.kind === 'requestVote');
-  assert.deepEqual([...new Set(asked.map(({ request }) => request.invited))], [true]);
+  assert.deepEqual([...new Set(asked.map(({ request }) => request.isTransferTarget))], [true]);
   single.nowMs = single.engine.deadlineMs();
   single.engine.tick(single.nowMs);
   const again = single.persistAll().filter((command) => command.kind === 'requestVote');
-  assert.deepEqual([...new Set(again.map(({ request }) => request.invited))], [undefined]);
+  assert.deepEqual([...new Set(again.map(({ request }) => request.isTransferTarget))], [undefined]);
   assert.equal(TEST_CONFIG.leaderLeaseEnabled, false);
 });
 

@@ -2,7 +2,7 @@ import { assert } from '../common/errors.js';
 import { RaftPeerRole } from '../protocol/peer.js';
 import { endElection } from './election.js';
 import { endLeadership } from './lead.js';
-import { boundUntilMs } from './lease.js';
+import { leaseUntilMs } from './lease.js';
 import { failAppends } from './reply-order.js';
 import { startTimer } from './roles.js';
 import type { CoreState } from './state.js';
@@ -10,14 +10,14 @@ import { failTransfer } from './transfer-state.js';
 
 /**
  * Takes the role that the configuration gives (spec: consensus 1.3). A voter of either side of a
- * joint configuration runs at once: were it to wait for a leader, voters restarted together could
- * never elect one. A server that is no member waits until a leader speaks to it.
+ * joint configuration runs at once; if it waited for a leader, voters that restart together could
+ * never elect one. A non-member waits until a leader contacts it.
  */
 export function startEngine(s: CoreState): void {
   assert(!s.started && s.lifeCycle !== 'closed', 'the engine was started before');
   s.started = true;
   s.noLeaderSinceMs = s.nowMs;
-  s.boundUntilMs = boundUntilMs(s);
+  s.leaseUntilMs = leaseUntilMs(s);
   const conf = s.configurations.current;
   s.emit({ kind: 'configurationInForce', configuration: conf });
   const { configurations, selfId, commitIndex } = s;
@@ -28,7 +28,7 @@ export function startEngine(s: CoreState): void {
   s.emit({ kind: 'becameRunning' });
 }
 
-/** Gives up every role and answers what waits (spec: consensus 1.4). */
+/** Gives up the role and fails all pending requests (spec: consensus 1.4). */
 export function closeEngine(s: CoreState): void {
   if (s.lifeCycle === 'closed') return;
   s.timer = undefined;
@@ -52,8 +52,8 @@ export function closeEngine(s: CoreState): void {
 }
 
 /**
- * Nothing can be promised any more: the office is given up, and no other is sought (spec: W-3,
- * RATIS-761).
+ * After a log failure nothing can be acknowledged: the server steps down and never campaigns (spec:
+ * W-3, RATIS-761).
  */
 export function failLog(s: CoreState, message: string): void {
   if (s.logFailure !== undefined) return;

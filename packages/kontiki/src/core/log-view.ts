@@ -2,9 +2,8 @@ import { AssertionFailedError, assert } from '../common/errors.js';
 import type { TermIndex } from '../protocol/term-index.js';
 
 /**
- * What the engine knows of the log: its bounds, and the terms as runs. The latest snapshot's
- * position stands for the entries it covers. It contains every entry that was handed to the log,
- * durable or not.
+ * The engine's view of the log: its bounds, and the terms as runs. The latest snapshot stands for
+ * the entries that it covers. It includes every appended entry, durable or not.
  */
 export class LogView {
   readonly #runStarts: number[] = [];
@@ -96,7 +95,7 @@ export class LogView {
   }
 
   append(term: number, index: number): void {
-    // Not by `assert`, whose text would be made for each entry.
+    // `assert` would build its message for every entry.
     if (index !== this.#last + 1) {
       throw new AssertionFailedError(`entry ${index} appended behind ${this.#last}`);
     }
@@ -112,7 +111,7 @@ export class LogView {
     this.#last = index;
   }
 
-  /** Removes `from` and everything behind it. */
+  /** Removes the entries from `from` on. */
   truncate(from: number): void {
     assert(
       from >= this.#first && from <= this.#last,
@@ -125,7 +124,7 @@ export class LogView {
     }
   }
 
-  /** Entries below `startIndex` are gone. */
+  /** Entries below `startIndex` were purged. */
   purge(startIndex: number): void {
     if (startIndex <= this.#first) return;
     this.#first = Math.min(startIndex, this.#last + 1);
@@ -142,8 +141,7 @@ export class LogView {
   }
 
   /**
-   * A newer snapshot; when it reaches beyond the log, the log starts anew behind it. True in that
-   * case.
+   * Records a newer snapshot. True when it reaches beyond the log, which then restarts after it.
    */
   setSnapshot(snapshot: TermIndex): boolean {
     if (snapshot.index <= this.snapshotIndex) return false;

@@ -10,7 +10,7 @@ import type { CoreState } from './state.js';
 
 type Checked = { readonly members: PeerSet } | { readonly failure: ConfigurationFailure };
 
-/** A client asks for other members; the checks in the order of consensus 4.1. */
+/** Handles a request to change the configuration (spec: consensus 4.1). */
 export function setConfiguration(
   s: CoreState,
   requestId: number,

@@ -24,11 +24,11 @@ export interface VoteRequest {
   readonly candidateLastEntry: TermIndex | undefined;
   readonly preVote: boolean;
   /**
-   * The leader of the term before asked this candidate to take over. Told where leases are in use:
-   * there, voters stand by a leader that they hear.
+   * The previous leader sent this candidate TimeoutNow. Sent only with leases, where it overrides
+   * leader stickiness.
    */
-  readonly invited?: boolean;
-  /** Index of the newest configuration that the candidate knows, if it doubts the members. */
+  readonly isTransferTarget?: boolean;
+  /** Index of the candidate's newest configuration; sent only when that may be stale. */
   readonly configurationIndex?: number;
 }
 
@@ -36,7 +36,9 @@ export interface VoteReply {
   readonly granted: boolean;
   readonly term: number;
   readonly shouldShutdown: boolean;
-  /** (0, -1) when the voter's log is empty; undefined or (0, 0) from voters that do not tell. */
+  /**
+   * (0, -1) when the voter's log is empty; undefined or (0, 0) when the voter does not report it.
+   */
   readonly lastEntry: TermIndex | undefined;
 }
 
@@ -59,10 +61,10 @@ export interface AppendReply {
   readonly isHeartbeat: boolean;
 }
 
-/** A reply as the leader hears it. `callId` echoes `AppendHeader.callId`. */
+/** A reply as the leader receives it. `callId` echoes `AppendHeader.callId`. */
 export interface AppendReplyReceived extends Omit<AppendReply, 'result'> {
   readonly callId: CallId;
-  /** May hold a value that is not known here; such a reply is ignored. */
+  /** May hold an unknown value; such a reply is ignored. */
   readonly result: number;
 }
 
@@ -75,7 +77,7 @@ export interface AppendHeader {
   readonly initializing: boolean;
 }
 
-/** A request for other members. */
+/** A request to change the configuration (spec: consensus 4.1). */
 export interface SetConfigurationRequest {
   readonly mode: SetConfigurationMode;
   readonly peers: readonly RaftPeer[];
@@ -85,20 +87,23 @@ export interface SetConfigurationRequest {
   readonly currentListeners: readonly RaftPeer[];
 }
 
-/** What a leader asks of its successor. */
+/**
+ * Asks the transfer target to campaign at once; `startLeaderElection` in Ratis (spec: consensus
+ * 2.9).
+ */
 export interface TimeoutNow {
   readonly leaderId: RaftPeerId;
   readonly leaderLastEntry: TermIndex | undefined;
 }
 
-/** How a follower answered a piece of a snapshot or an announcement. */
+/** A follower's reply to a snapshot chunk or notification (spec: consensus 5.4). */
 export type SnapshotReplyReceived =
   | { readonly kind: 'notLeader'; readonly term: number }
   /** The follower is fetching or loading a snapshot. */
   | { readonly kind: 'loading' }
-  /** It was refused for a reason of the follower's own. */
+  /** The follower refused it for a local reason. */
   | { readonly kind: 'pending' }
-  /** A piece was taken, or the attempt has ended. */
+  /** A chunk was accepted, or the attempt has ended. */
   | { readonly kind: 'attempted' };
 
 /** `sent`: the last chunk has left. `unanswered`: a request timed out, but nothing else failed. */

@@ -1,6 +1,6 @@
 /**
- * Indices of metadata entries above the commit index: they do not count as commits that are worth
- * recording (spec: consensus 3.10 step 5).
+ * Indices of uncommitted metadata entries. Committing only these needs no further metadata entry
+ * (spec: consensus 3.10 step 5).
  */
 export class MetadataEntries {
   readonly #indices: number[] = [];
@@ -15,8 +15,8 @@ export class MetadataEntries {
   }
 
   /**
-   * Greatest index in (from, to] that is no metadata entry, -1 if there is none; forgets what is up
-   * to `to`.
+   * The highest index in (from, to] that is not a metadata entry, or -1. Forgets indices up to
+   * `to`.
    */
   takeLastOther(from: number, to: number): number {
     let known = 0;

@@ -10,8 +10,8 @@ const { FOLLOWER, LISTENER } = RaftPeerRole;
 
 /**
  * The members that a request asks for (spec: consensus 4.1 check 3). ADD keeps the other voters and
- * the other listeners (spec: H-7). Undefined: COMPARE_AND_SET expects other members than there are.
- * Throws InvalidArgumentError when a peer occurs twice.
+ * listeners (spec: H-7). Undefined when the expectation of COMPARE_AND_SET fails. Throws
+ * InvalidArgumentError when a peer occurs twice.
  */
 export function newMembers(
   conf: RaftConfiguration,
@@ -30,11 +30,11 @@ export function newMembers(
   if (mode !== 'COMPARE_AND_SET') return wanted;
   const isExpected =
     sameIds(request.currentPeers, cur.voters) && sameIds(request.currentListeners, cur.listeners);
-  // The request may come again, after its first attempt was carried out and took too long.
+  // A retry is idempotent: its first attempt may have succeeded after timing out.
   return isExpected || isNoChange(cur, wanted) ? wanted : undefined;
 }
 
-/** An address that the request leaves empty stays as it is known. */
+/** An address that the request leaves empty keeps its known value. */
 function merged(cur: PeerSet, peer: RaftPeer, startupRole: RaftPeer['startupRole']): RaftPeer {
   const known = find(cur.voters, peer.id) ?? find(cur.listeners, peer.id);
   return {
@@ -55,7 +55,7 @@ function sameIds(a: readonly RaftPeer[], b: readonly RaftPeer[]): boolean {
   return a.length === b.length && a.every((peer) => find(b, peer.id) !== undefined);
 }
 
-/** Members, priorities and addresses are what they were (spec: consensus 4.1 check 4). */
+/** Members, priorities and addresses are unchanged (spec: consensus 4.1 check 4). */
 export function isNoChange(from: PeerSet, to: PeerSet): boolean {
   return sameList(from.voters, to.voters) && sameList(from.listeners, to.listeners);
 }
@@ -70,7 +70,7 @@ function sameList(a: readonly RaftPeer[], b: readonly RaftPeer[]): boolean {
   );
 }
 
-/** The peer is reached where it was before. */
+/** Whether both peers have the same addresses. */
 export function sameAddresses(a: RaftPeer, b: RaftPeer): boolean {
   return (
     a.address === b.address &&
@@ -81,8 +81,8 @@ export function sameAddresses(a: RaftPeer, b: RaftPeer): boolean {
 }
 
 /**
- * New voters are as many as those that stay, or more: together they could decide without anybody
- * who holds the log (spec: consensus 4.1 check 5). One server may grow to two.
+ * Whether new voters are at least half of the new configuration, so that they could decide without
+ * any server that holds the log (spec: consensus 4.1 check 5). One server may grow to two.
  */
 export function addsMajority(from: PeerSet, to: PeerSet): boolean {
   const added = to.voters.filter((peer) => find(from.voters, peer.id) === undefined).length;

@@ -3,17 +3,17 @@ import type { QuorumIndices } from './quorum.js';
 import type { CoreState } from './state.js';
 
 /**
- * A disk that is only busy must not cost the office. It is twice what the data of a state machine
- * may take by default.
+ * A disk that is merely busy must not cost the leadership. This is twice the default timeout for
+ * writing state machine data.
  */
-const PATIENCE_MS = 20_000;
+const STALL_TIMEOUT_MS = 20_000;
 
-const levels: QuorumIndices = { min: -1, majority: -1, max: -1 };
+const quorum: QuorumIndices = { min: -1, majority: -1, max: -1 };
 
 /**
- * A disk may stop answering without an error, while heartbeats go on: no write would ever be
- * committed, and nobody would campaign. True while the leader keeps its office; it steps down when
- * a majority that answers has long stored what its own disk has not.
+ * A disk may hang without an error while heartbeats continue; then nothing is committed and nobody
+ * campaigns. The leader steps down when its own flush index has long been behind that of a live
+ * quorum. True while it remains the leader.
  */
 export function checkOwnDisk(s: CoreState): boolean {
   const { leader, nowMs, flushIndex } = s;
@@ -23,9 +23,9 @@ export function checkOwnDisk(s: CoreState): boolean {
     if (record === undefined) return own;
     return record.lastResponseMs < aliveFromMs ? -1 : record.matchIndex;
   };
-  if (!leader.levels(storedBy, flushIndex, levels)) return true;
-  leader.flushes.look(flushIndex, levels.majority, nowMs);
-  if (nowMs - leader.flushes.sinceMs < PATIENCE_MS) return true;
+  if (!leader.quorumOf(storedBy, flushIndex, quorum)) return true;
+  leader.flushes.observe(flushIndex, quorum.majority, nowMs);
+  if (nowMs - leader.flushes.sinceMs < STALL_TIMEOUT_MS) return true;
   s.stalledFlushIndex = flushIndex;
   s.roles.stepToFollower(s.term, { reason: 'LOG_STALLED' });
   return false;

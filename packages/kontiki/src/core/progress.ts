@@ -16,52 +16,51 @@ export interface PendingAppend {
 /** What the leader knows of one follower or listener (spec: consensus 3.1). */
 export class Progress {
   readonly peerId: RaftPeerId;
-  /** Names the appender; replies of an older one are ignored (spec: H-18). */
+  /** Identifies the appender; replies to an older one are ignored (spec: H-18). */
   readonly epoch: number;
-  /** Where its appender connects to. */
+  /** The address that its appender connects to. */
   readonly address: string;
   #nextIndex: number;
   #matchIndex: number;
   commitIndex = -1;
-  /** Greatest commit index that was sent to it. */
+  /** Highest commit index that was sent to the follower. */
   sentCommit = -1;
   snapshotIndex = -1;
   caughtUp: boolean;
   snapshotAttempted = false;
   /** Index of the last snapshot that was sent to it, unless that transfer failed. */
   sentSnapshotIndex = -1;
-  /** The chunks of a snapshot are being sent, or the last one is not answered yet. */
+  /** Snapshot chunks are being sent, or the last one has no reply yet. */
   snapshotInFlight = false;
-  /** When it got a whole snapshot, or last said that it loads one; undefined if it loads none. */
+  /** When it received a whole snapshot, or last reported loading one; otherwise undefined. */
   loadingSinceMs: number | undefined;
-  /** Since when it could have answered. */
+  /** When its appender started. */
   startedMs: number;
   lastResponseMs: number;
   lastSendMs: number;
   lastHeartbeatSendMs: number;
-  /** When the last request was sent that it accepted: for the lease. */
+  /** Send time of the last request that it accepted; the lease counts from here. */
   lastRespondedSendMs: number;
   errors = 0;
-  /** No sending before, after errors (spec: consensus 3.3). */
+  /** Back-off after errors: nothing is sent before this time (spec: consensus 3.3). */
   pauseUntilMs = 0;
-  /** No entries before: it refused them, and nothing has changed. */
+  /** No entries are sent before this time, because it refused them without progress. */
   entriesAfterMs = Number.NEGATIVE_INFINITY;
-  /** Snapshots in a row that did not arrive. */
+  /** Consecutive snapshots that did not arrive. */
   failedSnapshots = 0;
   nextCallId = 0;
   /**
-   * First index that was sent and not acknowledged; it outlives requests that were forgotten.
-   * Infinity if there is none.
+   * First index that was sent and not acknowledged, even by expired requests; otherwise Infinity.
    */
   unackedFrom = Number.POSITIVE_INFINITY;
-  /** Greatest index that was sent by this appender. */
+  /** Highest index that this appender has sent. */
   sentIndex: number;
-  /** A data request was answered on this stream, so more than one may be in flight. */
-  streamProven = false;
+  /** In `probe` one request with entries may be in flight; its success switches to `replicate`. */
+  state: 'probe' | 'replicate' = 'probe';
   heartbeatTriggered = false;
   wakePending = false;
   slowReportedMs = Number.NEGATIVE_INFINITY;
-  /** Of its `matchIndex`, as the leader's timer sees it. */
+  /** Detects that its match index has stalled. */
   readonly matches: StallDetector;
   /** Reads that this follower has confirmed. */
   readSequence = 0;
@@ -103,7 +102,7 @@ export class Progress {
     return this.#nextIndex;
   }
 
-  /** It has a snapshot to load, and has not used up the time for that. */
+  /** It is loading a snapshot and is still within the timeout for that. */
   isLoading(timeoutMs: number, nowMs: number): boolean {
     return this.loadingSinceMs !== undefined && nowMs - this.loadingSinceMs <= timeoutMs;
   }
@@ -115,7 +114,7 @@ export class Progress {
     this.loadingSinceMs = undefined;
   }
 
-  /** Removes the request from those in flight; undefined when it was forgotten before. */
+  /** Removes a request from those in flight; undefined when it had expired. */
   takePending(callId: CallId, isHeartbeat: boolean): PendingAppend | undefined {
     const pending = isHeartbeat ? this.pendingHeartbeats : this.inflight;
     if (pending[0]?.callId === callId) return pending.shift();
@@ -142,15 +141,16 @@ export class Progress {
   }
 
   /**
-   * It lacks what it had acknowledged, from an index on: its disk was replaced, or an older one put
-   * back. Nothing else would tell it of that before the next write.
+   * The follower lacks acknowledged entries from `from` on: its disk was replaced or restored from
+   * an older copy. Lowering the match index makes the leader resend them without waiting for a
+   * write.
    */
   lost(from: number): void {
     this.#matchIndex = Math.min(this.#matchIndex, from - 1);
   }
 
   /**
-   * Whatever is not acknowledged is lost: sending starts again there, never before what is matched
+   * Treats all unacknowledged entries as lost and resends them, never from below the match index
    * (RATIS-1835).
    */
   rewind(): void {
@@ -158,18 +158,18 @@ export class Progress {
     this.#forgetPending();
   }
 
-  /** The follower says where to go on; what was sent before does not matter any more. */
+  /** Resumes at the index that the follower asked for, disregarding what was sent. */
   resumeAt(nextIndex: number): void {
     assert(nextIndex >= 0, 'the next index must not be negative');
     this.#nextIndex = nextIndex;
     this.unackedFrom = Number.POSITIVE_INFINITY;
   }
 
-  /** The stream begins again with one probe (RATIS-558). */
+  /** The stream restarts with one probe (RATIS-558). */
   #forgetPending(): void {
     this.inflight.length = 0;
     this.pendingHeartbeats.length = 0;
-    this.streamProven = false;
+    this.state = 'probe';
     this.unackedFrom = Number.POSITIVE_INFINITY;
   }
 
@@ -186,9 +186,9 @@ export class Progress {
   }
 
   /**
-   * Milliseconds until a heartbeat is due, 0 or less: now (spec: consensus 3.3, RATIS-1418). A
-   * response may have waited while this process stood still: then it is new here, but the follower
-   * has heard nothing since the last request.
+   * Milliseconds until a heartbeat is due; 0 or less means now (spec: consensus 3.3, RATIS-1418). A
+   * reply may have been queued during a process pause: it looks recent, but the follower has heard
+   * nothing since the last request.
    */
   heartbeatWaitMs(rpcTimeoutMinMs: number, nowMs: number): number {
     if (this.heartbeatTriggered) return 0;
@@ -203,8 +203,8 @@ export class Progress {
 }
 
 /**
- * Paced by the last response and by the last heartbeat that was sent (spec: consensus 3.3). At
- * least a millisecond passes between two, or no entry would ever get its turn.
+ * Paced by the last reply and the last heartbeat (spec: consensus 3.3). Heartbeats are at least a
+ * millisecond apart, or they would starve the entries.
  */
 export function heartbeatWaitMs(
   rpcTimeoutMinMs: number,
@@ -232,7 +232,7 @@ export function nextAfterInconsistency(
 }
 
 /**
- * Next index after a failed data request, where `proven` is 1 + the index of its previous (spec:
+ * Next index after a failed request with entries; `proven` is its previous index plus 1 (spec:
  * consensus 3.8.2).
  */
 export function nextAfterError(nextIndex: number, proven: number, matchIndex: number): number {
@@ -240,7 +240,10 @@ export function nextAfterError(nextIndex: number, proven: number, matchIndex: nu
   return Math.max(matchIndex + 1, next);
 }
 
-/** What a request proves to be shared at most: its last index (spec: consensus 3.6, H-2). */
+/**
+ * Limits a commit index to the last index at which the request proves that the logs match (spec:
+ * consensus 3.6, H-2).
+ */
 export function clampCommit(
   commitIndex: number,
   previousIndex: number | undefined,
@@ -250,8 +253,8 @@ export function clampCommit(
 }
 
 /**
- * Pause after `errors` consecutive errors; past the end of the list the last one stays (spec:
- * consensus 3.3, H-19).
+ * Back-off after `errors` consecutive errors; the last pause of the list repeats (spec: consensus
+ * 3.3, H-19).
  */
 export function retryPauseMs(
   pauses: readonly (readonly [number, number])[],

@@ -2,7 +2,7 @@ import type { PeerSet, RaftConfiguration } from '../protocol/configuration.js';
 import type { RaftPeerId } from '../protocol/ids.js';
 import type { RaftPeer } from '../protocol/peer.js';
 
-/** Tells whether a voter belongs to the set that is counted. */
+/** Whether a voter belongs to the set that is counted. */
 export type VoterTest = (id: RaftPeerId) => boolean;
 
 function has(peers: readonly RaftPeer[], id: RaftPeerId): boolean {
@@ -35,8 +35,8 @@ export function hasMajority(conf: RaftConfiguration, test: VoterTest): boolean {
 }
 
 /**
- * Those who rejected make a majority impossible; of an even number, half is enough (spec: consensus
- * 0.3).
+ * The rejections make a majority impossible; with an even number of voters, half is enough (spec:
+ * consensus 0.3).
  */
 export function majorityRejects(conf: RaftConfiguration, rejected: VoterTest): boolean {
   return (
@@ -57,7 +57,7 @@ export function isSingleMode(conf: RaftConfiguration, selfId: RaftPeerId): boole
   );
 }
 
-/** No other voter has a say (spec: consensus 0.3). */
+/** The configuration has only one voter (spec: consensus 0.3). */
 export function isSingleton(conf: RaftConfiguration): boolean {
   return conf.cur.voters.length === 1 && (conf.old?.voters.length ?? 0) <= 1;
 }
@@ -86,7 +86,7 @@ export function allVoters(conf: RaftConfiguration): RaftPeer[] {
   return voters;
 }
 
-/** Whom a candidate asks: voters of both sides but itself (spec: consensus 0.3, `others`). */
+/** The voters of both sides, except this server (spec: consensus 0.3, `others`). */
 export function otherVoters(conf: RaftConfiguration, selfId: RaftPeerId): RaftPeer[] {
   return allVoters(conf).filter((peer) => peer.id !== selfId);
 }
@@ -96,7 +96,7 @@ export function priorityOf(conf: RaftConfiguration, id: RaftPeerId): number {
   return allVoters(conf).find((peer) => peer.id === id)?.priority ?? 0;
 }
 
-/** Order statistics of one value a voter. */
+/** Order statistics over one value for each voter. */
 export interface QuorumIndices {
   min: number;
   majority: number;
@@ -104,7 +104,7 @@ export interface QuorumIndices {
 }
 
 /**
- * Sorts the first `size` values in place and reads the levels; false when there are none (spec:
+ * Sorts the first `size` values in place and reads the statistics; false when there are none (spec:
  * consensus 3.10).
  */
 export function quorumIndices(values: number[], size: number, out: QuorumIndices): boolean {
@@ -122,7 +122,7 @@ export function quorumIndices(values: number[], size: number, out: QuorumIndices
 }
 
 /**
- * Joint consensus: both sides must agree, so the smaller level of each kind counts (spec: consensus
+ * Joint consensus: both sides must agree, so the smaller of each statistic counts (spec: consensus
  * 3.10 step 3).
  */
 export function combineQuorumIndices(into: QuorumIndices, other: QuorumIndices): void {

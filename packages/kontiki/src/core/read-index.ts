@@ -5,12 +5,12 @@ import { isSingleton, type QuorumIndices } from './quorum.js';
 import type { CoreState } from './state.js';
 
 const confirmedBy: VoterValue = (record, own) => (record === undefined ? own : record.readSequence);
-const levels: QuorumIndices = { min: 0, majority: 0, max: 0 };
+const quorum: QuorumIndices = { min: 0, majority: 0, max: 0 };
 
 /**
- * A linearizable read at the leader (spec: consensus 7.4). The read index is at least the start-up
- * entry's, because only then everything that earlier leaders committed is below it; so a leader
- * that is not ready yet needs no case of its own.
+ * A linearizable read at the leader (spec: consensus 7.4). The read index is at least that of the
+ * leader's no-op entry, which follows everything that earlier leaders committed; so a leader that
+ * is not ready needs no special case.
  */
 export function readIndex(s: CoreState, readId: number, baseIndex = s.commitIndex): void {
   const { leader } = s;
@@ -35,8 +35,8 @@ function needsNoRound(s: CoreState, leader: LeaderState): boolean {
 }
 
 /**
- * A heartbeat that asks for confirmation, unless one that will do is on its way: then the next
- * follows its reply, so reads share rounds.
+ * Triggers a heartbeat, unless one is in flight. Then the next follows its reply, so reads share
+ * rounds.
  */
 function askForConfirmation(s: CoreState, leader: LeaderState, record: Progress): void {
   if (record.readSequence >= leader.reads.sequence || leader.reads.size === 0) return;
@@ -45,7 +45,7 @@ function askForConfirmation(s: CoreState, leader: LeaderState, record: Progress)
   s.wake(record);
 }
 
-/** The follower answered a request that was sent after so many reads had been registered. */
+/** The follower replied to a request that was sent after `sequence` reads had been registered. */
 export function confirmReads(
   s: CoreState,
   leader: LeaderState,
@@ -57,11 +57,11 @@ export function confirmReads(
   askForConfirmation(s, leader, record);
 }
 
-/** Answers what a majority has confirmed. */
+/** Releases the reads that a quorum has confirmed. */
 export function releaseReads(s: CoreState, leader: LeaderState): void {
   if (leader.reads.size === 0) return;
-  if (!leader.levels(confirmedBy, leader.reads.sequence, levels)) return;
-  for (const read of leader.reads.takeConfirmed(levels.majority)) {
+  if (!leader.quorumOf(confirmedBy, leader.reads.sequence, quorum)) return;
+  for (const read of leader.reads.takeConfirmed(quorum.majority)) {
     s.emit({ kind: 'readReady', readId: read.readId, readIndex: read.readIndex });
   }
 }

@@ -47,15 +47,15 @@ export function commitSend(
 }
 
 /**
- * More than one request is in flight only after the first of a stream was answered (spec: consensus
- * 3.3).
+ * More than one request may be in flight only after the stream's probe has succeeded (spec:
+ * consensus 3.3).
  */
 function isFull(s: CoreState, record: Progress): boolean {
   const inFlight = record.inflight.length;
-  return inFlight > 0 && (inFlight >= s.config.outstandingAppendsMax || !record.streamProven);
+  return inFlight > 0 && (inFlight >= s.config.outstandingAppendsMax || record.state === 'probe');
 }
 
-/** Entries that the follower needs are gone from the log (spec: consensus 3.8.4). */
+/** Entries that the follower needs were purged from the log (spec: consensus 3.8.4). */
 function needsSnapshot(s: CoreState, record: Progress): boolean {
   const { log } = s;
   if (!record.caughtUp && !record.snapshotAttempted) {
@@ -77,8 +77,8 @@ function canFollow(s: CoreState, record: Progress, from: number): boolean {
   return s.log.termAt(from - 1) !== undefined;
 }
 
-/** The commit index for a request, as far as that proves it. */
-function emitCommit(
+/** The commit index to send in a request, limited to what that request proves. */
+function commitToSend(
   s: CoreState,
   record: Progress,
   previousIndex: number | undefined,
@@ -110,14 +110,14 @@ function sendEntries(
     callId,
     leaderTerm: leader.term,
     previous,
-    leaderCommit: emitCommit(s, record, previous?.index, count),
+    leaderCommit: commitToSend(s, record, previous?.index, count),
     initializing: !record.caughtUp,
   };
 }
 
 /**
- * While data is in flight the follower may lack what is before its next index, so a heartbeat names
- * no previous entry then; and one without it proves nothing, so it carries no commit index (spec:
+ * With entries in flight the follower may lack the entry before its next index, so a heartbeat
+ * names no previous entry. It then proves no match, and carries no commit index either (spec:
  * consensus 3.4 step 2, H-2).
  */
 function sendHeartbeat(s: CoreState, leader: LeaderState, record: Progress): AppendHeader {
@@ -137,17 +137,16 @@ function sendHeartbeat(s: CoreState, leader: LeaderState, record: Progress): App
     callId,
     leaderTerm: leader.term,
     previous,
-    leaderCommit: emitCommit(s, record, previous?.index, 0),
+    leaderCommit: commitToSend(s, record, previous?.index, 0),
     initializing: !record.caughtUp,
   };
 }
 
 /**
- * A heartbeat that another thread may send again and again while this one stands still. It says
- * nothing but who leads, which stays true for as long as the appender lives: it names no previous
- * entry and no commit index. Nobody waits for its call, so an answer shows that the follower lives,
- * and neither extends a lease nor confirms a read. Undefined for a follower that is only being
- * brought up: it has no election timer.
+ * A heartbeat that another thread may repeat while this one is blocked. It names only the leader,
+ * which holds for as long as the appender lives: no previous entry and no commit index. Its reply
+ * shows that the follower is alive, but neither extends a lease nor confirms a read. Undefined for
+ * a peer that is being staged, which has no election timer.
  */
 export function standInHeartbeat(s: CoreState, peerId: RaftPeerId): AppendHeader | undefined {
   const record = s.leader?.records.get(peerId);

@@ -3,7 +3,7 @@ import type { RaftPeerId } from '../protocol/ids.js';
 import { INVALID_INDEX } from '../protocol/term-index.js';
 import { countError } from './back-off.js';
 import { updateCommit } from './commit.js';
-import { noteAnswer } from './commit-push.js';
+import { noteReply } from './commit-push.js';
 import type { AppendReplyReceived } from './messages.js';
 import {
   nextAfterError,
@@ -39,7 +39,7 @@ export function onAppendReply(
     return;
   }
   noteCommit(s, record, reply);
-  // A reply that refuses this leader confirms nothing.
+  // A NOT_LEADER reply confirms no read.
   const { leader } = s;
   if (leader === undefined) return;
   if (!record.caughtUp) checkStaging(s);
@@ -50,33 +50,33 @@ export function onAppendReply(
     record.lastRespondedSendMs = Math.max(record.lastRespondedSendMs, request.sentMs);
     confirmReads(s, leader, record, request.readSequence);
   }
-  noteAnswer(s, leader, record);
+  noteReply(s, leader, record);
   s.wake(record);
 }
 
 /**
- * A heartbeat's reply proves no more than its request's previous entry, so it raises nothing (spec:
- * I-11, RATIS-2605).
+ * A heartbeat proves no more than its previous entry, so its reply never raises the match index
+ * (spec: I-11, RATIS-2605).
  */
 function onSuccess(s: CoreState, record: Progress, reply: AppendReplyReceived): void {
   record.errors = 0;
   if (reply.isHeartbeat) return;
-  record.streamProven = true;
+  record.state = 'replicate';
   const { matchIndex } = reply;
-  // More than was sent by this appender cannot be promised.
+  // A follower cannot acknowledge more than this appender sent.
   if (matchIndex <= record.matchIndex || matchIndex > record.sentIndex) return;
   record.matched(matchIndex);
   if (record.caughtUp) updateCommit(s);
 }
 
 /**
- * What a follower knows to be committed it holds durably, and so do all leaders after: up to the
- * own commit index it counts as matched. Else a follower whose reply was lost, and that refuses to
- * take the same entries again, would stay unproven until the next write: in a quiet group a new
- * member would never be caught up, and watches of all servers would wait for ever.
+ * A follower holds durably what it knows to be committed, and so does every later leader; up to
+ * this leader's commit index that counts as a match. Otherwise a follower whose reply was lost, and
+ * which refuses the same entries again, would stay unmatched until the next write: in an idle group
+ * a new member would never catch up, and watches on all servers would wait forever.
  */
 function noteCommit(s: CoreState, record: Progress, reply: AppendReplyReceived): void {
-  // The office may be lost, and such a peer may stand anywhere.
+  // After NOT_LEADER the leadership may be lost, and the peer's log may differ anywhere.
   if (s.leader === undefined || reply.result === AppendResult.NOT_LEADER) return;
   const { followerCommit } = reply;
   if (followerCommit > record.commitIndex) record.commitIndex = followerCommit;
@@ -87,9 +87,9 @@ function noteCommit(s: CoreState, record: Progress, reply: AppendReplyReceived):
 }
 
 /**
- * True if the office was lost (spec: consensus 2.7, 3.8). Terms of peers that are only being
- * brought up count as well: a removed member that campaigned on, and is added again, would follow
- * no leader of a lower term, and the change would never end.
+ * True when the leader stepped down (spec: consensus 2.7, 3.8). The term of a staged peer counts
+ * too: a removed member that kept campaigning and is added again follows no leader of a lower term,
+ * so the change would never end.
  */
 function onNotLeader(s: CoreState, record: Progress, reply: AppendReplyReceived): boolean {
   if (reply.term > s.term && isPlausibleTerm(s, reply.term)) {
@@ -107,26 +107,25 @@ function onInconsistency(
   reply: AppendReplyReceived,
   request: PendingAppend | undefined,
 ): void {
-  // Requests that were in flight behind an inconsistent one fail too; the first of them has said it
-  // all.
+  // Requests that were in flight behind an inconsistent one fail too, and add no information.
   if (request === undefined) return;
   const failedFrom = reply.isHeartbeat ? -1 : request.from;
   record.inflight.length = 0;
-  record.streamProven = false;
+  record.state = 'probe';
   if (request.from === record.matchIndex + 1) record.lost(reply.nextIndex);
   const next = nextAfterInconsistency(failedFrom, reply.nextIndex, record.matchIndex);
   record.resumeAt(Math.min(Math.max(next, 0), s.log.nextIndex));
-  // A step back is progress, and a log can be long: only standing still earns a pause. Heartbeats
-  // go on: the follower is there, and may only have to finish something.
+  // Moving back is progress, and a log can be long, so only a reply without progress causes a
+  // pause. Heartbeats continue, because the follower is alive and may only be busy.
   const isAskedAgain = !reply.isHeartbeat && reply.nextIndex === request.from;
   if (record.nextIndex < request.from && !isAskedAgain) return;
   record.entriesAfterMs = s.nowMs + s.config.rpcTimeoutMinMs / 4;
 }
 
 /**
- * The stream of an appender ended: everything in flight is lost, whichever request the peer named,
- * and so is the answer to requests that were given up before. A clean end starts again from what is
- * matched (spec: consensus 3.8.2).
+ * An appender's stream ended. Everything in flight is lost, whichever request the peer named, and
+ * so are the replies to expired requests. After a clean end, sending restarts at the match index
+ * (spec: consensus 3.8.2).
  */
 export function onAppendStreamEnded(
   s: CoreState,
@@ -140,7 +139,7 @@ export function onAppendStreamEnded(
   const { nextIndex, matchIndex } = record;
   if (failed?.isHeartbeat === false) {
     const refused = record.takePending(failed.callId, false);
-    // It may have lost the snapshot, and would refuse all that follows that.
+    // It may have lost the snapshot, and would refuse every entry after it.
     if (refused?.from === record.snapshotIndex + 1) record.snapshotIndex = INVALID_INDEX;
   }
   record.rewind();

@@ -6,7 +6,7 @@ import type { HeldAppend } from './held-appends.js';
 import type { AppendReply } from './messages.js';
 import type { CoreState } from './state.js';
 
-/** A data request whose reply is known; it leaves after those that came before it (RATIS-192). */
+/** Queues a known reply behind those of earlier requests (RATIS-192). */
 export function decide(s: CoreState, requestId: number, reply: AppendReply): void {
   if (s.appends.held.length === 0) {
     s.emitWhenPersisted({ kind: 'replyAppend', requestId, reply });
@@ -21,7 +21,7 @@ export function decide(s: CoreState, requestId: number, reply: AppendReply): voi
   });
 }
 
-/** A data request whose entries are in the log, and answered when they are durable. */
+/** Holds a request whose entries are in the log until they are durable. */
 export function hold(
   s: CoreState,
   requestId: number,
@@ -33,9 +33,8 @@ export function hold(
 }
 
 /**
- * Sends the replies that wait for nothing any more: entries and metadata are durable (spec:
- * consensus 3.5, A-2, I-3). They stay here until then, because a newer leader may still remove the
- * entries that they promise.
+ * Sends the replies whose entries and metadata are durable (spec: consensus 3.5, A-2, I-3). Until
+ * then they are held here, because a newer leader may still truncate those entries.
  */
 export function sendReady(s: CoreState): void {
   const { held } = s.appends;
@@ -64,9 +63,7 @@ function successOf(s: CoreState, item: HeldAppend): AppendReply {
   };
 }
 
-/**
- * A newer leader had entries removed that older requests wait for: their sender leads no longer.
- */
+/** Fails held requests whose entries a newer leader has truncated; their sender is deposed. */
 export function refuseTruncated(s: CoreState, from: number): void {
   const { held } = s.appends;
   for (let i = 0; i < held.length; i++) {
@@ -85,7 +82,7 @@ export function refuseTruncated(s: CoreState, from: number): void {
   }
 }
 
-/** Answers everything that waits with a failure (spec: H-9). */
+/** Fails all held and queued requests (spec: H-9). */
 export function failAppends(s: CoreState, failure: AppendFailure): void {
   const { held, queued } = s.appends;
   for (const { requestId, timer } of [...held, ...queued]) {

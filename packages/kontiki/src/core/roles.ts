@@ -24,7 +24,7 @@ function stepToFollower(s: CoreState, newTerm: number, options: StepOptions): vo
   assert(newTerm >= s.term, `step to term ${newTerm} from ${s.term}`);
   const { LEADER, CANDIDATE, FOLLOWER } = RaftPeerRole;
   const before = s.role;
-  // The old role's machinery stops before the term changes (RATIS-2154, spec: I-25).
+  // The old role stops before the term changes (RATIS-2154, spec: I-25).
   if (before === LEADER) endLeadership(s);
   if (before === CANDIDATE) endElection(s);
   s.raiseTerm(newTerm);

@@ -7,8 +7,8 @@ import type { Progress } from './progress.js';
 import type { CoreState } from './state.js';
 
 /**
- * New peers are brought up before they count for anything, so that a dead or empty one cannot hold
- * up the group (spec: consensus 4.2).
+ * Staging: new peers catch up before they count toward any quorum, so that a dead or empty one
+ * cannot stall the group (spec: consensus 4.2).
  */
 export function beginStaging(
   s: CoreState,
@@ -24,27 +24,30 @@ export function beginStaging(
   s.wakeAll();
 }
 
-/** Both sides decide from now on (spec: consensus 4.3). */
+/**
+ * Enters joint consensus: from now on a quorum needs a majority of both sides (spec: consensus
+ * 4.3).
+ */
 export function enterJoint(s: CoreState, members: PeerSet): void {
   const { cur } = s.configurations.current;
   appendConfiguration(s, createConfiguration(members, cur, s.log.nextIndex));
 }
 
-/** A new peer that lets so many snapshots fail in a row will not take the next one either. */
+/** After this many consecutive failed snapshots, a new peer counts as making no progress. */
 const FAILED_SNAPSHOTS_MAX = 10;
 
 type StagingStatus = 'caughtUp' | 'progressing' | 'noProgress';
 
 /**
- * Looks after the peers that are brought up. Called for each of their replies, and on the leader's
- * own timer, which no traffic can hold up (spec: consensus 4.2, H-5).
+ * Checks the staged peers. Called for each of their replies, and on the leader's timer, which
+ * traffic cannot delay (spec: consensus 4.2, H-5).
  */
 export function checkStaging(s: CoreState): void {
   const { leader } = s;
   const members = leader?.change?.staging;
   if (leader?.change === undefined || members === undefined) return;
   const staged = [...leader.records.values()].filter((record) => !record.caughtUp);
-  // This process stood still, and its timer has yet to tell: nobody was asked meanwhile.
+  // A process pause that the timer has not reported yet does not count against the peers.
   const graceMs = Math.max(0, s.nowMs - leader.tickAtMs);
   const states = staged.map((record) => progressOf(s, record, graceMs));
   const dead = staged.filter((_, i) => states[i] === 'noProgress');
@@ -52,7 +55,7 @@ export function checkStaging(s: CoreState): void {
     giveUp(s, leader, staged, dead);
   } else if (!states.includes('progressing')) {
     leader.change.staging = undefined;
-    // Listeners, too: they are members from now on (spec: H-6).
+    // This includes listeners, which are members from now on (spec: H-6).
     for (const record of staged) record.caughtUp = true;
     enterJoint(s, members);
   }
@@ -61,19 +64,19 @@ export function checkStaging(s: CoreState): void {
 function progressOf(s: CoreState, record: Progress, graceMs: number): StagingStatus {
   const { stagingTimeoutMs, rpcTimeoutMaxMs } = s.config;
   const silentMs = s.nowMs - record.lastResponseMs;
-  // At its start it counts as silent for an election time-out already: it has had time to answer.
-  const timeToAnswerMs = Math.min(stagingTimeoutMs, rpcTimeoutMaxMs);
-  const hadTime = s.nowMs - record.startedMs > timeToAnswerMs + graceMs;
+  // A new peer starts as silent for one election timeout, so it first gets time to reply.
+  const timeToReplyMs = Math.min(stagingTimeoutMs, rpcTimeoutMaxMs);
+  const hadTime = s.nowMs - record.startedMs > timeToReplyMs + graceMs;
   const mayBeSilent = record.isLoading(s.config.stagingLoadTimeoutMs + graceMs, s.nowMs);
   if (hadTime && !mayBeSilent && silentMs > stagingTimeoutMs + graceMs) return 'noProgress';
   if (record.failedSnapshots >= FAILED_SNAPSHOTS_MAX) return 'noProgress';
-  // Entries travel beside a snapshot. A peer that has them all would still stall its quorum while
-  // it loads; once its commit index has passed the snapshot it has loaded it, or never will.
+  // Entries are sent alongside a snapshot. A peer that has them all would still stall its quorum
+  // while it loads; once its commit index has passed the snapshot, it has loaded it or never will.
   if (record.snapshotInFlight || record.commitIndex < record.sentSnapshotIndex) {
     return 'progressing';
   }
   const near = record.matchIndex + s.config.stagingCatchupGap >= s.commitIndex;
-  // The current configuration entry is among what it must hold (RATIS-2274).
+  // It must hold the current configuration entry (RATIS-2274).
   const knows = record.matchIndex >= s.configurations.current.index;
   const alive = silentMs < rpcTimeoutMaxMs;
   return near && knows && alive && record.snapshotAttempted ? 'caughtUp' : 'progressing';

@@ -1,4 +1,4 @@
-/** Since when an index has not moved, although there is more for it to reach. */
+/** Tracks since when an index has not advanced although it is below its target. */
 export class StallDetector {
   sinceMs: number;
   #lastIndex = Number.NEGATIVE_INFINITY;
@@ -7,8 +7,8 @@ export class StallDetector {
     this.sinceMs = nowMs;
   }
 
-  /** To be called regularly. */
-  look(index: number, targetIndex: number, nowMs: number): void {
+  /** Call this periodically. */
+  observe(index: number, targetIndex: number, nowMs: number): void {
     if (index === this.#lastIndex && index < targetIndex) return;
     this.#lastIndex = index;
     this.sinceMs = nowMs;

@@ -27,53 +27,55 @@ export interface Election {
   readonly phase: 'preVote' | 'election';
   readonly term: number;
   readonly forced: boolean;
-  /** The first round after an invitation of the leader. */
-  readonly invited: boolean;
+  /** This is the first round after TimeoutNow. */
+  readonly isTransferTarget: boolean;
   readonly ballot: Ballot;
   /**
-   * Metadata that has to be durable before the requests leave (spec: A-2); undefined once they have
-   * left.
+   * Metadata that must be durable before the requests are sent (spec: A-2); undefined once they are
+   * sent.
    */
   awaiting: number | undefined;
-  /** Infinity until the requests have left. */
+  /** Infinity until the requests are sent. */
   deadlineMs: number;
 }
 
 export interface StepOptions {
   /** Start a fresh timer even if the server is a follower already (spec: consensus 2.5 step C). */
   readonly freshTimer?: boolean;
-  /** Why a leader loses its office. */
+  /** Why a leader steps down. */
   readonly reason?: StepDownReason;
 }
 
-/** Changes of role, which every concern may ask for. Made in `roles.ts`. */
+/** Role changes, which any module of the engine may request. Implemented in `roles.ts`. */
 export interface RoleChanges {
   /**
-   * To follower (or listener, as the configuration says) at a term that is not below the current
-   * one (spec: consensus 2.7).
+   * Becomes a follower or listener, as the configuration says, at the current or a higher term
+   * (spec: consensus 2.7).
    */
   stepToFollower(newTerm: number, options?: StepOptions): void;
   becomeCandidate(forced: boolean): void;
   becomeLeader(): void;
-  /** Derives the role of a server without office from what is known (spec: H-6). */
+  /** Derives the role of a non-leader from its configuration (spec: H-6). */
   followConfiguration(): void;
-  /** Another configuration is in force: tells the driver and derives the role (spec: C-1, H-6). */
+  /**
+   * The current configuration changed: notifies the driver and derives the role (spec: C-1, H-6).
+   */
   configurationChanged(): void;
 }
 
-/** So many rounds without an answer change nothing. */
+/** The election back-off starts after this many rounds without any reply. */
 const ROUNDS_BEFORE_BACKOFF = 3;
-/** The longest time-out is that of eight. */
+/** The back-off multiplies the timeout by at most eight. */
 const DOUBLINGS_MAX = 3;
 
-/** A claim to the office by priority lasts for so many of the longest time-outs. */
-const CLAIM_TIMEOUTS = 5;
+/** Without a leader, priorities count for this many maximum election timeouts. */
+const PRIORITY_TIMEOUTS = 5;
 
 type Held = { readonly sequence: number; readonly command: EngineCommand };
 
 /**
- * The state that all concerns of the engine share (spec: consensus 0.2), and the list of commands
- * they write.
+ * The state that all modules of the engine share (spec: consensus 0.2), and the commands that they
+ * emit.
  */
 export class CoreState implements Candidate {
   readonly selfId: RaftPeerId;
@@ -94,48 +96,48 @@ export class CoreState implements Candidate {
   started = false;
   lifeCycle: 'starting' | 'running' | 'closed' = 'starting';
   appliedIndex: number;
-  /** Where it stood when the office was given up for that. */
+  /** The flush index at which this server stepped down because its disk had stalled. */
   stalledFlushIndex: number | undefined;
-  /** What leaders have proven to be committed; it is followed as far as the log is durable. */
+  /** The commit index that leaders have proven; it is adopted as far as the log is durable. */
   provenCommit: number;
   lastMetadataCommitIndex: number;
-  /** Followers are told of no commit index above it. */
+  /** No higher commit index is sent to followers. */
   visibleIndex = Number.POSITIVE_INFINITY;
-  /** Somebody waits until followers know the commit index. */
+  /** A request waits until followers know the commit index. */
   commitIsUrgent = false;
   /** Counts the truncations. */
   generation = 0;
-  /** A leader's snapshot is being fetched or put in place: no entries are taken. */
+  /** A leader's snapshot is being fetched or installed, so no entries are accepted. */
   installing = false;
-  /** It is being put in place: the log changes with it, so this server must not lead. */
+  /** The snapshot is being installed, which changes the log, so this server must not lead. */
   replacing = false;
   /** Set when the log failed: nothing more is accepted. */
   logFailure: string | undefined;
-  /** The wait for the first candidacy since the start has time-outs of its own (spec: E-1). */
+  /** The first election after a start has its own timeouts (spec: E-1). */
   firstElection = true;
   timer: FollowerTimer | undefined;
   election: Election | undefined;
-  /** Rounds in a row that nobody answered; see `drawTimeoutMs`. */
+  /** Consecutive rounds without any reply; see `drawTimeoutMs`. */
   silentRounds = 0;
-  /** The last one was lost; what is still answered may say that this server left the group. */
+  /** The last round, if it was lost. A late reply to it may report that this server was removed. */
   rejectedElectionId: number | undefined;
-  /** What leaders are asked for others, by the id of the question. */
+  /** Vote requests that were forwarded to the leader, by election id. */
   readonly forwardedVotes = new Map<number, ForwardedVote>();
   leader: LeaderState | undefined;
-  /** While it is pending nothing may be answered under a lease (spec: consensus 2.9 step 2). */
+  /** No read is served from the lease while a transfer is pending (spec: consensus 2.9 step 2). */
   transfer: Transfer | undefined;
   /** No election is started (spec: H-12). */
   electionsPaused = false;
   /** The division is paused (spec: consensus 1.6). */
   paused = false;
-  /** The members that are known may be those of before the snapshot. */
+  /** The known configuration may be older than the snapshot. */
   isConfigurationStale = false;
-  /** A leader spoke last although no configuration named this server yet: it is being added. */
+  /** A leader contacted this server although no configuration names it yet: it is being added. */
   isStaged = false;
-  /** When a request of a leader came last. */
+  /** When the last request of a leader arrived. */
   leaderHeardMs = Number.NEGATIVE_INFINITY;
-  /** Before, no vote is given: this server may have stood by a leader before it started. */
-  boundUntilMs = Number.NEGATIVE_INFINITY;
+  /** No vote is granted before this time, because a lease may date from before the start. */
+  leaseUntilMs = Number.NEGATIVE_INFINITY;
   readonly transferBackoff = new TransferBackoff();
   nextElectionId = 1;
   nextTransferId = 1;
@@ -178,8 +180,7 @@ export class CoreState implements Candidate {
       this.log.lastIndex,
       (index) => index >= this.log.startIndex && state.kindAt(index) !== EntryKind.CONFIGURATION,
     );
-    // The log was written under a term that never became durable: no vote of that term left this
-    // server.
+    // The log was written in a term that never became durable, so no vote of that term was sent.
     const logTerm = this.log.lastEntry?.term ?? 0;
     if (logTerm > this.term) this.raiseTerm(logTerm);
     this.appliedIndex = this.log.snapshotIndex;
@@ -217,12 +218,12 @@ export class CoreState implements Candidate {
     return Math.max(this.log.nextIndex, this.log.snapshotIndex + 1);
   }
 
-  /** Indices up to here can't be replaced any more (spec: consensus 3.5 check 4). */
+  /** Entries up to this index can no longer be replaced (spec: consensus 3.5 check 4). */
   get settledIndex(): number {
     return Math.max(this.log.snapshotIndex, this.commitIndex);
   }
 
-  /** The commit index as followers may know it. */
+  /** The commit index that followers may learn. */
   get visibleCommit(): number {
     return Math.min(this.commitIndex, this.visibleIndex);
   }
@@ -231,18 +232,18 @@ export class CoreState implements Candidate {
     this.#commands.push(command);
   }
 
-  /** Emits when term and vote as they are now are durable (spec: A-2, I-3). */
+  /** Emits a command once the current term and vote are durable (spec: A-2, I-3). */
   emitWhenPersisted(command: EngineCommand): void {
     if (this.pendingMetadata === undefined) this.#commands.push(command);
     else this.#held.push({ sequence: this.#issuedSequence, command });
   }
 
-  /** Number of the newest metadata that is not known to be durable. */
+  /** Sequence number of the newest metadata that is not known to be durable. */
   get pendingMetadata(): number | undefined {
     return this.#issuedSequence === this.#persistedSequence ? undefined : this.#issuedSequence;
   }
 
-  /** Has term and vote written; several changes in one call are written once. */
+  /** Requests a write of term and vote; several changes in one call are written once. */
   #persistMetadata(): void {
     const fresh = this.#metadataSlot < 0;
     if (fresh) {
@@ -270,7 +271,7 @@ export class CoreState implements Candidate {
     this.#held.splice(0, released);
   }
 
-  /** Requests whose answers still wait for metadata, for a server that closes. */
+  /** Removes the replies that still wait for metadata, when the server closes. */
   takeHeldCommands(): EngineCommand[] {
     return this.#held.splice(0).map((held) => held.command);
   }
@@ -301,9 +302,9 @@ export class CoreState implements Candidate {
   }
 
   /**
-   * Whether requests are taken (spec: consensus 7.1). A leader that gives its office up by itself
-   * sends writes elsewhere, where clients try again; `steppingDown`, which clients take for final,
-   * is for a transfer that somebody asked for.
+   * Whether requests are accepted (spec: consensus 7.1). A leader that steps down of its own accord
+   * redirects writes, which clients retry. Clients treat `steppingDown` as final, so it is only for
+   * a requested transfer.
    */
   leaderCheck(readOnly: boolean): LeaderCheck {
     const { leader, transfer } = this;
@@ -315,7 +316,7 @@ export class CoreState implements Candidate {
     return leaves ? 'notLeader' : 'ok';
   }
 
-  /** Neither told to be quiet, nor busy with a snapshot, nor waiting for a disk that hangs. */
+  /** The server is not paused, not installing a snapshot and not waiting for a stalled disk. */
   get mayCampaign(): boolean {
     const isStalled =
       this.flushIndex === this.stalledFlushIndex && this.flushIndex < this.log.lastIndex;
@@ -323,13 +324,12 @@ export class CoreState implements Candidate {
   }
 
   /**
-   * Whether the vote goes by priority. When nobody has led for long, who has the highest cannot
-   * win: its requests may reach nobody, or it may not campaign. It must not refuse all others for
-   * ever.
+   * Whether priorities decide a tied vote. After a long time without a leader, the voter with the
+   * highest priority evidently cannot win, and must not refuse all others forever.
    */
   get priorityCounts(): boolean {
     if (this.leaderId !== undefined) return true;
-    return this.nowMs - this.noLeaderSinceMs < CLAIM_TIMEOUTS * this.config.rpcTimeoutMaxMs;
+    return this.nowMs - this.noLeaderSinceMs < PRIORITY_TIMEOUTS * this.config.rpcTimeoutMaxMs;
   }
 
   onCapacity(nowMs: number): boolean {
@@ -349,8 +349,8 @@ export class CoreState implements Candidate {
   }
 
   /**
-   * One election time-out, drawn anew (spec: E-1). It gets longer while nobody answers: the others
-   * may be too busy, with the elections of many groups, and more of them would keep them so.
+   * Draws a random election timeout (spec: E-1). It grows while nobody replies, because the peers
+   * may be overloaded by the elections of many groups.
    */
   drawTimeoutMs(): number {
     const doublings = Math.min(
@@ -367,13 +367,13 @@ export class CoreState implements Candidate {
       return randomInteger(this.random, rpcTimeoutMinMs, config.rpcTimeoutMaxMs);
     }
     const first = randomInteger(this.random, firstElectionTimeoutMinMs, firstElectionTimeoutMaxMs);
-    // The own vote is bound like the others (spec: H-25).
+    // Leader stickiness after a start also applies to the server's vote for itself (spec: H-25).
     return config.leaderLeaseEnabled ? Math.max(first, rpcTimeoutMinMs) : first;
   }
 
   /**
-   * A follower commits what is proven and durable here (spec: consensus 3.5); a leader counts by
-   * itself (spec: I-9).
+   * A follower commits what is proven and durable locally (spec: consensus 3.5); a leader counts
+   * its quorum instead (spec: I-9).
    */
   followCommit(): void {
     if (this.leader !== undefined) return;
@@ -396,7 +396,7 @@ export class CoreState implements Candidate {
     this.leader.wakeWanted = true;
   }
 
-  /** Hands over the commands; commits and wake-ups of the whole turn are told once. */
+  /** Returns and clears the commands. Commits and wake-ups are coalesced into one command each. */
   takeCommands(): EngineCommand[] {
     this.#emitCommit();
     if (this.leader?.wakeWanted) {

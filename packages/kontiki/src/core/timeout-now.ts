@@ -4,22 +4,18 @@ import type { TimeoutNow } from './messages.js';
 import { isCurrentVoter } from './quorum.js';
 import type { CoreState } from './state.js';
 
-/**
- * The leader asks this server to take over: it campaigns at once, without a pre-vote (spec:
- * consensus 2.9).
- */
+/** TimeoutNow: the transfer target campaigns at once, without a pre-vote (spec: consensus 2.9). */
 export function onStartLeaderElection(
   s: CoreState,
   requestId: number,
-  invitation: TimeoutNow,
+  timeoutNow: TimeoutNow,
 ): void {
   if (s.lifeCycle !== 'running') {
     s.emit({ kind: 'failStartLeaderElection', requestId });
     return;
   }
-  const accepted = accepts(s, invitation);
-  // The term is raised within this call, so that the old leader's messages are late already
-  // (RATIS-1796).
+  const accepted = accepts(s, timeoutNow);
+  // The term rises within this call, so the old leader's messages are already stale (RATIS-1796).
   if (accepted) s.roles.becomeCandidate(true);
   s.emit({ kind: 'replyStartLeaderElection', requestId, accepted });
 }
@@ -36,7 +32,7 @@ function accepts(s: CoreState, { leaderId, leaderLastEntry }: TimeoutNow): boole
 }
 
 /**
- * While elections are paused a follower stays one, and a candidate's present round is its last
+ * While elections are paused a follower does not campaign, and a candidate's round is its last
  * (spec: consensus 2.9, H-12).
  */
 export function pauseElections(s: CoreState, paused: boolean): void {

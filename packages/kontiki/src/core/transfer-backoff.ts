@@ -8,9 +8,8 @@ interface Pause {
 }
 
 /**
- * Who was asked to take over is left alone for a while, each time longer until it leads: one whose
- * requests reach nobody cannot win, but costs the present leader its office by the higher term. So
- * this outlives the office.
+ * Exponential back-off for each transfer target, until it leads. A target whose requests reach
+ * nobody cannot win, but its higher term deposes the leader, so this state outlives the leadership.
  */
 export class TransferBackoff {
   readonly #pauses = new Map<RaftPeerId, Pause>();

@@ -2,19 +2,19 @@ import type { RaftPeerId } from '../protocol/ids.js';
 import type { EngineCommand } from './commands.js';
 
 /**
- * A transfer of leadership that is under way (spec: consensus 2.9). It outlives the office, because
- * its outcome is known only when the next leader is.
+ * A pending leadership transfer (spec: consensus 2.9). It outlives the leadership, because its
+ * result is known only when the next leader is.
  */
 export interface Transfer {
   /** Above 0. */
   readonly id: number;
   readonly target: RaftPeerId;
-  /** Who waits for the outcome. */
+  /** The requests that wait for the result. */
   readonly requestIds: number[];
-  /** The leader gives its office up by itself, not because somebody asked for this target. */
+  /** The leader chose the target itself; no client asked for it. */
   isYield: boolean;
   deadlineMs: number;
-  /** The target was asked to campaign. */
+  /** TimeoutNow was sent to the target. */
   isAsked: boolean;
 }
 

@@ -6,7 +6,7 @@ import { allVoters, isCurrentVoter, priorityOf } from './quorum.js';
 import type { CoreState } from './state.js';
 import { failTransfer, type Transfer } from './transfer-state.js';
 
-/** `target` undefined: the leader steps down (spec: consensus 2.9). */
+/** Transfers leadership to `target`, or steps down when it is undefined (spec: consensus 2.9). */
 export function transferLeadership(
   s: CoreState,
   requestId: number,
@@ -37,7 +37,7 @@ export function transferLeadership(
   const deadlineMs = s.nowMs + (timeoutMs === 0 ? s.config.rpcRequestTimeoutMs : timeoutMs);
   if (s.transfer?.target === target) {
     s.transfer.requestIds.push(requestId);
-    // Somebody wants it now: it is not given up at the first refusal any more.
+    // A client wants this transfer now, so the first refusal no longer ends it.
     s.transfer.isYield = false;
     s.transfer.deadlineMs = Math.max(s.transfer.deadlineMs, deadlineMs);
   } else beginTransfer(s, { target, deadlineMs, requestIds: [requestId], isYield: false });
@@ -50,7 +50,7 @@ function refusalOf(s: CoreState, target: RaftPeerId): string | undefined {
   if (!isCurrentVoter(conf, target)) return 'it is not a voter of the configuration';
   const priority = priorityOf(conf, target);
   if (conf.cur.voters.some((peer) => peer.priority > priority)) {
-    // The shell of Ratis looks for these words (spec: client 14, shell 3).
+    // Ratis' shell matches these exact words (spec: client 14, shell 3).
     return 'it does not has highest priority';
   }
   if (transfer === undefined || transfer.target === target) return undefined;
@@ -63,8 +63,8 @@ function beginTransfer(s: CoreState, transfer: Omit<Transfer, 'id' | 'isAsked'>)
 }
 
 /**
- * Asks the target to campaign as soon as it holds everything. Called again for each of its replies,
- * and on the leader's timer.
+ * Sends TimeoutNow once the target has the whole log. Called again for each of its replies, and on
+ * the leader's timer.
  */
 export function tryTransfer(s: CoreState): void {
   const { leader, transfer } = s;
@@ -72,14 +72,14 @@ export function tryTransfer(s: CoreState): void {
   const record = leader.records.get(transfer.target);
   if (record === undefined) {
     failTransfer(s, 'there is no appender for it');
-  } else if (ask(s, record, transfer.id)) {
+  } else if (sendTimeoutNow(s, record, transfer.id)) {
     transfer.isAsked = true;
   } else s.wake(record);
 }
 
 /**
- * `accepted` undefined: the call failed. A target that somebody chose is asked again until the time
- * is over; the leader's own choice is given up, because writes stand still meanwhile.
+ * `accepted` is undefined when the call failed. A client's target is retried until the deadline;
+ * the leader's own choice is abandoned, because writes are refused meanwhile.
  */
 export function onStartLeaderElectionReply(
   s: CoreState,
@@ -88,23 +88,23 @@ export function onStartLeaderElectionReply(
 ): void {
   const { transfer } = s;
   if (transfer?.id !== transferId || accepted === true) return;
-  // Where the answer was lost it may campaign all the same.
-  if (transfer.isYield) giveUpYield(s, transfer, 'it refused', accepted === false);
+  // If the reply was lost, the target may be campaigning anyway.
+  if (transfer.isYield) abandonYield(s, transfer, 'it refused', accepted === false);
   else transfer.isAsked = false;
 }
 
-/** The time of a transfer is over (spec: consensus 2.9 step 4). */
+/** Fails a transfer whose deadline has passed (spec: consensus 2.9 step 4). */
 export function expireTransfer(s: CoreState): void {
   const { transfer } = s;
   if (transfer === undefined || s.nowMs < transfer.deadlineMs) return;
   // Programs written for Ratis look for its name of this result.
   const reason = 'it took too long (TIMED_OUT)';
-  if (transfer.isYield) giveUpYield(s, transfer, reason, !transfer.isAsked);
+  if (transfer.isYield) abandonYield(s, transfer, reason, !transfer.isAsked);
   else failTransfer(s, reason);
 }
 
-/** `isHarmless`: the target did not campaign, and may be asked again soon. */
-function giveUpYield(
+/** With `isHarmless` the target did not campaign, and may be tried again soon. */
+function abandonYield(
   s: CoreState,
   { target }: Transfer,
   reason: string,
@@ -133,7 +133,7 @@ function pauseYields({ transferBackoff, nowMs, config }: CoreState, target: Raft
   transferBackoff.begin(target, nowMs, BACKOFF_TIMEOUTS * config.rpcTimeoutMaxMs);
 }
 
-/** A voter of higher priority that keeps up takes over (spec: consensus 2.8). */
+/** Transfers leadership to a higher-priority voter that is up to date (spec: consensus 2.8). */
 export function considerYield(s: CoreState): void {
   const { leader } = s;
   if (leader?.ready !== true || s.transfer !== undefined || isChanging(s)) return;
@@ -142,27 +142,31 @@ export function considerYield(s: CoreState): void {
   const own = priorityOf(conf, s.selfId);
   const higher = allVoters(conf).filter((peer) => peer.priority > own);
   const highest = Math.max(...higher.map((peer) => peer.priority));
-  const heir = higher.find((peer) => peer.priority === highest && canTakeOver(s, leader, peer.id));
-  if (heir === undefined) return;
-  beginYield(s, heir.id, s.config.rpcTimeoutMinMs);
+  const successor = higher.find(
+    (peer) => peer.priority === highest && canTakeOver(s, leader, peer.id),
+  );
+  if (successor === undefined) return;
+  beginYield(s, successor.id, s.config.rpcTimeoutMinMs);
 }
 
 /**
- * Under steady writes no follower ever holds the last entry: it is enough that it holds what is
- * committed, because writes are refused while the rest is sent (spec: H-5).
+ * Under steady writes no follower ever holds the last entry. Holding the committed ones is enough,
+ * because writes are refused while the rest is sent (spec: H-5).
  */
 function canTakeOver(s: CoreState, leader: LeaderState, peerId: RaftPeerId): boolean {
   const record = leader.records.get(peerId);
-  return isAtHand(s, record) && record.matchIndex >= s.commitIndex;
+  return isAvailable(s, record) && record.matchIndex >= s.commitIndex;
 }
 
-function isAtHand(s: CoreState, record: Progress | undefined): record is Progress {
+function isAvailable(s: CoreState, record: Progress | undefined): record is Progress {
   if (record === undefined || record.errors > 0) return false;
   if (!s.transferBackoff.isOver(record.peerId, s.nowMs)) return false;
   return s.nowMs - record.lastResponseMs <= s.config.rpcTimeoutMaxMs;
 }
 
-/** Has the voter of the highest priority that keeps up take over (see `RaftEngine.handOver`). */
+/**
+ * Transfers leadership to the highest-priority voter that is up to date (`RaftEngine.handOver`).
+ */
 export function handOver(s: CoreState, requestId: number): void {
   const { leader, transfer } = s;
   if (leader === undefined) {
@@ -173,21 +177,21 @@ export function handOver(s: CoreState, requestId: number): void {
     transfer.requestIds.push(requestId);
     return;
   }
-  const heirs = s.configurations.current.cur.voters
-    .filter((peer) => isAtHand(s, leader.records.get(peer.id)))
+  const successors = s.configurations.current.cur.voters
+    .filter((peer) => isAvailable(s, leader.records.get(peer.id)))
     .sort((one, other) => other.priority - one.priority);
-  // One that still gets the last entries is asked when it has them.
-  const heir = heirs.find((peer) => canTakeOver(s, leader, peer.id)) ?? heirs[0];
-  if (heir === undefined) {
+  // A target that still lacks the last entries gets TimeoutNow when it has them.
+  const successor = successors.find((peer) => canTakeOver(s, leader, peer.id)) ?? successors[0];
+  if (successor === undefined) {
     s.emit({ kind: 'transferFailed', requestId, failure: { kind: 'notReady' } });
     return;
   }
-  beginYield(s, heir.id, s.config.rpcTimeoutMaxMs, [requestId]);
+  beginYield(s, successor.id, s.config.rpcTimeoutMaxMs, [requestId]);
 }
 
 /**
- * A leader that the committed configuration leaves out, or makes a listener, has somebody else
- * campaign at once; it leaves in any case when its time is over (spec: consensus 4.4, H-6).
+ * A leader that the committed configuration removes or demotes sends TimeoutNow at once; it steps
+ * down at its deadline in any case (spec: consensus 4.4, H-6).
  */
 export function tryHandOver(s: CoreState, leader: LeaderState): void {
   if (leader.leaveAtMs === Infinity || leader.isHandedOver) return;
@@ -196,14 +200,14 @@ export function tryHandOver(s: CoreState, leader: LeaderState): void {
   for (const { id, priority } of voters) {
     const record = leader.records.get(id);
     if (record === undefined || priority < highest) continue;
-    leader.isHandedOver = ask(s, record, NO_TRANSFER);
+    leader.isHandedOver = sendTimeoutNow(s, record, NO_TRANSFER);
     if (leader.isHandedOver) return;
   }
 }
 
 const NO_TRANSFER = 0;
 
-function ask(s: CoreState, record: Progress, transferId: Transfer['id']): boolean {
+function sendTimeoutNow(s: CoreState, record: Progress, transferId: Transfer['id']): boolean {
   const { lastEntry } = s.log;
   if (lastEntry === undefined || record.matchIndex < lastEntry.index) return false;
   const to = record.peerId;

@@ -16,34 +16,33 @@ import type {
 } from './messages.js';
 
 /**
- * The consensus engine's face. Synchronous and deterministic; it deals in
- * terms, indices and sizes, never in entry bytes.
+ * The interface of the consensus engine. It is synchronous and deterministic, and handles terms,
+ * indices and sizes, never entry bytes.
  *
- * Duties of whoever drives it:
+ * Duties of its driver:
  *
- * 1. Call one method at a time, each with `nowMs` of one monotonic clock; after every call take
- *    `takeCommands()` and carry the commands out in order. Do not call the engine while carrying
- *    out commands; inputs that arise meanwhile wait until the batch is through.
- * 2. Call `tick` when `deadlineMs()` is reached. A late tick is allowed: input that waited is to be
- *    given first.
+ * 1. Call one method at a time, each with `nowMs` from one monotonic clock. After every call,
+ *    execute `takeCommands()` in order. Do not call the engine while executing commands; queue new
+ *    inputs until the batch is done.
+ * 2. Call `tick` when `deadlineMs()` is reached. A late tick is allowed; deliver queued input
+ *    first.
  * 3. `persistMetadata`: write term and vote durably, then call `onMetadataPersisted(sequence)`. The
- *    engine itself holds back every message that depends on it (spec: A-2, I-3).
- * 4. `appendEntries` / `appendOwn`: give the entries to the log in command order, before anything
- *    else is given to it; report each durable prefix by `onLogFlushed` with the generation of the
- *    newest truncation that was in force when the entries were appended. A failure of the log is
- *    reported by `onLogFailed`.
- * 5. Entries of state machine requests: ask `propose`, and append them at once, in that order, at
- *    the position it returned.
- * 6. `commit`: apply entries in order, and report by `onApplied`.
- * 7. Replies to peers' requests are sent by the commands `replyVote`, `replyAppend`, `failAppend`,
- *    which name the request by the id that the driver chose.
- * 8. Appenders ask `nextFor` when woken, read what was offered, then call `commitSend`
- *    synchronously just before the frame is written. An undefined answer means that the offer is
- *    stale: ask again.
- * 9. Peers' replies are reported with the epoch of the appender that sent the request.
+ *    engine holds back every message that depends on it (spec: A-2, I-3).
+ * 4. `appendEntries` / `appendOwn`: append the entries in command order, before any others. Report
+ *    each durable prefix with `onLogFlushed` and the truncation generation that was current when
+ *    the entries were appended. Report a log failure with `onLogFailed`.
+ * 5. For a state machine entry, call `propose` and append the entry at once at the returned
+ *    position.
+ * 6. `commit`: apply entries in order, and report with `onApplied`.
+ * 7. The commands `replyVote`, `replyAppend` and `failAppend` carry the replies to peers, and name
+ *    the request by the id that the driver chose.
+ * 8. A woken appender calls `nextFor`, reads the offered entries, then calls `commitSend`
+ *    synchronously just before it writes the frame. Undefined means that the offer is stale: ask
+ *    again.
+ * 9. Report each reply of a peer with the epoch of the appender that sent the request.
  */
 
-/** Names an offer; checked again when it is used. */
+/** Identifies an offer; checked again when it is used. */
 export interface SendToken {
   readonly term: number;
   readonly epoch: number;
@@ -85,17 +84,17 @@ export interface WatchLevels {
   readonly allCommitted: number;
 }
 
-/** A snapshot request of a leader under way. */
+/** A leader's snapshot request that is in progress. */
 export interface InstallTicket {
   /** False: the sender is not this server's leader. */
   readonly accepted: boolean;
-  /** Term before the leader's was taken over: for the reply. */
+  /** The term before the leader's was adopted, for the reply. */
   readonly term: number;
-  /** The election timer that is held; the engine's own affair. */
+  /** The election timer that is held; private to the engine. */
   readonly timer: { end(nowMs: number): void } | undefined;
 }
 
-/** The engine of one division. Made by `createEngine(options)` in `core/engine.ts`. */
+/** The engine of one division. Created by `createEngine` in `core/engine.ts`. */
 export interface RaftEngine {
   readonly selfId: RaftPeerId;
   readonly role: RaftPeerRole;
@@ -114,12 +113,12 @@ export interface RaftEngine {
   /** Watch levels; undefined unless leader. */
   readonly watchLevels: WatchLevels | undefined;
 
-  /** The newest configuration that is known at or before `index`, for what the log lets go of. */
+  /** The newest known configuration at or before `index`, to be stored before the log is purged. */
   configurationUpTo(index: number): RaftConfiguration | undefined;
   start(nowMs: number): void;
   /** While the division is paused it does not campaign; its role stays. */
   setPaused(paused: boolean, nowMs: number): void;
-  /** Stops everything; answers what is held with failures. */
+  /** Stops the engine and fails all held requests. */
   close(nowMs: number): void;
   tick(nowMs: number): void;
   /** When `tick` must be called at the latest; Infinity if never. */
@@ -127,7 +126,7 @@ export interface RaftEngine {
   takeCommands(): EngineCommand[];
 
   onVoteRequest(requestId: number, request: VoteRequest, nowMs: number): void;
-  /** `reply` undefined: the call failed. */
+  /** `reply` is undefined when the call failed. */
   onVoteReply(
     electionId: number,
     from: RaftPeerId,
@@ -147,35 +146,36 @@ export interface RaftEngine {
   beginInstall(leaderId: RaftPeerId, leaderTerm: number, nowMs: number): InstallTicket;
   endInstall(ticket: InstallTicket, nowMs: number): void;
   /**
-   * While true, requests with entries are answered INCONSISTENCY: a snapshot is being fetched or
-   * put in place.
+   * While true, requests with entries get INCONSISTENCY, because a snapshot is being fetched or
+   * installed.
    */
   setInstalling(installing: boolean): void;
   /**
-   * The state is of a snapshot that the state machine has fetched by itself. It may cover a change
-   * of the members that nobody told this server, which could win an election among those of before.
-   * So its requests say how far it knows them; who knows of later ones, as one of each majority of
-   * those of before, refuses.
+   * The state comes from a snapshot that the state machine fetched by itself. It may cover a
+   * configuration change that this server never saw, so the former members could elect it. Its vote
+   * requests therefore carry its configuration index, and a voter that knows a later configuration
+   * refuses; every majority of the former members includes one.
    */
   markConfigurationStale(): void;
   readonly isConfigurationStale: boolean;
   /** A later configuration is committed. */
   markConfigurationCurrent(): void;
   /**
-   * Before a snapshot is put in place: where the log must be cut (under the generation given),
-   * because it contradicts the snapshot; undefined if nowhere. This server does not campaign until
-   * `setInstalling(false)`.
+   * Before a snapshot is installed: the index and generation for truncating a log that contradicts
+   * it, or undefined. This server does not campaign until `setInstalling(false)`.
    */
   prepareInstall(
     snapshot: TermIndex,
     nowMs: number,
   ): { readonly truncateFrom: number; readonly generation: number } | undefined;
   /**
-   * The state machine runs on a leader's snapshot; the log is to drop what it covers. What is
-   * appended from now on has the generation that this returns.
+   * The state machine has loaded a leader's snapshot, and the log must drop what it covers. Returns
+   * the generation of entries that are appended from now on.
    */
   onSnapshotInstalled(snapshot: TermIndex, nowMs: number): number;
-  /** The configuration bundled with an accepted snapshot request; true if it is another one. */
+  /**
+   * Adopts the configuration of an accepted snapshot request; true when it differs (spec: H-10).
+   */
   adoptConfiguration(configuration: RaftConfiguration, nowMs: number): boolean;
   /**
    * Leader: a snapshot did not arrive at a follower, or there is none that could be sent
@@ -184,7 +184,7 @@ export interface RaftEngine {
   onSnapshotFailed(peerId: RaftPeerId, epoch: number, hasNone: boolean, nowMs: number): void;
   /** Leader: the transfer of a snapshot to a follower has reached another stage. */
   onSnapshotTransfer(id: RaftPeerId, epoch: number, stage: SnapshotTransfer, nowMs: number): void;
-  /** Leader: a follower answered a snapshot request. */
+  /** Leader: a follower replied to a snapshot request. */
   onSnapshotReply(
     peerId: RaftPeerId,
     epoch: number,
@@ -193,35 +193,38 @@ export interface RaftEngine {
   ): void;
   /** Leader: a follower has the snapshot at `index`. */
   onFollowerInstalled(peerId: RaftPeerId, epoch: number, index: number, nowMs: number): void;
-  /** Entries below `startIndex` are gone from the log. */
+  /** Entries below `startIndex` were purged from the log. */
   onLogPurged(startIndex: number): void;
 
   leaderCheck(readOnly: boolean): LeaderCheck;
   /** Reserves the next position for a state machine entry; undefined unless leader and ready. */
   propose(nowMs: number): TermIndex | undefined;
-  /** After all proposals of a turn: wakes the appenders once. */
+  /** Call after a batch of proposals; wakes the appenders once. */
   proposed(nowMs: number): void;
   /**
-   * A request to confirm leadership for a read; answered by `readReady` or `readFailed`. `nowMs` is
-   * read from the clock after the read arrived: a lease is judged by it. The read index is at least
-   * `baseIndex`, by default the commit index.
+   * Confirms leadership for a read, and ends in `readReady` or `readFailed`. `nowMs` must be read
+   * from the clock after the read arrived, because the lease is judged by it. The read index is at
+   * least `baseIndex`, by default the commit index.
    */
   readIndex(readId: number, nowMs: number, baseIndex?: number): void;
-  /** Followers are told of no commit index above this; it only rises. */
+  /** No higher commit index is sent to followers; it only rises (spec: H-28). */
   setVisibleIndex(index: number, nowMs: number): void;
-  /** While true, followers are told of commits at once: somebody waits until they know. */
+  /** While true, each commit is sent to followers at once, because a request waits for that. */
   setCommitUrgent(isUrgent: boolean, nowMs: number): void;
-  /** Somebody waits until this follower knows the commit index (RATIS-2392). */
+  /** Sends the commit index to this follower now (RATIS-2392). */
   pushCommit(peerId: RaftPeerId, nowMs: number): void;
   /** This is a leader whose lease is valid now. */
   hasLease(nowMs: number): boolean;
   stepDown(reason: StepDownReason, nowMs: number): void;
 
-  /** Changes the members; answered by `configurationDone` or `configurationFailed`. */
+  /**
+   * Changes the configuration, and ends in `configurationDone` or `configurationFailed` (spec:
+   * consensus 4).
+   */
   setConfiguration(requestId: number, request: SetConfigurationRequest, nowMs: number): void;
   /**
-   * Has `target` take over, or gives up the office when it is undefined; answered by `transferDone`
-   * or `transferFailed`. `timeoutMs` 0 is the time of an RPC.
+   * Transfers leadership to `target`, or steps down when it is undefined. Ends in `transferDone` or
+   * `transferFailed` (spec: consensus 2.9). A `timeoutMs` of 0 means the RPC request timeout.
    */
   transferLeadership(
     requestId: number,
@@ -230,15 +233,15 @@ export interface RaftEngine {
     nowMs: number,
   ): void;
   /**
-   * Has the best voter take over, because this server is about to close; writes are sent elsewhere
-   * meanwhile. Answered by `transferDone`, also when there is no office to give up; by
-   * `transferFailed` when the one that was chosen did not take over (ask again, and another one is
-   * chosen), as 'notReady' when no voter keeps up.
+   * Transfers leadership to the best voter because this server is about to close; writes are
+   * redirected meanwhile. Ends in `transferDone`, also on a non-leader, or in `transferFailed`:
+   * when the target did not take over (a retry chooses another), or as 'notReady' when no voter is
+   * available.
    */
   handOver(requestId: number, nowMs: number): void;
-  /** A leader asks this server to campaign. */
-  onStartLeaderElection(requestId: number, invitation: TimeoutNow, nowMs: number): void;
-  /** `accepted` undefined: the call failed. */
+  /** TimeoutNow: a leader asks this server to campaign. */
+  onStartLeaderElection(requestId: number, timeoutNow: TimeoutNow, nowMs: number): void;
+  /** `accepted` is undefined when the call failed. */
   onStartLeaderElectionReply(
     transferId: number,
     accepted: boolean | undefined,
@@ -266,9 +269,8 @@ export interface RaftEngine {
   standInHeartbeat(peerId: RaftPeerId): AppendHeader | undefined;
   onAppendReply(peerId: RaftPeerId, epoch: number, reply: AppendReplyReceived, nowMs: number): void;
   /**
-   * The appender's stream ended. `failed` names the request when the peer told which one; `clean`
-   * when the peer completed the stream without an error. Everything in
-   * flight is forgotten.
+   * The appender's stream ended. `failed` is the request that the peer named, if any; `clean` means
+   * that it ended without an error (spec: consensus 3.8.2). Everything in flight is forgotten.
    */
   onAppendStreamEnded(
     peerId: RaftPeerId,
@@ -279,13 +281,13 @@ export interface RaftEngine {
   ): void;
 
   followers(nowMs: number): FollowerInfo[];
-  /** As `followers` tells it, without making a list; undefined when there is no such follower. */
+  /** The match index as in `followers`, without allocating; undefined for an unknown follower. */
   matchIndexOf(peerId: RaftPeerId): number | undefined;
-  /** The same of all followers. */
+  /** Visits the match index of every follower. */
   eachMatchIndex(visit: (peerId: RaftPeerId, matchIndex: number) => void): void;
   /**
-   * Milliseconds since the last message of the leader, and operations under way; undefined without
-   * a timer.
+   * Milliseconds since the leader's last message, and its requests in progress (spec: consensus
+   * 2.1); undefined without a timer.
    */
   followerTimer(
     nowMs: number,
@@ -293,6 +295,6 @@ export interface RaftEngine {
   /** Term at an index of the log or the snapshot, undefined if unknown. */
   termAt(index: number): number | undefined;
   readonly roleSinceMs: number;
-  /** When the last leader was lost, or the server started; of meaning while none is known. */
+  /** When the last leader was lost, or the server started; meaningful only while none is known. */
   readonly noLeaderSinceMs: number;
 }

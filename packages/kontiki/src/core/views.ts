@@ -7,7 +7,7 @@ const matchOf = (record: Progress | undefined, own: number): number => record?.m
 const commitOf = (record: Progress | undefined, own: number): number => record?.commitIndex ?? own;
 
 /**
- * Levels for watches; the throttle of commits has no part in them (spec: consensus 7.5,
+ * The indices that watches wait for; the commit throttle does not affect them (spec: consensus 7.5,
  * RATIS-1415).
  */
 export function watchLevelsOf(s: CoreState): WatchLevels | undefined {
@@ -15,8 +15,8 @@ export function watchLevelsOf(s: CoreState): WatchLevels | undefined {
   if (leader === undefined) return undefined;
   const match: QuorumIndices = { min: -1, majority: -1, max: -1 };
   const commit: QuorumIndices = { min: -1, majority: -1, max: -1 };
-  leader.levels(matchOf, s.flushIndex, match);
-  leader.levels(commitOf, s.commitIndex, commit);
+  leader.quorumOf(matchOf, s.flushIndex, match);
+  leader.quorumOf(commitOf, s.commitIndex, commit);
   return {
     majority: Math.max(commit.max, s.commitIndex),
     all: match.min,

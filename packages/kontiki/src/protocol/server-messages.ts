@@ -23,7 +23,7 @@ export interface RequestVoteRequest extends ServerRpc {
   readonly candidateLastEntry: TermIndex | undefined;
   readonly preVote: boolean;
   /** The leader asked the candidate to take over; Kontiki's own, where leases are in use. */
-  readonly invited?: boolean;
+  readonly isTransferTarget?: boolean;
   /**
    * Index of the newest configuration that the candidate knows, when its last entry may lie behind
    * a later one; Kontiki's own.

@@ -159,8 +159,8 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     title: 'use a lease after a process pause',
     consequence: 'stale reads from a paused leader',
     source: 'core/lease.ts',
-    from: 'return s.nowMs - levels',
-    to: 'return Math.min(s.nowMs, leader.tickAtMs) - levels',
+    from: 'return s.nowMs - quorum',
+    to: 'return Math.min(s.nowMs, leader.tickAtMs) - quorum',
   },
   {
     title: 'read without confirming leadership',

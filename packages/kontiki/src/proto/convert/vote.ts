@@ -31,21 +31,21 @@ export function encodeRequestVoteRequest(request: RequestVoteRequest): Uint8Arra
     candidateTerm: request.candidateTerm,
     lastEntry: request.candidateLastEntry,
     preVote: request.preVote,
-    invited: request.invited === true,
+    isTransferTarget: request.isTransferTarget === true,
     membersUpTo:
       request.configurationIndex === undefined ? 0 : Math.max(0, request.configurationIndex) + 1,
   });
 }
 
 export function decodeRequestVoteRequest(bytes: Uint8Array): RequestVoteRequest {
-  const { head, candidateTerm, lastEntry, preVote, invited, membersUpTo } =
+  const { head, candidateTerm, lastEntry, preVote, isTransferTarget, membersUpTo } =
     decodeVoteRequest(bytes);
   return {
     ...rpcOf(head),
     candidateTerm,
     candidateLastEntry: lastEntry,
     preVote,
-    ...(invited ? { invited: true } : {}),
+    ...(isTransferTarget ? { isTransferTarget: true } : {}),
     ...(membersUpTo > 0 ? { configurationIndex: membersUpTo - 1 } : {}),
   };
 }

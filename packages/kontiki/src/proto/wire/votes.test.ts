@@ -66,7 +66,7 @@ describe('The hand codec of what is said around elections', () => {
       candidateTerm: index,
       candidateLastEntry: position,
       preVote: fc.boolean(),
-      invited: fc.boolean(),
+      isTransferTarget: fc.boolean(),
       membersUpTo: fc.nat(),
     }),
     (bytes) => encodeVoteRequest(decodeVoteRequest(bytes)),

@@ -16,7 +16,7 @@ export interface VoteRequestMessage {
   candidateTerm: number;
   lastEntry: TermIndex | undefined;
   preVote: boolean;
-  invited: boolean;
+  isTransferTarget: boolean;
   /** An index and one; 0 when it is not told. */
   membersUpTo: number;
 }
@@ -82,14 +82,14 @@ export function encodeVoteRequest(m: VoteRequestMessage): Uint8Array {
       numberFieldSize(m.candidateTerm) +
       optionalPositionSize(m.lastEntry) +
       (m.preVote ? 2 : 0) +
-      (m.invited ? 3 : 0) +
+      (m.isTransferTarget ? 3 : 0) +
       (m.membersUpTo > 0 ? 2 + varintSize(m.membersUpTo) : 0),
   );
   writeHead(writer, m.head, head);
   writer.numberField(0x10, m.candidateTerm);
   writePosition(writer, 0x1a, m.lastEntry);
   writer.boolField(0x20, m.preVote);
-  if (m.invited) {
+  if (m.isTransferTarget) {
     writer.varint(TRANSFER_TARGET_TAG);
     writer.byte(1);
   }
@@ -108,7 +108,7 @@ export function decodeVoteRequest(bytes: Uint8Array): VoteRequestMessage {
     candidateTerm: 0,
     lastEntry: undefined,
     preVote: false,
-    invited: false,
+    isTransferTarget: false,
     membersUpTo: 0,
   };
   while (reader.pos < reader.end) {
@@ -117,7 +117,7 @@ export function decodeVoteRequest(bytes: Uint8Array): VoteRequestMessage {
     else if (tag === 0x10) m.candidateTerm = reader.safeInteger();
     else if (tag === 0x1a) m.lastEntry = readPosition(reader, m.lastEntry);
     else if (tag === 0x20) m.preVote = reader.bool();
-    else if (tag === TRANSFER_TARGET_TAG) m.invited = reader.bool();
+    else if (tag === TRANSFER_TARGET_TAG) m.isTransferTarget = reader.bool();
     else if (tag === MEMBERS_TAG) m.membersUpTo = reader.safeInteger();
     else reader.skip(tag);
   }

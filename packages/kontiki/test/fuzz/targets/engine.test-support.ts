@@ -188,7 +188,7 @@ class AmongHostilePeers {
       candidateTerm: this.#anyTerm() + 1,
       candidateLastEntry: this.#choices.near(engine.lastIndex) < 0 ? undefined : this.#termIndex(),
       preVote: this.#choices.flag(),
-      invited: this.#choices.flag(),
+      isTransferTarget: this.#choices.flag(),
       ...(this.#choices.flag() ? { configurationIndex: this.#choices.near(engine.lastIndex) } : {}),
     };
     return { kind: 'vote', ...ids, electionId: 1, request };

@@ -48,7 +48,7 @@ export class RaftServerProtocolService {
       candidateTerm: request.candidateTerm,
       candidateLastEntry: request.candidateLastEntry,
       preVote: request.preVote,
-      invited: request.invited === true,
+      isTransferTarget: request.isTransferTarget === true,
       ...(request.configurationIndex === undefined
         ? {}
         : { configurationIndex: request.configurationIndex }),
