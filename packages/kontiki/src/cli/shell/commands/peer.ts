@@ -11,7 +11,7 @@ const NEITHER = 'Both peerId and address options are missing.';
 
 /** What keeps a server that runs and can be reached from becoming a member. */
 const ADVICE =
-  'see the log of the new server; only if it was a member before, or was started as one, ' +
+  'see the log of the new server. Only if it was a member before, or was started as one: ' +
   'empty its directory and start it with --join';
 
 function listText(peers: readonly RaftPeer[]): string {
