@@ -64,6 +64,10 @@ export abstract class BaseStateMachine implements StateMachine, StateMachineEven
     return this;
   }
 
+  /**
+   * The last entry that was handed to this machine. An asynchronous `applyTransaction` of it may
+   * still run, except in `takeSnapshot` before `captured` is called.
+   */
   get lastAppliedTermIndex(): TermIndex {
     return this.#lastApplied;
   }
@@ -165,7 +169,7 @@ export abstract class BaseStateMachine implements StateMachine, StateMachineEven
    * nothing was applied. The content must not change with the next apply when applies go on
    * meanwhile: call `captured` of `takeSnapshot` behind this when it is complete, or a copy.
    * Whoever calls that first has to say by `at` which entry the content comes after: the
-   * `lastAppliedTermIndex` of when it was copied.
+   * `lastAppliedTermIndex` of when it was copied, which has to be while no apply is running.
    *
    * Rejects with InvalidArgumentError when that is missing, with SnapshotNotSupportedError when the
    * content is more than the default `loadSnapshot` can read.

@@ -127,7 +127,10 @@ export interface StateMachine {
   /** After the last apply. */
   close(): Promise<void> | void;
 
-  /** (0, -1) initially; advances with every entry, also those told by notifyTermIndexUpdated. */
+  /**
+   * (0, -1) initially; advances with every entry, also those of notifyTermIndexUpdated. It may
+   * advance when an asynchronous apply begins: the server tracks which applies have finished.
+   */
   readonly lastAppliedTermIndex: TermIndex;
   /**
    * Writes a snapshot of everything applied; its index, or -1 when there is nothing to write.
@@ -146,7 +149,7 @@ export interface StateMachine {
    * or tries again after another RaftException, as with `startTransaction`.
    */
   query(message: Uint8Array): Promise<Uint8Array> | Uint8Array;
-  /** Stale read; `minIndex` is committed here. */
+  /** Stale read; every apply up to `minIndex` has finished here. */
   queryStale(message: Uint8Array, minIndex: number): Promise<Uint8Array> | Uint8Array;
 
   /**

@@ -76,6 +76,28 @@ export class StorageCorruptedError extends KontikiError {
 }
 
 /**
+ * A file has a format version that this release cannot read; a newer one has probably written it.
+ * The file is not corrupt, and nothing was changed.
+ *
+ * What to do: run the release that wrote it, or a newer one. Do not delete the file.
+ */
+export class UnsupportedFormatError extends KontikiError {
+  readonly code = 'KONTIKI_UNSUPPORTED_FORMAT';
+  readonly file: string;
+  /** The version that the file has. */
+  readonly version: number;
+
+  constructor(file: string, version: number, supportedVersion: number) {
+    super(
+      `${file} has format version ${version}, but this release reads version ` +
+        `${supportedVersion}: run the release that wrote it, or a newer one`,
+    );
+    this.file = file;
+    this.version = version;
+  }
+}
+
+/**
  * The log cannot be written or read. It stays failed until it is opened again.
  *
  * What to do: look at the disk, then restart the server.

@@ -1,5 +1,5 @@
 import { messageOf } from '../../common/errors.js';
-import { StorageCorruptedError } from '../../storage/errors.js';
+import { StorageCorruptedError, UnsupportedFormatError } from '../../storage/errors.js';
 import type { FileVersion, Piece } from './file-version.js';
 
 /** One file of a table, as a snapshot holds it. */
@@ -109,7 +109,7 @@ export class FileTable {
 
   /**
    * Takes applied files from bytes. Throws StorageCorruptedError when they are not what `encode`
-   * gives.
+   * gives, and UnsupportedFormatError for an unknown version.
    */
   decode(bytes: Uint8Array, make: (path: string, id: number) => FileVersion): void {
     for (const saved of parseSavedFiles(bytes)) {
@@ -141,8 +141,12 @@ function parseSavedFiles(bytes: Uint8Array): SavedFile[] {
   } catch (error) {
     throw new StorageCorruptedError('file store snapshot', undefined, messageOf(error), error);
   }
+  const format = (saved as { format?: unknown } | null)?.format;
+  if (typeof format === 'number' && format !== FORMAT) {
+    throw new UnsupportedFormatError('the file store snapshot', format, FORMAT);
+  }
   if (!isSavedTable(saved)) {
-    throw new StorageCorruptedError('file store snapshot', undefined, 'unknown format');
+    throw new StorageCorruptedError('file store snapshot', undefined, 'it is no table of files');
   }
   return saved.files;
 }

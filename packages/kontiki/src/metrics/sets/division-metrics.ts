@@ -7,7 +7,7 @@ export const STATE_MACHINE_METRICS = defineMetrics({
   description: 'The state machine of a group',
   metrics: {
     appliedIndex: gauge('Index up to which entries were given to the state machine'),
-    applyCompletedIndex: gauge('Last index that the state machine says it applied, -1 for none'),
+    applyCompletedIndex: gauge('Last index up to which all applies have finished, -1 for none'),
     takeSnapshot: timer('Taking a snapshot'),
   },
 });

@@ -1,6 +1,7 @@
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import { sizeDelimitedEncode, sizeDelimitedPeek } from '@bufbuild/protobuf/wire';
 import { KontikiError } from '../../common/errors.js';
+import type { Timers } from '../../common/runtime.js';
 import { ChangeHistory } from './change-history.js';
 import {
   type SnapshotHead,
@@ -16,6 +17,9 @@ import { StoreState } from './store-state.js';
 
 const FORMAT_VERSION = 1;
 const PIECE_BYTES = 64 << 10;
+/** One step of a load ends after this many records or bytes: some milliseconds of work. */
+const STEP_RECORDS = 1024;
+const STEP_BYTES = 4 << 20;
 
 /**
  * A snapshot of the recipes' store is cut off, or was written by a newer version.
@@ -70,10 +74,16 @@ function* inPieces(records: Iterable<RecordInit>): Iterable<Uint8Array> {
   if (bytes > 0) yield Buffer.concat(waiting);
 }
 
-/** Throws StoreSnapshotError. */
-function* recordsOf(content: Uint8Array): Iterable<SnapshotRecord['record']> {
+/** The records, and undefined at the end of each step. Throws StoreSnapshotError. */
+function* recordsOf(content: Uint8Array): Iterable<SnapshotRecord['record'] | undefined> {
   let position = 0;
+  let step = { start: 0, records: 0 };
   while (position < content.length) {
+    if (step.records === STEP_RECORDS || position - step.start >= STEP_BYTES) {
+      yield undefined;
+      step = { start: position, records: 0 };
+    }
+    step.records++;
     const { eof, size, offset } = sizeDelimitedPeek(content.subarray(position));
     if (eof || size === null || offset === null || position + offset + size > content.length) {
       throw new StoreSnapshotError(`the snapshot is cut off at ${content.length}`);
@@ -88,18 +98,46 @@ function* recordsOf(content: Uint8Array): Iterable<SnapshotRecord['record']> {
 
 /** The state that a snapshot holds. Throws StoreSnapshotError when it can't be read. */
 export function stateOf(content: Uint8Array): StoreState {
+  const steps = load(content);
+  for (;;) {
+    const step = steps.next();
+    if (step.done) return step.value;
+  }
+}
+
+/** Like `stateOf`, but lets the event loop run between steps, so that the server stays alive. */
+export async function stateInSteps(
+  content: Uint8Array,
+  timers: Pick<Timers, 'defer'>,
+): Promise<StoreState> {
+  const steps = load(content);
+  for (;;) {
+    const step = steps.next();
+    if (step.done) return step.value;
+    await new Promise<void>((resolve) => timers.defer(resolve));
+  }
+}
+
+function* load(content: Uint8Array): Generator<void, StoreState> {
   const items = new ItemTree();
   const leases = new LeaseTable();
   let head: SnapshotHead | undefined;
   let history = new ChangeHistory();
   for (const record of recordsOf(content)) {
+    if (record === undefined) {
+      yield;
+      continue;
+    }
     if (head === undefined && record.case !== 'head') {
       throw new StoreSnapshotError('the snapshot has no head');
     }
     if (record.case === 'head') {
       head = record.value;
       if (head.version !== FORMAT_VERSION) {
-        throw new StoreSnapshotError(`the snapshot has format ${head.version}, not 1`);
+        throw new StoreSnapshotError(
+          `the store's snapshot has format version ${head.version}, but this release reads ` +
+            `version ${FORMAT_VERSION}: run the release that wrote it, or a newer one`,
+        );
       }
       history = new ChangeHistory(head.compactedRevision);
     } else if (record.case === 'lease') {

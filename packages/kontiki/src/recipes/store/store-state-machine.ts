@@ -1,10 +1,16 @@
+import { constants } from 'node:buffer';
 import { create, toBinary } from '@bufbuild/protobuf';
 import { messageOf } from '../../common/errors.js';
 import type { StateMachineBody } from '../../proto/wire/types.js';
 import { IllegalArgumentException, StateMachineException } from '../../protocol/exceptions.js';
 import type { TermIndex } from '../../protocol/term-index.js';
 import { BaseStateMachine } from '../../statemachine/base-state-machine.js';
-import type { StateMachineServer, TransactionContext } from '../../statemachine/types.js';
+import { readableAtOnce, requireReadable } from '../../statemachine/snapshot-content.js';
+import type {
+  SnapshotInfo,
+  StateMachineServer,
+  TransactionContext,
+} from '../../statemachine/types.js';
 import type { RaftStorage } from '../../storage/types.js';
 import { ChangeAnswers } from './change-replies.js';
 import { problemOf, problemOfQuery } from './check-command.js';
@@ -24,7 +30,7 @@ import { LeaseTicker } from './lease-ticker.js';
 import { isOfNewerVersion, StoreVersionError } from './newer-version.js';
 import { readMessage } from './read-message.js';
 import { AnswerSize } from './reply-size.js';
-import { snapshotOf, stateOf } from './snapshot.js';
+import { snapshotOf, stateInSteps, stateOf } from './snapshot.js';
 import { StoreState } from './store-state.js';
 import { concerns, Watchers } from './watchers.js';
 
@@ -111,9 +117,20 @@ export class StoreStateMachine extends BaseStateMachine {
   }
 
   override takeSnapshot(captured?: () => void): Promise<number> {
-    const saved = this.saveSnapshot(snapshotOf(this.#state));
+    const saved = this.saveSnapshot(readableAtOnce(snapshotOf(this.#state), constants.MAX_LENGTH));
     captured?.();
     return saved;
+  }
+
+  /** Loads in steps, unless a subclass overrides `restore`, which gets the snapshot whole. */
+  protected override async loadSnapshot(snapshot: SnapshotInfo): Promise<void> {
+    const [file] = snapshot.files;
+    if (file === undefined || this.restore !== StoreStateMachine.prototype.restore) {
+      return super.loadSnapshot(snapshot);
+    }
+    requireReadable(file.sizeBytes, constants.MAX_LENGTH);
+    const content = await this.snapshots.read(file);
+    this.#state = await stateInSteps(content, this.server.runtime.timers);
   }
 
   override restore(content: Uint8Array): void {

@@ -513,7 +513,7 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
         return core.updater.calledIndex;
       },
       get reportedIndex() {
-        return stateMachine.lastAppliedTermIndex.index;
+        return Math.min(stateMachine.lastAppliedTermIndex.index, core.updater.appliedIndex);
       },
       get snapshotIndex() {
         return stateMachine.getLatestSnapshot()?.termIndex.index ?? INVALID_INDEX;

@@ -13,6 +13,7 @@ import { parseSegmentName } from '../../storage/log/segment-format.js';
 import { META_FILE, readMetadata } from '../../storage/meta/raft-meta.js';
 import { readConfigurationFile } from '../../storage/meta/raft-meta-conf.js';
 import { joinPath } from '../../storage/paths.js';
+import { RetryCacheFiles } from '../../storage/snapshot/retry-cache-files.js';
 import { directoryAfterSwap, repairSnapshotSwap } from '../../storage/snapshot/snapshot-swap.js';
 import type { RaftMetadata } from '../../storage/types.js';
 import { DryRunFileSystem } from './dry-run.js';
@@ -177,6 +178,10 @@ class Inspection {
         await fs.unlink(joinPath(this.#current, `${META_FILE}.tmp`));
       }
       await repairSnapshotSwap({ storage, fs, logger });
+      if ((snapshotIndex ?? -1) >= 0) {
+        const current = { currentDirectory: this.#current };
+        await new RetryCacheFiles({ storage: current, fs, logger }).checkVersions();
+      }
       return loadSegments({
         directory: this.#current,
         config: { corruptionPolicy: 'EXCEPTION' },

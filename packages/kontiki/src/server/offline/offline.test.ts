@@ -177,3 +177,16 @@ test('the members of a recovery count more than the last entry, over restarts, t
     await cluster.stopServer('n0');
   }
 });
+
+test('a check and a start both refuse a retry cache file of an unknown version', async () => {
+  const [cluster, directory] = await purged();
+  await using _ = cluster;
+  const current = join(directory, 'current');
+  const name = (await readdir(current)).find((one) => one.startsWith('retry-cache.'));
+  const path = join(current, name!);
+  await writeFile(path, (await readFile(path)).with('kontiki retries'.length, 2));
+  const { canStart, problems } = await inspectStorage(directory, OPTIONS);
+  assert.equal(canStart, false);
+  assert.match(problems.join(), /has format version 2/);
+  await assert.rejects(cluster.startServer('n0'), { code: 'KONTIKI_UNSUPPORTED_FORMAT' });
+});

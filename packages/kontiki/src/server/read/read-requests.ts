@@ -123,7 +123,9 @@ export class ReadRequests {
       sink.onReply(replies.exception(request, error));
       return;
     }
-    this.#answerWhole(request, sink, () => stateMachine.queryStale(request.message, minIndex));
+    // The machine's own last applied index is no proof: it advances when an apply begins.
+    const query = () => stateMachine.queryStale(request.message, minIndex);
+    this.#answerWhole(request, sink, query, minIndex);
   }
 
   /**
@@ -271,6 +273,7 @@ export class ReadRequests {
     request: RaftClientRequest,
     sink: ReplySink,
     query: () => Promise<Uint8Array> | Uint8Array,
+    minIndex = -1,
   ): void {
     const rest = this.#hooks.restingAt();
     if (rest?.isPaused === true) {
@@ -279,7 +282,8 @@ export class ReadRequests {
       return;
     }
     const applied = this.#hooks.appliedIndex();
-    const index = this.#hooks.isReplacing() ? applied + 1 : (rest?.index ?? applied);
+    const wholeAt = this.#hooks.isReplacing() ? applied + 1 : (rest?.index ?? applied);
+    const index = Math.max(wholeAt, minIndex);
     if (index <= applied) this.#answer(request, sink, query);
     else this.#whenApplied(request, sink, index, () => this.#answer(request, sink, query));
   }

@@ -200,3 +200,20 @@ test('a draft from before an install is not used: it lacks what came with that',
   await store.save({ term: 1, index: 22 });
   assert.equal(await knownAfterStart(folder, 22), 22);
 });
+
+test('a file of an unknown version is refused by name, and left as it is', async (t) => {
+  const folder = await folderOf(t);
+  const before = open(folder);
+  fill(before.cache, 1, 5);
+  await before.store.save({ term: 1, index: 5 });
+  const path = join(folder, 'retry-cache.1_5');
+  const newer = (await readFile(path)).with('kontiki retries'.length, 2);
+  await writeFile(path, newer);
+  const { store, warnings } = open(folder);
+  await assert.rejects(store.load(5), {
+    code: 'KONTIKI_UNSUPPORTED_FORMAT',
+    message: /retry-cache\.1_5 has format version 2, .* reads version 1/,
+  });
+  assert.deepEqual(warnings, []);
+  assert.deepEqual(new Uint8Array(await readFile(path)), new Uint8Array(newer));
+});

@@ -121,13 +121,14 @@ export class RetryCacheStore<P extends object> {
   /**
    * Takes in what is known of writes up to the snapshot. Without a whole file the server runs all
    * the same, with what other files know, and says so: a late retry would be applied again. False
-   * then. Rejects with the file system's error: the files may be whole.
+   * then. Rejects with UnsupportedFormatError or the file system's error: the files may be whole.
    *
    * A crash may have come between a snapshot and its file. Then `log` still has the writes behind
    * the file before it: they were carried out, whatever they were answered.
    */
   async load(index: number, log?: WrittenLog): Promise<boolean> {
     if (index < 0) return true;
+    await this.#files.checkVersions();
     const files = await this.#files.list();
     const first = files.findIndex((file) => file.termIndex.index >= index);
     const covering = first < 0 ? [] : files.slice(first);

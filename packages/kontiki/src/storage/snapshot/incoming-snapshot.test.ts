@@ -150,3 +150,12 @@ test('a large file is synced while it arrives: its end must not wait for all of 
   assert.equal(mostBytes, 64 << 20);
   await incoming.abandon();
 });
+
+test('a retry cache of an unknown version is refused before it is put in place', async (t) => {
+  const incoming = await incomingIn(t);
+  const content = bytes('kontiki retries\x02');
+  await incoming.write(piece('retry-cache', 0, content, digestOf(content)));
+  await assert.rejects(incoming.complete(), { code: 'KONTIKI_UNSUPPORTED_FORMAT' });
+  await incoming.abandon();
+  assert.deepEqual(await readdir(join(incoming.directory, '..')), []);
+});

@@ -5,6 +5,7 @@ import type { VirtualFile, VirtualFileSystem } from '../../runtime/vfs/types.js'
 import { replaceFile } from '../atomic-file.js';
 import { SnapshotTransferError } from '../errors.js';
 import { joinPath } from '../paths.js';
+import { checkRetryCacheVersion } from './retry-cache-files.js';
 
 const PREFIX = 'sm/';
 /** The name under which outcomes of writes travel with a snapshot, between Kontiki members. */
@@ -86,6 +87,8 @@ export class IncomingSnapshot {
     const { fs, retryCachePath } = this.#options;
     for (const directory of this.#directories) await fs.syncDirectory(directory);
     if (!this.#hasRetryCache) return;
+    // In place, a file of a newer release would keep this server from starting.
+    await checkRetryCacheVersion(fs, this.#retryCacheFile);
     await fs.rename(this.#retryCacheFile, retryCachePath);
     await fs.syncDirectory(joinPath(retryCachePath, '..'));
   }

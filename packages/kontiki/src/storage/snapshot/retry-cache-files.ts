@@ -4,7 +4,7 @@ import type { TermIndex } from '../../protocol/term-index.js';
 import type { VirtualFile, VirtualFileSystem } from '../../runtime/vfs/types.js';
 import { TEMPORARY_SUFFIX } from '../atomic-file.js';
 import { crc32c } from '../crc32c.js';
-import { StorageCorruptedError } from '../errors.js';
+import { StorageCorruptedError, UnsupportedFormatError } from '../errors.js';
 import { joinPath } from '../paths.js';
 import type { RaftStorage } from '../types.js';
 
@@ -115,14 +115,15 @@ export class RetryCacheFiles {
 
   /**
    * The blocks of a file. Throws StorageCorruptedError at the first that is damaged, or when the
-   * end is missing.
+   * end is missing, and UnsupportedFormatError for an unknown version.
    */
   async *read(path: string): AsyncGenerator<Uint8Array> {
     const file = await this.#fs.open(path, 'r');
     try {
       const head = await readExactly(file, path, 0, HEADER_BYTES);
-      const isKnown = MAGIC.every((byte, i) => head[i] === byte) && head[MAGIC.length] === VERSION;
-      if (!isKnown) throw new StorageCorruptedError(path, 0, 'it is no file of retries');
+      if (!checkHeader(path, head)) {
+        throw new StorageCorruptedError(path, 0, 'it is not a retry cache file');
+      }
       const fileBytes = await file.size();
       for (let at = HEADER_BYTES; ; ) {
         const blockHead = viewOf(await readExactly(file, path, at, BLOCK_HEAD_BYTES));
@@ -155,6 +156,11 @@ export class RetryCacheFiles {
     }
   }
 
+  /** Rejects with UnsupportedFormatError when any file has an unknown version. */
+  async checkVersions(): Promise<void> {
+    for (const { path } of await this.list()) await checkRetryCacheVersion(this.#fs, path);
+  }
+
   /** By ascending index. */
   async list(): Promise<RetryCacheFile[]> {
     const files: RetryCacheFile[] = [];
@@ -174,6 +180,25 @@ export class RetryCacheFiles {
       this.#logger.log('warn', `${path} cannot be removed: ${messageOf(error)}`, { error });
     }
   }
+}
+
+/** Rejects with UnsupportedFormatError for an unknown version; corruption is left to the reader. */
+export async function checkRetryCacheVersion(fs: VirtualFileSystem, path: string): Promise<void> {
+  const file = await fs.open(path, 'r');
+  try {
+    if ((await file.size()) < HEADER_BYTES) return;
+    checkHeader(path, await readExactly(file, path, 0, HEADER_BYTES));
+  } finally {
+    await file.close();
+  }
+}
+
+/** False when it is not the header of a retry cache file. Throws UnsupportedFormatError. */
+function checkHeader(path: string, header: Uint8Array): boolean {
+  if (!MAGIC.every((byte, i) => header[i] === byte)) return false;
+  const version = viewOf(header).getUint8(MAGIC.length);
+  if (version !== VERSION) throw new UnsupportedFormatError(path, version, VERSION);
+  return true;
 }
 
 /** Returns where it ends. */

@@ -181,6 +181,25 @@ test('H-4: a linearizable read waits for a write under way, a stale read does no
   assert.equal((await write).success, true);
 });
 
+test('a stale read waits until the asynchronous apply of its minIndex has finished', async () => {
+  await using cluster = await start({ ...LASTING_LEADER, 'raft.server.read.timeout': '200ms' });
+  await using client = clientOf(cluster);
+  await using impatient = clientOf(cluster, { retryPolicy: NO_RETRY });
+  await client.async().send(bytes('a'));
+  const [leader] = await rolesOf(cluster);
+  const machine = machineOf(cluster, leader);
+  machine.gate('applyTransaction').close();
+  const write = client.async().send(bytes('b'));
+  await eventually('it is being applied', () => machine.applied.length === 2);
+  const minIndex = machine.lastAppliedTermIndex.index;
+  const early = await impatient.io().sendStaleRead(count, minIndex, leader).catch(String);
+  const read = client.async().sendStaleRead(count, minIndex, leader);
+  machine.gate('applyTransaction').open();
+  assert.equal(text((await read).message), '2');
+  await write;
+  assert.match(String(early), new RegExp(`index ${minIndex} was not applied in time`));
+});
+
 test('a read that waits too long for what it must see fails', async () => {
   await using cluster = await start({ ...LASTING_LEADER, 'raft.server.read.timeout': '200ms' });
   await using client = clientOf(cluster, { retryPolicy: NO_RETRY });
