@@ -45,3 +45,18 @@ test('an address that leads to another server is an error, also when its member 
   assert.deepEqual([finding?.severity, finding?.cause], ['error', 'misrouted']);
   assert.match(finding?.what ?? '', /the address of n2 leads to the server n1/);
 });
+
+test('a member that calls another at an outdated address is not taken for a firewall', () => {
+  const caller = (address: string): MemberView => {
+    const group = { peers: [createPeer({ id: 'n1', address })] };
+    const diagnostics = { values: {}, notes: { 'peer.n1': 'connect ECONNREFUSED' } };
+    return { ...memberWith('n0', 0, 0), info: { group, diagnostics } as unknown as GroupInfoReply };
+  };
+  const [moved] = memberFindings([caller('old:1'), memberWith('n1', 0, 0)]);
+  assert.equal(moved?.cause, 'mismatchedPeers');
+  assert.match(moved.what, /n0 calls n1 at old:1, but n1 answers at n1:1/);
+  assert.match(moved.next, /kontiki storage move/);
+  assert.doesNotMatch(moved.next, /firewall/);
+  const [blocked] = memberFindings([caller('n1:1'), memberWith('n1', 0, 0)]);
+  assert.equal(blocked?.cause, 'cutOff');
+});

@@ -145,8 +145,30 @@ function clockFinding({ peer, info, askedAtMs }: MemberView): Finding | undefine
   };
 }
 
+/** A member answers here at another address than the one at which its group calls it in vain. */
+function movedFinding(caller: MemberView, callee: MemberView): Finding | undefined {
+  const { id, address } = callee.peer;
+  const stored = caller.info?.group.peers.find((peer) => peer.id === id)?.address;
+  if (stored === undefined || stored === address) return undefined;
+  // One that leads or follows is reached by somebody: the address here is just another way to it.
+  const role = callee.info?.role;
+  if (role?.leaderInfo !== undefined || role?.followerInfo?.leader.peer !== undefined) {
+    return undefined;
+  }
+  return {
+    severity: 'error',
+    cause: 'mismatchedPeers',
+    member: caller.peer.id,
+    what: `${caller.peer.id} calls ${id} at ${stored}, but ${id} answers at ${address}`,
+    next:
+      'the addresses stored on disk count, not --peers: start the servers at those, or stop ' +
+      'them all and run `kontiki storage move` on each directory',
+  };
+}
+
 /** Members that this one cannot reach, though they may answer us. */
-function linkFindings({ peer, info }: MemberView, answering: ReadonlySet<string>): Finding[] {
+function linkFindings(member: MemberView, answering: ReadonlyMap<string, MemberView>): Finding[] {
+  const { peer, info } = member;
   return Object.entries(info?.diagnostics?.notes ?? {}).flatMap(([name, reason]): Finding[] => {
     const other = name.startsWith('peer.') ? name.slice('peer.'.length) : '';
     if (other !== '' && isMisrouted(reason)) {
@@ -154,7 +176,10 @@ function linkFindings({ peer, info }: MemberView, answering: ReadonlySet<string>
       return [{ severity: 'error', cause: 'misrouted', member: peer.id, what, next: REROUTE }];
     }
     // Whoever answers nobody, or gave the group up, has a finding of its own.
-    if (!answering.has(other)) return [];
+    const callee = answering.get(other);
+    if (callee === undefined) return [];
+    const moved = movedFinding(member, callee);
+    if (moved !== undefined) return [moved];
     const isExpired = silenceOf(reason) === 'certificateExpired';
     return [
       {
@@ -172,7 +197,9 @@ function linkFindings({ peer, info }: MemberView, answering: ReadonlySet<string>
 
 /** What is wrong with single members. */
 export function memberFindings(members: readonly MemberView[]): Finding[] {
-  const answering = new Set(members.filter(({ info }) => isServing(info)).map((m) => m.peer.id));
+  const answering = new Map(
+    members.filter(({ info }) => isServing(info)).map((member) => [member.peer.id, member]),
+  );
   return members.flatMap((member) =>
     [
       silentFinding(member),

@@ -453,7 +453,10 @@ export class RaftServer {
     if (this.#divisions.has(groupId.uuid)) return;
     const stateMachine = this.#newMachine(groupId);
     if (stateMachine === undefined) {
-      this.#logger.log('warn', `${groupId} is on disk, but there is no state machine for it`);
+      const text =
+        `${groupId} is on disk, but there is no state machine for it, so it is not served. ` +
+        `If it is the group that you mean, start with its id (--raftGroup ${groupId.uuid})`;
+      this.#logger.log('warn', text);
       return;
     }
     this.#host(createGroup(groupId, []), 'RECOVER', stateMachine);

@@ -1,5 +1,4 @@
-import { lchown, readdir, stat } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import { NULL_LOGGER } from '../../common/logger.js';
 import { escaped } from '../../common/printable.js';
@@ -12,7 +11,6 @@ import { nodeFileSystem } from '../../runtime/index.js';
 import {
   copyStorage,
   inspectStorage,
-  LOCK_FILE,
   recoverGroup,
   type StorageReport,
 } from '../../server/offline/index.js';
@@ -23,6 +21,8 @@ import { PEER_FORM } from '../members.js';
 import { parsedBy, parseGroupId } from '../options.js';
 import { type DumpOptions, runDump } from './storage-dump.js';
 import { reportFields } from './storage-json.js';
+import { type MoveOptions, runMove } from './storage-move.js';
+import { giveToOwner } from './storage-owner.js';
 
 interface CheckOptions {
   readonly json?: boolean;
@@ -49,7 +49,7 @@ const parseNewMembers = parsedBy((text) => {
   return peers;
 });
 
-/** `kontiki storage dump|check|recover|backup|restore`: directories of servers that do not run. */
+/** `kontiki storage` and its subcommands, for the directories of stopped servers. */
 export function addStorageCommand(program: Command, io: ConsoleIo): void {
   const storage = program
     .command('storage')
@@ -73,6 +73,14 @@ export function addStorageCommand(program: Command, io: ConsoleIo): void {
     )
     .option('--yes', 'do it; without, it says what would be done')
     .action((directory: string, options: RecoverOptions) => runRecover(directory, options, io));
+  add('move <dir>', 'give members new addresses; run it for each member while all are stopped')
+    .addOption(
+      new Option('-r, --peers <list>', `the members with their new addresses: ${PEERS}`)
+        .argParser(parseNewMembers)
+        .makeOptionMandatory(),
+    )
+    .option('--yes', 'do it; without, it says what would be done')
+    .action((directory: string, options: MoveOptions) => runMove(directory, options, io));
   add('backup <dir> <target>', "copy a group's directory, and check the copy").action(
     (directory: string, target: string) => runBackup(directory, target, io),
   );
@@ -154,17 +162,6 @@ const RISK = `This is for a group that has lost the majority of its members for 
   this one.
 - Add the others when the group works again, each with an empty directory and --join.
 `;
-
-/** Gives what root has written to whom the server runs as, who may not be able to read it else. */
-async function giveToOwner(root: string): Promise<void> {
-  const current = join(root, 'current');
-  const { uid, gid } = await stat(current);
-  if (process.getuid?.() !== 0 || uid === 0) return;
-  const names = (await readdir(current)).filter((name) => name.startsWith('raft-meta'));
-  for (const path of [join(root, LOCK_FILE), ...names.map((name) => join(current, name))]) {
-    await lchown(path, uid, gid);
-  }
-}
 
 async function runRecover(
   directory: string,

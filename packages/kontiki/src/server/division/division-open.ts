@@ -37,6 +37,7 @@ import type { ServerConfig } from '../shared/server-config.js';
 import type { DivisionMeter } from '../telemetry/division-meter.js';
 import type { PendingWrite } from '../write/pending-write.js';
 import { knownConfigurations } from './known-configurations.js';
+import { compareStartArguments } from './start-arguments.js';
 
 /** What a division is opened with. */
 export interface DivisionOpenOptions {
@@ -143,6 +144,7 @@ export async function openDivision(options: DivisionOpenOptions): Promise<Opened
     });
     const snapshotIndex = snapshot?.index ?? INVALID_INDEX;
     await doubtFetched(storage, log, engine, snapshotIndex);
+    reportStartArguments(options, engine.configuration);
     return { storage, log, engine, dataStore, snapshotIndex, retryCache, retryCacheStore };
   } catch (error) {
     if (isInitialized) await closeMachine(options);
@@ -151,6 +153,12 @@ export async function openDivision(options: DivisionOpenOptions): Promise<Opened
     if (isNewStorage(storage)) await removeNew(options, storage.rootDirectory);
     throw namedError(error, `${group.groupId} cannot be opened`);
   }
+}
+
+function reportStartArguments(options: DivisionOpenOptions, stored: RaftConfiguration): void {
+  const { selfId, group, config, logger } = options;
+  const start = { selfId, peers: group.peers, port: config.listeners.server.port, stored };
+  for (const { level, text } of compareStartArguments(start)) logger.log(level, text);
 }
 
 /** A snapshot that the state machine has fetched tells nothing of the members. */

@@ -8,5 +8,6 @@ export {
   type StorageReport,
 } from './inspect-storage.js';
 export { LOCK_FILE } from './locked.js';
+export { type MovedMember, type MovePlan, moveGroup, planMove } from './move-group.js';
 export { type ReadSegment, type ReadSegmentOptions, readSegment } from './read-segment.js';
 export { type RecoveredGroup, type RecoverOptions, recoverGroup } from './recover-group.js';

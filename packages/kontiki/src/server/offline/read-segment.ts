@@ -14,7 +14,7 @@ import { joinPath } from '../../storage/paths.js';
 export interface ReadSegmentOptions {
   readonly fs: VirtualFileSystem;
   /** Each entry in order; its bytes are valid during the call only. */
-  readonly onEntry: (entry: LogEntry) => void;
+  readonly onEntry: (entry: LogEntry, recordBytes: number) => void;
 }
 
 /** What a segment file holds. */

@@ -1,0 +1,14 @@
+import { lchown, readdir, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { LOCK_FILE } from '../../server/offline/index.js';
+
+/** Hands the files that root has written to the server's user, so that it can open them. */
+export async function giveToOwner(root: string): Promise<void> {
+  const current = join(root, 'current');
+  const { uid, gid } = await stat(current);
+  if (process.getuid?.() !== 0 || uid === 0) return;
+  const names = (await readdir(current)).filter((name) => /^(raft-meta|log_)/.test(name));
+  for (const path of [join(root, LOCK_FILE), ...names.map((name) => join(current, name))]) {
+    await lchown(path, uid, gid);
+  }
+}

@@ -1,0 +1,91 @@
+import { allPeers, type RaftConfiguration } from '../../protocol/configuration.js';
+import type { RaftPeerId } from '../../protocol/ids.js';
+import type { RaftPeer } from '../../protocol/peer.js';
+
+/** What a server is started with, beside what its disk says. */
+export interface StartArguments {
+  readonly selfId: RaftPeerId;
+  /** Empty for a server that joins, and for a group that was found on disk. */
+  readonly peers: readonly RaftPeer[];
+  /** Where it listens for other servers; 0 is any free port. */
+  readonly port: number;
+  /** The configuration in force after the start. */
+  readonly stored: RaftConfiguration;
+}
+
+export interface StartNote {
+  readonly level: 'info' | 'warn';
+  readonly text: string;
+}
+
+const GIVEN = 'the peers given at start (--peers)';
+const HOW_TO_MOVE =
+  'To move members, stop every server and run `kontiki storage move` on each directory ' +
+  '(docs/membership.md)';
+
+/**
+ * Names the arguments that the stored configuration overrides. None of them is refused: the disk
+ * wins, which is safe, and an outdated list looks the same as one that is meant as a move.
+ */
+export function compareStartArguments(start: StartArguments): StartNote[] {
+  // No entry has named the members yet, so the given ones count.
+  if (start.stored.index < 0) return [];
+  const members = allPeers(start.stored);
+  const warnings = [idWarning(start, members), addressWarning(start, members)];
+  const notes = [...warnings, portWarning(start, members)].flatMap((text): StartNote[] =>
+    text === undefined ? [] : [{ level: 'warn', text }],
+  );
+  const [given, stored] = [idsOf(start.peers), idsOf(members)];
+  if (notes.length > 0 || given === '' || given === stored) return notes;
+  const text =
+    `${GIVEN} are ${given}, but the members stored on disk are ${stored}, and those count. ` +
+    'Update the list; members are added and removed with `kontiki sh peer`';
+  return [{ level: 'info', text }];
+}
+
+function idsOf(peers: readonly RaftPeer[]): string {
+  const ids = peers.map(({ id }) => id);
+  return ids.sort().join(', ');
+}
+
+function idWarning(start: StartArguments, members: readonly RaftPeer[]): string | undefined {
+  const { selfId, peers } = start;
+  if (peers.length === 0 || members.some(({ id }) => id === selfId)) return undefined;
+  return (
+    `this server is started as ${selfId}, but the members stored on disk are ${idsOf(members)}: ` +
+    'it takes no part until a leader adds it. Check the id (--id) and the storage directory ' +
+    '(--storage); a server that was removed needs an empty directory and --join'
+  );
+}
+
+/** All addresses of a peer that Kontiki uses. */
+function addressText({ address, clientAddress, adminAddress }: RaftPeer): string {
+  const client = clientAddress === '' ? '' : ` (clients ${clientAddress})`;
+  return `${address}${client}${adminAddress === '' ? '' : ` (admin ${adminAddress})`}`;
+}
+
+function addressWarning(start: StartArguments, members: readonly RaftPeer[]): string | undefined {
+  const differences = start.peers.flatMap((peer) => {
+    const member = members.find(({ id }) => id === peer.id);
+    if (member === undefined || peer.address === '') return [];
+    const [given, stored] = [addressText(peer), addressText(member)];
+    return given === stored ? [] : [`${peer.id} is given as ${given}, stored as ${stored}`];
+  });
+  if (differences.length === 0) return undefined;
+  return (
+    `${GIVEN} differ from the addresses stored on disk, which the group goes on using: ` +
+    `${differences.join('; ')}. If the list is out of date, correct it. ${HOW_TO_MOVE}`
+  );
+}
+
+/** Without a list of peers, the port is all that says where this server is meant to be. */
+function portWarning(start: StartArguments, members: readonly RaftPeer[]): string | undefined {
+  const { selfId, peers, port } = start;
+  const address = members.find(({ id }) => id === selfId)?.address ?? '';
+  if (peers.length > 0 || port <= 0 || address === '') return undefined;
+  if (address.endsWith(`:${port}`)) return undefined;
+  return (
+    `this server listens on port ${port}, which differs from its address stored on disk: the ` +
+    `group calls it at ${address}. Unless that is forwarded here, use that port. ${HOW_TO_MOVE}`
+  );
+}
