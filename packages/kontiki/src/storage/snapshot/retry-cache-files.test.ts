@@ -32,7 +32,7 @@ test('blocks come back as they were written', async (t) => {
   assert.deepEqual(await readAll(files, path), BLOCKS);
 });
 
-test('a byte that changed anywhere, or an end that is missing, is damage', async (t) => {
+test('a changed byte or a missing end is corruption, but another version is not', async (t) => {
   const { files } = await filesIn(t);
   await files.write({ term: 1, index: 1 }, [Uint8Array.of(1, 2, 3), Uint8Array.of(4)]);
   const path = files.pathOf({ term: 1, index: 1 });
@@ -41,7 +41,9 @@ test('a byte that changed anywhere, or an end that is missing, is damage', async
     const changed = Uint8Array.from(whole);
     changed[at] = (changed[at] ?? 0) ^ 0x10;
     await writeFile(path, changed);
-    await assert.rejects(readAll(files, path), DAMAGED, `byte ${at} changed`);
+    const isVersion = at === 'kontiki retries'.length;
+    const expected = isVersion ? { code: 'KONTIKI_UNSUPPORTED_FORMAT', version: 17 } : DAMAGED;
+    await assert.rejects(readAll(files, path), expected, `byte ${at} changed`);
     await writeFile(path, whole.subarray(0, at));
     await assert.rejects(readAll(files, path), DAMAGED, `cut at byte ${at}`);
   }
