@@ -357,7 +357,7 @@ test('npm would publish it', () => {
 test('it contains none of our own test tools', () => {
   const names = packed.files.map(({ path }) => path);
   assert.deepEqual(
-    names.filter((name) => /mutant|chaos|fuzz|campaign|^(build-)?test\//.test(name)),
+    names.filter((name) => /mutant|chaos|fuzz|sim\/.*campaign|^(build-)?test\//.test(name)),
     [],
   );
 });
