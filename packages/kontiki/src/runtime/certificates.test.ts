@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { describe, it } from 'node:test';
+import { createSecureContext } from 'node:tls';
 import { InvalidArgumentError } from '../common/errors.js';
 import { type CertificateUsage, createCertificateAuthority } from './certificates.js';
 
@@ -37,6 +38,19 @@ describe('certificate authority', () => {
     const days = (Date.parse(certificate.validTo) - Date.now()) / 86_400_000;
     assert.ok(Math.abs(days - 30) < 0.1);
     assert.ok(Date.parse(certificate.validFrom) < Date.now());
+  });
+
+  it('issues certificates that last beyond 2049, and refuses years that X.509 lacks', () => {
+    const issue = (days: number) => authority.issue({ commonName: 'x', days }).certificatePem;
+    const { validTo } = new X509Certificate(issue(20_000));
+    assert.equal(Math.round((Date.parse(validTo) - Date.now()) / 86_400_000), 20_000);
+    for (const days of [Number.NaN, 4e6]) assert.throws(() => issue(days), InvalidArgumentError);
+  });
+
+  it('writes a revocation list of more than 64 KiB', () => {
+    const crl = authority.revoke(...Array(2_000).fill(authority.certificatePem));
+    assert.ok(crl.length > 90_000);
+    assert.doesNotThrow(() => createSecureContext({ crl }));
   });
 
   it('limits certificates to what they are for', () => {

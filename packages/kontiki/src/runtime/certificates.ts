@@ -17,8 +17,9 @@ import {
   objectId,
   octetString,
   sequence,
+  sequenceOf,
   set,
-  utcTime,
+  time,
   utf8,
 } from './der.js';
 
@@ -43,7 +44,7 @@ export type CertificateUsage = 'server' | 'client';
 
 /** A certificate authority of its own, for demonstrations and tests. */
 export interface CertificateAuthority extends IssuedCertificate {
-  /** Makes a certificate. Throws InvalidArgumentError for a bad IP address. */
+  /** Makes a certificate. Throws InvalidArgumentError for a bad IP address or number of days. */
   issue(request: CertificateRequest): IssuedCertificate;
   /** A list, valid for a month, that takes back these certificates (PEM); as PEM text. */
   revoke(...certificates: readonly string[]): string;
@@ -67,6 +68,8 @@ const USAGE_OID: Readonly<Record<CertificateUsage, string>> = {
 };
 
 const DAY_MS = 86_400_000;
+const FIRST_TIME_MS = Date.UTC(1000, 0);
+const LAST_TIME_MS = Date.UTC(10_000, 0) - 1;
 const CA_DAYS = 3_650;
 const REVOCATION_DAYS = 30;
 const DEFAULT_DAYS = 365;
@@ -140,6 +143,9 @@ function makeCertificate(issuer: Issuer, subject: Subject): string {
   const algorithm = sequence(objectId(OID.ecdsaWithSha256));
   const now = Date.now();
   const notAfter = now + subject.days * DAY_MS;
+  if (!(notAfter >= FIRST_TIME_MS && notAfter <= LAST_TIME_MS)) {
+    throw new InvalidArgumentError(`days must lead to a year from 1000 to 9999: ${subject.days}`);
+  }
   const notBefore = Math.min(now, notAfter) - CLOCK_SKEW_MS;
   const subjectKeyId = octetString(keyId(subject.publicKey));
   const toBeSigned = sequence(
@@ -147,7 +153,7 @@ function makeCertificate(issuer: Issuer, subject: Subject): string {
     integer(serialNumber()),
     algorithm,
     distinguishedName(issuer.commonName),
-    sequence(utcTime(new Date(notBefore)), utcTime(new Date(notAfter))),
+    sequence(time(new Date(notBefore)), time(new Date(notAfter))),
     distinguishedName(subject.commonName),
     subject.publicKey.export({ type: 'spki', format: 'der' }),
     explicit(3, sequence(...subject.extensions, extension(OID.subjectKeyId, false, subjectKeyId))),
@@ -160,9 +166,11 @@ function makeCertificate(issuer: Issuer, subject: Subject): string {
 function revocationList(issuer: Issuer, certificates: readonly string[]): string {
   const algorithm = sequence(objectId(OID.ecdsaWithSha256));
   const now = Date.now();
-  const since = utcTime(new Date(now - CLOCK_SKEW_MS));
+  const since = time(new Date(now - CLOCK_SKEW_MS));
   const revoked = certificates.map((pem) => {
-    const serial = Buffer.from(new X509Certificate(pem).serialNumber, 'hex');
+    // A leading zero keeps a number with its top bit set positive.
+    const hex = new X509Certificate(pem).serialNumber.replace(/^(?=[89A-F])/, '00');
+    const serial = Buffer.from(hex, 'hex');
     return sequence(integer(serial), since);
   });
   const toBeSigned = sequence(
@@ -170,8 +178,8 @@ function revocationList(issuer: Issuer, certificates: readonly string[]): string
     algorithm,
     distinguishedName(issuer.commonName),
     since,
-    utcTime(new Date(now + REVOCATION_DAYS * DAY_MS)),
-    ...(revoked.length === 0 ? [] : [sequence(...revoked)]),
+    time(new Date(now + REVOCATION_DAYS * DAY_MS)),
+    ...(revoked.length === 0 ? [] : [sequenceOf(revoked)]),
     explicit(0, sequence(extension(OID.crlNumber, false, integer(Buffer.of(1))))),
   );
   const signature = sign('sha256', toBeSigned, issuer.privateKey);

@@ -10,12 +10,18 @@ function element(tag: number, ...content: readonly Uint8Array[]): Buffer {
 
 function lengthBytes(length: number): Buffer {
   if (length < 0x80) return Buffer.of(length);
-  if (length < 0x100) return Buffer.of(0x81, length);
-  return Buffer.of(0x82, length >>> 8, length & 0xff);
+  const bytes: number[] = [];
+  for (let left = length; left > 0; left >>>= 8) bytes.unshift(left & 0xff);
+  return Buffer.of(0x80 | bytes.length, ...bytes);
 }
 
 export function sequence(...items: readonly Uint8Array[]): Buffer {
   return element(0x30, ...items);
+}
+
+/** For more items than a call can take as arguments. */
+export function sequenceOf(items: readonly Uint8Array[]): Buffer {
+  return element(0x30, Buffer.concat(items));
 }
 
 export function set(...items: readonly Uint8Array[]): Buffer {
@@ -43,10 +49,12 @@ export function utf8(text: string): Buffer {
   return element(0x0c, Buffer.from(text, 'utf8'));
 }
 
-/** Seconds precision, years 1950 to 2049. */
-export function utcTime(time: Date): Buffer {
-  const digits = time.toISOString().replace(/[-:T]/g, '').slice(2, 14);
-  return element(0x17, Buffer.from(`${digits}Z`, 'latin1'));
+/** In whole seconds: UTCTime from 1950 to 2049, else GeneralizedTime (RFC 5280, 4.1.2.5). */
+export function time(date: Date): Buffer {
+  const digits = `${date.toISOString().replace(/[-:T]/g, '').slice(0, 14)}Z`;
+  const year = date.getUTCFullYear();
+  const isShort = year >= 1950 && year < 2050;
+  return element(isShort ? 0x17 : 0x18, Buffer.from(isShort ? digits.slice(2) : digits, 'latin1'));
 }
 
 /** An object identifier from its dotted form. */
