@@ -26,9 +26,30 @@ describe('listenAtOwnAddresses', () => {
     assert.equal(listeners({ address: '[::1]:6000' })[0], '::1');
   });
 
-  it('leaves a configured port alone', () => {
+  it('binds every listener by its own address', () => {
+    const hostsOf = (fields: object, options = {}) => {
+      const properties = RaftProperties.from(options);
+      listenAtOwnAddresses(properties, createPeer({ id: 'n0', ...fields }));
+      const names = ['raft.grpc.server', 'raft.grpc.client', 'raft.grpc.admin'] as const;
+      return [...names, 'kontiki.monitoring' as const]
+        .map((name) => properties.get(`${name}.host`) ?? 'all')
+        .join(' ');
+    };
+    const [local, remote] = [{ address: '127.0.0.2:1' }, { address: 'a.example:1' }];
+    assert.equal(hostsOf(local), '127.0.0.2 127.0.0.2 127.0.0.2 127.0.0.2');
+    assert.equal(hostsOf({ address: 'LocalHost:1' }), 'LocalHost LocalHost LocalHost LocalHost');
+    assert.equal(hostsOf(remote), 'all all all all');
+    assert.equal(hostsOf({ ...remote, adminAddress: '[::1]:3' }), 'all all ::1 all');
+    const open = { ...local, clientAddress: 'a.example:2' };
+    assert.equal(hostsOf(open), '127.0.0.2 0.0.0.0 127.0.0.2 127.0.0.2');
+    assert.equal(hostsOf({ ...local, clientAddress: 'a.example:1' }), 'all all all all');
+    assert.equal(hostsOf(local, { 'raft.grpc.server.host': '::' }), ':: :: :: all');
+    assert.match(hostsOf(local, { 'kontiki.monitoring.host': '::' }), /^127\.0\.0\.2 .* ::$/);
+  });
+
+  it('leaves a configured port alone, and stays on the loopback interface', () => {
     const given = { 'raft.grpc.server.port': 7 };
-    assert.deepEqual(listeners({ address: '127.0.0.1:6000' }, given).slice(0, 2), [undefined, 7]);
+    assert.deepEqual(listeners({ address: '127.0.0.1:6000' }, given).slice(0, 2), ['127.0.0.1', 7]);
   });
 
   it('knows nothing without an own address', () => {

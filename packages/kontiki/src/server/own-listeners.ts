@@ -1,7 +1,18 @@
+import { BlockList, isIP } from 'node:net';
 import type { RaftProperties } from '../config/raft-properties.js';
 import type { RaftPeer } from '../protocol/peer.js';
 
-const LOOPBACK = /^(127\.\d+\.\d+\.\d+|::1|localhost)$/;
+const LOOPBACK = new BlockList();
+LOOPBACK.addSubnet('127.0.0.0', 8);
+LOOPBACK.addAddress('::1', 'ipv6');
+
+const SERVICES = ['client', 'admin'] as const;
+
+export function isLoopback(host: string): boolean {
+  const version = isIP(host);
+  if (version === 0) return /(?:^|\.)localhost\.?$/i.test(host);
+  return LOOPBACK.check(host, version === 4 ? 'ipv4' : 'ipv6');
+}
 
 function hostOf(address: string): string {
   return address.slice(0, address.lastIndexOf(':')).replace(/^\[|\]$/g, '');
@@ -12,20 +23,42 @@ function portOf(address: string): string {
 }
 
 /**
- * Where a server listens when the configuration does not say it: at the ports of its own addresses
- * in the group, on every interface. One that others reach at a loopback address only does not
- * listen on any other. Ratis picks a free port here, at which nobody would look for it.
+ * Fills in where a server listens, as far as the settings leave it open: at the ports of its own
+ * addresses in the group, on every interface. A listener that others reach at a loopback address
+ * binds to that address alone. Ratis picks a free port here, at which nobody would look for it.
  */
 export function listenAtOwnAddresses(properties: RaftProperties, self: RaftPeer): void {
-  if (properties.getRaw('raft.grpc.server.port') !== undefined) return;
   if (self.address === '') return;
-  properties.setRaw('raft.grpc.server.port', portOf(self.address));
-  const host = hostOf(self.address);
-  if (LOOPBACK.test(host)) properties.setIfUnset('raft.grpc.server.host', host);
-  if (self.clientAddress !== '') {
-    properties.setIfUnset('raft.grpc.client.port', portOf(self.clientAddress));
+  if (properties.getRaw('raft.grpc.server.port') === undefined) {
+    properties.setRaw('raft.grpc.server.port', portOf(self.address));
+    for (const service of SERVICES) {
+      const address = self[`${service}Address`];
+      if (address !== '') properties.setIfUnset(`raft.grpc.${service}.port`, portOf(address));
+    }
   }
-  if (self.adminAddress !== '') {
-    properties.setIfUnset('raft.grpc.admin.port', portOf(self.adminAddress));
+  if (properties.getRaw('raft.grpc.server.host') === undefined) bindHosts(properties, self);
+  const host = properties.get('raft.grpc.server.host');
+  if (host !== undefined && isLoopback(host) && isLoopback(hostOf(self.address))) {
+    properties.setIfUnset('kontiki.monitoring.host', host);
+  }
+}
+
+function bindHosts(properties: RaftProperties, self: RaftPeer): void {
+  const mainHost = hostOf(self.address);
+  const mainPort = properties.get('raft.grpc.server.port');
+  const services = SERVICES.filter((name) => self[`${name}Address`] !== '').map((name) => {
+    const port = properties.get(`raft.grpc.${name}.port`);
+    const hasOwnPort = port > 0 && port !== mainPort;
+    return { name, hasOwnPort, host: hostOf(self[`${name}Address`]) };
+  });
+  const isLocal =
+    isLoopback(mainHost) &&
+    services.every(({ hasOwnPort, host }) => hasOwnPort || isLoopback(host));
+  if (isLocal) properties.setRaw('raft.grpc.server.host', mainHost);
+  for (const { name, host } of services.filter(({ hasOwnPort }) => hasOwnPort)) {
+    const key = `raft.grpc.${name}.host` as const;
+    if (isLoopback(host)) properties.setIfUnset(key, host);
+    // It would inherit the loopback address of the main listener, and be out of reach.
+    else if (isLocal) properties.setIfUnset(key, isIP(host) === 6 ? '::' : '0.0.0.0');
   }
 }

@@ -44,7 +44,10 @@ export const GRPC_KEYS = defineKeys('grpc', {
       'send the heartbeats of a leader whose main thread is blocked.',
     GROUP,
   ),
-  'raft.grpc.server.host': optionalText('Host to listen on; all addresses when not set.'),
+  'raft.grpc.server.host': optionalText(
+    'Host to listen on. When not set: all addresses, or the loopback address of a member that ' +
+      'has one.',
+  ),
   'raft.grpc.server.port': int('0', 'Port to listen on.', PORT),
   'raft.grpc.server.boss-group.size': int(
     '0',

@@ -63,7 +63,8 @@ export const KONTIKI_KEYS = defineKeys('kontiki', {
     'Lowest level that `kontiki server` logs; wins over --log-level, and can change at SIGHUP.',
   ),
   'kontiki.monitoring.host': optionalText(
-    'Host to serve metrics and health at; all addresses when not set.',
+    'Host to serve metrics and health at. When not set: all addresses, or the loopback address ' +
+      'of a member that has one.',
   ),
   'kontiki.monitoring.port': int(
     '-1',
