@@ -6,6 +6,12 @@ const LIBRARY = 'packages/kontiki';
 /** What a program under any licence may be shipped with, given a notice. */
 const PERMISSIVE = /^\(?(Apache-2\.0|MIT|ISC|0BSD|BSD-[23]-Clause)( AND BSD-3-Clause)?\)?$/;
 
+/** Of `(A OR B)` the user chooses one, so one permissive licence is enough. */
+function isPermissive(license = '') {
+  const choices = /^\(([\w.-]+) OR ([\w.-]+)\)$/.exec(license)?.slice(1) ?? [license];
+  return choices.some((choice) => PERMISSIVE.test(choice));
+}
+
 /** Where the lock file has the package that `from` sees by this name. */
 function resolveFrom(packages, from, name) {
   for (let folder = from; ; folder = folder.slice(0, folder.lastIndexOf('/node_modules/'))) {
@@ -52,7 +58,7 @@ export function dependenciesPage(root) {
   const optional = sorted([...shipped].filter((path) => !everywhere.has(path)));
   for (const path of shipped) {
     const { license } = packages[path];
-    if (!PERMISSIVE.test(license)) throw new Error(`${nameOf(path)} has the licence ${license}`);
+    if (!isPermissive(license)) throw new Error(`${nameOf(path)} has the licence ${license}`);
   }
   const byLicence = new Map();
   for (const [path, { license = 'none given', link }] of Object.entries(packages)) {

@@ -46,7 +46,13 @@ export { ConnectionError, GrpcTransport, TlsConfigurationError } from './rpc/grp
 export { ListenError } from './rpc/listen-error.js';
 export { MemoryNetwork, MemoryTransport } from './rpc/memory/index.js';
 export { ThreadedTransport, type ThreadedTransportOptions } from './rpc/threads/index.js';
-export type { PeerIdentity, PemSource, RpcTransport, TlsOptions } from './rpc/transport.js';
+export type {
+  PeerIdentity,
+  PemSource,
+  RpcTransport,
+  TlsOptions,
+  TlsSourceNames,
+} from './rpc/transport.js';
 export {
   type ConfigurationFile,
   type ConfigurationFileOptions,

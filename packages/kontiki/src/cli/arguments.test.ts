@@ -126,7 +126,8 @@ for (const [args, line] of BAD) {
 test('a file that is missing may be there at the next start: status 1', async () => {
   for (const option of ['--tls-ca', '--conf']) {
     const { code, err } = await kontiki(...SERVER, '-m', 'counter', option, 'nowhere');
-    assert.equal(err, `kontiki server: cannot read ${option} nowhere: no such file\n`);
+    const nextStep = option === '--tls-ca' ? '; name a file that this user can read' : '';
+    assert.equal(err, `kontiki server: cannot read ${option} nowhere: no such file${nextStep}\n`);
     assert.equal(code, 1);
   }
 });

@@ -1,6 +1,7 @@
 import { KontikiError, messageOf } from '../common/errors.js';
 import { printable } from '../common/printable.js';
 import { ConfigurationError, ConfigurationFileError } from '../config/errors.js';
+import { systemCodeOf } from '../runtime/vfs/errors.js';
 
 /** Exit status of the command. */
 export const ExitCode = { OK: 0, FAILURE: 1, BAD_ARGUMENT: 2 } as const;
@@ -55,4 +56,14 @@ export function lineOf(thrown: unknown): string {
       .trim()
       .replace(/\s*\r?\n\s*/g, '; '),
   );
+}
+
+/** What a failed file operation means, without the path that the message names already. */
+export function reasonOf(error: unknown): string {
+  const reasons: Readonly<Record<string, string>> = {
+    ENOENT: 'no such file',
+    EACCES: 'permission denied',
+    EISDIR: 'is a directory',
+  };
+  return reasons[systemCodeOf(error) ?? ''] ?? messageOf(error);
 }

@@ -11,6 +11,8 @@ import type { Cause, Finding } from '../inspect/finding.js';
 import { createGroup } from '../protocol/group.js';
 import { RaftGroupId } from '../protocol/ids.js';
 import { createPeer, type RaftPeer } from '../protocol/peer.js';
+import { GrpcTransport } from '../rpc/grpc/index.js';
+import type { RpcTransport } from '../rpc/transport.js';
 import { createCertificateAuthority } from '../runtime/certificates.js';
 import { nodeRuntime } from '../runtime/index.js';
 import { RaftServer, type RaftServerOptions } from '../server/index.js';
@@ -166,8 +168,15 @@ test('an expired certificate', async (t) => {
       mutual: true,
     };
   };
+  // No server starts with an expired certificate: this transport has one expire while in use.
+  const [grpc, tls] = [new GrpcTransport(), tlsOf('n1', -1)];
+  const transport: RpcTransport = {
+    createChannel: (target, options) => grpc.createChannel(target, { ...options, tls }),
+    createServer: (options) => grpc.createServer({ ...options, tls }),
+  };
   const peers = await serveThree(t, (id) => ({
-    tls: { default: tlsOf(id, id === 'n1' ? -1 : 1) },
+    tls: { default: tlsOf(id, 1) },
+    ...(id === 'n1' ? { transport } : {}),
   }));
   const folder = await temporaryFolder(t);
   const own = tlsOf('operator', 1);

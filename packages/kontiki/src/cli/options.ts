@@ -1,26 +1,18 @@
-import { readFileSync } from 'node:fs';
 import { type Command, InvalidArgumentError as InvalidOption, Option } from 'commander';
 import { messageOf } from '../common/errors.js';
 import { LOG_LEVELS, type LogLevel } from '../common/logger.js';
 import { RaftGroupId } from '../protocol/ids.js';
 import type { RaftPeer } from '../protocol/peer.js';
 import { parsePeers } from '../protocol/peer-syntax.js';
-import type { TlsOptions } from '../rpc/transport.js';
 import { createConsoleLogger, type LevelledLogger } from '../runtime/node-logger.js';
-import { systemCodeOf } from '../runtime/vfs/errors.js';
-import { badArgument, CliError } from './cli-error.js';
 import type { ConsoleIo } from './console-io.js';
 import { MEMBER_FORM, PEER_FORM, parseMembers } from './members.js';
+import { TLS_FILE_OPTIONS, type TlsFiles, variableOf } from './tls-files.js';
+
+export { reasonOf } from './cli-error.js';
+export { tlsOf } from './tls-files.js';
 
 /** Options that servers and clients share, as they were typed. */
-/** Names of PEM files. */
-export interface TlsFiles {
-  readonly tlsCa?: string | undefined;
-  readonly tlsCert?: string | undefined;
-  readonly tlsKey?: string | undefined;
-  readonly tlsCrl?: string | undefined;
-}
-
 export interface CommonOptions extends TlsFiles {
   readonly peers: readonly RaftPeer[];
   readonly conf?: readonly string[];
@@ -84,28 +76,15 @@ const CLIENT_PEERS = [MEMBER_FORM, parseMembers] as const;
 /** Adds the options that servers and clients share. */
 export function addCommonOptions(command: Command, kind: 'server' | 'client'): Command {
   const [form, parse] = kind === 'server' ? SERVER_PEERS : CLIENT_PEERS;
-  command
-    .addOption(
-      new Option('-r, --peers <list>', `the members, separated by commas: ${form}`)
-        .argParser(parsedBy(parse))
-        .env('KONTIKI_PEERS')
-        .makeOptionMandatory(),
-    )
-    .addOption(
-      new Option('--tls-ca <file>', 'certificates (PEM) that the other end must be signed by').env(
-        'KONTIKI_TLS_CA',
-      ),
-    )
-    .addOption(new Option('--tls-cert <file>', 'our certificate (PEM)').env('KONTIKI_TLS_CERT'))
-    .addOption(
-      new Option('--tls-key <file>', 'key (PEM) of our certificate').env('KONTIKI_TLS_KEY'),
-    )
-    .addOption(
-      new Option(
-        '--tls-crl <file>',
-        'revocation lists (PEM), one for each authority of --tls-ca',
-      ).env('KONTIKI_TLS_CRL'),
-    );
+  command.addOption(
+    new Option('-r, --peers <list>', `the members, separated by commas: ${form}`)
+      .argParser(parsedBy(parse))
+      .env('KONTIKI_PEERS')
+      .makeOptionMandatory(),
+  );
+  for (const [, flag, help] of TLS_FILE_OPTIONS) {
+    command.addOption(new Option(`${flag} <file>`, help).env(variableOf(flag)));
+  }
   return addConfigurationOptions(command).addOption(
     new Option('--log-level <level>', 'lowest level that is logged, on stderr')
       .choices([...LOG_LEVELS])
@@ -126,47 +105,6 @@ export function addConfigurationOptions(command: Command): Command {
         .argParser(collect(parseDefinition))
         .default([], 'none'),
     );
-}
-
-function readPem(option: string, file: string): string {
-  try {
-    return readFileSync(file, 'utf8');
-  } catch (error) {
-    // It may be there soon, as after a renewal: whoever restarts services tries again.
-    throw new CliError(`cannot read ${option} ${file}: ${reasonOf(error)}`, undefined, {
-      cause: error,
-    });
-  }
-}
-
-/** What a failed file operation means, without the path that the message names already. */
-export function reasonOf(error: unknown): string {
-  const reasons: Readonly<Record<string, string>> = {
-    ENOENT: 'no such file',
-    EACCES: 'permission denied',
-    EISDIR: 'is a directory',
-  };
-  return reasons[systemCodeOf(error) ?? ''] ?? messageOf(error);
-}
-
-/**
- * TLS as the options say: mutual when there are certificate and key; undefined is plain text.
- * Throws CliError.
- */
-export function tlsOf(options: TlsFiles): TlsOptions | undefined {
-  const { tlsCa, tlsCert, tlsKey, tlsCrl } = options;
-  if (tlsCrl !== undefined && tlsCa === undefined) throw badArgument('--tls-crl needs --tls-ca');
-  if (tlsCa === undefined && tlsCert === undefined && tlsKey === undefined) return undefined;
-  if ((tlsCert === undefined) !== (tlsKey === undefined)) {
-    throw badArgument('--tls-cert and --tls-key must be given together');
-  }
-  return {
-    ...(tlsCrl === undefined ? {} : { revocationLists: readPem('--tls-crl', tlsCrl) }),
-    ...(tlsCa === undefined ? {} : { trustCertificates: readPem('--tls-ca', tlsCa) }),
-    ...(tlsCert === undefined ? {} : { certificateChain: readPem('--tls-cert', tlsCert) }),
-    ...(tlsKey === undefined ? {} : { privateKey: readPem('--tls-key', tlsKey) }),
-    mutual: tlsCa !== undefined && tlsCert !== undefined,
-  };
 }
 
 export function loggerOf(options: CommonOptions, io: ConsoleIo): LevelledLogger {

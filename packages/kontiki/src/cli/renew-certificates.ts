@@ -3,7 +3,8 @@ import { messageOf } from '../common/errors.js';
 import type { Logger } from '../common/logger.js';
 import type { TlsSlots } from '../server/index.js';
 import { lineOf } from './cli-error.js';
-import { type CommonOptions, tlsOf } from './options.js';
+import type { CommonOptions } from './options.js';
+import { TLS_FILE_OPTIONS, tlsOf } from './tls-files.js';
 
 const CHECK_MS = 5_000;
 
@@ -18,10 +19,9 @@ function stampOf(path: string): string {
 }
 
 /**
- * Has a server take the files of its certificates again when they were replaced, and at SIGHUP.
- * Files change one after the other: they are read once they have rested from one look to the next.
- * What cannot be used is logged, and the server keeps what it has until it can. Returns how to stop
- * it.
+ * Reloads the TLS files of a server when they change, and on SIGHUP. Files are replaced one at a
+ * time, so they are read only when two checks in a row find them the same. Unusable files are
+ * logged and tried again, and the server keeps the old material. Returns a function that stops it.
  */
 export function renewCertificates(
   server: { updateTls(tls: TlsSlots): void },
@@ -29,8 +29,7 @@ export function renewCertificates(
   logger: Logger,
   checkMs = CHECK_MS,
 ): () => void {
-  const { tlsCa, tlsCert, tlsKey, tlsCrl } = options;
-  const paths = [tlsCa, tlsCert, tlsKey, tlsCrl].filter((path) => path !== undefined);
+  const paths = TLS_FILE_OPTIONS.flatMap(([key]) => options[key] ?? []);
   if (paths.length === 0) return () => undefined;
   const look = () => paths.map(stampOf).join();
   let taken = look();

@@ -7,6 +7,7 @@ import type { MetricRegistries } from '../metrics/metric-registries.js';
 import type { RaftGroup } from '../protocol/group.js';
 import type { ClientId, RaftPeerId } from '../protocol/ids.js';
 import type { RetryPolicy } from '../protocol/retry/policy.js';
+import { CheckedSlots } from '../rpc/tls/slots.js';
 import type { RpcTransport, TlsOptions, TransportLimits } from '../rpc/transport.js';
 import type { ClientSettings } from './client-core.js';
 
@@ -80,4 +81,10 @@ export function limitsOf(properties: RaftProperties): TransportLimits {
     reconnectBackoffMaxMs: RECONNECT_BACKOFF_MAX_MS,
     connectTimeoutMs: CONNECT_TIMEOUT_MS,
   };
+}
+
+/** Throws TlsConfigurationError for a slot that cannot be used. */
+export function checkedSlotsOf(tls: ClientTls, logger: Logger): CheckedSlots {
+  const used = [tls.client ?? tls.default, tls.admin ?? tls.default];
+  return new CheckedSlots(tls, { end: 'client', logger, used, hasPeers: () => false });
 }

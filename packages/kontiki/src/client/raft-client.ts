@@ -6,6 +6,7 @@ import { RETRY_FOREVER_NO_SLEEP } from '../protocol/retry/simple-policies.js';
 import { meteredTransport } from '../rpc/metered-transport.js';
 import { Connections } from '../rpc/ratis/client/connections.js';
 import { RequestEncoder } from '../rpc/ratis/client/request-encoder.js';
+import type { CheckedSlots } from '../rpc/tls/slots.js';
 import { type TransportInUse, transportInUse } from '../rpc/transport-in-use.js';
 import { nodeRuntime } from '../runtime/node-runtime.js';
 import { tracingOf } from '../runtime/open-telemetry.js';
@@ -18,7 +19,13 @@ import { AsyncApi } from './async-api.js';
 import { BlockingApi } from './blocking-api.js';
 import { callIdsOf } from './call-ids.js';
 import { ClientCore } from './client-core.js';
-import { type ClientTls, limitsOf, type RaftClientOptions, settingsOf } from './client-options.js';
+import {
+  type ClientTls,
+  checkedSlotsOf,
+  limitsOf,
+  type RaftClientOptions,
+  settingsOf,
+} from './client-options.js';
 import { LeaderTracker } from './leader-tracker.js';
 import { MessageStreamApi } from './message-stream.js';
 import { OrderedAsync } from './ordered-async.js';
@@ -55,7 +62,7 @@ function randomClientId(runtime: Runtime): ClientId {
 export class RaftClient {
   readonly #core: ClientCore;
   readonly #transport: TransportInUse;
-  readonly #tls: ClientTls;
+  readonly #tls: CheckedSlots;
   readonly #async: AsyncApi;
   readonly #io: BlockingApi;
   readonly #admin: AdminApi;
@@ -65,7 +72,7 @@ export class RaftClient {
   readonly #electionManagement = new Map<RaftPeerId, LeaderElectionManagementApi>();
   #closing: Promise<void> | undefined;
 
-  private constructor(core: ClientCore, transport: TransportInUse, tls: ClientTls) {
+  private constructor(core: ClientCore, transport: TransportInUse, tls: CheckedSlots) {
     this.#core = core;
     this.#transport = transport;
     this.#tls = tls;
@@ -78,7 +85,8 @@ export class RaftClient {
 
   /**
    * Makes a client; nothing is connected before its first call. Throws InvalidArgumentError when
-   * the group has no peers, ConfigurationError on a bad property or option.
+   * the group has no peers, ConfigurationError on a bad property or option, and
+   * TlsConfigurationError on TLS material that cannot be used.
    */
   static create(options: RaftClientOptions): RaftClient {
     processRuntime ??= nodeRuntime();
@@ -90,7 +98,8 @@ export class RaftClient {
     });
     for (const warning of properties.takeWarnings()) logger.log('warn', warning);
     const limits = limitsOf(properties);
-    const tls = options.tls ?? {};
+    const slots = checkedSlotsOf(options.tls ?? {}, logger);
+    const tls = slots.initial;
     const inUse = transportInUse(options.transport, properties, { runtime, logger });
     const clientId = options.clientId ?? randomClientId(runtime);
     const callIds = callIdsOf(runtime);
@@ -123,7 +132,7 @@ export class RaftClient {
       encoder: new RequestEncoder({ clientId, groupId }),
       tracing: tracingOf(properties, options.tracing, logger),
     });
-    return new RaftClient(core, inUse, tls);
+    return new RaftClient(core, inUse, slots);
   }
 
   get id(): ClientId {
@@ -141,7 +150,7 @@ export class RaftClient {
 
   /** As `RaftServer.updateTls`. */
   updateTls(tls: ClientTls): void {
-    this.#transport.updateTls(this.#tls, tls);
+    this.#tls.renew(tls, this.#transport.updateTls);
   }
 
   /** Requests over shared streams: ordered ones, and reads and watches without order. */

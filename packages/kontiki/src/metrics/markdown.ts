@@ -18,11 +18,13 @@ key.
   group, a few at a stretch, so that heartbeats go out meanwhile.
 - \`/livez\`: 200, or 503 when only a new start can help: the server closed itself, or all its
   groups failed.
-- \`/readyz\`: 200 when every group runs, knows a leader, and has applied all that was committed
-  when it first heard of one; 503 before, with the reason for each group. Later it may be up to
-  10,000 entries behind.
+- \`/readyz\`: 200 when the server is a running member of each of its groups, knows the leader, and
+  has applied all that was committed when it first heard of one. Later it may be up to 10,000
+  entries behind. Otherwise 503, with the reason for each group; also 503 once its TLS certificate,
+  CA or revocation list has expired.
 
-Groups that the server has left count for neither.
+A group that the server was removed from counts for neither, unless it has no other group: a removed
+member stays live, and is not ready.
 
 A server that is not ready still takes part in elections, so the service by which the members reach
 each other must name those that are not ready, too (Kubernetes: \`publishNotReadyAddresses: true\`).

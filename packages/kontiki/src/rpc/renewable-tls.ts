@@ -1,4 +1,5 @@
 import { InvalidArgumentError } from '../common/errors.js';
+import type { NamedSlots } from './tls/slots.js';
 import type {
   ChannelOptions,
   RpcChannel,
@@ -14,11 +15,6 @@ interface Slot {
   readonly channels: Set<RpcChannel>;
   readonly servers: Set<RpcServer>;
 }
-
-/** TLS slots of a server or client, by name. */
-export type NamedSlots = {
-  readonly [name in 'default' | 'server' | 'client' | 'admin']?: TlsOptions;
-};
 
 /** A transport whose channels and servers get other certificates while they are open. */
 export class RenewableTls implements RpcTransport {

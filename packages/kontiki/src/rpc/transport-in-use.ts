@@ -1,9 +1,10 @@
 import type { Logger } from '../common/logger.js';
 import type { Runtime } from '../common/runtime.js';
 import type { RaftProperties } from '../config/raft-properties.js';
-import { type NamedSlots, RenewableTls } from './renewable-tls.js';
+import { RenewableTls } from './renewable-tls.js';
 import { checkDefaultTransport } from './rpc-type.js';
 import { ThreadedTransport } from './threads/index.js';
+import type { NamedSlots } from './tls/slots.js';
 import type { RpcTransport } from './transport.js';
 
 /** The transport of a server or client, and what to do about it when that closes. */

@@ -228,20 +228,34 @@ export interface RpcServer {
   close(graceMs: number): Promise<void>;
 }
 
-/** Bytes of PEM files, or in-memory PEM text. */
+/** The content of a file: PEM as text or bytes, DER or PKCS #12 as bytes. */
 export type PemSource = string | Uint8Array;
 
-/** One TLS slot. */
+/** What error messages call each TLS option, such as the file that it was read from. */
+export interface TlsSourceNames {
+  readonly trustCertificates?: string;
+  readonly certificateChain?: string;
+  readonly privateKey?: string;
+  readonly revocationLists?: string;
+  readonly passphrase?: string;
+  readonly trustPassphrase?: string;
+}
+
+/** The certificates and key of one TLS slot. */
 export interface TlsOptions {
-  /** Certificates that the other end must be signed by. */
+  /** The CAs that may sign the other end's certificate, or a PKCS #12 truststore. */
   readonly trustCertificates?: PemSource;
+  /** Our certificate and its intermediate CAs in any order, or a PKCS #12 keystore. */
   readonly certificateChain?: PemSource;
+  /** The key of our certificate, or the same PKCS #12 keystore. */
   readonly privateKey?: PemSource;
-  /**
-   * Certificates that are refused although they are signed. One list for each authority in the
-   * other end's chain is needed then, and none may be out of date.
-   */
+  /** Certificate revocation lists. Each CA in the other end's chain then needs a current one. */
   readonly revocationLists?: PemSource;
+  /** Decrypts the private key or the keystore. */
+  readonly passphrase?: string;
+  /** Decrypts a PKCS #12 truststore. Default: `passphrase`. */
+  readonly trustPassphrase?: string;
+  readonly sourceNames?: TlsSourceNames;
   /** Server: demand a client certificate. Client: present ours. */
   readonly mutual: boolean;
 }

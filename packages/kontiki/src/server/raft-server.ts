@@ -22,6 +22,7 @@ import { formatAddress } from '../rpc/listen-error.js';
 import { AdminProtocolService } from '../rpc/ratis/server/admin-protocol-service.js';
 import { ClientProtocolService } from '../rpc/ratis/server/client-protocol-service.js';
 import { RaftServerProtocolService } from '../rpc/ratis/server/raft-server-protocol-service.js';
+import { CheckedSlots } from '../rpc/tls/slots.js';
 import type { ServiceDefinition } from '../rpc/transport.js';
 import { type TransportInUse, transportInUse } from '../rpc/transport-in-use.js';
 import { nodeFileSystem, nodeRuntime, type VirtualFileSystem } from '../runtime/index.js';
@@ -38,7 +39,7 @@ import { AccessControl, certifiedRoles, checkAccess } from './access/access-cont
 import { AdminRequests } from './admin-requests.js';
 import { AdminResults } from './admin-results.js';
 import { Division } from './division/division.js';
-import { type BoundAddress, Listeners, type TlsSlots } from './listeners.js';
+import { type BoundAddress, Listeners, type TlsSlots, tlsOfService } from './listeners.js';
 import { MonitoringServer } from './monitoring/monitoring-server.js';
 import { PauseMonitor } from './pause-monitor.js';
 import { PeerConnections } from './peer-connections.js';
@@ -111,7 +112,7 @@ export class RaftServer {
   readonly #lastSnapshots = new Semaphore(GROUPS_AT_ONCE);
   readonly #snapshotTransfers: SnapshotTransfers;
   readonly #campaigns = new Campaigns();
-  readonly #tls: TlsSlots;
+  readonly #tls: CheckedSlots;
   readonly #transport: TransportInUse;
   readonly #peers: PeerConnections;
   readonly #listeners: Listeners;
@@ -133,9 +134,7 @@ export class RaftServer {
     this.id = options.id;
     this.properties = propertiesOf(options);
     this.#config = readServerConfig(this.properties);
-    const tls = options.tls ?? {};
-    this.#tls = tls;
-    const certified = certifiedRoles(this.#config, tls);
+    const certified = certifiedRoles(this.#config, options.tls ?? {});
     const check = ({ access }: ServerConfig) => checkAccess(access, certified);
     check(this.#config);
     this.reconfiguration = new ServerReconfiguration(this.properties, this.#config, check);
@@ -149,6 +148,8 @@ export class RaftServer {
     this.#registry = registryOf(options);
     this.#startupOption = options.startupOption ?? 'AUTO';
     this.#groups = groupsOf(options);
+    this.#tls = this.#checkTls(options.tls ?? {});
+    const tls = this.#tls.initial;
     this.#transport = transportInUse(options.transport, this.properties, {
       runtime: this.#runtime,
       logger: this.#logger,
@@ -220,10 +221,25 @@ export class RaftServer {
   /**
    * New connections, to and from this server, use other certificates; those that are open keep
    * theirs. Slots that are not given stay. Throws InvalidArgumentError for a slot that the server
-   * was made without, TlsConfigurationError for an unusable one, which is not taken.
+   * was made without, TlsConfigurationError for an unusable one; all slots then stay as they were.
    */
   updateTls(tls: TlsSlots): void {
-    this.#transport.updateTls(this.#tls, tls);
+    this.#tls.renew(tls, this.#transport.updateTls);
+  }
+
+  /** Why new TLS connections fail by now, such as a certificate that expired while in use. */
+  get tlsFault(): string | undefined {
+    return this.#tls.fault();
+  }
+
+  #checkTls(tls: TlsSlots): CheckedSlots {
+    const services = ['server', 'client', 'admin'] as const;
+    const used = services.map((service) => tlsOfService(this.#config, tls, service));
+    const hasPeers = () =>
+      [...this.#groups, ...[...this.#divisions.values()].map(({ group }) => group)].some(
+        ({ peers }) => peers.length > 1,
+      );
+    return new CheckedSlots(tls, { end: 'server', logger: this.#logger, used, hasPeers });
   }
 
   /**

@@ -1,6 +1,6 @@
 import type { TlsOptions } from '../../rpc/transport.js';
 import { badArgument } from '../cli-error.js';
-import { tlsOf } from '../options.js';
+import { TLS_FILE_OPTIONS, tlsOf, variableOf } from '../tls-files.js';
 
 /** Options that may stand anywhere among the words of the shell (spec: shell 1). */
 export interface GenericOptions {
@@ -12,18 +12,8 @@ export interface GenericOptions {
 
 /** Of a Java process; accepted so that scripts run unchanged. */
 const IGNORED = /^-(?:X|agentlib|javaagent)/;
-const TLS_FILES = ['tls-ca', 'tls-cert', 'tls-key', 'tls-crl'] as const;
-const FILES = /^--(conf|tls-ca|tls-cert|tls-key|tls-crl)(?:=(.*))?$/;
-
-/** As the other commands take them, when no option says otherwise. */
-function tlsFilesOfEnvironment(): Map<string, string> {
-  const files = new Map<string, string>();
-  for (const option of TLS_FILES) {
-    const file = process.env[`KONTIKI_${option.toUpperCase().replace('-', '_')}`] ?? '';
-    if (file !== '') files.set(option, file);
-  }
-  return files;
-}
+const FILE_FLAGS = ['--conf', ...TLS_FILE_OPTIONS.map(([, flag]) => flag)];
+const FILES = new RegExp(`^(${FILE_FLAGS.join('|')})(?:=(.*))?$`);
 
 function isGeneric(word: string): boolean {
   return word.startsWith('-D') || IGNORED.test(word) || FILES.test(word);
@@ -42,14 +32,14 @@ export function takeGenericOptions(words: readonly string[]): {
   const rest: string[] = [];
   const define: [string, string][] = [];
   const conf: string[] = [];
-  const files = tlsFilesOfEnvironment();
+  const files = new Map<string, string>();
   for (let i = 0; i < words.length; i++) {
     const word = words[i] ?? '';
     const file = FILES.exec(word);
     if (file !== null) {
       const value = file[2] ?? words[++i];
       if (value === undefined) throw badArgument(`${word} needs the name of a file`);
-      if (file[1] === 'conf') conf.push(value);
+      if (file[1] === '--conf') conf.push(value);
       else files.set(file[1] ?? '', value);
     } else if (word.startsWith('-D')) {
       const at = word.indexOf('=');
@@ -59,12 +49,9 @@ export function takeGenericOptions(words: readonly string[]): {
       rest.push(word);
     }
   }
-  const tls = tlsOf({
-    tlsCa: files.get('tls-ca'),
-    tlsCert: files.get('tls-cert'),
-    tlsKey: files.get('tls-key'),
-    tlsCrl: files.get('tls-crl'),
-  });
+  // As for the other commands, the environment counts where no option is given.
+  const fileOf = (flag: string) => files.get(flag) ?? (process.env[variableOf(flag)] || undefined);
+  const tls = tlsOf(Object.fromEntries(TLS_FILE_OPTIONS.map(([key, flag]) => [key, fileOf(flag)])));
   return {
     rest,
     generic: {

@@ -45,7 +45,11 @@ describe('kontiki sh (spec: shell 1-3)', () => {
   it('says which files of TLS cannot be read', async () => {
     const { code, err } = await kontiki('sh', 'group', 'info', '--tls-ca', '/no/such/file');
     assert.equal(code, 255);
-    assert.equal(err, 'kontiki sh: cannot read --tls-ca /no/such/file: no such file\n');
+    assert.equal(
+      err,
+      'kontiki sh: cannot read --tls-ca /no/such/file: no such file; ' +
+        'name a file that this user can read\n',
+    );
   });
 
   it('fails when nobody answers', async () => {

@@ -1,6 +1,7 @@
 import { messageOf } from '../../common/errors.js';
 import { escaped, printable } from '../../common/printable.js';
 import { adminAddressOf } from '../../protocol/peer.js';
+import { TlsConfigurationError } from '../../rpc/tls/errors.js';
 import { lineOf } from '../cli-error.js';
 import type { ConsoleIo } from '../console-io.js';
 import { parseMembers } from '../members.js';
@@ -91,6 +92,8 @@ async function runWords(context: ShellContext, words: readonly string[]): Promis
   try {
     return await runCommand(context, command, rest);
   } catch (error) {
+    // A fault of a local file, unlike what Ratis' shell prints here.
+    if (error instanceof TlsConfigurationError) throw error;
     io.out.write(escaped`${messageOf(error)}\n`);
     return ShellResult.FAILURE;
   }

@@ -1,5 +1,5 @@
-import type { SecureContext } from 'node:tls';
 import type { Runtime, Timer } from '../../common/runtime.js';
+import { type ClientTlsContext, clientTlsContext } from '../tls/contexts.js';
 import type {
   CallOptions,
   ChannelOptions,
@@ -15,9 +15,7 @@ import type {
 import { UnaryCallListener } from '../unary.js';
 import { type ClientStreamContext, GrpcClientStream } from './client-stream.js';
 import { ConnectionSlot } from './connection-slot.js';
-import { Revocations } from './revocations.js';
 import { parseTarget } from './target.js';
-import { clientSecureContext } from './tls.js';
 
 /** The order in which the states of the two connections show in the channel's. */
 const STATE_ORDER: readonly ChannelState[] = ['closed', 'ready', 'connecting', 'backoff', 'idle'];
@@ -33,7 +31,7 @@ export class GrpcChannel implements RpcChannel {
   readonly #streams: ConnectionSlot;
   readonly #calls: ConnectionSlot;
   readonly #runtime: Runtime;
-  #secureContext: SecureContext | undefined;
+  #tls: ClientTlsContext | undefined;
   #cutTimer: Timer | undefined;
   #closed = false;
   #gone = false;
@@ -46,12 +44,12 @@ export class GrpcChannel implements RpcChannel {
     const parsed = parseTarget(target);
     this.target = target;
     this.#runtime = runtime;
-    this.#secureContext = options.tls === undefined ? undefined : clientSecureContext(options.tls);
+    this.#tls = options.tls && clientTlsContext(options.tls);
     const scheme = options.tls === undefined ? 'http' : 'https';
     this.#context = { target, scheme, limits: options.limits, runtime };
     const slotOptions = { name: target, target: parsed, limits: options.limits, runtime };
-    this.#streams = new ConnectionSlot(slotOptions, () => this.#secureContext);
-    this.#calls = new ConnectionSlot(slotOptions, () => this.#secureContext);
+    this.#streams = new ConnectionSlot(slotOptions, () => this.#tls);
+    this.#calls = new ConnectionSlot(slotOptions, () => this.#tls);
   }
 
   get state(): ChannelState {
@@ -99,10 +97,9 @@ export class GrpcChannel implements RpcChannel {
    * server is revoked by now. Throws TlsConfigurationError.
    */
   updateTls(tls: TlsOptions): void {
-    this.#secureContext = clientSecureContext(tls);
-    const revocations = new Revocations(tls);
-    this.#streams.endRevoked(revocations);
-    this.#calls.endRevoked(revocations);
+    this.#tls = clientTlsContext(tls);
+    this.#streams.endRevoked();
+    this.#calls.endRevoked();
   }
 
   close(graceMs: number, done?: () => void): void {

@@ -1,10 +1,9 @@
-import type { SecureContext } from 'node:tls';
 import { messageOf, toError } from '../../common/errors.js';
 import { type Random, randomInteger } from '../../common/runtime.js';
+import type { ClientTlsContext } from '../tls/contexts.js';
 import { type ChannelState, StatusCode } from '../transport.js';
 import type { GrpcClientStream } from './client-stream.js';
 import { ConnectionError } from './errors.js';
-import type { Revocations } from './revocations.js';
 import { ClientSession, type SessionOptions } from './session.js';
 import { localStatus } from './status.js';
 
@@ -18,8 +17,8 @@ const BACKOFF_JITTER_PERCENT = 20;
  * while in back-off, streams fail at once with the last error.
  */
 export class ConnectionSlot {
-  readonly #options: Omit<SessionOptions, 'secureContext'>;
-  readonly #secureContext: () => SecureContext | undefined;
+  readonly #options: Omit<SessionOptions, 'tls'>;
+  readonly #tls: () => ClientTlsContext | undefined;
   #current: ClientSession | undefined;
   readonly #sessions = new Set<ClientSession>();
   #waiting: GrpcClientStream[] = [];
@@ -29,14 +28,10 @@ export class ConnectionSlot {
   #lastError: ConnectionError | undefined;
   #closed = false;
   #onEmpty: (() => void) | undefined;
-  #revocations: Revocations | undefined;
 
-  constructor(
-    options: Omit<SessionOptions, 'secureContext'>,
-    secureContext: () => SecureContext | undefined,
-  ) {
+  constructor(options: Omit<SessionOptions, 'tls'>, tls: () => ClientTlsContext | undefined) {
     this.#options = options;
-    this.#secureContext = secureContext;
+    this.#tls = tls;
   }
 
   get state(): ChannelState {
@@ -94,9 +89,8 @@ export class ConnectionSlot {
   }
 
   /** Cuts connections to servers whose certificates are revoked now. */
-  endRevoked(revocations: Revocations): void {
-    this.#revocations = revocations;
-    for (const session of this.#sessions) session.endIfRevoked(revocations);
+  endRevoked(): void {
+    for (const session of this.#sessions) session.endIfRevoked(this.#tls());
   }
 
   #tryOpen(stream: GrpcClientStream): boolean {
@@ -121,7 +115,7 @@ export class ConnectionSlot {
 
   #connect(): void {
     const session: ClientSession = new ClientSession(
-      { ...this.#options, secureContext: this.#secureContext() },
+      { ...this.#options, tls: this.#tls() },
       {
         onReady: () => this.#onReady(session),
         onDraining: () => this.#onDraining(session),
@@ -137,7 +131,7 @@ export class ConnectionSlot {
     this.resetBackoff();
     this.#lastError = undefined;
     // Its handshake may have begun before there was a new list.
-    if (this.#revocations !== undefined) session.endIfRevoked(this.#revocations);
+    session.endIfRevoked(this.#tls());
     const waiting = this.#waiting;
     this.#waiting = [];
     for (const stream of waiting) {

@@ -1,13 +1,6 @@
 import { KontikiError } from '../../common/errors.js';
 
-/**
- * A key, certificate or list of trusted certificates is missing or unreadable.
- *
- * What to do: correct the TLS options.
- */
-export class TlsConfigurationError extends KontikiError {
-  readonly code = 'KONTIKI_TLS_CONFIGURATION';
-}
+export { TlsConfigurationError } from '../tls/errors.js';
 
 /**
  * A connection could not be made, or was lost; the message names the step. Usually the cause of

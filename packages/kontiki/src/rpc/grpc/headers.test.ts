@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
 import { InvalidArgumentError } from '../../common/errors.js';
+import { certificateNames } from '../tls/peer.js';
 import { StatusCode } from '../transport.js';
 import {
   addMetadata,
@@ -14,7 +15,6 @@ import { decodeMessage, encodeMessage, truncateMessage } from './percent.js';
 import { decodeTrailers, encodeTrailers, statusOfHttp, statusOfReset } from './status.js';
 import { parseTarget } from './target.js';
 import { formatTimeout, parseTimeout } from './timeout.js';
-import { certificateNames, isServerCertificate } from './tls.js';
 
 describe('grpc-timeout', () => {
   it('is sent in microseconds while eight digits hold them, then in coarser units', () => {
@@ -189,34 +189,5 @@ describe('addresses and names', () => {
     } as never);
     assert.deepEqual(names, ['n0', 'a.b', '127.0.0.1', 'x, DNS:evil', 'c']);
     assert.deepEqual(certificateNames(undefined), []);
-  });
-});
-
-describe('a certificate', () => {
-  const SERVER = '1.3.6.1.5.5.7.3.1';
-  const CLIENT = '1.3.6.1.5.5.7.3.2';
-  /** With its authorities; the last one signed itself. */
-  const isForServers = (...chain: readonly (readonly string[] | undefined)[]) => {
-    const certificates = chain.map(
-      (usages): Record<string, unknown> => ({ ext_key_usage: usages }),
-    );
-    certificates.forEach((one, i) => {
-      one['issuerCertificate'] = certificates[i + 1] ?? one;
-    });
-    return isServerCertificate(certificates[0] as never);
-  };
-
-  it('is for servers unless it is limited to other uses', () => {
-    for (const usages of [undefined, [SERVER], [CLIENT, SERVER], [CLIENT, '2.5.29.37.0']]) {
-      assert.equal(isForServers(usages, undefined), true, String(usages));
-    }
-    assert.equal(isForServers([CLIENT], undefined), false);
-    assert.equal(isForServers([]), false);
-  });
-
-  it('is not for servers when one of its authorities is not', () => {
-    assert.equal(isForServers(undefined, [CLIENT], undefined), false);
-    assert.equal(isForServers([SERVER, CLIENT], [CLIENT], undefined), false);
-    assert.equal(isForServers(undefined, [CLIENT, SERVER], undefined), true);
   });
 });

@@ -1,9 +1,11 @@
 import type { Http2SecureServer, Http2Server, Http2Session, ServerHttp2Session } from 'node:http2';
 import type { Socket } from 'node:net';
-import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
+import type { TLSSocket } from 'node:tls';
 import { messageOf } from '../../common/errors.js';
 import type { Logger } from '../../common/logger.js';
 import type { Runtime, Timer } from '../../common/runtime.js';
+import type { TlsMaterial } from '../tls/material.js';
+import { identityOf, TlsPeer } from '../tls/peer.js';
 import { NO_CERTIFICATE, type PeerIdentity, type ServerOptions } from '../transport.js';
 import { constants } from './http2.js';
 import { type ConnectionMemory, InboundMemory } from './inbound-memory.js';
@@ -11,8 +13,6 @@ import { Keepalive, type KeepaliveTimes, keepaliveTimes } from './keepalive.js';
 import { ConnectionOutput, OutboundMemory } from './outbound-memory.js';
 import { closeOutsideReads, destroyOutsideReads } from './outside-reads.js';
 import { addressOf, RefusalLog, UNKNOWN_ADDRESS } from './refusal-log.js';
-import type { Revocations } from './revocations.js';
-import { certificateNames, isServerCertificate } from './tls.js';
 
 /**
  * A connection that did not finish TLS and the HTTP/2 preface in this time is closed, milliseconds.
@@ -36,6 +36,7 @@ const OUTBOUND_SHARE = 2;
 
 interface Connection {
   readonly identity: PeerIdentity;
+  readonly tlsPeer?: TlsPeer | undefined;
   readonly memory: ConnectionMemory;
   readonly output: ConnectionOutput;
   /** That are open. */
@@ -55,7 +56,9 @@ export class ServerConnections {
   readonly #refusals: RefusalLog;
   readonly #memory: InboundMemory;
   readonly #output: OutboundMemory;
-  #revocations: Revocations | undefined;
+  /** A handshake uses the material that was current when its socket was accepted. */
+  readonly #acceptedWith = new WeakMap<Socket, TlsMaterial | undefined>();
+  #material: TlsMaterial | undefined;
   #cutTimer: Timer | undefined;
   #closing = false;
   #onEmpty: (() => void) | undefined;
@@ -65,7 +68,9 @@ export class ServerConnections {
     runtime: Runtime,
     logger: Logger,
     { limits, inboundMemoryBytes }: ServerOptions,
+    material?: TlsMaterial,
   ) {
+    this.#material = material;
     this.#times = keepaliveTimes(limits, PING_TIME_MS);
     const memoryBytes = inboundMemoryBytes ?? INBOUND_MEMORY_BYTES;
     this.#memory = new InboundMemory(memoryBytes, runtime, logger);
@@ -96,10 +101,19 @@ export class ServerConnections {
     destroyOutsideReads(session, this.#runtime.timers, this.#times.keepaliveTimeoutMs);
     closeOutsideReads(session, this.#runtime.timers);
     const socket = session.socket;
-    const identity = identify(socket);
+    const accepted = this.#acceptedWith.get(tcpSocketOf(socket) ?? socket);
+    const tlsPeer = TlsPeer.of(socket, accepted ?? this.#material);
+    const identity = identityOf(tlsPeer, addressOf(socket));
     const memory = this.#memory.connect(identity.remoteAddress);
     const output = this.#output.connect(identity.remoteAddress);
-    const connection: Connection = { identity, memory, output, streams: 0, greeted: false };
+    const connection: Connection = {
+      identity,
+      tlsPeer,
+      memory,
+      output,
+      streams: 0,
+      greeted: false,
+    };
     this.#sessions.set(session, connection);
     const timer = this.#runtime.timers.schedule(
       HANDSHAKE_TIMEOUT_MS,
@@ -131,17 +145,16 @@ export class ServerConnections {
     this.#endIfRevoked(session, connection);
   }
 
-  /** Ends the connections of those whose certificates are revoked now. */
-  endRevoked(revocations: Revocations): void {
-    this.#revocations = revocations;
+  /** New connections use this material; those whose certificates it revokes end. */
+  renew(material: TlsMaterial): void {
+    this.#material = material;
     for (const [session, connection] of this.#sessions) this.#endIfRevoked(session, connection);
   }
 
-  #endIfRevoked(session: ServerHttp2Session, { identity }: Connection): void {
-    if (this.#revocations === undefined || session.destroyed) return;
-    const certificate = peerCertificateOf(session.socket);
-    if (certificate === undefined || !this.#revocations.includes(certificate)) return;
-    this.#refusals.warn(identity.remoteAddress, 'its certificate is revoked');
+  #endIfRevoked(session: ServerHttp2Session, { identity, tlsPeer }: Connection): void {
+    const revocation = this.#material && tlsPeer?.revocationBy(this.#material);
+    if (revocation === undefined || session.destroyed) return;
+    this.#refusals.warn(identity.remoteAddress, `its certificate is ${revocation}`);
     session.destroy(undefined, constants.NGHTTP2_CANCEL);
   }
 
@@ -193,6 +206,7 @@ export class ServerConnections {
   #onSocket(socket: Socket): void {
     this.#sockets.add(socket);
     this.#addresses.set(socket, addressOf(socket));
+    this.#acceptedWith.set(socket, this.#material);
     socket.setNoDelay(true);
     socket.setKeepAlive(true, 60_000);
     socket.on('error', () => undefined); // the session or the TLS listener reports it
@@ -223,29 +237,13 @@ export class ServerConnections {
   #addressOfTls(socket: TLSSocket): string {
     const address = addressOf(socket);
     if (address !== UNKNOWN_ADDRESS) return address;
-    // Node keeps the TCP socket below a TLS socket there; without it the log line just lacks the
-    // address.
-    const { _parent: below } = socket as { readonly _parent?: Socket | null };
-    return (below == null ? undefined : this.#addresses.get(below)) ?? UNKNOWN_ADDRESS;
+    return this.#addresses.get(tcpSocketOf(socket) ?? socket) ?? UNKNOWN_ADDRESS;
   }
 }
 
-function identify(socket: Socket | TLSSocket): PeerIdentity {
-  const remoteAddress = addressOf(socket);
-  const certificate = peerCertificateOf(socket);
-  if (certificate === undefined) return { remoteAddress, ...NO_CERTIFICATE };
-  return {
-    remoteAddress,
-    certificateNames: certificateNames(certificate),
-    hasServerCertificate: isServerCertificate(certificate),
-  };
-}
-
-/** A certificate that was verified. */
-function peerCertificateOf(socket: Socket | TLSSocket): DetailedPeerCertificate | undefined {
-  const tls = socket as Partial<TLSSocket>;
-  if (tls.authorized !== true || tls.getPeerCertificate === undefined) return undefined;
-  return (socket as TLSSocket).getPeerCertificate(true);
+/** The TCP socket below a TLS socket. Node does not document it, so callers can do without. */
+function tcpSocketOf(socket: Socket): Socket | undefined {
+  return (socket as { readonly _parent?: Socket | null })._parent ?? undefined;
 }
 
 function describeTls(error: Error, socket: TLSSocket): string {

@@ -11,6 +11,8 @@ import type { Logger } from '../../common/logger.js';
 import type { Runtime } from '../../common/runtime.js';
 import { ListenError } from '../listen-error.js';
 import { MethodTable } from '../method-table.js';
+import { loadRenewedServerTls, serverContextOptions } from '../tls/contexts.js';
+import { loadTls, type TlsMaterial } from '../tls/material.js';
 import {
   type RpcServer,
   type ServerOptions,
@@ -22,13 +24,11 @@ import { unaryListener } from '../unary.js';
 import { constants, nodeHttp2 } from './http2.js';
 import { http2SessionOptions, NO_DATE, windowBytes } from './http2-options.js';
 import { releaseOutsideReads, resetOutsideReads } from './outside-reads.js';
-import { Revocations } from './revocations.js';
 import { ServerConnections } from './server-connections.js';
 import { ServerExchange } from './server-exchange.js';
 import { serveStream } from './server-stream.js';
 import { localStatus } from './status.js';
 import { parseTimeout } from './timeout.js';
-import { renewedServerTlsInput, serverTlsInput } from './tls.js';
 
 /**
  * Open ones of a connection. Java's blocking calls have one each, and its leaders forget streams
@@ -57,9 +57,10 @@ export class GrpcServer implements RpcServer {
     this.#options = options;
     this.#runtime = runtime;
     this.#logger = logger;
-    this.#server = makeServer(options);
+    const material = options.tls && loadTls(options.tls, 'server');
+    this.#server = makeServer(options, material);
     if (options.connectionsMax !== undefined) this.#server.maxConnections = options.connectionsMax;
-    this.#connections = new ServerConnections(this.#server, runtime, logger, options);
+    this.#connections = new ServerConnections(this.#server, runtime, logger, options, material);
     this.#server.on('session', (session) => this.#onSession(session));
     this.#server.on('stream', (stream, headers) => this.#onStream(stream, headers));
   }
@@ -118,11 +119,11 @@ export class GrpcServer implements RpcServer {
    * InvalidArgumentError without TLS, TlsConfigurationError for unusable ones.
    */
   updateTls(tls: TlsOptions): void {
-    const input = renewedServerTlsInput(tls, this.#options.tls);
+    const material = loadRenewedServerTls(tls, this.#options.tls);
     if ('setSecureContext' in this.#server) {
-      this.#server.setSecureContext({ ...input, minVersion: 'TLSv1.2' });
+      this.#server.setSecureContext(serverContextOptions(material));
     }
-    this.#connections.endRevoked(new Revocations(tls));
+    this.#connections.renew(material);
   }
 
   close(graceMs: number): Promise<void> {
@@ -207,18 +208,17 @@ export class GrpcServer implements RpcServer {
   }
 }
 
-function makeServer(options: ServerOptions): AnyServer {
+function makeServer(options: ServerOptions, material: TlsMaterial | undefined): AnyServer {
   const http2Options = http2SessionOptions(options.limits, true);
-  if (options.tls === undefined) return nodeHttp2().createServer(http2Options);
+  if (material === undefined) return nodeHttp2().createServer(http2Options);
   return nodeHttp2().createSecureServer({
     ...http2Options,
-    ...serverTlsInput(options.tls),
-    minVersion: 'TLSv1.2',
+    ...serverContextOptions(material),
     ALPNProtocols: ['h2'],
     allowHTTP1: false,
     handshakeTimeout: 20_000,
-    requestCert: options.tls.mutual,
-    rejectUnauthorized: options.tls.mutual,
+    requestCert: material.options.mutual,
+    rejectUnauthorized: material.options.mutual,
   });
 }
 

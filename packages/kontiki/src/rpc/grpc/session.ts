@@ -1,15 +1,16 @@
 import type { ClientHttp2Session, ClientHttp2Stream } from 'node:http2';
 import { connect as connectTcp, isIP, type Socket, type TcpNetConnectOpts } from 'node:net';
-import { connect as connectTls, type SecureContext, type TLSSocket } from 'node:tls';
+import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { messageOf, toError } from '../../common/errors.js';
 import type { Runtime, Timer } from '../../common/runtime.js';
+import type { ClientTlsContext } from '../tls/contexts.js';
+import { TlsPeer } from '../tls/peer.js';
 import type { TransportLimits } from '../transport.js';
 import { ConnectionError } from './errors.js';
 import { constants, nodeHttp2 } from './http2.js';
 import { http2SessionOptions, READS_WHILE_WRITING, windowBytes } from './http2-options.js';
 import { Keepalive, keepaliveTimes } from './keepalive.js';
 import { destroyOutsideReads } from './outside-reads.js';
-import type { Revocations } from './revocations.js';
 import type { Target } from './target.js';
 
 /** A server is pinged after so much silence. */
@@ -37,7 +38,7 @@ export type SessionState = 'connecting' | 'ready' | 'draining' | 'closed';
 export interface SessionOptions {
   readonly name: string;
   readonly target: Target;
-  readonly secureContext: SecureContext | undefined;
+  readonly tls: ClientTlsContext | undefined;
   readonly limits: TransportLimits;
   readonly runtime: Runtime;
 }
@@ -59,6 +60,7 @@ export class ClientSession {
   readonly #socket: Socket | TLSSocket;
   #http2: ClientHttp2Session | undefined;
   #keepalive: Keepalive | undefined;
+  #tlsPeer: TlsPeer | undefined;
   #state: SessionState = 'connecting';
   #step: string;
   #error: ConnectionError | undefined;
@@ -73,7 +75,7 @@ export class ClientSession {
     this.#options = options;
     this.#listener = listener;
     this.#step = 'connect failed';
-    const { target, secureContext, runtime, limits } = options;
+    const { target, tls, runtime, limits } = options;
     this.#connectTimer = runtime.timers.schedule(limits.connectTimeoutMs, () => {
       // What came while this process stood still is read first.
       runtime.timers.defer(() => {
@@ -81,8 +83,7 @@ export class ClientSession {
         this.destroy(`${this.#step}: no answer within ${limits.connectTimeoutMs} ms`);
       });
     });
-    this.#socket =
-      secureContext === undefined ? this.#openPlain(target) : this.#openTls(target, secureContext);
+    this.#socket = tls === undefined ? this.#openPlain(target) : this.#openTls(target, tls);
     this.#socket.on('error', (error) => this.#fail(error));
     this.#socket.on('close', () => this.#onSocketClosed());
     this.#socket.setNoDelay(true);
@@ -161,11 +162,10 @@ export class ClientSession {
     if (this.#openStreams === 0 && http2 !== undefined && !http2.closed) http2.close();
   }
 
-  endIfRevoked(revocations: Revocations): void {
-    const socket = this.#socket;
-    if (!('getPeerCertificate' in socket) || !this.#wasReady) return;
-    if (!revocations.includes(socket.getPeerCertificate(true))) return;
-    this.destroy('the certificate of the server is revoked');
+  endIfRevoked(current: ClientTlsContext | undefined): void {
+    const revocation = current && this.#tlsPeer?.revocationBy(current.material);
+    if (revocation === undefined || !this.#wasReady) return;
+    this.destroy(`the certificate of the server is ${revocation}`);
   }
 
   /** Cuts the connection; its streams end with `reason`. */
@@ -187,7 +187,7 @@ export class ClientSession {
     return socket;
   }
 
-  #openTls(target: Target, secureContext: SecureContext): TLSSocket {
+  #openTls(target: Target, { secureContext, material }: ClientTlsContext): TLSSocket {
     const socket = connectTls({
       ...this.#addressOf(target),
       // SNI carries host names only; Node checks the certificate against the name, or against
@@ -200,6 +200,7 @@ export class ClientSession {
       this.#step = 'TLS handshake failed';
     });
     socket.once('secureConnect', () => {
+      this.#tlsPeer = TlsPeer.of(socket, material);
       if (socket.alpnProtocol === 'h2') this.#startHttp2();
       else this.destroy('TLS handshake failed: peer did not negotiate h2 (ALPN)');
     });
@@ -208,13 +209,13 @@ export class ClientSession {
 
   #startHttp2(): void {
     if (this.#state !== 'connecting') return;
-    const { limits, runtime, secureContext } = this.#options;
+    const { limits, runtime, tls } = this.#options;
     // With TLS 1.3 the server judges our certificate after our own handshake is done.
-    if (secureContext === undefined) this.#step = 'peer does not speak HTTP/2';
+    if (tls === undefined) this.#step = 'peer does not speak HTTP/2';
     const options = http2SessionOptions(limits, false);
     // The socket is there, and each call has an authority of its own; not every host fits a URL.
     const http2 = nodeHttp2().connect(
-      secureContext === undefined ? 'http://localhost' : 'https://localhost',
+      tls === undefined ? 'http://localhost' : 'https://localhost',
       {
         ...options,
         createConnection: () => this.#socket,
@@ -317,7 +318,7 @@ export class ClientSession {
   }
 
   #closedByPeer(): ConnectionError {
-    const refused = this.#state === 'connecting' && this.#options.secureContext !== undefined;
+    const refused = this.#state === 'connecting' && this.#options.tls !== undefined;
     const hint = refused ? ' (it may not accept our certificate)' : '';
     return this.#errorOf(`${this.#step}: connection closed by the peer${hint}`);
   }

@@ -2,7 +2,7 @@ import type { Runtime } from '../../common/runtime.js';
 import type { ConnectionError } from '../grpc/errors.js';
 import { addMetadata } from '../grpc/metadata.js';
 import { parseTarget } from '../grpc/target.js';
-import { clientSecureContext } from '../grpc/tls.js';
+import { loadTls } from '../tls/material.js';
 import type {
   CallOptions,
   ChannelOptions,
@@ -45,10 +45,10 @@ export class ThreadChannel implements RpcChannel, ThreadEnd {
    */
   constructor(target: string, options: ChannelOptions, group: ThreadGroup, runtime: Runtime) {
     parseTarget(target);
-    if (options.tls !== undefined) clientSecureContext(options.tls);
+    const tls = options.tls && loadTls(options.tls, 'client').options;
     this.target = target;
     this.isBulk = options.isBulk ?? false;
-    this.#options = options;
+    this.#options = { ...options, tls };
     this.#group = group;
     this.#runtime = runtime;
   }
@@ -85,8 +85,8 @@ export class ThreadChannel implements RpcChannel, ThreadEnd {
    * New connections use other certificates; those that are open keep theirs. Throws
    * TlsConfigurationError.
    */
-  updateTls(tls: TlsOptions): void {
-    clientSecureContext(tls);
+  updateTls(renewed: TlsOptions): void {
+    const tls = loadTls(renewed, 'client').options;
     this.#options = { ...this.#options, tls };
     this.#place?.link.outbox.add([ToThread.CHANNEL_TLS, this.#place.id, tls]);
   }

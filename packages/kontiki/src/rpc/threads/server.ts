@@ -2,9 +2,10 @@ import { AssertionFailedError, InvalidArgumentError } from '../../common/errors.
 import type { Logger } from '../../common/logger.js';
 import type { Runtime, Timer } from '../../common/runtime.js';
 import type { ConnectionError } from '../grpc/errors.js';
-import { renewedServerTlsInput, serverTlsInput } from '../grpc/tls.js';
 import { ListenError } from '../listen-error.js';
 import { MethodTable } from '../method-table.js';
+import { loadRenewedServerTls } from '../tls/contexts.js';
+import { loadTls } from '../tls/material.js';
 import type { RpcServer, ServerOptions, ServiceDefinition, TlsOptions } from '../transport.js';
 import { unaryListener } from '../unary.js';
 import { type Accepting, assertPortIsFree } from './accepting.js';
@@ -48,8 +49,7 @@ export class ThreadServer implements RpcServer {
     runtime: Runtime,
     logger: Logger,
   ) {
-    if (options.tls !== undefined) serverTlsInput(options.tls);
-    this.#options = options;
+    this.#options = { ...options, tls: options.tls && loadTls(options.tls, 'server').options };
     this.#group = group;
     this.#accepting = accepting;
     this.#runtime = runtime;
@@ -118,8 +118,8 @@ export class ThreadServer implements RpcServer {
    * New connections get these certificates. Throws InvalidArgumentError without TLS,
    * TlsConfigurationError for unusable ones.
    */
-  updateTls(tls: TlsOptions): void {
-    renewedServerTlsInput(tls, this.#options.tls);
+  updateTls(renewed: TlsOptions): void {
+    const tls = loadRenewedServerTls(renewed, this.#options.tls).options;
     this.#options = { ...this.#options, tls };
     for (const listener of this.#listeners) listener.updateTls(tls);
   }

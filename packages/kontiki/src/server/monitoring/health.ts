@@ -13,43 +13,49 @@ export interface GroupHealth {
 
 export interface Health {
   /**
-   * False: only a new start can help. The server closed, or every group has failed. Those that it
-   * left count nowhere.
+   * False when only a restart can help: the server closed, or every group has failed. Groups that
+   * it was removed from do not count, since a restart would not bring it back.
    */
   readonly isLive: boolean;
-  /** Every group runs, knows its leader, and has applied nearly all that the leader committed. */
+  /**
+   * The TLS material is usable, and in every group this server is a running member that knows its
+   * leader and has applied nearly all that the leader committed.
+   */
   readonly isReady: boolean;
+  /** Why the server as a whole is not ready. */
+  readonly reason?: string;
   readonly groups: readonly GroupHealth[];
 }
 
 /** Whether a server is to be restarted, and whether requests are to be sent to it. */
 export function healthOf(server: RaftServer): Health {
-  const groups: GroupHealth[] = [];
-  let failed = 0;
-  for (const groupId of server.groupIds) {
-    const division = server.findDivision(groupId);
-    if (division === undefined || division.hasLeft) continue;
-    if (division.failure !== undefined) failed++;
-    const reason = unreadyReason(division);
-    const group = groupId.uuid;
-    groups.push(
-      reason === undefined ? { group, isReady: true } : { group, isReady: false, reason },
-    );
-  }
-  const isLost = groups.length > 0 && failed === groups.length;
+  const divisions = server.groupIds.flatMap((groupId) => server.findDivision(groupId) ?? []);
+  const hosted = divisions.filter(({ hasLeft }) => !hasLeft);
+  // Removal from one group must not take a server out of service for its other groups.
+  const groups = (hosted.length > 0 ? hosted : divisions).map((division): GroupHealth => {
+    const reason = unreadyReason(division, server.id);
+    const group = division.groupId.uuid;
+    return reason === undefined ? { group, isReady: true } : { group, isReady: false, reason };
+  });
+  const isLost = hosted.length > 0 && hosted.every(({ failure }) => failure !== undefined);
+  const { tlsFault } = server;
+  const isServing = server.isStarted && !server.isClosed && tlsFault === undefined;
   return {
     isLive: !server.isClosed && !isLost,
-    isReady: server.isStarted && !server.isClosed && groups.every(({ isReady }) => isReady),
+    isReady: isServing && groups.every(({ isReady }) => isReady),
+    ...(tlsFault === undefined ? {} : { reason: tlsFault }),
     groups,
   };
 }
 
 type Division = NonNullable<ReturnType<RaftServer['findDivision']>>;
 
-function unreadyReason(division: Division): string | undefined {
+function unreadyReason(division: Division, selfId: string): string | undefined {
   const { failure, lifeCycleState, isLeader, isLeaderReady, leaderId, appliedIndex } = division;
+  if (division.hasLeft) return 'this server was removed from the group';
   if (failure !== undefined) return `failed: ${failure.message}`;
   if (lifeCycleState !== 'RUNNING') return `is ${lifeCycleState}`;
+  if (!division.group.peers.some(({ id }) => id === selfId)) return 'this server is not a member';
   if (isLeader) return isLeaderReady ? undefined : 'the leader is not ready yet';
   if (leaderId === undefined) return 'knows no leader';
   // However few they are: the next server may be stopped as soon as this one is ready.

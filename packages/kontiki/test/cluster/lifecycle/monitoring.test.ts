@@ -129,7 +129,7 @@ test('a server that was away is ready when it has applied what it missed', async
   await cluster.startServer(id);
   const server = cluster.server(id);
   const tell = async () => (await get(server, '/readyz')).text();
-  await eventually('it tells what it lacks', async () => /lacks \d entries/.test(await tell()));
+  await eventually('it tells what it lacks', async () => /lacks \d+ entries/.test(await tell()));
   machines.at(-1)?.release();
   await eventually('it is ready', async () => (await get(server, '/readyz')).ok);
   assert.ok((server.findDivision(cluster.group.groupId)?.appliedIndex ?? 0) >= 5);
@@ -159,6 +159,31 @@ test('a group that a server left counts no more for its health', async () => {
   const request = { ...cluster.request(bytes('x')), groupId: other };
   leader.submitClientRequest(request).catch(() => undefined);
   await eventually('all that is left failed', async () => !(await get(server, '/livez')).ok);
+});
+
+test('a removed member is live, but not ready', async () => {
+  await using cluster = await start();
+  const server = cluster.server('n2');
+  await eventually('it is ready', async () => (await get(server, '/readyz')).ok);
+  await using client = cluster.client();
+  await client.admin().setConfiguration(cluster.peers.slice(0, 2));
+  await eventually('it left', () => cluster.division('n2').lifeCycleState === 'CLOSED');
+  const reply = await get(server, '/readyz');
+  assert.equal(reply.status, 503);
+  assert.match(await reply.text(), /this server was removed from the group/);
+  assert.equal((await get(server, '/livez')).status, 200);
+});
+
+test('a server is not ready when one of its groups is closed', async () => {
+  const stateMachine = () => new RecordingStateMachine();
+  const options = OPTIONS;
+  await using cluster = await MiniCluster.start({ servers: 1, groups: 2, stateMachine, options });
+  const server = cluster.server('n0');
+  await eventually('it is ready', async () => (await get(server, '/readyz')).ok);
+  await cluster.division('n0').close();
+  const reply = await get(server, '/readyz');
+  assert.equal(reply.status, 503);
+  assert.match(await reply.text(), /is CLOSED/);
 });
 
 test('a server whose port for health is taken does not start, and leaves nothing', async () => {
