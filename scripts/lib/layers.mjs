@@ -25,6 +25,7 @@ export const TIERS = [
  */
 export const SERVER_FOLDERS = [
   'shared',
+  'identity',
   'retry-cache',
   'telemetry',
   'apply',

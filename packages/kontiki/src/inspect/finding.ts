@@ -17,6 +17,7 @@ export type Cause =
   | 'laggingFollower'
   | 'cutOff'
   | 'misrouted'
+  | 'splitGroup'
   | 'slowWrites'
   | 'error';
 

@@ -1,5 +1,6 @@
 import { roleName } from '../protocol/peer.js';
 import type { Finding } from './finding.js';
+import { splitFindings } from './splits.js';
 import {
   configurationOf,
   isAccessDenied,
@@ -170,9 +171,12 @@ function slowWritesFinding(survey: Survey): Finding | undefined {
 
 /** What is wrong with the group as a whole; `others` are the findings of its members. */
 export function groupFindings(survey: Survey, others: readonly Finding[]): Finding[] {
+  const splits = splitFindings(survey);
   return [
+    ...splits,
     ...(isAccessDenied(survey) ? [] : [majorityFinding(survey), leaderFinding(survey)]),
-    ...peersFindings(survey),
+    // Across a split the members differ too, but the advice for that would be wrong.
+    ...(splits.length > 0 ? [] : peersFindings(survey)),
     slowWritesFinding(survey),
     ...lagFindings(survey, others),
   ].filter((finding) => finding !== undefined);

@@ -1,4 +1,4 @@
-import { isMisrouted } from '../protocol/misrouting.js';
+import { isMisrouted, isOtherGroup } from '../protocol/misrouting.js';
 import type { Finding } from './finding.js';
 import { bytesText } from './status.js';
 import { isServing, type MemberView, silenceOf } from './survey.js';
@@ -177,7 +177,7 @@ function linkFindings(member: MemberView, answering: ReadonlyMap<string, MemberV
     }
     // Whoever answers nobody, or gave the group up, has a finding of its own.
     const callee = answering.get(other);
-    if (callee === undefined) return [];
+    if (callee === undefined || isOtherGroup(reason)) return [];
     const moved = movedFinding(member, callee);
     if (moved !== undefined) return [moved];
     const isExpired = silenceOf(reason) === 'certificateExpired';

@@ -1,5 +1,7 @@
 import { printable } from '../common/printable.js';
 import { roleName } from '../protocol/peer.js';
+import type { Finding } from './finding.js';
+import { splitFindings } from './splits.js';
 import { groupOf, headLine, leaderOf, type MemberView, type Survey } from './survey.js';
 
 /** One member in `kontiki status --json`. */
@@ -30,7 +32,11 @@ export interface GroupStatus {
   readonly members: readonly MemberStatus[];
 }
 
-function statusOfMember(member: MemberView, leaderCommit: number | undefined): MemberStatus {
+function statusOfMember(
+  member: MemberView,
+  leaderCommit: number | undefined,
+  splits: readonly Finding[],
+): MemberStatus {
   const { peer, info, reason } = member;
   const { applied, committed, lastEntry, lastSnapshot } = info?.logInfo ?? {};
   const values = info?.diagnostics?.values;
@@ -51,18 +57,19 @@ function statusOfMember(member: MemberView, leaderCommit: number | undefined): M
     snapshotIndex: lastSnapshot?.index ?? null,
     logBytes: values?.['logBytes'] ?? null,
     uptimeMs: values === undefined ? null : Math.round(values['uptimeMs'] ?? 0),
-    error: reason ?? null,
+    error: reason ?? splits.find((split) => split.member === peer.id)?.what ?? null,
   };
 }
 
 export function statusOf(survey: Survey): GroupStatus {
   const leader = leaderOf(survey);
   const commit = leader?.info?.logInfo.committed?.index;
+  const splits = splitFindings(survey);
   return {
     schema: 'kontiki.status/1',
     group: groupOf(survey),
     leader: leader?.peer.id ?? null,
-    members: survey.members.map((member) => statusOfMember(member, commit)),
+    members: survey.members.map((member) => statusOfMember(member, commit, splits)),
   };
 }
 

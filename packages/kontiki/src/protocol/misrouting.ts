@@ -18,6 +18,18 @@ export function isMisrouted(message: string): boolean {
   return message.startsWith(PREFIX);
 }
 
+const OTHER_GROUP_PREFIX = 'other group: ';
+
+/** The error of a request that reached the right id in another group with the same group id. */
+export function otherGroupError(text: string): RaftIOException {
+  return new RaftIOException(OTHER_GROUP_PREFIX + text);
+}
+
+/** Whether an error message is that of `otherGroupError`. */
+export function isOtherGroup(message: string): boolean {
+  return message.startsWith(OTHER_GROUP_PREFIX);
+}
+
 /** No address, port 0 or a wildcard host: none of these names a server. */
 const PLACEHOLDER = /^$|:0+$|^(0\.0\.0\.0|\[::\]):/;
 

@@ -14,6 +14,8 @@ export interface ServerRpc {
   readonly replyId: RaftPeerId;
   readonly groupId: RaftGroupId;
   readonly callId: CallId;
+  /** The sender's serialized identity claim; Ratis sends none. */
+  readonly identity?: Uint8Array | undefined;
 }
 
 /** A candidate asks for a vote (spec: wire-grpc 7.2). */

@@ -13,12 +13,14 @@ import type {
   RaftServerHandler,
   ReplySink,
 } from '../rpc/ratis/server/handler.js';
+import type { RequestCheck } from '../rpc/ratis/server/identity-check.js';
 import type { AdminRequests } from './admin-requests.js';
 import type { Division } from './division/division.js';
 
 /** Finds divisions. */
 export interface DivisionFinder {
   readonly id: RaftPeerId;
+  findDivision(groupId: RaftGroupId): Division | undefined;
   /** Throws GroupMismatchException when the group is not hosted here. */
   getDivision(groupId: RaftGroupId): Division;
 }
@@ -41,6 +43,10 @@ export class RequestRouter implements RaftServerHandler {
 
   onMisrouted(from: RaftPeerId, error: Error): void {
     this.#warnings.warn(`refused a request of ${from}: ${error.message}`, from);
+  }
+
+  identityCheckOf(groupId: RaftGroupId): RequestCheck | undefined {
+    return this.#finder.findDivision(groupId)?.identityCheck;
   }
 
   submitClientRequest(request: RaftClientRequest, sink: ReplySink): void {

@@ -1,4 +1,5 @@
 import { type Command, Option } from 'commander';
+import { splitFindings } from '../../inspect/splits.js';
 import { statusOf, statusText } from '../../inspect/status.js';
 import { isAccessDenied } from '../../inspect/survey.js';
 import { CliError } from '../cli-error.js';
@@ -40,6 +41,8 @@ const NO_ADMINISTRATOR =
   "the servers do not take this certificate for an administrator's: give another one by " +
   '--tls-cert and --tls-key, or have kontiki.access.administrators name it';
 
+const SPLIT = 'two histories share this group id; `kontiki doctor` says what to do';
+
 async function runStatus(options: StatusOptions, io: ConsoleIo): Promise<void> {
   await using surveyor = await openSurveyor(options, io);
   if (options.watch === true) {
@@ -54,6 +57,7 @@ async function runStatus(options: StatusOptions, io: ConsoleIo): Promise<void> {
   const status = statusOf(survey);
   if (options.json === true) io.out.write(`${JSON.stringify(status, undefined, 2)}\n`);
   else io.out.write(statusText(status));
+  if (splitFindings(survey).length > 0) throw new CliError(SPLIT);
   if (status.members.some(({ role }) => role !== null)) return;
   throw new CliError(isAccessDenied(survey) ? NO_ADMINISTRATOR : 'nobody answers');
 }

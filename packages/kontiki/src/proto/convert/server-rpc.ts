@@ -18,6 +18,7 @@ function headFields(rpc: ServerRpc) {
     replyId: utf8Of(rpc.replyId),
     raftGroupId: { id: rpc.groupId.bytes },
     callId: toUint64(rpc.callId),
+    identity: rpc.identity ?? EMPTY,
   };
 }
 
@@ -39,5 +40,6 @@ export function serverRpcOf(proto: RaftRpcRequestProto | RaftRpcReplyProto | und
     replyId: decodeUtf8(proto?.replyId ?? EMPTY),
     groupId: requireGroupId(proto?.raftGroupId?.id),
     callId: toCallId(proto?.callId ?? 0n),
+    ...(proto === undefined || proto.identity.length === 0 ? {} : { identity: proto.identity }),
   };
 }

@@ -62,16 +62,17 @@ export function decodeRequestVoteReply(bytes: Uint8Array): RequestVoteReply {
 }
 
 function headOf(rpc: ServerRpc, success: boolean): ServerHead {
-  const { requestorId, replyId, groupId, callId } = rpc;
-  return { requestorId, replyId, raftGroupId: groupId.bytes, callId, success };
+  const { requestorId, replyId, groupId, callId, identity } = rpc;
+  return { requestorId, replyId, raftGroupId: groupId.bytes, callId, success, identity };
 }
 
-function rpcOf({ requestorId, replyId, raftGroupId, callId }: ServerHead): ServerRpc {
+function rpcOf({ requestorId, replyId, raftGroupId, callId, identity }: ServerHead): ServerRpc {
   return {
     requestorId: requirePeerId(requestorId, 'requestorId'),
     replyId,
     groupId: requireGroupId(raftGroupId),
     callId,
+    ...(identity === undefined ? {} : { identity }),
   };
 }
 

@@ -1,5 +1,11 @@
 import { Reader } from './reader.js';
-import { commonHeadSize, readServerHead, writeCommonHead } from './rpc-head.js';
+import {
+  commonHeadSize,
+  identitySize,
+  readServerHead,
+  writeCommonHead,
+  writeIdentity,
+} from './rpc-head.js';
 import { utf8Of } from './text.js';
 import type { AppendEntriesReplyMessage } from './types.js';
 import { lengthFieldSize, numberFieldSize, Writer } from './writer.js';
@@ -13,7 +19,10 @@ const EMPTY = new Uint8Array(0);
 export function encodeAppendEntriesReply(m: AppendEntriesReplyMessage): Uint8Array {
   const requestorId = utf8Of(m.requestorId);
   const replyId = utf8Of(m.replyId);
-  const head = commonHeadSize(requestorId, replyId, m.raftGroupId, m.callId) + (m.success ? 2 : 0);
+  const head =
+    commonHeadSize(requestorId, replyId, m.raftGroupId, m.callId) +
+    (m.success ? 2 : 0) +
+    identitySize(m.identity);
   const writer = new Writer(
     lengthFieldSize(head) +
       numberFieldSize(m.term) +
@@ -26,6 +35,7 @@ export function encodeAppendEntriesReply(m: AppendEntriesReplyMessage): Uint8Arr
   writer.head(0x0a, head);
   writeCommonHead(writer, requestorId, replyId, m.raftGroupId, m.callId);
   writer.boolField(0x78, m.success);
+  writeIdentity(writer, m.identity);
   writer.numberField(0x10, m.term);
   writer.numberField(0x18, m.nextIndex);
   writer.numberField(0x20, m.result);

@@ -9,7 +9,15 @@ import { MalformedMessageError } from './errors.js';
 import { readWireEntry, sizeOfEntryInRequest, writeWireEntry } from './log-entry.js';
 import { joinSerialized } from './merge.js';
 import { Reader } from './reader.js';
-import { commonHeadSize, readGroupId, writeCommonHead } from './rpc-head.js';
+import {
+  commonHeadSize,
+  IDENTITY_TAG,
+  identitySize,
+  readGroupId,
+  readIdentity,
+  writeCommonHead,
+  writeIdentity,
+} from './rpc-head.js';
 import { utf8Of } from './text.js';
 import type { AppendEntriesRequestHeader, AppendEntriesRequestMessage, LogEntry } from './types.js';
 import { lengthFieldSize, numberFieldSize, Writer } from './writer.js';
@@ -40,7 +48,9 @@ function headSize(header: AppendEntriesRequestHeader): number {
       utf8Of(header.replyId),
       header.raftGroupId,
       header.callId,
-    ) + (spanContext === undefined ? 0 : lengthFieldSize(spanContext.length))
+    ) +
+    (spanContext === undefined ? 0 : lengthFieldSize(spanContext.length)) +
+    identitySize(header.identity)
   );
 }
 
@@ -62,6 +72,7 @@ function writeHead(writer: Writer, header: AppendEntriesRequestHeader): void {
     header.callId,
   );
   if (header.spanContext !== undefined) writer.lengthField(0x5a, header.spanContext);
+  writeIdentity(writer, header.identity);
   writer.numberField(0x10, header.leaderTerm);
   if (hasPrevious(header)) {
     writer.head(0x1a, previousSize(header));
@@ -141,6 +152,9 @@ function readHead(reader: Reader, m: Mutable): void {
         break;
       case 0x5a:
         m.spanContext = joinSerialized(m.spanContext, reader.view());
+        break;
+      case IDENTITY_TAG:
+        m.identity = readIdentity(reader);
         break;
       default:
         reader.skip(tag);

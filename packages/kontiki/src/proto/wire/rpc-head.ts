@@ -35,6 +35,26 @@ export function writeCommonHead(
   writer.numberField(0x20, callId);
 }
 
+/** Field 1001 of both heads, Kontiki's own, with a tag of two bytes. */
+export const IDENTITY_TAG = 8010;
+
+export function identitySize(identity: Uint8Array | undefined): number {
+  return identity === undefined || identity.length === 0 ? 0 : 1 + lengthFieldSize(identity.length);
+}
+
+export function writeIdentity(writer: Writer, identity: Uint8Array | undefined): void {
+  if (identity === undefined || identity.length === 0) return;
+  writer.varint(IDENTITY_TAG);
+  writer.varint(identity.length);
+  writer.raw(identity);
+}
+
+/** A view; undefined for an empty field, which is the same as none. */
+export function readIdentity(reader: Reader): Uint8Array | undefined {
+  const identity = reader.view();
+  return identity.length === 0 ? undefined : identity;
+}
+
 /** Reads a RaftGroupIdProto over what an earlier occurrence of the field gave. */
 export function readGroupId(reader: Reader, previous: Uint8Array): Uint8Array {
   let id = previous;
@@ -55,6 +75,7 @@ export interface ServerHead {
   raftGroupId: Uint8Array;
   callId: CallId;
   success: boolean;
+  identity?: Uint8Array | undefined;
 }
 
 export function emptyServerHead(): ServerHead {
@@ -81,6 +102,9 @@ export function readServerHead(reader: Reader, head: ServerHead): void {
         break;
       case 0x78:
         head.success = reader.bool();
+        break;
+      case IDENTITY_TAG:
+        head.identity = readIdentity(reader);
         break;
       default:
         reader.skip(tag);

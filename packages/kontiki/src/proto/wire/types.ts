@@ -124,6 +124,8 @@ export interface AppendEntriesRequestHeader {
   initializing: boolean;
   commitInfos: readonly CommitInfoMessage[];
   spanContext: Uint8Array | undefined;
+  /** The sender's serialized identity claim; Ratis sends none. */
+  identity?: Uint8Array | undefined;
 }
 
 export interface AppendEntriesRequestMessage extends AppendEntriesRequestHeader {
@@ -147,4 +149,6 @@ export interface AppendEntriesReplyMessage {
   matchIndex: number;
   /** isHearbeat (sic). */
   isHeartbeat: boolean;
+  /** The sender's serialized identity claim; Ratis sends none. */
+  identity?: Uint8Array | undefined;
 }

@@ -5,6 +5,7 @@ import type { HistogramSnapshot } from '../../metrics/histogram.js';
 import type { MemberDiagnostics } from '../../protocol/requests.js';
 import type { VirtualFileSystem } from '../../runtime/index.js';
 import type { RaftStorage } from '../../storage/types.js';
+import type { IdentityGuard } from '../identity/identity-guard.js';
 import type { DivisionMeter } from '../telemetry/division-meter.js';
 import type { OperatorLog } from '../telemetry/operator-log.js';
 
@@ -16,6 +17,7 @@ export interface DiagnosticsDependencies {
   readonly meter: Pick<DivisionMeter, 'group' | 'log' | 'logRegistry' | 'server' | 'sinceMs'>;
   readonly storage: Pick<RaftStorage, 'isHealthy' | 'rootDirectory'>;
   readonly engine: Pick<RaftEngine, 'currentTerm'>;
+  readonly identity: Pick<IdentityGuard, 'notes'>;
   nowMs(): number;
 }
 
@@ -25,7 +27,7 @@ export async function diagnosticsOf(
   failure: Error | undefined,
 ): Promise<MemberDiagnostics> {
   const { meter, runtime, storage, operatorLog, fileSystem } = deps;
-  const notes: Record<string, string> = {};
+  const notes: Record<string, string> = { ...deps.identity.notes };
   if (failure !== undefined) notes['failure'] = messageOf(failure);
   for (const [peerId, reason] of operatorLog.failures) notes[`peer.${peerId}`] = reason;
   const values: Record<string, number> = {

@@ -9,6 +9,7 @@ import type { VirtualFileSystem } from '../../runtime/index.js';
 import type { StateMachine } from '../../statemachine/types.js';
 import type { RaftLog, RaftStorage } from '../../storage/types.js';
 import type { StateMachineCalls } from '../apply/state-machine-calls.js';
+import type { IdentityGuard } from '../identity/identity-guard.js';
 import type { RetryCache } from '../retry-cache/retry-cache.js';
 import type { RetryCacheStore } from '../retry-cache/retry-cache-store.js';
 import type { CommitInfos } from '../shared/commit-infos.js';
@@ -46,6 +47,7 @@ export interface DivisionContext {
   readonly retryCache: RetryCache<PendingWrite>;
   readonly retryCacheStore: RetryCacheStore<PendingWrite>;
   readonly replies: Replies;
+  readonly identity: IdentityGuard;
   /** Turns of all groups at their followers. */
   readonly snapshotTransfers: SnapshotTransfers;
   /** Connections to a peer; undefined without an address. */

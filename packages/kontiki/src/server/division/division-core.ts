@@ -11,6 +11,7 @@ import type { DataStore } from '../apply/data-store.js';
 import { notifyStateMachine } from '../apply/state-machine-events.js';
 import type { Transaction } from '../apply/transaction-context.js';
 import { type ApplyResult, Updater, type UpdaterHooks } from '../apply/updater.js';
+import { openIdentity } from '../identity/open-identity.js';
 import { ReadBase } from '../read/read-base.js';
 import { ReadRequests } from '../read/read-requests.js';
 import { AppendRequests } from '../replication/append-requests.js';
@@ -270,7 +271,7 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
     const applied = new Promise<void>((resolve) => {
       this.snapshots.whenQueued(() => this.updater.finish(resolve));
     });
-    await this.installs.close();
+    await Promise.all([this.installs.close(), this.parts.identity.close()]);
     await applied;
     this.#readBase.flush();
     await this.snapshots.settled();
@@ -297,6 +298,7 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
   work(nowMs: number): boolean {
     const { engine, log } = this.parts;
     let did = false;
+    this.parts.identity.update();
     if (this.#writes.hasProposals) {
       // The engine may append an entry of its own then: appenders must not ask for it before its
       // command is carried out.
@@ -549,6 +551,12 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
       commitInfos,
       retryCache: opened.retryCache,
       retryCacheStore: opened.retryCacheStore,
+      identity: openIdentity({
+        ...environment,
+        engine: opened.engine,
+        directory: environment.config.useMemoryLog ? undefined : opened.storage.currentDirectory,
+        stored: opened.identity,
+      }),
       replies: new Replies(selfId, groupId, () => commitInfos.list),
       nowMs: () => runtime.clock.nowMs(),
       submit: (input) => driver.submit(input),

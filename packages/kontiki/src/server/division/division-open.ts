@@ -22,6 +22,7 @@ import {
   openStorage,
   removeHalfMadeGroup,
 } from '../../storage/index.js';
+import { readIdentityFile, type StoredIdentity } from '../../storage/meta/group-identity-file.js';
 import type {
   OpenedLog,
   RaftLog,
@@ -72,6 +73,7 @@ export interface OpenedDivision {
   readonly engine: RaftEngine;
   readonly dataStore: DataStore | undefined;
   readonly snapshotIndex: number;
+  readonly identity: StoredIdentity | undefined;
   readonly retryCache: RetryCache<PendingWrite>;
   readonly retryCacheStore: RetryCacheStore<PendingWrite>;
 }
@@ -100,6 +102,9 @@ export async function openDivision(options: DivisionOpenOptions): Promise<Opened
     if (shared !== undefined) throw new InvalidArgumentError(shared);
     const fromFile = await storage.readConfiguration();
     const told = await storage.readTold();
+    const identity = config.useMemoryLog
+      ? undefined
+      : await readIdentityFile(fileSystem, storage.currentDirectory);
     if (options.keepsPeers === true && fromFile === undefined && group.peers.length > 0) {
       await storage.persistConfiguration(initialConfiguration(group.peers));
     }
@@ -145,7 +150,16 @@ export async function openDivision(options: DivisionOpenOptions): Promise<Opened
     const snapshotIndex = snapshot?.index ?? INVALID_INDEX;
     await doubtFetched(storage, log, engine, snapshotIndex);
     reportStartArguments(options, engine.configuration);
-    return { storage, log, engine, dataStore, snapshotIndex, retryCache, retryCacheStore };
+    return {
+      storage,
+      log,
+      engine,
+      dataStore,
+      snapshotIndex,
+      identity,
+      retryCache,
+      retryCacheStore,
+    };
   } catch (error) {
     if (isInitialized) await closeMachine(options);
     await log?.close();

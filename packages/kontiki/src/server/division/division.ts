@@ -28,6 +28,7 @@ import {
   type Outcome,
   type ReplySink,
 } from '../../rpc/ratis/server/handler.js';
+import type { RequestCheck } from '../../rpc/ratis/server/identity-check.js';
 import type { PeerStubs } from '../../rpc/ratis/server/peer-stubs.js';
 import type { VirtualFileSystem } from '../../runtime/index.js';
 import type { StateMachine, StateMachineEvents } from '../../statemachine/types.js';
@@ -178,6 +179,19 @@ export class Division {
 
   get configuration(): RaftConfiguration | undefined {
     return this.#core?.parts.engine.configuration;
+  }
+
+  /**
+   * What tells this group from others with the same group id, as 32 hexadecimal digits; undefined
+   * until its members have agreed on it.
+   */
+  get identity(): string | undefined {
+    return this.#core?.parts.identity.established;
+  }
+
+  /** @internal */
+  get identityCheck(): RequestCheck | undefined {
+    return this.#state === 'RUNNING' ? this.#core?.parts.identity : undefined;
   }
 
   /** It never had members, as when a process was killed while the group was added. */

@@ -10,6 +10,7 @@ import { StorageUnavailableError } from '../../storage/errors.js';
 import { loadSegments } from '../../storage/log/load-segments.js';
 import { LogMeter } from '../../storage/log/log-meter.js';
 import { parseSegmentName } from '../../storage/log/segment-format.js';
+import { readIdentityFile } from '../../storage/meta/group-identity-file.js';
 import { META_FILE, readMetadata } from '../../storage/meta/raft-meta.js';
 import { readConfigurationFile } from '../../storage/meta/raft-meta-conf.js';
 import { joinPath } from '../../storage/paths.js';
@@ -84,6 +85,7 @@ class Inspection {
     const metadata = await this.#tried(() => readMetadata(fs, this.#current));
     const stored = await readConfigurationFile(fs, this.#current, warningsTo(problem));
     if (stored !== undefined) this.#configurations.push(stored.configuration);
+    const identity = await this.#tried(async () => [await readIdentityFile(fs, this.#current)]);
     const segments = await this.#segments();
     const snapshots = await inspectSnapshots(fs, await this.#machineDirectory(), problem);
     const repairs: string[] = [];
@@ -96,7 +98,7 @@ class Inspection {
       snapshots,
       problems: [...this.#problems],
       repairs,
-      canStart: metadata !== undefined && isLoadable,
+      canStart: metadata !== undefined && identity !== undefined && isLoadable,
     };
   }
 

@@ -12,6 +12,7 @@ import {
   writeRecovery,
 } from '../../storage/meta/raft-meta-conf.js';
 import { joinPath } from '../../storage/paths.js';
+import { forkIdentity } from './fork-identity.js';
 import { type InspectOptions, inspectStorage, type StorageReport } from './inspect-storage.js';
 import { whileLocked } from './locked.js';
 
@@ -31,7 +32,8 @@ export interface RecoveredGroup {
 /**
  * Gives a group that has lost its majority other members, in the directory of one that is left.
  * Do it at the one that has the latest entry, as the only member: others could outvote it, unless
- * they have copies of the same directory. What only others had is gone.
+ * they have copies of the same directory. What only others had is gone, and the group gets
+ * another identity, so that members with their old directories are refused.
  *
  * The configuration is marked as one that counts more than those of the log, until a leader of a
  * later term has written one there (spec: storage 3). Rejects with StorageLockedError when a server
@@ -65,6 +67,7 @@ export function recoverGroup(
     if (hadFile) await copyFile(fs, old, copy);
     for (const name of [SNAPSHOT_CONFIGURATION_FILE, FETCHING_FILE])
       await removeMark(fs, current, name);
+    await forkIdentity(current, configuration, term, options);
     await writeRecovery(fs, current, { term, index }, logger);
     await writeConfigurationFile(fs, current, configuration, logger);
     return { configuration, before, copy: hadFile ? copy : undefined };

@@ -5,6 +5,7 @@ import { type RaftException, ReadIndexException } from '../../protocol/exception
 import type { RaftGroupId, RaftPeerId } from '../../protocol/ids.js';
 import type { RaftPeer } from '../../protocol/peer.js';
 import type { RaftClientRequest } from '../../protocol/requests.js';
+import type { ReplyCheck } from '../../rpc/ratis/server/identity-check.js';
 import type { PeerStubs } from '../../rpc/ratis/server/peer-stubs.js';
 import type { PendingCall } from '../../rpc/transport.js';
 import type { ReadIndexCallback } from './read-indices.js';
@@ -40,6 +41,7 @@ export interface RemoteReadIndicesDependencies {
   readonly memberId: string;
   readonly runtime: Runtime;
   readonly engine: Pick<RaftEngine, 'configuration' | 'leaderId'>;
+  readonly identity: ReplyCheck;
   stubsOf(peer: RaftPeer): PeerStubs | undefined;
   submit(input: () => void): boolean;
   isRunning(): boolean;
@@ -129,7 +131,7 @@ export class RemoteReadIndices {
     }
     const call: Call = { leaderId, reads, pending: undefined };
     readBatch.call = call;
-    const route = { from: selfId, to: leaderId, groupId };
+    const route = { from: selfId, to: leaderId, groupId, identity: this.#deps.identity };
     call.pending = stubs.readIndex(route, first.request, (index, error) => {
       if (readBatch.call !== call) return;
       readBatch.call = undefined;

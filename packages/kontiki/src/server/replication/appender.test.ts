@@ -16,7 +16,12 @@ import type { RaftLog } from '../../storage/types.js';
 import { testMeter } from '../telemetry/division-meter.test-support.js';
 import { Appender, type AppenderHooks } from './appender.js';
 
-const ROUTE = { from: 'n0', to: 'n1', groupId: RaftGroupId.parse('0123456789abcdef') };
+const ROUTE = {
+  identity: undefined,
+  from: 'n0',
+  to: 'n1',
+  groupId: RaftGroupId.parse('0123456789abcdef'),
+};
 const TOKEN = { term: 1, epoch: 1, from: 5 };
 
 /** An appender whose engine, log and stream do what the test says. */
@@ -76,6 +81,7 @@ class Fixture {
       hasHeartbeatChannel: true,
       openAppendStream: (_groupId: RaftGroupId, listener: AppendStreamListener) => open(listener),
       releaseAppends: () => undefined,
+      served: () => undefined,
       reconnectIfMisrouted: () => undefined,
       joinHeartbeats: (_groupId: RaftGroupId, listener: AppendStreamListener) => open(listener),
     };

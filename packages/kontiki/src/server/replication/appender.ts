@@ -76,6 +76,8 @@ export class Appender {
   #heartbeatStream: AppendSender | undefined;
   /** What keeps the follower from campaigning while this thread stands still. */
   #standIn: { readonly stream: AppendSender; readonly message: StandIn | undefined } | undefined;
+  /** The identity claim in that message. */
+  #standInClaim: Uint8Array | undefined;
   #full = false;
   /** The stream of the heartbeats is full: a peer that stands still must not fill the memory. */
   #heartbeatsFull = false;
@@ -266,11 +268,14 @@ export class Appender {
     return 'sent';
   }
 
-  /** Once for a stream: what is said stays true until this appender stops. */
+  /** Once for a stream and an identity claim: the rest stays true until this appender stops. */
   #arrangeStandIn(stream: AppendSender): void {
-    if (this.#standIn?.stream === stream) return;
+    const claim = this.#route.identity?.claim;
+    if (this.#standIn?.stream === stream && this.#standInClaim === claim) return;
     const header = this.#hooks.engine.standInHeartbeat(this.peerId);
     if (header === undefined) return;
+    this.#endStandIn();
+    this.#standInClaim = claim;
     // Commit indices would grow old.
     const request = { ...this.#headerOf(header, undefined), commitInfos: [] };
     this.#standIn = { stream, message: stream.standIn(request) };
@@ -309,6 +314,7 @@ export class Appender {
       initializing: header.initializing,
       commitInfos: this.#hooks.commitInfos(),
       spanContext: last === undefined ? undefined : this.#hooks.spanContextOf(last),
+      identity: this.#route.identity?.claim,
     };
   }
 
@@ -346,6 +352,13 @@ export class Appender {
       this.#rejectReply(misroutedError(this.peerId, reply.replyId));
       return;
     }
+    const acceptedInTerm = reply.result === AppendResult.SUCCESS ? reply.term : undefined;
+    const foreign = this.#route.identity?.checkReply(this.peerId, reply.identity, acceptedInTerm);
+    if (foreign !== undefined) {
+      this.#rejectReply(foreign);
+      return;
+    }
+    this.#stubs.served(this.#route.groupId);
     const { engine } = this.#hooks;
     if (!reply.isHeartbeat && this.#unanswered > 0) this.#unanswered--;
     this.#hooks.peerReplied(this.peerId);
@@ -384,7 +397,7 @@ export class Appender {
     const nowMs = this.#hooks.nowMs();
     this.#meter.ended(!clean, nowMs);
     engine.onAppendStreamEnded(this.peerId, this.epoch, failed, clean, nowMs);
-    this.#stubs.reconnectIfMisrouted(status.message);
+    this.#stubs.reconnectIfMisrouted(status.message, this.#route.groupId);
     this.pumpAtMs = 0;
   }
 }

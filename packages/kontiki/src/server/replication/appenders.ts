@@ -4,6 +4,7 @@ import type { Tracing } from '../../common/tracing.js';
 import type { RaftEngine } from '../../core/types.js';
 import type { RaftGroupId, RaftPeerId } from '../../protocol/ids.js';
 import type { RaftPeer } from '../../protocol/peer.js';
+import type { ReplyCheck } from '../../rpc/ratis/server/identity-check.js';
 import type { PeerStubs } from '../../rpc/ratis/server/peer-stubs.js';
 import type { RaftLog } from '../../storage/types.js';
 import type { CommitInfos } from '../shared/commit-infos.js';
@@ -30,6 +31,7 @@ export type AppendersDependencies = FollowerInstallDependencies & {
   readonly log: RaftLog;
   readonly engine: RaftEngine;
   readonly commitInfos: Pick<CommitInfos, 'messages' | 'update'>;
+  readonly identity: ReplyCheck;
   stubsOf(peer: RaftPeer): PeerStubs | undefined;
   nowMs(): number;
   submit(input: () => void): boolean;
@@ -95,7 +97,7 @@ export class Appenders {
       logger.log('warn', `peer ${peerId} has no address: nothing is replicated to it`);
       return;
     }
-    const route = { from: selfId, to: peerId, groupId };
+    const route = { from: selfId, to: peerId, groupId, identity: this.#deps.identity };
     const meter = this.#deps.meter.follower(peerId, this.#deps.config.rpcRequestTimeoutMs);
     this.#byPeer.set(peerId, new Appender(epoch, stubs, route, this.#hooks, meter));
     this.#installs.set(

@@ -16,14 +16,17 @@ import {
 } from '../../protocol/exceptions.js';
 import type { RaftGroupId } from '../../protocol/ids.js';
 import { ClientId, type RaftPeerId } from '../../protocol/ids.js';
+import { isMisrouted, isOtherGroup } from '../../protocol/misrouting.js';
 import type { RaftPeer } from '../../protocol/peer.js';
 import { RaftPeerRole } from '../../protocol/peer.js';
 import type { RaftClientReply } from '../../protocol/requests.js';
 import type { TermIndex } from '../../protocol/term-index.js';
 import type { Outcome } from '../../rpc/ratis/server/handler.js';
+import type { ReplyCheck } from '../../rpc/ratis/server/identity-check.js';
 import type { PeerStubs } from '../../rpc/ratis/server/peer-stubs.js';
 import type { Replies, ReplyIds } from '../shared/replies.js';
 import type { DivisionMeter } from '../telemetry/division-meter.js';
+import type { OperatorLog } from '../telemetry/operator-log.js';
 
 /** Of requests that the server makes by itself. */
 const NOBODY: ReplyIds = { clientId: ClientId.of(new Uint8Array(16)), callId: 0 };
@@ -54,6 +57,8 @@ export interface MembershipDependencies {
     | 'transferLeadership'
   >;
   readonly replies: Replies;
+  readonly operatorLog: Pick<OperatorLog, 'failures'>;
+  readonly identity: ReplyCheck;
   stubsOf(peer: RaftPeer): PeerStubs | undefined;
   nowMs(): number;
   submit(input: () => void): boolean;
@@ -167,7 +172,7 @@ export class Membership {
       told(undefined);
       return;
     }
-    const route = { from: selfId, to, groupId };
+    const route = { from: selfId, to, groupId, identity: this.#deps.identity };
     stubs.startLeaderElection(route, leaderLastEntry, (accepted, error) => {
       const outcome = error === undefined ? (accepted === true ? 'campaigns' : 'refuses') : error;
       logger.log('info', `asked ${to} to take over: ${String(outcome)}`);
@@ -192,7 +197,7 @@ export class Membership {
           waiting.reject(new IllegalArgumentException(failure.message));
           return;
         case 'timeout':
-          waiting.reject(new ReconfigurationTimeoutException(failure.message));
+          waiting.reject(new ReconfigurationTimeoutException(this.#withRefusals(failure.message)));
           return;
         default:
           this.#notTaken(waiting, failure.kind);
@@ -255,6 +260,15 @@ export class Membership {
       const { leaderId, configuration } = engine;
       this.#except(waiting, replies.notLeader(isRunning(), leaderId, configuration));
     }
+  }
+
+  /** The engine takes a new peer for silent when it is the wrong server, or in another group. */
+  #withRefusals(message: string): string {
+    const words = message.split(/[\s,]+/);
+    const reasons = [...this.#deps.operatorLog.failures]
+      .filter(([id, reason]) => words.includes(id) && (isMisrouted(reason) || isOtherGroup(reason)))
+      .map(([, reason]) => reason);
+    return [message, ...reasons].join('; ');
   }
 
   #notReady(): ServerNotReadyException {

@@ -5,6 +5,7 @@ import { IllegalStateException, ServerNotReadyException } from '../../protocol/e
 import type { RaftGroupId, RaftPeerId } from '../../protocol/ids.js';
 import type { RaftPeer } from '../../protocol/peer.js';
 import type { Outcome } from '../../rpc/ratis/server/handler.js';
+import type { ReplyCheck } from '../../rpc/ratis/server/identity-check.js';
 import type { PeerStubs } from '../../rpc/ratis/server/peer-stubs.js';
 import type { PendingCall } from '../../rpc/transport.js';
 import type { OperatorLog } from '../telemetry/operator-log.js';
@@ -15,6 +16,7 @@ export interface VotesDependencies {
   readonly memberId: string;
   readonly operatorLog: Pick<OperatorLog, 'peerReplied' | 'peerFailed'>;
   readonly engine: Pick<RaftEngine, 'configuration' | 'onVoteReply' | 'onVoteRequest'>;
+  readonly identity: ReplyCheck;
   stubsOf(peer: RaftPeer): PeerStubs | undefined;
   nowMs(): number;
   submit(input: () => void): boolean;
@@ -66,7 +68,7 @@ export class Votes {
     }
     this.#elections.add(electionId);
     const call = stubs.requestVote(
-      { from: request.candidateId, to, groupId },
+      { from: request.candidateId, to, groupId, identity: this.#deps.identity },
       request,
       (reply, error) => {
         this.#calls.delete(call);

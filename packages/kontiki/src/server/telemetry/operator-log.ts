@@ -1,5 +1,5 @@
 import type { Logger } from '../../common/logger.js';
-import { isMisrouted } from '../../protocol/misrouting.js';
+import { isMisrouted, isOtherGroup } from '../../protocol/misrouting.js';
 import { RaftPeerRole, roleName } from '../../protocol/peer.js';
 import { INVALID_INDEX } from '../../protocol/term-index.js';
 
@@ -68,7 +68,8 @@ export class OperatorLog {
 
   /** A peer did not take what it was sent. */
   peerFailed(peerId: string, reason: string): void {
-    const isKnown = this.#silentPeers.has(peerId);
+    // The identity check has logged its own refusals.
+    const isKnown = this.#silentPeers.has(peerId) || isOtherGroup(reason);
     this.#silentPeers.set(peerId, reason);
     if (isMisrouted(reason) && !this.#misrouted.has(peerId)) {
       this.#misrouted.add(peerId);

@@ -77,7 +77,10 @@ export async function removeMark(
 }
 
 /** Undefined when there is no such file. */
-async function contentOf(fs: VirtualFileSystem, path: string): Promise<Uint8Array | undefined> {
+export async function contentOf(
+  fs: VirtualFileSystem,
+  path: string,
+): Promise<Uint8Array | undefined> {
   try {
     return await fs.readFile(path);
   } catch (error) {

@@ -1,34 +1,73 @@
 import { toError } from '../../../common/errors.js';
 import { IdTable } from '../../../common/id-table.js';
 import { decodeAppendEntriesRequest, encodeAppendEntriesReply } from '../../../proto/wire/index.js';
-import type {
-  AppendEntriesReplyMessage,
-  AppendEntriesRequestMessage,
+import {
+  type AppendEntriesReplyMessage,
+  type AppendEntriesRequestMessage,
+  AppendResult,
 } from '../../../proto/wire/types.js';
 import { IllegalStateException } from '../../../protocol/exceptions.js';
 import { type CallId, RaftGroupId } from '../../../protocol/ids.js';
 import { OK_STATUS, type ServerStream, type StreamListener } from '../../transport.js';
 import { checkAddressee } from './addressee.js';
 import type { AppendSink, RaftServerHandler } from './handler.js';
+import { type Admission, admit, type RequestCheck } from './identity-check.js';
 import { statusOfError } from './status.js';
 
 /** Ids of groups that a stream remembers. */
 const GROUPS_KEPT = 10_000;
+
+function admissionOf(request: AppendEntriesRequestMessage): Admission {
+  const { previousTerm: term, previousIndex: index } = request;
+  return {
+    from: request.requestorId,
+    claim: request.identity,
+    leaderTerm: request.leaderTerm,
+    position: term === undefined || index === undefined ? undefined : { term, index },
+    startsLog: request.entries[0]?.index === 0,
+  };
+}
+
+/** It reveals neither the term nor the log of this server. */
+function refusalOf(
+  request: AppendEntriesRequestMessage,
+  replyId: string,
+  identity: Uint8Array,
+): AppendEntriesReplyMessage {
+  const { requestorId, raftGroupId, callId, leaderTerm, entries } = request;
+  return {
+    ...{ requestorId, replyId, raftGroupId, callId, identity },
+    success: false,
+    result: AppendResult.NOT_LEADER,
+    term: leaderTerm,
+    nextIndex: 0,
+    followerCommit: -1,
+    matchIndex: -1,
+    isHeartbeat: entries.length === 0,
+  };
+}
 
 /** One append request, and later its reply. */
 class Slot implements AppendSink {
   readonly isHeartbeat: boolean;
   reply: AppendEntriesReplyMessage | undefined;
   readonly #callId: CallId;
+  readonly #check: RequestCheck | undefined;
   readonly #stream: AppendEntriesStream;
 
-  constructor(stream: AppendEntriesStream, request: AppendEntriesRequestMessage) {
+  constructor(
+    stream: AppendEntriesStream,
+    request: AppendEntriesRequestMessage,
+    check: RequestCheck | undefined,
+  ) {
+    this.#check = check;
     this.#stream = stream;
     this.#callId = request.callId;
     this.isHeartbeat = request.entries.length === 0;
   }
 
   onReply(reply: AppendEntriesReplyMessage): void {
+    if (this.#check !== undefined) reply.identity ??= this.#check.claim;
     this.reply = reply;
     this.#stream.replied(this);
   }
@@ -82,10 +121,15 @@ export class AppendEntriesStream implements StreamListener {
       this.#end(toError(error));
       return;
     }
-    const slot = new Slot(this, request);
+    const check = this.#handler.identityCheckOf?.(groupId);
+    const slot = new Slot(this, request, check);
     if (slot.isHeartbeat) this.#heartbeats++;
     else this.#slots.push(slot);
-    this.#handler.appendEntries(groupId, request, slot);
+    admit(check, admissionOf(request), {
+      proceed: () => this.#handler.appendEntries(groupId, request, slot),
+      refuse: (claim) => slot.onReply(refusalOf(request, this.#handler.id, claim)),
+      onFailure: (error) => slot.onFailure(error),
+    });
   }
 
   onHalfClose(): void {

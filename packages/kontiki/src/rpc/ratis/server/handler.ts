@@ -14,6 +14,7 @@ import type {
   InstallSnapshotRequest,
 } from '../../../protocol/server-messages.js';
 import type { TermIndex } from '../../../protocol/term-index.js';
+import type { RequestCheck } from './identity-check.js';
 
 /** Takes the outcome of one client request: exactly one of the two is called, once. */
 export interface ReplySink {
@@ -69,6 +70,8 @@ export interface RaftServerHandler {
   readonly id: RaftPeerId;
   /** A request that `from` meant for another server was refused with `error`. */
   onMisrouted?(from: RaftPeerId, error: Error): void;
+  /** The identity check of a group; undefined unless the group runs here. */
+  identityCheckOf?(groupId: RaftGroupId): RequestCheck | undefined;
   submitClientRequest(request: RaftClientRequest, sink: ReplySink): void;
   submitAdminRequest(request: AdminRequest, sink: ReplySink): void;
   requestVote(groupId: RaftGroupId, request: VoteRequest, done: Outcome<VoteReply>): void;

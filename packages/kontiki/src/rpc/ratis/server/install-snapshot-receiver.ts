@@ -3,11 +3,22 @@ import {
   decodeInstallSnapshotRequest,
   encodeInstallSnapshotReply,
 } from '../../../proto/convert/index.js';
-import type { InstallSnapshotRequest } from '../../../protocol/server-messages.js';
+import {
+  type InstallSnapshotRequest,
+  InstallSnapshotResult,
+} from '../../../protocol/server-messages.js';
 import { OK_STATUS, type ServerStream, type StreamListener } from '../../transport.js';
 import { checkAddressee } from './addressee.js';
 import type { InstallSnapshotAnswer, RaftServerHandler } from './handler.js';
+import { admit } from './identity-check.js';
 import { statusOfError } from './status.js';
+
+const REFUSED = {
+  success: false,
+  result: InstallSnapshotResult.NOT_LEADER,
+  body: undefined,
+  acceptsRetryCache: false,
+} as const;
 
 /**
  * The follower's side of a snapshot transfer (spec: wire-grpc 7.5, 7.6): one request after the
@@ -60,7 +71,12 @@ export class InstallSnapshotStream implements StreamListener {
     }
     this.#busy = true;
     this.#stream.pause();
-    this.#handler.installSnapshot(request, (error, answer) => {
+    const check = this.#handler.identityCheckOf?.(request.groupId);
+    const done = (
+      error: Error | undefined,
+      answer?: InstallSnapshotAnswer,
+      refusal?: Uint8Array,
+    ) => {
       this.#busy = false;
       if (this.#isOver) return;
       if (answer === undefined) {
@@ -68,9 +84,20 @@ export class InstallSnapshotStream implements StreamListener {
         return;
       }
       // Who does not read the answers is not read either.
-      this.#busy = !this.#reply(request, answer);
+      this.#busy = !this.#reply(request, answer, refusal ?? check?.claim);
       if (!this.#busy) this.#goOn();
-    });
+    };
+    const { requestorId: from, identity: claim, leaderTerm, body } = request;
+    const position = body?.kind === 'chunk' ? body.termIndex : body?.firstAvailable;
+    admit(
+      check,
+      { from, claim, leaderTerm, position },
+      {
+        proceed: () => this.#handler.installSnapshot(request, done),
+        refuse: (refusal) => done(undefined, { ...REFUSED, term: leaderTerm }, refusal),
+        onFailure: done,
+      },
+    );
   }
 
   onDrain(): void {
@@ -87,9 +114,13 @@ export class InstallSnapshotStream implements StreamListener {
   }
 
   /** False when there is no room for another one. */
-  #reply(request: InstallSnapshotRequest, answer: InstallSnapshotAnswer): boolean {
+  #reply(
+    request: InstallSnapshotRequest,
+    answer: InstallSnapshotAnswer,
+    identity: Uint8Array | undefined,
+  ): boolean {
     const { requestorId, groupId, callId } = request;
-    const head = { requestorId, replyId: this.#handler.id, groupId, callId };
+    const head = { requestorId, replyId: this.#handler.id, groupId, callId, identity };
     this.#isFull = !this.#stream.send(encodeInstallSnapshotReply({ ...head, ...answer }));
     return !this.#isFull;
   }

@@ -14,6 +14,7 @@ import {
   StatusCode,
   type StreamListener,
 } from '../../transport.js';
+import type { ReplyCheck } from './identity-check.js';
 import { Paths } from './method-paths.js';
 import { errorOfStatus } from './status.js';
 
@@ -30,11 +31,13 @@ export interface InstallStreamListener {
 export class InstallStream implements StreamListener {
   readonly #listener: InstallStreamListener;
   readonly #stream: ClientStream;
+  readonly #identity: ReplyCheck | undefined;
   #ended = false;
   /** The peer that the requests were meant for. */
   #addressee = '';
 
-  constructor(channel: RpcChannel, listener: InstallStreamListener) {
+  constructor(channel: RpcChannel, listener: InstallStreamListener, identity?: ReplyCheck) {
+    this.#identity = identity;
     this.#listener = listener;
     this.#stream = channel.openStream(Paths.installSnapshot, this);
   }
@@ -42,7 +45,9 @@ export class InstallStream implements StreamListener {
   /** False: the stream is full, wait for `onDrain`. */
   send(request: InstallSnapshotRequest): boolean {
     this.#addressee = request.replyId;
-    return this.#stream.send(encodeInstallSnapshotRequest(request));
+    return this.#stream.send(
+      encodeInstallSnapshotRequest({ ...request, identity: this.#identity?.claim }),
+    );
   }
 
   /** No more requests. */
@@ -63,6 +68,8 @@ export class InstallStream implements StreamListener {
     try {
       reply = decodeInstallSnapshotReply(message);
       if (reply.replyId !== this.#addressee) throw misroutedError(this.#addressee, reply.replyId);
+      const foreign = this.#identity?.checkReply(reply.replyId, reply.identity);
+      if (foreign !== undefined) throw foreign;
     } catch (error) {
       this.cancel();
       this.#listener.onEnd(toError(error));

@@ -10,7 +10,7 @@ import {
 } from '../../../proto/convert/index.js';
 import { ReadIndexException } from '../../../protocol/exceptions.js';
 import type { RaftGroupId, RaftPeerId } from '../../../protocol/ids.js';
-import { isMisrouted, misroutedError } from '../../../protocol/misrouting.js';
+import { isMisrouted, isOtherGroup, misroutedError } from '../../../protocol/misrouting.js';
 import type { RaftClientRequest } from '../../../protocol/requests.js';
 import type { ServerRpc } from '../../../protocol/server-messages.js';
 import type { TermIndex } from '../../../protocol/term-index.js';
@@ -22,6 +22,7 @@ import {
   type AppendStreamListener,
 } from './append-entries-sender.js';
 import { HeartbeatStream } from './heartbeat-stream.js';
+import type { ReplyCheck } from './identity-check.js';
 import { InstallStream, type InstallStreamListener } from './install-snapshot-sender.js';
 import { Paths } from './method-paths.js';
 import { ReplaceableChannel } from './replaceable-channel.js';
@@ -32,6 +33,7 @@ export interface CallRoute {
   readonly from: RaftPeerId;
   readonly to: RaftPeerId;
   readonly groupId: RaftGroupId;
+  readonly identity: ReplyCheck | undefined;
 }
 
 export interface PeerStubsSettings {
@@ -61,6 +63,8 @@ export class PeerStubs {
   readonly #channels: ReplaceableChannel[] = [];
   readonly #nowMs: () => number;
   #reconnectedAtMs = Number.NEGATIVE_INFINITY;
+  /** The group whose reply counted last, since the connections were last suspected. */
+  #servedGroup: RaftGroupId | undefined;
   #nextCallId = 1;
 
   constructor(
@@ -110,16 +114,20 @@ export class PeerStubs {
   }
 
   /** For one snapshot, or one notification; on the main connection. */
-  openInstallStream(listener: InstallStreamListener): InstallStream {
+  openInstallStream(listener: InstallStreamListener, route: CallRoute): InstallStream {
     this.resetBackoff();
-    return new InstallStream(this.#main, {
-      onReply: (reply) => listener.onReply(reply),
-      onDrain: () => listener.onDrain(),
-      onEnd: (error) => {
-        listener.onEnd(error);
-        if (error !== undefined) this.reconnectIfMisrouted(error.message);
+    return new InstallStream(
+      this.#main,
+      {
+        onReply: (reply) => listener.onReply(reply),
+        onDrain: () => listener.onDrain(),
+        onEnd: (error) => {
+          listener.onEnd(error);
+          if (error !== undefined) this.reconnectIfMisrouted(error.message, route.groupId);
+        },
       },
-    });
+      route.identity,
+    );
   }
 
   /** True when heartbeats have their own connection. */
@@ -174,12 +182,21 @@ export class PeerStubs {
    * Takes the reason for which a call or stream failed. A connection to the wrong server is healthy
    * and would stay for ever, also after the host name was corrected, so it is replaced.
    */
-  reconnectIfMisrouted(reason: string): void {
-    if (!isMisrouted(reason)) return;
+  reconnectIfMisrouted(reason: string, groupId: RaftGroupId): void {
+    if (!isMisrouted(reason) && !isOtherGroup(reason)) return;
     const nowMs = this.#nowMs();
     if (nowMs - this.#reconnectedAtMs < RECONNECT_INTERVAL_MS) return;
     this.#reconnectedAtMs = nowMs;
+    const served = this.#servedGroup;
+    this.#servedGroup = undefined;
+    // It is the right server for the other groups, which must not suffer for one that is split.
+    if (isOtherGroup(reason) && served !== undefined && !served.equals(groupId)) return;
     for (const channel of this.#channels) channel.replace();
+  }
+
+  /** A reply to an append of this group counted. */
+  served(groupId: RaftGroupId): void {
+    this.#servedGroup = groupId;
   }
 
   close(graceMs: number): void {
@@ -192,6 +209,7 @@ export class PeerStubs {
       replyId: route.to,
       groupId: route.groupId,
       callId: this.#nextCallId++,
+      identity: route.identity?.claim,
     };
   }
 
@@ -210,10 +228,12 @@ export class PeerStubs {
         if (reply === undefined) throw errorOfStatus(status);
         decoded = decode(reply);
         if (decoded.replyId !== route.to) throw misroutedError(route.to, decoded.replyId);
+        const foreign = route.identity?.checkReply(route.to, decoded.identity);
+        if (foreign !== undefined) throw foreign;
       } catch (thrown) {
         const error = toError(thrown);
         done(undefined, error);
-        this.reconnectIfMisrouted(error.message);
+        this.reconnectIfMisrouted(error.message, route.groupId);
         return;
       }
       done(decoded, undefined);

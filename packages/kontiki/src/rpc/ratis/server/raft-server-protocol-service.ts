@@ -14,6 +14,7 @@ import type { ServerCall, ServiceDefinition } from '../../transport.js';
 import { checkAddressee } from './addressee.js';
 import { AppendEntriesStream } from './append-entries-receiver.js';
 import type { RaftServerHandler } from './handler.js';
+import { admit } from './identity-check.js';
 import { InstallSnapshotStream } from './install-snapshot-receiver.js';
 import { Paths } from './method-paths.js';
 import { statusOfError } from './status.js';
@@ -42,7 +43,6 @@ export class RaftServerProtocolService {
 
   #requestVote(call: ServerCall): void {
     const request = decodeRequestVoteRequest(call.request);
-    checkAddressee(this.#handler, request);
     const vote = {
       candidateId: request.requestorId,
       candidateTerm: request.candidateTerm,
@@ -53,40 +53,79 @@ export class RaftServerProtocolService {
         ? {}
         : { configurationIndex: request.configurationIndex }),
     };
-    this.#handler.requestVote(request.groupId, vote, (error, reply) => {
-      if (reply === undefined) call.fail(statusOfError(error ?? new Error('no vote')));
-      else call.reply(encodeRequestVoteReply({ ...this.#headOf(request), ...reply }));
-    });
+    const term = request.candidateTerm;
+    const denied = { granted: false, term, shouldShutdown: false, lastEntry: undefined };
+    this.#admit(
+      call,
+      request,
+      (head) => encodeRequestVoteReply({ ...head, ...denied }),
+      (head) =>
+        this.#handler.requestVote(request.groupId, vote, (error, reply) => {
+          if (reply === undefined) call.fail(statusOfError(error ?? new Error('no vote')));
+          else call.reply(encodeRequestVoteReply({ ...head(), ...reply }));
+        }),
+    );
   }
 
   #readIndex(call: ServerCall): void {
     const request = decodeReadIndexRequest(call.request);
-    checkAddressee(this.#handler, request);
     const { groupId, requestorId, clientRequest } = request;
-    this.#handler.readIndex(groupId, requestorId, clientRequest, (error, index) => {
-      if (error instanceof ServerNotReadyException || error instanceof GroupMismatchException) {
-        call.fail(statusOfError(error));
-        return;
-      }
-      const success = index !== undefined;
-      const readIndex = index ?? INVALID_INDEX;
-      call.reply(encodeReadIndexReply({ ...this.#headOf(request), success, readIndex }));
-    });
+    const replyOf = (head: ServerRpc, index?: number) =>
+      encodeReadIndexReply({
+        ...head,
+        success: index !== undefined,
+        readIndex: index ?? INVALID_INDEX,
+      });
+    this.#admit(call, request, replyOf, (head) =>
+      this.#handler.readIndex(groupId, requestorId, clientRequest, (error, index) => {
+        if (error instanceof ServerNotReadyException || error instanceof GroupMismatchException) {
+          call.fail(statusOfError(error));
+        } else call.reply(replyOf(head(), index));
+      }),
+    );
   }
 
   #startLeaderElection(call: ServerCall): void {
     const request = decodeStartLeaderElectionRequest(call.request);
-    checkAddressee(this.#handler, request);
     const { groupId, requestorId, leaderLastEntry } = request;
-    this.#handler.startLeaderElection(groupId, requestorId, leaderLastEntry, (error, accepted) => {
-      if (accepted === undefined) call.fail(statusOfError(error ?? new Error('refused')));
-      else call.reply(encodeStartLeaderElectionReply({ ...this.#headOf(request), accepted }));
-    });
+    const replyOf = (head: ServerRpc, accepted = false) =>
+      encodeStartLeaderElectionReply({ ...head, accepted });
+    this.#admit(call, request, replyOf, (head) =>
+      this.#handler.startLeaderElection(
+        groupId,
+        requestorId,
+        leaderLastEntry,
+        (error, accepted) => {
+          if (accepted === undefined) call.fail(statusOfError(error ?? new Error('refused')));
+          else call.reply(replyOf(head(), accepted));
+        },
+      ),
+    );
   }
 
-  /** A reply names the server that gives it, never the one that the request asked for. */
-  #headOf({ requestorId, groupId, callId }: ServerRpc): ServerRpc {
-    return { requestorId, replyId: this.#handler.id, groupId, callId };
+  /**
+   * Serves a request that is meant for this server and comes from its own group. A reply names the
+   * server that gives it, never the one that the request asked for.
+   */
+  #admit(
+    call: ServerCall,
+    request: ServerRpc,
+    negativeReply: (head: ServerRpc) => Uint8Array,
+    serve: (head: () => ServerRpc) => void,
+  ): void {
+    checkAddressee(this.#handler, request);
+    const { requestorId, groupId, callId } = request;
+    const head = { requestorId, replyId: this.#handler.id, groupId, callId };
+    const check = this.#handler.identityCheckOf?.(groupId);
+    admit(
+      check,
+      { from: requestorId, claim: request.identity },
+      {
+        proceed: () => serve(() => ({ ...head, identity: check?.claim })),
+        refuse: (identity) => call.reply(negativeReply({ ...head, identity })),
+        onFailure: (error) => call.fail(statusOfError(error)),
+      },
+    );
   }
 }
 

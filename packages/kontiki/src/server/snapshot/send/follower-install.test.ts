@@ -72,7 +72,12 @@ class Fixture {
       peer,
       1,
       stubs as unknown as PeerStubs,
-      { from: 'n1', to: peer.id, groupId: RaftGroupId.parse('simulated-group!') },
+      {
+        identity: undefined,
+        from: 'n1',
+        to: peer.id,
+        groupId: RaftGroupId.parse('simulated-group!'),
+      },
       () => undefined,
     );
   }
@@ -133,7 +138,12 @@ test('the groups of a server send their snapshots to a follower in turn', async 
       peer,
       1,
       stubs as unknown as PeerStubs,
-      { from: 'n1', to: peer.id, groupId: RaftGroupId.parse('simulated-group!') },
+      {
+        identity: undefined,
+        from: 'n1',
+        to: peer.id,
+        groupId: RaftGroupId.parse('simulated-group!'),
+      },
       () => undefined,
     );
   });

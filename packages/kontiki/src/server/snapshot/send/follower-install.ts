@@ -173,7 +173,7 @@ export class FollowerInstall {
       request,
       timeoutMs: this.#deps.config.rpcRequestTimeoutMs,
       timers: this.#deps.runtime.timers,
-      open: (listener) => this.#stubs.openInstallStream(listener),
+      open: (listener) => this.#stubs.openInstallStream(listener, this.#route),
       onEnd: (reply, error) => {
         this.#active = undefined;
         done(reply, error);
@@ -197,7 +197,7 @@ export class FollowerInstall {
       config: config.snapshot.install,
       fs: fileSystem,
       timers: runtime.timers,
-      open: (listener) => this.#stubs.openInstallStream(listener),
+      open: (listener) => this.#stubs.openInstallStream(listener, this.#route),
       send: (stream, body) => {
         if (body.done) this.#report({ stage: 'sent', index });
         return stream.send(this.#request(leaderTerm, body));

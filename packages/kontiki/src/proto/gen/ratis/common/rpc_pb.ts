@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file ratis/common/rpc.proto.
  */
 export const file_ratis_common_rpc: GenFile = /*@__PURE__*/
-  fileDesc("ChZyYXRpcy9jb21tb24vcnBjLnByb3RvEgxyYXRpcy5jb21tb24i5wIKE1JhZnRScGNSZXF1ZXN0UHJvdG8SEwoLcmVxdWVzdG9ySWQYASABKAwSDwoHcmVwbHlJZBgCIAEoDBIzCgtyYWZ0R3JvdXBJZBgDIAEoCzIeLnJhdGlzLmNvbW1vbi5SYWZ0R3JvdXBJZFByb3RvEg4KBmNhbGxJZBgEIAEoBBIQCgh0b0xlYWRlchgFIAEoCBIzCgtzcGFuQ29udGV4dBgLIAEoCzIeLnJhdGlzLmNvbW1vbi5TcGFuQ29udGV4dFByb3RvEhYKDnJlcGxpZWRDYWxsSWRzGAwgAygEEhEKCXRpbWVvdXRNcxgNIAEoBBI1Cgxyb3V0aW5nVGFibGUYDiABKAsyHy5yYXRpcy5jb21tb24uUm91dGluZ1RhYmxlUHJvdG8SPAoSc2xpZGluZ1dpbmRvd0VudHJ5GA8gASgLMiAucmF0aXMuY29tbW9uLlNsaWRpbmdXaW5kb3dFbnRyeSI1ChJTbGlkaW5nV2luZG93RW50cnkSDgoGc2VxTnVtGAEgASgEEg8KB2lzRmlyc3QYAiABKAgijwEKEVJhZnRScGNSZXBseVByb3RvEhMKC3JlcXVlc3RvcklkGAEgASgMEg8KB3JlcGx5SWQYAiABKAwSMwoLcmFmdEdyb3VwSWQYAyABKAsyHi5yYXRpcy5jb21tb24uUmFmdEdyb3VwSWRQcm90bxIOCgZjYWxsSWQYBCABKAQSDwoHc3VjY2VzcxgPIAEoCCJuCgpSb3V0ZVByb3RvEi0KBnBlZXJJZBgBIAEoCzIdLnJhdGlzLmNvbW1vbi5SYWZ0UGVlcklkUHJvdG8SMQoKc3VjY2Vzc29ycxgCIAMoCzIdLnJhdGlzLmNvbW1vbi5SYWZ0UGVlcklkUHJvdG8iPQoRUm91dGluZ1RhYmxlUHJvdG8SKAoGcm91dGVzGAEgAygLMhgucmF0aXMuY29tbW9uLlJvdXRlUHJvdG8igAEKEFNwYW5Db250ZXh0UHJvdG8SPAoHY29udGV4dBgBIAMoCzIrLnJhdGlzLmNvbW1vbi5TcGFuQ29udGV4dFByb3RvLkNvbnRleHRFbnRyeRouCgxDb250ZXh0RW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4AWIGcHJvdG8z", [file_ratis_common_peers]);
+  fileDesc("ChZyYXRpcy9jb21tb24vcnBjLnByb3RvEgxyYXRpcy5jb21tb24i+gIKE1JhZnRScGNSZXF1ZXN0UHJvdG8SEwoLcmVxdWVzdG9ySWQYASABKAwSDwoHcmVwbHlJZBgCIAEoDBIzCgtyYWZ0R3JvdXBJZBgDIAEoCzIeLnJhdGlzLmNvbW1vbi5SYWZ0R3JvdXBJZFByb3RvEg4KBmNhbGxJZBgEIAEoBBIQCgh0b0xlYWRlchgFIAEoCBIzCgtzcGFuQ29udGV4dBgLIAEoCzIeLnJhdGlzLmNvbW1vbi5TcGFuQ29udGV4dFByb3RvEhYKDnJlcGxpZWRDYWxsSWRzGAwgAygEEhEKCXRpbWVvdXRNcxgNIAEoBBI1Cgxyb3V0aW5nVGFibGUYDiABKAsyHy5yYXRpcy5jb21tb24uUm91dGluZ1RhYmxlUHJvdG8SPAoSc2xpZGluZ1dpbmRvd0VudHJ5GA8gASgLMiAucmF0aXMuY29tbW9uLlNsaWRpbmdXaW5kb3dFbnRyeRIRCghpZGVudGl0eRjpByABKAwiNQoSU2xpZGluZ1dpbmRvd0VudHJ5Eg4KBnNlcU51bRgBIAEoBBIPCgdpc0ZpcnN0GAIgASgIIqIBChFSYWZ0UnBjUmVwbHlQcm90bxITCgtyZXF1ZXN0b3JJZBgBIAEoDBIPCgdyZXBseUlkGAIgASgMEjMKC3JhZnRHcm91cElkGAMgASgLMh4ucmF0aXMuY29tbW9uLlJhZnRHcm91cElkUHJvdG8SDgoGY2FsbElkGAQgASgEEg8KB3N1Y2Nlc3MYDyABKAgSEQoIaWRlbnRpdHkY6QcgASgMIm4KClJvdXRlUHJvdG8SLQoGcGVlcklkGAEgASgLMh0ucmF0aXMuY29tbW9uLlJhZnRQZWVySWRQcm90bxIxCgpzdWNjZXNzb3JzGAIgAygLMh0ucmF0aXMuY29tbW9uLlJhZnRQZWVySWRQcm90byI9ChFSb3V0aW5nVGFibGVQcm90bxIoCgZyb3V0ZXMYASADKAsyGC5yYXRpcy5jb21tb24uUm91dGVQcm90byKAAQoQU3BhbkNvbnRleHRQcm90bxI8Cgdjb250ZXh0GAEgAygLMisucmF0aXMuY29tbW9uLlNwYW5Db250ZXh0UHJvdG8uQ29udGV4dEVudHJ5Gi4KDENvbnRleHRFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBYgZwcm90bzM", [file_ratis_common_peers]);
 
 /**
  * Head of every request.
@@ -83,6 +83,13 @@ export type RaftRpcRequestProto = Message<"ratis.common.RaftRpcRequestProto"> & 
    * @generated from field: ratis.common.SlidingWindowEntry slidingWindowEntry = 15;
    */
   slidingWindowEntry?: SlidingWindowEntry | undefined;
+
+  /**
+   * Kontiki's own, between servers: a serialized IdentityClaimProto.
+   *
+   * @generated from field: bytes identity = 1001;
+   */
+  identity: Uint8Array;
 };
 
 /**
@@ -148,6 +155,13 @@ export type RaftRpcReplyProto = Message<"ratis.common.RaftRpcReplyProto"> & {
    * @generated from field: bool success = 15;
    */
   success: boolean;
+
+  /**
+   * Kontiki's own, between servers: a serialized IdentityClaimProto.
+   *
+   * @generated from field: bytes identity = 1001;
+   */
+  identity: Uint8Array;
 };
 
 /**
