@@ -2,9 +2,14 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
+import { createGroup, createPeer } from 'kontiki';
+import { findFreePorts } from 'kontiki/testing';
+import { openClient } from './clients.js';
 import { LOG_DUMP, runJavaTool, runKontiki } from './java-tool.js';
-import type { MemberKind } from './members.js';
+import { createMember, type MemberKind } from './members.js';
 import { MixedCluster } from './mixed-cluster.js';
+
+const PATIENT = { 'raft.server.rpc.timeout.min': '2s', 'raft.server.rpc.timeout.max': '4s' };
 
 const other = (kind: MemberKind): MemberKind => (kind === 'java' ? 'kontiki' : 'java');
 
@@ -139,5 +144,37 @@ describe('one directory, two readers', () => {
       indices,
       indices.map((_, i) => i),
     );
+  });
+
+  it('Java members work at the new addresses that storage move has written', async () => {
+    await using cluster = await MixedCluster.start({ kinds: ['java', 'java'] });
+    await cluster.waitForLeader();
+    const before = await cluster.client('kontiki');
+    await before.sendMany('x'.repeat(200), 400);
+    await before.call('snapshot', { server: 'm0' });
+    assert.equal((await before.call('send', { text: 'INCREMENT' })).text, '1');
+    await before.close();
+    await Promise.all([...cluster.members.values()].map((member) => member.stop()));
+
+    const ports = await findFreePorts(2);
+    const peers = ports.map((port, i) => createPeer({ id: `m${i}`, address: `127.0.0.1:${port}` }));
+    const list = peers.map(({ id, address }) => `${id}:${address}`).join();
+    const group = createGroup(cluster.group.groupId, peers);
+    for (const peer of peers) {
+      const storage = join(cluster.directory, peer.id);
+      const moved = await runKontiki(['storage', 'move', storage, '--peers', list, '--yes']);
+      assert.equal(moved.exitCode, 0, moved.errors);
+      const options = { peer, group, storage, tls: undefined, properties: PATIENT };
+      cluster.members.set(peer.id, createMember('java', options, true));
+    }
+    await Promise.all([...cluster.members.values()].map((member) => member.start()));
+    await cluster.waitForLeader();
+    const after = await openClient('kontiki', { group, tls: undefined });
+    try {
+      assert.equal((await after.call('send', { text: 'INCREMENT' })).text, '2');
+    } finally {
+      await after.close();
+    }
+    assert.equal((await cluster.waitForAgreement()).records.length, 400);
   });
 });

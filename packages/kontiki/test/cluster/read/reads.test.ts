@@ -193,10 +193,14 @@ test('a stale read waits until the asynchronous apply of its minIndex has finish
   await eventually('it is being applied', () => machine.applied.length === 2);
   const minIndex = machine.lastAppliedTermIndex.index;
   const early = await impatient.io().sendStaleRead(count, minIndex, leader).catch(String);
+  const registries = cluster.servers.get(leader)!.metrics.list();
+  const samples = registries.flatMap((registry) => registry.snapshot());
+  const gauge = samples.find(({ fullName }) => fullName.endsWith('applyCompletedIndex'));
   const read = client.async().sendStaleRead(count, minIndex, leader);
   machine.gate('applyTransaction').open();
   assert.equal(text((await read).message), '2');
   await write;
+  assert.equal(gauge?.kind === 'gauge' && gauge.value, minIndex - 1);
   assert.match(String(early), new RegExp(`index ${minIndex} was not applied in time`));
 });
 
