@@ -84,15 +84,7 @@ export interface OpenedDivision {
  */
 export async function openDivision(options: DivisionOpenOptions): Promise<OpenedDivision> {
   const { config, fileSystem, runtime, logger, group, stateMachine, calls } = options;
-  const storage = await openStorage({
-    volumes: config.storageDirs,
-    groupUuid: group.groupId.uuid,
-    startupOption: options.startupOption,
-    freeSpaceMinBytes: config.freeSpaceMinBytes,
-    fs: fileSystem,
-    runtime,
-    logger,
-  });
+  const storage = await openStorageOf(options);
   options.onStorage(storage.rootDirectory);
   let log: RaftLog | undefined;
   let isInitialized = false;
@@ -167,6 +159,19 @@ export async function openDivision(options: DivisionOpenOptions): Promise<Opened
     if (isNewStorage(storage)) await removeNew(options, storage.rootDirectory);
     throw namedError(error, `${group.groupId} cannot be opened`);
   }
+}
+
+function openStorageOf(options: DivisionOpenOptions): Promise<RaftStorage> {
+  const { config, fileSystem, runtime, logger, group } = options;
+  return openStorage({
+    volumes: config.storageDirs,
+    groupUuid: group.groupId.uuid,
+    startupOption: options.startupOption,
+    freeSpaceMinBytes: config.freeSpaceMinBytes,
+    fs: fileSystem,
+    runtime,
+    logger,
+  });
 }
 
 function reportStartArguments(options: DivisionOpenOptions, stored: RaftConfiguration): void {

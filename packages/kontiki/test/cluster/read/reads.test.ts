@@ -199,8 +199,8 @@ test('a stale read waits until the asynchronous apply of its minIndex has finish
   const read = client.async().sendStaleRead(count, minIndex, leader);
   machine.gate('applyTransaction').open();
   assert.equal(text((await read).message), '2');
-  await write;
-  assert.equal(gauge?.kind === 'gauge' && gauge.value, minIndex - 1);
+  const { logIndex } = await write;
+  assert.equal(gauge?.kind === 'gauge' && gauge.value, logIndex - 1);
   assert.match(String(early), new RegExp(`index ${minIndex} was not applied in time`));
 });
 
