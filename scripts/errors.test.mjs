@@ -34,7 +34,7 @@ test('an error has what its comment says, without what is for readers of the cod
     ['storage/other.ts', 'class Other extends Error {\n}\n'],
   ]);
   const page = pageOf(errors);
-  assert.match(page, /^## Errors of storage$/m);
+  assert.match(page, /^## Storage errors$/m);
   const row =
     '| `Full` | `FULL` | The disk is full; `file` says where. ' +
     '| Make room, as [backup.md](backup.md) says. |';

@@ -1,6 +1,6 @@
 /**
- * The reference of errors, made of the comments at their classes: the first paragraph says what an
- * error means, the last one, after "What to do:", what to do.
+ * Generates the error reference from the comments of the error classes: the first paragraph gives
+ * the meaning, and the last one, after "What to do:", the advice.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,39 +12,40 @@ const HEAD = /^(?:export )?(abstract )?class (\w+) extends (\w+)\b[^{]*/;
 const CLASS = new RegExp(`${COMMENT.source}${HEAD.source}\\{([\\s\\S]*?)^\\}`, 'gm');
 const ADVICE = /^What to do: /;
 
-const INTRODUCTION = `# Errors
+const INTRODUCTION = `# Error codes
 
-<!-- Generated from the comments at the classes by \`npm run generate\`; do not edit. -->
+<!-- Generated from the class comments by \`npm run generate\`; do not edit. -->
 
-Every error that the library raises on purpose is a \`KontikiError\` with a \`code\` that does
-not change between versions. Programs test the code, or the class with \`instanceof\`, never the
-message.
+Every error that Kontiki throws deliberately is a \`KontikiError\` with a \`code\` that is stable
+across versions. Check the code, or the class with \`instanceof\`, never the message.
 
-\`cause\` holds what lies underneath, such as a system error. Causes of one error can have codes of
-their own.
+\`cause\` holds the underlying error, such as a system error. A cause can have its own code.
 `;
 
 const GROUP_INTRODUCTION = `\
-These have the names of Ratis and travel between servers and clients of both kinds. All extend
-\`RaftException\`; \`javaClass\` is the name on the wire. Clients retry some of them by themselves,
-as their retry policy says: a program sees these only when the policy gave up.
+These errors have their Ratis names and are sent between servers and clients, Kontiki or Ratis. All
+extend \`RaftException\`; \`javaClass\` is the name on the wire. Clients retry some of them
+automatically, so a program sees those only after the retry policy gives up.
 `;
 
-/** Where errors are made tells what they are about; the last section takes all others. */
+/** An error's source folder determines its section; the last section takes the rest. */
 const SECTIONS = [
   {
-    title: 'Errors of a group',
+    title: 'Raft protocol errors',
     introduction: GROUP_INTRODUCTION,
     holds: ({ path }) => path.startsWith('protocol/'),
   },
-  { title: 'Errors of storage', holds: ({ path }) => /^(storage|runtime)\//.test(path) },
+  { title: 'Storage errors', holds: ({ path }) => /^(storage|runtime)\//.test(path) },
   {
-    title: 'Errors of connections and messages',
+    title: 'Network and TLS errors',
     holds: ({ path }) => /^(rpc|proto)\//.test(path),
   },
-  { title: 'Errors of recipes', holds: ({ path }) => path.startsWith('recipes/') },
-  { title: 'Errors of `kontiki/testing`', holds: ({ path }) => path.startsWith('testing/') },
-  { title: 'Errors of programs, configuration and state machines', holds: () => true },
+  { title: 'Recipe errors', holds: ({ path }) => path.startsWith('recipes/') },
+  {
+    title: 'Test kit errors (`kontiki/testing`)',
+    holds: ({ path }) => path.startsWith('testing/'),
+  },
+  { title: 'Configuration, state machine and other errors', holds: () => true },
 ];
 
 /** The paragraphs of a comment, each on one line, without references to the specification. */
@@ -95,7 +96,7 @@ export function errorClasses(sources) {
   return errors.map(documented);
 }
 
-/** Pages are named as files of the repository in comments, and linked here. */
+/** Escapes a table cell, and turns the `docs/NAME.md` paths in comments into links. */
 function cell(text) {
   return text.replaceAll('|', '\\|').replace(/`docs\/([\w-]+\.md)`/g, '[$1]($1)');
 }
@@ -108,7 +109,7 @@ function sectionText({ title, introduction }, errors) {
   return [
     `## ${title}\n`,
     ...(introduction === undefined ? [] : [introduction]),
-    '| class | code | what it means | what to do |',
+    '| class | code | meaning | what to do |',
     '|---|---|---|---|',
     ...rows,
     '',

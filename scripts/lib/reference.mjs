@@ -1,6 +1,6 @@
 /**
- * The pages, and parts of pages, that are generated from the registry of configuration keys, from
- * the definitions of the metrics, from the classes of errors, and from the lock file.
+ * Generates pages, and parts of pages, from the settings registry, the metric definitions, the
+ * error classes and the lock file.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -31,7 +31,7 @@ async function loadMarkdown(root, source) {
   return import(`data:text/javascript;base64,${code}`);
 }
 
-/** What each page should hold, by path. */
+/** The expected content of each page, by path. */
 async function expectedPages(root) {
   const { configurationPage, unusedKeysTable } = await loadMarkdown(root, SOURCE);
   const pages = new Map([
@@ -42,7 +42,7 @@ async function expectedPages(root) {
   if (!BLOCK.test(text)) {
     throw new Error(`${PAGE_WITH_TABLE} has lost the marks around its generated table`);
   }
-  // A function, as a key may hold what a replacement text takes for a reference.
+  // Uses a function, because a replacement string would interpret any "$" in the table.
   pages.set(
     PAGE_WITH_TABLE,
     text.replace(BLOCK, (_all, start, end) => `${start}\n${unusedKeysTable()}\n${end}`),
@@ -56,8 +56,8 @@ async function expectedPages(root) {
 }
 
 /**
- * Compares the pages with the registry, and writes those that differ unless `check`. Gives what was
- * wrong and how many pages there are: none in a tree without a registry.
+ * Compares the pages with their sources and, unless checking only, rewrites those that differ.
+ * Returns the problems and the number of pages (0 in a tree without a settings registry).
  */
 export async function generateReference(root, { check }) {
   const problems = [];

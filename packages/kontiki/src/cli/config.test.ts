@@ -24,7 +24,7 @@ test('config prints every key, its value, where it came from and what it means',
   assert.ok(
     out.includes(
       'raft.server.rpc.timeout.min = 150ms  (default)\n' +
-        '    Shortest election timeout; heartbeats go out at half of it.\n' +
+        '    Minimum election timeout; the heartbeat interval is half of it.\n' +
         '    duration: >= 1ms\n',
     ),
   );

@@ -1,6 +1,6 @@
 /**
- * Base of every error that the library raises on purpose. `code` is stable across versions and
- * unique per class; programs test it (or `instanceof`), never the message.
+ * Base class of every error that the library throws deliberately. `code` is stable across versions
+ * and unique per class; check it (or use `instanceof`), never the message.
  */
 export abstract class KontikiError extends Error {
   abstract readonly code: string;
@@ -12,16 +12,17 @@ export abstract class KontikiError extends Error {
 }
 
 /**
- * A fault of Kontiki. The group closes itself on that server; others go on.
+ * An internal invariant was violated: a bug in Kontiki. The group closes on that server; others
+ * keep running.
  *
- * What to do: report it with the log; a restart brings the group back.
+ * What to do: report it with the log. A restart brings the group back.
  */
 export class AssertionFailedError extends KontikiError {
   readonly code = 'KONTIKI_ASSERTION_FAILED';
 }
 
 /**
- * An argument of a call is not acceptable.
+ * A function was called with an invalid argument.
  *
  * What to do: correct the call.
  */
@@ -30,8 +31,8 @@ export class InvalidArgumentError extends KontikiError {
 }
 
 /**
- * Makes an error that is an answer: it goes to somebody elsewhere, or came from there. Where it was
- * made tells nobody anything, and to find that out costs more than the answer itself.
+ * Creates an error without a stack trace, for errors that are sent or received as replies. Their
+ * local stack is useless, and capturing it costs more than the reply itself.
  */
 export function withoutStack<T extends Error>(make: () => T): T {
   const { stackTraceLimit } = Error;
@@ -53,12 +54,12 @@ export function messageOf(thrown: unknown): string {
   return thrown instanceof Error ? thrown.message : textOf(thrown);
 }
 
-/** Anything thrown, as an Error. */
+/** Converts any thrown value to an Error. */
 export function toError(thrown: unknown): Error {
   return thrown instanceof Error ? thrown : new Error(textOf(thrown));
 }
 
-/** Not every object has a text: one without a prototype throws when it is asked for it. */
+/** Like String(), but safe for objects without a prototype, for which String() throws. */
 function textOf(thrown: unknown): string {
   try {
     return String(thrown);

@@ -1,14 +1,13 @@
 import { KontikiError } from '../common/errors.js';
 
 /**
- * A configuration value, or a combination of some, is not acceptable; `key` names
- * the first.
+ * A setting, or a combination of settings, is invalid; `key` names the first one.
  *
- * What to do: correct it; `docs/configuration.md` has the limits.
+ * What to do: correct the value; `docs/configuration.md` lists the valid ranges.
  */
 export class ConfigurationError extends KontikiError {
   readonly code = 'KONTIKI_CONFIG_INVALID';
-  /** The key at fault; of a combination, the first one that the message names. */
+  /** The invalid setting; for a combination, the first one that the message names. */
   readonly key: string;
 
   constructor(key: string, message: string, options?: { cause?: unknown }) {
@@ -27,7 +26,7 @@ export class ConfigurationFileError extends KontikiError {
   readonly code = 'KONTIKI_CONFIG_FILE';
   /** The path as it was given, or the option that gave the setting, such as `-D`. */
   readonly file: string;
-  /** From 1; undefined when the fault is not on one line. */
+  /** 1-based; undefined when the problem is not on a single line. */
   readonly line: number | undefined;
 
   constructor(

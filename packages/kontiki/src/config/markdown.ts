@@ -4,33 +4,38 @@ import { RECONFIGURABLE_KEYS } from './keys/reconfigurable-keys.js';
 import { UNUSED_KEYS } from './keys/unused-keys.js';
 import { definitionOf, KEY_NAMES, type KeyName } from './registry.js';
 
-const INTRODUCTION = `# Configuration
+const INTRODUCTION = `# Configuration reference
 
-<!-- Generated from the registry of keys by \`npm run generate\`; do not edit. -->
+<!-- Generated from the settings registry by \`npm run generate\`; do not edit. -->
 
-Keys have the names and the value syntax of Apache Ratis. Programs give them as \`options\` of
-\`RaftServer.create\` (values: numbers of milliseconds and bytes, or text) or as a
-\`RaftProperties\` object; the \`kontiki\` command takes \`-D key=value\` and \`--conf FILE\`
-([Java properties or Hadoop XML](configuration-files.md)). \`kontiki config\` prints every key with
-its value, where that came from, and what it means.
-An unknown key is warned of, with the known one that was perhaps meant; a
-value that is not acceptable is refused with \`KONTIKI_CONFIG_INVALID\`.
+Settings use the names and value syntax of Apache Ratis. In a program, pass them as the \`options\`
+of \`RaftServer.create\` (as text, or as numbers of milliseconds and bytes) or as a
+\`RaftProperties\` object. The \`kontiki\` command takes \`-D key=value\` and \`--conf FILE\`
+([Java properties or Hadoop XML](configuration-files.md)). \`kontiki config\` prints every setting
+with its value, source and description.
 
-| kind | text |
+An unknown setting causes a warning that suggests the closest known name. An invalid value is
+rejected with \`KONTIKI_CONFIG_INVALID\`.
+
+## Value syntax
+
+| type | syntax |
 |---|---|
-| duration | a whole number and a unit: \`ns us ms s min h d\`; without one, that of the default |
+| duration | a whole number and a unit: \`ns us ms s min h d\`; without one, the default's unit |
 | size | a whole number of bytes, or with \`k m g t\` (powers of 1024): \`4m\`, \`4MB\`, \`4MiB\` |
 | int, long | decimal, or hexadecimal with \`0x\`; \`_\` between digits is ignored |
 | boolean | \`true\`, \`t\`, \`false\`, \`f\` in any case; anything else means the default |
 | paths, list | separated by commas |
-| retryPolicy | \`1ms,10, 1s,20\`: ten times 1 ms, then twenty times 1 s, and others of Ratis |
+| retryPolicy | \`1ms,10, 1s,20\`: 10 retries after 1 ms, then 20 after 1 s; or another Ratis form |
 
-\`\${name}\` in a value stands for the value of that key, \`\${env.NAME:-text}\` for an environment
-variable.
+\`\${name}\` in a value expands to the value of that setting, \`\${env.NAME:-text}\` to an
+environment variable.
 
-**At run time.** \`SIGHUP\` has \`kontiki server\` read its \`--conf\` again; programs call
-\`reconfigure(server.reconfiguration, properties)\`. These keys take effect at once, for others the
-log says that they wait for a new start: \`kontiki.log.level\`,
+## Changing settings without a restart
+
+On \`SIGHUP\`, \`kontiki server\` reloads its \`--conf\` files. Programs call
+\`reconfigure(server.reconfiguration, properties)\`. A change to most settings is logged as needing
+a restart. These take effect immediately: \`kontiki.log.level\`,
 ${RECONFIGURABLE_KEYS.map((key) => `\`${key}\``).join(',\n')}.
 `;
 
@@ -49,7 +54,7 @@ function code(text: string): string {
 
 function defaultCell(definition: KeyDefinition<unknown>): string {
   const { aliasOf, defaultText, fallback, ratisDefaultText } = definition;
-  if (aliasOf !== undefined) return `that of ${code(aliasOf)}`;
+  if (aliasOf !== undefined) return `same as ${code(aliasOf)}`;
   if (fallback !== undefined) {
     const factor = fallback.factor === 1 ? '' : `${fallback.factor} times `;
     return `${factor}${code(fallback.key)}`;
@@ -67,17 +72,26 @@ function keyRow(key: KeyName): string {
   return row(code(key), type, defaultCell(definition), cell(range), meaning);
 }
 
-/** The keys of one component. */
+/** The heading for a component: "server log" becomes "Server log settings". */
+function titleOf(component: string): string {
+  const name = component.replace(/^./, (first) => first.toUpperCase());
+  return `${name.replace('Grpc', 'gRPC').replace(' rpc', ' RPC')} settings`;
+}
+
+/** The settings of one component. */
 function section(component: string, keys: readonly KeyName[]): string {
-  const head = [row('key', 'kind', 'default', 'values', 'meaning'), '|---|---|---|---|---|'];
-  return [`## ${component}`, '', ...head, ...keys.map(keyRow), ''].join('\n');
+  const head = [
+    row('setting', 'type', 'default', 'values', 'description'),
+    '|---|---|---|---|---|',
+  ];
+  return [`## ${titleOf(component)}`, '', ...head, ...keys.map(keyRow), ''].join('\n');
 }
 
 function parameterSection(): string {
   const rows = Object.entries(PARAMETER_KEYS).map(([key, meaning]) => row(code(key), meaning));
-  const text = 'These names of Ratis stand for objects, not text. Programs give them as options.';
+  const text = 'These Ratis parameters hold objects, not text. Programs pass them as options.';
   return [
-    ...['## objects', '', text, '', row('name in Ratis', 'what it is'), '|---|---|'],
+    ...['## Object parameters', '', text, '', row('name in Ratis', 'description'), '|---|---|'],
     ...rows,
     '',
   ].join('\n');
@@ -105,5 +119,5 @@ export function unusedKeysTable(): string {
     else keys.push(key);
   }
   const rows = [...byReason].map(([reason, keys]) => row(cell(reason), keys.map(code).join(' ')));
-  return [row('why', 'keys'), '|---|---|', ...rows, ''].join('\n');
+  return [row('reason', 'settings'), '|---|---|', ...rows, ''].join('\n');
 }

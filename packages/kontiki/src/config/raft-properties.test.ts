@@ -243,8 +243,8 @@ test('warns once of keys that are unknown or without effect, whoever has a copy'
   assert.deepEqual(properties.takeWarnings(), [
     'unknown key raft.server.rpc.timeout.mn; did you mean raft.server.rpc.timeout.min?',
     'unknown key raft.zookeeper',
-    'raft.server.rpc.sleep.time has no effect: Appenders always use streams; their pauses are ' +
-      'raft.server.log.appender.retry.policy',
+    'raft.server.rpc.sleep.time has no effect: Appenders always stream; ' +
+      'raft.server.log.appender.retry.policy sets their back-off',
     'raft.grpc.tls.conf is an object that programs give; its text has no effect',
   ]);
   assert.deepEqual(copy.takeWarnings(), []);

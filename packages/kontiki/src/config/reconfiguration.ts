@@ -14,7 +14,7 @@ export function changeText({ name, newValue, oldValue }: PropertyChange): string
 }
 
 /**
- * A property could not be changed at run time; `change` says which.
+ * A setting could not be changed at run time; `change` says which one.
  *
  * What to do: restart with the new value, or correct it.
  */

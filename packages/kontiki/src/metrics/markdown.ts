@@ -2,47 +2,56 @@ import type { MetricDefinition, MetricSet } from './definition.js';
 import { exportNameOf } from './export-name.js';
 import { METRIC_SETS } from './sets/index.js';
 
-const INTRODUCTION = `# Metrics
+const INTRODUCTION = `# Metrics, health checks and tracing
 
 <!-- Generated from the definitions of the metrics by \`npm run generate\`; do not edit. -->
 
-Everything is measured all the time; it costs below 2 % of a write (\`npm run bench -- metrics\`).
-Names in programs are those of Apache Ratis. Names of exporters are made from them: snake case,
-seconds and bytes, \`_total\` for counters. The part of a name in angle brackets is a label there;
-all metrics of a group have the labels \`server\` and \`group\`.
+Metrics are always on and add less than 2 % to the cost of a write (\`npm run bench -- metrics\`).
+In programs, metrics have their Apache Ratis names. Exported names are derived from those: snake
+case, seconds and bytes, and \`_total\` for counters. A part of a name in angle brackets becomes a
+label. All metrics of a group have the labels \`server\` and \`group\`.
 
-**Over HTTP.** \`-D kontiki.monitoring.port=9464\` has a server listen there; programs set the same
-key.
+## Prometheus endpoint and health checks
 
-- \`/metrics\`: all metrics in the text format of Prometheus. A scrape costs about 1 ms of CPU a
-  group, a few at a stretch, so that heartbeats go out meanwhile.
-- \`/livez\`: 200, or 503 when only a new start can help: the server closed itself, or all its
-  groups failed.
+Start a server with \`-D kontiki.monitoring.port=9464\`, or use the same setting in a program, to
+serve these paths over HTTP:
+
+- \`/metrics\`: all metrics in the Prometheus text format. A scrape costs about 1 ms of CPU per
+  group. It yields after every few groups, so that heartbeats are still sent.
+- \`/livez\`: 200, or 503 when only a restart can help: the server closed itself, or all its groups
+  failed.
 - \`/readyz\`: 200 when the server is a running member of each of its groups, knows the leader, and
-  has applied all that was committed when it first heard of one. Later it may be up to 10,000
-  entries behind. Otherwise 503, with the reason for each group; also 503 once its TLS certificate,
-  CA or revocation list has expired.
+  has applied everything that was committed when it first heard from a leader. After that it may
+  lag by up to 10,000 entries. Otherwise 503, with the reason for each group; also 503 once its TLS
+  certificate, CA or revocation list has expired.
 
-A group that the server was removed from counts for neither, unless it has no other group: a removed
-member stays live, and is not ready.
+Both checks ignore a group that the server was removed from, unless it is the server's only group:
+a removed member is live but not ready.
 
-A server that is not ready still takes part in elections, so the service by which the members reach
-each other must name those that are not ready, too (Kubernetes: \`publishNotReadyAddresses: true\`).
-Without a majority no member is ready, and a new start of any of them mends nothing: only \`/livez\`
-is for liveness probes.
+A server that is not ready still takes part in elections, so the service through which members reach
+each other must also list unready servers (Kubernetes: \`publishNotReadyAddresses: true\`).
+Without a quorum no member is ready, and restarting one does not help, so use only \`/livez\` for
+liveness probes.
 
-**In programs.** \`server.metrics.list()\` has the registries, \`registry.snapshot()\` their values
-with percentiles. \`prometheusText(server.metrics.list())\` is the text for an endpoint of your own;
-\`reportMetrics(server.metrics)\` writes them to the console every minute.
-\`openTelemetryProducer\` of \`kontiki/opentelemetry\` is a \`MetricProducer\` for a reader of
-\`@opentelemetry/sdk-metrics\`: the same names and buckets, without a second count.
-\`RaftClient.create({ metrics })\` counts the calls of a client in a \`MetricRegistries\` of yours.
+## Reading metrics in a program
 
-**Traces.** \`raft.otel.tracing.enabled = true\` has servers and clients record spans by
-\`@opentelemetry/api\`, which the program installs and sets up; the trace of a write goes from the
-caller through the leader to the followers, Java members included.
+\`server.metrics.list()\` returns the registries, and \`registry.snapshot()\` their values with
+percentiles. \`prometheusText(server.metrics.list())\` returns the text for your own endpoint.
+\`reportMetrics(server.metrics)\` writes the metrics to the console every minute.
+\`RaftClient.create({ metrics })\` counts a client's calls in your own \`MetricRegistries\`.
 
-**Dashboard.** [grafana-dashboard.json](grafana-dashboard.json) is to be imported into Grafana.
+## OpenTelemetry metrics and traces
+
+\`openTelemetryProducer\` from \`kontiki/opentelemetry\` is a \`MetricProducer\` for a reader of
+\`@opentelemetry/sdk-metrics\`. It exports the same names and buckets without measuring twice.
+
+With \`raft.otel.tracing.enabled = true\`, servers and clients record spans through
+\`@opentelemetry/api\`, which your program installs and sets up. The trace of a write runs from the
+caller through the leader to the followers, including Ratis members.
+
+## Grafana dashboard
+
+Import [grafana-dashboard.json](grafana-dashboard.json) into Grafana.
 
 Ratis' metrics of data streams (\`ratis_netty\`) are missing, as there are no data streams yet.
 `;
@@ -61,7 +70,7 @@ function sectionOf(set: MetricSet): string {
 
 Registry \`${set.application}.${set.component}\`.
 
-| name | exported as | kind | meaning |
+| name | exported as | type | description |
 |---|---|---|---|
 ${rows.join('\n')}
 `;

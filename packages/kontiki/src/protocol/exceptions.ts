@@ -3,7 +3,7 @@ import type { CallId, RaftPeerId } from './ids.js';
 import { peerText, type RaftPeer } from './peer.js';
 import type { CommitInfo, ReplicationLevel } from './requests.js';
 
-/** Base of the exceptions that Ratis knows. `javaClass` is the name that travels on the wire. */
+/** Base class of the exceptions shared with Ratis. `javaClass` is the class name on the wire. */
 export abstract class RaftException extends KontikiError {
   abstract readonly javaClass: string;
 }
@@ -11,10 +11,10 @@ export abstract class RaftException extends KontikiError {
 const PACKAGE = 'org.apache.ratis.protocol.exceptions';
 
 /**
- * The server is not the leader; `suggestedLeader` and `peers` say whom to ask.
+ * The server is not the leader; `suggestedLeader` and `peers` say which servers to try.
  *
- * What to do: nothing, the client goes on to the leader. Seen by a program when the policy gave up:
- * is there a majority?
+ * What to do: nothing; the client redirects to the leader. If the retry policy gives up, check that
+ * a quorum is running.
  */
 export class NotLeaderException extends RaftException {
   readonly code = 'RAFT_NOT_LEADER';
@@ -51,9 +51,9 @@ export class LeaderNotReadyException extends RaftException {
 }
 
 /**
- * A watch, or a write's wait for replication, ran out of time. The write itself is committed.
+ * A watch, or a write's wait for its replication level, timed out. The write itself is committed.
  *
- * What to do: look at `commitInfos` for the member that lags; watch again.
+ * What to do: find the lagging member in `commitInfos`, then watch again.
  */
 export class NotReplicatedException extends RaftException {
   readonly code = 'RAFT_NOT_REPLICATED';
@@ -61,7 +61,7 @@ export class NotReplicatedException extends RaftException {
   readonly callId: CallId;
   readonly replication: ReplicationLevel;
   readonly logIndex: number;
-  /** Filled at the client from the reply. */
+  /** Set by the client from the reply. */
   commitInfos: readonly CommitInfo[] = [];
 
   constructor(callId: CallId, replication: ReplicationLevel, logIndex: number) {
@@ -76,17 +76,20 @@ export class NotReplicatedException extends RaftException {
 }
 
 /**
- * Your state machine refused or failed; `causeClass` and `causeMessage` say with what.
+ * Your state machine rejected the request or failed; `causeClass` and `causeMessage` describe its
+ * error.
  *
- * What to do: see what the state machine wants; it is a matter between it and the application.
+ * What to do: handle it as an application error; your state machine defines its meaning.
  */
 export class StateMachineException extends RaftException {
   readonly code = 'RAFT_STATE_MACHINE';
   readonly javaClass = `${PACKAGE}.StateMachineException`;
-  /** Class name of the cause as it travels: Java's full name, or the JavaScript error's name. */
+  /**
+   * Class name of the cause on the wire: a fully qualified Java name or a JavaScript error name.
+   */
   readonly causeClass: string;
   readonly causeMessage: string;
-  /** preAppend only: whether the leader gives up its office. Local. */
+  /** For preAppend only: whether the leader steps down. Not sent on the wire. */
   readonly leaderShouldStepDown: boolean;
 
   constructor(
@@ -107,19 +110,19 @@ export class StateMachineException extends RaftException {
 }
 
 /**
- * The client, server or stream is closed; or an earlier ordered request failed for good, and this
- * one, which was to follow it, was not sent.
+ * The client, server or stream is closed, or this ordered request was not sent because an earlier
+ * one failed permanently.
  *
- * What to do: make a new one; send both again when the cause is gone.
+ * What to do: create a new client, server or stream. Resend both requests once the cause is fixed.
  */
 export class AlreadyClosedException extends RaftException {
   readonly code = 'RAFT_ALREADY_CLOSED';
   readonly javaClass = `${PACKAGE}.AlreadyClosedException`;
 }
 /**
- * The group exists on this server already.
+ * The group already exists on this server.
  *
- * What to do: nothing, if that is what you wanted.
+ * What to do: nothing, if you only need the group to exist.
  */
 export class AlreadyExistsException extends RaftException {
   readonly code = 'RAFT_ALREADY_EXISTS';
@@ -128,35 +131,35 @@ export class AlreadyExistsException extends RaftException {
 /**
  * A packet of a data stream failed.
  *
- * What to do: open the stream anew.
+ * What to do: open a new stream.
  */
 export class DataStreamException extends RaftException {
   readonly code = 'RAFT_DATA_STREAM';
   readonly javaClass = `${PACKAGE}.DataStreamException`;
 }
 /**
- * The server does not host the group of the request.
+ * The server does not host the requested group.
  *
- * What to do: check group id and address; add the group to the server.
+ * What to do: check the group id and the address, or add the group to the server.
  */
 export class GroupMismatchException extends RaftException {
   readonly code = 'RAFT_GROUP_MISMATCH';
   readonly javaClass = `${PACKAGE}.GroupMismatchException`;
 }
 /**
- * The server does not take the caller's certificate in this role.
+ * The server does not authorize the caller's certificate for this role.
  *
- * What to do: use another certificate, or have `kontiki.access.*` name it; the server's log says
- * which key.
+ * What to do: use another certificate, or add its name to `kontiki.access.*`; the server's log
+ * names the setting.
  */
 export class AccessDeniedException extends RaftException {
   readonly code = 'RAFT_ACCESS_DENIED';
   readonly javaClass = 'java.nio.file.AccessDeniedException';
 }
 /**
- * A transfer of leadership is under way.
+ * A leadership transfer is in progress.
  *
- * What to do: retry a little later. With ordered writes, the client does so by itself.
+ * What to do: retry shortly. The client retries ordered writes automatically.
  */
 export class LeaderSteppingDownException extends RaftException {
   readonly code = 'RAFT_LEADER_STEPPING_DOWN';
@@ -164,9 +167,9 @@ export class LeaderSteppingDownException extends RaftException {
 }
 /**
  * The retry policy gave up after `attemptCount` attempts; `cause` is the last failure. The request
- * may have been carried out.
+ * may have been executed.
  *
- * What to do: decide by `cause`; a client with another policy tries longer.
+ * What to do: check `cause`. To keep trying for longer, give the client another retry policy.
  */
 export class RaftRetryFailureException extends RaftException {
   readonly code = 'RAFT_RETRY_FAILURE';
@@ -181,14 +184,14 @@ export class RaftRetryFailureException extends RaftException {
 /**
  * A linearizable read could not be served in time.
  *
- * What to do: retry. If it persists: no majority, or a state machine that lags behind.
+ * What to do: retry. If it persists, check for a lost quorum or a lagging state machine.
  */
 export class ReadException extends RaftException {
   readonly code = 'RAFT_READ';
   readonly javaClass = `${PACKAGE}.ReadException`;
 }
 /**
- * The server could not learn how far it must have applied before it reads.
+ * The server could not obtain the read index for a linearizable read.
  *
  * What to do: retry, or read from the leader.
  */
@@ -197,61 +200,62 @@ export class ReadIndexException extends RaftException {
   readonly javaClass = `${PACKAGE}.ReadIndexException`;
 }
 /**
- * Another change of members is under way.
+ * Another membership change is in progress.
  *
- * What to do: wait for its end.
+ * What to do: wait for it to finish, then retry.
  */
 export class ReconfigurationInProgressException extends RaftException {
   readonly code = 'RAFT_RECONFIGURATION_IN_PROGRESS';
   readonly javaClass = `${PACKAGE}.ReconfigurationInProgressException`;
 }
 /**
- * New members made no progress; the old configuration stays.
+ * New members made no progress; the old configuration stays in effect.
  *
- * What to do: look whether they run and can be reached; try again.
+ * What to do: check that they are running and reachable, then retry.
  */
 export class ReconfigurationTimeoutException extends RaftException {
   readonly code = 'RAFT_RECONFIGURATION_TIMEOUT';
   readonly javaClass = `${PACKAGE}.ReconfigurationTimeoutException`;
 }
 /**
- * Too many writes or watches are pending; nothing was done.
+ * Too many writes or watches are pending; the request was not executed.
  *
- * What to do: send more slowly, or raise `raft.server.write.*`, `raft.server.watch.element-limit`.
+ * What to do: reduce the request rate, or raise `raft.server.write.*` or
+ * `raft.server.watch.element-limit`.
  */
 export class ResourceUnavailableException extends RaftException {
   readonly code = 'RAFT_RESOURCE_UNAVAILABLE';
   readonly javaClass = `${PACKAGE}.ResourceUnavailableException`;
 }
 /**
- * The server hosts the group, but does not run: it starts, closes, or failed.
+ * The server hosts the group, but the group is starting, closing or has failed.
  *
- * What to do: retry; if it stays so, read the server's log.
+ * What to do: retry. If it persists, check the server's log.
  */
 export class ServerNotReadyException extends RaftException {
   readonly code = 'RAFT_SERVER_NOT_READY';
   readonly javaClass = `${PACKAGE}.ServerNotReadyException`;
 }
 /**
- * The change of members is refused.
+ * The membership change was rejected; the message gives the reason.
  *
- * What to do: read in the message why, and send one that is acceptable.
+ * What to do: correct the change and send it again.
  */
 export class SetConfigurationException extends RaftException {
   readonly code = 'RAFT_SET_CONFIGURATION';
   readonly javaClass = `${PACKAGE}.SetConfigurationException`;
 }
 /**
- * The server has not committed up to the index that the stale read asks for.
+ * The server has not committed up to the minimum index of the stale read.
  *
- * What to do: retry later, or ask another server.
+ * What to do: retry later, or read from another server.
  */
 export class StaleReadException extends RaftException {
   readonly code = 'RAFT_STALE_READ';
   readonly javaClass = `${PACKAGE}.StaleReadException`;
 }
 /**
- * A message stream broke its rules: a part is missing or came twice.
+ * A chunk of a message stream is missing or duplicated.
  *
  * What to do: send the whole message again.
  */
@@ -260,27 +264,27 @@ export class StreamException extends RaftException {
   readonly javaClass = `${PACKAGE}.StreamException`;
 }
 /**
- * No answer in time. The request may have been carried out.
+ * No reply arrived in time. The request may have been executed.
  *
- * What to do: nothing, a client retries by itself; raise `raft.client.rpc.request.timeout` for slow
- * requests.
+ * What to do: nothing; the client retries. For slow requests, raise
+ * `raft.client.rpc.request.timeout`.
  */
 export class TimeoutIOException extends RaftException {
   readonly code = 'RAFT_TIMEOUT';
   readonly javaClass = `${PACKAGE}.TimeoutIOException`;
 }
 /**
- * The transfer is refused, or failed; the message says why.
+ * The leadership transfer was rejected or failed; the message gives the reason.
  *
- * What to do: choose a member that is up to date, with the highest priority.
+ * What to do: choose a member that is up to date and has the highest priority.
  */
 export class TransferLeadershipException extends RaftException {
   readonly code = 'RAFT_TRANSFER_LEADERSHIP';
   readonly javaClass = `${PACKAGE}.TransferLeadershipException`;
 }
 /**
- * Input or output failed here or at a peer: a connection, a disk, or an error that has no class of
- * its own.
+ * A network or disk operation failed locally or on a peer, or an error occurred that has no class
+ * of its own.
  *
  * What to do: read the message and `cause`.
  */
@@ -289,16 +293,16 @@ export class RaftIOException extends RaftException {
   readonly javaClass = 'java.io.IOException';
 }
 /**
- * The request breaks the rules of the protocol at this moment.
+ * The protocol does not allow the request in the current state.
  *
- * What to do: find the fault in the program, or in the peer that sent it.
+ * What to do: look for a bug in the program or peer that sent it.
  */
 export class IllegalStateException extends RaftException {
   readonly code = 'RAFT_ILLEGAL_STATE';
   readonly javaClass = 'java.lang.IllegalStateException';
 }
 /**
- * The request has an argument that is not acceptable.
+ * The request has an invalid argument.
  *
  * What to do: correct the request.
  */
@@ -309,16 +313,16 @@ export class IllegalArgumentException extends RaftException {
 /**
  * The server does not support the operation.
  *
- * What to do: do without it, or upgrade the server.
+ * What to do: avoid the operation, or upgrade the server.
  */
 export class UnsupportedOperationException extends RaftException {
   readonly code = 'RAFT_UNSUPPORTED';
   readonly javaClass = 'java.lang.UnsupportedOperationException';
 }
 /**
- * A term or index beyond 2^53 - 1 arrived.
+ * A message contains a term or index above 2^53 - 1.
  *
- * What to do: find out who sent it: a peer is damaged or hostile.
+ * What to do: identify the sender, which is corrupt or malicious.
  */
 export class NumberOutOfRangeException extends RaftException {
   readonly code = 'RAFT_NUMBER_OUT_OF_RANGE';

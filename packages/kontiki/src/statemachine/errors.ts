@@ -1,9 +1,10 @@
 import { KontikiError, messageOf } from '../common/errors.js';
 
 /**
- * The state machine cannot load the snapshot on disk, or could not load the one that it saves.
+ * The state machine cannot load the snapshot on disk, or saves snapshots that it has no method to
+ * load.
  *
- * What to do: give it `restore` or `loadSnapshot`.
+ * What to do: implement `restore` or `loadSnapshot`.
  */
 export class SnapshotNotSupportedError extends KontikiError {
   readonly code = 'KONTIKI_SNAPSHOT_NOT_SUPPORTED';
@@ -19,11 +20,11 @@ export class StateMachineNotInitializedError extends KontikiError {
 }
 
 /**
- * `applyTransaction` threw something that is no `StateMachineException`: the group is not served
- * any more.
+ * `applyTransaction` threw an error other than `StateMachineException`, so the server stopped
+ * serving the group.
  *
- * What to do: mend the state machine, so that it takes the entry at `logIndex`, and start again.
- * Tell what a client did wrong by `context.exception` in `startTransaction`, or a
+ * What to do: fix the state machine so that it can apply the entry at `logIndex`, then restart. To
+ * reject a bad request, set `context.exception` in `startTransaction` or throw a
  * `StateMachineException`.
  */
 export class StateMachineFailedError extends KontikiError {
@@ -37,10 +38,10 @@ export class StateMachineFailedError extends KontikiError {
 }
 
 /**
- * A group closed without waiting any longer for calls of its state machine that do not settle;
- * `openCalls` counts them by method. It is logged, and is the division's `failure`.
+ * A group closed after waiting too long for state machine calls to settle; `openCalls` counts them
+ * by method. The error is logged and becomes the division's `failure`.
  *
- * What to do: mend the state machine, so that its promises settle, or raise
+ * What to do: fix the state machine so that its promises settle, or raise
  * `kontiki.server.close.timeout`.
  */
 export class StateMachineUnresponsiveError extends KontikiError {

@@ -2,25 +2,25 @@ import { KontikiError, messageOf } from '../common/errors.js';
 import { systemCodeOf } from '../runtime/vfs/errors.js';
 
 /**
- * Another process, or another server in this one, has the directory open.
+ * Another process, or another server in this process, has locked the storage directory.
  *
- * What to do: stop it; two servers never share a directory.
+ * What to do: stop the other server; two servers cannot share a directory.
  */
 export class StorageLockedError extends KontikiError {
   readonly code = 'KONTIKI_STORAGE_LOCKED';
 }
 
 /**
- * The directory of the group is neither empty nor formatted.
+ * The group's directory is neither empty nor formatted.
  *
- * What to do: check the path; move foreign files away.
+ * What to do: check the path, and move unrelated files out of the directory.
  */
 export class StorageNotFormattedError extends KontikiError {
   readonly code = 'KONTIKI_STORAGE_NOT_FORMATTED';
 }
 
 /**
- * The group was to be formatted, but has a directory already.
+ * The group was started with FORMAT, but its directory already exists.
  *
  * What to do: start with RECOVER or AUTO, or move the directory away.
  */
@@ -29,37 +29,38 @@ export class StorageExistsError extends KontikiError {
 }
 
 /**
- * The group to recover is on none of several volumes, or on more than one.
+ * The group to recover was found on none of the storage volumes, or on more than one.
  *
- * What to do: give the volumes of before; remove the wrong copy.
+ * What to do: configure the same volumes as in the last run, or remove the wrong copy.
  */
 export class StorageVolumeError extends KontikiError {
   readonly code = 'KONTIKI_STORAGE_VOLUME';
 }
 
 /**
- * The directory cannot be created, or is none, or a file in it cannot be read or written.
+ * The storage path cannot be created or is not a directory, or a file in it cannot be read or
+ * written. Nothing was changed.
  *
- * What to do: check path, permissions and disk, then start again: nothing was changed.
+ * What to do: check the path, permissions and disk, then restart.
  */
 export class StorageUnavailableError extends KontikiError {
   readonly code = 'KONTIKI_STORAGE_UNAVAILABLE';
 }
 
 /**
- * The disk is full, or has less room than `raft.server.storage.free-space.min`.
+ * The disk is full, or has less free space than `raft.server.storage.free-space.min`.
  *
- * What to do: make room, then restart.
+ * What to do: free disk space, then restart.
  */
 export class NoSpaceError extends KontikiError {
   readonly code = 'KONTIKI_NO_SPACE';
 }
 
 /**
- * A file is damaged; `file` and `position` say where. Nothing was changed.
+ * A file is corrupt; `file` and `position` say where. Nothing was changed.
  *
- * What to do: replace the member by a new one, which gets all from the others. Coming back empty,
- * it would have forgotten its votes.
+ * What to do: replace the member with a new one, which gets the data from the others. Do not
+ * restart it with empty storage: it would have forgotten its votes.
  */
 export class StorageCorruptedError extends KontikiError {
   readonly code = 'KONTIKI_STORAGE_CORRUPTED';
@@ -98,19 +99,19 @@ export class UnsupportedFormatError extends KontikiError {
 }
 
 /**
- * The log cannot be written or read. It stays failed until it is opened again.
+ * The log cannot be written or read. It stays failed until it is reopened.
  *
- * What to do: look at the disk, then restart the server.
+ * What to do: check the disk, then restart the server.
  */
 export class RaftLogIOException extends KontikiError {
   readonly code = 'KONTIKI_LOG_IO';
 }
 
 /**
- * Pieces of a snapshot that a leader sends do not fit together, or a file arrived damaged. The
- * transfer starts over.
+ * The snapshot chunks from the leader are inconsistent, or a file arrived corrupt. The transfer
+ * starts over.
  *
- * What to do: nothing; when it goes on, look at the leader's disk.
+ * What to do: nothing. If it keeps happening, check the leader's disk.
  */
 export class SnapshotTransferError extends KontikiError {
   readonly code = 'KONTIKI_SNAPSHOT_TRANSFER';
@@ -119,19 +120,19 @@ export class SnapshotTransferError extends KontikiError {
 /**
  * The state machine did not write its data in time.
  *
- * What to do: look at its storage; `raft.server.log.statemachine.data.sync.timeout` is the limit.
+ * What to do: check its storage, or raise `raft.server.log.statemachine.data.sync.timeout`.
  */
 export class StateMachineDataTimeoutError extends KontikiError {
   readonly code = 'KONTIKI_DATA_SYNC_TIMEOUT';
 }
 
-/** Whether the disk, or the user's share of it, is full. */
+/** Whether the disk is full or the user's quota is exceeded. */
 export function isOutOfSpace(thrown: unknown): boolean {
   const code = systemCodeOf(thrown);
   return code === 'ENOSPC' || code === 'EDQUOT';
 }
 
-/** What a failed file operation means to the user. */
+/** Converts the error of a failed file operation to a KontikiError. */
 export function toStorageError(thrown: unknown, action: string): KontikiError {
   if (thrown instanceof KontikiError) return thrown;
   const message = `${action}: ${messageOf(thrown)}`;
@@ -139,10 +140,10 @@ export function toStorageError(thrown: unknown, action: string): KontikiError {
   return new RaftLogIOException(message, { cause: thrown });
 }
 
-/** Codes of what a process lacks for a moment, whatever the disk has. */
-const OF_PROCESS = ['EMFILE', 'ENFILE', 'ENOMEM'];
+/** System error codes for a temporary lack of file descriptors or memory. */
+const EXHAUSTION_CODES = ['EMFILE', 'ENFILE', 'ENOMEM'];
 
-/** An error and its causes: what fails below is named anew above. */
+/** Yields an error and its chain of causes, since higher layers wrap errors. */
 function* causesOf(thrown: unknown): Generator<unknown> {
   for (let error = thrown; error !== undefined; ) {
     yield error;
@@ -150,12 +151,14 @@ function* causesOf(thrown: unknown): Generator<unknown> {
   }
 }
 
-/** Whether a file is damaged, by whatever name that is told. */
+/** Whether the error or one of its causes is a StorageCorruptedError. */
 export function isDamage(thrown: unknown): boolean {
   return [...causesOf(thrown)].some((error) => error instanceof StorageCorruptedError);
 }
 
-/** Whether it may work in a moment: the process had no descriptor or memory left. */
+/** Whether the process ran out of file descriptors or memory, so that a retry may succeed. */
 export function isOfProcess(thrown: unknown): boolean {
-  return [...causesOf(thrown)].some((error) => OF_PROCESS.includes(systemCodeOf(error) ?? ''));
+  return [...causesOf(thrown)].some((error) =>
+    EXHAUSTION_CODES.includes(systemCodeOf(error) ?? ''),
+  );
 }

@@ -19,7 +19,7 @@ export const CLIENT_KEYS = defineKeys('client', {
   ),
   'raft.client.async.outstanding-requests.max': int(
     '100',
-    'Ordered requests without a reply that one client may have; further ones wait.',
+    'Maximum in-flight ordered requests per client; further requests wait.',
     { min: 2 },
   ),
   'raft.client.async.experimental.send-dummy-request': bool(
@@ -28,17 +28,17 @@ export const CLIENT_KEYS = defineKeys('client', {
   ),
   'raft.client.data-stream.outstanding-requests.max': int(
     '100',
-    'Data stream packets without a reply that one data stream client may have.',
+    'Maximum in-flight packets per data stream client.',
     { min: 2 },
   ),
   'raft.client.data-stream.flush.request.count.min': int(
     '0',
-    'Buffered packets go out once this many wait; 0 sends each at once.',
+    'Number of buffered packets that triggers a flush; 0 sends each packet immediately.',
     { min: 0 },
   ),
   'raft.client.data-stream.flush.request.bytes.min': size(
     '1MB',
-    'Buffered packets go out once this many data bytes wait.',
+    'Number of buffered data bytes that triggers a flush.',
   ),
   'raft.client.data-stream.request.timeout': duration(
     '10s',
@@ -46,7 +46,7 @@ export const CLIENT_KEYS = defineKeys('client', {
   ),
   'raft.client.message-stream.submessage-size': size(
     '1MB',
-    'Size of the pieces into which a message stream cuts a large message.',
+    'Size of the chunks into which a message stream splits a large message.',
     { min: 1, setterMin: 1024 },
   ),
 });

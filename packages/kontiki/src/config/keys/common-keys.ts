@@ -6,7 +6,7 @@ export const COMMON_KEYS = defineKeys('common', {
   'raft.rpc.type': rpcTypeName(
     ['GRPC', 'NETTY', 'HADOOP'],
     'GRPC',
-    'Transport of requests between servers and from clients.',
+    'Transport for server-to-server and client requests.',
   ),
   'raft.datastream.type': enumerationIgnoringCase(
     ['DISABLED', 'NETTY'],

@@ -5,21 +5,21 @@ import { bool, optionalInt, optionalText, retryPolicyText } from '../text-keys.j
 const POOL = { min: 0, max: 65_536 };
 const PORT = { ...POOL, note: '0 is any free port' };
 const GROUP = { ...POOL, note: '0 is the default' };
-const EPOLL = 'Choice of event loop in Ratis; without effect here, where libuv chooses.';
+const EPOLL = 'Whether Ratis uses the epoll event loop.';
 
 const SERVER_POOL_KEYS = defineKeys('server data stream', {
   'raft.server.data-stream.async.request.thread.pool.cached': bool(
     'false',
-    'Handles and writes any number of data stream packets at once.',
+    'Handles and writes any number of data stream packets concurrently.',
   ),
   'raft.server.data-stream.async.request.thread.pool.size': int(
     '32',
-    'How many data stream packets are handled at once.',
+    'Maximum data stream packets handled concurrently.',
     POOL,
   ),
   'raft.server.data-stream.async.write.thread.pool.size': int(
     '16',
-    'How many data stream packets are written to the state machine at once.',
+    'Maximum data stream packets written to the state machine concurrently.',
     POOL,
   ),
   'raft.server.data-stream.client.pool.size': int(
@@ -43,7 +43,7 @@ const STREAM_KEYS = defineKeys('netty data stream', {
   'raft.netty.dataStream.port': int('0', 'Port of the data stream server.', PORT),
   'raft.netty.dataStream.client.use-epoll': bool('true', EPOLL),
   'raft.netty.dataStream.client.worker-group.size': optionalInt(
-    'Event-loop threads of data stream clients; twice the count of CPUs when not set.',
+    'Event-loop threads of data stream clients; twice the number of CPUs when not set.',
     { min: 1, max: 65_536 },
   ),
   'raft.netty.dataStream.client.worker-group.share': bool(
@@ -52,11 +52,11 @@ const STREAM_KEYS = defineKeys('netty data stream', {
   ),
   'raft.netty.dataStream.client.reply.queue.grace-period': duration(
     '1s',
-    'Known to Ratis, which does not read it either.',
+    'Grace period of the reply queue of a data stream client.',
   ),
   'raft.netty.dataStream.client.reconnect.policy': retryPolicyText(
     'ExponentialBackoffRetry,100ms,5s,100',
-    'Pauses between attempts to connect again; attempts count from 0.',
+    'Back-off between reconnection attempts; attempts count from 0.',
   ),
   'raft.netty.dataStream.server.use-epoll': bool('true', EPOLL),
   'raft.netty.dataStream.server.boss-group.size': int(

@@ -2,7 +2,7 @@ import { defineKeys } from '../key-definition.js';
 import { int } from '../number-keys.js';
 import { bool, list, optionalText, path } from '../text-keys.js';
 
-const PER_PEER = 'as many as there are addresses';
+const PER_PEER = 'one per address';
 const THREADS = { min: 1 };
 
 const EXAMPLE_KEYS_ALONE = defineKeys('examples', {
@@ -10,7 +10,7 @@ const EXAMPLE_KEYS_ALONE = defineKeys('examples', {
   'raft.server.priority.list': list(PER_PEER, 'Priorities of the example peers; 0 when not set.'),
   'raft.server.simulated-slowness.list': list(
     PER_PEER,
-    'Pause of each example peer before it counts; seconds without a unit.',
+    'Delay of each example peer before it increments the counter; default unit: seconds.',
   ),
   'raft.server.root.storage.path': path(
     './ratis-examples/target',
@@ -20,15 +20,15 @@ const EXAMPLE_KEYS_ALONE = defineKeys('examples', {
     'paths, separated by commas',
     'Roots of the file store; each server has a directory, named by its id, in them.',
   ),
-  'example.filestore.statemachine.write.thread.num': int('1', 'Writes at once.', THREADS),
-  'example.filestore.statemachine.read.thread.num': int('1', 'Reads at once.', THREADS),
-  'example.filestore.statemachine.commit.thread.num': int('1', 'Commits at once.', THREADS),
-  'example.filestore.statemachine.delete.thread.num': int('1', 'Deletions at once.', THREADS),
+  'example.filestore.statemachine.write.thread.num': int('1', 'Concurrent writes.', THREADS),
+  'example.filestore.statemachine.read.thread.num': int('1', 'Concurrent reads.', THREADS),
+  'example.filestore.statemachine.commit.thread.num': int('1', 'Concurrent commits.', THREADS),
+  'example.filestore.statemachine.delete.thread.num': int('1', 'Concurrent deletes.', THREADS),
 });
 
 const TEST_KEYS = defineKeys('test harness', {
   'MiniRaftCluster.statemachine.class': optionalText(
-    'Name of the state machine that a test cluster makes.',
+    'Name of the state machine that a test cluster creates.',
   ),
   'raft.test.simple.state.machine.take.snapshot': bool(
     'false',

@@ -3,17 +3,16 @@ import { defineKeys } from '../key-definition.js';
 import { duration, int, size } from '../number-keys.js';
 import { enumeration, list, optionalList, optionalText } from '../text-keys.js';
 
-const CERTIFICATE_NAMES = 'names, separated by commas; `*` stands for any characters';
+const CERTIFICATE_NAMES = 'names, separated by commas; `*` matches any characters';
 const WHO = 'Common or alternative names of the certificates that may ';
 const UNLESS_SET =
-  'When not set: with mutual TLS those that are good for a TLS server, without it everybody.';
+  'When not set: with mutual TLS, any certificate valid for a TLS server; without it, anyone.';
 
 /** Keys that Ratis does not have. */
 export const KONTIKI_KEYS = defineKeys('kontiki', {
   'kontiki.access.peers': optionalList(
     CERTIFICATE_NAMES,
-    `${WHO}take part in groups as other servers; anything but \`*\` needs mutual TLS. ` +
-      UNLESS_SET,
+    `${WHO}join groups as peers; anything but \`*\` needs mutual TLS. ` + UNLESS_SET,
   ),
   'kontiki.access.clients': list(
     CERTIFICATE_NAMES,
@@ -22,33 +21,34 @@ export const KONTIKI_KEYS = defineKeys('kontiki', {
   ),
   'kontiki.access.administrators': optionalList(
     CERTIFICATE_NAMES,
-    `${WHO}look into groups and change them, by the shell and other tools; anything but \`*\` ` +
+    `${WHO}inspect and change groups with the shell and other tools; anything but \`*\` ` +
       `needs mutual TLS. ${UNLESS_SET}`,
   ),
   'kontiki.server.close.timeout': duration(
     '60s',
-    'How long the close of a group waits for calls of its state machine to settle. A disk that ' +
-      'does not answer gets 5 s more.',
+    'How long closing a group waits for pending state machine calls to settle. An ' +
+      'unresponsive disk gets 5 s more.',
     { positive: true },
   ),
   'kontiki.server.staging.load.timeout': duration(
     '300s',
-    'How long a server that is being added may be silent while it loads a snapshot, in place of ' +
-      'raft.server.staging.timeout. A broken connection ends the wait early.',
+    'How long a server that is being added may stay silent while it loads a snapshot ' +
+      '(instead of raft.server.staging.timeout). A broken connection ends the wait early.',
     { positive: true },
   ),
   'kontiki.grpc.server.connections.max': int(
     '10000',
-    'Connections that a listener has at a time, in each of its I/O threads; others are closed. ' +
-      'All together have at most half of the files that the process may open (Linux).',
-    { min: 16, note: 'each other server has several' },
+    'Maximum open connections per listener and I/O thread; further ones are closed. On ' +
+      'Linux, all connections together use at most half of the open-file limit of the process.',
+    { min: 16, note: 'each peer opens several' },
   ),
   'kontiki.grpc.server.inbound.byte-limit': size(
     '1GB',
-    'Memory for messages that are still arriving, or wait to be taken, of all connections; ' +
-      'one may have half. Above it senders wait, or are refused. At most a quarter of the memory ' +
-      'that the process may use, but always room for four of the longest messages. Replies that ' +
-      'clients do not take have twice as much.',
+    'Memory for inbound messages that are incomplete or not yet processed, across all ' +
+      'connections; one connection may use half. Above the limit, senders wait or are ' +
+      'rejected. Capped at a quarter of the memory available to the process, but always enough ' +
+      'for four messages of the maximum size. Replies that clients have not read may use twice ' +
+      'as much.',
     { min: 1 },
   ),
   'kontiki.grpc.server.log.appender.connection-policy': enumeration(
@@ -60,11 +60,11 @@ export const KONTIKI_KEYS = defineKeys('kontiki', {
   'kontiki.log.level': enumeration(
     LOG_LEVELS,
     'info',
-    'Lowest level that `kontiki server` logs; wins over --log-level, and can change at SIGHUP.',
+    'Lowest level that `kontiki server` logs; overrides --log-level and is reloaded on SIGHUP.',
   ),
   'kontiki.monitoring.host': optionalText(
-    'Host to serve metrics and health at. When not set: all addresses, or the loopback address ' +
-      'of a member that has one.',
+    'Host for the metrics and health endpoints. When not set: all addresses, or loopback if ' +
+      'the member has a loopback address.',
   ),
   'kontiki.monitoring.port': int(
     '-1',

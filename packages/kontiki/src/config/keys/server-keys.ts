@@ -16,21 +16,21 @@ const HOUSE_KEYS = defineKeys('server', {
   ),
   'raft.server.storage.free-space.min': size(
     '0MB',
-    'A storage root with less usable space than this takes no new group.',
+    'New groups are not placed in a storage root with less usable space than this.',
   ),
   'raft.server.removed.groups.dir': optionalPath(
-    'Where the directory of a removed group goes when it is to be kept; when not set, to ' +
-      '`removed-groups` in the storage root that it was in.',
+    'Where the directory of a removed group is moved if it is kept. When not set: ' +
+      '`removed-groups` in its storage root.',
     { ratisDefaultText: '/tmp/raft-server/removed-groups/' },
   ),
   'raft.server.sleep.deviation.threshold': duration(
     '300ms',
-    'How late a timer may fire before that counts as a pause of the process.',
-    { min: 20, note: 'timers are often late by less' },
+    'A timer that fires later than this counts as a process pause.',
+    { min: 20, note: 'shorter timer delays are normal' },
   ),
   'raft.server.close.threshold': duration(
     '60s',
-    'A pause of the process that lasts longer than this closes the server.',
+    'A process pause longer than this closes the server.',
     { note: 'longer than raft.server.sleep.deviation.threshold' },
   ),
   'raft.server.staging.catchup.gap': int(
@@ -40,30 +40,34 @@ const HOUSE_KEYS = defineKeys('server', {
   ),
   'raft.server.staging.timeout': durationOr(
     fallbackTo('raft.server.rpc.timeout.max', 3),
-    'A new peer that gives no sign of life for this long fails the change of members.',
+    'A membership change fails if a new peer does not respond for this long.',
     ONE_MS_OR_MORE,
   ),
   'raft.server.threadpool.proxy.cached': bool(
     'true',
-    'Start and close any number of groups at once.',
+    'Starts and closes any number of groups concurrently.',
   ),
-  'raft.server.threadpool.proxy.size': int('0', 'How many groups start or close at once.', POOL),
+  'raft.server.threadpool.proxy.size': int(
+    '0',
+    'Maximum groups started or closed concurrently.',
+    POOL,
+  ),
   'raft.server.threadpool.server.cached': bool(
     'true',
-    "Handle any number of other servers' requests at once.",
+    'Handles any number of requests from peers concurrently.',
   ),
   'raft.server.threadpool.server.size': int(
     '0',
-    "How many of other servers' requests are handled at once.",
+    'Maximum requests from peers handled concurrently.',
     POOL,
   ),
   'raft.server.threadpool.client.cached': bool(
     'true',
-    'Handle any number of client requests at once.',
+    'Handles any number of client requests concurrently.',
   ),
   'raft.server.threadpool.client.size': int(
     '0',
-    'How many client requests are handled at once.',
+    'Maximum client requests handled concurrently.',
     POOL,
   ),
 });
@@ -73,7 +77,8 @@ const REQUEST_KEYS = defineKeys('server', {
   'raft.server.read.option': enumeration(
     ['DEFAULT', 'LINEARIZABLE'],
     'LINEARIZABLE',
-    'LINEARIZABLE confirms leadership before a read, at any member; DEFAULT asks the leader only.',
+    'LINEARIZABLE confirms leadership before a read, on any member; DEFAULT reads from the ' +
+      'leader without confirming.',
     { ratisDefaultText: 'DEFAULT' },
   ),
   'raft.server.read.timeout': duration(
@@ -83,7 +88,7 @@ const REQUEST_KEYS = defineKeys('server', {
   ),
   'raft.server.read.leader.lease.enabled': bool(
     'false',
-    'A leader with a valid lease answers linearizable reads without a round of heartbeats.',
+    'A leader with a valid lease serves linearizable reads without a heartbeat round.',
   ),
   'raft.server.read.leader.lease.timeout.ratio': double(
     '0.9',
@@ -92,7 +97,8 @@ const REQUEST_KEYS = defineKeys('server', {
   ),
   'raft.server.read.leader.heartbeat-check.enabled': bool(
     'true',
-    'Confirms leadership with a majority before a read; without, a deposed leader serves old data.',
+    'Confirms leadership with a quorum before a read. If false, a deposed leader can serve ' +
+      'stale data.',
   ),
   'raft.server.read.read-after-write-consistent.write-index-cache.expiry-time': duration(
     '60s',
@@ -106,25 +112,29 @@ const REQUEST_KEYS = defineKeys('server', {
   ),
   'raft.server.read.read-index.replied-index.batch-interval': duration(
     '10ms',
-    'With REPLIED_INDEX: how often held replies go out and that index moves.',
+    'With REPLIED_INDEX: interval at which held replies are sent and that index advances.',
   ),
-  'raft.server.write.element-limit': int('4096', 'Pending writes of a leader; more are refused.', {
-    min: 1,
-  }),
+  'raft.server.write.element-limit': int(
+    '4096',
+    'Maximum pending writes on a leader; more are rejected.',
+    {
+      min: 1,
+    },
+  ),
   'raft.server.write.byte-limit': size(
     '64MB',
-    "Bytes of a leader's pending writes, in whole mebibytes; more are refused. A write that is " +
-      'larger is taken while no other is pending.',
+    "Maximum size of a leader's pending writes, in whole MiB; more are rejected. A larger " +
+      'write is accepted when no other write is pending.',
     { min: MEBIBYTE, setterMin: 1 },
   ),
   'raft.server.write.follower.gap.ratio.max': double(
     '-1',
-    'Holds commits back for a follower behind by this multiple of the write element limit.',
-    { max: 1, note: '-1 is off, else above 0' },
+    'Delays commits while a follower lags by more than this fraction of the write element limit.',
+    { max: 1, note: '-1 is off, otherwise above 0' },
   ),
   'raft.server.watch.element-limit': int(
     '65536',
-    'Pending watches of each replication level; more are refused.',
+    'Maximum pending watches per replication level; more are rejected.',
     { min: 1 },
   ),
   'raft.server.watch.timeout': duration('10s', 'How long a watch may be pending.', {
@@ -133,7 +143,7 @@ const REQUEST_KEYS = defineKeys('server', {
   }),
   'raft.server.watch.timeout.denomination': duration(
     '1s',
-    'Arrival times of watches are rounded up to this, so that equal ones share a timer.',
+    'Watch arrival times are rounded up to a multiple of this, so that watches share timers.',
     POSITIVE,
   ),
 });
@@ -142,29 +152,29 @@ const REQUEST_KEYS = defineKeys('server', {
 const ELECTION_KEYS = defineKeys('server', {
   'raft.server.rpc.timeout.min': duration(
     '150ms',
-    'Shortest election timeout; heartbeats go out at half of it.',
+    'Minimum election timeout; the heartbeat interval is half of it.',
     ONE_MS_OR_MORE,
   ),
-  'raft.server.rpc.timeout.max': duration('300ms', 'Longest election timeout.', {
+  'raft.server.rpc.timeout.max': duration('300ms', 'Maximum election timeout.', {
     note: 'at least raft.server.rpc.timeout.min',
   }),
   'raft.server.rpc.first-election.timeout.min': durationOr(
     fallbackTo('raft.server.rpc.timeout.min'),
-    'Shortest wait for a leader after a start, before the first election; 0 suits a group of one.',
+    'Minimum timeout of the first election after startup; 0 suits a single-member group.',
   ),
   'raft.server.rpc.first-election.timeout.max': durationOr(
     fallbackTo('raft.server.rpc.timeout.max'),
-    'Longest wait for a leader after a start, before the first election.',
+    'Maximum timeout of the first election after startup.',
     { note: 'at least raft.server.rpc.first-election.timeout.min' },
   ),
   'raft.server.rpc.request.timeout': duration(
     '3000ms',
-    'How long a call to another server waits; also a transfer of leadership without a time.',
+    'Timeout of calls to other servers, and the default timeout of a leadership transfer.',
     ONE_MS_OR_MORE,
   ),
   'raft.server.rpc.sleep.time': duration(
     '25ms',
-    'Pause of an appender without streams after a failed call.',
+    'Delay of a non-streaming appender after a failed call.',
   ),
   'raft.server.rpc.slowness.timeout': duration(
     '60s',
@@ -172,28 +182,29 @@ const ELECTION_KEYS = defineKeys('server', {
   ),
   'raft.server.retrycache.expirytime': duration(
     '60s',
-    'How long the reply to a write is kept for repeated requests; with 0 these are applied again.',
-    { note: "longer than the clients' retries together" },
+    'How long the reply to a write stays in the retry cache; with 0, a retried write is ' +
+      'applied again.',
+    { note: "longer than a client's total retry time" },
   ),
   'raft.server.retrycache.statistics.expirytime': duration(
     '100ms',
-    'How long computed statistics of the retry cache are used again.',
+    'How long computed retry cache statistics are reused.',
   ),
   'raft.server.notification.no-leader.timeout': duration(
     '60s',
-    'A state machine is told each time that no leader was known for this long.',
+    'The state machine is notified each time no leader has been known for this long.',
   ),
   'raft.server.leaderelection.leader.step-down.wait-time': duration(
     '10s',
-    'How long a leader that lost its majority stands back from elections.',
+    'How long a leader that lost its quorum waits before it starts an election.',
   ),
   'raft.server.leaderelection.pre-vote': bool(
     'true',
-    'Asks for a majority before a real election raises the term.',
+    'Runs a pre-vote, so that a candidate raises its term only if a quorum would vote for it.',
   ),
   'raft.server.leaderelection.member.majority-add': bool(
     'false',
-    'Lets one change of members add or replace a majority.',
+    'Allows a single membership change to add or replace a majority.',
   ),
 });
 

@@ -13,84 +13,87 @@ const LOG_KEYS = defineKeys('server log', {
   ),
   'raft.server.log.queue.element-limit': int(
     '4096',
-    'Tasks that may wait for the log writer; further appends wait.',
+    'Maximum tasks queued for the log writer; further appends wait.',
     ONE_OR_MORE,
   ),
   'raft.server.log.queue.byte-limit': size(
     '64MB',
-    'Bytes that may wait for the log writer; further appends wait.',
+    'Maximum bytes queued for the log writer; further appends wait.',
     { setterMin: 1 },
   ),
   'raft.server.log.purge.gap': int(
     '1024',
-    'Entries to drop that must come together before the log is purged again.',
+    'Minimum number of purgeable entries before the log is purged again.',
     ONE_OR_MORE,
   ),
   'raft.server.log.purge.upto.snapshot.index': bool(
     'false',
-    'Purges up to the snapshot although a peer still lacks entries.',
+    'Purges up to the snapshot index even if a peer still lacks those entries.',
   ),
   'raft.server.log.purge.preservation.log.num': long(
     '0',
-    'Entries below the purge index that stay anyway.',
+    'Number of entries below the purge index that are kept.',
     ZERO_OR_MORE,
   ),
   'raft.server.log.segment.size.max': size(
     '32MB',
-    'An entry that would make its segment longer starts the next one.',
+    'Maximum segment size; an entry that would exceed it starts a new segment.',
   ),
-  'raft.server.log.read.lock.enabled': bool(
-    'true',
-    'Read lock of the log in Ratis; without effect here, where one thread owns the log.',
-  ),
+  'raft.server.log.read.lock.enabled': bool('true', 'Whether Ratis takes a lock to read the log.'),
   'raft.server.log.append-entries.compose.enabled': bool(
     'false',
-    'A follower hands entries to its log only when the batch before them is on the disk. ' +
-      'Without, they are handed over at once and share syncs; answers keep their order either way.',
+    'A follower passes a batch of entries to its log only after the previous batch is on ' +
+      'disk. If false, batches are passed on immediately and share fsyncs. Replies stay in ' +
+      'order either way.',
     { ratisDefaultText: 'true' },
   ),
   'raft.server.log.segment.cache.num.max': int(
     '6',
-    'Closed segments whose entries stay in memory.',
+    'Maximum number of closed segments whose entries are cached.',
     ZERO_OR_MORE,
   ),
   'raft.server.log.segment.cache.size.max': size(
     '200MB',
-    'Bytes of closed segments whose entries stay in memory.',
+    'Maximum size of the closed segments whose entries are cached.',
   ),
-  'raft.server.log.preallocated.size': size('4MB', 'Step by which a segment file grows ahead.'),
-  'raft.server.log.write.buffer.size': size('8MB', 'Bytes gathered for one write of the log.', {
+  'raft.server.log.preallocated.size': size(
+    '4MB',
+    'Bytes preallocated each time a segment file grows.',
+  ),
+  'raft.server.log.write.buffer.size': size('8MB', "Size of the log's write buffer.", {
     ...INT_SIZE,
     note: 'at least raft.server.log.appender.buffer.byte-limit + 8',
   }),
   'raft.server.log.force.sync.num': int(
     '128',
-    'Entries written without a flush that force one.',
+    'Number of unflushed entries that forces a flush.',
     ZERO_OR_MORE,
   ),
   'raft.server.log.unsafe-flush.enabled': bool(
     'false',
-    'Counts entries as flushed before they are on the disk: a crash can lose them.',
+    'Counts entries as flushed before they are on disk: a crash can lose them.',
     { range: 'true | false; not together with raft.server.log.async-flush.enabled' },
   ),
   'raft.server.log.async-flush.enabled': bool(
     'false',
-    'Flushes beside the writing of further entries.',
+    'Flushes concurrently with writing further entries.',
     { range: 'true | false; not together with raft.server.log.unsafe-flush.enabled' },
   ),
   'raft.server.log.log-metadata.enabled': bool(
     'true',
-    'Writes the commit index into the log, so that a server alone recovers it.',
+    'Writes the commit index to the log, so that a server can recover it without its peers.',
   ),
   'raft.server.log.corruption.policy': enumeration(
     ['EXCEPTION', 'WARN_AND_RETURN'],
     'EXCEPTION',
-    'A damaged segment refuses to load, or loads with the entries before the damage.',
+    'EXCEPTION refuses to load a corrupt segment; WARN_AND_RETURN loads the entries before ' +
+      'the corruption.',
   ),
   'raft.server.log.statemachine.data.sync': bool(
     'true',
-    'The log waits for the data of the state machine before it writes an entry. Without, a crash ' +
-      'may leave entries whose data is missing: a leader that has to send one closes the group.',
+    "The log waits for an entry's state machine data before it writes the entry. If false, a " +
+      'crash may leave entries without their data; a leader that has to send such an entry ' +
+      'closes the group.',
   ),
   'raft.server.log.statemachine.data.sync.timeout': duration(
     '10s',
@@ -99,8 +102,8 @@ const LOG_KEYS = defineKeys('server log', {
   ),
   'raft.server.log.statemachine.data.sync.timeout.retry': int(
     '-1',
-    'Further waits after a write of state machine data took too long.',
-    { min: -1, note: '-1 is for ever' },
+    'How many more times to wait after a write of state machine data times out.',
+    { min: -1, note: '-1 is unlimited' },
   ),
   'raft.server.log.statemachine.data.read.timeout': duration(
     '1000ms',
@@ -109,48 +112,49 @@ const LOG_KEYS = defineKeys('server log', {
   ),
   'raft.server.log.statemachine.data.caching.enabled': bool(
     'false',
-    "Drops state machine data from the log's cache: the state machine must be able to return it.",
+    "Drops state machine data from the log's cache; the state machine must be able to read " +
+      'it back.',
   ),
 });
 
 const APPENDER_KEYS = defineKeys('server log appender', {
-  'raft.server.log.appender.buffer.element-limit': int('0', 'Entries of one append request.', {
+  'raft.server.log.appender.buffer.element-limit': int('0', 'Maximum entries per append request.', {
     min: 0,
     note: '0 is no limit',
   }),
   'raft.server.log.appender.buffer.byte-limit': size(
     '4MB',
-    'Bytes of the entries of one append request, and of one entry.',
+    'Maximum size of the entries in one append request, and of a single entry.',
     { ...INT_SIZE, min: 1024, note: 'at least 1MB below raft.grpc.message.size.max' },
   ),
   'raft.server.log.appender.snapshot.chunk.size.max': size(
     '16MB',
-    'Bytes of one piece of a snapshot; less where raft.grpc.message.size.max has no room for it.',
+    'Maximum size of a snapshot chunk; reduced if needed to fit raft.grpc.message.size.max.',
     { ...INT_SIZE, ...ONE_OR_MORE },
   ),
   'raft.server.log.appender.install.snapshot.enabled': bool(
     'true',
-    'Sends snapshots to followers; else only tells them that they need one.',
+    'Sends snapshots to followers. If false, only notifies them that they need one.',
   ),
   'raft.server.log.appender.wait-time.min': duration(
     '0ms',
-    'Shortest time between two requests of one appender.',
+    'Minimum interval between two requests of an appender.',
     { ratisDefaultText: '1ms', note: 'at most a third of raft.server.rpc.timeout.min' },
   ),
   'raft.server.log.appender.retry.policy': retryPolicyText(
     '1ms,10, 1s,20, 5s,1000',
-    'Pauses of an appender after errors in a row.',
+    'Back-off of an appender after consecutive errors.',
   ),
 });
 
 const SNAPSHOT_KEYS = defineKeys('server snapshot', {
   'raft.server.snapshot.auto.trigger.enabled': bool(
     'false',
-    'Takes a snapshot whenever enough entries were applied.',
+    'Takes snapshots automatically, at raft.server.snapshot.auto.trigger.threshold.',
   ),
   'raft.server.snapshot.auto.trigger.threshold': long(
     '400000',
-    'Entries applied since the last snapshot that bring the next one.',
+    'Number of entries applied since the last snapshot that triggers the next one.',
     ONE_OR_MORE,
   ),
   'raft.server.snapshot.trigger-when-stop.enabled': bool(
@@ -163,11 +167,12 @@ const SNAPSHOT_KEYS = defineKeys('server snapshot', {
   ),
   'raft.server.snapshot.creation.gap': long(
     '1024',
-    'A request gets the last snapshot when fewer entries were applied since.',
+    'A snapshot request returns the latest snapshot if fewer entries than this were applied ' +
+      'since.',
     ONE_OR_MORE,
   ),
-  'raft.server.snapshot.retention.file.num': int('-1', 'Snapshot files that are kept.', {
-    note: '0 and less keep all',
+  'raft.server.snapshot.retention.file.num': int('-1', 'Number of snapshots to keep.', {
+    note: '0 or less keeps all',
   }),
 });
 

@@ -6,7 +6,8 @@ interface UnusedKeys {
 
 const GROUPS: readonly UnusedKeys[] = [
   {
-    reason: 'A server has one thread; what Ratis hands to a pool happens in its event loop.',
+    reason:
+      'A server is single-threaded: work that Ratis gives to a thread pool runs in the event loop.',
     keys: [
       'raft.server.threadpool.proxy.cached',
       'raft.server.threadpool.proxy.size',
@@ -20,7 +21,7 @@ const GROUPS: readonly UnusedKeys[] = [
     ],
   },
   {
-    reason: 'Node.js chooses the way to wait for input (libuv uses epoll on Linux).',
+    reason: 'Node.js chooses the I/O polling mechanism (libuv uses epoll on Linux).',
     keys: [
       'raft.grpc.use-epoll',
       'raft.netty.server.use-epoll',
@@ -30,25 +31,25 @@ const GROUPS: readonly UnusedKeys[] = [
     ],
   },
   {
-    reason: 'Connections are accepted by the main thread, or by those that serve them.',
+    reason: 'Connections are accepted by the main thread or by the I/O threads that serve them.',
     keys: ['raft.grpc.server.boss-group.size'],
   },
   {
     reason:
-      'Calls to a peer, read indices among them, have a connection of their own: any number may ' +
-      'be under way on it.',
+      'Unary calls to a peer, including read index requests, share a dedicated connection with ' +
+      'no limit on in-flight calls.',
     keys: ['raft.grpc.server.stub.pool.size'],
   },
   {
-    reason: 'Everything that waits for the log writer goes into one write and one sync.',
+    reason: 'The log writer batches everything in its queue into one write and one fsync.',
     keys: ['raft.server.log.force.sync.num'],
   },
   {
-    reason: 'Appenders always use streams; their pauses are raft.server.log.appender.retry.policy.',
+    reason: 'Appenders always stream; raft.server.log.appender.retry.policy sets their back-off.',
     keys: ['raft.server.rpc.sleep.time'],
   },
   {
-    reason: 'Statistics of the retry cache are counted as it works, and never out of date.',
+    reason: 'Retry cache statistics are updated continuously and are never stale.',
     keys: ['raft.server.retrycache.statistics.expirytime'],
   },
   {
@@ -83,11 +84,12 @@ const GROUPS: readonly UnusedKeys[] = [
     keys: ['raft.netty.dataStream.client.reply.queue.grace-period'],
   },
   {
-    reason: 'The NETTY transport is not built: raft.rpc.type takes GRPC only.',
+    reason: 'The NETTY transport is not implemented: raft.rpc.type accepts only GRPC.',
     keys: ['raft.netty.server.host', 'raft.netty.server.port'],
   },
   {
-    reason: "A key of Ratis' example programs; `kontiki server` has options for it.",
+    reason:
+      "A setting of Ratis' example programs; `kontiki server` has command-line options instead.",
     keys: [
       'raft.server.address.list',
       'raft.server.priority.list',
@@ -106,7 +108,7 @@ const GROUPS: readonly UnusedKeys[] = [
     ],
   },
   {
-    reason: "A key of Ratis' test harness; the test kit here takes options instead.",
+    reason: "A setting of Ratis' test harness; Kontiki's test kit takes options instead.",
     keys: [
       'MiniRaftCluster.statemachine.class',
       'raft.test.simple.state.machine.take.snapshot',

@@ -4,9 +4,9 @@ import { counter, defineMetrics, gauge, type Instruments, timer } from '../defin
 export const STATE_MACHINE_METRICS = defineMetrics({
   application: 'ratis',
   component: 'state_machine',
-  description: 'The state machine of a group',
+  description: 'State machine',
   metrics: {
-    appliedIndex: gauge('Index up to which entries were given to the state machine'),
+    appliedIndex: gauge('Index of the last entry passed to the state machine'),
     applyCompletedIndex: gauge('Last index up to which all applies have finished, -1 for none'),
     takeSnapshot: timer('Taking a snapshot'),
   },
@@ -16,16 +16,18 @@ export const STATE_MACHINE_METRICS = defineMetrics({
 export const ELECTION_METRICS = defineMetrics({
   application: 'ratis',
   component: 'leader_election',
-  description: 'The elections of a member',
+  description: 'Leader election',
   metrics: {
-    electionCount: counter('Elections of this member that came to an end, won or lost'),
-    timeoutCount: counter('Times that this member campaigned because it heard no leader'),
-    electionTime: timer('Length of an election'),
-    lastLeaderElapsedTime: gauge('Time since a leader was last heard', { unit: 'milliseconds' }),
+    electionCount: counter('Elections that this member completed, won or lost'),
+    timeoutCount: counter('Election timeouts that made this member a candidate'),
+    electionTime: timer('Duration of an election'),
+    lastLeaderElapsedTime: gauge('Time since the last message from a leader', {
+      unit: 'milliseconds',
+    }),
     lastLeaderElectionElapsedTime: gauge('Time since the last election of this member, if any', {
       unit: 'milliseconds',
     }),
-    transferLeadershipCount: counter('Members that were asked to take over the leadership'),
+    transferLeadershipCount: counter('TimeoutNow requests sent for leadership transfers'),
   },
 });
 
@@ -33,19 +35,17 @@ export const ELECTION_METRICS = defineMetrics({
 export const GROUP_METRICS = defineMetrics({
   application: 'kontiki',
   component: 'group',
-  description: 'State of a member, and where the time of its writes goes',
+  description: 'Member state and write latency',
   metrics: {
     isLeader: gauge('1 while this member is the leader'),
     hasLeader: gauge('1 while this member knows a leader'),
     term: gauge('Current term'),
-    commitIndex: gauge('Commit index that this member knows'),
+    commitIndex: gauge('Commit index of this member'),
     lastLogIndex: gauge('Index of the last entry in the log'),
     snapshotIndex: gauge('Index of the latest snapshot, -1 for none'),
-    writeFlushTime: timer(
-      'Leader: from the place of a write in the log until it is on the own disk',
-    ),
-    writeCommitTime: timer('Leader: from the place of a write in the log until a majority has it'),
-    writeApplyTime: timer('Leader: from the place of a write in the log until it was applied'),
+    writeFlushTime: timer('Leader: time from append until the write is on the local disk'),
+    writeCommitTime: timer('Leader: time from append until the write is committed'),
+    writeApplyTime: timer('Leader: time from append until the write is applied'),
   },
 });
 
@@ -53,11 +53,11 @@ export const GROUP_METRICS = defineMetrics({
 export const APPENDER_METRICS = defineMetrics({
   application: 'ratis',
   component: 'log_appender',
-  description: 'The followers, as their leader sees them',
+  description: 'Follower progress',
   metrics: {
-    'follower_<peer>_next_index': gauge('Index of the next entry that the follower is sent'),
-    'follower_<peer>_match_index': gauge('Index up to which the follower has the entries'),
-    'follower_<peer>_rpc_response_time': gauge('Time since the last answer of the follower', {
+    'follower_<peer>_next_index': gauge('Index of the next entry to send to the follower'),
+    'follower_<peer>_match_index': gauge('Highest index known to be replicated on the follower'),
+    'follower_<peer>_rpc_response_time': gauge("Time since the follower's last reply", {
       unit: 'milliseconds',
     }),
   },
@@ -67,26 +67,27 @@ export const APPENDER_METRICS = defineMetrics({
 export const GRPC_APPENDER_METRICS = defineMetrics({
   application: 'ratis_grpc',
   component: 'log_appender',
-  description: 'Append requests of a leader',
+  description: 'Log replication',
   metrics: {
     '<peer>_latency': timer('From sending entries to the reply'),
     '<peer>_latency_heartbeat': timer('From sending a heartbeat to the reply'),
-    '<peer>_success_reply_count': counter('Entries were taken'),
-    '<peer>_success_reply_count_heartbeat': counter('Heartbeats were taken', {
+    '<peer>_success_reply_count': counter('Successful replies to requests with entries'),
+    '<peer>_success_reply_count_heartbeat': counter('Successful replies to heartbeats', {
       exportAs: '<peer>_success_reply_heartbeat',
     }),
-    '<peer>_not_leader_reply_count': counter('The follower knows a newer term'),
-    '<peer>_inconsistency_reply_count': counter('The follower lacks earlier entries'),
-    '<peer>_append_entry_timeout_count': counter('Entries that were not answered in time'),
-    '<peer>_append_entry_timeout_count_heartbeat': counter(
-      'Heartbeats that were not answered in time',
-      { exportAs: '<peer>_append_entry_timeout_heartbeat' },
+    '<peer>_not_leader_reply_count': counter('Rejections because the follower has a newer term'),
+    '<peer>_inconsistency_reply_count': counter(
+      'Rejections because the follower lacks earlier entries',
     ),
-    '<peer>_pending_log_requests_count': gauge('Requests with entries that are not answered'),
+    '<peer>_append_entry_timeout_count': counter('Requests with entries that timed out'),
+    '<peer>_append_entry_timeout_count_heartbeat': counter('Heartbeats that timed out', {
+      exportAs: '<peer>_append_entry_timeout_heartbeat',
+    }),
+    '<peer>_pending_log_requests_count': gauge('In-flight requests with entries'),
     num_retries: counter('Broken streams to followers'),
     num_requests: counter('Requests with entries'),
     num_requests_heartbeat: counter('Heartbeats'),
-    num_install_snapshot: counter('Snapshots that were begun to be sent'),
+    num_install_snapshot: counter('Snapshot transfers started'),
   },
 });
 

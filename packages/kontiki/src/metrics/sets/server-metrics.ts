@@ -4,12 +4,12 @@ import { counter, defineMetrics, gauge, type Instruments, timer } from '../defin
 export const SERVER_METRICS = defineMetrics({
   application: 'ratis',
   component: 'server',
-  description: 'Requests to a group',
+  description: 'Requests and retry cache',
   metrics: {
     '<peer>_lastHeartbeatElapsedTime': gauge('Leader: time since the last reply of a follower', {
       unit: 'nanoseconds',
     }),
-    '<peer>_peerCommitIndex': gauge('Last commit index that was heard of a member'),
+    '<peer>_peerCommitIndex': gauge('Last known commit index of a member'),
     follower_append_entry_latency: timer('Follower: from the arrival of entries to the reply'),
     follower_append_entry_latency_heartbeat: timer(
       'Follower: from the arrival of a heartbeat to the reply',
@@ -18,28 +18,28 @@ export const SERVER_METRICS = defineMetrics({
     clientStaleReadRequest: timer('Stale reads'),
     clientWriteRequest: timer('Writes'),
     'clientWatch<level>Request': timer('Watches'),
-    numRequestQueueLimitHits: counter('Writes that were refused: too many are pending'),
-    numRequestsByteSizeLimitHits: counter('Writes that were refused: the pending ones are large'),
-    numResourceLimitHits: counter('Writes that were refused for one of the two reasons'),
+    numRequestQueueLimitHits: counter('Writes rejected by raft.server.write.element-limit'),
+    numRequestsByteSizeLimitHits: counter('Writes rejected by raft.server.write.byte-limit'),
+    numResourceLimitHits: counter('Writes rejected by either limit'),
     numPendingRequestInQueue: gauge('Leader: pending writes'),
     numPendingRequestMegaByteSize: gauge('Leader: size of the pending writes', {
       unit: 'megabytes',
       exportAs: 'numPendingRequestSize',
     }),
     'numWatch<level>RequestInQueue': gauge('Leader: pending watches'),
-    'numWatch<level>RequestQueueLimitHits': counter('Watches that were refused: too many'),
+    'numWatch<level>RequestQueueLimitHits': counter('Watches rejected: too many pending'),
     'numWatch<level>RequestTimeout': counter('Watches that timed out'),
     retryCacheEntryCount: gauge('Calls in the retry cache', { exportAs: 'retryCacheEntries' }),
-    retryCacheHitCount: gauge('Look-ups that found a call', { exportAs: 'retryCacheHits' }),
-    retryCacheMissCount: gauge('Look-ups that found none', { exportAs: 'retryCacheMisses' }),
-    retryCacheHitRate: gauge('Part of the look-ups that found a call'),
-    retryCacheMissRate: gauge('Part of the look-ups that found none'),
-    numFailedClientReadOnServer: counter('Reads that ended in an error'),
-    numFailedClientStaleReadOnServer: counter('Stale reads that ended in an error'),
-    numFailedClientWriteOnServer: counter('Writes that ended in an error'),
-    numFailedClientWatchOnServer: counter('Watches that ended in an error'),
-    numFailedClientStreamOnServer: counter('Parts of large messages that ended in an error'),
-    numInstallSnapshot: counter('Snapshots that were sent to followers in pieces'),
+    retryCacheHitCount: gauge('Retry cache hits', { exportAs: 'retryCacheHits' }),
+    retryCacheMissCount: gauge('Retry cache misses', { exportAs: 'retryCacheMisses' }),
+    retryCacheHitRate: gauge('Fraction of retry cache lookups that hit'),
+    retryCacheMissRate: gauge('Fraction of retry cache lookups that missed'),
+    numFailedClientReadOnServer: counter('Failed reads'),
+    numFailedClientStaleReadOnServer: counter('Failed stale reads'),
+    numFailedClientWriteOnServer: counter('Failed writes'),
+    numFailedClientWatchOnServer: counter('Failed watches'),
+    numFailedClientStreamOnServer: counter('Failed message stream requests'),
+    numInstallSnapshot: counter('Snapshots sent to followers in chunks'),
   },
 });
 
@@ -47,13 +47,13 @@ export const SERVER_METRICS = defineMetrics({
 export const SERVER_CALL_METRICS = defineMetrics({
   application: 'ratis',
   component: 'server_message_metrics',
-  description: 'Calls of the gRPC services of a server',
+  description: 'gRPC server calls',
   metrics: {
-    '<server>_<service>_<method>_started_total': counter('Calls and streams that began', {
+    '<server>_<service>_<method>_started_total': counter('Calls and streams started', {
       exportAs: 'started',
     }),
     '<server>_<service>_<method>_<status>_completed_total': counter(
-      'Calls and streams that ended, by status',
+      'Calls and streams completed, by status',
       { exportAs: 'completed' },
     ),
   },
@@ -63,13 +63,13 @@ export const SERVER_CALL_METRICS = defineMetrics({
 export const CLIENT_CALL_METRICS = defineMetrics({
   application: 'ratis',
   component: 'client_message_metrics',
-  description: 'gRPC calls of a client',
+  description: 'gRPC client calls',
   metrics: {
-    '<client>_<service>_<method>_started_total': counter('Calls and streams that began', {
+    '<client>_<service>_<method>_started_total': counter('Calls and streams started', {
       exportAs: 'started',
     }),
     '<client>_<service>_<method>_<status>_received_executed': counter(
-      'Calls and streams that ended, by status',
+      'Calls and streams completed, by status',
       { exportAs: 'completed' },
     ),
   },
@@ -79,16 +79,16 @@ export const CLIENT_CALL_METRICS = defineMetrics({
 export const PROCESS_METRICS = defineMetrics({
   application: 'kontiki',
   component: 'process',
-  description: 'The process that a server runs in',
+  description: 'Node.js process',
   metrics: {
-    stall: timer('How long the thread stood still, from 20 ms on, whatever the reason'),
-    eventLoopDelay: timer('How late the event loop is, sampled'),
+    stall: timer('Main thread pauses of 20 ms or more, from any cause'),
+    eventLoopDelay: timer('Event loop delay, sampled'),
     gcPause: timer('Pauses of the garbage collector'),
     cpuTime: counter('CPU time of the process', { unit: 'milliseconds' }),
-    residentMemory: gauge('Memory of the process', { unit: 'bytes' }),
-    heapUsed: gauge('Heap that is in use', { unit: 'bytes' }),
-    heapLimit: gauge('Heap that may be used', { unit: 'bytes' }),
-    activeHandles: gauge('Sockets, timers and other things that keep the process up'),
+    residentMemory: gauge('Resident memory of the process', { unit: 'bytes' }),
+    heapUsed: gauge('Heap in use', { unit: 'bytes' }),
+    heapLimit: gauge('Heap size limit', { unit: 'bytes' }),
+    activeHandles: gauge('Sockets, timers and other handles that keep the process alive'),
     uptime: gauge('Time since the process started', { unit: 'milliseconds' }),
   },
 });
@@ -100,13 +100,15 @@ export type ServerMetrics = Instruments<typeof SERVER_METRICS.metrics>;
 export const CONNECTION_METRICS = defineMetrics({
   application: 'kontiki',
   component: 'append_connections',
-  description: 'Connections that carry entries to other servers',
+  description: 'Replication connections',
   metrics: {
-    '<peer>_<connection>_groups': gauge('Groups that keep to the connection'),
+    '<peer>_<connection>_groups': gauge('Groups assigned to the connection'),
     '<peer>_<connection>_messages': counter('Append requests that were sent'),
-    '<peer>_<connection>_bytes': counter('Size of these requests', { unit: 'bytes' }),
-    '<peer>_<connection>_queued': gauge('Requests that wait to be sent', { unit: 'bytes' }),
-    '<peer>_<connection>_stalls': counter('Times that a group had to wait for room'),
-    '<peer>_<connection>_reconnects': counter('Times that the connection was made again'),
+    '<peer>_<connection>_bytes': counter('Size of the append requests sent', { unit: 'bytes' }),
+    '<peer>_<connection>_queued': gauge('Size of the requests waiting to be sent', {
+      unit: 'bytes',
+    }),
+    '<peer>_<connection>_stalls': counter('Times that back-pressure made a group wait'),
+    '<peer>_<connection>_reconnects': counter('Reconnections'),
   },
 });

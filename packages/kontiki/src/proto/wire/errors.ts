@@ -1,10 +1,9 @@
 import { KontikiError } from '../../common/errors.js';
 
 /**
- * Bytes that are no message of the protocol. They are refused; nothing was
- * changed.
+ * The bytes are not a valid protocol message. They were rejected, and nothing was changed.
  *
- * What to do: find out who sent them.
+ * What to do: identify the sender.
  */
 export class MalformedMessageError extends KontikiError {
   readonly code = 'KONTIKI_MALFORMED_MESSAGE';
