@@ -5,7 +5,7 @@
  *   node scripts/mutations.mjs [--quick] [--write] [WORD_OF_A_TITLE ...]
  *
  * First it runs the tests without a fault, which --quick leaves out: test:interop shows that they
- * pass. --write writes the result of a whole run to docs/mutations.md.
+ * pass. --write writes the result of a whole run to contributing/mutations.md.
  */
 import { spawnSync } from 'node:child_process';
 import {
@@ -30,7 +30,7 @@ import { MUTATIONS, mutated } from './lib/mutations.mjs';
 const LIBRARY = join('packages', 'kontiki');
 /** What takes longer hangs. */
 const TEST_TIMEOUT_MS = 900_000;
-const PAGE = join(REPOSITORY, 'docs', 'mutations.md');
+const PAGE = join(REPOSITORY, 'contributing', 'mutations.md');
 const HEAD = `# What one wrong byte does
 
 \`npm run test:mutations\` puts single faults into a copy of Kontiki and runs a test with running

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { REPOSITORY } from './lib/files.mjs';
 
-const PAGE = 'docs/ratis-scenarios.md';
+const PAGE = 'contributing/ratis-scenarios.md';
 const SECTIONS = 20;
 
 const RATIS = /^[A-Z]\w+(\.\w+(, \w+)*)?( \([^()]+\))?$/;

@@ -13,7 +13,7 @@ const METRICS_SOURCE = 'packages/kontiki/src/metrics/markdown.ts';
 const PAGE = 'docs/configuration.md';
 const METRICS_PAGE = 'docs/metrics.md';
 const ERRORS_PAGE = 'docs/errors.md';
-const LICENCES = 'docs/dependencies.md';
+const LICENCES = 'contributing/dependencies.md';
 const PAGE_WITH_TABLE = 'docs/divergence.md';
 const BLOCK = /(<!-- generated: keys without effect -->\n)[\s\S]*?(<!-- end of generated -->)/;
 

@@ -112,3 +112,9 @@ test('dead links are found: to pages, to parts of pages, and to files', (t) => {
     'sub/index.html: a',
   ]);
 });
+
+test('a link to a page for contributors keeps only its label', () => {
+  const text =
+    '[a](../contributing/a.md#x), [b](contributing/b.md), [c](spec/README.md), [d](d.md)';
+  assert.equal(relink(text), 'a, b, c, [d](d.md)');
+});

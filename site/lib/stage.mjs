@@ -13,9 +13,13 @@ const isPicture = (path) => /\.(?:svg|png)$/.test(path);
 const placeOf = (page) =>
   page.replace(/(?<=^|\()README\.md$/, 'guide.md').replace(/README\.md$/, 'index.md');
 
+/** A link to a page for contributors. Those are not on the site, so only its label stays. */
+const OUTSIDE_LINK = /\[([^\]]*)\]\((?:\.\.\/)?(?:contributing|spec)\/[^)]*\)/g;
+
 /** The text of a page with its relative links as they are on the site. */
 export function relink(text) {
   return text
+    .replace(OUTSIDE_LINK, '$1')
     .replace(/\]\((?:docs|\.\.)\//g, '](')
     .replace(/\]\((?!\w+:)[^)#]*README\.md/g, placeOf);
 }
