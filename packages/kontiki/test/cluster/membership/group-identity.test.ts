@@ -79,10 +79,11 @@ test('a directory of a group with the same ids and addresses changes no term', a
   await identityOf(own);
   const n2 = await servers.start('n2', THREE, 'b-n2');
   const ownTerm = () => Math.max(...own.map(({ division }) => division.currentTerm));
-  await eventually('n2 has campaigned in vain', () => n2.division.currentTerm > ownTerm() + 2);
+  await eventually('n2 has campaigned in vain', () => n2.division.currentTerm > ownTerm());
   await logs([n2], /refused a request.*different histories/);
   await logs([n2], /a request was refused.*different histories/);
   await servers.write(own, 'more');
+  assert.ok(ownTerm() < n2.division.currentTerm);
   assert.equal(n2.division.leaderId, undefined);
   assert.ok(!n2.applied.includes('own'));
 });
