@@ -78,4 +78,11 @@ export const CAUSE_MUTANTS: readonly Mutant[] = [
       },
     ],
   },
+  {
+    title: 'accept requests of another history',
+    consequence: 'two installations with one group id mix their logs',
+    source: 'server/identity/verdict.ts',
+    from: 'if (own.isEstablished && sender.isEstablished) return Refusal.OTHER_HISTORY;',
+    to: 'if (own.isEstablished && sender.isEstablished) return Refusal.NONE;',
+  },
 ];

@@ -34,6 +34,7 @@ const SAMPLES: readonly (readonly [title: string, Level, invariant: string])[] =
   ['give a read the index before the commit index', 'servers', 'read beliefs'],
   ['restore only the first result of a retry cache block', 'servers', 'retry beliefs'],
   ['count whoever answers at the address of a peer', 'servers', 'I-10'],
+  ['accept requests of another history', 'servers', 'one history'],
 ];
 
 for (const [title, level, invariant] of SAMPLES) {

@@ -9,6 +9,7 @@ import { createPeer, type RaftPeer } from '../../protocol/peer.js';
 import { RetryLimited } from '../../protocol/retry/simple-policies.js';
 import { HistoryRecorder } from '../linearizability/recorder.js';
 import { SimClient } from './clients/sim-client.js';
+import { OtherInstallation } from './other-installation.js';
 import type { Scenario } from './scenario.js';
 import { type MemberOptions, SimMember } from './sim-member.js';
 import { SimWorld } from './sim-world.js';
@@ -50,6 +51,7 @@ export class SimCluster<State = unknown, Input = unknown, Output = unknown> {
   onTransferred: (id: string, sinceMs: number) => void = () => undefined;
   readonly #operator: RaftClient;
   readonly #memberOptions: Omit<MemberOptions, 'group'>;
+  readonly #otherInstallations = new Map<string, OtherInstallation>();
   #isReplacing = false;
 
   constructor(scenario: Scenario, workload: Workload<State, Input, Output>, logger?: Logger) {
@@ -91,6 +93,17 @@ export class SimCluster<State = unknown, Input = unknown, Output = unknown> {
     const member = new SimMember(this.world, peer, { ...this.#memberOptions, group });
     this.members.push(member);
     return member;
+  }
+
+  /** Another installation that was formed with these peers; the same one each time. */
+  otherInstallation(peers = this.group.peers): OtherInstallation {
+    const key = peers.map(({ id }) => id).join();
+    let other = this.#otherInstallations.get(key);
+    if (other === undefined) {
+      other = new OtherInstallation(this.world, this.group, peers, this.#memberOptions);
+      this.#otherInstallations.set(key, other);
+    }
+    return other;
   }
 
   /** Whether the group has it for a member, or may be about to, as far as is known. */

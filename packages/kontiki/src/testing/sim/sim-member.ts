@@ -17,6 +17,8 @@ import type { SimMachineContext } from './workload.js';
 /** What the servers of a simulation have in common. */
 export interface MemberOptions {
   readonly group: RaftGroup;
+  /** The machine that it runs on; named after the server when absent. */
+  readonly host?: string;
   readonly options: RaftOptions;
   readonly diskSpeed: DiskSpeed;
   readonly hasDataBesideLog: boolean;
@@ -62,6 +64,10 @@ export class SimMember {
     return this.peer.id;
   }
 
+  get host(): string {
+    return this.#options.host ?? this.id;
+  }
+
   get isUp(): boolean {
     return this.process !== undefined;
   }
@@ -77,7 +83,7 @@ export class SimMember {
     this.#isWanted = true;
     if (this.process !== undefined) return;
     const { options, logger = NULL_LOGGER } = this.#options;
-    const process = this.#world.startProcess(this.id);
+    const process = this.#world.startProcess(this.host);
     const fileSystem = this.disk.mount(process);
     this.process = process;
     this.startFailure = undefined;
@@ -96,7 +102,7 @@ export class SimMember {
       fileSystem,
       logger,
       options: {
-        'raft.grpc.server.host': this.id,
+        'raft.grpc.server.host': this.host,
         'raft.grpc.server.port': 1,
         'raft.server.storage.dir': [`/${this.id}`],
         'raft.server.log.appender.install.snapshot.enabled': this.#options.sources === undefined,

@@ -179,7 +179,7 @@ class Simulation {
     const { members, clients, world } = this.#cluster;
     const memberOf = new Map<string, SimMember>();
     world.loop.afterEvent = ({ process }) => {
-      const mistake = REAL_WORLD.trespass ?? this.#logger.violation;
+      const mistake = REAL_WORLD.trespass ?? this.#logger.violation ?? this.#watch.violation;
       if (mistake !== undefined) throw mistake;
       this.#watch.claims.examine();
       const member = process === undefined ? undefined : memberOf.get(process.host);

@@ -1,6 +1,7 @@
 import { createGroup } from '../../../protocol/group.js';
 import { createPeer } from '../../../protocol/peer.js';
 import type { Fault } from './fault.js';
+import { INSTALLATION_FAULTS } from './installation-faults.js';
 
 /** What goes wrong when names, addresses and arguments are mixed up. */
 export const MISTAKES = {
@@ -37,4 +38,5 @@ export const MISTAKES = {
       return undefined;
     },
   },
+  ...INSTALLATION_FAULTS,
 } satisfies Record<string, Fault>;

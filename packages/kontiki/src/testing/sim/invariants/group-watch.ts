@@ -8,11 +8,12 @@ import { AgreedLog } from './agreed-log.js';
 import { ApplyWatch } from './apply-watch.js';
 import { ClientClaims } from './client-claims.js';
 import { Departures } from './departures.js';
+import { mixedHistories } from './histories.js';
 import { MemberWatch } from './member-watch.js';
 import { Office, voterSets } from './office.js';
 import type { ReadTruth } from './read-beliefs.js';
 import type { GroupKnowledge } from './replication-watch.js';
-import { check } from './violation.js';
+import { check, type InvariantViolation } from './violation.js';
 
 /**
  * The invariants of a group (spec: consensus 10), looked at after every event of one of its
@@ -36,6 +37,8 @@ export class GroupWatch implements GroupKnowledge, ReadTruth {
   reached: (what: SeenBehaviour) => void = () => undefined;
   /** The message that is being taken now. */
   delivery: Delivery | undefined;
+  /** Found in a message; to be thrown after the event, outside of the server that sent it. */
+  violation: InvariantViolation | undefined;
   #checkedCommit = -1;
 
   /** An operator was told that this server took over. */
@@ -104,6 +107,7 @@ export class GroupWatch implements GroupKnowledge, ReadTruth {
 
   /** Some process sends a message now. */
   sends(message: Departure): void {
+    this.violation ??= mixedHistories(message);
     const watch = this.#watches.get(message.from.host);
     if (watch?.member.process === message.from) watch.sends(message);
   }

@@ -1,3 +1,4 @@
+import { decodeIdentityClaim } from '../../../proto/convert/identity-claim.js';
 import {
   decodeInstallSnapshotReply,
   decodeInstallSnapshotRequest,
@@ -6,6 +7,7 @@ import {
 } from '../../../proto/convert/index.js';
 import { decodeAppendEntriesReply, decodeAppendEntriesRequest } from '../../../proto/wire/index.js';
 import { AppendResult } from '../../../proto/wire/types.js';
+import { Refusal } from '../../../protocol/identity.js';
 import type { RaftGroupId } from '../../../protocol/ids.js';
 import type { DurableState } from '../disk/durable-state.js';
 import type { Departure } from '../network/sim-stream.js';
@@ -55,9 +57,19 @@ function isOfGroup({ groupId }: Sender, id: Uint8Array): boolean {
   return Buffer.compare(groupId.bytes, id) === 0;
 }
 
-function missingTerm({ disk }: Sender, term: number, what: string): string | undefined {
+/** A refusal of another history repeats the term of its request, and promises nothing. */
+function isRefusal(identity: Uint8Array | undefined): boolean {
+  return identity !== undefined && decodeIdentityClaim(identity).refusal !== Refusal.NONE;
+}
+
+function missingTerm(
+  { disk }: Sender,
+  term: number,
+  what: string,
+  identity?: Uint8Array,
+): string | undefined {
   const durable = disk.metadata.term;
-  if (durable >= term) return undefined;
+  if (durable >= term || isRefusal(identity)) return undefined;
   return `sends ${what} in term ${term}, and its disk has term ${durable}`;
 }
 
@@ -79,12 +91,13 @@ function appendRequest(sender: Sender, bytes: Uint8Array): string | undefined {
 }
 
 function appendReply(sender: Sender, bytes: Uint8Array): string | undefined {
-  const { raftGroupId, term, result, isHeartbeat, matchIndex } = decodeAppendEntriesReply(bytes);
+  const { raftGroupId, term, result, isHeartbeat, matchIndex, identity } =
+    decodeAppendEntriesReply(bytes);
   if (!isOfGroup(sender, raftGroupId)) return undefined;
   const isAcknowledgement = result === AppendResult.SUCCESS && !isHeartbeat;
   const missing = isAcknowledgement ? sender.missingAt(matchIndex) : undefined;
   if (missing !== undefined) return `acknowledges ${missing}`;
-  return missingTerm(sender, term, 'an append reply');
+  return missingTerm(sender, term, 'an append reply', identity);
 }
 
 function voteRequest(sender: Sender, bytes: Uint8Array): string | undefined {
@@ -94,11 +107,11 @@ function voteRequest(sender: Sender, bytes: Uint8Array): string | undefined {
 }
 
 function voteReply(sender: Sender, bytes: Uint8Array, request: Uint8Array): string | undefined {
-  const { groupId, granted, term } = decodeRequestVoteReply(bytes);
+  const { groupId, granted, term, identity } = decodeRequestVoteReply(bytes);
   if (!isOfGroup(sender, groupId.bytes)) return undefined;
   const { preVote, candidateTerm, requestorId } = decodeRequestVoteRequest(request);
   if (granted && !preVote) return missingVote(sender, candidateTerm, requestorId);
-  return missingTerm(sender, term, 'a vote reply');
+  return missingTerm(sender, term, 'a vote reply', identity);
 }
 
 function snapshotRequest(sender: Sender, bytes: Uint8Array): string | undefined {
@@ -110,7 +123,7 @@ function snapshotRequest(sender: Sender, bytes: Uint8Array): string | undefined 
 
 function snapshotReply(sender: Sender, bytes: Uint8Array): string | undefined {
   if (isTermDurable(sender)) return undefined;
-  const { groupId, term } = decodeInstallSnapshotReply(bytes);
+  const { groupId, term, identity } = decodeInstallSnapshotReply(bytes);
   if (!isOfGroup(sender, groupId.bytes)) return undefined;
-  return missingTerm(sender, term, 'a snapshot reply');
+  return missingTerm(sender, term, 'a snapshot reply', identity);
 }

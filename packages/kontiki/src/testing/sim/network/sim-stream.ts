@@ -33,6 +33,8 @@ export interface Delivery {
 /** A message at the moment it is sent. */
 export interface Departure {
   readonly from: SimProcess;
+  /** Undefined until a server has taken the stream. */
+  readonly to: SimProcess | undefined;
   readonly path: string;
   readonly isRequest: boolean;
   readonly bytes: Uint8Array;
@@ -250,12 +252,12 @@ export class SimStream {
 
   #send(pipe: SimPipe, bytes: Uint8Array): boolean {
     const { observeSent, path } = this.#options;
-    const { from } = pipe;
+    const { from, to } = pipe;
     const isRequest = pipe === this.#toServer;
     if (isRequest) this.#firstRequest ??= bytes;
     const request = this.#firstRequest;
     if (from !== undefined && request !== undefined) {
-      observeSent?.({ from, path, isRequest, bytes, request });
+      observeSent?.({ from, to, path, isRequest, bytes, request });
     }
     return pipe.push({ kind: 'message', bytes });
   }
