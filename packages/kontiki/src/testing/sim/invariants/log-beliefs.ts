@@ -28,12 +28,21 @@ export class LogBeliefs {
   #startIndex: number;
   /** Indices of the configuration entries in the log, ascending. */
   readonly #configurations: number[] = [];
+  /** Indices of the configurations that leaders sent with snapshots; they override the log. */
+  readonly #adopted = new Set<number>();
   #configuration: RaftConfiguration | undefined;
 
   constructor(life: DivisionInspection, truth: LogTruth) {
     this.#life = life;
     this.#truth = truth;
-    const { log } = life;
+    const { engine, log, storage } = life;
+    if (storage.toldIndex >= 0) this.#adopted.add(storage.toldIndex);
+    const adoptConfiguration = engine.adoptConfiguration.bind(engine);
+    engine.adoptConfiguration = (configuration, nowMs) => {
+      const isAdopted = adoptConfiguration(configuration, nowMs);
+      if (isAdopted) this.#adopted.add(configuration.index);
+      return isAdopted;
+    };
     this.#startIndex = log.startIndex;
     const truncate = log.truncate.bind(log);
     log.truncate = (index, generation) => {
@@ -101,12 +110,12 @@ export class LogBeliefs {
 
   /** The configuration in force is the last one in the log, or came with a snapshot. */
   #lookAtConfiguration(): void {
-    const { engine, log, storage } = this.#life;
+    const { engine, log } = this.#life;
     this.#configuration = engine.configuration;
     const { index } = engine.configuration;
     const last = this.#configurations.at(-1) ?? -1;
-    const isOfSnapshot = index < log.startIndex || index === storage.toldIndex;
-    if (index === last || (index > last && isOfSnapshot)) return;
+    const isPurged = index > last && index < log.startIndex;
+    if (index === last || isPurged || this.#adopted.has(index)) return;
     this.#fail(`uses the configuration of entry ${index}; the last one in its log is ${last}`);
   }
 
