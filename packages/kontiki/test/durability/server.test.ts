@@ -12,8 +12,11 @@ import { replaceFile } from '#src/storage/atomic-file.js';
 import { MiniCluster } from '#src/testing/mini-cluster.js';
 import { SyncLedger } from './sync-ledger.js';
 
-/** The lock file, the padding of a segment, and the configuration, which the log has too. */
-const HARMLESS = /in_use\.lock$|^truncate .*log_inprogress|raft-meta\.conf/;
+/**
+ * What no reply to a client promises: the lock file, the padding of a segment, the configuration,
+ * which the log has too, and the group's identity, which is written in the background.
+ */
+const HARMLESS = /in_use\.lock$|^truncate .*log_inprogress|raft-meta\.conf|group-identity/;
 const CONTENT = new TextEncoder().encode('content');
 
 /** A group of one member on the real file system, which writes nothing unless it is asked to. */
