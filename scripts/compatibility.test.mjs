@@ -28,7 +28,7 @@ test('suites of one topic with tests of one name share a table; others have thei
   ];
   const page = compatibilityPage([...suites(), ...more]);
   assert.ok(page.includes(`| | ${first.name} | second |\n|---|---|---|\n| works | yes | yes |\n`));
-  assert.ok(page.includes('| is skipped |  |  |\n'));
+  assert.ok(page.includes('| is skipped | not tested | not tested |\n'));
   assert.ok(page.includes('| | third |\n|---|---|\n| fails | **no** |\n'));
 });
 

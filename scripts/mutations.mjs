@@ -31,12 +31,14 @@ const LIBRARY = join('packages', 'kontiki');
 /** What takes longer hangs. */
 const TEST_TIMEOUT_MS = 900_000;
 const PAGE = join(REPOSITORY, 'contributing', 'mutations.md');
-const HEAD = `# What one wrong byte does
+const HEAD = `# Wire and disk format mutations
 
-\`npm run test:mutations\` puts single faults into a copy of Kontiki and runs a test with running
-Java peers, which must fail. That command writes this page (\`--write\`).
+\`npm run test:mutations\` checks that the tests against Ratis detect a single wrong byte. It
+applies each mutation in \`scripts/lib/mutations.mjs\` to a copy of the built library, and runs a
+test with Java peers that must then fail. With \`-- --write\` it generates this page. For bugs in
+the consensus logic, see [Mutants](simulator.md#mutants).
 
-| fault | in | noticed by |
+| mutation | source file | detected by |
 |---|---|---|
 `;
 

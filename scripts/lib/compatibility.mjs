@@ -3,37 +3,40 @@ import { basename } from 'node:path';
 
 const HEAD = `# Compatibility with Apache Ratis
 
-What \`npm run test:interop\` shows with running Java servers and clients of Ratis 3.2.2 (\`java\`)
-and 3.2.1 (\`java-3.2.1\`), and with the examples of 3.1.3. That command writes this page
-(\`--write\`), and fails when it is not what the run has shown. A blank cell: not tried in this
-mixture.
+The results of \`npm run test:interop\`, which tests Kontiki against running servers and clients of
+Ratis 3.2.2 (\`java\`) and 3.2.1 (\`java-3.2.1\`), and against the examples of Ratis 3.1.3. Each
+column is one tested combination of implementations and settings. Other combinations and releases of
+Ratis are not tested, nor are the cells that say so. See also the
+[differences from Ratis](divergence.md).
+
+\`npm run test:interop -- --write\` generates this page. A full run fails if its results differ.
 `;
 
-/** What the files of tests are about, in the order of the page. */
+/** The section title of each test file, in page order. */
 const TITLES = new Map([
   ['client-server', 'Clients and servers'],
-  ['same-answers', 'The same answers to a Java client'],
-  ['lost-answers', 'Writes whose answers are lost'],
+  ['same-answers', 'Identical replies to a Ratis client'],
+  ['lost-answers', 'Retries after a lost reply'],
   ['exceptions', 'Exceptions'],
-  ['access', 'Callers that are refused'],
-  ['client-exchanges', 'What clients and servers exchange, message by message'],
-  ['server-exchanges', 'What servers say to each other, message by message'],
-  ['mixed-group', 'Groups of both kinds'],
-  ['five-members', 'Five members'],
-  ['mixed-changes', 'Changes of groups of both kinds'],
-  ['many-groups', 'Two hundred groups of both kinds'],
-  ['one-directory', 'One directory, two readers'],
-  ['examples', 'The examples of Ratis'],
-  ['java-shell', 'The shell, as that of Ratis 3.2.1 with its own servers'],
+  ['access', 'Authorization'],
+  ['client-exchanges', 'Messages between clients and servers'],
+  ['server-exchanges', 'Messages between servers'],
+  ['mixed-group', 'Mixed groups'],
+  ['five-members', 'Mixed groups of five'],
+  ['mixed-changes', 'Membership changes in mixed groups'],
+  ['many-groups', 'Two hundred mixed groups'],
+  ['one-directory', 'Storage format'],
+  ['examples', 'Example programs'],
+  ['java-shell', 'The shell, compared with that of Ratis 3.2.1'],
 ]);
 
-/** Files of tests, without their endings, that the page is about. */
+/** The test files that the page covers, without their extensions. */
 export const TOPICS = [...TITLES.keys()];
 
-/** Tests of the tests' own tools: they say nothing of Ratis. */
+/** Tests of the test tools, which say nothing about Ratis. */
 const OWN_TOOLS = new Set(['recording-proxy', 'counter-history', 'porcupine']);
 
-/** `mixed-group` for `mixed-group.one-java.test.js`: what stands before the first point. */
+/** `mixed-group` for `mixed-group.one-java.test.js`: the part before the first dot. */
 function topicOf({ file }) {
   return basename(file).split('.')[0];
 }
@@ -48,7 +51,7 @@ export function readSuites(path) {
 
 function cell(test) {
   if (test === undefined || test.skipped) {
-    return '';
+    return 'not tested';
   }
   return test.passed ? 'yes' : '**no**';
 }

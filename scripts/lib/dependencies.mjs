@@ -71,12 +71,12 @@ export function dependenciesPage(root) {
   return [
     '# Dependencies and their licences',
     '<!-- Generated from package-lock.json by `npm run generate`. -->',
-    '## What `npm install kontiki` brings',
+    '## Runtime dependencies',
     `| package | version | licence |\n|---|---|---|\n${rows.join('\n')}`,
-    'Of these, under the same licences, only what fits the platform is installed: ' +
+    'Optional packages, all under permissive licences, installed only on matching platforms: ' +
       `${optional.map(nameOf).join(', ')}.`,
-    '## What building, testing and documenting it takes',
-    'None of this is shipped.',
+    '## Development dependencies',
+    'These are not shipped.',
     `${lists.join('\n\n')}\n`,
   ].join('\n\n');
 }
