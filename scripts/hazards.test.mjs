@@ -8,16 +8,16 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { listFiles, REPOSITORY } from './lib/files.mjs';
 
-const SOURCES = join(REPOSITORY, 'packages/kontiki/src');
+const LIBRARY = join(REPOSITORY, 'packages/kontiki');
 const HAZARDS = Array.from({ length: 30 }, (_, i) => `H-${i + 1}`);
 const TEST_NAME = /\b(?:test|it)\(\s*(['"`])(.*?)\1,/gs;
 const ID = /\bH-\d+\b/g;
 
 /** Names of tests; a scenario of the engine is named by its first line. */
 function testNames() {
-  return listFiles(SOURCES).flatMap((path) => {
-    const text = () => readFileSync(join(SOURCES, path), 'utf8');
-    if (/^core[\\/]testdata[\\/].*\.txt$/.test(path)) return [text().split('\n', 1)[0]];
+  return [...listFiles(LIBRARY, 'src'), ...listFiles(LIBRARY, 'test')].flatMap((path) => {
+    const text = () => readFileSync(join(LIBRARY, path), 'utf8');
+    if (/^src[\\/]core[\\/]testdata[\\/].*\.txt$/.test(path)) return [text().split('\n', 1)[0]];
     if (!path.endsWith('.test.ts')) return [];
     return [...text().matchAll(TEST_NAME)].map(([, , name]) => name);
   });

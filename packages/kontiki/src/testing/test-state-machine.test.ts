@@ -67,7 +67,8 @@ test('it keeps what it is told of leaders, of slow followers, and of none', asyn
     false,
     {
       ...LASTING_LEADER,
-      'raft.server.rpc.slowness.timeout': 300,
+      // Longer than the heartbeat interval, or a healthy follower is reported, too.
+      'raft.server.rpc.slowness.timeout': 2_500,
       'raft.server.notification.no-leader.timeout': 300,
     },
     3,

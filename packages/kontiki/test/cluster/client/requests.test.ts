@@ -111,7 +111,10 @@ test('what a state machine in plain JavaScript makes of a write hurts nobody els
 });
 
 test('H-8: writes whose transactions are starting count as pending', async () => {
-  await using cluster = await start({ 'raft.server.write.element-limit': 2 });
+  await using cluster = await start({
+    'raft.server.write.element-limit': 2,
+    'kontiki.server.close.timeout': 100,
+  });
   const leader = await cluster.waitForLeader();
   for (let i = 0; i < 2; i++) {
     leader.submitClientRequest(cluster.request(bytes('never'))).catch(() => undefined);
