@@ -101,7 +101,7 @@ function declare({ home }) {
   if (!published.every((path) => existsSync(join(home, declarationOf(path))))) {
     rmSync(join(home, 'dist', '.tsbuildinfo'), { force: true });
   }
-  const compiler = join(REPOSITORY, 'node_modules', 'typescript', 'bin', 'tsc');
+  const compiler = join(REPOSITORY, 'node_modules/@typescript/native-preview/bin/tsgo');
   const project = ['tsconfig.build.json', 'tsconfig.json'].map((name) => join(home, name));
   const options = ['-p', project.find(existsSync), '--emitDeclarationOnly'];
   const { status } = spawnSync(process.execPath, [compiler, ...options], { stdio: 'inherit' });

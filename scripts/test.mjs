@@ -1,58 +1,80 @@
 /**
- * Runs the compiled tests with `node --test`.
+ * Runs the compiled tests with Node's test runner. Finding no test is a failure.
  *
- *   node scripts/test.mjs [FILE_FILTER ...] [--name PATTERN] [--slow] [--list]
+ *   node scripts/test.mjs [FILE_FILTER ...] [--name PATTERN] [--unit | --long | --slow]
+ *                         [--skip FILE_FILTER] [--list]
  *
- * A file filter is a part of the path, such as `core/` or `storage/segment`. Tests named
- * `*.slow.test.*` are slow by design and run only with --slow. Finding no test is a failure.
+ *   (no option)   all tests but the long ones (see `lib/test-suites.mjs`)
+ *   --unit        only tests without clusters and processes
+ *   --long        only the long tests, and random tests with their full numbers of cases
+ *   --slow        all tests
+ *
+ * A file filter is a part of the path, such as `core/` or `storage/segment`. A filter or a name
+ * also finds long tests, except those named `*.slow.test.*`, and turns on source maps.
  */
-import { spawn } from 'node:child_process';
-import { existsSync, readdirSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { availableParallelism, tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { run } from 'node:test';
+import { spec } from 'node:test/reporters';
+import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { REPOSITORY } from './lib/files.mjs';
-import { workspaces } from './lib/workspaces.mjs';
+import {
+  hasCaseCounts,
+  isLong,
+  isSlow,
+  isUnit,
+  longestFirst,
+  testFiles,
+} from './lib/test-suites.mjs';
 
 /** What takes longer hangs. Node 20 counts this for a whole file, later versions for each test. */
 const TEST_TIMEOUT_MS = 900_000;
-const FILES_AT_ONCE = 2;
+/** Tests with real timers need processor time to spare. */
+const FILES_AT_ONCE = Math.min(Math.max(availableParallelism(), 2), 6);
+/** Starting Node and loading the library costs more than most unit test files do. */
+const UNIT_FILES_PER_PROCESS = 20;
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     name: { type: 'string', multiple: true, default: [] },
+    skip: { type: 'string', multiple: true, default: [] },
+    unit: { type: 'boolean', default: false },
+    long: { type: 'boolean', default: false },
     slow: { type: 'boolean', default: false },
     list: { type: 'boolean', default: false },
   },
 });
+const isFiltered = positionals.length > 0 || values.name.length > 0;
 
-/** Test files below a folder. */
-function testsBelow(folder, suffix) {
-  const start = join(REPOSITORY, folder);
-  return existsSync(start)
-    ? readdirSync(start, { recursive: true })
-        .filter((name) => name.endsWith(suffix))
-        .map((name) => join(start, name))
-    : [];
+function isInSuite(path) {
+  if (values.unit) return isUnit(path);
+  if (values.long) return isLong(path) || hasCaseCounts(path);
+  return values.slow || !(isFiltered ? isSlow(path) : isLong(path));
 }
 
-const files = [
-  // Those against Java have a runner of their own.
-  ...workspaces()
-    .filter(({ folder }) => folder !== 'interop')
-    .flatMap(({ folder }) => [`${folder}/dist`, `${folder}/build-test`])
-    .flatMap((folder) => testsBelow(folder, '.test.js')),
-  ...testsBelow('scripts', '.test.mjs'),
-  ...testsBelow('site/lib', '.test.mjs'),
-]
-  .map((path) => relative(REPOSITORY, path))
-  .filter((path) => values.slow || !path.includes('.slow.test.'))
-  .filter((path) => {
-    const plain = path.split('\\').join('/');
-    return positionals.length === 0 || positionals.some((filter) => plain.includes(filter));
-  })
-  .sort();
+/** Writes modules into `folder` that each run some of the files, one after the other. */
+function writeBatches(paths, folder) {
+  const batches = [];
+  for (let start = 0; start < paths.length; start += UNIT_FILES_PER_PROCESS) {
+    // A suite for each file keeps its `before` and `after` hooks to itself.
+    const suites = paths.slice(start, start + UNIT_FILES_PER_PROCESS).map((path) => {
+      const url = pathToFileURL(join(REPOSITORY, path));
+      return `describe(${JSON.stringify(path)}, () => import(${JSON.stringify(url)}));`;
+    });
+    const batch = join(folder, `unit-${batches.length}.test.mjs`);
+    writeFileSync(batch, ["import { describe } from 'node:test';", ...suites].join('\n'));
+    batches.push(batch);
+  }
+  return batches;
+}
 
+const files = testFiles()
+  .filter((path) => positionals.length === 0 || positionals.some((part) => path.includes(part)))
+  .filter((path) => !values.skip.some((part) => path.includes(part)))
+  .filter(isInSuite);
 if (files.length === 0) {
   console.error('test: no test file found (was it built? does the filter match?)');
   process.exit(1);
@@ -63,38 +85,32 @@ if (values.list) {
 }
 
 console.log(`test: ${files.length} files on Node ${process.version}`);
-const child = spawn(
-  process.execPath,
-  [
-    '--enable-source-maps',
-    '--test',
-    `--test-concurrency=${FILES_AT_ONCE}`,
-    `--test-timeout=${TEST_TIMEOUT_MS}`,
-    '--test-reporter=spec',
-    ...values.name.map((pattern) => `--test-name-pattern=${pattern}`),
-    ...files,
-  ],
-  { cwd: REPOSITORY, stdio: ['ignore', 'pipe', 'inherit'] },
-);
+process.chdir(REPOSITORY);
+if (values.long) process.env.KONTIKI_TEST_LONG = '1';
+// The runner passes these options on to the process of each file.
+if (isFiltered) process.execArgv.push('--enable-source-maps');
 
-/**
- * Counts that the reporter prints at the end: a run in which no test ran at all has proved nothing.
- */
-let tail = '';
-child.stdout.on('data', (chunk) => {
-  process.stdout.write(chunk);
-  tail = (tail + chunk.toString()).slice(-1_000_000);
+const folder = mkdtempSync(join(tmpdir(), 'kontiki-tests-'));
+process.on('exit', () => rmSync(folder, { recursive: true, force: true }));
+const batched = values.long ? [] : files.filter(isUnit);
+const alone = files.filter((path) => !batched.includes(path));
+const results = run({
+  files: [...writeBatches(batched, folder), ...longestFirst(alone)],
+  concurrency: FILES_AT_ONCE,
+  timeout: TEST_TIMEOUT_MS,
+  ...(values.name.length > 0 ? { testNamePatterns: values.name } : {}),
 });
-child.on('error', (error) => {
-  console.error(`test: ${error.message}`);
+
+let passed = 0;
+results.on('test:diagnostic', ({ message, nesting }) => {
+  if (nesting === 0) passed = Number(/^pass (\d+)$/.exec(message)?.[1] ?? passed);
+});
+results.on('test:fail', ({ todo }) => {
+  if (!todo) process.exitCode = 1;
+});
+results.compose(spec).pipe(process.stdout);
+process.on('exit', () => {
+  if (passed > 0 || process.exitCode) return;
+  console.error('test: no test ran');
   process.exitCode = 1;
-});
-child.on('close', (code) => {
-  const counts = [...tail.matchAll(/^ℹ pass (\d+)$/gm)].at(-1);
-  if (code !== 0) {
-    process.exitCode = code ?? 1;
-  } else if (counts === undefined || Number(counts[1]) === 0) {
-    console.error('test: no test ran');
-    process.exitCode = 1;
-  }
 });

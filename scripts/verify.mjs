@@ -16,7 +16,6 @@ const own = (script, ...args) => [join(REPOSITORY, 'scripts', script), ...args];
 
 /** Longest first. */
 const PARTS = {
-  // The native compiler is the quick check; the build that ships is made by `tsc`.
   types: [join(modules, '@typescript/native-preview/bin/tsgo'), '-p', 'tsconfig.verify.json'],
   imports: own('imports.mjs'),
   format: [

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
+import { caseCount } from '../common/case-count.test-support.js';
 import { replyExceptionToWire } from '../proto/convert/index.js';
 import type { ClientRequestMessage } from '../proto/wire/index.js';
 import { LeaderSteppingDownException } from '../protocol/exceptions.js';
@@ -134,6 +135,6 @@ describe('ordered writes under random faults', () => {
           });
         },
       ),
-      { numRuns: 40 },
+      { numRuns: caseCount(10, 40) },
     ));
 });

@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { caseCount } from '../common/case-count.test-support.js';
 import { RandomCluster } from './scenario/cluster.test-support.js';
 
-/** Seeds that found bugs once, as long as the events that they draw stay the same. */
-const REGRESSIONS: readonly number[] = [111];
 const STEPS = 4000;
 /** KONTIKI_SEEDS=FIRST:COUNT runs other seeds, and more of them. */
-const [first = 1, count = 500] = (process.env['KONTIKI_SEEDS'] ?? '')
+const [first = 1, count = caseCount(30, 500)] = (process.env['KONTIKI_SEEDS'] ?? '')
   .split(':')
   .filter(Boolean)
   .map(Number);
@@ -36,7 +35,7 @@ function run(seed: number, totals: Totals): void {
 
 test('random faults break no invariant, and agreement returns (I-1 to I-10, I-19, I-22)', () => {
   const totals: Totals = { leaders: 0, commits: 0, reads: 0, changes: 0, transfers: 0 };
-  const seeds = [...REGRESSIONS, ...Array.from({ length: count }, (_, i) => first + i)];
+  const seeds = Array.from({ length: count }, (_, i) => first + i);
   for (const seed of seeds) run(seed, totals);
   assert.ok(totals.leaders > seeds.length, 'leaders were elected');
   assert.ok(totals.commits > 10 * seeds.length, `only ${totals.commits} entries were committed`);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
+import { caseCount } from '../../common/case-count.test-support.js';
 import { NumberOutOfRangeException } from '../../protocol/exceptions.js';
 import { ARBITRARY } from '../arbitrary.test-support.js';
 import { HOT_MESSAGES } from '../hot-messages.test-support.js';
@@ -58,7 +59,7 @@ describe('Damaged and hostile messages', () => {
             decodesOrRefuses(hot.recode, bytes);
           },
         ),
-        { numRuns: 1000 },
+        { numRuns: caseCount(200, 1000) },
       );
     });
 
@@ -70,7 +71,7 @@ describe('Damaged and hostile messages', () => {
           decodesOrRefuses(parseStoredEntry, bytes);
           decodesOrRefuses(decodePeer, bytes);
         }),
-        { numRuns: 1000 },
+        { numRuns: caseCount(200, 1000) },
       );
     });
   }

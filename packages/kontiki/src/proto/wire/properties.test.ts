@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { type DescMessage, equals, fromBinary } from '@bufbuild/protobuf';
 import fc from 'fast-check';
+import { caseCount } from '../../common/case-count.test-support.js';
 import { ARBITRARY, entryBytes } from '../arbitrary.test-support.js';
 import { LogEntryProtoSchema } from '../gen/ratis/common/log_pb.js';
 import { HOT_MESSAGES, type HotMessage, joinParts } from '../hot-messages.test-support.js';
@@ -9,7 +10,7 @@ import { chances, mangle } from '../mangle.test-support.js';
 import { toHex } from '../vectors.test-support.js';
 import { encodeAppendEntriesRequest, type LogEntry, parseWireEntry } from './index.js';
 
-const RUNS = { numRuns: 400 };
+const RUNS = { numRuns: caseCount(80, 400) };
 const seed = fc.nat();
 
 function arbitraryOf(hot: HotMessage): fc.Arbitrary<Uint8Array> {

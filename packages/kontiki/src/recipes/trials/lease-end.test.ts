@@ -1,13 +1,15 @@
 /** When leases end, in virtual time: to the millisecond, however busy the machine is. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { caseCount } from '../../common/case-count.test-support.js';
 import {
   type SimulatedClient,
   type SimulatedStore,
   withSimulatedStore,
 } from './simulated.test-support.js';
 
-const SEEDS = [1, 2, 3, 4, 5];
+const SEEDS = [1, 2, 3, 4, 5].slice(0, caseCount(1, 5));
 /** A multiple of the steps in which a leader logs the time. */
 const TTL_MS = 3_000;
 /** For what is on its way. */

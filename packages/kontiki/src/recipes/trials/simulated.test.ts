@@ -1,6 +1,8 @@
 /** The recipes in simulated groups, where everything goes wrong that can. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { caseCount } from '../../common/case-count.test-support.js';
 import { ElectionTrial } from './election-trial.test-support.js';
 import { ItemTrial } from './item-trial.test-support.js';
 import { LockTrial } from './lock-trial.test-support.js';
@@ -10,7 +12,7 @@ import type { Trial } from './trial.test-support.js';
 import { WatchTrial } from './watch-trial.test-support.js';
 
 /** Faults of many kinds, and yet clients get something done between them. */
-const SEEDS = [7, 15, 19];
+const SEEDS = [7, 15, 19].slice(0, caseCount(1, 3));
 
 /** What is promised, and the trial that would show it broken. */
 const TRIALS: readonly (readonly [string, (store: SimulatedStore) => Trial])[] = [

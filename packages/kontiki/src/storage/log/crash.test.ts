@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { caseCount } from '../../common/case-count.test-support.js';
 import type { LogEntry } from '../../proto/wire/types.js';
 import { StorageCorruptedError } from '../errors.js';
 import { entryOf, metadataEntryOf, TestLog, temporaryFolder } from '../log.test-support.js';
@@ -92,7 +93,7 @@ function isPrefix(found: readonly LogEntry[], whole: readonly LogEntry[]): boole
 
 test('after a power cut every acknowledged entry is there, or the store is refused', async () => {
   let refused = 0;
-  const runs = 300;
+  const runs = caseCount(60, 300);
   for (let seed = 1; seed <= runs; seed++) {
     const run = new CrashRun(seed);
     await run.load(5 + (seed % 60));
@@ -214,7 +215,7 @@ test('random appends, truncations, purges and restarts leave what a list would h
       }
       await log.log.close();
     }),
-    { numRuns: 150 },
+    { numRuns: caseCount(30, 150) },
   );
 });
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { caseCount } from '../../common/case-count.test-support.js';
 import type { LogEntry } from '../../proto/wire/types.js';
 import { StorageCorruptedError } from '../errors.js';
 import { entryOf, metadataEntryOf, TestLog } from '../log.test-support.js';
@@ -98,11 +99,15 @@ test('a cut at a sector boundary inside preallocated zeros is always recovered',
   }
 });
 
+const MASKS = [1, 2, 4, 8, 16, 32, 64, 128, 255];
+
 for (const padding of [0, PADDING_BYTES]) {
+  // Every byte gets one of the masks, or all of them.
+  const stride = MASKS.length / caseCount(1, MASKS.length);
   test(`a flipped bit in the last two records is refused, ${padding} zeros behind`, async () => {
     for (const image of imagesToDamage()) {
       for (let at = startOfLastTwo(image); at < image.bytes.length; at++) {
-        for (const mask of [1, 2, 4, 8, 16, 32, 64, 128, 255]) {
+        for (const mask of MASKS.filter((_, i) => (at + i) % stride === 0)) {
           const bytes = new Uint8Array(image.bytes.length + padding);
           bytes.set(image.bytes);
           bytes[at] = (bytes[at] ?? 0) ^ mask;

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { caseCount } from '../../common/case-count.test-support.js';
 import { messageOf } from '../../common/errors.js';
+import { SeededRandom } from '../../common/seeded-random.js';
 import { nodeRuntime } from '../../runtime/index.js';
-import { SeededRandom } from '../random.js';
 import { isLinearizableByForce } from './brute-force.test-support.js';
 import { checkLinearizability } from './check.js';
 import { type Contradiction, shrinkContradiction } from './contradiction.js';
@@ -16,7 +17,7 @@ import { plantViolation, type RandomHistoryOptions, randomHistory } from './rand
 import { forget, prefixUpTo } from './shortest-prefix.js';
 import type { Explanation } from './verdict.js';
 
-const ROUNDS = 1_500;
+const ROUNDS = caseCount(300, 1_500);
 
 function someOf<T>(random: SeededRandom, values: readonly T[]): T {
   return random.pick(values) as T;

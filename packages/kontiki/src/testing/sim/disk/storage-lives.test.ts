@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { caseCount } from '../../../common/case-count.test-support.js';
 import { StorageLives } from './storage-lives.test-support.js';
 
-const SEEDS = 60;
+const SEEDS = caseCount(15, 60);
 const LIVES = 12;
 
 test('on a disk that fails at any use, each start finds what was acknowledged', async () => {
