@@ -1,41 +1,22 @@
-import type { Runtime, Timer } from '../common/runtime.js';
+import { ManualRuntime } from '../common/manual-runtime.test-support.js';
+import type { Runtime } from '../common/runtime.js';
+import { SeededRandom } from '../common/seeded-random.js';
 
-interface Scheduled {
-  readonly dueMs: number;
-  readonly callback: () => void;
-}
-
-/** A runtime whose clock stands still until it is advanced. Turns and microtasks are Node's own. */
+/** Drives the manual clock for asynchronous code: turns and microtasks are Node's own. */
 export class VirtualRuntime implements Runtime {
-  #nowMs = 0;
-  #scheduled: Scheduled[] = [];
-  #seed = 1;
+  readonly #manual = new ManualRuntime();
 
-  readonly clock = { nowMs: () => this.#nowMs, wallTimeMs: () => this.#nowMs };
+  readonly clock = { nowMs: () => this.#manual.now, wallTimeMs: () => this.#manual.now };
   readonly timers = {
-    schedule: (delayMs: number, callback: () => void): Timer => {
-      const entry = { dueMs: this.#nowMs + delayMs, callback };
-      this.#scheduled.push(entry);
-      return {
-        cancel: () => {
-          this.#scheduled = this.#scheduled.filter((other) => other !== entry);
-        },
-      };
-    },
+    schedule: this.#manual.runtime.timers.schedule,
     defer: (callback: () => void) => void setImmediate(callback),
     enqueue: (callback: () => void) => queueMicrotask(callback),
   };
-  readonly random = {
-    nextUint32: () => {
-      this.#seed = (Math.imul(this.#seed, 1664525) + 1013904223) >>> 0;
-      return this.#seed;
-    },
-    bytes: (count: number) => Uint8Array.from({ length: count }, () => this.random.nextUint32()),
-  };
+  readonly random = new SeededRandom(1);
 
   /** Timers that are set. */
   get timerCount(): number {
-    return this.#scheduled.length;
+    return this.#manual.timers.length;
   }
 
   /** Lets everything happen that needs no time to pass. */
@@ -58,19 +39,10 @@ export class VirtualRuntime implements Runtime {
 
   /** Moves the clock, timer by timer, and settles after each. */
   async advance(byMs: number): Promise<void> {
-    const endMs = this.#nowMs + byMs;
+    const endMs = this.#manual.now + byMs;
     await this.settle();
-    for (;;) {
-      const next = this.#scheduled
-        .filter((entry) => entry.dueMs <= endMs)
-        .sort((a, b) => a.dueMs - b.dueMs)[0];
-      if (next === undefined) break;
-      this.#nowMs = Math.max(this.#nowMs, next.dueMs);
-      this.#scheduled = this.#scheduled.filter((entry) => entry !== next);
-      next.callback();
-      await this.settle();
-    }
-    this.#nowMs = endMs;
+    while (this.#manual.fireNext(endMs)) await this.settle();
+    this.#manual.now = endMs;
     await this.settle();
   }
 }

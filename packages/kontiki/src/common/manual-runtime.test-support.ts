@@ -33,6 +33,27 @@ export class ManualRuntime {
     }
   }
 
+  /** Moves the clock to the earliest timer and fires it, unless it is due after `limitMs`. */
+  fireNext(limitMs = Number.POSITIVE_INFINITY): boolean {
+    const [next] = this.timers.toSorted((a, b) => a.atMs - b.atMs);
+    if (next === undefined || next.atMs > limitMs) return false;
+    this.now = Math.max(this.now, next.atMs);
+    this.#remove(next);
+    next.callback();
+    return true;
+  }
+
+  /** Runs the calls that were deferred to the end of the turn. */
+  endTurn(): void {
+    for (const callback of this.deferred.splice(0)) callback();
+  }
+
+  /** One turn of the event loop: the earliest timer, then the deferred calls. */
+  turn(): void {
+    this.fireNext();
+    this.endTurn();
+  }
+
   #remove(timer: { atMs: number; callback: () => void }): void {
     const at = this.timers.indexOf(timer);
     if (at >= 0) this.timers.splice(at, 1);

@@ -35,7 +35,7 @@ test('a leader whose disk hangs steps down, and leads again when it works', () =
 });
 
 test('a leader whose log alone hangs does not take the office back before it works', () => {
-  const cluster = new LossyCluster({ seed: 9, size: 3, priorities: { n1: 1 } });
+  const cluster = new LossyCluster({ seed: 10, size: 3, priorities: { n1: 1 } });
   cluster.pass(SECOND_MS);
   const node = cluster.node('n1');
   node.holdFlush = true;

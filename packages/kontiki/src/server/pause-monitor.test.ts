@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NULL_LOGGER } from '../common/logger.js';
-import type { Runtime } from '../common/runtime.js';
+import { ManualRuntime } from '../common/manual-runtime.test-support.js';
 import { Timer } from '../metrics/timer.js';
 import { PauseMonitor } from './pause-monitor.js';
 
@@ -10,23 +10,9 @@ const stalls = new Timer();
 /** What a monitor does after pauses of these lengths. */
 function actionsAfter(pausesMs: readonly number[]): string[] {
   const actions: string[] = [];
-  let nowMs = 0;
-  let pending: (() => void) | undefined;
-  const runtime = {
-    clock: { nowMs: () => nowMs },
-    timers: {
-      schedule: (_delayMs: number, callback: () => void) => {
-        pending = callback;
-        return {
-          cancel: () => {
-            pending = undefined;
-          },
-        };
-      },
-    },
-  } as unknown as Runtime;
+  const manual = new ManualRuntime();
   const monitor = new PauseMonitor({
-    runtime,
+    runtime: manual.runtime,
     logger: NULL_LOGGER,
     thresholdMs: 300,
     stepDownMs: 10_000,
@@ -36,12 +22,9 @@ function actionsAfter(pausesMs: readonly number[]): string[] {
     close: () => actions.push('close'),
   });
   monitor.start();
-  for (const pauseMs of pausesMs) {
-    nowMs += 100 + pauseMs;
-    pending?.();
-  }
+  for (const pauseMs of pausesMs) manual.advanceTo(manual.now + 100 + pauseMs);
   monitor.stop();
-  assert.equal(pending, undefined);
+  assert.equal(manual.timers.length, 0);
   return actions;
 }
 

@@ -4,6 +4,8 @@
  *
  * @module kontiki/testing
  */
+
+export { SeededRandom } from '../common/seeded-random.js';
 export { Histogram, type HistogramSnapshot } from '../metrics/histogram.js';
 export {
   createStateMachineEntry,
@@ -54,7 +56,6 @@ export {
 } from './log-assertions.js';
 export { MiniCluster, type MiniClusterOptions } from './mini-cluster.js';
 export * from './process/index.js';
-export { SeededRandom } from './random.js';
 export { RecordingStateMachine } from './recording-state-machine.js';
 export * from './sim/index.js';
 export {

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { SeededRandom } from '#src/common/seeded-random.js';
 import type { RaftPeerId } from '#src/protocol/ids.js';
 import { nodeRuntime } from '#src/runtime/index.js';
 import { eventually } from '#src/testing/eventually.js';
@@ -14,7 +15,6 @@ import {
   keyValueModel,
 } from '#src/testing/linearizability/index.js';
 import { ProcessCluster } from '#src/testing/process/index.js';
-import { SeededRandom } from '#src/testing/random.js';
 import type { ChaosHistory } from './client-process.js';
 import { ClientProcesses } from './client-processes.js';
 import { Writers } from './exactly-once/writers.js';

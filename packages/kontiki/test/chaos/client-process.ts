@@ -1,5 +1,6 @@
 /** A process of clients; the one that forked it says when to begin and when to stop. */
 import { RaftClient } from '#src/client/index.js';
+import { SeededRandom } from '#src/common/seeded-random.js';
 import { createGroup } from '#src/protocol/group.js';
 import { RaftGroupId } from '#src/protocol/ids.js';
 import type { RaftPeer } from '#src/protocol/peer.js';
@@ -11,7 +12,6 @@ import {
   type KeyValueInput,
   type KeyValueOutput,
 } from '#src/testing/linearizability/index.js';
-import { SeededRandom } from '#src/testing/random.js';
 import { Lane } from './lane.js';
 
 /** Begins a part of the run; each lane has a client of its own. */

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { SeededRandom } from '#src/common/seeded-random.js';
 import type { RaftPeerId } from '#src/protocol/ids.js';
 import type { ProcessCluster } from '#src/testing/process/index.js';
-import type { SeededRandom } from '#src/testing/random.js';
 import type { FaultyDisks } from './faulty-disk.js';
 import type { FaultyNetwork } from './proxy.js';
 import type { SmallDisk } from './small-disk.js';

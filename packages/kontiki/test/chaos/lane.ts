@@ -1,4 +1,5 @@
 import type { RaftClient } from '#src/client/index.js';
+import type { SeededRandom } from '#src/common/seeded-random.js';
 import type { RaftClientReply } from '#src/protocol/requests.js';
 import type {
   HistoryRecorder,
@@ -6,7 +7,6 @@ import type {
   KeyValueOutput,
   ReadGuarantee,
 } from '#src/testing/linearizability/index.js';
-import type { SeededRandom } from '#src/testing/random.js';
 import { decodeAnswer, encodeJson } from './key-value-machine.js';
 
 export interface LaneOptions {

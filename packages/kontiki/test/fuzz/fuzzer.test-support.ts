@@ -1,4 +1,4 @@
-import { SeededRandom } from '#src/testing/random.js';
+import { SeededRandom } from '#src/common/seeded-random.js';
 import type { Coverage } from '../coverage.test-support.js';
 import { type Material, mutate } from './mutate.test-support.js';
 import { type FuzzTarget, textBytes } from './target.test-support.js';

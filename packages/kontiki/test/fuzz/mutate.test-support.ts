@@ -1,4 +1,4 @@
-import type { SeededRandom } from '#src/testing/random.js';
+import type { SeededRandom } from '#src/common/seeded-random.js';
 
 /** Bytes at which formats turn: ends of ranges, signs, line ends. */
 const EDGES = [0, 1, 0x0a, 0x0d, 0x20, 0x5c, 0x7f, 0x80, 0xff];

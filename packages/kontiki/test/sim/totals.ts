@@ -1,4 +1,4 @@
-import { mix } from '#src/testing/random.js';
+import { mix } from '#src/common/seeded-random.js';
 import { BEHAVIOUR_NAMES } from '#src/testing/sim/behaviours.js';
 import { FAULTS } from '#src/testing/sim/faults/index.js';
 import type { SimulationResult } from '#src/testing/sim/simulate.js';

@@ -1,3 +1,4 @@
+import { SeededRandom } from '../../common/seeded-random.js';
 import { EntryKind } from '../../proto/wire/types.js';
 import {
   allPeers,
@@ -9,7 +10,7 @@ import { createPeer, type RaftPeer, RaftPeerRole } from '../../protocol/peer.js'
 import type { EngineCommand } from '../commands.js';
 import type { EngineConfig } from '../config.js';
 import type { SetConfigurationRequest } from '../messages.js';
-import { SeededRandom, TEST_CONFIG } from './config.test-support.js';
+import { TEST_CONFIG } from './config.test-support.js';
 import type { MetadataWrite, SimEntry } from './disk.test-support.js';
 import { Invariants } from './invariants.test-support.js';
 import { breakStream, loseMessage } from './loss.test-support.js';
@@ -96,9 +97,9 @@ export class RandomCluster implements NodeHost {
     this.lateShare = this.ofLeases ? (random.pick([0, 0.01, 0.05]) as number) : 0;
     this.readShare = this.ofLeases ? (random.pick([0.9, 0.9995]) as number) : 0.2;
     const config = this.drawConfig();
-    this.tellsWholeCommit = random.chance(0.3);
-    const joint = !this.ofLeases && random.chance(0.3);
-    const peers = this.drawPeers(joint || this.ofLeases ? 3 : 1, random.chance(0.3));
+    this.tellsWholeCommit = random.chance(30);
+    const joint = !this.ofLeases && random.chance(30);
+    const peers = this.drawPeers(joint || this.ofLeases ? 3 : 1, random.chance(30));
     const initial = initialOf(joint ? withoutLastVoter(peers) : peers);
     const batchMax = 1 + random.below(4);
     for (const { id } of peers) this.addNode(id, initial, config, batchMax);
@@ -143,17 +144,17 @@ export class RandomCluster implements NodeHost {
     const { random } = this;
     return {
       ...TEST_CONFIG,
-      preVote: this.ofLeases || random.chance(0.8),
-      composeEnabled: random.chance(0.4),
+      preVote: this.ofLeases || random.chance(80),
+      composeEnabled: random.chance(40),
       outstandingAppendsMax: 1 + random.below(5),
-      logMetadataEnabled: random.chance(0.7),
+      logMetadataEnabled: random.chance(70),
       stepDownWaitTimeMs: 400,
       rpcRequestTimeoutMs: 500,
-      stagingCatchupGap: random.chance(0.5) ? 2 : 1000,
-      memberMajorityAdd: random.chance(0.3),
+      stagingCatchupGap: random.chance(50) ? 2 : 1000,
+      memberMajorityAdd: random.chance(30),
       // Leaders that nobody hears hold on for long, while others elect their successor.
       ...(this.ofLeases ? { rpcTimeoutMaxMs: random.pick([300, 600]) as number } : {}),
-      leaderLeaseEnabled: this.ofLeases || random.chance(0.5),
+      leaderLeaseEnabled: this.ofLeases || random.chance(50),
       leaderLeaseTimeoutRatio: 1,
       appenderRetryPauses: [
         [1, 10],
@@ -183,7 +184,7 @@ export class RandomCluster implements NodeHost {
   private preload(initial: RaftConfiguration, peers: readonly RaftPeer[]): void {
     const { voters } = initial.cur;
     // Either everybody knows of the change, and it may be large, or it is small.
-    const known = this.random.chance(0.6);
+    const known = this.random.chance(60);
     const next = peers.filter(isVoter).slice(this.random.below(known ? 3 : 2));
     const listeners = peers.filter((peer) => !isVoter(peer));
     const cur = { voters: next, listeners };
@@ -213,7 +214,8 @@ export class RandomCluster implements NodeHost {
     const slow = this.slow.get(`${message.from} ${message.to}`);
     let slowMs = slow !== undefined && slow.untilMs > this.nowMs ? slow.byMs : 0;
     // Any message may be on its way for longer than a lease lasts, votes above all.
-    if (this.ofLeases && this.random.chance(message.kind === 'vote' ? 0.3 : this.lateShare)) {
+    const lateShare = message.kind === 'vote' ? 0.3 : this.lateShare;
+    if (this.ofLeases && this.random.fraction() < lateShare) {
       slowMs += this.random.below(SLOW_MS);
     }
     const channel = this.channels.get(key) ?? [];
@@ -308,10 +310,10 @@ export class RandomCluster implements NodeHost {
   private passTime(): void {
     const nodes = this.awake();
     const next = Math.min(...nodes.map((node) => node.deadlineMs()));
-    if (next > this.nowMs && this.random.chance(0.7)) {
+    if (next > this.nowMs && this.random.chance(70)) {
       this.nowMs = Math.min(next, this.nowMs + this.random.below(30));
     } else this.nowMs += this.random.below(4);
-    for (const node of nodes) if (this.random.chance(0.8)) node.wake();
+    for (const node of nodes) if (this.random.chance(80)) node.wake();
   }
 
   /** Nothing can arrive now, but soon. */
@@ -322,7 +324,7 @@ export class RandomCluster implements NodeHost {
 
   private disk(node: SimNode): void {
     if (!node.up || (this.stuckUntilMs.get(node.id) ?? 0) > this.nowMs) return;
-    if (node.disk.metadataWrites.length > 0 && this.random.chance(0.7)) node.persist();
+    if (node.disk.metadataWrites.length > 0 && this.random.chance(70)) node.persist();
     else node.flush(1 + this.random.below(node.disk.writes.length + 1));
   }
 
@@ -337,7 +339,7 @@ export class RandomCluster implements NodeHost {
   private request(drawn: SimNode): void {
     const node = this.ofLeases ? this.leaderOr(drawn) : drawn;
     if (!node.up) return;
-    if (this.random.chance(this.readShare)) {
+    if (this.random.fraction() < this.readShare) {
       const readId = this.proposed++;
       this.invariants.onRead(readId);
       this.readUnderWay = readId;
@@ -347,7 +349,7 @@ export class RandomCluster implements NodeHost {
     }
     if (
       node.engine.role === RaftPeerRole.LEADER &&
-      this.random.chance(this.ofLeases ? 0.003 : 0.03)
+      this.random.fraction() < (this.ofLeases ? 0.003 : 0.03)
     ) {
       this.administer(node);
       return;
@@ -378,7 +380,7 @@ export class RandomCluster implements NodeHost {
       node.call((engine, now) => engine.transferLeadership(requestId, target, timeoutMs, now));
     } else {
       const other = random.pick([...this.nodes.values()]) as SimNode;
-      const paused = random.chance(0.5);
+      const paused = random.chance(50);
       if (other.up) other.call((engine, now) => engine.setElectionsPaused(paused, now));
     }
   }
@@ -393,10 +395,10 @@ export class RandomCluster implements NodeHost {
       const id = random.pick(open) as string;
       voters.delete(id);
       listeners.delete(id);
-      if (random.chance(0.6)) voters.add(id);
-      else if (random.chance(0.4)) listeners.add(id);
+      if (random.chance(60)) voters.add(id);
+      else if (random.chance(40)) listeners.add(id);
     }
-    const priorities = random.chance(0.3);
+    const priorities = random.chance(30);
     const peers = (ids: Iterable<string>): RaftPeer[] =>
       [...ids].map((id) =>
         createPeer({ id, address: `h:${id}`, priority: priorities ? random.below(3) : 0 }),
@@ -423,17 +425,17 @@ export class RandomCluster implements NodeHost {
     } else if (dice < 973) {
       if (!node.up) return;
       node.crash(random.below(node.disk.writes.length + 1));
-      if (random.chance(0.5))
+      if (random.chance(50))
         for (const id of this.nodes.keys()) breakStream(this.nodes, id, node.id);
     } else if (dice < 985) {
       random.pick([...this.nodes.values()].filter(({ up }) => !up))?.restart();
-    } else if (dice < 990 && random.chance(0.5)) {
+    } else if (dice < 990 && random.chance(50)) {
       // Who leads goes on for a while, with entries that nobody else will have.
       this.cutOff(this.leaderOr(node));
     } else if (dice < 990) {
       const other = random.pick([...this.nodes.keys()]) as string;
       this.cutWay(node.id, other);
-      if (random.chance(0.5)) this.cutWay(other, node.id);
+      if (random.chance(50)) this.cutWay(other, node.id);
     } else if (dice < 993) {
       this.stuckUntilMs.set(node.id, this.nowMs + random.below(STUCK_MS));
     } else if (dice < 996) {
@@ -448,7 +450,7 @@ export class RandomCluster implements NodeHost {
   /** What leases have to stand, most of all. False: it is to be any other fault. */
   private disturbLease(node: SimNode): boolean {
     const { random } = this;
-    if (random.chance(0.5)) {
+    if (random.chance(50)) {
       if (!node.up) return true;
       node.crash(random.below(node.disk.writes.length + 1));
       this.backAtMs.set(node, this.nowMs + random.below(BACK_MS));
@@ -477,7 +479,7 @@ export class RandomCluster implements NodeHost {
   private cutOff(node: SimNode): void {
     const ways = 1 + this.random.below(3);
     // Some reach it still, or are reached.
-    const isPartial = this.ofLeases && this.random.chance(0.5);
+    const isPartial = this.ofLeases && this.random.chance(50);
     if (!this.ofLeases) this.cut.clear();
     for (const id of this.nodes.keys()) {
       const each = isPartial ? this.random.below(4) : ways;

@@ -50,37 +50,3 @@ export class FixedRandom implements Random {
     return new Uint8Array(count);
   }
 }
-
-/** A small seeded generator (xorshift128-like, mulberry32). */
-export class SeededRandom implements Random {
-  #state: number;
-
-  constructor(seed: number) {
-    this.#state = seed >>> 0;
-  }
-
-  nextUint32(): number {
-    this.#state = (this.#state + 0x6d2b79f5) >>> 0;
-    let t = this.#state;
-    t = Math.imul(t ^ (t >>> 15), t | 1);
-    t ^= t + Math.imul(t ^ (t >>> 7), t | 61);
-    return (t ^ (t >>> 14)) >>> 0;
-  }
-
-  bytes(count: number): Uint8Array {
-    return Uint8Array.from({ length: count }, () => this.nextUint32() & 0xff);
-  }
-
-  /** Integer in [0, bound). */
-  below(bound: number): number {
-    return Math.floor((this.nextUint32() / 0x1_0000_0000) * bound);
-  }
-
-  chance(probability: number): boolean {
-    return this.nextUint32() / 0x1_0000_0000 < probability;
-  }
-
-  pick<T>(items: readonly T[]): T | undefined {
-    return items[this.below(items.length)];
-  }
-}

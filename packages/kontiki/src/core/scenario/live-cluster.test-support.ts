@@ -1,8 +1,9 @@
+import { SeededRandom } from '../../common/seeded-random.js';
 import { createConfiguration } from '../../protocol/configuration.js';
 import { createPeer } from '../../protocol/peer.js';
 import type { EngineCommand } from '../commands.js';
 import type { EngineConfig } from '../config.js';
-import { SeededRandom, TEST_CONFIG } from './config.test-support.js';
+import { TEST_CONFIG } from './config.test-support.js';
 import type { MetadataWrite } from './disk.test-support.js';
 import { Invariants } from './invariants.test-support.js';
 import { breakStream, loseMessage } from './loss.test-support.js';

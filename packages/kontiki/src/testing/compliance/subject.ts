@@ -1,7 +1,7 @@
+import type { SeededRandom } from '../../common/seeded-random.js';
 import type { RaftGroupId, RaftPeerId } from '../../protocol/ids.js';
 import type { StateMachine } from '../../statemachine/types.js';
 import type { MachineContext } from '../cluster/options.js';
-import type { SeededRandom } from '../random.js';
 
 /** What a machine is made with. */
 export interface SubjectContext extends MachineContext {

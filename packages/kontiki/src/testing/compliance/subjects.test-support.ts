@@ -1,4 +1,5 @@
 import { create, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
+import type { SeededRandom } from '../../common/seeded-random.js';
 import {
   ArithmeticStateMachine,
   encodeAssignment,
@@ -15,7 +16,6 @@ import { encodeWrite, FileStoreStateMachine } from '../../examples/filestore/ind
 import { CommandSchema, QuerySchema } from '../../recipes/store/gen/store_pb.js';
 import { StoreStateMachine } from '../../recipes/store/index.js';
 import { encodeTransaction, type StoreOperation } from '../../recipes/transaction.js';
-import type { SeededRandom } from '../random.js';
 import type { StateMachineSubject } from './index.js';
 
 const encoder = new TextEncoder();

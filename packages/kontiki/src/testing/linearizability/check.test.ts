@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it, test } from 'node:test';
 import { InvalidArgumentError } from '../../common/errors.js';
-import { SeededRandom } from '../random.js';
+import { SeededRandom } from '../../common/seeded-random.js';
 import { assertLinearizable, NotLinearizableError } from './assert-linearizable.js';
 import { checkLinearizability } from './check.js';
 import { keyed, lostWrite, read, write } from './histories.test-support.js';

@@ -1,4 +1,4 @@
-import type { SeededRandom } from '../random.js';
+import type { SeededRandom } from '../../common/seeded-random.js';
 import type { History, Operation, ReadGuarantee } from './history.js';
 import type { Model } from './model.js';
 

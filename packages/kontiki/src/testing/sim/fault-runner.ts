@@ -1,5 +1,5 @@
 import { KontikiError, messageOf } from '../../common/errors.js';
-import { SeededRandom } from '../random.js';
+import { SeededRandom } from '../../common/seeded-random.js';
 import { FAULTS, type PlannedFault } from './faults/index.js';
 import { InvariantViolation } from './invariants/violation.js';
 import type { SimCluster } from './sim-cluster.js';

@@ -1,7 +1,7 @@
 import { KontikiError } from '../../common/errors.js';
 import type { Timers } from '../../common/runtime.js';
+import type { SeededRandom } from '../../common/seeded-random.js';
 import type { StateMachine } from '../../statemachine/types.js';
-import type { SeededRandom } from '../random.js';
 
 /**
  * The simulator had a state machine fail.

@@ -1,3 +1,4 @@
+import type { SeededRandom } from '../../common/seeded-random.js';
 import { BaseStateMachine } from '../../statemachine/index.js';
 import type { TransactionContext } from '../../statemachine/types.js';
 import {
@@ -5,7 +6,6 @@ import {
   type KeyValueOutput,
   keyValueModel,
 } from '../linearizability/models/key-value.js';
-import type { SeededRandom } from '../random.js';
 import { bytes, text } from '../recording-state-machine.js';
 import type { Workload } from './workload.js';
 

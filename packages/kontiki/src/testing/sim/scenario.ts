@@ -1,7 +1,7 @@
 import { InvalidArgumentError } from '../../common/errors.js';
+import { mix, SeededRandom } from '../../common/seeded-random.js';
 import { RaftProperties } from '../../config/raft-properties.js';
 import type { RaftOptions } from '../../config/registry.js';
-import { mix, SeededRandom } from '../random.js';
 import { CLIENT_WAYS, type ClientHabits, type ClientWay } from './clients/sim-client.js';
 import type { DiskSpeed } from './disk/sim-disk.js';
 import { FAULTS, type PlannedFault } from './faults/index.js';

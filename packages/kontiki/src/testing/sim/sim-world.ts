@@ -1,4 +1,4 @@
-import { mix, SeededRandom } from '../random.js';
+import { mix, SeededRandom } from '../../common/seeded-random.js';
 import { SimNetwork } from './network/sim-network.js';
 import { EventLoop } from './time/event-loop.js';
 import { type ClockFault, SimProcess } from './time/sim-process.js';

@@ -1,9 +1,9 @@
 import type { Runtime } from '../../common/runtime.js';
+import type { SeededRandom } from '../../common/seeded-random.js';
 import type { StateMachineException } from '../../protocol/exceptions.js';
 import type { VirtualFileSystem } from '../../runtime/index.js';
 import type { StateMachine } from '../../statemachine/types.js';
 import type { Model } from '../linearizability/model.js';
-import type { SeededRandom } from '../random.js';
 
 /** What a state machine of a simulation is made with; it may use nothing else of the world. */
 export interface SimMachineContext {

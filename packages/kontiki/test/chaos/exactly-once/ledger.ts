@@ -1,4 +1,4 @@
-import { mix } from '#src/testing/random.js';
+import { mix } from '#src/common/seeded-random.js';
 import { InvalidRecordError } from './errors.js';
 import { decodeState, encodeState } from './machine-state.js';
 import { decodeRecord, encodeAnswer } from './records.js';

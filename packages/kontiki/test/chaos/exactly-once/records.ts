@@ -1,4 +1,4 @@
-import { mix } from '#src/testing/random.js';
+import { mix } from '#src/common/seeded-random.js';
 
 /**
  * The values of the exactly-once check: each is unique, and tells whether it was damaged on its

@@ -1,29 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Runtime } from '../../../common/runtime.js';
-import { nodeRuntime } from '../../../runtime/node-runtime.js';
+import { ManualRuntime } from '../../../common/manual-runtime.test-support.js';
 import { LazyTimer } from './lazy-timer.js';
 
 /** Deadlines on one timer, in a process whose clock and events are the test's. */
 function setUp(deadlines: number[]) {
-  let nowMs = 0;
-  let fire: (() => void) | undefined;
-  const deferred: (() => void)[] = [];
-  const runtime: Runtime = {
-    ...nodeRuntime(),
-    clock: { nowMs: () => nowMs, wallTimeMs: () => 0 },
-    timers: {
-      schedule: (_delayMs, callback) => {
-        fire = callback;
-        return { cancel: () => undefined };
-      },
-      defer: (callback) => void deferred.push(callback),
-      enqueue: queueMicrotask,
-    },
-  };
+  const manual = new ManualRuntime();
   const expired: number[] = [];
   const timer = new LazyTimer(
-    runtime,
+    manual.runtime,
     () => deadlines[0],
     (atMs) => {
       while ((deadlines[0] ?? Number.POSITIVE_INFINITY) <= atMs) {
@@ -34,13 +19,8 @@ function setUp(deadlines: number[]) {
   timer.arm(deadlines[0] as number);
   return {
     expired,
-    fireAt: (atMs: number) => {
-      nowMs = atMs;
-      fire?.();
-    },
-    endTurn: () => {
-      for (const callback of deferred.splice(0)) callback();
-    },
+    fireAt: (atMs: number) => manual.advanceTo(atMs),
+    endTurn: () => manual.endTurn(),
   };
 }
 

@@ -1,12 +1,12 @@
 import { RaftClient } from '../../../client/index.js';
 import { messageOf, toError } from '../../../common/errors.js';
+import type { SeededRandom } from '../../../common/seeded-random.js';
 import type { RaftOptions } from '../../../config/registry.js';
 import { StaleReadException, StateMachineException } from '../../../protocol/exceptions.js';
 import type { RaftGroup } from '../../../protocol/group.js';
 import { type RaftClientReply, ReplicationLevel } from '../../../protocol/requests.js';
 import type { ReadGuarantee } from '../../linearizability/history.js';
 import type { HistoryRecorder } from '../../linearizability/recorder.js';
-import type { SeededRandom } from '../../random.js';
 import type { SimWorld } from '../sim-world.js';
 import type { SimEvent } from '../time/event-loop.js';
 import type { SimProcess } from '../time/sim-process.js';

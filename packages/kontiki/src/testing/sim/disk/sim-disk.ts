@@ -1,5 +1,5 @@
+import type { SeededRandom } from '../../../common/seeded-random.js';
 import type { VirtualFileSystem } from '../../../runtime/index.js';
-import type { SeededRandom } from '../../random.js';
 import type { EventLoop } from '../time/event-loop.js';
 import type { SimProcess } from '../time/sim-process.js';
 import { SimFileSystem } from './sim-file-system.js';

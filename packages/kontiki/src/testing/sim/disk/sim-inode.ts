@@ -1,4 +1,4 @@
-import type { SeededRandom } from '../../random.js';
+import type { SeededRandom } from '../../../common/seeded-random.js';
 
 /** A disk writes these whole or not at all. */
 export const SECTOR_BYTES = 512;

@@ -1,4 +1,4 @@
-import type { SeededRandom } from '../../random.js';
+import type { SeededRandom } from '../../../common/seeded-random.js';
 import { SimInode } from './sim-inode.js';
 
 /** A folder: its entries, and those that a loss of power leaves. */

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { KontikiError, messageOf } from '../../../common/errors.js';
 import { NULL_LOGGER } from '../../../common/logger.js';
+import type { SeededRandom } from '../../../common/seeded-random.js';
 import { createConfiguration } from '../../../protocol/configuration.js';
 import { createPeer } from '../../../protocol/peer.js';
 import type { TermIndex } from '../../../protocol/term-index.js';
@@ -17,7 +18,6 @@ import {
 } from '../../../storage/index.js';
 import { CONFIG, entryOf } from '../../../storage/log.test-support.js';
 import type { RaftLog, RaftStorage } from '../../../storage/types.js';
-import type { SeededRandom } from '../../random.js';
 import { flaky } from '../faults/disk-faults.js';
 import { check, InvariantViolation } from '../invariants/violation.js';
 import { SimWorld } from '../sim-world.js';

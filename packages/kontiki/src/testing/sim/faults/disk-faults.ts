@@ -1,4 +1,4 @@
-import type { SeededRandom } from '../../random.js';
+import type { SeededRandom } from '../../../common/seeded-random.js';
 import type { DiskFaults, DiskUse } from '../disk/sim-disk.js';
 import type { SimMember } from '../sim-member.js';
 import type { Fault } from './fault.js';

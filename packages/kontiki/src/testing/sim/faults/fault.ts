@@ -1,4 +1,4 @@
-import type { SeededRandom } from '../../random.js';
+import type { SeededRandom } from '../../../common/seeded-random.js';
 import type { SimCluster } from '../sim-cluster.js';
 import type { SimMember } from '../sim-member.js';
 

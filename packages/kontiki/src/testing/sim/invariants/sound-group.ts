@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { RaftClient } from '../../../client/index.js';
 import { messageOf } from '../../../common/errors.js';
+import type { SeededRandom } from '../../../common/seeded-random.js';
 import {
   NotLeaderException,
   ReadException,
@@ -11,7 +12,6 @@ import {
 import { RaftPeerRole } from '../../../protocol/peer.js';
 import { type RaftClientReply, ReplicationLevel } from '../../../protocol/requests.js';
 import { type RetryRecord, readRecord } from '../../../server/retry-cache/retry-record-format.js';
-import type { SeededRandom } from '../../random.js';
 import type { SimCluster } from '../sim-cluster.js';
 import type { SimMember } from '../sim-member.js';
 import type { Workload } from '../workload.js';

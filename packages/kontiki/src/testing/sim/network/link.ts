@@ -1,4 +1,4 @@
-import type { SeededRandom } from '../../random.js';
+import type { SeededRandom } from '../../../common/seeded-random.js';
 
 /** What travels over a link, and waits when it is cut. */
 export interface Traveller {

@@ -1,7 +1,7 @@
 import { type Logger, NULL_LOGGER } from '../../../common/logger.js';
+import type { SeededRandom } from '../../../common/seeded-random.js';
 import { formatAddress, ListenError } from '../../../rpc/listen-error.js';
 import type { RpcTransport } from '../../../rpc/transport.js';
-import type { SeededRandom } from '../../random.js';
 import type { EventLoop } from '../time/event-loop.js';
 import type { SimProcess } from '../time/sim-process.js';
 import { type Delays, Link } from './link.js';

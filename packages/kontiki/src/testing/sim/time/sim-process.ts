@@ -1,5 +1,5 @@
 import type { Clock, Runtime, Timer, Timers } from '../../../common/runtime.js';
-import type { SeededRandom } from '../../random.js';
+import type { SeededRandom } from '../../../common/seeded-random.js';
 import type { EventLoop, SimEvent } from './event-loop.js';
 
 const US_PER_MS = 1000;

@@ -1,4 +1,4 @@
-import type { Random } from '../common/runtime.js';
+import type { Random } from './runtime.js';
 
 /** Hashes two numbers to 32 bits. */
 export function mix(a: number, b: number): number {
