@@ -16,6 +16,8 @@ export const LONG = [
   'recipes/trials/processes.',
   'cluster/lifecycle/event-loop-threads.',
   'testing/process/process-cluster.',
+  'rpc/threads/thread-death.',
+  'rpc/threads/accepting.',
   // Pages of the manual and deployment files, run as they are written.
   'scripts/tutorial.test.',
   'scripts/how-to.test.',
@@ -28,7 +30,7 @@ export const LONG = [
   // Campaigns.
   'build-test/sim/',
   'build-test/fuzz/',
-  'compliance/broken-machines.',
+  'testing/compliance/',
   // A compiler process for each case.
   'scripts/verify.test.',
 ];
