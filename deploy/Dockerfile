@@ -1,4 +1,4 @@
-# Build it from the root of the repository: docker build --file deploy/Dockerfile --tag kontiki .
+# Build from the root of the repository: docker build --file deploy/Dockerfile --tag kontiki .
 FROM node:24-bookworm-slim AS package
 WORKDIR /source
 COPY . .
@@ -13,7 +13,7 @@ RUN npm install --global --no-audit --no-fund /package/kontiki-*.tgz \
   && install --directory --owner=node --group=node /data
 USER node
 VOLUME /data
-# The group's members and clients; metrics and health where kontiki.monitoring.port is set.
+# 6000: members and clients. 9464: metrics and health checks, if kontiki.monitoring.port is set.
 EXPOSE 6000 9464
 ENTRYPOINT ["kontiki"]
 CMD ["--help"]

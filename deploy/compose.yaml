@@ -1,11 +1,11 @@
-# Three members on one machine, to try: docker compose --file deploy/compose.yaml up --build
+# Three members on one machine, for a trial: docker compose --file deploy/compose.yaml up --build
 x-member: &member
   image: kontiki
   build:
     context: ..
     dockerfile: deploy/Dockerfile
   restart: unless-stopped
-  # A close hands leadership over and may wait for a state machine.
+  # A graceful stop transfers leadership and may wait for the state machine.
   stop_grace_period: 90s
   healthcheck:
     test:
@@ -25,7 +25,7 @@ services:
       - --stateMachine=store
       - --storage=/data
       - --define=kontiki.monitoring.port=9464
-      # Snapshots, or the log would grow for ever.
+      # Without snapshots, the log grows forever.
       - --define=raft.server.snapshot.auto.trigger.enabled=true
       - --define=raft.server.snapshot.auto.trigger.threshold=100000
       - --define=raft.server.snapshot.retention.file.num=2
@@ -40,7 +40,7 @@ services:
       - --stateMachine=store
       - --storage=/data
       - --define=kontiki.monitoring.port=9464
-      # Snapshots, or the log would grow for ever.
+      # Without snapshots, the log grows forever.
       - --define=raft.server.snapshot.auto.trigger.enabled=true
       - --define=raft.server.snapshot.auto.trigger.threshold=100000
       - --define=raft.server.snapshot.retention.file.num=2
@@ -55,7 +55,7 @@ services:
       - --stateMachine=store
       - --storage=/data
       - --define=kontiki.monitoring.port=9464
-      # Snapshots, or the log would grow for ever.
+      # Without snapshots, the log grows forever.
       - --define=raft.server.snapshot.auto.trigger.enabled=true
       - --define=raft.server.snapshot.auto.trigger.threshold=100000
       - --define=raft.server.snapshot.retention.file.num=2

@@ -1,4 +1,4 @@
-# Three members, each with a volume of its own. Put your image in, then: kubectl apply --filename kubernetes.yaml
+# Three members, each with its own volume. Set your image, then run: kubectl apply --filename kubernetes.yaml
 apiVersion: v1
 kind: Service
 metadata:
@@ -29,7 +29,7 @@ metadata:
 spec:
   serviceName: kontiki
   replicas: 3
-  # One alone is never ready: all start at once. An update still waits for each to be ready.
+  # A lone member never becomes ready, so start all at once. Updates still go one pod at a time.
   podManagementPolicy: Parallel
   selector:
     matchLabels: { app: kontiki }
@@ -37,7 +37,7 @@ spec:
     metadata:
       labels: { app: kontiki }
     spec:
-      # SIGTERM hands leadership over; a close may wait for a state machine.
+      # A graceful stop transfers leadership and may wait for the state machine.
       terminationGracePeriodSeconds: 90
       securityContext:
         runAsNonRoot: true
@@ -68,7 +68,7 @@ spec:
             - --stateMachine=store
             - --storage=/data
             - --define=kontiki.monitoring.port=9464
-            # Snapshots, or the log would fill the volume.
+            # Without snapshots, the log fills the volume.
             - --define=raft.server.snapshot.auto.trigger.enabled=true
             - --define=raft.server.snapshot.auto.trigger.threshold=100000
             - --define=raft.server.snapshot.retention.file.num=2
@@ -76,7 +76,7 @@ spec:
           ports:
             - { name: raft, containerPort: 6000 }
             - { name: monitoring, containerPort: 9464 }
-          # Without a majority nobody is ready, and a restart mends nothing: that is not for livez to tell.
+          # Not /readyz: without a majority no member is ready, and a restart does not help.
           livenessProbe:
             httpGet: { path: /livez, port: monitoring }
             periodSeconds: 10

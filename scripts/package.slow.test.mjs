@@ -88,11 +88,12 @@ async function followReadme(folder) {
   mkdirSync(temporary);
   const inFolder = `data:text/javascript,process.env.TMPDIR=${JSON.stringify(temporary)}`;
   const output = runIn(folder, process.execPath, '--import', inFolder, 'first.mjs');
-  assert.match(output, /^stored hello at index \d+\nhello$/m);
+  assert.match(output, /^ticket 1 at log index \d+\n1 issued$/m);
 
   // Without declarations, the import is an error under --strict.
   const options = '--noEmit --strict --allowJs --checkJs --skipLibCheck --types node'.split(' ');
-  runIn(folder, process.execPath, TSC, ...options, '--module', 'nodenext', 'first.mjs');
+  writeFileSync(join(folder, 'typed.ts'), readFileSync(join(folder, 'first.mjs')));
+  runIn(folder, process.execPath, TSC, ...options, '--module', 'nodenext', 'first.mjs', 'typed.ts');
 
   const home = join(folder, 'node_modules/kontiki');
   assert.deepEqual(deadLinks(home, 'README.md'), []);

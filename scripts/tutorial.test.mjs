@@ -24,7 +24,10 @@ test('the tutorial does what it says, typed by a reader', async (t) => {
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const ports = await findFreePorts(3);
   await followPage(t, 'tutorial.md', [
-    ['npm install kontiki', `npm install --prefer-offline --no-audit --no-fund ${pack(folder)}`],
+    [
+      'npm install /path/to/clone/kontiki-0.1.0.tgz',
+      `npm install --prefer-offline --no-audit --no-fund ${pack(folder)}`,
+    ],
     ...ports.map((port, i) => [`:600${i}`, `:${port}`]),
     // These machines are this one.
     ...[0, 1, 2].map((i) => [`host${i}:`, '127.0.0.1:']),

@@ -99,7 +99,7 @@ test('the cluster elects, stores, survives its leader, and is told by its addres
   const other = ['n1', 'n2', 'n3', 'n4', 'n5'].find((id) => id !== second.server);
   const link = [second.server, other].sort().join('-');
   await page.getByRole('button', { name: `Cut ${link}` }).press('Enter');
-  await page.getByRole('button', { name: `Mend ${link}` }).waitFor();
+  await page.getByRole('button', { name: `Restore ${link}` }).waitFor();
 
   const address = new URL(page.url()).hash;
   assert.match(
@@ -107,7 +107,7 @@ test('the cluster elects, stores, survives its leader, and is told by its addres
     /^#seed=3&size=5&acts=1000\.write\.n\d,1300\.stop\.n\d,2300\.cut\.n\d-n\d$/,
   );
   const again = await open(t, `cluster.html${address}`);
-  await again.getByRole('button', { name: `Mend ${link}` }).waitFor();
+  await again.getByRole('button', { name: `Restore ${link}` }).waitFor();
   assert.deepEqual(await servers(again), await servers(page));
 });
 

@@ -2,11 +2,11 @@
 
 const INTRODUCTION = /^# Kontiki\n\n([\s\S]+?)\n\n/;
 const CLAIM = /^- \*\*(.+?)\.\*\* ((?:.+\n(?: {2}.+\n)*))/gm;
-const EXAMPLES = /^## A first state machine\n[\s\S]+?(?=^## Documentation$)/m;
+const EXAMPLES = /^## Install\n[\s\S]+?^## A first state machine\n[\s\S]+?(?=^## Documentation$)/m;
 
 const ACTIONS = [
   { theme: 'brand', text: 'Tutorial', link: '/tutorial' },
-  { theme: 'alt', text: 'A cluster in your browser', link: '/cluster' },
+  { theme: 'alt', text: 'Raft in your browser', link: '/cluster' },
   { theme: 'alt', text: 'All pages', link: '/guide' },
 ];
 
@@ -32,7 +32,7 @@ export function homePage(readme) {
     details: paragraph(details),
   }));
   if (introduction === undefined || examples === undefined || features.length === 0) {
-    throw new Error('README.md has no introduction, no claims or no first state machine');
+    throw new Error('README.md lacks its introduction, claims, installation or first program');
   }
   const [text, tagline, kinship] = introduction.split(/, in TypeScript: |(?<=server\.)\s/);
   const front = {

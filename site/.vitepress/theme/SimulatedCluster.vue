@@ -202,8 +202,8 @@ onBeforeUnmount(() => {
     <div v-if="!isPicture" class="controls">
       <button type="button" @click="isPlaying = !isPlaying">{{ isPlaying ? 'Pause' : 'Play' }}</button>
       <button type="button" @click="play(10)">+ 10 ms</button>
-      <button type="button" @click="tellAgain">Again</button>
-      <button type="button" @click="begin(Math.floor(Math.random() * 1e6), size)">New</button>
+      <button type="button" @click="tellAgain">Replay</button>
+      <button type="button" @click="begin(Math.floor(Math.random() * 1e6), size)">New run</button>
       <label>Speed
         <select v-model="speed"><option v-for="(_, name) in SPEEDS" :key="name">{{ name }}</option></select>
       </label>
@@ -217,7 +217,7 @@ onBeforeUnmount(() => {
 
     <svg :viewBox="viewBox" aria-label="Servers and the links between them">
       <g v-for="link in links" :key="link.id" class="link" :class="{ cut: link.isCut }" role="button" tabindex="0"
-        :aria-label="`${link.isCut ? 'Mend' : 'Cut'} ${link.id}`" @click="toggleLink(link.id)"
+        :aria-label="`${link.isCut ? 'Restore' : 'Cut'} ${link.id}`" @click="toggleLink(link.id)"
         @keydown.enter="toggleLink(link.id)">
         <line class="reach" :x1="link.a?.x" :y1="link.a?.y" :x2="link.b?.x" :y2="link.b?.y" />
         <line :x1="link.a?.x" :y1="link.a?.y" :x2="link.b?.x" :y2="link.b?.y" />
@@ -241,7 +241,7 @@ onBeforeUnmount(() => {
         <span class="acts">
           <button type="button" :disabled="!up" @click="act('write', id)">Write</button>
           <button type="button" @click="act(up ? 'stop' : 'start', id)">{{ up ? 'Stop' : 'Start' }}</button>
-          <button type="button" @click="toggleLinksOf(id, isCutOff)">{{ isCutOff ? 'Connect' : 'Cut off' }}</button>
+          <button type="button" @click="toggleLinksOf(id, isCutOff)">{{ isCutOff ? 'Reconnect' : 'Isolate' }}</button>
         </span>
         <ol :aria-label="`Log of ${id}`">
           <li v-for="entry in entries" :key="entry.index" :class="{ committed: entry.isCommitted }"
@@ -250,11 +250,11 @@ onBeforeUnmount(() => {
       </li>
     </ul>
 
-    <p v-if="isPicture" class="caption">This is no film: the consensus engine runs in your browser. Click on the leader to
-      stop it, on a link to cut it.</p>
+    <p v-if="isPicture" class="caption">The real consensus engine is running in your browser. Click the leader to
+      stop it, or a link to cut it.</p>
     <ol v-else class="events" aria-label="Events">
       <li v-for="(event, i) in cluster.events.slice(-8).reverse()" :key="i">
-        <time>{{ Math.floor(event.atMs) }} ms</time> {{ event.text }}
+        <time>{{ Math.floor(event.atMs) }} ms</time> {{ event.text.replace(/: mend$/, ': restore') }}
       </li>
     </ol>
   </div>
