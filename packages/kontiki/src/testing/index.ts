@@ -1,6 +1,6 @@
 /**
  * For tests and measurements: clusters in one process and in processes of their own, certificates,
- * and the parts that the benchmarks measure by themselves. Less stable than the library itself.
+ * and the parts that the benchmarks measure by themselves.
  *
  * @module kontiki/testing
  */
