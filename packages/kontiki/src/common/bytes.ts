@@ -1,4 +1,4 @@
-/** Small copies share a slab: memory of its own for each takes several times as long. */
+/** Small copies share a slab: allocating each one separately is several times slower. */
 const SLAB_BYTES = 8_192;
 const SHARED_BYTES = 1_024;
 
@@ -6,8 +6,8 @@ let slab = new ArrayBuffer(0);
 let slabBytes = 0;
 
 /**
- * The bytes for somebody who may keep them. A small part of a large buffer, which would all be kept
- * with it, is copied; anything else stays as it is.
+ * Returns bytes that are safe to retain. A small view of a large buffer is copied, so that it does
+ * not keep the whole buffer alive; anything else is returned unchanged.
  */
 export function unpinned(bytes: Uint8Array): Uint8Array {
   const { length } = bytes;
@@ -24,11 +24,11 @@ export function unpinned(bytes: Uint8Array): Uint8Array {
   return copy;
 }
 
-/** Whether `expected` stands in `bytes` from `start` on. For ids and the like: it makes no view. */
+/** Whether `bytes` contains `expected` at offset `start`. Creates no view; meant for short ids. */
 export function equalAt(bytes: Uint8Array, start: number, expected: Uint8Array): boolean {
   const { length } = expected;
   let i = 0;
-  // V8 checks both arrays anew in each round, which costs more than to compare a byte.
+  // Unrolled: V8 rechecks both arrays on each iteration, which costs more than comparing a byte.
   for (; i + 4 <= length; i += 4) {
     const at = start + i;
     if (bytes[at] !== expected[i] || bytes[at + 1] !== expected[i + 1]) return false;

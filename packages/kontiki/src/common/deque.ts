@@ -1,4 +1,4 @@
-/** A queue over a ring that grows by doubling, with access by position from its head. */
+/** A queue on a ring buffer that grows by doubling, indexed from its head. */
 export class Deque<T> {
   #ring: (T | undefined)[] = new Array(16);
   #head = 0;

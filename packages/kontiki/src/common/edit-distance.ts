@@ -1,4 +1,4 @@
-/** Fewest insertions, deletions and replacements of a UTF-16 unit that turn `a` into `b`. */
+/** Levenshtein distance between `a` and `b`, in UTF-16 code units. */
 export function editDistance(a: string, b: string): number {
   let previous = Array.from({ length: b.length + 1 }, (_, i) => i);
   for (let i = 1; i <= a.length; i++) {

@@ -5,7 +5,7 @@ interface Slot<T> {
   value: T;
 }
 
-/** The last four bytes of an id as a number: ids are random there. */
+/** Uses the last four bytes of an id, which are random, as its hash. */
 function hashOf(id: Uint8Array): number {
   const at = id.length - 4;
   return (
@@ -13,10 +13,7 @@ function hashOf(id: Uint8Array): number {
   );
 }
 
-/**
- * A map by the bytes of an id, which are not made into text for a look-up. Ids are kept as they
- * are.
- */
+/** A map keyed by the bytes of an id, without converting them to a string. Keys are not copied. */
 export class IdTable<T> {
   readonly #slots = new Map<number, Slot<T>[]>();
   #size = 0;

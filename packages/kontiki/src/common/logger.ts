@@ -5,21 +5,21 @@ export const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error'] as const;
 export type LogLevel = (typeof LOG_LEVELS)[number];
 
 /**
- * Where the library writes its log lines. Users hand in their own (pino, winston and console
- * adapters are one-liners). `fields` hold structured context; an `error` field holds an Error.
+ * Receives the library's log lines. Pass your own; adapters for pino, winston and the console are
+ * one-liners. `fields` holds structured context; its `error` field holds an Error.
  */
 export interface Logger {
   isEnabled(level: LogLevel): boolean;
   log(level: LogLevel, message: string, fields?: Readonly<Record<string, unknown>>): void;
 }
 
-/** Drops everything. */
+/** A logger that discards everything. */
 export const NULL_LOGGER: Logger = {
   isEnabled: () => false,
   log: () => undefined,
 };
 
-/** Logs by `logger`. What that throws is lost: nothing fails for being logged. */
+/** Wraps `logger` and ignores its exceptions, so that logging never fails an operation. */
 export function guarded(logger: Logger): Logger {
   return {
     isEnabled: (level) => {
@@ -33,7 +33,7 @@ export function guarded(logger: Logger): Logger {
       try {
         logger.log(level, printableMessage(message), fields);
       } catch {
-        // there is nobody to tell
+        // A failure of the logger itself cannot be logged.
       }
     },
   };

@@ -12,11 +12,11 @@ function continues(line: string): boolean {
   return count % 2 === 1;
 }
 
-/** An entry as it is written, with its escapes. */
+/** An entry as written in the file, with its escapes unresolved. */
 export interface RawProperty {
-  /** The line on which it begins, from 1. */
+  /** The 1-based line on which the entry begins. */
   readonly line: number;
-  /** Blanks before the key. */
+  /** Number of whitespace characters before the key. */
   readonly indent: number;
   readonly key: string;
   /** `=`, `:`, or empty when only blanks follow the key. */
@@ -31,24 +31,24 @@ interface LogicalLine {
 }
 
 /**
- * Natural lines joined at continuations; comments and blank lines left out, also where nothing but
- * a continuation stands before them. A backslash that ends the text leaves an empty line.
+ * Joins continued lines, and drops comments and blank lines, even those preceded only by a
+ * continuation. A backslash at the end of the text leaves an empty line.
  */
 function logicalLines(text: string): LogicalLine[] {
   const natural = text.split(/\r\n|\r|\n/);
   if (natural.at(-1) === '') natural.pop();
   const logical: LogicalLine[] = [];
-  let begun = '';
+  let pending = '';
   let start = { line: 1, indent: 0 };
   for (const [i, raw] of natural.entries()) {
     const line = raw.replace(LEADING_BLANKS, '');
-    if (begun === '' && (line === '' || line.startsWith('#') || line.startsWith('!'))) continue;
-    if (begun === '') start = { line: i + 1, indent: raw.length - line.length };
+    if (pending === '' && (line === '' || line.startsWith('#') || line.startsWith('!'))) continue;
+    if (pending === '') start = { line: i + 1, indent: raw.length - line.length };
     const isLast = i === natural.length - 1;
-    const goesOn = continues(line);
-    const whole: string = begun + (goesOn ? line.slice(0, -1) : line);
-    begun = goesOn && !isLast ? whole : '';
-    if (!goesOn || isLast) logical.push({ ...start, text: whole });
+    const isContinued = continues(line);
+    const whole: string = pending + (isContinued ? line.slice(0, -1) : line);
+    pending = isContinued && !isLast ? whole : '';
+    if (!isContinued || isLast) logical.push({ ...start, text: whole });
   }
   return logical;
 }
@@ -89,7 +89,7 @@ function keyEnd(line: string): number {
   return line.length;
 }
 
-/** The entries of Java `.properties` text in their order, equal keys too. */
+/** The entries of Java `.properties` text in order, including duplicate keys. */
 export function rawProperties(text: string): RawProperty[] {
   return logicalLines(text).map(({ line, indent, text: entry }) => {
     const end = keyEnd(entry);
@@ -100,8 +100,9 @@ export function rawProperties(text: string): RawProperty[] {
 }
 
 /**
- * Reads Java `.properties` text (spec: storage 2): comments, continuation lines, escapes, all line
- * ends; the last of equal keys wins. Throws InvalidArgumentError on a malformed `\uXXXX` escape.
+ * Parses Java `.properties` text (spec: storage 2): comments, continuation lines, escapes and all
+ * line endings. The last duplicate key wins. Throws InvalidArgumentError on a malformed `\uXXXX`
+ * escape.
  */
 export function parseProperties(text: string): Map<string, string> {
   const entries = new Map<string, string>();

@@ -1,37 +1,37 @@
 /**
- * The world as the library sees it. Everything that is not a pure function of its input comes in
- * through these interfaces, so that a simulator can replace them. Nothing in
- * the library may read a clock, set a timer or draw a random number in another way.
+ * The library's interfaces to time and randomness. Everything nondeterministic goes through them,
+ * so that the simulator can replace it. Library code must not read a clock, set a timer or draw a
+ * random number in any other way.
  */
 
 /** A monotonic clock and the wall clock. */
 export interface Clock {
   /**
-   * Monotonic time in milliseconds, with fractions; its origin is arbitrary. Never goes back. It
-   * stands still while the machine is suspended.
+   * Monotonic time in fractional milliseconds from an arbitrary origin. It does not advance while
+   * the machine is suspended.
    */
   nowMs(): number;
   /**
-   * Wall clock, milliseconds since the epoch, which may jump. For display, file comments and new
-   * ids, and to notice that the machine was suspended; for no other decision.
+   * Wall clock time in milliseconds since the epoch; it may jump. Used only for display, file
+   * comments, new ids, and detecting that the machine was suspended.
    */
   wallTimeMs(): number;
 }
 
-/** A timer that was set. Cancelling twice, or after it fired, does nothing. */
+/** A scheduled timer. Cancelling it twice, or after it fired, does nothing. */
 export interface Timer {
   cancel(): void;
 }
 
-/** Timers and the order of turns. */
+/** Timers and event-loop scheduling. */
 export interface Timers {
   /**
-   * Calls `callback` once, at the earliest `delayMs` from now. Does not keep the process alive when
-   * `background` is true.
+   * Calls `callback` once, after at least `delayMs`. A `background` timer does not keep the process
+   * alive.
    */
   schedule(delayMs: number, callback: () => void, background?: boolean): Timer;
   /**
-   * Calls `callback` after the current turn's input was read, before the loop waits again
+   * Calls `callback` after the I/O of the current event-loop tick, before the loop waits again
    * (`setImmediate` in Node).
    */
   defer(callback: () => void): void;
@@ -43,7 +43,7 @@ export interface Timers {
 export interface Random {
   /** Uniform integer in [0, 2^32). */
   nextUint32(): number;
-  /** Fills and returns `count` random bytes. */
+  /** Returns `count` random bytes. */
   bytes(count: number): Uint8Array;
 }
 

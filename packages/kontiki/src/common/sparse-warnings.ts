@@ -1,12 +1,12 @@
 import type { Logger } from './logger.js';
 import type { Clock } from './runtime.js';
 
-/** The same warning comes this often, milliseconds. */
+/** Minimum interval between two identical warnings. */
 const INTERVAL_MS = 10_000;
 const KEPT_MAX = 1_000;
 
 /**
- * Warnings that others can cause as often as they like: what repeats soon is logged at level debug.
+ * Rate-limits warnings that a remote party can trigger at will: repeats are logged at debug level.
  */
 export class SparseWarnings {
   readonly #logger: Logger;
@@ -18,7 +18,7 @@ export class SparseWarnings {
     this.#clock = clock;
   }
 
-  /** `key` tells what is the same; default: the text. */
+  /** Warnings with the same `key` count as repeats; it defaults to the text. */
   warn(text: string, key = text): void {
     const nowMs = this.#clock.nowMs();
     const warnedAtMs = this.#warnedAtMs.get(key);

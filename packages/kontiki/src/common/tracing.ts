@@ -1,17 +1,17 @@
-/** What a span hands to the next process: names and values of the W3C trace context. */
+/** The W3C trace context fields that a span propagates to the next process. */
 export type SpanContext = Readonly<Record<string, string>>;
 
-/** One piece of work, from its start until `end`. */
+/** A traced operation, from its start until `end`. */
 export interface TraceSpan {
-  /** For requests that this work sends; undefined when it is not recorded anywhere. */
+  /** The context for requests that this operation sends; undefined when it is not recorded. */
   readonly context: SpanContext | undefined;
-  /** The work is done, or has failed. */
+  /** Ends the span; with `error`, as failed. */
   end(error?: Error): void;
 }
 
-/** Where spans are recorded. Absent unless somebody wants them, and then nothing is paid. */
+/** Records spans. Absent when tracing is disabled, so that it then costs nothing. */
 export interface Tracing {
-  /** Starts a span below `parent`; without one, a client's is below what the program is doing. */
+  /** Starts a child span of `parent`. Without one, a client span uses the program's active span. */
   start(
     name: string,
     kind: 'client' | 'server' | 'internal',

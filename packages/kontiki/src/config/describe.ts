@@ -3,20 +3,20 @@ import { UNUSED_KEYS } from './keys/unused-keys.js';
 import type { RaftProperties, ValueSource } from './raft-properties.js';
 import { definitionOf, KEY_NAMES, type KeyName } from './registry.js';
 
-/** One key as an operator wants to see it. */
+/** A setting with its effective value and documentation, for display. */
 export interface KeyDescription {
   readonly key: KeyName;
   readonly component: string;
   readonly type: KeyType;
-  /** Text of the value in force; undefined when there is none. */
+  /** The effective value as text; undefined when there is none. */
   readonly value: string | undefined;
   readonly source: ValueSource;
-  /** The key that gave the value, when source is fallback. */
+  /** The setting that supplied the value, when `source` is `fallback`. */
   readonly fallbackKey: string | undefined;
   readonly defaultText: string | undefined;
   readonly range: string;
   readonly meaning: string;
-  /** Why the key has no effect, if it has none. */
+  /** Why the setting has no effect; undefined if it has one. */
   readonly unusedReason: string | undefined;
 }
 
@@ -46,7 +46,7 @@ function describeKey(properties: RaftProperties, key: KeyName): KeyDescription {
   };
 }
 
-/** Every key with its value, where that came from, and what it means. Throws ConfigurationError. */
+/** Lists every setting with its value, source and description. Throws ConfigurationError. */
 export function describeConfiguration(properties: RaftProperties): KeyDescription[] {
   return KEY_NAMES.map((key) => describeKey(properties, key));
 }

@@ -4,7 +4,7 @@ import { InvalidArgumentError } from '../common/errors.js';
 export interface Lookups {
   /** Value of an environment variable, or undefined when it is not set. */
   environmentVariable(name: string): string | undefined;
-  /** A setting of the whole process, Java's system property, or undefined. */
+  /** A process-wide property (a system property in Java), or undefined. */
   processProperty(name: string): string | undefined;
 }
 
@@ -40,9 +40,9 @@ function resolve(
 }
 
 /**
- * Replaces `${name}` references, left-most first (spec: config 3). A reference that resolves to
- * nothing ends the expansion and stays; one that comes up twice gives the original text back.
- * Throws InvalidArgumentError beyond 20 replacements.
+ * Replaces `${name}` references, leftmost first (spec: config 3). An unresolved reference stops the
+ * expansion and is left in place; a repeated one returns the original text. Throws
+ * InvalidArgumentError after more than 20 replacements.
  */
 export function expandVariables(
   text: string,

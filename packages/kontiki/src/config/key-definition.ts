@@ -13,34 +13,36 @@ export type KeyType =
   | 'list'
   | 'retryPolicy';
 
-/** The key that stands in for an unset one, and the factor on its number. */
+/** The setting whose value, times `factor`, is used when another one is not set. */
 export interface Fallback {
   readonly key: string;
   readonly factor: number;
 }
 
-/** What the registry knows of one configuration key. `T` is the type of its value in programs. */
+/** The definition of one setting. `T` is the type of its value in programs. */
 export interface KeyDefinition<T> {
   readonly type: KeyType;
-  /** Text of the default; undefined when the key is unset by default. */
+  /** The default as text; undefined when the setting has none. */
   readonly defaultText: string | undefined;
-  /** The default of Ratis, where ours differs on purpose. */
+  /** The Ratis default, where Kontiki's deliberately differs. */
   readonly ratisDefaultText?: string;
-  /** Acceptable values, for people. */
+  /** The valid values, in human-readable form. */
   readonly range: string;
-  /** What the key does, in one or two sentences. */
+  /** What the setting does, in one or two sentences. */
   readonly meaning: string;
-  /** Part of the system that reads the key. */
+  /** The part of the system that reads the setting. */
   readonly component: string;
   readonly fallback?: Fallback;
-  /** Another name of the key, read when this one is not set. */
+  /** Another name for the setting, read when this one is not set. */
   readonly alias?: string;
   /** Set on an alias: the preferred name. */
   readonly aliasOf?: string;
 
-  /** Value of an expanded, trimmed text. Throws ConfigurationError naming key, value and range. */
+  /**
+   * Parses expanded, trimmed text. Throws ConfigurationError naming the setting, value and range.
+   */
   parse(text: string, key: string): T;
-  /** Text to store for a value. Throws ConfigurationError when a setter may not take it. */
+  /** Formats a value for storing. Throws ConfigurationError when a setter must reject it. */
   format(value: T, key: string): string;
   /** True when the value means "not set" and the fallback applies. */
   isUnset(value: T): boolean;
@@ -52,7 +54,7 @@ export type KeyTable = Readonly<Record<string, KeyDefinition<unknown>>>;
 /** The program type of a definition's values. */
 export type DefinedValue<D> = D extends KeyDefinition<infer T> ? T : never;
 
-/** Names the component of a whole table. */
+/** Assigns one component to all settings of a table. */
 export function defineKeys<const T extends KeyTable>(component: string, table: T): T {
   const entries = Object.entries(table).map(([key, definition]) => [
     key,

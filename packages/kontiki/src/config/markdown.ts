@@ -39,7 +39,7 @@ a restart. These take effect immediately: \`kontiki.log.level\`,
 ${RECONFIGURABLE_KEYS.map((key) => `\`${key}\``).join(',\n')}.
 `;
 
-/** Text for a cell of a table. */
+/** Escapes text for a table cell. */
 function cell(text: string): string {
   return text.replaceAll('|', '\\|');
 }
@@ -97,7 +97,7 @@ function parameterSection(): string {
   ].join('\n');
 }
 
-/** The reference page of all keys, in Markdown. */
+/** The reference page of all settings, in Markdown. */
 export function configurationPage(): string {
   const byComponent = new Map<string, KeyName[]>();
   for (const key of KEY_NAMES) {
@@ -110,7 +110,7 @@ export function configurationPage(): string {
   return [INTRODUCTION, ...sections, parameterSection()].join('\n');
 }
 
-/** The keys without effect, one row for each reason, as a table in Markdown. */
+/** A Markdown table of the settings without effect, one row per reason. */
 export function unusedKeysTable(): string {
   const byReason = new Map<string, string[]>();
   for (const [key, reason] of UNUSED_KEYS) {

@@ -22,11 +22,11 @@ export interface NumberOptions extends NumberLimits {
   readonly ratisDefaultText?: string;
   readonly alias?: string;
   readonly aliasOf?: string;
-  /** More to say about acceptable values. */
+  /** An extra remark about valid values. */
   readonly note?: string;
 }
 
-/** `key` of another key that stands in, `factor` times. */
+/** Falls back to the value of `key`, multiplied by `factor`. */
 export function fallbackTo(key: string, factor = 1): Fallback {
   return { key, factor };
 }
@@ -38,9 +38,9 @@ interface NumberSyntax {
   readonly type: KeyType;
   read(text: string): number;
   write(value: number): string;
-  /** What a value that does not parse is not. */
+  /** The expected kind of value, for parse errors. */
   readonly kind: string;
-  /** Unit in which limits are told, if any. */
+  /** The unit shown with limits, if any. */
   readonly unit?: string;
 }
 
@@ -77,7 +77,7 @@ function numberKey(
   options: NumberOptions,
 ): KeyDefinition<number> {
   const range = rangeText(options, options.note, syntax.unit);
-  // Each server and client of a process reads all keys, and mostly the same texts.
+  // Caches the last parse: every server and client in a process reads mostly the same values.
   let readText: string | undefined;
   let readValue = 0;
   return {
@@ -157,7 +157,7 @@ export function int(
   return numberKey(INT, defaultText, meaning, options);
 }
 
-/** A 64-bit integer, as far as numbers are exact (2^53). */
+/** A 64-bit integer, limited to safe integers (2^53). */
 export function long(
   defaultText: string,
   meaning: string,
@@ -179,7 +179,7 @@ const DOUBLE: NumberSyntax = {
   write: String,
 };
 
-/** A floating number. */
+/** A floating-point number. */
 export function double(
   defaultText: string,
   meaning: string,
@@ -198,7 +198,7 @@ function durationSyntax(defaultUnit: TimeUnit): NumberSyntax {
   };
 }
 
-/** A duration, in milliseconds to programs; text without a unit counts in the default's unit. */
+/** A duration, in milliseconds in programs. Text without a unit uses the default's unit. */
 export function duration(
   defaultText: string,
   meaning: string,
@@ -208,7 +208,7 @@ export function duration(
   return numberKey(syntax, defaultText, meaning, { min: 0, ...options });
 }
 
-/** A duration that another key stands in for. */
+/** A duration that falls back to another setting. */
 export function durationOr(
   fallback: Fallback,
   meaning: string,
@@ -224,7 +224,7 @@ const SIZE: NumberSyntax = {
   write: (value) => SizeInBytes.of(value).input,
 };
 
-/** A size, in bytes to programs. */
+/** A size, in bytes in programs. */
 export function size(
   defaultText: string,
   meaning: string,

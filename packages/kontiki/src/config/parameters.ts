@@ -1,10 +1,10 @@
 import { ConfigurationError } from './errors.js';
 
-/** Objects of the configuration that are no text, such as TLS settings (spec: config 1, 10). */
+/** Object-valued settings, such as TLS configurations (spec: config 1, 10). */
 export class Parameters {
   readonly #objects = new Map<string, object>();
 
-  /** Stores an object and returns the one that was there. */
+  /** Stores an object and returns the previous one. */
   put(key: string, value: object): object | undefined {
     const previous = this.#objects.get(key);
     this.#objects.set(key, value);
@@ -12,7 +12,7 @@ export class Parameters {
   }
 
   /**
-   * The object of a key; undefined when there is none. Throws ConfigurationError when it is no
+   * The object stored under `key`, or undefined. Throws ConfigurationError when it is not an
    * instance of `type`.
    */
   get<T extends object>(key: string, type: abstract new (...args: never[]) => T): T | undefined {

@@ -18,17 +18,17 @@ import type { TimeUnit } from './time-unit.js';
 /** Where a value came from. */
 export type ValueSource = 'default' | 'set' | 'fallback';
 
-/** A value together with its source, and for a fallback the key that gave it. */
+/** A value with its source and, for a fallback, the setting that supplied it. */
 export interface SourcedValue<T> {
   readonly value: T;
   readonly source: ValueSource;
   readonly fallbackKey?: string;
 }
 
-/** A key that is set and that nobody reads. */
+/** A name that is set but is not a known setting. */
 export interface UnknownKey {
   readonly key: string;
-  /** The known key that was perhaps meant. */
+  /** The most similar known setting, as a suggestion. */
   readonly nearest: string | undefined;
 }
 
@@ -41,14 +41,14 @@ const OWN_PREFIX = /^(raft|kontiki)\./;
 const BOOLEAN = /^(true|t|false|f)$/i;
 const CLIENT_KEY = /^raft\.(client|netty\.client|netty\.dataStream\.client)\./;
 
-/** Ratis takes the default for it without a word, so that `yes` can mean false. */
+/** Ratis silently uses the default for an invalid boolean, so `yes` can mean false. */
 function noBooleanWarning(name: KeyName, text: string): string | undefined {
   const { type, defaultText } = definitionOf(name);
   if (type !== 'boolean' || text === '' || BOOLEAN.test(text)) return undefined;
   return `${name} = ${text} is neither true nor false: it counts as ${defaultText}, the default`;
 }
 
-/** Why a key and its expanded, trimmed text will not do what they seem to; else undefined. */
+/** A warning if a setting and its expanded, trimmed value will not have the apparent effect. */
 export function warningOf(name: string, text: string): string | undefined {
   if (Object.hasOwn(PARAMETER_KEYS, name)) {
     return `${name} is an object that programs give; its text has no effect`;
@@ -62,15 +62,15 @@ export function warningOf(name: string, text: string): string | undefined {
 }
 
 /**
- * The configuration of a server or client: raw text by key name, read as typed values. A copy does
- * not follow later changes of its original.
+ * The configuration of a server or client: raw text by setting name, read as typed values. A copy
+ * is independent of its original.
  */
 export class RaftProperties {
   readonly #entries = new Map<string, string>();
   readonly #lookups: Lookups;
   readonly #logger: Logger;
   readonly #logged = new Map<string, string>();
-  /** Keys that were warned of; shared with copies. */
+  /** Settings already warned about; shared with copies. */
   #warned = new Set<string>();
 
   constructor(context: PropertiesContext = {}) {
@@ -78,14 +78,14 @@ export class RaftProperties {
     this.#logger = context.logger ?? NULL_LOGGER;
   }
 
-  /** From options by key. Throws ConfigurationError at the first value that is not acceptable. */
+  /** Creates properties from options. Throws ConfigurationError at the first invalid value. */
   static from(options: RaftOptions, context: PropertiesContext = {}): RaftProperties {
     return new RaftProperties(context).#withOptions(options);
   }
 
   /**
-   * `options` on a copy of `properties`, for callers that take both; the properties themselves when
-   * there are no options. Throws ConfigurationError like `from`.
+   * Applies `options` to a copy of `properties`, for callers that accept both. Without options,
+   * returns `properties` itself. Throws ConfigurationError like `from`.
    */
   static ofBoth(
     properties: RaftProperties | undefined,
@@ -96,7 +96,7 @@ export class RaftProperties {
     return options === undefined ? properties : properties.copy().#withOptions(options);
   }
 
-  /** From raw text by key, such as a file's. Throws ConfigurationError like `from`. */
+  /** Creates properties from raw text, such as a file's. Throws ConfigurationError like `from`. */
   static fromEntries(
     entries: Iterable<readonly [string, string]>,
     context: PropertiesContext = {},
@@ -107,12 +107,12 @@ export class RaftProperties {
     return properties;
   }
 
-  /** The text of a key, without expansion; undefined when it is not set. */
+  /** The raw text of a setting, without expansion; undefined when it is not set. */
   getRaw(name: string): string | undefined {
     return this.#entries.get(name.trim());
   }
 
-  /** The text of a key with its variables expanded, not trimmed. */
+  /** The text of a setting with its variables expanded, not trimmed. */
   getExpanded(name: string): string | undefined {
     const raw = this.getRaw(name);
     if (raw === undefined) return undefined;
@@ -123,7 +123,7 @@ export class RaftProperties {
     }
   }
 
-  /** Stores text as it is, under any name. */
+  /** Stores text under any name, without validation. */
   setRaw(name: string, text: string): this {
     if (typeof name !== 'string') throw new InvalidArgumentError('name == null');
     if (typeof text !== 'string') throw new InvalidArgumentError(`value == null for ${name}`);
@@ -132,12 +132,12 @@ export class RaftProperties {
     return this;
   }
 
-  /** Stores a value. Throws ConfigurationError when it is not acceptable. */
+  /** Stores a value. Throws ConfigurationError when it is invalid. */
   set<K extends KeyName>(key: K, value: KeyValue<K>): this {
     return this.setRaw(key, definitionOf(key).format(value, key));
   }
 
-  /** Stores text unless the key has a value. */
+  /** Stores text unless the setting already has a value. */
   setIfUnset(name: string, text: string): this {
     return this.getExpanded(name) === undefined ? this.setRaw(name, text) : this;
   }
@@ -167,12 +167,12 @@ export class RaftProperties {
     return copy;
   }
 
-  /** The value of a key. Throws ConfigurationError when what is set is not acceptable. */
+  /** The value of a setting. Throws ConfigurationError when the stored text is invalid. */
   get<K extends KeyName>(key: K): KeyValue<K> {
     return this.getWithSource(key).value;
   }
 
-  /** The value of a key and where it came from. Throws like `get`. */
+  /** The value of a setting and its source. Throws like `get`. */
   getWithSource<K extends KeyName>(key: K): SourcedValue<KeyValue<K>> {
     const definition = definitionOf(key);
     const { aliasOf } = definition;
@@ -190,14 +190,16 @@ export class RaftProperties {
     return this.#unsetValue(key);
   }
 
-  /** Reads every known key that is set. Throws ConfigurationError at the first bad value. */
+  /**
+   * Parses every known setting that is set. Throws ConfigurationError at the first invalid value.
+   */
   validate(): void {
     for (const name of this.#entries.keys()) {
       if (isKeyName(name)) definitionOf(name).parse(this.#textOf(name) ?? '', name);
     }
   }
 
-  /** Names under `raft.` and `kontiki.` that are set and that nothing reads. */
+  /** Names under `raft.` and `kontiki.` that are set but unknown. */
   unknownKeys(): UnknownKey[] {
     return [...this.#entries.keys()]
       .filter((name) => OWN_PREFIX.test(name) && !isKeyName(name))
@@ -205,9 +207,9 @@ export class RaftProperties {
   }
 
   /**
-   * What an operator should hear of, in sentences without a full stop: keys that are set and
-   * unknown, known and without effect, or no boolean where one is meant. Each key once, however
-   * many servers and clients share the configuration or have a copy of it.
+   * Returns warnings, without a final period, about settings that are unknown, have no effect, or
+   * have an invalid boolean value. Each setting is reported once, however many servers and clients
+   * share the configuration or a copy of it.
    */
   takeWarnings(): string[] {
     const warnings: string[] = [];
@@ -231,7 +233,7 @@ export class RaftProperties {
     return this;
   }
 
-  /** A duration without a unit has that of the key that stands in for it, if there is one. */
+  /** A duration without a unit takes the unit of its fallback setting, if it has one. */
   #textOf(name: string): string | undefined {
     const text = this.getExpanded(name)?.trim();
     if (text === undefined || !isKeyName(name) || !/^[\d_]+$/.test(text)) return text;
@@ -240,7 +242,7 @@ export class RaftProperties {
     return text + this.#unitOf(fallback.key);
   }
 
-  /** In which unit a duration is written. Throws like `get`. */
+  /** The unit in which a duration setting is written. Throws like `get`. */
   #unitOf(key: KeyName): TimeUnit {
     const { defaultText = '' } = definitionOf(key);
     this.get(key); // tells by its name what is no duration
@@ -257,7 +259,7 @@ export class RaftProperties {
       return { value: value as KeyValue<K>, source: 'fallback', fallbackKey: fallback.key };
     }
     this.#logOnce(key, `${defaultText ?? 'none'} (default)`);
-    // Only optional keys have neither a fallback nor a default: their value type has undefined.
+    // Only optional settings lack both fallback and default, and their type includes undefined.
     const value = defaultText === undefined ? undefined : parse(defaultText, key);
     return { value: value as KeyValue<K>, source: 'default' };
   }

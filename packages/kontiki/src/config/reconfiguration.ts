@@ -1,7 +1,7 @@
 import { KontikiError, toError } from '../common/errors.js';
 import type { RaftProperties } from './raft-properties.js';
 
-/** One key whose text differs between two configurations; undefined stands for the default. */
+/** A setting whose text differs between two configurations; undefined means the default. */
 export interface PropertyChange {
   readonly name: string;
   readonly newValue: string | undefined;
@@ -28,24 +28,24 @@ export class ReconfigurationException extends KontikiError {
   }
 }
 
-/** What an application implements to take changes while it runs. */
+/** Implemented by anything that accepts setting changes at run time. */
 export interface Reconfigurable {
   readonly properties: RaftProperties;
   isPropertyReconfigurable(name: string): boolean;
   /**
-   * Takes a new value, undefined for the default, and returns the one in force; undefined unsets
-   * the key. Throws when it cannot.
+   * Applies a new value (undefined for the default) and returns the effective one; returning
+   * undefined unsets the setting. Throws when the change cannot be applied.
    */
   reconfigureProperty(name: string, newValue: string | undefined): string | undefined;
 }
 
-/** A change and why it failed; without an error it was applied. */
+/** The result of a change, which was applied unless there is an error. */
 export interface ChangeResult {
   readonly change: PropertyChange;
   readonly error: Error | undefined;
 }
 
-/** What differs: keys of the old set by raw text, then keys that are only in the new set. */
+/** Lists the differences in raw text: the current settings first, then those only in `next`. */
 export function computeChanges(current: RaftProperties, next: RaftProperties): PropertyChange[] {
   const changes: PropertyChange[] = [];
   for (const [name, oldValue] of current.rawEntries()) {
@@ -70,7 +70,7 @@ function applyChange(target: Reconfigurable, change: PropertyChange): void {
   else target.properties.setRaw(name, effective);
 }
 
-/** Applies every difference to `target`, whatever fails, and tells each result. */
+/** Applies every difference to `target`, continuing after failures, and returns each result. */
 export function reconfigure(target: Reconfigurable, next: RaftProperties): ChangeResult[] {
   return computeChanges(target.properties, next).map((change) => {
     try {

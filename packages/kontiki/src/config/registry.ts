@@ -10,7 +10,7 @@ import { PARAMETER_KEYS } from './keys/parameter-keys.js';
 import { SERVER_KEYS } from './keys/server-keys.js';
 import { SERVER_LOG_KEYS } from './keys/server-log-keys.js';
 
-/** Every configuration key with its definition. */
+/** Every setting with its definition. */
 export const KEYS = {
   ...COMMON_KEYS,
   ...CLIENT_KEYS,
@@ -22,29 +22,29 @@ export const KEYS = {
   ...KONTIKI_KEYS,
 };
 
-/** Name of a configuration key. */
+/** The name of a setting. */
 export type KeyName = keyof typeof KEYS;
 
-/** Type of a key's value in programs: durations are milliseconds, sizes bytes. */
+/** The type of a setting's value in programs: durations are milliseconds, sizes are bytes. */
 export type KeyValue<K extends KeyName> = DefinedValue<(typeof KEYS)[K]>;
 
-/** Configuration by key, as values or as the text that a file would hold. */
+/** Settings by name, as typed values or as the text that a file would hold. */
 export type RaftOptions = { readonly [K in KeyName]?: KeyValue<K> | string };
 
-/** Names of all keys, in the order of the tables. */
+/** Names of all settings, in table order. */
 export const KEY_NAMES = Object.keys(KEYS) as readonly KeyName[];
 
 export function isKeyName(name: string): name is KeyName {
   return Object.hasOwn(KEYS, name);
 }
 
-/** The definition of a key. */
+/** The definition of a setting. */
 export function definitionOf<K extends KeyName>(key: K): KeyDefinition<KeyValue<K>> {
   // Each entry is a KeyDefinition of its own value type; TypeScript cannot index by a free K.
   return KEYS[key] as unknown as KeyDefinition<KeyValue<K>>;
 }
 
-/** The known key that looks most like `name`, or undefined when none looks alike. */
+/** The known setting most similar to `name`, or undefined when none is close. */
 export function nearestKey(name: string): string | undefined {
   let nearest: string | undefined;
   let smallest = Math.max(2, Math.floor(name.length / 4)) + 1;

@@ -3,7 +3,7 @@ import type { RaftProperties } from './raft-properties.js';
 import type { KeyName } from './registry.js';
 
 const MEBIBYTE = 1024 * 1024;
-/** Bytes around an entry in the log: its length and its checksum. */
+/** Per-entry overhead in the log: its length and checksum. */
 const RECORD_OVERHEAD_BYTES = 8;
 
 function reject(
@@ -28,7 +28,7 @@ function checkTimeouts(properties: RaftProperties): void {
   }
 }
 
-/** A pause that closes the server must be longer than what counts as a pause at all. */
+/** The close threshold must exceed the threshold for detecting a process pause. */
 function checkPauses(properties: RaftProperties): void {
   const closeKey = 'raft.server.close.threshold';
   const pauseKey = 'raft.server.sleep.deviation.threshold';
@@ -36,7 +36,7 @@ function checkPauses(properties: RaftProperties): void {
   reject(properties, [closeKey, pauseKey], 'the first must exceed the second');
 }
 
-/** Each heartbeat starts the wait of the appender anew: entries would never leave. */
+/** Each heartbeat restarts the appender's wait, so too long a wait would never send entries. */
 function checkAppenderWait(properties: RaftProperties): void {
   const timeoutKey = 'raft.server.rpc.timeout.min';
   const waitKey = 'raft.server.log.appender.wait-time.min';
@@ -113,8 +113,8 @@ function checkPools(properties: RaftProperties): void {
 }
 
 /**
- * Checks what several keys of a server must satisfy together, before it starts (spec: config 7).
- * Throws ConfigurationError naming both keys, their values and the rule.
+ * Checks the constraints between a server's settings before it starts (spec: config 7). Throws
+ * ConfigurationError naming both settings, their values and the rule.
  */
 export function checkServerProperties(properties: RaftProperties): void {
   properties.validate();

@@ -25,10 +25,10 @@ function parseBytes(text: string): bigint {
   return parseWhole(body.slice(0, -1), text) * 1024n ** BigInt(exponent);
 }
 
-/** A count of bytes together with the text it was read from (spec: config 4.2). Immutable. */
+/** An immutable byte count with the text it was parsed from (spec: config 4.2). */
 export class SizeInBytes {
   readonly sizeBytes: number;
-  /** What was read, e.g. `64MB`. */
+  /** The original text, such as `64MB`. */
   readonly input: string;
 
   private constructor(sizeBytes: number, input: string) {
@@ -44,8 +44,8 @@ export class SizeInBytes {
   }
 
   /**
-   * Reads a count with an optional power of 1024 (`64MB`, `64MiB`, `8 k`, `200_000`). Throws
-   * InvalidArgumentError on an unknown prefix, an overflow of 64 bits or text that is no number.
+   * Parses a count with an optional power of 1024 (`64MB`, `64MiB`, `8 k`, `200_000`). Throws
+   * InvalidArgumentError on an unknown prefix, a 64-bit overflow or text that is not a number.
    */
   static parse(text: string): SizeInBytes {
     const bytes = parseBytes(text);
@@ -55,7 +55,7 @@ export class SizeInBytes {
     return new SizeInBytes(Number(bytes), text);
   }
 
-  /** The input, followed by the count of bytes when it says that differently. */
+  /** The input, followed by the byte count if that reads differently. */
   toString(): string {
     const plain = String(this.sizeBytes);
     return this.input === plain ? plain : `${this.input} (=${plain})`;

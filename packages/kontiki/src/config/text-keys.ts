@@ -62,7 +62,7 @@ function enumerationSyntax<C extends string>(
   return { type: 'enumeration', parse: find, format: find, isUnset: () => false };
 }
 
-/** One of some constants, exactly as written. */
+/** One of a set of constants, case-sensitive. */
 export function enumeration<const C extends string>(
   constants: readonly C[],
   defaultText: C,
@@ -73,7 +73,7 @@ export function enumeration<const C extends string>(
   return keyOf(syntax, defaultText, constants.join(' | '), meaning, options);
 }
 
-/** One of some upper-case constants, written in any case. */
+/** One of a set of upper-case constants, case-insensitive. */
 export function enumerationIgnoringCase<const C extends string>(
   constants: readonly C[],
   defaultText: C,
@@ -96,7 +96,7 @@ function optionalSyntax(type: KeyType): Syntax<string | undefined> {
   };
 }
 
-/** The name of a transport: known ones in any case, others as they are written. */
+/** A transport name: known names are case-insensitive, others are kept as written. */
 export function rpcTypeName(
   known: readonly string[],
   defaultText: string,
@@ -141,7 +141,7 @@ export function optionalInt(
   return keyOf(syntax, undefined, range, meaning);
 }
 
-/** A retry policy; whoever uses the key parses it (spec: client 7.1). */
+/** A retry policy as text; the code that uses the setting parses it (spec: client 7.1). */
 export function retryPolicyText(defaultText: string, meaning: string): KeyDefinition<string> {
   return keyOf(textSyntax('retryPolicy'), defaultText, 'a retry policy', meaning);
 }
@@ -159,7 +159,7 @@ export function optionalPath(
   return keyOf(optionalSyntax('path'), undefined, 'a path', meaning, options);
 }
 
-/** Elements between commas; as in Java, commas at the end add none. */
+/** Splits at commas; as in Java, trailing commas add no elements. */
 function elementsOf(text: string, key: string): readonly string[] {
   const parts = text.replace(/[\s,]+$/, '').split(',');
   if (parts.length === 1 && parts[0]?.trim() === '') return [];
@@ -195,7 +195,7 @@ export function list(
   return keyOf(listSyntax('list'), defaultText, range, meaning);
 }
 
-/** Text elements separated by commas; undefined when not set, which is not the same as none. */
+/** Comma-separated text elements; undefined when not set, which differs from an empty list. */
 export function optionalList(
   range: string,
   meaning: string,

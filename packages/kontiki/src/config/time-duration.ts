@@ -10,7 +10,7 @@ import {
 
 const MAX_LONG = 2n ** 63n - 1n;
 const MIN_LONG = -(2n ** 63n);
-/** Relative rounding error from which a product moves to a finer unit. */
+/** The relative rounding error at which a product switches to a finer unit. */
 const MAX_ROUNDING_ERROR = 0.001;
 
 function saturate(value: bigint): bigint {
@@ -35,7 +35,7 @@ export class TimeDuration {
     this.unit = unit;
   }
 
-  /** Throws InvalidArgumentError when the count is no 64-bit integer. */
+  /** Throws InvalidArgumentError when the count is not a 64-bit integer. */
   static of(count: number | bigint, unit: TimeUnit): TimeDuration {
     if (typeof count === 'number' && !Number.isInteger(count)) {
       throw new InvalidArgumentError(`a duration needs a whole count, but got ${count}${unit}`);
@@ -47,7 +47,7 @@ export class TimeDuration {
     return new TimeDuration(whole, unit);
   }
 
-  /** From milliseconds with fractions, in the coarsest unit from ms down that holds them. */
+  /** Converts fractional milliseconds, using the coarsest unit up to ms that represents them. */
   static ofMs(durationMs: number): TimeDuration {
     if (Number.isInteger(durationMs)) return TimeDuration.of(durationMs, 'ms');
     const nanos = TimeDuration.of(Math.round(durationMs * 1e6), 'ns');
@@ -55,8 +55,8 @@ export class TimeDuration {
   }
 
   /**
-   * Reads `<count><unit>`; a text without a unit counts in `defaultUnit`. Throws
-   * InvalidArgumentError when it is neither.
+   * Parses `<count><unit>`; text without a unit uses `defaultUnit`. Throws InvalidArgumentError on
+   * any other text.
    */
   static parse(text: string, defaultUnit: TimeUnit): TimeDuration {
     const lower = text.trim().replaceAll('_', '').toLowerCase();
@@ -83,7 +83,7 @@ export class TimeDuration {
     return Number(nanos / 1_000_000n) + Number(nanos % 1_000_000n) / 1e6;
   }
 
-  /** In another unit: coarser truncates toward zero, finer saturates at the 64-bit limits. */
+  /** Converts to `unit`. A coarser unit truncates toward zero; a finer one saturates at 64 bits. */
   to(unit: TimeUnit): TimeDuration {
     return new TimeDuration(saturate(this.nanos / UNIT_NANOS[unit]), unit);
   }
@@ -92,21 +92,21 @@ export class TimeDuration {
     return this.count < 0n;
   }
 
-  /** Negative, zero or positive, as this is shorter than, as long as or longer than `that`. */
+  /** Negative, zero or positive when this is shorter than, equal to or longer than `that`. */
   compare(that: TimeDuration): number {
     const difference = this.nanos - that.nanos;
     if (difference === 0n) return 0;
     return difference < 0n ? -1 : 1;
   }
 
-  /** Sum in the finer unit of both. */
+  /** The sum, in the finer of the two units. */
   add(that: TimeDuration): TimeDuration {
     const unit = UNIT_NANOS[this.unit] < UNIT_NANOS[that.unit] ? this.unit : that.unit;
     const sum = saturate(this.to(unit).count + that.to(unit).count);
     return new TimeDuration(sum, unit);
   }
 
-  /** Difference in the finer unit of both. */
+  /** The difference, in the finer of the two units. */
   subtract(that: TimeDuration): TimeDuration {
     return this.add(new TimeDuration(saturate(-that.count), that.unit));
   }
@@ -143,7 +143,9 @@ export class TimeDuration {
   }
 }
 
-/** Of `product` units; what does not fit this unit well is told in another one. */
+/**
+ * A duration of `product` units, switching to another unit if this one cannot represent it well.
+ */
 function productIn(unit: TimeUnit, product: number): TimeDuration {
   if (product === 0) return TimeDuration.of(0n, unit);
   if (Math.abs(product) >= Number(MAX_LONG)) {

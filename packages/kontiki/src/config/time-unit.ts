@@ -5,7 +5,7 @@ export type TimeUnit = (typeof TIME_UNITS)[number];
 /** Suffixes of each unit in the order in which they are tried; all lower case. */
 export const UNIT_SUFFIXES: Readonly<Record<TimeUnit, readonly string[]>> = {
   ns: ['ns', 'nanos', 'nanoseconds', 'nanosecond'],
-  // The micro sign and the Greek letter look alike; both are written.
+  // The micro sign and the Greek letter mu look alike; both are accepted.
   μs: ['\u03bcs', '\u00b5s', 'us', 'micros', 'microseconds', 'microsecond'],
   ms: ['ms', 'msec', 'millis', 'milliseconds', 'millisecond'],
   s: ['s', 'sec', 'seconds', 'second'],

@@ -8,7 +8,7 @@ const LARGEST = 0xffff_ffff;
 
 export const BUCKET_COUNT = SUB_COUNT * (32 - SUB_BITS + 1);
 
-/** The bucket of a number; fractions are cut, larger numbers go to the last bucket. */
+/** The bucket for a value; fractions are truncated, and larger values go to the last bucket. */
 export function bucketIndex(value: number): number {
   const whole = value >= LARGEST ? LARGEST : value >>> 0;
   if (whole < SUB_COUNT) return whole;
@@ -24,7 +24,7 @@ export function bucketLowerBound(index: number): number {
   return (SUB_COUNT + (index % SUB_COUNT)) * 2 ** exponent;
 }
 
-/** The number that stands for a bucket: off by at most 1/32. */
+/** The representative value of a bucket, off by at most 1/32. */
 export function bucketMiddle(index: number): number {
   return (bucketLowerBound(index) + bucketLowerBound(index + 1) - 1) / 2;
 }

@@ -1,4 +1,4 @@
-/** A count that goes up, and seldom down. */
+/** A counter that normally only increases. */
 export class Counter {
   #total = 0;
 

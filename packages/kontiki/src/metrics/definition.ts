@@ -4,13 +4,13 @@ import type { Timer } from './timer.js';
 /** Unit of a metric's value in this API; exporters turn it into a base unit. */
 export type MetricUnit = 'milliseconds' | 'nanoseconds' | 'bytes' | 'megabytes';
 
-/** What a metric is, once for all places that have it. */
+/** The definition of a metric, shared by all its instances. */
 export interface MetricDefinition {
   readonly kind: 'counter' | 'gauge' | 'timer';
-  /** What it tells, without a full stop. */
+  /** The description, without a final period. */
   readonly help: string;
   readonly unit?: MetricUnit;
-  /** The name that exporters derive theirs from, where that of the API reads badly. */
+  /** The name from which exporters derive theirs, where the API name would read badly. */
   readonly exportAs?: string;
 }
 
@@ -27,7 +27,7 @@ export interface MetricSet<
   readonly metrics: M;
 }
 
-/** A metric whose kind its type tells, too. */
+/** A metric definition whose kind is part of its type. */
 export interface MetricOf<K extends MetricDefinition['kind']> extends MetricDefinition {
   readonly kind: K;
 }
@@ -42,7 +42,7 @@ export function gauge(help: string, extras: Extras = {}): MetricOf<'gauge'> {
   return { kind: 'gauge', help, ...extras };
 }
 
-/** Its durations are in milliseconds. */
+/** Defines a timer; durations are in milliseconds. */
 export function timer(
   help: string,
   extras: Pick<MetricDefinition, 'exportAs'> = {},
@@ -56,7 +56,9 @@ export function defineMetrics<M extends Readonly<Record<string, MetricDefinition
   return set;
 }
 
-/** The counters and timers of a set whose names hold no label, to be updated without a look-up. */
+/**
+ * The counters and timers of a set that have no label in their name, for updates without a lookup.
+ */
 export type Instruments<M extends Readonly<Record<string, MetricDefinition>>> = {
   readonly [K in keyof M as K extends `${string}<${string}`
     ? never
@@ -65,7 +67,7 @@ export type Instruments<M extends Readonly<Record<string, MetricDefinition>>> = 
       : K]: M[K]['kind'] extends 'counter' ? Counter : Timer;
 };
 
-/** Labels that a name leaves out when they have their usual value. */
+/** Label values that are omitted from names. */
 const USUAL: Readonly<Record<string, string>> = { level: 'MAJORITY' };
 
 /** The name of one metric: `clientWatch<level>Request` is `clientWatch-ALLRequest` for ALL. */

@@ -1,6 +1,6 @@
 import type { MetricDefinition, MetricUnit } from './definition.js';
 
-/** Base unit of an exporter, and what a value has to be multiplied by. */
+/** An exporter's base unit, and the factor that converts a value to it. */
 export interface BaseUnit {
   readonly name: 'seconds' | 'bytes' | undefined;
   readonly factor: number;
@@ -37,12 +37,12 @@ interface KnownName extends MetricOwner {
   readonly exported: string;
 }
 
-/** Each group of a server has the same metrics: their names are made once. */
+/** Caches exported names, since every group of a server has the same metrics. */
 const knownNames = new WeakMap<object, KnownName>();
 
 /**
- * The name that exporters give a metric: application, component and name in snake case, without
- * what labels tell, and with unit and `_total` at the end, as Prometheus wants it.
+ * The exported name of a metric: application, component and name in snake case, without labels, and
+ * with the unit and `_total` suffixes that Prometheus expects.
  */
 export function exportNameOf(
   set: MetricOwner,

@@ -5,28 +5,28 @@ import type { MetricRegistry, MetricSample } from './metric-registry.js';
 /** Bounds of a timer's buckets in units of its resolution: 128 µs to 16.8 s. */
 const BOUND_EXPONENTS = Array.from({ length: 18 }, (_, i) => i + 7);
 
-/** A metric as exporters name it, with everything that differs in labels only. */
+/** All metrics with the same exported name, which differ only in their labels. */
 export interface ExportedFamily {
   readonly name: string;
   readonly help: string;
   readonly kind: 'counter' | 'gauge' | 'histogram';
   readonly unit: MetricUnit | undefined;
-  /** What values have to be multiplied by to be in the base unit. */
+  /** The factor that converts values to the base unit. */
   readonly factor: number;
   readonly samples: MetricSample[];
 }
 
-/** Upper bounds of the buckets that exporters tell of, in the unit of the histogram. */
+/** Upper bounds of the exported buckets, in the unit of the histogram. */
 export function bucketBounds(resolution: number): number[] {
   return BOUND_EXPONENTS.map((exponent) => 2 ** exponent * resolution);
 }
 
-/** Resolution of timers, in milliseconds; other histograms count in ones. */
+/** The resolution of timers in milliseconds; 1 for other histograms. */
 export function resolutionOf(sample: Pick<MetricSample, 'kind'>): number {
   return sample.kind === 'timer' ? 0.001 : 1;
 }
 
-/** State machines and programs have gauges of their own, which may fail. */
+/** Gauges registered by state machines and programs may throw. */
 function samplesOf(registry: MetricRegistry, onError: (error: unknown) => void): MetricSample[] {
   try {
     return registry.snapshot();
@@ -37,8 +37,8 @@ function samplesOf(registry: MetricRegistry, onError: (error: unknown) => void):
 }
 
 /**
- * All metrics of the registries, in the order of their first appearance, by exported name. A
- * registry that cannot be read is left out, and `onError` told why.
+ * All metrics of the registries by exported name, in order of first appearance. A registry that
+ * cannot be read is skipped, and its error is passed to `onError`.
  */
 export function exportedFamilies(
   registries: Iterable<MetricRegistry>,
@@ -62,7 +62,7 @@ export function exportedFamilies(
   return [...families.values()];
 }
 
-/** What an application registered under a name of its own. */
+/** The definition for a metric that an application registered under its own name. */
 export function undefinedMetric({
   kind,
   family,

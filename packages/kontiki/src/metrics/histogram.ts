@@ -1,28 +1,28 @@
 import { BUCKET_COUNT, bucketIndex, bucketLowerBound, bucketMiddle } from './buckets.js';
 
-/** A state of a histogram that does not change any more. Values are in the histogram's unit. */
+/** An immutable snapshot of a histogram. Values are in the histogram's unit. */
 export interface HistogramSnapshot {
   readonly count: number;
   readonly sum: number;
   /** 0 when nothing was recorded. */
   readonly max: number;
   readonly mean: number;
-  /** The value below which the fraction `quantile` (0 to 1) of all lies, within 1/32. */
+  /** The value at `quantile` (0 to 1), accurate to within 1/32. */
   percentile(quantile: number): number;
-  /** Buckets that hold something, ascending: exclusive upper bound and count in this bucket. */
+  /** The non-empty buckets in ascending order, each with its exclusive upper bound and count. */
   buckets(): { readonly upperBound: number; readonly count: number }[];
   /**
-   * How many values are below each bound. Bounds ascend, and are exact where a bucket begins, as at
-   * powers of two times the resolution.
+   * The number of values below each bound. Bounds must ascend. Counts are exact at bucket
+   * boundaries, such as powers of two times the resolution.
    */
   countsBelow(bounds: readonly number[]): number[];
 }
 
-/** Buckets lie in rows that are made when they are needed: values of a histogram are close. */
+/** Buckets are allocated lazily in rows, because a histogram's values tend to cluster. */
 const ROW_BITS = 4;
 const ROW_MASK = (1 << ROW_BITS) - 1;
 
-/** What a histogram holds from its first value on: most of a server with many groups stay empty. */
+/** Allocated at the first value: on a server with many groups, most histograms stay empty. */
 interface Recorded {
   readonly rows: (number[] | undefined)[];
   total: number;
@@ -31,12 +31,12 @@ interface Recorded {
 }
 
 /**
- * Counts values in fixed buckets whose width grows with the value, so that recording is a few
- * instructions and no memory grows. `resolution` is the width of the finest bucket; values beyond
- * 2^32 times that count in the last one (their sum and maximum stay exact).
+ * Counts values in fixed buckets whose width grows with the value, so that recording takes a few
+ * instructions and bounded memory. `resolution` is the width of the finest bucket; values above
+ * 2^32 times that go to the last bucket (their sum and maximum stay exact).
  */
 export class Histogram {
-  /** Values times this are whole numbers. */
+  /** The factor that scales values to integers. */
   readonly #scale: number;
   #recorded: Recorded | undefined;
 
@@ -52,7 +52,7 @@ export class Histogram {
     return this.#recorded?.sum ?? 0;
   }
 
-  /** Adds a value, as often as `times` says; negative ones and NaN count as 0. */
+  /** Records a value `times` times; negative values and NaN count as 0. */
   record(value: number, times = 1): void {
     const positive = Number.isNaN(value) ? 0 : Math.max(value, 0);
     this.#recorded ??= { rows: [], total: 0, sum: 0, largest: 0 };
@@ -65,7 +65,7 @@ export class Histogram {
     if (positive > recorded.largest) recorded.largest = positive;
   }
 
-  /** As that of a snapshot, without one. */
+  /** Like `HistogramSnapshot.countsBelow`, without taking a snapshot. */
   countsBelow(bounds: readonly number[]): number[] {
     const rows = this.#recorded?.rows ?? [];
     return countsBelow(

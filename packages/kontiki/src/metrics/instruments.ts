@@ -5,7 +5,7 @@ import { Timer } from './timer.js';
 type Definitions = Readonly<Record<string, MetricDefinition>>;
 type List = readonly (Counter | Timer)[];
 
-/** Names of a set's instruments in order, and an object that finds them by name in a list. */
+/** The names of a set's instruments in order, and an object that looks them up in a list. */
 interface Layout {
   readonly names: readonly string[];
   readonly view: object;
@@ -33,7 +33,7 @@ function layoutOf(metrics: Definitions): Layout {
 
 /**
  * The counters and timers of one set in one registry. A server can have thousands of groups with
- * ten dozen of them each: they lie in a plain list, and what finds them by name is shared.
+ * over a hundred instruments each, so they are kept in a plain array and the name lookup is shared.
  */
 export class InstrumentList {
   /** Has the properties of `Instruments` for the set. */

@@ -1,7 +1,7 @@
 import type { MetricSet } from './definition.js';
 import { type Labels, MetricRegistry, type RegistryInfo } from './metric-registry.js';
 
-/** Told of registries that come and go, such as by an exporter. */
+/** Notified when registries are added and removed; used by exporters, for example. */
 export interface RegistryHook {
   start(registry: MetricRegistry): void;
   stop(registry: MetricRegistry): void;
@@ -18,20 +18,20 @@ function keyOf(info: RegistryInfo): string {
 }
 
 /**
- * The registries of a process or of a test, counted by use: parts that name the same registry share
- * it, and the last one to leave drops it.
+ * The reference-counted registries of a process or test. Components that name the same registry
+ * share it, and the last release removes it.
  */
 export class MetricRegistries {
   readonly #entries = new Map<string, Entry>();
   readonly #hooks = new Set<RegistryHook>();
 
-  /** The registry for the metrics of a set; as `acquire`. */
+  /** Like `acquire`, for the registry of a metric set. */
   acquireSet(set: MetricSet, prefix: string, labels?: Labels): MetricRegistry {
     const { application, component, description } = set;
     return this.acquire({ prefix, application, component, description }, labels, set.metrics);
   }
 
-  /** The registry of `info`, made when there is none. Pair each call with one of `release`. */
+  /** Returns the registry for `info`, creating it if needed. Pair each call with `release`. */
   acquire(info: RegistryInfo, labels?: Labels, definitions?: MetricSet['metrics']): MetricRegistry {
     const key = keyOf(info);
     const existing = this.#entries.get(key);
@@ -45,7 +45,7 @@ export class MetricRegistries {
     return registry;
   }
 
-  /** Gives a registry back; true when that dropped it. */
+  /** Releases a registry; returns true if that removed it. */
   release(info: RegistryInfo): boolean {
     const key = keyOf(info);
     const entry = this.#entries.get(key);
@@ -57,7 +57,7 @@ export class MetricRegistries {
     return true;
   }
 
-  /** The registry of `info`, if there is one; its count stays. */
+  /** The registry for `info`, if it exists. Does not change its reference count. */
   get(info: RegistryInfo): MetricRegistry | undefined {
     return this.#entries.get(keyOf(info))?.registry;
   }

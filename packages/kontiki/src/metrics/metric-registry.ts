@@ -10,10 +10,10 @@ import { Histogram, type HistogramSnapshot } from './histogram.js';
 import { InstrumentList } from './instruments.js';
 import { Timer } from './timer.js';
 
-/** Names and values that tell metrics of one name apart for an exporter. */
+/** Names and values that distinguish metrics of the same name for an exporter. */
 export type Labels = Readonly<Record<string, string>>;
 
-/** What a registry is known by; all four parts together. */
+/** The identity of a registry: all four fields together. */
 export interface RegistryInfo {
   /** Usually the member id. */
   readonly prefix: string;
@@ -22,16 +22,16 @@ export interface RegistryInfo {
   readonly description: string;
 }
 
-/** A function that is read when the metrics are. Undefined leaves the gauge out. */
+/** A function called whenever metrics are read. Returning undefined omits the gauge. */
 export type Gauge = () => number | undefined;
 
-/** What a gauge reads: a value, none, or one for each of several labels. */
+/** A gauge reading: one value, none, or one per label set. */
 export type Reading =
   | number
   | undefined
   | readonly { readonly labels: Labels; readonly value: number }[];
 
-/** Gauges by name, as functions of what they are read from: shared by all that are alike. */
+/** Gauges by name, as functions of the observed object, so that all such objects can share them. */
 export type Readers<T> = Readonly<Record<string, (target: T) => Reading>>;
 
 type Instrument = Counter | Gauge | Histogram | Timer;
@@ -67,9 +67,9 @@ export type MetricSample = SampleName &
     | { readonly kind: 'histogram' | 'timer'; readonly histogram: HistogramSnapshot }
   );
 
-/** Is handed the state of one metric after the other, without a look at their names. */
+/** Visits the state of each metric in turn, without building their names. */
 export interface MetricReader {
-  /** `labels` are those that the metric has besides those of its registry. */
+  /** `labels` are the metric's own labels, in addition to those of its registry. */
   onValue(family: string, labels: Labels, kind: 'counter' | 'gauge', value: number): void;
   onHistogram(
     family: string,
@@ -100,8 +100,8 @@ function readInstrument(
 }
 
 /**
- * The metrics of one part of the system. Asking for a metric again gives the same one; look them
- * up once and keep them, so that an update is a plain addition.
+ * The metrics of one component. Requesting a metric again returns the same instance; look it up
+ * once and keep it, so that an update is a plain addition.
  */
 export class MetricRegistry {
   readonly info: RegistryInfo;
@@ -109,11 +109,11 @@ export class MetricRegistry {
   readonly labels: Labels;
   readonly #definitions: Readonly<Record<string, MetricDefinition>>;
   #ofSet: InstrumentList | undefined;
-  /** Both absent until they are needed: a server can have thousands of groups. */
+  /** Both are allocated lazily: a server can have thousands of groups. */
   #observed: Observed[] | undefined;
   #metrics: Map<string, Metric> | undefined;
 
-  /** `definitions` are those of the metrics that exporters can explain. */
+  /** `definitions` supplies the descriptions for exporters. */
   constructor(
     info: RegistryInfo,
     labels: Labels = NO_LABELS,
@@ -129,16 +129,16 @@ export class MetricRegistry {
     return Object.hasOwn(this.#definitions, family) ? this.#definitions[family] : undefined;
   }
 
-  /** The counters and timers of the registry's set, to be kept by whoever updates them. */
+  /** The counters and timers of the registry's set; callers keep them for updates. */
   instruments<M extends Readonly<Record<string, MetricDefinition>>>(
     set: MetricSet<M>,
   ): Instruments<M> {
     this.#ofSet ??= new InstrumentList(set);
-    // Made from the definitions that the type is made from: a registry has those of one set.
+    // The cast is safe: a registry holds one set, whose definitions also define the type.
     return this.#ofSet.byName as Instruments<M>;
   }
 
-  /** Has gauges read from `target` when the metrics are. */
+  /** Registers gauges that are read from `target` whenever metrics are read. */
   observe<T>(readers: Readers<T>, target: T): void {
     this.#observed ??= [];
     this.#observed.push({ readers, read: (name) => readers[name]?.(target) });
@@ -157,12 +157,12 @@ export class MetricRegistry {
     return this.#find(name, 'histogram', labels, () => new Histogram(resolution));
   }
 
-  /** Registers a function to read; the first one under a name stays. */
+  /** Registers a gauge; the first registration of a name wins. */
   gauge(name: string, read: Gauge, labels: Labels = NO_LABELS): void {
     this.#find(name, 'gauge', labels, () => read);
   }
 
-  /** True when there was such a metric. */
+  /** Removes a metric; returns true if it existed. */
   remove(name: string, labels: Labels = NO_LABELS): boolean {
     return this.#metrics?.delete(nameWithLabels(name, labels)) ?? false;
   }
@@ -185,10 +185,10 @@ export class MetricRegistry {
     return samples;
   }
 
-  /** As `snapshot`, for those who read the metrics of thousands of groups. */
+  /** Like `snapshot`, but cheap enough for reading the metrics of thousands of groups. */
   read(reader: MetricReader): void {
     for (const [family, instrument] of this.#ofSet?.entries() ?? []) {
-      // Some counts are kept elsewhere: nobody updates the counter of the set.
+      // Some counts are kept elsewhere, so the set's own counter is never updated.
       if (this.#observed?.some(({ readers }) => Object.hasOwn(readers, family)) === true) continue;
       readInstrument(reader, family, NO_LABELS, instrument);
     }
@@ -210,7 +210,7 @@ export class MetricRegistry {
     else for (const { labels, value } of reading) reader.onValue(family, labels, kind, value);
   }
 
-  /** Some counts are kept elsewhere, and read when they are asked for. */
+  /** Some counters are kept elsewhere and read on demand, like gauges. */
   #kindOf(family: string): 'counter' | 'gauge' {
     return this.definitionOf(family)?.kind === 'counter' ? 'counter' : 'gauge';
   }

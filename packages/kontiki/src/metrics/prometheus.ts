@@ -8,7 +8,7 @@ export const PROMETHEUS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8
 
 type Kind = 'counter' | 'gauge' | 'histogram' | 'timer';
 
-/** The lines of one exported name, which have to stand together. */
+/** The lines of one exported name, which must be contiguous. */
 interface Family {
   readonly name: string;
   readonly factor: number;
@@ -26,8 +26,8 @@ export function prometheusText(registries: Iterable<MetricRegistry>): string {
 }
 
 /**
- * The text format of Prometheus, made registry by registry: a server with many groups has other
- * things to do in between.
+ * Builds the Prometheus text format one registry at a time, so that a server with many groups can
+ * yield in between.
  */
 export class PrometheusText {
   readonly #families = new Map<string, Family>();
@@ -50,7 +50,7 @@ export class PrometheusText {
     });
   }
 
-  /** The text, in pieces that end with a line. */
+  /** The text, in chunks that end at line boundaries. */
   *parts(): Iterable<string> {
     for (const { lines } of this.#families.values()) yield lines.join('');
   }
@@ -72,8 +72,8 @@ export class PrometheusText {
 }
 
 /**
- * An empty histogram has all its buckets too: a series that first appears with a value shows no
- * increase to Prometheus, which would put the first events into the highest bucket.
+ * An empty histogram also lists all its buckets: Prometheus sees no increase in a series that first
+ * appears with a value, and would put the first events in the highest bucket.
  */
 function addHistogram(family: Family, labels: string, histogram: Histogram): void {
   const { name, factor, bounds, bucketLabels, lines } = family;
@@ -96,7 +96,7 @@ function labelText(labels: Labels): string {
     .join(',');
 }
 
-/** Factors leave dust behind, as in 0.30000000000000004. */
+/** Rounds away floating-point noise from unit conversion, as in 0.30000000000000004. */
 function numberText(value: number): string {
   if (Number.isInteger(value)) return String(value);
   if (Number.isNaN(value)) return 'NaN';

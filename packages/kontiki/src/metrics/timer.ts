@@ -2,7 +2,7 @@ import { Histogram } from './histogram.js';
 
 const MICROSECOND_IN_MS = 0.001;
 
-/** Durations in milliseconds, told apart down to a microsecond. */
+/** A histogram of durations in milliseconds, with microsecond resolution. */
 export class Timer extends Histogram {
   constructor() {
     super(MICROSECOND_IN_MS);

@@ -1,6 +1,6 @@
 /**
- * Kontiki's metrics for OpenTelemetry. Needs `@opentelemetry/sdk-metrics`, which the library itself
- * does without.
+ * Exports Kontiki's metrics to OpenTelemetry. Requires `@opentelemetry/sdk-metrics`, which the
+ * library itself does not depend on.
  *
  * @module kontiki/opentelemetry
  */

@@ -19,11 +19,11 @@ import type { MetricSample } from '../metrics/metric-registry.js';
 type Resource = CollectionResult['resourceMetrics']['resource'];
 
 export interface ProducerOptions {
-  /** The resource that the metrics belong to, as the reader's own metrics have it. */
+  /** The resource that the metrics belong to; use the same one as for the reader's own metrics. */
   readonly resource: Resource;
 }
 
-/** Values of the SDK's enumerations: it is not loaded for three numbers. */
+/** Values of the SDK's enums, copied to avoid loading the SDK for three numbers. */
 const CUMULATIVE = 1;
 const PointType = { HISTOGRAM: 0, GAUGE: 2, SUM: 3 } as const;
 const DOUBLE = 1;
@@ -49,7 +49,7 @@ export function openTelemetryProducer(
   return {
     async collect(): Promise<CollectionResult> {
       const times = { startTime, endTime: hrTime(Date.now()) };
-      // A collection that rejects costs the application its own metrics, too.
+      // A rejected collection would also drop the application's own metrics.
       const errors: unknown[] = [];
       const families = exportedFamilies(metrics.list(), (error) => errors.push(error));
       const data = families.map((family) => dataOf(family, times));

@@ -2,7 +2,7 @@ import { InvalidArgumentError } from '../common/errors.js';
 import { type RaftPeer, RaftPeerRole, samePeer } from './peer.js';
 import { INVALID_INDEX } from './term-index.js';
 
-/** One side of a configuration: who votes, who only listens. */
+/** One side of a configuration: its voters and listeners. */
 export interface PeerSet {
   readonly voters: readonly RaftPeer[];
   readonly listeners: readonly RaftPeer[];
@@ -12,7 +12,7 @@ export interface PeerSet {
 export interface RaftConfiguration {
   readonly cur: PeerSet;
   readonly old: PeerSet | undefined;
-  /** Log index of its entry; -1 for the initial one. */
+  /** Log index of the configuration entry; -1 for the initial configuration. */
   readonly index: number;
 }
 
@@ -39,7 +39,7 @@ export function createConfiguration(
   return { cur, old: joint ? old : undefined, index };
 }
 
-/** The configuration a group starts with: roles by startupRole. */
+/** The configuration that a group starts with; each peer's startupRole determines its role. */
 export function initialConfiguration(peers: readonly RaftPeer[]): RaftConfiguration {
   return createConfiguration(
     {

@@ -4,9 +4,8 @@ import { InvalidArgumentError } from '../common/errors.js';
 export type RaftPeerId = string;
 
 /**
- * A 64-bit call id. A number while it is a safe integer, a bigint beyond; read as signed, so 2^64-1
- * is -1. Call ids are echoed whatever they are, and never computed with, except by the side that
- * made them.
+ * A signed 64-bit call id (2^64-1 is -1): a number if it is a safe integer, otherwise a bigint.
+ * Call ids are opaque to the receiver, which only echoes them.
  */
 export type CallId = number | bigint;
 
@@ -36,7 +35,7 @@ function parseUuidText(text: string, what: string, orElse = ''): Uint8Array {
 /** 16 bytes, compared bytewise; the UUID text doubles as a map key. */
 abstract class Uuid16 {
   readonly bytes: Uint8Array;
-  /** Canonical lower-case UUID text: use it as map key. */
+  /** Canonical lower-case UUID text, suitable as a map key. */
   readonly uuid: string;
 
   protected constructor(bytes: Uint8Array, what: string) {
@@ -51,7 +50,7 @@ abstract class Uuid16 {
     return this.bytes.every((byte) => byte === 0);
   }
 
-  /** Last 12 hex digits in upper case, as the field's logs print ids. */
+  /** The last 12 hex digits in upper case, as Ratis prints ids in logs. */
   protected get shortText(): string {
     return this.uuid.slice(-12).toUpperCase();
   }
@@ -67,7 +66,7 @@ export class RaftGroupId extends Uuid16 {
     return new RaftGroupId(bytes);
   }
 
-  /** From UUID text, or from text of exactly 16 UTF-8 bytes. */
+  /** Parses a UUID, or text of exactly 16 UTF-8 bytes. */
   static parse(text: string): RaftGroupId {
     const utf8 = new TextEncoder().encode(text);
     if (utf8.length === 16) return new RaftGroupId(utf8);
@@ -83,7 +82,7 @@ export class RaftGroupId extends Uuid16 {
   }
 }
 
-/** Id of a client: with the call id the key of the retry cache. */
+/** Id of a client. Together with the call id, it is the key of the retry cache. */
 export class ClientId extends Uuid16 {
   private constructor(bytes: Uint8Array) {
     super(bytes, 'client id');

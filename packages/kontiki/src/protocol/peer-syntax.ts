@@ -3,7 +3,7 @@ import { createPeer, type RaftPeer } from './peer.js';
 
 const MAX_PORTS = 4;
 
-/** The host at the start of a text, brackets of an IPv6 address kept, and what follows it. */
+/** Splits text into its leading host (an IPv6 address keeps its brackets) and the rest. */
 function splitHost(text: string): [host: string, rest: string] | undefined {
   const match = /^(\[[0-9a-fA-F:.%\w]+\]|[^:[\]\s]+):(.+)$/.exec(text);
   return match?.[1] === undefined || match[2] === undefined ? undefined : [match[1], match[2]];
@@ -14,9 +14,8 @@ function isPort(text: string): boolean {
 }
 
 /**
- * A peer from `name:host:port[:dataStreamPort[:clientPort[:adminPort]]]`. Every
- * further port belongs to the same host; ports beyond the fourth are ignored. Throws
- * InvalidArgumentError.
+ * Parses `name:host:port[:dataStreamPort[:clientPort[:adminPort]]]`. All ports belong to the same
+ * host; ports after the fourth are ignored. Throws InvalidArgumentError.
  */
 export function parsePeer(text: string): RaftPeer {
   const colon = text.indexOf(':');
@@ -36,7 +35,7 @@ export function parsePeer(text: string): RaftPeer {
   return createPeer({ id, address, dataStreamAddress, clientAddress, adminAddress });
 }
 
-/** Peers separated by commas. Throws InvalidArgumentError. */
+/** Parses a comma-separated list of peers. Throws InvalidArgumentError. */
 export function parsePeers(text: string): RaftPeer[] {
   return text.split(',').map((peer) => parsePeer(peer.trim()));
 }

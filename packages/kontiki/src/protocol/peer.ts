@@ -10,10 +10,10 @@ export function roleName(role: RaftPeerRole): 'LEADER' | 'CANDIDATE' | 'FOLLOWER
   return (['LEADER', 'CANDIDATE', 'FOLLOWER', 'LISTENER'] as const)[role];
 }
 
-/** A server as the members of a group know it. Addresses are `host:port`, empty when unset. */
+/** A member of a group. Addresses are `host:port`, or empty when not set. */
 export interface RaftPeer {
   readonly id: RaftPeerId;
-  /** Server to server, and everything else whose own address is empty. */
+  /** The server-to-server address; also used for any service whose own address is empty. */
   readonly address: string;
   readonly clientAddress: string;
   readonly adminAddress: string;
@@ -24,8 +24,8 @@ export interface RaftPeer {
 }
 
 /**
- * A peer from what is known of it. Throws InvalidArgumentError on an empty id or a priority out of
- * range.
+ * Creates a peer, with defaults for missing fields. Throws InvalidArgumentError on an empty id or a
+ * priority out of range.
  */
 export function createPeer(fields: Partial<RaftPeer> & { readonly id: RaftPeerId }): RaftPeer {
   if (fields.id.length === 0) throw new InvalidArgumentError('peer id is empty');
@@ -52,12 +52,12 @@ export function adminAddressOf(peer: RaftPeer): string {
   return peer.adminAddress === '' ? peer.address : peer.adminAddress;
 }
 
-/** `id|address`, or the id alone where there is no address, as errors name a peer. */
+/** Formats a peer for error messages: `id|address`, or only the id if it has no address. */
 export function peerText(peer: RaftPeer): string {
   return peer.address === '' ? peer.id : `${peer.id}|${peer.address}`;
 }
 
-/** All fields equal; identity of a peer is its id alone. */
+/** Whether all fields are equal. To compare identity only, compare the ids. */
 export function samePeer(a: RaftPeer, b: RaftPeer): boolean {
   return (
     a.id === b.id &&

@@ -13,7 +13,7 @@ export const ReplicationLevel = {
 } as const;
 export type ReplicationLevel = (typeof ReplicationLevel)[keyof typeof ReplicationLevel];
 
-/** What a client asks for. */
+/** The type of a client request, with its parameters. */
 export type RequestType =
   | { readonly kind: 'write'; readonly replication: ReplicationLevel }
   | {
@@ -46,24 +46,24 @@ export interface RaftClientRequest {
   readonly callId: CallId;
   readonly toLeader: boolean;
   readonly repliedCallIds: readonly CallId[];
-  /** 0 is none. */
+  /** 0 means no timeout. */
   readonly timeoutMs: number;
   readonly message: Uint8Array;
   readonly type: RequestType;
   readonly slidingWindowEntry: SlidingWindowEntry | undefined;
-  /** Serialized RoutingTableProto, kept as it came. */
+  /** Serialized RoutingTableProto, as received. */
   readonly routingTable: Uint8Array | undefined;
-  /** Serialized SpanContextProto, kept as it came. */
+  /** Serialized SpanContextProto, as received. */
   readonly spanContext: Uint8Array | undefined;
 }
 
-/** How far a server has committed, as gossip tells it. */
+/** A server's commit index, as last gossiped. */
 export interface CommitInfo {
   readonly server: RaftPeer;
   readonly commitIndex: number;
 }
 
-/** The answer to a client or admin request. Never success together with an exception. */
+/** The reply to a client or admin request. A successful reply never has an exception. */
 export interface RaftClientReply {
   readonly clientId: ClientId;
   readonly serverId: RaftPeerId;
@@ -110,7 +110,7 @@ export interface AdminRequest {
   readonly groupId: RaftGroupId;
   readonly callId: CallId;
   readonly toLeader: boolean;
-  /** 0 is none. */
+  /** 0 means no timeout. */
   readonly timeoutMs: number;
   readonly operation: AdminOperation;
 }
@@ -124,7 +124,7 @@ export interface ServerRpcInfo {
   readonly lastRpcElapsedMs: number;
 }
 
-/** What a division says of its role. */
+/** A division's role and the details of that role. */
 export interface RoleInfo {
   readonly self: RaftPeer;
   readonly role: RaftPeerRole;
@@ -141,7 +141,7 @@ export interface LogInfo {
   readonly lastEntry: TermIndex | undefined;
 }
 
-/** What a server measured, and what it has to remark, by name; see `kontiki doctor`. */
+/** A server's measurements and notes, by name; see `kontiki doctor`. */
 export interface MemberDiagnostics {
   readonly values: Readonly<Record<string, number>>;
   readonly notes: Readonly<Record<string, string>>;
@@ -154,16 +154,16 @@ export interface GroupInfoReply extends RaftClientReply {
   /** Undefined from servers that do not report it. */
   readonly conf: RaftConfiguration | undefined;
   readonly logInfo: LogInfo;
-  /** Undefined from Java servers. */
+  /** Undefined from Ratis servers. */
   readonly diagnostics?: MemberDiagnostics | undefined;
 }
 
-/** WRITE, FORWARD, streams change state; reads, stale reads and watches do not. */
+/** True for reads, stale reads and watches; writes, forwards and streams change state. */
 export function isReadOnly(type: RequestType): boolean {
   return type.kind === 'read' || type.kind === 'staleRead' || type.kind === 'watch';
 }
 
-/** Content that asks for all checks of a read or watch but no answer of the state machine. */
+/** Message content that runs all checks of a read or watch without querying the state machine. */
 export const DUMMY_CONTENT: Uint8Array = new TextEncoder().encode('DUMMY');
 
 export function isDummy(message: Uint8Array): boolean {

@@ -4,13 +4,13 @@ import type { RaftClientRequest } from './requests.js';
 import type { TermIndex } from './term-index.js';
 
 /**
- * Head of what servers say to each other. A reply keeps the requestor of
- * its request, it does not swap the ids.
+ * Header of a server-to-server message. A reply keeps the requestor of its request; the ids are not
+ * swapped.
  */
 export interface ServerRpc {
-  /** The peer that asked. */
+  /** The peer that sent the request. */
   readonly requestorId: RaftPeerId;
-  /** In a request, the peer that is asked; in a reply, the peer that answers. */
+  /** In a request, the target peer; in a reply, the peer that replies. */
   readonly replyId: RaftPeerId;
   readonly groupId: RaftGroupId;
   readonly callId: CallId;
@@ -24,11 +24,13 @@ export interface RequestVoteRequest extends ServerRpc {
   /** Undefined when the candidate has neither log nor snapshot; voters read that as (0, 0). */
   readonly candidateLastEntry: TermIndex | undefined;
   readonly preVote: boolean;
-  /** The leader asked the candidate to take over; Kontiki's own, where leases are in use. */
+  /**
+   * The candidate is the target of a leadership transfer. A Kontiki extension, used with leases.
+   */
   readonly isTransferTarget?: boolean;
   /**
-   * Index of the newest configuration that the candidate knows, when its last entry may lie behind
-   * a later one; Kontiki's own.
+   * Index of the newest configuration that the candidate knows, sent when its last entry may come
+   * after a later configuration. A Kontiki extension.
    */
   readonly configurationIndex?: number;
 }
@@ -40,9 +42,9 @@ export interface RequestVoteReply extends ServerRpc {
   readonly lastEntry: TermIndex | undefined;
 }
 
-/** A leader hands over (spec: wire-grpc 7.8). */
+/** TimeoutNow: a leader asks the transfer target to start an election (spec: wire-grpc 7.8). */
 export interface StartLeaderElectionRequest extends ServerRpc {
-  /** Without it the request is refused. */
+  /** A request without it is rejected. */
   readonly leaderLastEntry: TermIndex | undefined;
 }
 
@@ -50,7 +52,7 @@ export interface StartLeaderElectionReply extends ServerRpc {
   readonly accepted: boolean;
 }
 
-/** A follower asks up to where it must have applied to serve a read (spec: wire-grpc 7.7). */
+/** A follower asks for the index that it must apply before serving a read (spec: wire-grpc 7.7). */
 export interface ReadIndexRequest extends ServerRpc {
   /** The read, without its message. */
   readonly clientRequest: RaftClientRequest;
@@ -62,24 +64,24 @@ export interface ReadIndexReply extends ServerRpc {
   readonly readIndex: number;
 }
 
-/** One piece of one file of a snapshot. */
+/** One chunk of one snapshot file. */
 export interface FileChunk {
   /** Relative to the group's storage root, below `sm/`. */
   readonly filename: string;
-  /** 0 when not told. */
+  /** 0 when not sent. */
   readonly totalSizeBytes: number;
   /** MD5 of the whole file; empty where it is not known yet. */
   readonly fileDigest: Uint8Array;
   readonly chunkIndex: number;
   readonly offsetBytes: number;
   readonly data: Uint8Array;
-  /** The last piece of the file. */
+  /** True for the last chunk of the file. */
   readonly done: boolean;
 }
 
 export interface SnapshotChunk {
   readonly kind: 'chunk';
-  /** The same for all pieces of one snapshot. */
+  /** The same for all chunks of one snapshot. */
   readonly requestId: string;
   /** Counts from 0 over all files. */
   readonly requestIndex: number;
@@ -88,7 +90,7 @@ export interface SnapshotChunk {
   readonly fileChunks: readonly FileChunk[];
   /** Size of all files. */
   readonly totalSizeBytes: number;
-  /** The last piece of all. */
+  /** True for the last chunk of the snapshot. */
   readonly done: boolean;
 }
 
@@ -100,9 +102,9 @@ export interface SnapshotNotification {
 
 export interface InstallSnapshotRequest extends ServerRpc {
   readonly leaderTerm: number;
-  /** Undefined: neither kind was sent, to be answered by CONF_MISMATCH. */
+  /** Undefined when neither kind was sent; the reply is then CONF_MISMATCH. */
   readonly body: SnapshotChunk | SnapshotNotification | undefined;
-  /** The leader's configuration; undefined leaves the follower's alone. */
+  /** The leader's configuration; undefined leaves the follower's unchanged. */
   readonly lastConfiguration: RaftConfiguration | undefined;
 }
 
@@ -122,16 +124,16 @@ export type InstallSnapshotResult =
 export interface InstallSnapshotReply extends ServerRpc {
   readonly success: boolean;
   readonly term: number;
-  /** May hold a value that is not known here. */
+  /** An InstallSnapshotResult, or a value unknown to this release. */
   readonly result: number;
-  /** Of the kind of the request's body; always written, even when 0. */
+  /** Matches the kind of the request's body; always written, even when 0. */
   readonly body:
     | { readonly kind: 'requestIndex'; readonly requestIndex: number }
     | { readonly kind: 'snapshotIndex'; readonly snapshotIndex: number }
     | undefined;
   /**
-   * The sender takes the outcomes of writes with a snapshot. Java never says so, and passes over
-   * the field.
+   * The follower accepts the retry cache along with a snapshot. Ratis never sets this field, and
+   * ignores it.
    */
   readonly acceptsRetryCache: boolean;
 }

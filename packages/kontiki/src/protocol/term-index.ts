@@ -4,14 +4,14 @@ export interface TermIndex {
   readonly index: number;
 }
 
-/** No index. Travels as 2^64-1. */
+/** The absence of an index; 2^64-1 on the wire. */
 export const INVALID_INDEX = -1;
 /** Index of a log's first entry. */
 export const LEAST_VALID_INDEX = 0;
 /** Position before the first entry of a log. */
 export const INITIAL_TERM_INDEX: TermIndex = Object.freeze({ term: 0, index: -1 });
 
-/** Negative, zero or positive, as `a` is before, at or behind `b`. */
+/** Negative, zero or positive when `a` is before, equal to or after `b`. */
 export function compareTermIndex(a: TermIndex, b: TermIndex): number {
   return a.term !== b.term ? a.term - b.term : a.index - b.index;
 }

@@ -21,24 +21,24 @@ import type {
 } from './types.js';
 
 export interface BaseStateMachineOptions {
-  /** Default: the file system of the machine. */
+  /** Default: the local file system. */
   readonly fs?: VirtualFileSystem;
   readonly logger?: Logger;
 }
 
 /**
- * A state machine with defaults for everything but `applyTransaction` and `query`. With snapshots
- * it needs two methods more: `takeSnapshot`, which hands the state to `saveSnapshot`, and
- * `restore`, which gets it back.
+ * A state machine with defaults for everything except `applyTransaction` and `query`. To support
+ * snapshots, also implement `takeSnapshot`, which passes the state to `saveSnapshot`, and
+ * `restore`, which receives it back.
  *
- * It keeps track of what was applied by itself. To hear of events, declare the `notify...` methods
- * of StateMachineEvents; one that overrides a method that is here calls that too.
+ * The class tracks the last applied entry for you. To receive events, define the `notify...`
+ * methods of StateMachineEvents; if you override one that is defined here, call `super`.
  */
 export abstract class BaseStateMachine implements StateMachine, StateMachineEvents {
   protected readonly fs: VirtualFileSystem;
   protected readonly logger: Logger;
   #lastApplied: TermIndex = INITIAL_TERM_INDEX;
-  /** What the snapshot holds that is being taken; applies may go on meanwhile. */
+  /** The last entry in the snapshot being taken; applies may continue meanwhile. */
   #snapshotAt: TermIndex | undefined;
   #server: StateMachineServer | undefined;
   #snapshots: SimpleSnapshotStorage | undefined;
@@ -54,19 +54,19 @@ export abstract class BaseStateMachine implements StateMachine, StateMachineEven
 
   abstract query(message: Uint8Array): Promise<Uint8Array> | Uint8Array;
 
-  /** None: all data goes through the log. */
+  /** Undefined by default: all data goes through the log. */
   get dataApi(): StateMachineDataApi | undefined {
     return undefined;
   }
 
-  /** The machine itself. */
+  /** Events are delivered to the state machine itself. */
   get events(): StateMachineEvents {
     return this;
   }
 
   /**
-   * The last entry that was handed to this machine. An asynchronous `applyTransaction` of it may
-   * still run, except in `takeSnapshot` before `captured` is called.
+   * The last entry passed to this state machine. An asynchronous `applyTransaction` for it may
+   * still be running, except in `takeSnapshot` before `captured` is called.
    */
   get lastAppliedTermIndex(): TermIndex {
     return this.#lastApplied;
@@ -86,7 +86,7 @@ export abstract class BaseStateMachine implements StateMachine, StateMachineEven
     return this.#snapshots;
   }
 
-  /** Loads the latest snapshot. Rejects with StorageCorruptedError when its MD5 does not fit. */
+  /** Loads the latest snapshot. Rejects with StorageCorruptedError on an MD5 mismatch. */
   async initialize(server: StateMachineServer, storage: RaftStorage): Promise<void> {
     this.#server = server;
     this.#snapshots = new SimpleSnapshotStorage(storage.stateMachineDirectory, {
@@ -99,8 +99,8 @@ export abstract class BaseStateMachine implements StateMachine, StateMachineEven
   pause(): Promise<void> | void {}
 
   /**
-   * Loads the newest snapshot on disk, in place of the present state, which stays when there is
-   * none. A machine that drops its state by itself calls `setLastAppliedTermIndex` too.
+   * Replaces the current state with the newest snapshot on disk; without a snapshot, the state is
+   * kept. A state machine that clears its own state must also call `setLastAppliedTermIndex`.
    */
   async reinitialize(): Promise<void> {
     await this.#load();
@@ -121,7 +121,7 @@ export abstract class BaseStateMachine implements StateMachine, StateMachineEven
     await this.#snapshots?.cleanup(retentionCount);
   }
 
-  /** Like `query`, once `minIndex` is applied; before that it fails with StaleReadException. */
+  /** Calls `query` if `minIndex` has been applied; otherwise throws StaleReadException. */
   queryStale(message: Uint8Array, minIndex: number): Promise<Uint8Array> | Uint8Array {
     const { index } = this.#lastApplied;
     if (index < minIndex) {
@@ -159,27 +159,27 @@ export abstract class BaseStateMachine implements StateMachine, StateMachineEven
     return `${body.logData.length} bytes`;
   }
 
-  /** The state is the one after this entry; (0, -1) is the empty one. */
+  /** Records that the state is the one after this entry; (0, -1) is the empty state. */
   protected setLastAppliedTermIndex(termIndex: TermIndex): void {
     this.#lastApplied = termIndex;
   }
 
   /**
-   * Writes the state after everything applied, and returns its index for `takeSnapshot`; -1 when
-   * nothing was applied. The content must not change with the next apply when applies go on
-   * meanwhile: call `captured` of `takeSnapshot` behind this when it is complete, or a copy.
-   * Whoever calls that first has to say by `at` which entry the content comes after: the
-   * `lastAppliedTermIndex` of when it was copied, which has to be while no apply is running.
+   * Writes a snapshot of the applied state and returns its index, for `takeSnapshot` to return; -1
+   * when nothing was applied. Later applies must not change `content`, so call the `captured`
+   * callback of `takeSnapshot` after this call, once it has completed or if `content` is a copy. If
+   * you call `captured` first, pass `at`: the `lastAppliedTermIndex` at the time of the copy, which
+   * must be made while no apply is running.
    *
-   * Rejects with InvalidArgumentError when that is missing, with SnapshotNotSupportedError when the
-   * content is more than the default `loadSnapshot` can read.
+   * Rejects with InvalidArgumentError when `at` is needed but missing, and with
+   * SnapshotNotSupportedError when the content is too large for the default `loadSnapshot`.
    */
   protected async saveSnapshot(
     content: Uint8Array | SnapshotContent,
     at?: TermIndex,
   ): Promise<number> {
     const termIndex = at ?? this.#lastApplied;
-    // Under a wrong place, entries would be lost, or applied twice.
+    // A snapshot saved under the wrong index would lose entries or apply them twice.
     if (at === undefined && termIndex.index !== (this.#snapshotAt ?? termIndex).index) {
       throw new InvalidArgumentError(
         'entries were applied since `takeSnapshot` began: call `saveSnapshot` before `captured`, ' +
@@ -187,16 +187,14 @@ export abstract class BaseStateMachine implements StateMachine, StateMachineEven
       );
     }
     if (termIndex.index < 0) return -1;
-    const pieces = content instanceof Uint8Array ? [content] : content;
+    const chunks = content instanceof Uint8Array ? [content] : content;
     const isReadAtOnce = this.loadSnapshot === BaseStateMachine.prototype.loadSnapshot;
-    const saved = isReadAtOnce ? readableAtOnce(pieces, constants.MAX_LENGTH) : pieces;
+    const saved = isReadAtOnce ? readableAtOnce(chunks, constants.MAX_LENGTH) : chunks;
     await this.snapshots.save(termIndex, saved);
     return termIndex.index;
   }
 
-  /**
-   * Reads a snapshot from its file. The default takes it as one piece and hands it to `restore`.
-   */
+  /** Loads a snapshot. The default reads the whole file into memory and passes it to `restore`. */
   protected async loadSnapshot(snapshot: SnapshotInfo): Promise<void> {
     const file = snapshot.files[0];
     if (file === undefined) return;
@@ -204,7 +202,7 @@ export abstract class BaseStateMachine implements StateMachine, StateMachineEven
     await this.restore(await this.snapshots.read(file));
   }
 
-  /** Replaces the state by what `saveSnapshot` was given. */
+  /** Replaces the state with the content that was passed to `saveSnapshot`. */
   protected restore(_content: Uint8Array): Promise<void> | void {
     throw new SnapshotNotSupportedError(
       `${this.constructor.name} has a snapshot on disk, but no restore method to read it`,

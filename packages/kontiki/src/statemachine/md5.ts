@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { VirtualFileSystem } from '../runtime/vfs/types.js';
 
-/** Ending of the file that holds the MD5 of the file beside it. */
+/** Suffix of the sidecar file that holds a file's MD5. */
 export const MD5_SUFFIX = '.md5';
 
 const MD5_LINE = /^([0-9a-f]{32}) [ *](.+)$/;
@@ -13,8 +13,8 @@ export function formatMd5Line(digest: Uint8Array, fileName: string): string {
 }
 
 /**
- * The digest in an MD5 file: only the first line counts, and it must name `fileName`, perhaps with
- * a path before it. Undefined when it does not (spec: storage 10.1).
+ * Parses the digest from the first line of an MD5 file. Returns undefined unless the line names
+ * `fileName`, optionally with a directory (spec: storage 10.1).
  */
 export function parseMd5Line(text: string, fileName: string): Uint8Array | undefined {
   const match = MD5_LINE.exec((text.split(/\r\n|\r|\n/, 1)[0] ?? '').trim());

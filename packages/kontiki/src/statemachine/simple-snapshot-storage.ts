@@ -8,11 +8,11 @@ import { TEMPORARY_SUFFIX } from '../storage/atomic-file.js';
 import { StorageCorruptedError } from '../storage/errors.js';
 import { joinPath } from '../storage/paths.js';
 import { digestFile, formatMd5Line, MD5_SUFFIX, parseMd5Line } from './md5.js';
-import { inBlocks, letGo, type SnapshotContent } from './snapshot-content.js';
+import { inBlocks, discardContent, type SnapshotContent } from './snapshot-content.js';
 import type { SnapshotFile, SnapshotInfo } from './types.js';
 
 const SNAPSHOT_NAME = /^snapshot\.(\d+)_(\d+)$/;
-/** Node reads no file of 2 GiB at once, and hashes no such buffer. */
+/** Node cannot read or hash 2 GiB in one call. */
 const READ_BYTES = 1 << 20;
 const SIDECAR_NAME = /^(snapshot\.\d+_\d+)\.md5$/;
 const UNFINISHED_NAME = /^snapshot\.\d+_(\d+)(?:\.md5)?\.tmp$/;
@@ -20,7 +20,7 @@ const UNFINISHED_NAME = /^snapshot\.\d+_(\d+)(?:\.md5)?\.tmp$/;
 interface FoundSnapshot {
   readonly name: string;
   readonly termIndex: TermIndex;
-  /** Its MD5 file is there, in whatever state: it is written when the snapshot is complete. */
+  /** The MD5 file exists, even if corrupt. It is written only once the snapshot is complete. */
   readonly isComplete: boolean;
   readonly digest: Uint8Array | undefined;
 }
@@ -40,7 +40,7 @@ export function parseSnapshotFileName(name: string): TermIndex | undefined {
 }
 
 /**
- * Snapshots of one file each, with an MD5 file beside it: `snapshot.<term>_<index>` and
+ * Stores single-file snapshots, each with an MD5 sidecar file: `snapshot.<term>_<index>` and
  * `snapshot.<term>_<index>.md5`.
  */
 export class SimpleSnapshotStorage {
@@ -63,40 +63,39 @@ export class SimpleSnapshotStorage {
     return this.#latest;
   }
 
-  /** Where the snapshot of a position is or will be. */
+  /** The path for the snapshot at `termIndex`, whether or not it exists. */
   pathOf(termIndex: TermIndex): string {
     return joinPath(this.#directory, snapshotFileName(termIndex));
   }
 
   /**
-   * Looks on the disk for the newest snapshot: the highest index that has an MD5 file, else the
-   * highest index. When the MD5 file is damaged, its content is taken
-   * unchecked with a warning: to go on with an older one, or with none, would forget what this
-   * server has acknowledged. Rejects with the error of the file system.
+   * Finds the newest snapshot on disk: the highest index that has an MD5 file, or else the highest
+   * index. If the MD5 file is corrupt, the snapshot is used unverified, with a warning: falling
+   * back to an older one, or to none, would lose entries that this server has acknowledged. Rejects
+   * with the file system's error.
    */
   async loadLatest(): Promise<SnapshotInfo | undefined> {
     const found = await this.#scan();
     const best = found.find(({ isComplete }) => isComplete) ?? found[0];
     if (best?.isComplete === true && best.digest === undefined) {
-      this.#logger.log('warn', `the MD5 file of ${best.name} is damaged: it is taken unchecked`);
+      this.#logger.log('warn', `the MD5 file of ${best.name} is corrupt: the snapshot is not verified`);
     }
     const latest = best === undefined ? undefined : await this.#describe(best);
-    // Whoever was killed behind a rename leaves names that a loss of power would take back; the log
-    // may be purged by then.
+    // A process killed after a rename leaves a directory entry that a power failure could undo,
+    // possibly after the log has been purged.
     if (latest !== undefined) await this.#fs.syncDirectory(this.#directory);
     this.#latest = latest;
     return latest;
   }
 
   /**
-   * Writes a snapshot durably: first the file, then its MD5 file, each under a temporary name
-   * first. An intact one of the same place stays instead: its state is the same, and a crash while
-   * it is replaced could leave a file and the MD5 of another. Rejects with the error of the file
-   * system.
+   * Writes a snapshot durably: first the file, then its MD5 file, each through a temporary name. An
+   * intact snapshot at the same position is kept instead: it has the same state, and a crash while
+   * replacing it could pair one file with the other's MD5. Rejects with the file system's error.
    */
   async save(termIndex: TermIndex, content: SnapshotContent): Promise<SnapshotInfo> {
     const intact = await this.#findIntact(termIndex);
-    if (intact !== undefined) await letGo(content);
+    if (intact !== undefined) await discardContent(content);
     const saved = intact ?? (await this.#write(termIndex, content));
     if (this.#latest === undefined || this.#latest.termIndex.index <= termIndex.index) {
       this.#latest = saved;
@@ -111,7 +110,7 @@ export class SimpleSnapshotStorage {
       if (digest === undefined) return undefined;
       const found = await this.#describe({ name, termIndex, digest });
       for (const file of found.files) await this.verify(file);
-      // Its names may be those of a process that was killed before they were durable.
+      // The process that wrote it may have been killed before it synced the directory.
       await this.#fs.syncDirectory(this.#directory);
       return found;
     } catch (error) {
@@ -138,8 +137,8 @@ export class SimpleSnapshotStorage {
   }
 
   /**
-   * The bytes of a snapshot's file. Rejects with StorageCorruptedError when its MD5 is known and
-   * differs.
+   * Reads a snapshot file. Rejects with StorageCorruptedError when its MD5 is known and does not
+   * match.
    */
   async read(file: SnapshotFile): Promise<Uint8Array> {
     const hash = createHash('md5');
@@ -148,10 +147,10 @@ export class SimpleSnapshotStorage {
     try {
       bytes = new Uint8Array(await opened.size());
       for (let at = 0, count = 0; at < bytes.length; at += count) {
-        const piece = bytes.subarray(at, at + READ_BYTES);
-        count = await opened.read(piece, at);
-        if (count === 0) throw new StorageCorruptedError(file.path, at, 'it ends here');
-        hash.update(piece.subarray(0, count));
+        const chunk = bytes.subarray(at, at + READ_BYTES);
+        count = await opened.read(chunk, at);
+        if (count === 0) throw new StorageCorruptedError(file.path, at, 'unexpected end');
+        hash.update(chunk.subarray(0, count));
       }
     } finally {
       await opened.close();
@@ -160,18 +159,15 @@ export class SimpleSnapshotStorage {
     return bytes;
   }
 
-  /**
-   * Compares the MD5 of a file with the known one, without loading the file at once. Rejects like
-   * `read`.
-   */
+  /** Verifies a file's MD5 without loading the whole file into memory. Rejects like `read`. */
   async verify(file: SnapshotFile): Promise<void> {
     if (file.digest !== undefined) requireDigest(file, await digestFile(this.#fs, file.path));
   }
 
   /**
-   * Deletes every snapshot behind the `retentionCount`-th newest one that has a readable MD5 file,
-   * MD5 files without a snapshot, and what a crash left of the writing of older ones. 0 and less
-   * keep all; what cannot be deleted is logged.
+   * Deletes all snapshots older than the `retentionCount`-th newest one with a readable MD5 file,
+   * orphaned MD5 files, and temporary files of older snapshots left by a crash. 0 or less keeps
+   * all. Failed deletions are logged.
    */
   async cleanup(retentionCount: number): Promise<void> {
     if (retentionCount <= 0) return;
@@ -189,8 +185,8 @@ export class SimpleSnapshotStorage {
     const newest = found[0]?.termIndex.index ?? INVALID_INDEX;
     for (const name of await this.#names()) {
       const match = SIDECAR_NAME.exec(name);
-      const isAlone = match?.[1] !== undefined && !kept.has(match[1]);
-      if (isAlone || indexOfUnfinished(name) <= newest) await this.#delete(name);
+      const isOrphan = match?.[1] !== undefined && !kept.has(match[1]);
+      if (isOrphan || indexOfUnfinished(name) <= newest) await this.#delete(name);
     }
   }
 
@@ -218,7 +214,7 @@ export class SimpleSnapshotStorage {
     }
   }
 
-  /** Undefined when the MD5 file is missing or damaged. */
+  /** Undefined when the MD5 file is missing or corrupt. */
   async #readDigest(name: string): Promise<Uint8Array | undefined> {
     const path = joinPath(this.#directory, name + MD5_SUFFIX);
     if (!(await this.#fs.exists(path))) return undefined;
@@ -232,12 +228,12 @@ export class SimpleSnapshotStorage {
   }
 
   /**
-   * Replaces a file: the new content is durable before it gets the name. What was written of it is
-   * removed on failure: a disk that is full must not stay so for its sake.
+   * Replaces a file atomically: the new content is fsynced before the rename. On failure the
+   * temporary file is deleted, so that it does not keep a disk full.
    */
   async #replace(
     name: string,
-    fill: (write: (piece: Uint8Array) => Promise<void>) => Promise<void>,
+    fill: (write: (chunk: Uint8Array) => Promise<void>) => Promise<void>,
   ): Promise<void> {
     const path = joinPath(this.#directory, name);
     const temporary = path + TEMPORARY_SUFFIX;
@@ -245,9 +241,9 @@ export class SimpleSnapshotStorage {
     try {
       try {
         let position = 0;
-        await fill(async (piece) => {
-          await file.writev([piece], position);
-          position += piece.length;
+        await fill(async (chunk) => {
+          await file.writev([chunk], position);
+          position += chunk.length;
         });
         await file.sync();
       } finally {
@@ -270,7 +266,7 @@ export class SimpleSnapshotStorage {
   }
 }
 
-/** Of the snapshot whose writing a crash broke off; beyond all others for other names. */
+/** The snapshot index in the name of a leftover temporary file; Infinity for other names. */
 function indexOfUnfinished(name: string): number {
   const match = UNFINISHED_NAME.exec(name);
   return match === null ? Number.POSITIVE_INFINITY : Number(match[1]);
@@ -278,6 +274,6 @@ function indexOfUnfinished(name: string): number {
 
 function requireDigest(file: SnapshotFile, actual: Uint8Array): void {
   if (Buffer.compare(actual, file.digest ?? actual) !== 0) {
-    throw new StorageCorruptedError(file.path, undefined, 'its MD5 is not that of its MD5 file');
+    throw new StorageCorruptedError(file.path, undefined, 'its MD5 does not match its MD5 file');
   }
 }

@@ -1,21 +1,21 @@
 import { SnapshotNotSupportedError } from './errors.js';
 
-/** Content of a snapshot file, in pieces. */
+/** The content of a snapshot file, in chunks. */
 export type SnapshotContent = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
 const BLOCK_BYTES = 1 << 20;
 
 /**
- * The content in blocks of up to 1 MB, whatever its pieces are: a write for each small one would
- * take minutes, and Node neither writes nor hashes 2 GiB at once. A block is good until the next
- * one is asked for.
+ * Regroups the content into blocks of up to 1 MB: one write per small chunk could take minutes, and
+ * Node cannot write or hash 2 GiB in one call. A block is valid only until the next one is
+ * requested.
  */
 export async function* inBlocks(content: SnapshotContent): AsyncGenerator<Uint8Array> {
   const block = new Uint8Array(BLOCK_BYTES);
   let used = 0;
-  for await (const piece of content) {
-    for (let at = 0; at < piece.length; ) {
-      const part = piece.subarray(at, at + BLOCK_BYTES - used);
+  for await (const chunk of content) {
+    for (let at = 0; at < chunk.length; ) {
+      const part = chunk.subarray(at, at + BLOCK_BYTES - used);
       at += part.length;
       if (part.length === BLOCK_BYTES) {
         yield part;
@@ -31,28 +31,28 @@ export async function* inBlocks(content: SnapshotContent): AsyncGenerator<Uint8A
   if (used > 0) yield block.subarray(0, used);
 }
 
-/** For content that is not wanted: it closes what it has open when its reader breaks off. */
-export async function letGo(content: SnapshotContent): Promise<void> {
+/** Starts and abandons the iteration of unwanted content, so that it releases its resources. */
+export async function discardContent(content: SnapshotContent): Promise<void> {
   for await (const _ of content) return;
 }
 
 /**
- * The content as it is, for a state machine that reads it back in one piece. Fails with
- * SnapshotNotSupportedError at the first piece that is too much for that.
+ * Passes the content through for a state machine that reads it back into a single buffer. Throws
+ * SnapshotNotSupportedError at the first chunk that exceeds `maxBytes` in total.
  */
 export async function* readableAtOnce(
   content: SnapshotContent,
   maxBytes: number,
 ): AsyncGenerator<Uint8Array> {
   let sizeBytes = 0;
-  for await (const piece of content) {
-    sizeBytes += piece.length;
+  for await (const chunk of content) {
+    sizeBytes += chunk.length;
     requireReadable(sizeBytes, maxBytes);
-    yield piece;
+    yield chunk;
   }
 }
 
-/** Throws SnapshotNotSupportedError when so much does not fit into one piece. */
+/** Throws SnapshotNotSupportedError when `sizeBytes` does not fit in a single buffer. */
 export function requireReadable(sizeBytes: number, maxBytes: number): void {
   if (sizeBytes <= maxBytes) return;
   throw new SnapshotNotSupportedError(

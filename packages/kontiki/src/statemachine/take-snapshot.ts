@@ -1,6 +1,6 @@
 import type { StateMachine } from './types.js';
 
-/** Has a state machine write a snapshot of all that is applied by now. */
+/** Makes a state machine write a snapshot of everything applied so far. */
 export async function takeSnapshotOf(
   machine: StateMachine,
   captured?: () => void,

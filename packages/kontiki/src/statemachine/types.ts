@@ -22,67 +22,70 @@ export interface SnapshotInfo {
   readonly files: readonly SnapshotFile[];
 }
 
-/** What a state machine gets to know of its server. */
+/** The server, as its state machine sees it. */
 export interface StateMachineServer {
   readonly id: RaftPeerId;
   readonly groupId: RaftGroupId;
   /**
-   * The clock, timers and chance of the server. What they give may reach the state through the log
-   * only. A machine that uses no others can be simulated.
+   * The server's clock, timers and random source. Their values may affect the state only through
+   * the log. A state machine that uses no other such sources can run in the simulator.
    */
   readonly runtime: Runtime;
   /**
-   * Writes to the machine's own group, as a client would, and gives the answer. Rejects with
-   * NotLeaderException when this server does not lead, and with the exceptions of any write. Call
-   * it from a timer or a client's call, not from events, and do not await it in an apply.
+   * Writes to the state machine's own group, as a client would, and returns the reply. Rejects with
+   * NotLeaderException when this server is not the leader, and with the usual exceptions of a
+   * write. Call it from a timer or a client request, not from an event, and do not await it in an
+   * apply.
    */
   write(message: Uint8Array): Promise<Uint8Array | undefined>;
 }
 
 /**
- * A write on its way through the state machine. The same object from
- * `startTransaction` to `applyTransaction` on the leader; made from the log entry elsewhere.
+ * A write as it passes through the state machine. On the leader, the same object is used from
+ * `startTransaction` to `applyTransaction`; other servers build it from the log entry.
  */
 export interface TransactionContext {
   readonly serverRole: RaftPeerRole;
-  /** The request; on the leader that took it only. */
+  /** The client's request; set only on the leader that accepted it. */
   readonly clientRequest: RaftClientRequest | undefined;
   /**
-   * What goes into the log; defaults to the request's message. Leader: may be set in
+   * The bytes to append to the log; defaults to the request's message. The leader may set it in
    * `startTransaction`.
    */
   logData: Uint8Array;
-  /** Large data that goes beside the log. Leader: may be set in `startTransaction`. */
+  /** Large data stored outside the log. The leader may set it in `startTransaction`. */
   stateMachineData: Uint8Array | undefined;
-  /** Set by `startTransaction` to refuse the request: the client gets a StateMachineException. */
+  /**
+   * Set it in `startTransaction` to reject the request; the client gets a StateMachineException.
+   */
   exception: Error | undefined;
-  /** The entry, once it has a place in the log. */
+  /** The log entry, once it has been assigned an index. */
   readonly logEntry: LogEntry | undefined;
-  /** Body of `logEntry`. Copy what you keep of its bytes: they may be part of a large message. */
+  /** Body of `logEntry`. Copy any bytes that you keep: they may be a view of a large message. */
   readonly body: StateMachineBody | undefined;
-  /** Free for the state machine. */
+  /** For the state machine's own use. */
   stateMachineContext: unknown;
 }
 
-/** Large data beside the log. Every call is made in log order. */
+/** Stores state machine data: large values kept outside the log. Calls are made in log order. */
 export interface StateMachineDataApi {
-  /** Store the data of an entry; the log entry counts as durable only when this resolves. */
+  /** Stores an entry's data. The log entry counts as durable only once this resolves. */
   write(entry: LogEntry, context: TransactionContext): Promise<void>;
-  /** Give the data of an entry back, for a follower. */
+  /** Reads an entry's data back, to send it to a follower. */
   read(entry: LogEntry, context: TransactionContext | undefined): Promise<Uint8Array>;
-  /** Make everything up to `index` durable. */
+  /** Makes all data up to `index` durable. */
   flush(index: number): Promise<void>;
   /**
-   * Drop data of entries with an index >= `index`: the log on the disk no longer has them. Writes
-   * of it that are under way count no more, even if they fail; later ones are made when this
+   * Drops the data of entries with an index >= `index`, which the log on disk no longer has.
+   * In-flight writes of that data are ignored, even if they fail; later writes start once this
    * resolves.
    */
   truncate(index: number): Promise<void>;
 }
 
 /**
- * Things that happen to a division. All optional; called inside the
- * division's unit: be quick, do not call back.
+ * Optional notifications about a division. They are called synchronously while the division updates
+ * its state, so return quickly and do not call back into the server.
  */
 export interface StateMachineEvents {
   notifyLeaderChanged?(memberId: string, leaderId: RaftPeerId): void;
@@ -96,7 +99,7 @@ export interface StateMachineEvents {
   notifyNotLeader?(pending: readonly TransactionContext[]): void;
   notifyLeaderReady?(): void;
   notifyExtendedNoLeader?(roleInfo: RoleInfo): void;
-  /** `takeSnapshot` is called next; the snapshot is to hold what is applied by now. */
+  /** `takeSnapshot` is about to be called; the snapshot must hold everything applied so far. */
   notifySnapshotBegins?(): void;
   /** `takeSnapshot` has settled. */
   notifySnapshotEnds?(): void;
@@ -107,9 +110,9 @@ export interface StateMachineEvents {
 }
 
 /**
- * The application. `BaseStateMachine` gives defaults for all but
- * `applyTransaction`, `query` and `takeSnapshot`. Whatever `applyTransaction` and `query` return
- * may be a value or a promise; synchronous state machines stay synchronous.
+ * The replicated application. `BaseStateMachine` provides defaults for everything except
+ * `applyTransaction`, `query` and `takeSnapshot`. `applyTransaction` and `query` may return a value
+ * or a promise; synchronous state machines stay synchronous.
  */
 export interface StateMachine {
   /**
@@ -120,24 +123,27 @@ export interface StateMachine {
   /** Releases files before a snapshot is swapped in. */
   pause(): Promise<void> | void;
   /**
-   * Loads the newest snapshot from disk after `pause`. Entries behind `lastAppliedTermIndex` are
+   * Loads the newest snapshot from disk after `pause`. The entries after `lastAppliedTermIndex` are
    * applied next.
    */
   reinitialize(): Promise<void> | void;
-  /** After the last apply. */
+  /** Called after the last apply. */
   close(): Promise<void> | void;
 
   /**
-   * (0, -1) initially; advances with every entry, also those of notifyTermIndexUpdated. It may
-   * advance when an asynchronous apply begins: the server tracks which applies have finished.
+   * Initially (0, -1). Advances with every entry, including those passed to notifyTermIndexUpdated.
+   * It may advance when an asynchronous apply begins: the server tracks which applies have
+   * finished.
    */
   readonly lastAppliedTermIndex: TermIndex;
   /**
-   * Writes a snapshot of everything applied; its index, or -1 when there is nothing to write.
-   * `getLatestSnapshot` has to know it then: the log lets go of what it holds. No
-   * apply is called before it has settled, or has called `captured`: what it still writes then is
-   * not touched by applies, being a copy. A large state has to do that, or writes wait for it. Also
-   * called when nothing was applied since the last one, if that is damaged.
+   * Writes a snapshot of everything applied and returns its index, or -1 when there is nothing to
+   * write. `getLatestSnapshot` must return the snapshot by then, because the log purges the entries
+   * it covers.
+   *
+   * No entry is applied until this method settles or calls `captured`. Call `captured` once you
+   * hold a copy that applies cannot change; with a large state, writes otherwise wait for the whole
+   * snapshot. Also called when nothing was applied since the last snapshot, if that one is corrupt.
    */
   takeSnapshot(captured?: () => void): Promise<number> | number;
   getLatestSnapshot(): SnapshotInfo | undefined;
@@ -145,45 +151,49 @@ export interface StateMachine {
   cleanupOldSnapshots(retentionCount: number): Promise<void> | void;
 
   /**
-   * Read only; may run beside applies. The client gets what it throws as a StateMachineException,
-   * or tries again after another RaftException, as with `startTransaction`.
+   * Serves a read without changing the state; may run concurrently with applies. As with
+   * `startTransaction`, a thrown error reaches the client as a StateMachineException, while other
+   * RaftExceptions make the client retry.
    */
   query(message: Uint8Array): Promise<Uint8Array> | Uint8Array;
-  /** Stale read; every apply up to `minIndex` has finished here. */
+  /** Serves a stale read. Every apply up to `minIndex` has finished on this server. */
   queryStale(message: Uint8Array, minIndex: number): Promise<Uint8Array> | Uint8Array;
 
   /**
-   * Leader: check the request, choose what is logged. Light. Set `context.exception` to refuse, or
-   * throw: the client gets either as a StateMachineException. Another RaftException, such as
-   * RaftIOException, says that the server is at fault: the client tries again.
+   * Called on the leader to validate a request and choose what is logged; keep it fast. To reject
+   * the request, set `context.exception` or throw: the client gets a StateMachineException. Any
+   * other RaftException, such as RaftIOException, reports a server-side failure and makes the
+   * client retry.
    */
   startTransaction(context: TransactionContext): Promise<void> | void;
   /**
-   * Leader, in log order, inside the division's unit. A throw refuses the request; the transaction
-   * is not cancelled then: take back what was prepared before you throw.
+   * Called on the leader in log order, synchronously with the append. Throwing rejects the request;
+   * `cancelTransaction` is not called then, so undo any preparation before you throw.
    */
   preAppendTransaction(context: TransactionContext): void;
-  /** A started transaction is not appended; `context.exception` says why. */
+  /** Called when a started transaction will not be appended; `context.exception` says why. */
   cancelTransaction(context: TransactionContext): void;
-  /** Every server, in log order, before the matching `applyTransaction`. */
+  /** Called on every server in log order, before the matching `applyTransaction`. */
   applyTransactionSerial(context: TransactionContext): void;
   /**
-   * Every server, called in log order; must be deterministic. A rejected promise, or a thrown
-   * StateMachineException, is the application's own error: the client gets it, and the entry counts
-   * as applied. Any other synchronous throw is fatal and closes the division.
+   * Applies a committed entry. Called on every server in log order; must be deterministic. A
+   * rejected promise, or a thrown StateMachineException, is an application error: the client gets
+   * it, and the entry counts as applied. Any other synchronous throw is fatal and closes the
+   * division.
    */
   applyTransaction(
     context: TransactionContext,
   ): Promise<Uint8Array | undefined> | Uint8Array | undefined;
 
-  /** Present when the machine keeps data beside the log. */
+  /** Present when the state machine stores data outside the log. */
   readonly dataApi?: StateMachineDataApi | undefined;
   readonly events?: StateMachineEvents | undefined;
-  /** How an entry reads in logs and dumps. */
+  /** Formats an entry for logs and dumps. */
   toStateMachineLogEntryString?(body: StateMachineBody): string;
 }
 
 /**
- * Makes the state machine of a group, also for groups found on disk; undefined refuses the group.
+ * Creates the state machine for a group, including groups found on disk. Returning undefined
+ * rejects the group.
  */
 export type StateMachineRegistry = (groupId: RaftGroupId) => StateMachine | undefined;

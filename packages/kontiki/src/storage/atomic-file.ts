@@ -2,12 +2,12 @@ import type { Logger } from '../common/logger.js';
 import type { VirtualFileSystem } from '../runtime/vfs/types.js';
 import { joinPath } from './paths.js';
 
-/** Suffix of the file that is written before it takes another's place. */
+/** Suffix of the temporary file that is written and then renamed over the target. */
 export const TEMPORARY_SUFFIX = '.tmp';
 
 /**
- * Replaces a file by `content`: old or new content is there at every moment, and the new one is
- * durable when this resolves (spec: storage 2). The temporary file is deleted on failure.
+ * Replaces a file atomically: the old or the new content exists at all times, and the new content
+ * is durable when this resolves (spec: storage 2). The temporary file is deleted on failure.
  */
 export async function replaceFile(
   fs: VirtualFileSystem,
@@ -20,7 +20,10 @@ export async function replaceFile(
   await fs.syncDirectory(directory);
 }
 
-/** The same, but a loss of power may bring the old content back until the directory is synced. */
+/**
+ * Like `replaceFile`, but a power failure may restore the old content until the directory is
+ * synced.
+ */
 export async function putFile(
   fs: VirtualFileSystem,
   directory: string,

@@ -3,8 +3,8 @@ import type { VirtualFileSystem } from '../runtime/vfs/types.js';
 const BLOCK_BYTES = 1 << 20;
 
 /**
- * Copies a file durably, of whatever size; how many bytes it has. What is there under the new name
- * is an error (EEXIST), unless `flags` say otherwise.
+ * Copies a file of any size durably, and returns its size in bytes. An existing target is an error
+ * (EEXIST) unless `flags` is 'w'.
  */
 export async function copyFile(
   fs: VirtualFileSystem,
@@ -18,7 +18,7 @@ export async function copyFile(
     try {
       let position = 0;
       for (;;) {
-        // A new one each time: a write may still use the last.
+        // A new buffer each time: a write may still reference the previous one.
         const block = new Uint8Array(BLOCK_BYTES);
         const count = await source.read(block, position);
         if (count === 0) break;

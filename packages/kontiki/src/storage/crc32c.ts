@@ -7,13 +7,13 @@ interface NativeCrc {
 
 /** CRC-32C, reflected (spec: storage 4.2). */
 const POLYNOMIAL = 0x82f63b78;
-/** Calling native code costs more than the table below this length. */
+/** Below this length, the table is faster than a call into native code. */
 const NATIVE_FROM_BYTES = 200;
 
-/** Bytes that are taken in together: one depends on the other in the table only. */
+/** Slicing-by-8: the number of bytes processed per step, with independent table lookups. */
 const SLICES = 8;
 
-/** For each place in a slice, what a byte there does to the checksum of the slice. */
+/** For each position in a slice, the contribution of each byte value to the checksum. */
 function makeTable(): Int32Array {
   const table = new Int32Array(SLICES * 256);
   for (let n = 0; n < 256; n++) {

@@ -1,19 +1,17 @@
 /**
- * What a server keeps on disk (spec: storage): per group a storage root with its lock, term and
- * vote, configuration, and the log in segments. Byte-compatible with the Java implementation in
- * both directions.
+ * A server's on-disk state (spec: storage): for each group, a storage root with its lock, term and
+ * vote, configuration, and segmented log. Byte-compatible with Ratis in both directions.
  *
- * - `openStorage` chooses the volume, takes the lock, formats or recovers. `discoverGroups` finds
- *   groups on disk, `removeGroupStorage` disposes of one, `finishRemovals` of what a crash left of
- *   one.
- * - `openLog` loads the segments, repairs what a crash left and gives a `RaftLog`; `MemoryRaftLog`
- *   is the one without files.
- * - Errors of `errors.ts` all have stable codes; a log that failed once stays failed until it is
- *   opened again.
+ * - `openStorage` chooses the volume, takes the lock, and formats or recovers. `discoverGroups`
+ *   finds groups on disk, `removeGroupStorage` removes one, and `finishRemovals` completes removals
+ *   interrupted by a crash.
+ * - `openLog` loads the segments, repairs crash leftovers and returns a `RaftLog`; `MemoryRaftLog`
+ *   is the in-memory variant.
+ * - All errors in `errors.ts` have stable codes. A failed log stays failed until it is reopened.
  *
- * Data walks: `RaftLog.append` -> headers in `Segment`, bodies in `SegmentCache`, records encoded
- * into a `WriteBatch` -> `LogWriter`, the only writer of the files, takes batch after batch: state
- * machine data first, then one write and one sync through `SegmentWriter` ->
+ * Write path: `RaftLog.append` -> headers in `Segment`, bodies in `SegmentCache`, records encoded
+ * into a `WriteBatch` -> `LogWriter`, the only writer of the files, takes one batch at a time:
+ * state machine data first, then one write and one fsync through `SegmentWriter` ->
  * `RaftLogListener.onFlushed`.
  */
 export * from './errors.js';

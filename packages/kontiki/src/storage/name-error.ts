@@ -2,10 +2,10 @@ import { type KontikiError, messageOf, toError } from '../common/errors.js';
 import { systemCodeOf } from '../runtime/vfs/errors.js';
 import { NoSpaceError, StorageUnavailableError, toStorageError } from './errors.js';
 
-/** As in EIO, and not as in ERR_INVALID_ARG_TYPE, which is a mistake in a program. */
+/** Matches system codes such as EIO, but not programming errors such as ERR_INVALID_ARG_TYPE. */
 const ERRNO = /^E[A-Z\d]+$/;
 
-/** What a failed operation on other files than those of the log means to the user. */
+/** Converts the error of a failed operation on a file other than the log to a KontikiError. */
 export function toUnavailableError(thrown: unknown, action: string): KontikiError {
   const named = toStorageError(thrown, action);
   if (named === thrown || named instanceof NoSpaceError) return named;
@@ -13,8 +13,8 @@ export function toUnavailableError(thrown: unknown, action: string): KontikiErro
 }
 
 /**
- * Gives an error of the file system a meaning, whoever ran into it, a state machine for one; other
- * errors stay as they are.
+ * Converts a file system error to a KontikiError, even one that a state machine raised. Other
+ * errors are returned unchanged.
  */
 export function namedError(thrown: unknown, action: string): Error {
   const isOfSystem = ERRNO.test(systemCodeOf(thrown) ?? '');

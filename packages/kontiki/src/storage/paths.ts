@@ -5,12 +5,11 @@ export function joinPath(...parts: readonly string[]): string {
   return join(...parts);
 }
 
-/** Without those that name a directory again, such as `a/` beside `a`. */
+/** Removes paths that name the same directory twice, such as `a/` and `a`. */
 export function distinctPaths(paths: readonly string[]): readonly string[] {
   return [...new Map(paths.map((path) => [resolve(path), path])).values()];
 }
 
-/** The same path from the root of the file system on. */
 export function absolutePath(path: string): string {
   return resolve(path);
 }

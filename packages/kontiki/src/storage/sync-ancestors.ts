@@ -3,13 +3,13 @@ import { systemCodeOf } from '../runtime/vfs/errors.js';
 import type { VirtualFileSystem } from '../runtime/vfs/types.js';
 import { absolutePath, joinPath } from './paths.js';
 
-/** What the sync of a folder says in which this process can have made nothing. */
+/** Errors from syncing a directory in which this process cannot have created anything. */
 const FOREIGN_FOLDER = new Set(['EACCES', 'EPERM', 'EROFS', 'EINVAL', 'ENOTSUP', 'EOPNOTSUPP']);
 
 /**
- * The name of a directory, and those of all folders above it, survive a loss of power: some may
- * have been made just now. Folders above the next one may be closed to this process, or can't be
- * synced; then they were made by another.
+ * Makes the names of a directory and all its ancestors durable, since some may have just been
+ * created. Ancestors above the parent may be inaccessible or impossible to sync; in that case this
+ * process did not create them.
  */
 export async function syncAncestors(
   fs: VirtualFileSystem,
@@ -20,11 +20,11 @@ export async function syncAncestors(
   const syncs = [fs.syncDirectory(parent)];
   for (let path = parent; joinPath(path, '..') !== path; ) {
     path = joinPath(path, '..');
-    const passOver = (error: unknown): void => {
+    const ignoreForeign = (error: unknown): void => {
       if (!FOREIGN_FOLDER.has(systemCodeOf(error) ?? '')) throw error;
       logger.log('debug', `${path} cannot be synced`, { error });
     };
-    syncs.push(fs.syncDirectory(path).catch(passOver));
+    syncs.push(fs.syncDirectory(path).catch(ignoreForeign));
   }
   await Promise.all(syncs);
 }

@@ -3,10 +3,10 @@ import type { RaftConfiguration } from '../protocol/configuration.js';
 import type { RaftPeerId } from '../protocol/ids.js';
 import type { TermIndex } from '../protocol/term-index.js';
 
-/** What one group's storage root is opened for. */
+/** Whether a group's storage root is formatted or recovered. */
 export type StartupOption = 'FORMAT' | 'RECOVER';
 
-/** Persistent term and vote; `votedFor` undefined is none. */
+/** The persistent term and vote; `votedFor` is undefined when there is no vote. */
 export interface RaftMetadata {
   readonly term: number;
   readonly votedFor: RaftPeerId | undefined;
@@ -16,15 +16,15 @@ export interface RaftMetadata {
 export interface StoredConfiguration {
   readonly configuration: RaftConfiguration;
   /**
-   * An operator gave the group these members when this was its term: only what a later leader has
-   * in the log counts more.
+   * The group's term when an operator set this configuration. Only a configuration in the log of a
+   * later leader overrides it.
    */
   readonly recoveredInTerm: number | undefined;
 }
 
 /**
- * Storage root of one group: directory, lock, raft-meta, raft-meta.conf. Made
- * by `openStorage(options)`, which chooses the volume, takes the lock and formats or recovers.
+ * The storage root of one group: its directory, lock, raft-meta and raft-meta.conf. Created by
+ * `openStorage(options)`, which chooses the volume, takes the lock and formats or recovers.
  */
 export interface RaftStorage {
   /** `<volume>/<group uuid>`. */
@@ -35,73 +35,72 @@ export interface RaftStorage {
   /** As last persisted. */
   readonly metadata: RaftMetadata;
   /**
-   * Writes raft-meta atomically and durably, before it resolves. Calls are carried out in order;
-   * equal to the last one: nothing is written.
+   * Writes raft-meta atomically; it is durable when this resolves. Calls are executed in order, and
+   * unchanged metadata is not rewritten.
    */
   persistMetadata(metadata: RaftMetadata): Promise<void>;
   /** The configuration of raft-meta.conf, undefined when missing or unreadable (logged). */
   readConfiguration(): Promise<StoredConfiguration | undefined>;
   /** Writes raft-meta.conf atomically. */
   persistConfiguration(configuration: RaftConfiguration): Promise<void>;
-  /** What `persistTold` kept; undefined when there is nothing. */
+  /** The configuration that `persistTold` stored; undefined when there is none. */
   readTold(): Promise<RaftConfiguration | undefined>;
   /**
-   * Keeps what a leader tells of the members before their entry is here: beside those that are
-   * known to be committed, as it may be lost with the leader. Undefined: it is.
+   * Stores a configuration received from a leader ahead of its log entry. It is kept apart from the
+   * committed configuration, since it may be lost with that leader. Undefined removes it.
    */
   persistTold(configuration: RaftConfiguration | undefined): Promise<void>;
-  /** Index of what `readTold` gives, or is about to give; -1 when that is nothing. */
+  /** Index of the configuration that `readTold` returns, or soon will; -1 when there is none. */
   readonly toldIndex: number;
   /**
-   * Whether the state machine may have put a snapshot into its directory whose members are not
-   * known here: the next start has to know.
+   * Records for the next startup whether the state machine may have fetched a snapshot whose
+   * configuration is not known here.
    */
   persistFetching(isFetching: boolean): Promise<void>;
   /** As last persisted or read. */
   readonly isFetching: boolean;
-  /** What `persistFetching` kept. */
+  /** The flag that `persistFetching` stored. */
   readFetching(): Promise<boolean>;
-  /** `current/raft-meta` exists, and the disk says so within two seconds. */
+  /** Whether `current/raft-meta` exists and the disk confirms it within two seconds. */
   isHealthy(): Promise<boolean>;
   /** Releases the lock. Idempotent. */
   close(): Promise<void>;
 }
 
 /**
- * State machine data beside the log, as the log calls it; `server`
- * adapts the user's DataApi to it. Calls are made in log order. Absent when the state machine has
- * no data API.
+ * The log's interface to state machine data; `server` adapts the user's DataApi to it. Calls are
+ * made in log order. Absent when the state machine has no data API.
  */
 export interface LogDataStore {
   /**
-   * Called as an entry with data is queued, unless a truncation is under way: then behind that. A
-   * throw fails the append, or the log when it comes later.
+   * Called when an entry with data is queued, or after a pending truncation completes. A throw
+   * fails the append, or the whole log if the call was deferred.
    */
   write(entry: LogEntry): Promise<void>;
   /**
-   * For replication when the data is no longer at hand: must give non-empty data of the entry's
+   * Reads data that is no longer cached, for replication. Must return non-empty data of the entry's
    * size.
    */
   read(entry: LogEntry): Promise<Uint8Array>;
   /** Called as a DATASTREAM entry without data is queued; awaited before the entry is durable. */
   link(entry: LogEntry): Promise<void>;
   /**
-   * Everything up to `index` was handed over; awaited before (sync) or after (not sync) the log's
-   * flush.
+   * Called once all data up to `index` was passed to `write`. Awaited before the log's own flush
+   * with `data.sync`, and after it otherwise.
    */
   flush(index: number): Promise<void>;
   /**
-   * Entries from `index` on are removed, from the disk too. Nobody waits any more for writes of
-   * theirs; those behind begin when this resolves.
+   * Entries from `index` on were removed, including from the disk. Their pending writes are no
+   * longer awaited; later writes begin when this resolves.
    */
   truncate(index: number): Promise<void>;
 }
 
-/** What the log tells its owner. Called from fresh turns, never inside a call to the log. */
+/** Notifications from the log to its owner. Always asynchronous, never inside a call to the log. */
 export interface RaftLogListener {
   /**
-   * Everything up to `flushed` is durable (state machine data included), under this truncation
-   * generation. Batched: one call a flush.
+   * Everything up to `flushed` is durable, including state machine data, in this truncation
+   * generation. Called once per flush.
    */
   onFlushed(flushed: TermIndex, generation: number): void;
   /**
@@ -112,9 +111,9 @@ export interface RaftLogListener {
 }
 
 /**
- * The log of one division. `append`, `truncate`, `purge` change the memory
- * state at once (reads see it) and queue the disk work; everything is written strictly in order,
- * all that is queued in one `writev` and one `fdatasync`. Made by `openLog(options)`.
+ * The log of one division, created by `openLog(options)`. `append`, `truncate` and `purge` change
+ * the in-memory state immediately (reads see it) and queue the disk work. Everything is written
+ * strictly in order, with one `writev` and one `fdatasync` for all queued entries.
  */
 export interface RaftLog {
   readonly startIndex: number;
@@ -127,11 +126,11 @@ export interface RaftLog {
   readonly pendingEntries: number;
 
   /**
-   * Queues entries with consecutive positions behind the last one. `generation` comes back in
-   * `onFlushed`. Throws InvalidArgumentError on a gap or an entry above the limit,
-   * RaftLogIOException (code KONTIKI_LOG_IO) when the log failed before or is closed. Entries whose
-   * data was handed over keep it in the cache (until evicted). Returns false when the queue is
-   * above its limits: the caller must slow its sources until `whenDrained` calls.
+   * Queues consecutive entries after the last one. `generation` is passed back to `onFlushed`.
+   * Throws InvalidArgumentError on a gap or an entry above the limit, and RaftLogIOException (code
+   * KONTIKI_LOG_IO) when the log has failed or is closed. Entries keep their state machine data in
+   * the cache until evicted. Returns false when the queue is above its limits: the caller must
+   * apply back-pressure until the `whenDrained` callback runs.
    */
   append(entries: readonly LogEntry[], generation: number): boolean;
   whenDrained(callback: () => void): void;
@@ -144,11 +143,11 @@ export interface RaftLog {
   purge(index: number, force?: boolean): number;
 
   /**
-   * A snapshot at `snapshotIndex` is in place: everything that it covers is removed as `purge`
-   * does, and a log that ends before it goes on behind it. Entries behind it stay.
+   * Call after installing a snapshot at `snapshotIndex`. Purges everything that it covers; a log
+   * that ends before the snapshot continues after it. Later entries are kept.
    */
   installSnapshot(snapshotIndex: number): void;
-  /** Resolves when everything asked for so far is on disk; rejects when the log failed. */
+  /** Resolves when all operations so far are on disk; rejects when the log has failed. */
   settled(): Promise<void>;
 
   /** Term, kind and size of an entry, or undefined. From memory, never from the disk. */
@@ -159,9 +158,9 @@ export interface RaftLog {
   /** The entry if it is cached (its data may be absent). */
   getCached(index: number): LogEntry | undefined;
   /**
-   * Entries from..to (inclusive), in order, with their state machine data when `withData`, cut at
-   * `maxBytes` of wire size (but at least one) and `maxCount`. Rejects with RaftLogIOException when
-   * an entry is gone or unreadable. Synchronous when everything is cached.
+   * Reads entries from..to (inclusive), with their state machine data if `withData`. Stops at
+   * `maxCount` entries or `maxBytes` of wire size, but returns at least one. Rejects with
+   * RaftLogIOException when an entry is gone or unreadable. Synchronous when everything is cached.
    */
   read(
     from: number,
@@ -169,7 +168,7 @@ export interface RaftLog {
     limits: { readonly maxBytes: number; readonly maxCount: number; readonly withData: boolean },
   ): LogEntry[] | Promise<LogEntry[]>;
 
-  /** Entries are in memory, and `setPositions` says which of them are needed. */
+  /** Whether any entries are cached; `setPositions` determines which are still needed. */
   readonly isCaching: boolean;
   /** For cache eviction. */
   setPositions(positions: {
@@ -178,11 +177,11 @@ export interface RaftLog {
     /** nextIndex of each follower when leader, else empty. */
     readonly followerNextIndices: readonly number[];
   }): void;
-  /** Flushes what is queued, cuts the padding, closes the files. Idempotent. */
+  /** Flushes the queue, truncates the padding and closes the files. Idempotent. */
   close(): Promise<void>;
 }
 
-/** What `openLog` found besides the log itself; feeds the engine's state. */
+/** The result of `openLog`: the log, and the initial state for the engine. */
 export interface OpenedLog {
   readonly log: RaftLog;
   readonly termRuns: readonly TermIndex[];
@@ -202,8 +201,8 @@ export interface RaftLogConfig {
   readonly queueElementLimit: number;
   readonly queueByteLimitBytes: number;
   /**
-   * `appender.buffer.byte-limit`: bounds what a leader takes. Followers, and a later start, take
-   * what was written by another limit.
+   * `appender.buffer.byte-limit`: the largest entry that a leader accepts. Followers, and later
+   * startups, accept entries written under another limit.
    */
   readonly entrySizeMaxBytes: number;
   readonly corruptionPolicy: 'EXCEPTION' | 'WARN_AND_RETURN';
@@ -211,7 +210,7 @@ export interface RaftLogConfig {
   readonly purgePreservationLogNum: number;
   readonly stateMachineDataSync: boolean;
   readonly stateMachineDataSyncTimeoutMs: number;
-  /** -1: for ever. */
+  /** -1 means unlimited. */
   readonly stateMachineDataSyncTimeoutRetry: number;
   readonly stateMachineDataReadTimeoutMs: number;
   readonly stateMachineDataCachingEnabled: boolean;

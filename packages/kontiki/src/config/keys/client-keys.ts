@@ -2,10 +2,10 @@ import { defineKeys } from '../key-definition.js';
 import { duration, int, size } from '../number-keys.js';
 import { bool } from '../text-keys.js';
 
-/** Time-outs of 0 are over before a server can answer. */
+/** A timeout of 0 would expire before any server could reply. */
 const ONE_MS_OR_MORE = { min: 1 };
 
-/** Keys that clients read. */
+/** Client settings. */
 export const CLIENT_KEYS = defineKeys('client', {
   'raft.client.rpc.request.timeout': duration(
     '3s',

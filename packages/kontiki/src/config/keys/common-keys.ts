@@ -1,7 +1,7 @@
 import { defineKeys } from '../key-definition.js';
 import { bool, enumerationIgnoringCase, rpcTypeName } from '../text-keys.js';
 
-/** Keys that servers and clients read. */
+/** Settings that both servers and clients read. */
 export const COMMON_KEYS = defineKeys('common', {
   'raft.rpc.type': rpcTypeName(
     ['GRPC', 'NETTY', 'HADOOP'],

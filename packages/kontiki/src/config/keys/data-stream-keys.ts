@@ -75,5 +75,5 @@ const STREAM_KEYS = defineKeys('netty data stream', {
   ),
 });
 
-/** Keys of data streams and of the NETTY RPC. */
+/** Settings of data streams and of the NETTY RPC. */
 export const DATA_STREAM_KEYS = { ...SERVER_POOL_KEYS, ...RPC_KEYS, ...STREAM_KEYS };

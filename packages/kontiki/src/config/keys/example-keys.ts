@@ -5,7 +5,7 @@ import { bool, list, optionalText, path } from '../text-keys.js';
 const PER_PEER = 'one per address';
 const THREADS = { min: 1 };
 
-const EXAMPLE_KEYS_ALONE = defineKeys('examples', {
+const PROGRAM_KEYS = defineKeys('examples', {
   'raft.server.address.list': list('host:port, separated by commas', 'Example peers n0, n1, ...'),
   'raft.server.priority.list': list(PER_PEER, 'Priorities of the example peers; 0 when not set.'),
   'raft.server.simulated-slowness.list': list(
@@ -41,5 +41,5 @@ const TEST_KEYS = defineKeys('test harness', {
   ),
 });
 
-/** Keys of the examples and of the test harness. */
-export const EXAMPLE_KEYS = { ...EXAMPLE_KEYS_ALONE, ...TEST_KEYS };
+/** Settings of the examples and of the test harness. */
+export const EXAMPLE_KEYS = { ...PROGRAM_KEYS, ...TEST_KEYS };

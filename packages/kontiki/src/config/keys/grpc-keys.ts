@@ -16,7 +16,7 @@ const GROUP = { min: 0, max: 256, note: '0 shares the calling thread' };
 const ZERO_OR_MORE = { min: 0 };
 const CONNECTIONS = { min: 1, max: 1024 };
 
-/** Keys of the gRPC transport. */
+/** Settings of the gRPC transport. */
 export const GRPC_KEYS = defineKeys('grpc', {
   'raft.grpc.use-epoll': bool('true', 'Whether Ratis uses the epoll event loop.'),
   'raft.grpc.message.size.max': size('64MB', 'Maximum size of a message, sent or received.', {

@@ -8,7 +8,7 @@ const WHO = 'Common or alternative names of the certificates that may ';
 const UNLESS_SET =
   'When not set: with mutual TLS, any certificate valid for a TLS server; without it, anyone.';
 
-/** Keys that Ratis does not have. */
+/** Settings that Ratis does not have. */
 export const KONTIKI_KEYS = defineKeys('kontiki', {
   'kontiki.access.peers': optionalList(
     CERTIFICATE_NAMES,

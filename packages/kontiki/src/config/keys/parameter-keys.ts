@@ -1,4 +1,4 @@
-/** Names of the objects that are no text and live in Parameters (spec: config 10). */
+/** Names of the object-valued settings, which are stored in Parameters (spec: config 10). */
 export const PARAMETER_KEYS = {
   'raft.grpc.tls.conf': 'Default TLS configuration for all gRPC roles.',
   'raft.grpc.admin.tls.conf': 'TLS of the admin listener and of connections to it.',

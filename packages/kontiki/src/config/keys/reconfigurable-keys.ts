@@ -1,4 +1,4 @@
-/** Keys that a server takes while it runs (spec: config 11). */
+/** Settings that can change while a server runs (spec: config 11). */
 export const RECONFIGURABLE_KEYS = [
   'raft.server.snapshot.auto.trigger.enabled',
   'raft.server.snapshot.auto.trigger.threshold',

@@ -4,12 +4,12 @@ import { bool, enumeration, optionalPath, paths } from '../text-keys.js';
 
 const POOL = { min: 0, max: 65_536, note: '0 is unlimited for a growing pool' };
 const POSITIVE = { positive: true };
-/** Time-outs of 0 are over before anything can happen. */
+/** A timeout of 0 would expire immediately. */
 const ONE_MS_OR_MORE = { min: 1 };
 const MEBIBYTE = 1024 * 1024;
 
 /** Storage, life cycle and work queues of a server. */
-const HOUSE_KEYS = defineKeys('server', {
+const GENERAL_KEYS = defineKeys('server', {
   'raft.server.storage.dir': paths(
     '/tmp/raft-server/',
     'Storage roots; each group has a directory, named by its UUID, in one of them.',
@@ -148,7 +148,7 @@ const REQUEST_KEYS = defineKeys('server', {
   ),
 });
 
-/** Elections, calls between servers, retry cache, notices. */
+/** Elections, server-to-server calls, the retry cache and notifications. */
 const ELECTION_KEYS = defineKeys('server', {
   'raft.server.rpc.timeout.min': duration(
     '150ms',
@@ -208,5 +208,5 @@ const ELECTION_KEYS = defineKeys('server', {
   ),
 });
 
-/** Keys that servers read, apart from log, snapshots, data streams and transports. */
-export const SERVER_KEYS = { ...HOUSE_KEYS, ...REQUEST_KEYS, ...ELECTION_KEYS };
+/** Server settings, except those of the log, snapshots, data streams and transports. */
+export const SERVER_KEYS = { ...GENERAL_KEYS, ...REQUEST_KEYS, ...ELECTION_KEYS };

@@ -176,5 +176,5 @@ const SNAPSHOT_KEYS = defineKeys('server snapshot', {
   }),
 });
 
-/** Keys of the log, its appenders and snapshots. */
+/** Settings of the log, its appenders and snapshots. */
 export const SERVER_LOG_KEYS = { ...LOG_KEYS, ...APPENDER_KEYS, ...SNAPSHOT_KEYS };

@@ -1,4 +1,4 @@
-/** Keys that are accepted and checked but that nothing reads, with one reason for them together. */
+/** Settings that are accepted and validated but have no effect, for one shared reason. */
 interface UnusedKeys {
   readonly reason: string;
   readonly keys: readonly string[];
@@ -118,8 +118,8 @@ const GROUPS: readonly UnusedKeys[] = [
 ];
 
 /**
- * Why a key has no effect, by key. A key is either here or read somewhere: a test compares the list
- * with the sources.
+ * Why each unused setting has no effect. A test checks that every setting is either listed here or
+ * read in the sources.
  */
 export const UNUSED_KEYS: ReadonlyMap<string, string> = new Map(
   GROUPS.flatMap(({ keys, reason }) => keys.map((key) => [key, reason] as const)),

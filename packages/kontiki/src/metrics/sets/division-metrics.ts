@@ -31,7 +31,7 @@ export const ELECTION_METRICS = defineMetrics({
   },
 });
 
-/** What Ratis has no metrics for. */
+/** Metrics that Ratis does not have. */
 export const GROUP_METRICS = defineMetrics({
   application: 'kontiki',
   component: 'group',
@@ -49,7 +49,7 @@ export const GROUP_METRICS = defineMetrics({
   },
 });
 
-/** What a leader knows of its followers (spec: metrics 4). */
+/** Follower progress, as the leader tracks it (spec: metrics 4). */
 export const APPENDER_METRICS = defineMetrics({
   application: 'ratis',
   component: 'log_appender',

@@ -15,7 +15,7 @@ import {
   SERVER_METRICS,
 } from './server-metrics.js';
 
-/** All metrics that there are. */
+/** All metric sets. */
 export const METRIC_SETS: readonly MetricSet[] = [
   GROUP_METRICS,
   SERVER_METRICS,

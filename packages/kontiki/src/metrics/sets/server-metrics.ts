@@ -43,7 +43,7 @@ export const SERVER_METRICS = defineMetrics({
   },
 });
 
-/** Calls that came to a server (spec: metrics 8). */
+/** Calls that a server received (spec: metrics 8). */
 export const SERVER_CALL_METRICS = defineMetrics({
   application: 'ratis',
   component: 'server_message_metrics',
@@ -75,7 +75,7 @@ export const CLIENT_CALL_METRICS = defineMetrics({
   },
 });
 
-/** The process; what Java has for its virtual machine. */
+/** Process metrics, the counterpart of Ratis' JVM metrics. */
 export const PROCESS_METRICS = defineMetrics({
   application: 'kontiki',
   component: 'process',
@@ -96,7 +96,7 @@ export const PROCESS_METRICS = defineMetrics({
 export type ProcessMetrics = Instruments<typeof PROCESS_METRICS.metrics>;
 export type ServerMetrics = Instruments<typeof SERVER_METRICS.metrics>;
 
-/** What the connections for entries carry to other servers. */
+/** Traffic on the connections that replicate entries to other servers. */
 export const CONNECTION_METRICS = defineMetrics({
   application: 'kontiki',
   component: 'append_connections',

@@ -48,7 +48,7 @@ function headOf(reply: RaftClientReply): RaftRpcReplyProto {
   });
 }
 
-/** What all replies have; these kinds carry neither message nor exception. */
+/** The fields common to all replies; these reply types carry no message or exception. */
 function baseOf(head: RaftRpcReplyProto | undefined): RaftClientReply {
   return {
     clientId: requireClientId(head?.requestorId ?? EMPTY),
@@ -71,7 +71,7 @@ export function encodeGroupListReply(reply: GroupListReply): Uint8Array {
   });
 }
 
-/** Throws MalformedMessageError, IllegalStateException on wrong ids. */
+/** Throws MalformedMessageError, IllegalStateException on invalid ids. */
 export function decodeGroupListReply(bytes: Uint8Array): GroupListReply {
   const proto = parseMessage(GroupListReplyProtoSchema, bytes);
   return { ...baseOf(proto.rpcReply), groupIds: proto.groupId.map(groupIdFromProto) };
@@ -191,8 +191,8 @@ export function encodeGroupInfoReply(reply: GroupInfoReply): Uint8Array {
 }
 
 /**
- * The configuration's index does not travel: it reads as -1. Throws MalformedMessageError,
- * IllegalStateException on wrong ids, NumberOutOfRangeException.
+ * The configuration's index is not sent and reads as -1. Throws MalformedMessageError,
+ * IllegalStateException on invalid ids, NumberOutOfRangeException.
  */
 export function decodeGroupInfoReply(bytes: Uint8Array): GroupInfoReply {
   const proto = parseMessage(GroupInfoReplyProtoSchema, bytes);

@@ -54,7 +54,7 @@ const METHODS: Readonly<Record<AdminOperation['kind'], AdminMethod>> = {
   groupInfo: 'groupInfo',
 };
 
-/** The method that carries an operation out. */
+/** The service method that executes an operation. */
 export function adminMethodOf(operation: AdminOperation): AdminMethod {
   return METHODS[operation.kind];
 }
@@ -86,7 +86,7 @@ function encodeSetConfiguration(
   });
 }
 
-/** Only id and start-up role of the new leader travel (spec: wire-grpc 8). */
+/** Only the id and startup role of the new leader are sent (spec: wire-grpc 8). */
 function encodeTransfer(
   rpcRequest: RaftRpcRequestProto,
   op: Operation<'transferLeadership'>,
@@ -234,7 +234,7 @@ function parse(method: AdminMethod, bytes: Uint8Array): Parsed {
 }
 
 /**
- * Group management takes the group from its operation, and ignores the one in the head (spec:
+ * Group management takes the group from its operation and ignores the one in the header (spec:
  * wire-grpc 8).
  */
 function groupIdOf({ head, operation }: Parsed) {
@@ -258,9 +258,8 @@ function requestOf(parsed: Parsed): AdminRequest {
 }
 
 /**
- * An admin request. Throws MalformedMessageError for whatever is wrong with it: a missing
- * operation, ids or modes that are not acceptable (spec: wire-grpc 4.5); NumberOutOfRangeException
- * on a number beyond 2^53.
+ * Decodes an admin request. Throws MalformedMessageError on a missing operation or an invalid id or
+ * mode (spec: wire-grpc 4.5), and NumberOutOfRangeException on a number above 2^53.
  */
 export function decodeAdminRequest(method: AdminMethod, bytes: Uint8Array): AdminRequest {
   try {

@@ -8,9 +8,9 @@ import { requireClientId, requireGroupId, requirePeerId } from './peer.js';
 import { replyExceptionFromWire, replyExceptionToWire } from './reply-exception.js';
 
 /**
- * Throws IllegalStateException on ids that are not acceptable and on success together with an
- * exception (spec: wire-grpc 6.1), MalformedMessageError on an exception or a peer that cannot be
- * read, NumberOutOfRangeException. Byte fields stay views.
+ * Throws IllegalStateException on invalid ids and on a successful reply with an exception (spec:
+ * wire-grpc 6.1), MalformedMessageError on an unreadable exception or peer, and
+ * NumberOutOfRangeException. Byte fields remain views.
  */
 export function clientReplyFromWire(m: ClientReplyMessage): RaftClientReply {
   const serverId = requirePeerId(m.replyId, 'replyId');
@@ -38,8 +38,8 @@ export function clientReplyFromWire(m: ClientReplyMessage): RaftClientReply {
 }
 
 /**
- * `commitInfos` may be given with its peers encoded already, which spares encoding them for each
- * reply. Throws InvalidArgumentError when the exception is of a kind that replies cannot carry.
+ * `commitInfos` may be passed with its peers already encoded, to avoid encoding them for each
+ * reply. Throws InvalidArgumentError for an exception type that replies cannot carry.
  */
 export function clientReplyToWire(
   reply: RaftClientReply,

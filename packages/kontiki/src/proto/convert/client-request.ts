@@ -22,7 +22,7 @@ function requireReplicationLevel(value: number): ReplicationLevel {
   throw new IllegalArgumentException(`unknown replication level ${value}`);
 }
 
-/** What is asked for. Throws IllegalArgumentException when nothing is (spec: wire-grpc 4.5). */
+/** The request type. Throws IllegalArgumentException when it is missing (spec: wire-grpc 4.5). */
 function typeFromWire(m: ClientRequestMessage): RequestType {
   switch (m.type) {
     case ClientRequestCase.WRITE:
@@ -54,9 +54,9 @@ function typeFromWire(m: ClientRequestMessage): RequestType {
 }
 
 /**
- * Throws IllegalStateException on ids that are not acceptable, IllegalArgumentException on a
- * missing type or an unknown level (spec: wire-grpc 4.5), NumberOutOfRangeException on an index
- * beyond 2^53. Byte fields stay views.
+ * Throws IllegalStateException on invalid ids, IllegalArgumentException on a missing type or an
+ * unknown level (spec: wire-grpc 4.5), and NumberOutOfRangeException on an index above 2^53. Byte
+ * fields remain views.
  */
 export function clientRequestFromWire(m: ClientRequestMessage): RaftClientRequest {
   return {

@@ -8,12 +8,12 @@ import type { CommitInfoMessage } from '../wire/types.js';
 import { toInteger, toUint64 } from './numbers.js';
 import { peerFromProto, peerToProto } from './peer.js';
 
-/** Throws MalformedMessageError when a peer is not acceptable. */
+/** Throws MalformedMessageError on an invalid peer. */
 export function commitInfosFromWire(messages: readonly CommitInfoMessage[]): CommitInfo[] {
   return messages.map(({ server, commitIndex }) => ({ server: decodePeer(server), commitIndex }));
 }
 
-/** Commit indices change with each write, their peers hardly ever. */
+/** Caches encoded peers: commit indices change with each write, but their peers rarely do. */
 const encodedPeers = new WeakMap<RaftPeer, Uint8Array>();
 
 function encoded(peer: RaftPeer): Uint8Array {
@@ -29,7 +29,7 @@ export function commitInfosToWire(infos: readonly CommitInfo[]): CommitInfoMessa
   return infos.map(({ server, commitIndex }) => ({ server: encoded(server), commitIndex }));
 }
 
-/** Throws MalformedMessageError when the peer is missing or not acceptable. */
+/** Throws MalformedMessageError when the peer is missing or invalid. */
 export function commitInfoFromProto(proto: CommitInfoProto): CommitInfo {
   if (proto.server === undefined) throw new MalformedMessageError('commit info without a server');
   return { server: peerFromProto(proto.server), commitIndex: toInteger(proto.commitIndex) };

@@ -7,7 +7,7 @@ type PlainException = new (
 
 const PACKAGE = 'org.apache.ratis.protocol.exceptions';
 
-/** Exceptions that are a class and a message, by simple name (spec: wire-grpc 4.4). */
+/** Exceptions that consist of only a class and a message, by simple name (spec: wire-grpc 4.4). */
 const PLAIN: Readonly<Record<string, PlainException>> = {
   AlreadyClosedException: exceptions.AlreadyClosedException,
   AlreadyExistsException: exceptions.AlreadyExistsException,
@@ -51,8 +51,8 @@ function stateMachineException(message: string, cause: unknown): exceptions.Stat
 }
 
 /**
- * The exception of a Java class with a message, or undefined when the class is not known here
- * (spec: wire-grpc 4.4).
+ * Creates the exception for a Java class and message; undefined for an unknown class (spec:
+ * wire-grpc 4.4).
  */
 export function exceptionOfClass(
   javaClass: string,
@@ -65,7 +65,7 @@ export function exceptionOfClass(
   return new type(message, cause === undefined ? undefined : { cause });
 }
 
-/** True when a Java receiver can make this class from a message alone (spec: wire-grpc 4.4). */
+/** True when Ratis can construct this class from a message alone (spec: wire-grpc 4.4). */
 export function travelsByClass(javaClass: string): boolean {
   return javaClass === STATE_MACHINE_CLASS || BY_CLASS.has(javaClass);
 }

@@ -1,9 +1,9 @@
 /**
- * Between messages and the objects of `protocol/`. Hot messages come from the hand codec
- * (`...FromWire`, `...ToWire`), cold ones go straight to bytes (`encode...`, `decode...`). What a
- * peer sent and cannot be accepted raises MalformedMessageError (no message of the protocol),
- * IllegalStateException (ids) or IllegalArgumentException (request types), as the status that
- * answers it demands (spec: wire-grpc 4.5).
+ * Converts between wire messages and the objects of `protocol/`. Hot-path messages come from the
+ * handwritten codec (`...FromWire`, `...ToWire`); the others convert directly to and from bytes
+ * (`encode...`, `decode...`). Invalid input throws MalformedMessageError (not a protocol message),
+ * IllegalStateException (ids) or IllegalArgumentException (request types), matching the status that
+ * the reply must have (spec: wire-grpc 4.5).
  */
 export {
   decodeGroupInfoReply,

@@ -50,7 +50,7 @@ function bodyFields(body: NonNullable<InstallSnapshotRequest['body']>) {
   return { case: 'snapshotChunk', value } as const;
 }
 
-/** The configuration travels as an entry without term (spec: wire-grpc 7.5). */
+/** The configuration is sent as an entry without a term (spec: wire-grpc 7.5). */
 function configurationEntry(configuration: RaftConfiguration): LogEntryProto {
   return create(LogEntryProtoSchema, {
     index: toUint64(configuration.index),
@@ -120,7 +120,7 @@ function configurationOfEntry(entry: LogEntryProto | undefined): RaftConfigurati
 }
 
 /**
- * File data are views on `bytes`. Throws MalformedMessageError, IllegalStateException on wrong ids,
+ * File data are views on `bytes`. Throws MalformedMessageError, IllegalStateException on invalid ids,
  * NumberOutOfRangeException.
  */
 export function decodeInstallSnapshotRequest(bytes: Uint8Array): InstallSnapshotRequest {
@@ -153,7 +153,7 @@ export function encodeInstallSnapshotReply(reply: InstallSnapshotReply): Uint8Ar
   });
 }
 
-/** Throws MalformedMessageError, IllegalStateException on wrong ids, NumberOutOfRangeException. */
+/** Throws MalformedMessageError, IllegalStateException on invalid ids, NumberOutOfRangeException. */
 export function decodeInstallSnapshotReply(bytes: Uint8Array): InstallSnapshotReply {
   const proto = parseMessage(InstallSnapshotReplyProtoSchema, bytes);
   const body = proto.InstallSnapshotReplyBody;

@@ -9,7 +9,7 @@ import {
 import { messageOf } from '../../common/errors.js';
 import { MalformedMessageError } from '../wire/errors.js';
 
-/** Parses a cold message with the generated code. Throws MalformedMessageError. */
+/** Parses a message off the hot path with the generated code. Throws MalformedMessageError. */
 export function parseMessage<T extends DescMessage>(schema: T, bytes: Uint8Array): MessageShape<T> {
   try {
     return fromBinary(schema, bytes);
@@ -18,7 +18,7 @@ export function parseMessage<T extends DescMessage>(schema: T, bytes: Uint8Array
   }
 }
 
-/** Serializes a cold message with the generated code. */
+/** Serializes a message off the hot path with the generated code. */
 export function serialize<T extends DescMessage>(
   schema: T,
   fields: MessageInitShape<T>,

@@ -3,7 +3,7 @@ import type { CallId } from '../../protocol/ids.js';
 import type { TermIndex } from '../../protocol/term-index.js';
 import type { TermIndexProto } from '../gen/ratis/common/peers_pb.js';
 
-/** A 64-bit field as it is kept: signed, a number while it is exact. */
+/** Reads a 64-bit field as signed: a number if it is a safe integer, otherwise a bigint. */
 export function toCallId(value: bigint): CallId {
   const signed = BigInt.asIntN(64, value);
   const number = Number(signed);

@@ -22,7 +22,7 @@ import { decodeUtf8, utf8Of } from '../wire/text.js';
 const groupIds = new RecentIds(RaftGroupId.of);
 const clientIds = new RecentIds(ClientId.of);
 
-/** Runs `make`, and turns an argument that it refuses into a MalformedMessageError. */
+/** Runs `make`, converting an InvalidArgumentError to a MalformedMessageError. */
 export function checkedMessage<T>(make: () => T): T {
   try {
     return make();

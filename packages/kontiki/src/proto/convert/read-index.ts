@@ -14,7 +14,9 @@ import { replyHead, serverRpcOf } from './server-rpc.js';
 
 const EMPTY = new Uint8Array(0);
 
-/** ReadIndexRequestProto: the client's request goes without its message (spec: wire-grpc 7.7). */
+/**
+ * ReadIndexRequestProto: the client's request is sent without its message (spec: wire-grpc 7.7).
+ */
 export function encodeReadIndexRequest(request: ReadIndexRequest): Uint8Array {
   const requestorId = utf8Of(request.requestorId);
   const replyId = utf8Of(request.replyId);
@@ -34,7 +36,7 @@ export function encodeReadIndexRequest(request: ReadIndexRequest): Uint8Array {
 }
 
 /**
- * Throws MalformedMessageError, IllegalStateException on wrong ids, IllegalArgumentException when
+ * Throws MalformedMessageError, IllegalStateException on invalid ids, IllegalArgumentException when
  * the client's request has no type, NumberOutOfRangeException.
  */
 export function decodeReadIndexRequest(bytes: Uint8Array): ReadIndexRequest {
@@ -61,7 +63,7 @@ export function encodeReadIndexReply(reply: ReadIndexReply): Uint8Array {
   });
 }
 
-/** Throws MalformedMessageError, IllegalStateException on wrong ids, NumberOutOfRangeException. */
+/** Throws MalformedMessageError, IllegalStateException on invalid ids, NumberOutOfRangeException. */
 export function decodeReadIndexReply(bytes: Uint8Array): ReadIndexReply {
   const proto = parseMessage(ReadIndexReplyProtoSchema, bytes);
   return {

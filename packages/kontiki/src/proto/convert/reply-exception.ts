@@ -44,7 +44,7 @@ export const ExceptionCase = {
   READ_INDEX: 12,
 } as const;
 
-/** An empty stack trace in Java serialization: Java receivers need one (spec: wire-grpc 6.2). */
+/** An empty stack trace in Java serialization, which Ratis requires (spec: wire-grpc 6.2). */
 export const EMPTY_STACK_TRACE: Uint8Array = Uint8Array.from(
   (
     'aced00057572001e5b4c6a6176612e6c616e672e537461636b5472616365456c656d656e743b' +
@@ -53,7 +53,7 @@ export const EMPTY_STACK_TRACE: Uint8Array = Uint8Array.from(
   (digits) => Number.parseInt(digits, 16),
 );
 
-/** Exceptions that travel as class and message. */
+/** Exceptions that are sent as a class name and a message. */
 const THROWABLES = new Map<
   number,
   new (
@@ -68,9 +68,7 @@ const THROWABLES = new Map<
   [ExceptionCase.READ_INDEX, ReadIndexException],
 ]);
 
-/**
- * The field that an exception travels in, `NONE` when replies cannot carry it (spec: client 3.3).
- */
+/** The field that carries an exception; `NONE` when replies cannot carry it (spec: client 3.3). */
 export function exceptionCaseOf(exception: Error): number {
   if (exception instanceof NotLeaderException) return ExceptionCase.NOT_LEADER;
   if (exception instanceof NotReplicatedException) return ExceptionCase.NOT_REPLICATED;
@@ -171,9 +169,9 @@ function throwable(field: number, bytes: Uint8Array): RaftException | undefined 
 }
 
 /**
- * The exception in a reply; stack traces and serialized causes are ignored (spec: client 14.1).
- * `memberId` is the replier, for messages. A case that is not known reads as no exception (spec:
- * wire-grpc 11.19). Throws MalformedMessageError.
+ * Decodes the exception in a reply, ignoring stack traces and serialized causes (spec: client
+ * 14.1). `memberId` names the replying server in messages. An unknown case reads as no exception
+ * (spec: wire-grpc 11.19). Throws MalformedMessageError.
  */
 export function replyExceptionFromWire(
   exceptionCase: number,

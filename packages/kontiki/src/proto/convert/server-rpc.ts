@@ -31,8 +31,8 @@ export function replyHead(rpc: ServerRpc, success: boolean): RaftRpcReplyProto {
 }
 
 /**
- * Head of a message between servers. Throws IllegalStateException on an empty requestor and a wrong
- * group id (spec: wire-grpc 7.1).
+ * The header of a server-to-server message. Throws IllegalStateException on an empty requestor or
+ * an invalid group id (spec: wire-grpc 7.1).
  */
 export function serverRpcOf(proto: RaftRpcRequestProto | RaftRpcReplyProto | undefined): ServerRpc {
   return {

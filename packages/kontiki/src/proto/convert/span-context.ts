@@ -7,7 +7,7 @@ export function encodeSpanContext(context: SpanContext): Uint8Array {
   return toBinary(SpanContextProtoSchema, create(SpanContextProtoSchema, { context }));
 }
 
-/** Undefined when there is none, or none that can be read: a trace never fails a request. */
+/** Undefined when the context is missing or unreadable: tracing never fails a request. */
 export function decodeSpanContext(bytes: Uint8Array | undefined): SpanContext | undefined {
   if (bytes === undefined) return undefined;
   try {

@@ -4,13 +4,13 @@ import type { CallId } from '../../protocol/ids.js';
 import { exceptionOfClass, travelsByClass } from './exception-class.js';
 import { toCallId } from './numbers.js';
 
-/** Names of the trailers that tell an exception (spec: wire-grpc 4.1). */
+/** Names of the trailers that describe an exception (spec: wire-grpc 4.1). */
 export const EXCEPTION_TYPE_TRAILER = 'exception-type';
 export const CALL_ID_TRAILER = 'call-id';
 export const HEARTBEAT_TRAILER = 'heartbeat';
 
 /**
- * A Java peer refuses trailers beyond 8192 bytes in all; this leaves room for the others (spec:
+ * Ratis rejects trailers above 8192 bytes in total; this leaves space for the other trailers (spec:
  * wire-grpc 4.3).
  */
 const MAX_ENCODED_MESSAGE_BYTES = 6000;
@@ -51,8 +51,9 @@ function truncated(message: string): string {
 }
 
 /**
- * How an error ends a call: the text for `grpc-message`, and the trailers (spec: wire-grpc 4.3).
- * The status code is INTERNAL. Errors that Java cannot make from a message travel as IOException.
+ * Encodes an error as the `grpc-message` text and trailers that end a call (spec: wire-grpc 4.3).
+ * The status code is INTERNAL. Errors that Ratis cannot construct from a message are sent as
+ * IOException.
  */
 export function trailersOfException(
   error: unknown,
@@ -67,9 +68,8 @@ export function trailersOfException(
 }
 
 /**
- * The exception that trailers tell, undefined when they tell none. A class that is not known here
- * gives a RaftIOException (spec: wire-grpc 4.2). `cause` is what the transport knows of the
- * failure.
+ * The exception that the trailers describe, if any. An unknown class becomes a RaftIOException
+ * (spec: wire-grpc 4.2). `cause` is the transport's own error.
  */
 export function exceptionOfTrailers(
   metadata: Readonly<Record<string, string | Uint8Array>>,
@@ -84,10 +84,7 @@ export function exceptionOfTrailers(
   return new RaftIOException(text, cause === undefined ? undefined : { cause });
 }
 
-/**
- * Which request the trailers say has failed; undefined when they do not name one (spec: wire-grpc
- * 4.1, 4.2).
- */
+/** The failed request that the trailers name, if any (spec: wire-grpc 4.1, 4.2). */
 export function failedCallOfTrailers(
   metadata: Readonly<Record<string, string | Uint8Array>>,
 ): FailedCall | undefined {

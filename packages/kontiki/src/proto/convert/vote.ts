@@ -21,7 +21,7 @@ import { optionalTermIndex, termIndexFields } from './numbers.js';
 import { requireGroupId, requirePeerId } from './peer.js';
 import { replyHead, requestHead, serverRpcOf } from './server-rpc.js';
 
-// Decoders of this file throw MalformedMessageError, IllegalStateException on wrong ids, and
+// Decoders of this file throw MalformedMessageError, IllegalStateException on invalid ids, and
 // NumberOutOfRangeException.
 
 /** RequestVoteRequestProto. */

@@ -23,17 +23,17 @@ import type { AppendEntriesRequestHeader, AppendEntriesRequestMessage, LogEntry 
 import { lengthFieldSize, numberFieldSize, Writer } from './writer.js';
 
 const EMPTY = new Uint8Array(0);
-/** State machine data of at least so many bytes is sent from where it lies. */
+/** State machine data of at least this size is sent without copying. */
 export const SEPARATE_PART_BYTES = 8192;
-/** So is an entry without such data from this size on. */
+/** An entry without state machine data is sent without copying from this size on. */
 export const SEPARATE_ENTRY_BYTES = 65_536;
-/** A request holds some megabytes; more entries than this are an attack on memory. */
+/** A request holds a few megabytes; more entries than this indicate a memory exhaustion attack. */
 const MAX_ENTRIES = 1 << 20;
 const ENTRY_TAG = 0x22;
 
 /**
- * What of an entry is sent from where it lies: its state machine data, or all of it when it has
- * none.
+ * The part of an entry that is sent without copying: its state machine data, or the whole entry if
+ * it has none.
  */
 function partOf({ hasData, data, stored }: LogEntry): Uint8Array | undefined {
   if (!hasData) return stored.length >= SEPARATE_ENTRY_BYTES ? stored : undefined;
@@ -81,7 +81,7 @@ function writeHead(writer: Writer, header: AppendEntriesRequestHeader): void {
   }
 }
 
-/** Size of the message without what stays apart. */
+/** Size of the message without the parts that are sent separately. */
 function joinedSize(header: AppendEntriesRequestHeader, entries: readonly LogEntry[]): number {
   let size =
     lengthFieldSize(headSize(header)) +
@@ -99,10 +99,10 @@ function joinedSize(header: AppendEntriesRequestHeader, entries: readonly LogEnt
 }
 
 /**
- * AppendEntriesRequestProto as parts in order. All is joined into one
- * buffer, except state machine data of at least `SEPARATE_PART_BYTES` and entries without such of
- * at least `SEPARATE_ENTRY_BYTES`, which are parts by themselves and not copied. Entries with data
- * must have it at hand (else AssertionFailedError).
+ * Encodes an AppendEntriesRequestProto as an ordered list of parts. Everything is joined into one
+ * buffer, except state machine data of at least `SEPARATE_PART_BYTES` and entries without such data
+ * of at least `SEPARATE_ENTRY_BYTES`, which become separate, uncopied parts. Throws
+ * AssertionFailedError if an entry's data is not loaded.
  */
 export function encodeAppendEntriesRequest(
   header: AppendEntriesRequestHeader,
@@ -212,9 +212,9 @@ function readField(reader: Reader, m: Mutable, tag: number): void {
 }
 
 /**
- * AppendEntriesRequestProto. Entries and other byte fields are views on `bytes`; an entry whose
- * form is not canonical is written anew, with what is unknown in it. Throws
- * MalformedMessageError, NumberOutOfRangeException.
+ * Decodes an AppendEntriesRequestProto. Entries and other byte fields are views on `bytes`; a
+ * non-canonical entry is re-encoded, keeping its unknown fields. Throws MalformedMessageError,
+ * NumberOutOfRangeException.
  */
 export function decodeAppendEntriesRequest(bytes: Uint8Array): AppendEntriesRequestMessage {
   const reader = new Reader(bytes);

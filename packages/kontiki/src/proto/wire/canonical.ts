@@ -6,14 +6,14 @@ import { textAt } from './text.js';
 import { lengthFieldSize, varintSize, Writer } from './writer.js';
 
 /**
- * Rewrites a log entry to the bytes that Java would write for it (spec: storage, "canonical
- * encoding"). This is the slow path, for entries whose form is unusual: fields in another order,
- * written twice, with padded numbers or default values, or unknown ones, which are kept behind the
+ * Rewrites a log entry to the bytes that Ratis would write for it (spec: storage, "canonical
+ * encoding"). This is the slow path, for unusual encodings: fields that are out of order or
+ * repeated, padded varints, explicit default values, or unknown fields, which are kept after the
  * known ones.
  */
 type FieldKind =
   | { readonly kind: 'uint64' | 'uint32' | 'int32' | 'bytes' | 'text' }
-  /** Written also when it has its default. */
+  /** Written even when it has its default value. */
   | { readonly kind: 'optionalInt32' }
   | { readonly kind: 'message'; readonly of: Schema; readonly oneof?: boolean }
   | { readonly kind: 'messages'; readonly of: Schema };
@@ -43,8 +43,8 @@ const CONFIGURATION: Schema = {
   },
 };
 const STATE_MACHINE_ENTRY: Schema = {
-  // The log replaces this message as a whole (spec: storage 8), so what is unknown in it has no
-  // place to stay.
+  // The log replaces this message as a whole (spec: storage 8), so its unknown fields cannot be
+  // kept.
   dropUnknown: true,
   fields: { 1: { kind: 'bytes' }, 2: { kind: 'uint32' } },
 };
@@ -68,8 +68,8 @@ const ENTRY: Schema = {
   },
 };
 
-/** One field in its final form: sorted by number, then by the order of wire types within it. */
-interface Piece {
+/** One encoded field; fields are sorted by number, then by wire type rank. */
+interface EncodedField {
   readonly field: number;
   readonly rank: number;
   readonly bytes: Uint8Array;
@@ -102,12 +102,12 @@ function concat(parts: readonly Uint8Array[]): Uint8Array {
   return writer.bytes;
 }
 
-function sorted(pieces: Piece[]): Uint8Array[] {
-  pieces.sort((a, b) => a.field - b.field || a.rank - b.rank);
-  return pieces.map((piece) => piece.bytes);
+function sorted(encodedFields: EncodedField[]): Uint8Array[] {
+  encodedFields.sort((a, b) => a.field - b.field || a.rank - b.rank);
+  return encodedFields.map((encodedField) => encodedField.bytes);
 }
 
-function readUnknown(reader: Reader, tag: number, depth: number): Piece {
+function readUnknown(reader: Reader, tag: number, depth: number): EncodedField {
   const field = tag >>> 3;
   const rank = RANK[tag & 7] ?? 9;
   switch (tag & 7) {
@@ -130,18 +130,18 @@ function readUnknown(reader: Reader, tag: number, depth: number): Piece {
 function readGroup(reader: Reader, tag: number, depth: number): Uint8Array {
   if (depth > MAX_GROUP_DEPTH) throw new MalformedMessageError('groups nested too deeply');
   const endTag = tag + 1;
-  const pieces: Piece[] = [];
+  const encodedFields: EncodedField[] = [];
   for (let inner = reader.tag(); inner !== endTag; inner = reader.tag()) {
-    pieces.push(readUnknown(reader, inner, depth));
+    encodedFields.push(readUnknown(reader, inner, depth));
   }
   const head = new Writer(varintSize(tag));
   head.varint(tag);
   const tail = new Writer(varintSize(endTag));
   tail.varint(endTag);
-  return concat([head.bytes, ...sorted(pieces), tail.bytes]);
+  return concat([head.bytes, ...sorted(encodedFields), tail.bytes]);
 }
 
-/** What was read of a message's known fields, by number. */
+/** The values read for a message's known fields, by field number. */
 class Known {
   readonly numbers = new Map<number, CallId>();
   readonly bytes = new Map<number, Uint8Array>();
@@ -227,7 +227,7 @@ function knownPieces(schema: Schema, known: Known): Uint8Array[] {
 function canonicalMessage(bytes: Uint8Array, schema: Schema): Uint8Array {
   const reader = new Reader(bytes);
   const known = new Known();
-  const unknown: Piece[] = [];
+  const unknown: EncodedField[] = [];
   while (reader.pos < reader.end) {
     const tag = reader.tag();
     const field = tag >>> 3;

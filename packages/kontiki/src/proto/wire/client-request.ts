@@ -136,7 +136,7 @@ function readWindow(reader: Reader, m: ClientRequestMessage): void {
   reader.leave(outer);
 }
 
-/** More than any client has under way; servers make nothing of them. */
+/** More than any client has in flight; servers do not use these ids. */
 const REPLIED_IDS_MAX = 10_000;
 
 function addReplied(ids: CallId[], id: CallId): void {
@@ -149,7 +149,7 @@ function readPacked(reader: Reader, ids: CallId[]): void {
   reader.leave(outer);
 }
 
-/** RaftRpcRequestProto of a client, over what an earlier occurrence gave. */
+/** Reads a client's RaftRpcRequestProto, merging it into any earlier occurrence. */
 function readHead(reader: Reader, m: ClientRequestMessage): void {
   const outer = reader.enter();
   let replied: CallId[] | undefined =
@@ -212,7 +212,7 @@ function readContent(reader: Reader, previous: Uint8Array | undefined): Uint8Arr
   return content;
 }
 
-/** Another member of the oneof replaces the one before; the same one is merged. */
+/** A different member of the oneof replaces the previous one; the same member is merged. */
 function selectType(m: ClientRequestMessage, type: ClientRequestCase): void {
   if (m.type === type) return;
   m.type = type;

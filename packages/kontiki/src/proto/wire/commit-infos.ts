@@ -6,7 +6,7 @@ import type { CommitInfoMessage } from './types.js';
 import { lengthFieldSize, numberFieldSize, Writer } from './writer.js';
 
 const EMPTY = new Uint8Array(0);
-/** More than any group has members: what is beyond is an attack on memory. */
+/** More than any group has members; anything above indicates a memory exhaustion attack. */
 const MAX_COMMIT_INFOS = 10_000;
 /** Tag of field 15, where all messages have their commit infos. */
 export const COMMIT_INFO_TAG = 0x7a;
@@ -18,7 +18,7 @@ function commitInfoSize(info: CommitInfoMessage): number {
   return lengthFieldSize(info.server.length) + numberFieldSize(info.commitIndex);
 }
 
-/** The list that was written last, and its bytes: messages in a row have the same one. */
+/** The last list written, and its bytes: consecutive messages usually share it. */
 let writtenInfos = NO_COMMIT_INFOS;
 let writtenBytes: Uint8Array = EMPTY;
 
@@ -46,21 +46,21 @@ export function writeCommitInfos(writer: Writer, infos: readonly CommitInfoMessa
   writer.raw(encode(infos));
 }
 
-/** What ended the last message, and its bytes: commit infos seldom change between messages. */
+/** The commit infos that ended the last message, and their bytes: they rarely change. */
 let recentBytes = EMPTY;
 let recentInfos: readonly CommitInfoMessage[] = NO_COMMIT_INFOS;
 const RECENT_MAX_BYTES = 4096;
 const recentMemory = new ArrayBuffer(RECENT_MAX_BYTES);
 
-/** True when the rest of the message is what ended the last one. */
+/** True when the rest of this message equals the end of the previous one. */
 function isRecent({ bytes, pos, end }: Reader): boolean {
   const start = end - recentBytes.length;
   return start === pos && start !== end && equalAt(bytes, start, recentBytes);
 }
 
 /**
- * Reads the commit infos that follow, behind the tag of the first, and adds them; returns the list
- * to go on with. Messages that end with the same ones share a list.
+ * Reads and appends consecutive commit infos, starting after the tag of the first, and returns the
+ * resulting list. Messages that end with the same commit infos share one list.
  */
 export function readCommitInfos(
   reader: Reader,

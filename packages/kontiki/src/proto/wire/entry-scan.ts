@@ -2,7 +2,7 @@ import type { CallId } from '../../protocol/ids.js';
 import { Reader } from './reader.js';
 import { EntryKind } from './types.js';
 
-/** Where the parts of a log entry lie in its bytes. Offsets count from the start of the entry. */
+/** The offsets of the parts of an encoded log entry, from the start of the entry. */
 export class EntryScan {
   term = 0;
   index = 0;
@@ -29,10 +29,10 @@ export class EntryScan {
 }
 
 /**
- * Reads an entry that is expected to be canonical. With `strict`, returns false at the first sign
- * that it is not (another order of fields, a default that is written, a padded number, an unknown
- * field, a configuration); without, it is known to be canonical but for unknown fields at the end
- * of its messages.
+ * Scans an entry that is expected to be canonical. With `strict`, returns false at the first sign
+ * that it is not (fields out of order, an explicit default, a padded varint, an unknown field, a
+ * configuration). Without `strict`, the entry is known to be canonical, except for unknown fields
+ * at the end of its messages.
  */
 class Scanner {
   readonly reader: Reader;
@@ -52,7 +52,7 @@ class Scanner {
     return this.reader.pos - this.base;
   }
 
-  /** The number just read is the shortest form of something that is not zero. */
+  /** Checks that the varint just read is non-zero and in its shortest form. */
   #checkNumber(start: number): void {
     const { bytes, pos } = this.reader;
     const last = bytes[pos - 1] as number;
@@ -114,7 +114,7 @@ class Scanner {
     return start;
   }
 
-  /** The next tag of the message at hand, 0 at its end or where the known fields end. */
+  /** The next tag of the current message; 0 at its end or after its known fields. */
   tag(): number {
     const { reader } = this;
     if (!this.canonical || reader.pos >= reader.end) return 0;
@@ -213,8 +213,8 @@ class Scanner {
 }
 
 /**
- * Scans `reader.pos` to `reader.end`. Returns undefined when the form is not canonical, or cannot
- * be told so cheaply; the reader then is anywhere. Throws MalformedMessageError,
+ * Scans `reader.pos` to `reader.end`. Returns undefined, leaving the reader's position unspecified,
+ * when the entry is not canonical or that cannot be decided cheaply. Throws MalformedMessageError,
  * NumberOutOfRangeException.
  */
 export function scanCanonical(reader: Reader): EntryScan | undefined {

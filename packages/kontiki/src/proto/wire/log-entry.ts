@@ -31,8 +31,8 @@ function sizeWith(scan: EntryScan, length: number, content: number): number {
 }
 
 /**
- * Writes an entry up to and with the head of its stateMachineEntry, whose `content` bytes the
- * caller writes next.
+ * Writes an entry up to and including the tag and length of its stateMachineEntry, whose `content`
+ * bytes the caller writes next.
  */
 function writeHeadWith(writer: Writer, bytes: Uint8Array, scan: EntryScan, content: number): void {
   const lengthBytes = varintSize(scan.bodyEnd - scan.bodyStart);
@@ -71,8 +71,8 @@ function canonicalForm(reader: Reader): { bytes: Uint8Array; scan: EntryScan } {
 }
 
 /**
- * The full entry between `reader.pos` and `reader.end`, as it travels. Throws
- * MalformedMessageError, also when the state machine data is announced but not there (spec:
+ * Reads the wire form of an entry between `reader.pos` and `reader.end`. Throws
+ * MalformedMessageError, including when the state machine data is announced but missing (spec:
  * wire-grpc 2.7).
  */
 export function readWireEntry(reader: Reader): LogEntry {
@@ -127,8 +127,8 @@ export function sizeOfEntryInRequest(entry: LogEntry): number {
 }
 
 /**
- * Writes the full form of an entry, and returns the place of its state machine data, if it has any.
- * Data that is `apart` is left out. Throws AssertionFailedError when data is missing.
+ * Writes the full form of an entry, and returns the offset of its state machine data, if any. Data
+ * that is sent `apart` is omitted. Throws AssertionFailedError when the data is missing.
  */
 export function writeWireEntry(
   writer: Writer,
@@ -150,7 +150,7 @@ export function writeWireEntry(
   return place;
 }
 
-/** What a transaction is made of. */
+/** The fields of a state machine entry. */
 export interface StateMachineEntryFields {
   readonly term: number;
   readonly index: number;
@@ -195,7 +195,7 @@ function bodySize(fields: StateMachineEntryFields, separate: number): number {
   );
 }
 
-/** The entry of a transaction. `logData` is copied, `data` is kept. */
+/** Creates a state machine entry. `logData` is copied; `data` is referenced. */
 export function createStateMachineEntry(fields: StateMachineEntryFields): LogEntry {
   const { term, index } = fields;
   const kind = EntryKind.STATE_MACHINE;
@@ -224,8 +224,8 @@ function createWithBody(
 }
 
 /**
- * A configuration entry at the configuration's index; without term in files and snapshots that
- * leave it out.
+ * Creates a configuration entry at the configuration's index. Some files and snapshots omit the
+ * term.
  */
 export function createConfigurationEntry(
   term: number | undefined,
@@ -235,7 +235,7 @@ export function createConfigurationEntry(
   return createWithBody(term ?? 0, configuration.index, EntryKind.CONFIGURATION, 0x22, body);
 }
 
-/** A metadata entry: what the leader had committed. */
+/** Creates a metadata entry, which records the leader's commit index. */
 export function createMetadataEntry(term: number, index: number, commitIndex: number): LogEntry {
   const writer = new Writer(numberFieldSize(commitIndex));
   writer.numberField(0x08, commitIndex);
@@ -243,8 +243,8 @@ export function createMetadataEntry(term: number, index: number, commitIndex: nu
 }
 
 /**
- * The entry with its state machine data at hand. Throws InvalidArgumentError when the data has not
- * the size that the entry tells.
+ * The entry with its state machine data attached. Throws InvalidArgumentError when the size of the
+ * data does not match the entry.
  */
 export function withData(entry: LogEntry, data: Uint8Array): LogEntry {
   const size = entry.hasData
@@ -284,10 +284,7 @@ export function isDataStream(entry: LogEntry): boolean {
   return entry.kind === EntryKind.STATE_MACHINE && scanKnown(entry.stored).type === 1;
 }
 
-/**
- * The configuration in a configuration entry. Throws MalformedMessageError when a peer in it is not
- * acceptable.
- */
+/** The configuration in a configuration entry. Throws MalformedMessageError on an invalid peer. */
 export function configurationOf(entry: LogEntry): RaftConfiguration {
   assert(entry.kind === EntryKind.CONFIGURATION, 'not a configuration entry');
   const scan = scanKnown(entry.stored);

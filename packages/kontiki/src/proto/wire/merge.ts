@@ -1,9 +1,9 @@
-/** Buffers made here, which nobody else writes to: only their unused ends may be filled. */
+/** Buffers allocated here and written by no one else: only their spare capacity may be filled. */
 const growing = new WeakSet<ArrayBufferLike>();
 
 /**
- * Serialized messages are merged by joining their bytes. That is rare, but a hostile sender can
- * repeat a field without end: so room doubles, and the work stays in proportion to the frame.
+ * Merges serialized messages by concatenating them. This is rare, but a hostile sender can repeat a
+ * field many times, so the capacity doubles to keep the work linear in the frame size.
  */
 export function joinSerialized(first: Uint8Array | undefined, second: Uint8Array): Uint8Array {
   if (first === undefined) return second;

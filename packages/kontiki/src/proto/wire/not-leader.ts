@@ -5,8 +5,8 @@ import { Reader } from './reader.js';
 import { lengthFieldSize, Writer } from './writer.js';
 
 /**
- * NotLeaderExceptionProto: after a leader is lost, every client hears it of every server that it
- * asks.
+ * NotLeaderExceptionProto. It is on the hot path after a leader is lost, when every server sends it
+ * to every client.
  */
 export interface NotLeaderMessage {
   readonly suggestedLeader: RaftPeer | undefined;
@@ -24,7 +24,7 @@ export function encodeNotLeader({ suggestedLeader, peers }: NotLeaderMessage): U
   return writer.bytes;
 }
 
-/** Throws MalformedMessageError, also for peers that are not acceptable. */
+/** Throws MalformedMessageError, including for invalid peers. */
 export function decodeNotLeader(bytes: Uint8Array): NotLeaderMessage {
   const reader = new Reader(bytes);
   const peers: RaftPeer[] = [];

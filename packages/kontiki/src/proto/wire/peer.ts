@@ -20,7 +20,7 @@ function addressesSize(peer: RaftPeer): number {
 }
 
 /**
- * RaftPeerProto. The start-up role is always written (spec: wire-grpc 2.6). Encode a peer once and
+ * RaftPeerProto. The startup role is always written (spec: wire-grpc 2.6). Encode a peer once and
  * keep the result: commit infos repeat it in every message.
  */
 export function encodePeer(peer: RaftPeer): Uint8Array {
@@ -78,15 +78,15 @@ function readPeerField(reader: Reader, tag: number, fields: PeerFields): void {
 }
 
 /**
- * A start-up role from the wire. Throws MalformedMessageError unless it is FOLLOWER or LISTENER
+ * A startup role from the wire. Throws MalformedMessageError unless it is FOLLOWER or LISTENER
  * (spec: wire-grpc 1.4.1).
  */
 export function startupRoleOf(role: number): RaftPeer['startupRole'] {
   if (role === RaftPeerRole.FOLLOWER || role === RaftPeerRole.LISTENER) return role;
-  throw new MalformedMessageError(`unexpected start-up role ${role}`);
+  throw new MalformedMessageError(`unexpected startup role ${role}`);
 }
 
-/** Runs `make`, and turns an argument that it refuses into a MalformedMessageError. */
+/** Runs `make`, converting an InvalidArgumentError to a MalformedMessageError. */
 function checked<T>(make: () => T): T {
   try {
     return make();
@@ -97,7 +97,7 @@ function checked<T>(make: () => T): T {
 
 /**
  * RaftPeerProto. Throws MalformedMessageError, also on an empty id, a priority beyond 2^31-1 and a
- * wrong start-up role.
+ * wrong startup role.
  */
 export function decodePeer(bytes: Uint8Array): RaftPeer {
   const reader = new Reader(bytes);
@@ -111,7 +111,7 @@ export function decodePeer(bytes: Uint8Array): RaftPeer {
     role: RaftPeerRole.FOLLOWER,
   };
   while (reader.pos < reader.end) readPeerField(reader, reader.tag(), fields);
-  // Field by field: a rest and a spread cost more than all the reading.
+  // Copied field by field: rest and spread cost more than the whole decoding.
   const { id, address, clientAddress, adminAddress, dataStreamAddress, priority } = fields;
   const startupRole = startupRoleOf(fields.role);
   return checked(() =>

@@ -16,16 +16,14 @@ export const WireType = {
 
 const TWO_32 = 4294967296;
 const MAX_HIGH = 0x1f_ffff;
-/**
- * Nesting of unknown groups that is followed; as deep as the protocol's other implementations go.
- */
+/** Maximum nesting of unknown groups; the same as in other protobuf implementations. */
 const MAX_GROUP_DEPTH = 100;
 
 const ids = new RecentIds((bytes) => ({ bytes }));
 
 /**
- * Joins the halves of a 64-bit number, read as signed (spec: wire-grpc 2.1): a number where that is
- * exact, else a bigint.
+ * Joins the halves of a signed 64-bit integer (spec: wire-grpc 2.1): a number if it is safe,
+ * otherwise a bigint.
  */
 function joinSigned(low: number, high: number): CallId {
   const signedHigh = high | 0;
@@ -108,7 +106,7 @@ export class Reader {
     return this.bytes[this.pos++] as number;
   }
 
-  /** A term or an index. Throws NumberOutOfRangeException when it is no safe integer. */
+  /** A term or an index. Throws NumberOutOfRangeException when it is not a safe integer. */
   safeInteger(): number {
     const value = this.varint();
     if (typeof value === 'number') return value;
@@ -131,7 +129,7 @@ export class Reader {
     return value !== 0;
   }
 
-  /** A length, checked: so many bytes are there. */
+  /** Reads a length and checks that this many bytes remain. */
   length(): number {
     const length = this.varint();
     if (typeof length === 'bigint' || length < 0 || length > this.end - this.pos) {
@@ -149,8 +147,8 @@ export class Reader {
   }
 
   /**
-   * The id of a client or group, which is the same in one message after the other: these share a
-   * copy, which costs less than a view for each. It must not be changed.
+   * A client or group id. Consecutive messages repeat it, so they share one copy, which is cheaper
+   * than a view for each. The result must not be modified.
    */
   id(): Uint8Array {
     const outer = this.enter();
@@ -168,7 +166,7 @@ export class Reader {
     return textAt(this.bytes, start, start + length);
   }
 
-  /** Enters a nested message; give what it returns to `leave`. */
+  /** Enters a nested message; pass the result to `leave`. */
   enter(): number {
     const length = this.length();
     const outer = this.end;

@@ -8,8 +8,8 @@ export const ID_BYTES = 16;
 const PLACES = 64;
 
 /**
- * Ids that were met lately: a stream names the same client and group in every request, and an id is
- * costly to make. A later id takes the place of an earlier one, so this stays small.
+ * A small cache of recently seen ids: a stream names the same client and group in every request,
+ * and id objects are costly to create. New ids evict old ones.
  */
 export class RecentIds<T extends Id16> {
   readonly #ids: (T | undefined)[] = new Array(PLACES).fill(undefined);
@@ -19,7 +19,7 @@ export class RecentIds<T extends Id16> {
     this.#make = make;
   }
 
-  /** The id in the 16 bytes from `start` on, which are copied when it is made. */
+  /** The id for the 16 bytes at `start`, which are copied on a cache miss. */
   of(bytes: Uint8Array, start = 0): T {
     const place = (bytes[start + ID_BYTES - 1] ?? 0) % PLACES;
     const known = this.#ids[place];

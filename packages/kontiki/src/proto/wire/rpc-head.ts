@@ -55,7 +55,7 @@ export function readIdentity(reader: Reader): Uint8Array | undefined {
   return identity.length === 0 ? undefined : identity;
 }
 
-/** Reads a RaftGroupIdProto over what an earlier occurrence of the field gave. */
+/** Reads a RaftGroupIdProto, merging it into any earlier occurrence of the field. */
 export function readGroupId(reader: Reader, previous: Uint8Array): Uint8Array {
   let id = previous;
   const outer = reader.enter();
@@ -68,7 +68,7 @@ export function readGroupId(reader: Reader, previous: Uint8Array): Uint8Array {
   return id;
 }
 
-/** Head of what servers say to each other. Only replies have `success`. */
+/** The header of a server-to-server message. Only replies have `success`. */
 export interface ServerHead {
   requestorId: string;
   replyId: string;
@@ -82,7 +82,7 @@ export function emptyServerHead(): ServerHead {
   return { requestorId: '', replyId: '', raftGroupId: EMPTY, callId: 0, success: false };
 }
 
-/** Reads the head over what an earlier occurrence of it gave. */
+/** Reads the header, merging it into any earlier occurrence. */
 export function readServerHead(reader: Reader, head: ServerHead): void {
   const outer = reader.enter();
   while (reader.pos < reader.end) {

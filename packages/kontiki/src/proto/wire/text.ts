@@ -2,8 +2,8 @@ import { equalAt } from '../../common/bytes.js';
 import { MalformedMessageError } from './errors.js';
 
 /**
- * Ids of peers repeat in every message, so their text is kept: two direct-mapped tables of fixed
- * size, from bytes to text and back. Only short texts enter them; anything else is decoded afresh.
+ * Peer ids repeat in every message, so they are cached in two fixed-size, direct-mapped tables,
+ * from bytes to text and back. Only short strings are cached.
  */
 const SLOTS = 512;
 const MAX_CACHED_BYTES = 64;

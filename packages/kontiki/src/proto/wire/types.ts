@@ -1,17 +1,17 @@
 import type { CallId } from '../../protocol/ids.js';
 
 /**
- * The hot messages as the hand codec gives and takes them: flat, one object a message, byte fields
- * as views on the frame (the caller copies what it keeps). 64-bit fields are numbers while they are
- * safe integers and bigints beyond, read as signed; terms and indices that
- * are not safe integers make the decoder throw NumberOutOfRangeException, call ids pass as they
- * are. Names are those of the protobuf fields, flattened.
+ * Hot-path messages as the handwritten codec reads and writes them: one flat object per message,
+ * with byte fields as views on the frame (the caller copies what it keeps). 64-bit fields are
+ * signed: numbers if they are safe integers, otherwise bigints. A term or index that is not a safe
+ * integer makes the decoder throw NumberOutOfRangeException; call ids pass unchanged. Names are
+ * those of the protobuf fields, flattened.
  */
 
 export const EntryKind = { NONE: 0, STATE_MACHINE: 1, CONFIGURATION: 2, METADATA: 3 } as const;
 export type EntryKind = (typeof EntryKind)[keyof typeof EntryKind];
 
-/** One log entry in the forms that file and wire need. */
+/** One log entry, in the forms needed for the log file and the wire. */
 export interface LogEntry {
   readonly term: number;
   readonly index: number;
@@ -21,15 +21,15 @@ export interface LogEntry {
    * size.
    */
   readonly stored: Uint8Array;
-  /** The state machine data when the entry has some and it is at hand. */
+  /** The state machine data, if the entry has any and it is loaded. */
   readonly data: Uint8Array | undefined;
-  /** True when the entry has state machine data, at hand or not. */
+  /** True when the entry has state machine data, loaded or not. */
   readonly hasData: boolean;
   /** Bytes of the full entry on the wire, state machine data included. */
   readonly fullSizeBytes: number;
 }
 
-/** Body of a state machine entry, by `stateMachineBodyOf`. */
+/** The body of a state machine entry, as `stateMachineBodyOf` returns it. */
 export interface StateMachineBody {
   readonly logData: Uint8Array;
   /** 0 WRITE, 1 DATASTREAM. */

@@ -12,14 +12,14 @@ import {
 import { utf8Of } from './text.js';
 import { lengthFieldSize, numberFieldSize, varintSize, Writer } from './writer.js';
 
-/** RequestVoteRequestProto; the head has no success. */
+/** RequestVoteRequestProto; its header has no `success`. */
 export interface VoteRequestMessage {
   readonly head: ServerHead;
   candidateTerm: number;
   lastEntry: TermIndex | undefined;
   preVote: boolean;
   isTransferTarget: boolean;
-  /** An index and one; 0 when it is not told. */
+  /** The configuration index plus one; 0 when not sent. */
   membersUpTo: number;
 }
 
@@ -64,7 +64,7 @@ function optionalPositionSize(position: TermIndex | undefined): number {
   return position === undefined ? 0 : lengthFieldSize(positionSize(position));
 }
 
-/** Reads a TermIndexProto over what an earlier occurrence of the field gave. */
+/** Reads a TermIndexProto, merging it into any earlier occurrence of the field. */
 function readPosition(reader: Reader, previous: TermIndex | undefined): TermIndex {
   let { term, index } = previous ?? { term: 0, index: 0 };
   const outer = reader.enter();

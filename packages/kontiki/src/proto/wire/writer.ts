@@ -1,8 +1,7 @@
 import type { CallId } from '../../protocol/ids.js';
 
 /**
- * Buffers up to this size are cut from a shared slab: allocating them one by one costs more than
- * filling them.
+ * Buffers up to this size come from a shared slab: allocating each one costs more than filling it.
  */
 const POOLED_BYTES = 1024;
 const SLAB_BYTES = 32768;

@@ -2,7 +2,7 @@ import { InvalidArgumentError } from '../../common/errors.js';
 import { NO_RETRY_ACTION, type RetryAction, type RetryEvent, type RetryPolicy } from './policy.js';
 import { checkMaxAttempts } from './simple-policies.js';
 
-/** A class of errors, as `new` makes it. */
+/** The constructor of an error class. */
 export type ErrorClass = abstract new (...args: never[]) => Error;
 
 /** Parameters of ExceptionDependentRetry. */
@@ -14,8 +14,8 @@ export interface ExceptionDependent {
 }
 
 /**
- * Chooses a policy by the exact class of the failure and asks it with that class's own count of
- * failures; subclasses do not match.
+ * Chooses a policy by the exact class of the error (subclasses do not match), and passes it the
+ * number of failures of that class as the attempt count.
  */
 export class ExceptionDependentRetry implements RetryPolicy {
   readonly #defaultPolicy: RetryPolicy;

@@ -33,7 +33,7 @@ export function checkBackoff(parameters: ExponentialBackoff): void {
   if (maxAttempts !== undefined) checkMaxAttempts(maxAttempts);
 }
 
-/** Pauses of base x 2^attemptCount, up to a longest one, times a random factor. */
+/** Waits base * 2^attemptCount, capped at the maximum, times a random jitter factor. */
 export class ExponentialBackoffRetry implements RetryPolicy {
   readonly #baseMs: number;
   readonly #maxMs: number;

@@ -1,4 +1,4 @@
-/** When a client tries again (spec: client 7). */
+/** Client retry policies (spec: client 7). */
 export { type ExceptionDependent, ExceptionDependentRetry } from './exception-dependent.js';
 export { type ExponentialBackoff, ExponentialBackoffRetry } from './exponential-backoff.js';
 export { MultipleLinearRandomRetry, type RetryPause } from './multiple-linear-random.js';

@@ -9,13 +9,13 @@ import {
   type RetryPolicy,
 } from './policy.js';
 
-/** A pause and how many times it is made. */
+/** A retry delay and the number of attempts that use it. */
 export interface RetryPause {
   readonly sleepTime: TimeDuration;
   readonly count: number;
 }
 
-/** The pause of the n-th attempt, n from 1; undefined past the last pair (spec: client 7). */
+/** The delay for a 1-based attempt count; undefined past the last pair (spec: client 7). */
 export function pauseOfAttempt<P extends { readonly count: number }>(
   pauses: readonly P[],
   attemptCount: number,
@@ -28,7 +28,7 @@ export function pauseOfAttempt<P extends { readonly count: number }>(
   return undefined;
 }
 
-/** Goes through pairs of pause and count; pauses get a random factor. */
+/** Steps through (delay, count) pairs, multiplying each delay by a random jitter factor. */
 export class MultipleLinearRandomRetry implements RetryPolicy {
   readonly pauses: readonly RetryPause[];
   readonly #random: Random;

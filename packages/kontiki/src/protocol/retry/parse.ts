@@ -77,8 +77,8 @@ function withKey<T>(text: string, key: string, parse: () => T): T {
 }
 
 /**
- * The policy that a text describes; `key` is the configuration key it comes
- * from. Throws ConfigurationError naming key and text.
+ * Parses a retry policy from the value of the setting `key`. Throws ConfigurationError naming the
+ * setting and the value.
  */
 export function parseRetryPolicy(text: string, key: string, random: Random): RetryPolicy {
   return withKey(text, key, () => {
@@ -105,9 +105,9 @@ function exponentialPauses({ baseSleepTime, maxSleepTime, maxAttempts }: Backoff
 }
 
 /**
- * Pairs of pause in milliseconds and count, for one who keeps the count of errors itself
- * (spec: consensus 3.3, H-19). Exponential back-off becomes one pair per attempt, up to the
- * longest pause. Throws ConfigurationError naming key and text.
+ * Parses a retry policy into (delay in milliseconds, count) pairs, for callers that count errors
+ * themselves (spec: consensus 3.3, H-19). Exponential back-off becomes one pair per attempt, up to
+ * the maximum delay. Throws ConfigurationError naming the setting and the value.
  */
 export function parseRetryPauses(text: string, key: string): [sleepMs: number, count: number][] {
   return withKey(text, key, () => {

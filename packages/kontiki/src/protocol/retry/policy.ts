@@ -1,6 +1,6 @@
 import type { Random } from '../../common/runtime.js';
 
-/** Kinds of requests that a policy may tell apart. */
+/** The kinds of request that a policy can distinguish. */
 export type RetryRequestKind =
   | 'WRITE'
   | 'READ'
@@ -10,7 +10,7 @@ export type RetryRequestKind =
   | 'DATA_STREAM'
   | 'FORWARD';
 
-/** A failed attempt, for which a policy decides. */
+/** A failed attempt, as passed to a retry policy. */
 export interface RetryEvent {
   /** Attempts made so far, at least 1. */
   readonly attemptCount: number;
@@ -28,10 +28,10 @@ export interface RetryAction {
   readonly sleepMs: number;
 }
 
-/** Decides after a failed attempt whether and when there is another one. */
+/** Decides whether and when to retry after a failed attempt. */
 export interface RetryPolicy {
   handle(event: RetryEvent): RetryAction;
-  /** The form in which logs show the policy. */
+  /** Describes the policy for logs. */
   toString(): string;
 }
 

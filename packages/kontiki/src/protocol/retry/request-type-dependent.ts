@@ -11,7 +11,7 @@ import { RETRY_FOREVER_NO_SLEEP } from './simple-policies.js';
 /** Parameters of RequestTypeDependentRetryPolicy. */
 export interface RequestTypeDependent {
   readonly policies?: readonly (readonly [RetryRequestKind, RetryPolicy])[];
-  /** Milliseconds since the request was made, after which there is no further attempt. */
+  /** Milliseconds since the request was made, after which it is no longer retried. */
   readonly timeouts?: readonly (readonly [RetryRequestKind, number])[];
 }
 
@@ -27,12 +27,12 @@ function uniqueMap<V>(
   return map;
 }
 
-/** Chooses a policy, and a time after which all ends, by the kind of request. */
+/** Chooses a policy and an overall timeout by the kind of request. */
 export class RequestTypeDependentRetryPolicy implements RetryPolicy {
   readonly #policies: ReadonlyMap<RetryRequestKind, RetryPolicy>;
   readonly #timeouts: ReadonlyMap<RetryRequestKind, number>;
 
-  /** Throws InvalidArgumentError when a kind has two policies or two times. */
+  /** Throws InvalidArgumentError when a kind has two policies or two timeouts. */
   constructor(parameters: RequestTypeDependent) {
     this.#policies = uniqueMap(parameters.policies, 'retry policies');
     this.#timeouts = uniqueMap(parameters.timeouts, 'timeouts');

@@ -8,7 +8,7 @@ import {
   type RetryPolicy,
 } from './policy.js';
 
-/** Retries at once, for ever. */
+/** Retries forever, without a delay. */
 export const RETRY_FOREVER_NO_SLEEP: RetryPolicy = {
   handle: () => RETRY_NOW_ACTION,
   toString: () => 'RetryForeverNoSleep',
@@ -26,13 +26,13 @@ function checkSleep(sleepTime: TimeDuration): void {
   }
 }
 
-/** A limit of attempts, checked. */
+/** Throws InvalidArgumentError unless `maxAttempts` is a non-negative integer. */
 export function checkMaxAttempts(maxAttempts: number): void {
   if (Number.isInteger(maxAttempts) && maxAttempts >= 0) return;
-  throw new InvalidArgumentError(`maxAttempts = ${maxAttempts} is negative or no whole number.`);
+  throw new InvalidArgumentError(`maxAttempts = ${maxAttempts} is negative or not an integer.`);
 }
 
-/** Retries for ever, after the same pause each time. */
+/** Retries forever, with a fixed delay. */
 export class RetryForeverWithSleep implements RetryPolicy {
   readonly sleepTime: TimeDuration;
   readonly #action: RetryAction;
@@ -53,7 +53,7 @@ export class RetryForeverWithSleep implements RetryPolicy {
   }
 }
 
-/** Makes at most `maxAttempts` attempts, with the same pause between them. */
+/** Makes at most `maxAttempts` attempts, with a fixed delay between them. */
 export class RetryLimited implements RetryPolicy {
   readonly maxAttempts: number;
   readonly sleepTime: TimeDuration;

@@ -7,26 +7,26 @@ import type { LogDataStore, RaftLogConfig } from '../types.js';
 import type { LogMeter } from './log-meter.js';
 import type { DataWork, WriteBatch } from './write-batch.js';
 
-/** A failed piece of state machine data work, and the entry that it belongs to. */
+/** A failed state machine data operation, and the entry that it belongs to. */
 export interface DataFailure {
   readonly error: unknown;
   readonly entry: LogEntry;
 }
 
-/** Data that comes in the place of some that is still to go. */
+/** A data write that is held until a pending truncation has removed the data it replaces. */
 interface HeldData {
   readonly entry: LogEntry;
   readonly begin: () => void;
 }
 
-/** Waits for state machine data as the configuration says (spec: storage 8). */
+/** Waits for state machine data, as configured (spec: storage 8). */
 export class DataSync {
   readonly #store: LogDataStore | undefined;
   readonly #config: RaftLogConfig;
   readonly #runtime: Runtime;
   readonly #logger: Logger;
   readonly #meter: LogMeter;
-  /** What follows each truncation that is announced and not carried out, in order. */
+  /** For each pending truncation, in order, the writes that wait for it. */
   readonly #held: HeldData[][] = [];
 
   constructor(
@@ -43,15 +43,15 @@ export class DataSync {
     this.#meter = meter;
   }
 
-  /** Whether there is a state machine with data at all. */
+  /** Whether the state machine has a data API. */
   get isActive(): boolean {
     return this.#store !== undefined;
   }
 
   /**
-   * Starts the write of an entry's data, or the link of its stream; undefined when it has neither.
-   * What the state machine throws is thrown on. Behind an announced truncation it waits for that,
-   * and a throw is a failure like others.
+   * Starts writing an entry's data, or linking its stream; returns undefined if it has neither. A
+   * synchronous throw from the state machine propagates. After a pending truncation the write is
+   * deferred, and a throw then counts as a failed write.
    */
   start(entry: LogEntry, isDataStream: boolean): DataWork | undefined {
     if (this.#store === undefined) return undefined;
@@ -59,12 +59,12 @@ export class DataSync {
     const held = this.#held.at(-1);
     const work =
       held === undefined ? this.#begin(this.#store, entry) : this.#hold(held, this.#store, entry);
-    let letGo = (): void => undefined;
+    let abandon = (): void => undefined;
     const done = new Promise<{ readonly error: unknown } | undefined>((resolve) => {
-      letGo = () => resolve(undefined);
-      Promise.resolve(work).then(letGo, (error: unknown) => resolve({ error }));
+      abandon = () => resolve(undefined);
+      Promise.resolve(work).then(abandon, (error: unknown) => resolve({ error }));
     });
-    return { entry, done, letGo };
+    return { entry, done, abandon };
   }
 
   #begin(store: LogDataStore, entry: LogEntry): Promise<void> {
@@ -85,8 +85,8 @@ export class DataSync {
   }
 
   /**
-   * The data of an entry to send. That it takes longer than `data.read.timeout` is told once: to
-   * read it a second time would not make it come sooner.
+   * Reads an entry's data for replication. Exceeding `data.read.timeout` is logged once and not
+   * retried, since a second read would not finish sooner.
    */
   async read(entry: LogEntry, store: LogDataStore): Promise<Uint8Array> {
     const held = this.#heldDataOf(entry);
@@ -95,7 +95,7 @@ export class DataSync {
     const timer = this.#runtime.timers.schedule(timeoutMs, () => {
       this.#meter.metrics.numStateMachineDataReadTimeout.increment();
       const text = `reading state machine data of entry ${entry.index} takes longer than`;
-      this.#logger.log('warn', `${text} ${timeoutMs} ms, waiting on`);
+      this.#logger.log('warn', `${text} ${timeoutMs} ms, still waiting`);
     });
     try {
       return await store.read(entry);
@@ -110,24 +110,21 @@ export class DataSync {
     return this.#held.flat().find(isWanted)?.entry.data;
   }
 
-  /** Entries are gone from memory: `truncate` follows once they are gone from the disk. */
+  /** Entries were truncated in memory; `truncate` follows once they are gone from the disk. */
   announceTruncation(): void {
     if (this.#store !== undefined) this.#held.push([]);
   }
 
   /**
-   * The log's files end before `index`. Data that went sooner would be missing when a start finds
-   * its entry; it may count for the commit then.
+   * Drops data from `index` on, once the log files end before it. If the data were dropped sooner,
+   * a restart could find an entry without its data, and that entry might count toward a commit.
    */
   async truncate(index: number): Promise<void> {
     await this.#store?.truncate(index);
     for (const { begin } of this.#held.shift() ?? []) begin();
   }
 
-  /**
-   * Before the records of a batch may be written: with `data.sync`, its data is written and
-   * flushed.
-   */
+  /** With `data.sync`, waits until a batch's data is written and flushed, before its records. */
   async beforeWrite(batch: WriteBatch): Promise<DataFailure | undefined> {
     if (this.#store === undefined || !this.#config.stateMachineDataSync) return undefined;
     for (const work of batch.dataWork) {
@@ -141,8 +138,7 @@ export class DataSync {
   }
 
   /**
-   * Before a written batch may count as durable: without `data.sync`, the same without a time
-   * limit.
+   * Without `data.sync`, does the same with no timeout before a written batch counts as durable.
    */
   async beforeDurable(batch: WriteBatch): Promise<DataFailure | undefined> {
     if (this.#store === undefined || this.#config.stateMachineDataSync) return undefined;
@@ -182,7 +178,7 @@ export class DataSync {
       if (retry >= 0 && attempt >= retry) {
         return { error: new StateMachineDataTimeoutError(message) };
       }
-      this.#logger.log('warn', `${message}, waiting on (attempt ${attempt + 1})`);
+      this.#logger.log('warn', `${message}, still waiting (attempt ${attempt + 1})`);
     }
   }
 

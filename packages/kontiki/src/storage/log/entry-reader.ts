@@ -9,7 +9,7 @@ import { joinPath } from '../paths.js';
 import type { Segment } from './segment.js';
 import { CHECKSUM_BYTES, readChecksum, readLengthPrefix } from './segment-format.js';
 
-/** A rename can be under way whenever a file is opened by name: it is over soon. */
+/** Opening a segment by name can race with its rename, which finishes quickly. */
 const OPEN_ATTEMPTS = 8;
 
 interface Extent {
@@ -20,9 +20,8 @@ interface Extent {
 }
 
 /**
- * Reads entries that are no longer cached. Reads just their range of the file, not the whole
- * segment as the other implementation does: a follower that lags must not fill the cache (spec:
- * storage 5.6).
+ * Reads entries that are no longer cached. Unlike Ratis, it reads only their range of the file, not
+ * the whole segment, so that a lagging follower does not fill the cache (spec: storage 5.6).
  */
 export class EntryReader {
   readonly #fs: VirtualFileSystem;
@@ -36,11 +35,11 @@ export class EntryReader {
   }
 
   /**
-   * Entries from..to of one segment, checked. Rejects with RaftLogIOException or
+   * Reads and verifies entries from..to of one segment. Rejects with RaftLogIOException or
    * StorageCorruptedError.
    */
   async read(segment: Segment, from: number, to: number): Promise<LogEntry[]> {
-    // Taken before the first wait: a truncation may change the segment meanwhile.
+    // Captured before the first await, since a truncation may change the segment meanwhile.
     const extents: Extent[] = [];
     for (let index = from; index <= to; index++) {
       extents.push({

@@ -1,7 +1,7 @@
 import type { VirtualFile } from '../../runtime/vfs/types.js';
 
 const WINDOW_BYTES = 1 << 20;
-/** Compared with as a whole: to look at each byte of a file's padding would hold up all groups. */
+/** Padding is compared in blocks: checking it byte by byte would stall all groups. */
 const ZEROS = new Uint8Array(64 << 10);
 
 /** A sliding view of a file, for scanning it in order. Bytes are valid until the next `fill`. */
@@ -17,13 +17,13 @@ export class FileWindow {
     this.sizeBytes = sizeBytes;
   }
 
-  /** Whether `count` bytes at `position`, or all that the file has there, are in memory. */
+  /** Whether `count` bytes at `position`, or the rest of the file if shorter, are in memory. */
   holds(position: number, count: number): boolean {
     const end = Math.min(position + count, this.sizeBytes);
     return position >= this.#start && end <= this.#start + this.#length;
   }
 
-  /** What is in memory from `position` on. */
+  /** The buffered bytes from `position` on. */
   bytesAt(position: number): Uint8Array {
     return this.#buffer.subarray(position - this.#start, this.#length);
   }

@@ -25,7 +25,7 @@ export interface LoadOptions {
   readonly snapshotIndex: number;
   readonly fs: VirtualFileSystem;
   readonly logger: Logger;
-  /** Names a file that is set aside; the same for all of one start. */
+  /** Timestamp for the names of quarantined files; the same for all files of one startup. */
   readonly nowText: string;
   readonly meter: LogMeter;
 }
@@ -34,21 +34,23 @@ export interface LoadedSegments {
   readonly list: SegmentList;
   readonly configurations: readonly RaftConfiguration[];
   readonly lastMetadataCommitIndex: number;
-  /** All entries behind the snapshot, or none when they are many. */
+  /** All entries after the snapshot, or none if there are too many. */
   readonly entries: readonly LogEntry[];
-  /** The system has given up to write some of the open one. */
+  /** An fsync of the open segment failed, so some of its bytes may not be on disk. */
   readonly isGivenUp: boolean;
-  /** Nobody closed the open one: the process was killed, perhaps right after such a failure. */
+  /**
+   * The open segment was not closed: the process was killed, possibly right after a failed fsync.
+   */
   readonly wasKilled: boolean;
 }
 
 /**
- * What follows the snapshot is applied at once: of a short log it is kept, since to read it again
- * takes a server with many groups longer than anything else here.
+ * Entries after the snapshot are applied immediately, so a short tail is kept in memory: rereading
+ * it would dominate the startup of a server with many groups.
  */
 const KEPT_BYTES = 16 << 10;
 
-/** By start; an open segment before closed ones; then by end (spec: storage 5.4). */
+/** Orders by start index, then open before closed, then by end index (spec: storage 5.4). */
 function compareNames(a: SegmentName, b: SegmentName): number {
   return a.startIndex - b.startIndex || (a.endIndex ?? -1) - (b.endIndex ?? -1);
 }
@@ -66,9 +68,9 @@ class SegmentLoader {
   #isGivenUp = false;
   #wasKilled = false;
   #givenUp: SyncFailureMarker | undefined;
-  /** The first that the policy lets pass. */
+  /** The first corruption that the policy tolerated. */
   #damage: StorageCorruptedError | undefined;
-  /** Carried out when all segments fit together: what is refused stays as it was. */
+  /** Run only once all segments are consistent, so that a rejected log is left unchanged. */
   readonly #repairs: (() => Promise<void>)[] = [];
 
   constructor(options: LoadOptions) {
@@ -133,12 +135,13 @@ class SegmentLoader {
     try {
       const sizeBytes = await file.size();
       const end = await this.#scan(new FileWindow(file, sizeBytes), path, name, segment);
-      this.#judge(path, name, segment, end, sizeBytes);
+      this.#applyPolicy(path, name, segment, end, sizeBytes);
       if (segment.count === 0) this.#repairs.push(() => this.#removeEmpty(name.name, end));
       else if (sizeBytes > end.totalBytes) {
-        // The writer cuts the open segment once it is durable: until then this is what tells.
+        // The writer truncates the open segment once it is durable; until then, the padding records
+        // the unclean shutdown.
         if (name.endIndex === undefined) this.#wasKilled = true;
-        else this.#repairs.push(() => this.#cut(path, end.totalBytes));
+        else this.#repairs.push(() => this.#truncateFile(path, end.totalBytes));
       }
     } finally {
       await file.close();
@@ -148,7 +151,7 @@ class SegmentLoader {
     return segment;
   }
 
-  async #cut(path: string, sizeBytes: number): Promise<void> {
+  async #truncateFile(path: string, sizeBytes: number): Promise<void> {
     const file = await this.#options.fs.open(path, 'r+');
     try {
       await file.truncate(sizeBytes);
@@ -186,8 +189,8 @@ class SegmentLoader {
     else this.#entries.push({ ...entry, stored: entry.stored.slice() });
   }
 
-  /** Applies the corruption policy; says what is cut. */
-  #judge(path: string, name: SegmentName, segment: Segment, end: ScanEnd, sizeBytes: number): void {
+  /** Applies the corruption policy, and logs what will be truncated. */
+  #applyPolicy(path: string, name: SegmentName, segment: Segment, end: ScanEnd, sizeBytes: number): void {
     const { logger, config } = this.#options;
     const isLost = name.endIndex !== undefined && segment.count === 0;
     const damage =
@@ -197,16 +200,16 @@ class SegmentLoader {
       this.#damage ??= damage;
       logger.log('warn', `${damage.message}: going on with ${segment.count} entries before it`);
     } else if (end.isTorn) {
-      const cut = sizeBytes - end.totalBytes;
-      logger.log('warn', `${path}: the last record was not written completely, cut ${cut} bytes`);
+      const lost = sizeBytes - end.totalBytes;
+      logger.log('warn', `${path}: the last record was not written completely, truncated ${lost} bytes`);
     } else if (name.endIndex !== undefined && segment.endIndex < name.endIndex) {
       logger.log('warn', `${path} ends at entry ${segment.endIndex} already`);
     }
   }
 
   /**
-   * A file without entries is deleted, but kept under another name when it may hold some that
-   * cannot be read (spec: storage 14.5).
+   * Deletes a file without entries, or renames it if it may hold unreadable ones (spec: storage
+   * 14.5).
    */
   async #removeEmpty(name: string, end: ScanEnd): Promise<void> {
     const { fs, directory, nowText, logger } = this.#options;
@@ -230,7 +233,7 @@ class SegmentLoader {
     list.add(segment);
   }
 
-  /** Entries that neither log nor snapshot holds can't be applied: better told now than later. */
+  /** Fails early if there is a gap between the snapshot and the log: it could never be applied. */
   #checkStart(list: SegmentList): void {
     const { directory, snapshotIndex } = this.#options;
     const first = list.segments[0];
@@ -241,7 +244,7 @@ class SegmentLoader {
     throw this.#damage ?? new StorageCorruptedError(path, undefined, what);
   }
 
-  /** The last closed segment gets the name of what it holds (spec: storage 14.3). */
+  /** Renames the last closed segment to match the entries that it holds (spec: storage 14.3). */
   async #renameShortLast(list: SegmentList): Promise<void> {
     const { fs, directory } = this.#options;
     const last = list.last;

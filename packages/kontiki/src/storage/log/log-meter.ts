@@ -7,7 +7,7 @@ import type { SegmentCache } from './segment-cache.js';
 import type { SegmentList } from './segment-list.js';
 import type { WriteBatch } from './write-batch.js';
 
-/** Work of the log writer, by the names that Ratis has for it. */
+/** The log writer's tasks, with their Ratis names. */
 const TASKS = {
   write: 'writelog',
   start: 'startlogsegment',
@@ -18,7 +18,7 @@ const TASKS = {
 
 const NO_INFO = { prefix: '', application: '', component: '', description: '' };
 
-/** Measures one log (spec: metrics 5). What each write costs is a few additions a batch. */
+/** Records the metrics of one log (spec: metrics 5), at the cost of a few additions per batch. */
 export class LogMeter {
   readonly metrics: LogMetrics;
   readonly #registry: MetricRegistry;
@@ -27,7 +27,7 @@ export class LogMeter {
   #syncBatchSize = 0;
   #fullSinceMs = -1;
 
-  /** Without a registry nobody reads it. */
+  /** Without a registry, the metrics are recorded but never read. */
   constructor(clock: Clock, registry = new MetricRegistry(NO_INFO)) {
     this.#clock = clock;
     this.#registry = registry;
@@ -38,7 +38,7 @@ export class LogMeter {
     return this.#clock.nowMs();
   }
 
-  /** Has the sizes of a log read when the metrics are, and no longer those of one before it. */
+  /** Registers the log's size gauges, replacing those of any previous log. */
   observe(writer: LogWriter, cache: SegmentCache, list: SegmentList): void {
     const gauges = {
       dataQueueSize: () => writer.queuedTasks,
@@ -54,7 +54,7 @@ export class LogMeter {
     }
   }
 
-  /** A batch is in the file, and was synced from `syncFromMs` on. */
+  /** Records that a batch was written between `fromMs` and `writtenMs`. */
   written(batch: WriteBatch, fromMs: number, writtenMs: number): void {
     this.metrics.enqueuedTime.record(fromMs - batch.startedMs);
     this.#taskTimer('write').record(writtenMs - fromMs);
@@ -64,7 +64,7 @@ export class LogMeter {
     this.metrics.syncTime.record(this.nowMs() - syncFromMs);
   }
 
-  /** A batch is durable; its entries count with the time of the first. */
+  /** Records that a batch is durable; all its entries count with the latency of the first. */
   flushed(batch: WriteBatch): void {
     const { flushTime, flushCount, appendEntryLatency } = this.metrics;
     const nowMs = this.nowMs();
@@ -74,7 +74,7 @@ export class LogMeter {
     appendEntryLatency.record(nowMs - batch.startedMs, batch.count);
   }
 
-  /** Work on the files other than writes. */
+  /** Times a file operation other than a write. */
   async task<T>(kind: keyof typeof TASKS, work: Promise<T>): Promise<T> {
     const fromMs = this.nowMs();
     const result = await work;
@@ -84,7 +84,7 @@ export class LogMeter {
     return result;
   }
 
-  /** The queue takes no more, or takes entries again. */
+  /** Records that the queue became full, or accepts entries again. */
   full(isFull: boolean): void {
     if (isFull) {
       if (this.#fullSinceMs < 0) this.#fullSinceMs = this.nowMs();

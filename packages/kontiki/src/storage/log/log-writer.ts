@@ -12,7 +12,7 @@ import type { TruncationPlan } from './segment-list.js';
 import type { SegmentWriter } from './segment-writer.js';
 import { type DataWork, WriteBatch } from './write-batch.js';
 
-/** Disk work of the log, carried out strictly in this order (spec: storage 6.3). */
+/** Disk operations of the log, executed strictly in queue order (spec: storage 6.3). */
 type Task =
   | { readonly kind: 'write'; readonly segment: Segment; readonly batch: WriteBatch }
   | { readonly kind: 'start'; readonly startIndex: number }
@@ -26,7 +26,7 @@ type Task =
       readonly index: number;
     }
   | { readonly kind: 'purge'; readonly segments: readonly Segment[] }
-  /** Everything is removed: the log goes on behind a snapshot. */
+  /** Removes all segments; the log continues after a snapshot. */
   | { readonly kind: 'restart'; readonly segments: readonly Segment[] }
   | { readonly kind: 'barrier'; readonly done: (failure: Error | undefined) => void };
 
@@ -42,10 +42,10 @@ export interface LogWriterOptions {
 }
 
 /**
- * The only writer of a log's files. Entries that arrive while a flush is under way gather in the
- * next batch: one `writev` and one `fdatasync` each, however many they are (`force.sync.num` never
- * splits a batch). The first error ends everything: what is queued is dropped, nothing is reported
- * durable any more (spec: storage 6.4). A failed sync is not repeated: the system may have dropped
+ * The only writer of a log's files. Entries that arrive during a flush are collected in the next
+ * batch, which takes one `writev` and one `fdatasync` whatever its size (`force.sync.num` never
+ * splits a batch). The first error is fatal: the queue is dropped and nothing more is reported
+ * durable (spec: storage 6.4). A failed fsync is not retried, because the kernel may have dropped
  * the data.
  */
 export class LogWriter {
@@ -55,7 +55,7 @@ export class LogWriter {
   readonly #pending = new Set<WriteBatch>();
   readonly #unsynced: WriteBatch[] = [];
   #syncing: Promise<void> | undefined;
-  /** The last write that a sync may have run beside. */
+  /** The latest write, which may overlap a background fsync. */
   #writing: Promise<void> = Promise.resolve();
   #running = false;
   #failure: KontikiError | undefined;
@@ -111,7 +111,7 @@ export class LogWriter {
     this.#push({ kind: 'finalize', segment, endIndex: segment.endIndex });
   }
 
-  /** Entries from `index` on are gone from memory. */
+  /** Queues the truncation of entries from `index` on, which are already gone from memory. */
   truncate(
     index: number,
     plan: TruncationPlan,
@@ -129,7 +129,7 @@ export class LogWriter {
     this.#push({ kind: 'purge', segments });
   }
 
-  /** Everything in memory is gone, because a snapshot at `snapshotIndex` covers it. */
+  /** Queues the removal of all segments, which a snapshot at `snapshotIndex` covers. */
   restart(snapshotIndex: number, segments: readonly Segment[]): void {
     for (const batch of this.#pending) batch.validLastIndex = INVALID_INDEX;
     this.#flushIndex = Math.max(this.#flushIndex, snapshotIndex);
@@ -155,10 +155,7 @@ export class LogWriter {
     } else this.#options.runtime.timers.enqueue(callback);
   }
 
-  /**
-   * Carries out what is queued, then closes the file. Never rejects: a failure was told to the
-   * listener.
-   */
+  /** Drains the queue, then closes the file. Never rejects: failures go to the listener. */
   async close(): Promise<void> {
     if (this.#running) await new Promise<void>((resolve) => this.#idleCallbacks.push(resolve));
     if (this.#failure !== undefined) return;
@@ -191,7 +188,7 @@ export class LogWriter {
     this.#queue.push(task);
     if (this.#running) return;
     this.#running = true;
-    // Deferred, so that everything that arrives in this turn shares the first write.
+    // Deferred, so that all entries of this event-loop tick share the first write.
     this.#options.runtime.timers.defer(() => void this.#run());
   }
 
@@ -229,7 +226,7 @@ export class LogWriter {
       'records are written where the index of their segment does not expect them',
     );
     const fromMs = meter.nowMs();
-    // The data of entries that were cut meanwhile may be missing: their records must not be found.
+    // Entries truncated meanwhile may lack their data, so their records must not be written.
     const sizeBytes = batch.isCut ? validBytesOf(segment, batch) : batch.recordBytes;
     const records = batch.isCut ? batch.sealFirst(sizeBytes) : batch.seal();
     if (config.asyncFlushEnabled || config.unsafeFlushEnabled) {
@@ -290,14 +287,14 @@ export class LogWriter {
       case 'truncate': {
         await meter.task('truncate', files.truncate(task.plan, task.cutName));
         await data.truncate(task.index);
-        // The rest was reported under an older generation, or not at all when its flush was under
-        // way.
+        // The remaining entries were reported under an older generation, or not at all if their
+        // flush was in flight.
         if (task.last !== undefined) listener.onFlushed(task.last, task.generation);
       }
     }
   }
 
-  /** A log that is longer than it need be does no harm: what stays is removed the next time. */
+  /** A failed purge is harmless: the next purge removes the remaining segments. */
   async #purge(segments: readonly Segment[]): Promise<void> {
     try {
       await this.#options.files.purge(segments);
@@ -322,10 +319,10 @@ export class LogWriter {
     if (batch.validLastIndex === last.index) {
       this.#options.listener.onFlushed(last, batch.generation);
     }
-    this.#tellDrained();
+    this.#notifyDrained();
   }
 
-  #tellDrained(): void {
+  #notifyDrained(): void {
     if (this.#drainedCallbacks.length === 0) return;
     if (this.isOverLimit && this.#failure === undefined) return;
     this.#options.meter.full(false);
@@ -350,9 +347,9 @@ export class LogWriter {
       error: failure,
     });
     this.#options.listener.onFailed(failure, entry);
-    this.#tellDrained();
-    // What it wrote behind the cut would leave a gap, which no start takes for anything but damage.
-    await this.#writing.catch(() => undefined); // told by whoever wrote
+    this.#notifyDrained();
+    // A write that lands after the truncation would leave a gap, which reads as corruption.
+    await this.#writing.catch(() => undefined); // Reported by the write's caller.
     try {
       await this.#options.files.abandon();
     } catch (error) {
@@ -364,13 +361,13 @@ export class LogWriter {
   }
 }
 
-/** How many bytes of records a truncation has left of a batch. */
+/** The size of a batch's records that survive truncation. */
 function validBytesOf(segment: Segment, batch: WriteBatch): number {
   if (batch.isVoid) return 0;
   return segment.offsetOf(batch.validLastIndex + 1) - segment.offsetOf(batch.firstIndex);
 }
 
-/** What a call to a failed log throws. */
+/** The error thrown by calls to a failed log. */
 export function failedLogError(failure: Error): RaftLogIOException {
   return new RaftLogIOException(`the log failed before: ${failure.message}`, { cause: failure });
 }

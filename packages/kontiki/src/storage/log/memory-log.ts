@@ -12,8 +12,8 @@ export interface MemoryLogOptions {
 }
 
 /**
- * `raft.server.log.use.memory`: nothing outlives the process. For tests and caches (spec: storage
- * 12).
+ * The log for `raft.server.log.use.memory`: nothing survives the process. For tests and caches
+ * (spec: storage 12).
  */
 export class MemoryRaftLog implements RaftLog {
   readonly #options: MemoryLogOptions;
@@ -137,7 +137,7 @@ export class MemoryRaftLog implements RaftLog {
     return result;
   }
 
-  /** All entries stay in memory, whatever is needed. */
+  /** All entries stay in memory, whether needed or not. */
   readonly isCaching = false;
 
   setPositions(): void {
@@ -165,7 +165,7 @@ export class MemoryRaftLog implements RaftLog {
   }
 }
 
-/** A log in memory, as `openLog` would give an empty one. */
+/** Opens an empty in-memory log, with the same result type as `openLog`. */
 export function openMemoryLog(options: MemoryLogOptions): OpenedLog {
   return {
     log: new MemoryRaftLog(options),

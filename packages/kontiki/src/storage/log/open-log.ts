@@ -20,13 +20,13 @@ import { SegmentedRaftLog } from './raft-log.js';
 import { SegmentCache } from './segment-cache.js';
 import { SegmentWriter } from './segment-writer.js';
 
-/** A record's frame: the write buffer must hold the largest entry with it (spec: storage 6.3). */
+/** Record framing: the write buffer must hold the largest entry plus this (spec: storage 6.3). */
 const WRITE_BUFFER_MARGIN_BYTES = 8;
 
 export interface OpenLogOptions {
   readonly storage: Pick<RaftStorage, 'currentDirectory'>;
   readonly config: RaftLogConfig;
-  /** Undefined when the state machine keeps no data beside the log. */
+  /** Undefined when the state machine has no data API. */
   readonly dataStore: LogDataStore | undefined;
   readonly listener: RaftLogListener;
   /** Index of the state machine's latest snapshot, -1 if none. */
@@ -34,7 +34,7 @@ export interface OpenLogOptions {
   readonly fs: VirtualFileSystem;
   readonly runtime: Runtime;
   readonly logger: Logger;
-  /** Where the log is measured, if anywhere. */
+  /** The registry for the log's metrics, if any. */
   readonly metrics?: MetricRegistry | undefined;
 }
 
@@ -51,10 +51,10 @@ function checkConfig(config: RaftLogConfig): void {
 }
 
 /**
- * Opens the log of a division: loads the segments, repairs what a crash left, and continues the
- * open segment. Rejects with StorageCorruptedError on damage, with
- * InvalidArgumentError on contradictory settings, with RaftLogIOException or NoSpaceError when the
- * disk fails: the next try finds all that was there.
+ * Opens the log of a division: loads the segments, repairs crash leftovers, and resumes the open
+ * segment. Rejects with StorageCorruptedError on corruption, InvalidArgumentError on contradictory
+ * settings, and RaftLogIOException or NoSpaceError when the disk fails; a failed attempt loses no
+ * data.
  */
 export async function openLog(options: OpenLogOptions): Promise<OpenedLog> {
   try {

@@ -28,7 +28,10 @@ export interface SegmentedLogParts {
   readonly snapshotIndex: number;
 }
 
-/** The log in segment files: memory state here, disk work in the writer (spec: storage 4-7). */
+/**
+ * The segmented log: in-memory state lives here, and the writer does the disk I/O (spec: storage
+ * 4-7).
+ */
 export class SegmentedRaftLog implements RaftLog {
   readonly #parts: SegmentedLogParts;
   readonly #list: SegmentList;
@@ -220,15 +223,15 @@ export class SegmentedRaftLog implements RaftLog {
   }
 
   /**
-   * With state machine caching the state machine keeps the data; a copy of the rest lets go of the
-   * frame that held both.
+   * With state machine caching, the state machine keeps the data. Copying the rest of the entry
+   * releases the frame that held both.
    */
   #cachedForm(entry: LogEntry): LogEntry {
     if (entry.data === undefined || !this.#config.stateMachineDataCachingEnabled) return entry;
     return { ...withoutData(entry), stored: entry.stored.slice() };
   }
 
-  /** The open segment, after rolling where it must (spec: storage 6.1). */
+  /** The open segment, after rolling over if needed (spec: storage 6.1). */
   #segmentFor(entry: LogEntry): Segment {
     const { open } = this.#list;
     if (open !== undefined && !this.#mustRoll(open, entry)) return open;
@@ -257,7 +260,7 @@ export class SegmentedRaftLog implements RaftLog {
     this.#cache.evict(this.#list, { appliedIndex, followerNextIndices, safeIndex });
   }
 
-  /** Last index that the limits let in; at least one entry. */
+  /** The last index within the limits; always includes at least one entry. */
   #lastWithin(from: number, to: number, limits: ReadLimits): number {
     const end = Math.min(to, from + Math.max(1, limits.maxCount) - 1);
     let bytes = this.wireSizeAt(from) ?? 0;

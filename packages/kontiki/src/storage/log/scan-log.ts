@@ -10,15 +10,15 @@ import {
   SYNC_FAILURE_MARKER,
 } from './sync-failure-marker.js';
 
-/** What a look at the log found, from its first entry to the first damage. */
+/** The result of scanning a log from its first entry up to the first corruption. */
 export interface SegmentsScan {
   readonly entries: number;
   readonly damage: StorageCorruptedError | undefined;
 }
 
 /**
- * Reads all segments of a group's directory and changes nothing, also where a server would mend
- * what a crash left. Rejects with what the file system throws.
+ * Reads all segments in a group's directory without changing anything, even where a server would
+ * repair crash leftovers. Rejects with the file system's error.
  */
 export async function scanSegments(
   fs: VirtualFileSystem,

@@ -2,10 +2,10 @@ import type { LogEntry } from '../../proto/wire/types.js';
 import type { Segment } from './segment.js';
 import type { SegmentList } from './segment-list.js';
 
-/** What an entry costs in memory beside its bytes. */
+/** Memory overhead of an entry, in addition to its bytes. */
 const ENTRY_OVERHEAD_BYTES = 160;
 
-/** Positions that eviction spares (spec: storage 5.7). */
+/** The log positions that eviction must respect (spec: storage 5.7). */
 export interface CachePositions {
   readonly appliedIndex: number;
   readonly followerNextIndices: readonly number[];
@@ -25,10 +25,11 @@ function costOf(entry: LogEntry): number {
 }
 
 /**
- * Bodies of recent entries, by segment. Bounded by the number of closed segments and by bytes.
- * Whole closed segments go first, oldest first, as the specification says; when that is not enough,
- * entries that are applied and on disk are dropped from the front of the open segment, which the
- * other implementation never does: one open segment with large data could else hold any amount.
+ * Caches the bodies of recent entries by segment, bounded by the number of closed segments and by
+ * bytes. Whole closed segments are evicted first, oldest first, as the specification says. If that
+ * is not enough, entries that are applied and on disk are dropped from the front of the open
+ * segment. Ratis never does that, but an open segment with large state machine data could otherwise
+ * use unbounded memory.
  */
 export class SegmentCache {
   readonly #segmentCountMax: number;
@@ -45,7 +46,7 @@ export class SegmentCache {
     return this.#bytes;
   }
 
-  /** Closed segments that have entries here. */
+  /** The number of closed segments with cached entries. */
   closedSegments(list: SegmentList): number {
     return this.#closedCached(list).length;
   }
@@ -71,13 +72,13 @@ export class SegmentCache {
     return cached?.entries[index - cached.firstIndex];
   }
 
-  /** The segment is gone. */
+  /** Drops all cached entries of a segment. */
   drop(segment: Segment): void {
     this.#bytes -= this.#cached.get(segment)?.bytes ?? 0;
     this.#cached.delete(segment);
   }
 
-  /** Entries of the segment from `index` on are gone. */
+  /** Drops the segment's cached entries from `index` on. */
   truncate(segment: Segment, index: number): void {
     const cached = this.#cached.get(segment);
     if (cached === undefined) return;
@@ -94,9 +95,9 @@ export class SegmentCache {
   }
 
   /**
-   * Drops the entries up to `index`: they are applied, on disk, and no follower needs them. Whoever
-   * reads them all the same gets them from disk. Kept until the limits are reached, they would
-   * outlive a young generation, and cost more to collect than all the rest of a small write.
+   * Drops the entries up to `index`, which are applied, on disk, and needed by no follower; later
+   * reads go to disk. If kept until the limits are reached, they would survive the young GC
+   * generation, and collecting them would cost more than the rest of a small write.
    */
   release(index: number): void {
     for (const [segment, cached] of this.#cached) {

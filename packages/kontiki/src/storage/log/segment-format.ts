@@ -19,15 +19,15 @@ export function recordSize(protoBytes: number): number {
   return varintSize(protoBytes) + protoBytes + CHECKSUM_BYTES;
 }
 
-/** The opposite of {@link recordSize}. */
+/** The inverse of {@link recordSize}. */
 export function protoSize(recordBytes: number): number {
   const withPrefix = recordBytes - CHECKSUM_BYTES;
   const guess = varintSize(withPrefix);
-  // The prefix may need a byte less than one for the sum of both.
+  // The prefix may be one byte shorter than the varint for the combined size.
   return withPrefix - varintSize(withPrefix - guess);
 }
 
-/** Writes `value` at `at`; returns the position behind it. */
+/** Writes `value` at `at`; returns the position after it. */
 export function writeVarint(target: Uint8Array, at: number, value: number): number {
   let position = at;
   let rest = value;
@@ -51,7 +51,7 @@ export function readChecksum(bytes: Uint8Array, at: number): number {
   return ((a << 24) | (b << 16) | (c << 8) | d) >>> 0;
 }
 
-/** Writes a whole record at `at`; returns the position behind it. */
+/** Writes a whole record at `at`; returns the position after it. */
 export function writeRecord(target: Uint8Array, at: number, proto: Uint8Array): number {
   const body = writeVarint(target, at, proto.length);
   target.set(proto, body);
@@ -60,7 +60,7 @@ export function writeRecord(target: Uint8Array, at: number, proto: Uint8Array): 
   return end + CHECKSUM_BYTES;
 }
 
-/** What stands before and behind the proto bytes of a record, for protos that are not copied. */
+/** The length prefix and checksum of a record, for protos that are not copied. */
 export function recordFrame(proto: Uint8Array): { head: Uint8Array; tail: Uint8Array } {
   const head = new Uint8Array(varintSize(proto.length));
   writeVarint(head, 0, proto.length);
@@ -72,15 +72,17 @@ export function recordFrame(proto: Uint8Array): { head: Uint8Array; tail: Uint8A
 /** A length prefix: its value as signed 32 bits and its size, or why it has none. */
 export type LengthPrefix =
   | { readonly kind: 'ok'; readonly value: number; readonly sizeBytes: number }
-  | { readonly kind: 'cut' }
+  | { readonly kind: 'incomplete' }
   | { readonly kind: 'malformed' };
 
-/** Reads the prefix at `at`; 'cut' when `bytes` ends inside it (spec: storage 5.2, step 3). */
+/**
+ * Reads the prefix at `at`; 'incomplete' when `bytes` ends inside it (spec: storage 5.2, step 3).
+ */
 export function readLengthPrefix(bytes: Uint8Array, at: number): LengthPrefix {
   let value = 0;
   for (let count = 0; count < VARINT_BYTES_MAX; count++) {
     const byte = bytes[at + count];
-    if (byte === undefined) return { kind: 'cut' };
+    if (byte === undefined) return { kind: 'incomplete' };
     // Only the low 32 bits count.
     if (count < 5) value |= (byte & 0x7f) << (7 * count);
     if (byte < 0x80) return { kind: 'ok', value, sizeBytes: count + 1 };
@@ -104,7 +106,7 @@ export function openName(startIndex: number): string {
   return `log_inprogress_${startIndex}`;
 }
 
-/** Reads a file name; undefined when it is no segment's. */
+/** Parses a file name; undefined when it is not a segment name. */
 export function parseSegmentName(name: string): SegmentName | undefined {
   const closed = /^log_(\d+)-(\d+)$/.exec(name);
   if (closed !== null) {

@@ -1,13 +1,13 @@
 import type { TermIndex } from '../../protocol/term-index.js';
 import type { Segment } from './segment.js';
 
-/** What a truncation does to the files, highest start first (spec: storage 7.1). */
+/** The file operations of a truncation, highest start index first (spec: storage 7.1). */
 export interface TruncationPlan {
   readonly deleted: readonly Segment[];
-  readonly cut: { readonly segment: Segment; readonly sizeBytes: number } | undefined;
+  readonly shortened: { readonly segment: Segment; readonly sizeBytes: number } | undefined;
 }
 
-/** The segments of a log in memory: closed ones in order, then perhaps an open one. */
+/** A log's segments in memory: the closed ones in order, then optionally an open one. */
 export class SegmentList {
   readonly #segments: Segment[] = [];
   #startIndex: number;
@@ -90,11 +90,11 @@ export class SegmentList {
       const last = this.last;
       if (last === undefined || last.endIndex < index) {
         this.#startIndex = start;
-        return { deleted, cut: undefined };
+        return { deleted, shortened: undefined };
       }
       if (last.startIndex < index) {
         last.truncateFrom(index);
-        return { deleted, cut: { segment: last, sizeBytes: last.sizeBytes } };
+        return { deleted, shortened: { segment: last, sizeBytes: last.sizeBytes } };
       }
       this.#segments.pop();
       deleted.push(last);
@@ -113,7 +113,7 @@ export class SegmentList {
     return this.#dropFirst(count);
   }
 
-  /** Removes every segment; the log goes on at `startIndex`. */
+  /** Removes every segment; the log continues at `startIndex`. */
   clear(startIndex: number): Segment[] {
     const dropped = this.#dropFirst(this.#segments.length);
     this.#startIndex = startIndex;

@@ -19,18 +19,18 @@ import { isTornRecord } from './torn-tail.js';
 const PREFIX_LOOK_AHEAD_BYTES = 16;
 
 /**
- * Above any limit that a server was started with. A record is judged by its checksum: with another
- * limit than when it was written, it is no less intact.
+ * Above any configurable limit. A record is validated by its checksum, so it stays valid if the
+ * entry size limit has changed since it was written.
  */
 const ENTRY_MAX_BYTES = 2 ** 30;
 
 /** How the records of a file end. */
 export interface ScanEnd {
-  /** Position behind the last good record; 0 when not even the header is there. */
+  /** Position after the last valid record; 0 when even the header is missing. */
   readonly totalBytes: number;
-  /** The last record was cut short by a crash. */
+  /** The last record is a torn write from a crash. */
   readonly isTorn: boolean;
-  /** What the corruption policy decides about. */
+  /** The corruption found, if any, for the corruption policy to handle. */
   readonly damage: StorageCorruptedError | undefined;
 }
 
@@ -38,11 +38,11 @@ export interface ScanOptions {
   /** Full path, for errors. */
   readonly path: string;
   readonly name: SegmentName;
-  /** A write behind this place has failed, perhaps in the middle; undefined: none has. */
+  /** A write after this offset failed, possibly part-way; undefined if none did. */
   readonly acknowledgedBytes?: number | undefined;
   /** Called with each entry, in order. Its bytes are valid during the call only. */
   readonly onEntry: (entry: LogEntry, recordBytes: number) => void;
-  /** Highest commit index known so far; asked when a record is bad. */
+  /** The highest commit index known so far; called when a record is invalid. */
   readonly knownCommitIndex: () => number;
 }
 
@@ -65,9 +65,9 @@ export class SegmentScanner {
   }
 
   /**
-   * Scans to the end of the records. Throws StorageCorruptedError for what no policy covers: a gap,
-   * a wrong first index, state machine data in the file; NumberOutOfRangeException for a term or
-   * index beyond 2^53.
+   * Scans to the end of the records. Throws StorageCorruptedError for corruption that no policy
+   * tolerates (a gap, a wrong first index, state machine data in the file), and
+   * NumberOutOfRangeException for a term or index above 2^53.
    */
   async scan(): Promise<ScanEnd> {
     const header = await this.#scanHeader();
@@ -76,15 +76,15 @@ export class SegmentScanner {
     while (endIndex === undefined || this.#nextIndex <= endIndex) {
       const result = await this.#scanRecord();
       if (result.kind === 'entry') this.#accept(result.entry, result.sizeBytes);
-      else if (result.kind === 'damage' && !this.#isGivenUp) {
-        return this.#end(false, this.#damaged(result.position, result.what));
+      else if (result.kind === 'damage' && !this.#isUnacknowledged) {
+        return this.#end(false, this.#corruptionAt(result.position, result.what));
       } else return this.#end(result.kind !== 'end', undefined);
     }
     return this.#end(false, undefined);
   }
 
-  /** Nobody counts on the record that begins here: what is wrong with it is no damage. */
-  get #isGivenUp(): boolean {
+  /** The record at this position was never acknowledged, so an invalid one is not corruption. */
+  get #isUnacknowledged(): boolean {
     return this.#position >= (this.#options.acknowledgedBytes ?? Number.POSITIVE_INFINITY);
   }
 
@@ -92,7 +92,7 @@ export class SegmentScanner {
     return { totalBytes: this.#position, isTorn, damage };
   }
 
-  #damaged(position: number, what: string, cause?: unknown): StorageCorruptedError {
+  #corruptionAt(position: number, what: string, cause?: unknown): StorageCorruptedError {
     return new StorageCorruptedError(this.#options.path, position, what, cause);
   }
 
@@ -104,7 +104,7 @@ export class SegmentScanner {
     this.#position = 0;
     const nonZero = await this.#window.firstNonZero(wrong);
     if (nonZero === undefined) return this.#end(false, undefined);
-    return this.#end(false, this.#damaged(nonZero, 'the file header is wrong'));
+    return this.#end(false, this.#corruptionAt(nonZero, 'the file header is wrong'));
   }
 
   async #scanRecord(): Promise<RecordResult> {
@@ -117,10 +117,10 @@ export class SegmentScanner {
     const prefix = readLengthPrefix(window.bytesAt(position), 0);
     if (window.bytesAt(position)[0] === 0) return this.#scanPadding();
     if (prefix.kind === 'malformed') return { kind: 'damage', position, what: 'malformed length' };
-    if (prefix.kind === 'cut') return this.#badRecord(undefined, 'the length is cut');
+    if (prefix.kind === 'incomplete') return this.#badRecord(undefined, 'the length is cut');
     const protoBytes = prefix.value;
     if (protoBytes === 0) {
-      // The rest of the prefix may be what did not get to the disk.
+      // The rest of the prefix may not have reached the disk.
       return this.#badRecord(position + prefix.sizeBytes + CHECKSUM_BYTES, 'entry of 0 bytes');
     }
     if (protoBytes < 0 || recordSize(protoBytes) > ENTRY_MAX_BYTES) {
@@ -169,10 +169,7 @@ export class SegmentScanner {
     }
   }
 
-  /**
-   * State machine data in the file is a fault of the writer, not of the disk: no policy may cut it
-   * away.
-   */
+  /** State machine data in the file is a bug in the writer, so no policy may truncate it away. */
   #refuseStateMachineData(proto: Uint8Array): void {
     let entry: LogEntry;
     try {
@@ -182,14 +179,14 @@ export class SegmentScanner {
       return;
     }
     if (entry.data !== undefined) {
-      throw this.#damaged(this.#position, `entry ${entry.index} holds state machine data`);
+      throw this.#corruptionAt(this.#position, `entry ${entry.index} holds state machine data`);
     }
   }
 
   #accept(entry: LogEntry, sizeBytes: number): void {
     if (entry.index !== this.#nextIndex) {
       const what = `entry ${entry.index} where ${this.#nextIndex} belongs`;
-      throw this.#damaged(this.#position, what);
+      throw this.#corruptionAt(this.#position, what);
     }
     this.#options.onEntry(entry, sizeBytes);
     this.#position += sizeBytes;

@@ -12,22 +12,21 @@ import { closedName, HEADER_BYTES, openName, SEGMENT_HEADER } from './segment-fo
 import type { TruncationPlan } from './segment-list.js';
 import { SYNC_FAILURE_MARKER, writeSyncFailureMarker } from './sync-failure-marker.js';
 
-/** What tells that some of an open segment may be on no disk. */
-type LeftBehind = Pick<LoadedSegments, 'isGivenUp' | 'wasKilled'>;
+/** The signs that part of an open segment may not be on disk. */
+type UncleanShutdown = Pick<LoadedSegments, 'isGivenUp' | 'wasKilled'>;
 
 /**
- * A segment is preallocated once it saw this many writes: an idle group must not hold megabytes of
- * zeros.
+ * A segment is preallocated after this many writes: an idle group must not hold megabytes of zeros.
  */
 const SUSTAINED_WRITES = 8;
 const PREALLOCATION_STEP_MIN_BYTES = 64 << 10;
 
 const REWRITE_BLOCK_BYTES = 1 << 20;
-/** A disk writes so much completely or not at all. */
+/** A disk writes this many bytes atomically. */
 const SECTOR_BYTES = 512;
 const ONE_ZERO = new Uint8Array(1);
 
-/** The files of one log, as the log's writer changes them. One operation at a time. */
+/** Performs the file operations for a log's writer, one at a time. */
 export class SegmentWriter {
   readonly #fs: VirtualFileSystem;
   readonly #timers: Timers;
@@ -38,12 +37,12 @@ export class SegmentWriter {
   #fileName = '';
   #position = 0;
   #fileBytes = 0;
-  /** Everything before it outlives a loss of power. */
+  /** Everything before this offset survives a power failure. */
   #durableBytes = 0;
   #writes = 0;
-  /** The disk had no room for zeros: what it has left is for entries. */
+  /** Preallocation ran out of space; the remaining space is kept for entries. */
   #isShortOfSpace = false;
-  /** To be removed, lowest start first. */
+  /** Segments still to be removed, lowest start index first. */
   readonly #purged: Segment[] = [];
 
   constructor(fs: VirtualFileSystem, timers: Timers, directory: string, config: RaftLogConfig) {
@@ -60,8 +59,8 @@ export class SegmentWriter {
   }
 
   /**
-   * Creates the file of a new segment; its name is durable when this resolves (spec: storage 6.2).
-   * The header comes with the first entries.
+   * Creates the file for a new segment; its name is durable when this resolves (spec: storage 6.2).
+   * The header is written with the first entries.
    */
   async create(startIndex: number): Promise<void> {
     assert(this.#file === undefined, 'a segment is created while another one is open');
@@ -78,18 +77,18 @@ export class SegmentWriter {
   }
 
   /**
-   * Continues the open segment that was found at start. A process that was killed between a write
-   * and its sync leaves entries that can be read, but would not outlive a loss of power: they are
-   * made durable here, before anybody counts on them. That sync may have failed.
+   * Resumes the open segment found at startup. A process killed between a write and its fsync
+   * leaves entries that are readable but would not survive a power failure, so they are made
+   * durable here before anything relies on them. The earlier fsync may also have failed.
    */
-  async resume(segment: Segment, found: LeftBehind): Promise<void> {
+  async resume(segment: Segment, found: UncleanShutdown): Promise<void> {
     const file = await this.#fs.open(this.#path(segment.diskName), 'r+');
     this.#fileName = segment.diskName;
     try {
       await this.#makeDurable(file, segment.sizeBytes, found);
       if (found.wasKilled) await file.truncate(segment.sizeBytes);
     } catch (error) {
-      await file.close().catch(() => undefined); // the first error tells more
+      await file.close().catch(() => undefined); // The first error is more useful.
       throw error;
     }
     this.#file = file;
@@ -111,8 +110,8 @@ export class SegmentWriter {
   }
 
   /**
-   * The header and the first entries. In one write only where a loss of power can't leave entries
-   * without the header, which would be taken for damage.
+   * Writes the header and the first entries. They share one write only if a power failure cannot
+   * leave the entries without the header, which would read as corruption.
    */
   async #writeFirst(
     file: VirtualFile,
@@ -134,15 +133,14 @@ export class SegmentWriter {
   async writeDurably(buffers: readonly Uint8Array[], sizeBytes: number): Promise<void> {
     if (sizeBytes === 0) return;
     const file = this.#openFile();
-    // It may cost the file a second descriptor, which an idle group must not hold.
+    // Write-through may need a second file descriptor, which an idle group must not hold.
     if (file.writeThrough === undefined || this.#writes < SUSTAINED_WRITES) {
       await this.write(buffers, sizeBytes);
       return this.datasync();
     }
-    // The zeros get their place on the disk now: else each write into them would have to wait for
-    // it.
+    // Allocates the blocks for the zeros now; otherwise each write into them would wait for that.
     if (await this.#preallocate(file, sizeBytes)) await file.datasync();
-    // Such a write syncs only itself.
+    // A write-through syncs only its own bytes.
     assert(this.#durableBytes === this.#position, 'a synced write follows one that is not');
     await file.writeThrough(this.#padded(buffers, this.#position + sizeBytes), this.#position);
     this.#advance(sizeBytes);
@@ -156,10 +154,11 @@ export class SegmentWriter {
   }
 
   /**
-   * Cuts the padding, closes, and gives the segment its final name (spec: storage 6.2). Everything
-   * written is synced before. The name becomes durable with that of the next segment: until then, a
-   * loss of power leaves the open segment, and behind it an empty file at most, which counts for
-   * nothing. A segment whose entries were cut before they were written stays such a file.
+   * Truncates the padding, closes the file, and gives the segment its final name (spec: storage
+   * 6.2). Everything written is already synced. The name becomes durable together with the next
+   * segment's; until then, a power failure leaves the open segment, followed at most by an empty
+   * file, which is ignored. A segment whose entries were all truncated before being written remains
+   * such an empty file.
    */
   async finalize(segment: Segment, endIndex: number): Promise<void> {
     const isEmpty = this.#position === 0;
@@ -171,7 +170,8 @@ export class SegmentWriter {
   }
 
   /**
-   * Removes and cuts files, highest start first (spec: storage 7.1). Durable when this resolves.
+   * Removes and truncates files, highest start index first (spec: storage 7.1). Durable when this
+   * resolves.
    */
   async truncate(plan: TruncationPlan, cutName: string): Promise<void> {
     await this.closeFile();
@@ -181,7 +181,7 @@ export class SegmentWriter {
       const file = await this.#fs.open(this.#path(segment.diskName), 'r+');
       let foundBytes: number;
       try {
-        // A later truncation may have cut what comes before, too, and kept it from being written.
+        // A later truncation may have kept earlier entries from being written, too.
         foundBytes = await file.size();
         if (foundBytes > sizeBytes) await file.truncate(sizeBytes);
         await file.sync();
@@ -197,8 +197,8 @@ export class SegmentWriter {
   }
 
   /**
-   * Removes closed segments, lowest start first: a gap is damage to the next start. So what could
-   * not be removed is the first that the next call removes.
+   * Removes closed segments, lowest start index first, because a gap would read as corruption at
+   * the next startup. A segment that could not be removed is retried first by the next call.
    */
   async purge(segments: readonly Segment[]): Promise<void> {
     this.#purged.push(...segments);
@@ -209,8 +209,8 @@ export class SegmentWriter {
   }
 
   /**
-   * Cuts the padding of the open file and closes it; its name stays. Padding that a loss of power
-   * brings back does no harm.
+   * Truncates the padding of the open file and closes it, keeping its name. Padding restored by a
+   * power failure is harmless.
    */
   async closeFile(): Promise<void> {
     const file = this.#file;
@@ -225,10 +225,10 @@ export class SegmentWriter {
   }
 
   /**
-   * Closes the open file after a failure. What is behind the last successful sync is cut: the
-   * system may still show it, although it has given up to write it, and the next start would take
-   * it for durable. Where that fails, a mark tells the next start; it rejects when that cannot be
-   * written either.
+   * Closes the open file after a failure, truncating it to the last successful fsync: the page
+   * cache may still show later bytes that will never be written, and the next startup would
+   * consider them durable. If the truncation fails, a marker file informs the next startup. Rejects
+   * if that cannot be written either.
    */
   async abandon(): Promise<void> {
     const file = this.#file;
@@ -246,20 +246,20 @@ export class SegmentWriter {
       await file.truncate(this.#durableBytes);
       await file.sync();
     } catch {
-      // Whether it is this error or the next one that is told makes no difference.
+      // This error is dropped: if the marker fails too, its error is reported instead.
       await this.#markSyncFailure(this.#durableBytes);
     }
   }
 
   /**
-   * After a failed sync the system counts as written what is not, and the next sync succeeds
-   * without it. So the next start has to write it again. The mark that tells it must not come back
-   * with a loss of power, when there are entries behind the place that it names.
+   * After a failed fsync, the kernel marks unwritten pages clean, and the next fsync succeeds
+   * without them, so the next startup must rewrite the file. The marker's removal must be durable:
+   * it must not reappear after a power failure once there are entries past its offset.
    */
   async #makeDurable(
     file: VirtualFile,
     sizeBytes: number,
-    { isGivenUp, wasKilled }: LeftBehind,
+    { isGivenUp, wasKilled }: UncleanShutdown,
   ): Promise<void> {
     if (isGivenUp || wasKilled) await rewrite(file, sizeBytes);
     try {
@@ -271,13 +271,13 @@ export class SegmentWriter {
     if (isGivenUp) await this.forgetGivenUp();
   }
 
-  /** The next start need not write the open segment again. */
+  /** Removes the sync failure marker: the next startup need not rewrite the open segment. */
   async forgetGivenUp(): Promise<void> {
     await this.#fs.unlink(this.#path(SYNC_FAILURE_MARKER));
     await this.#fs.syncDirectory(this.#directory);
   }
 
-  /** Has the next start write the open segment again: the system may show what no disk has. */
+  /** Makes the next startup rewrite the open segment, whose cached bytes may not be on disk. */
   #markSyncFailure(durableBytes: number): Promise<void> {
     const fileName = this.#fileName;
     return writeSyncFailureMarker(this.#fs, this.#directory, { fileName, durableBytes });
@@ -289,7 +289,7 @@ export class SegmentWriter {
       try {
         await this.#fs.unlink(this.#path(segment.diskName));
       } catch (error) {
-        // Removed before, and not synced.
+        // Already removed by an attempt that did not sync the directory.
         if (systemCodeOf(error) !== 'ENOENT') throw error;
       }
       await this.#fs.syncDirectory(this.#directory);
@@ -297,8 +297,8 @@ export class SegmentWriter {
   }
 
   /**
-   * What is written up to `end`, with a zero behind it where the file has none. While a file is
-   * open there is always padding: it tells the next start that nobody closed it.
+   * Appends a zero to the buffers that end at `end`, unless the file has padding there. An open
+   * file always has padding, which shows the next startup that it was not closed.
    */
   #padded(buffers: readonly Uint8Array[], end: number): readonly Uint8Array[] {
     return end < this.#fileBytes ? buffers : [...buffers, ONE_ZERO];
@@ -328,7 +328,7 @@ export class SegmentWriter {
 
   /**
    * Extends the file with zeros, in steps that grow with the segment up to the configured size.
-   * True when it did.
+   * Returns true if it did.
    */
   async #preallocate(file: VirtualFile, sizeBytes: number): Promise<boolean> {
     const end = this.#position + sizeBytes;
@@ -354,7 +354,7 @@ export class SegmentWriter {
   }
 }
 
-/** Writes what a file holds in its place, so that the system has something to sync. */
+/** Rewrites a file's content in place, so that the next fsync has dirty pages to write. */
 async function rewrite(file: VirtualFile, sizeBytes: number): Promise<void> {
   for (let at = 0; at < sizeBytes; at += REWRITE_BLOCK_BYTES) {
     const block = new Uint8Array(Math.min(REWRITE_BLOCK_BYTES, sizeBytes - at));

@@ -5,21 +5,19 @@ import { closedName, HEADER_BYTES, openName, protoSize } from './segment-format.
 const INITIAL_CAPACITY = 64;
 const KIND_MASK = 0x0f;
 const HAS_DATA = 0x10;
-/** The position of one in so many records is kept; the others' are added up from there. */
+/** The offset of every STRIDE-th record is stored; the others are summed from there. */
 const STRIDE = 32;
 
 type Sizes = Uint8Array | Uint16Array | Uint32Array;
 
 /**
- * Headers of the entries of one segment, always in memory: position in the file, size on the wire,
- * kind, and the terms as runs (spec: storage 5.6). As a log may have many, an entry takes two to
- * five bytes, by the size of the largest record; four more in a segment with data beside the log.
+ * The headers of one segment's entries, always in memory: file offset, wire size, kind, and terms
+ * as runs (spec: storage 5.6). Because a log may have many entries, each takes only two to five
+ * bytes, depending on the largest record, plus four in a segment with state machine data.
  */
 export class Segment {
   readonly startIndex: number;
-  /**
-   * Name that the file has on disk at this moment; the writer sets it when a queued rename is done.
-   */
+  /** The file's current name on disk; the writer updates it when a queued rename completes. */
   diskName: string;
   #count = 0;
   #closed = false;
@@ -28,7 +26,9 @@ export class Segment {
   #sizes: Sizes = new Uint8Array(INITIAL_CAPACITY);
   /** Where record `i * STRIDE` begins. */
   #offsets = new Float64Array(INITIAL_CAPACITY / STRIDE);
-  /** Where an entry is larger on the wire than in the file, else 0; undefined while none is. */
+  /**
+   * The wire size of entries that are larger than their stored form, else 0; undefined if none is.
+   */
   #fullSizes: Uint32Array | undefined;
   #flags = new Uint8Array(INITIAL_CAPACITY);
   #runs: TermIndex[] = [];
@@ -97,7 +97,7 @@ export class Segment {
     if (this.lastTerm !== term) this.#runs.push({ term, index: this.startIndex + at });
   }
 
-  /** Byte position of the record of `index`; of endIndex + 1: the end. */
+  /** Byte offset of the record at `index`; for endIndex + 1, the end of the records. */
   offsetOf(index: number): number {
     if (!this.has(index)) return this.#sizeBytes;
     const at = index - this.startIndex;
@@ -132,7 +132,7 @@ export class Segment {
     return 0;
   }
 
-  /** No entry follows; memory is cut to size. */
+  /** Closes the segment to new entries, and shrinks its arrays to fit. */
   close(): void {
     this.#closed = true;
     this.#resize(Math.max(1, this.#count));
@@ -160,7 +160,7 @@ export class Segment {
   }
 }
 
-/** A copy of the first `count` elements with room for `capacity`. */
+/** A copy of the first `count` elements in an array of length `capacity`. */
 function resized<A extends Sizes | Float64Array>(array: A, count: number, capacity: number): A {
   const copy = new (array.constructor as new (length: number) => A)(capacity);
   copy.set(array.subarray(0, count));

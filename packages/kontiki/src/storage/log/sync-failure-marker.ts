@@ -1,18 +1,18 @@
 import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
 import { joinPath } from '../paths.js';
 
-/** Beside the segments: the open one has bytes that the system has given up to write. */
+/** A file next to the segments, which records that an fsync of the open segment failed. */
 export const SYNC_FAILURE_MARKER = 'log-sync-failed';
 
-/** Behind its last successful sync, nothing in this file was ever acknowledged. */
+/** Nothing in `fileName` after its last successful fsync, `durableBytes`, was acknowledged. */
 export interface SyncFailureMarker {
   readonly fileName: string;
   readonly durableBytes: number;
 }
 
 /**
- * Needs to outlive this process only: a loss of power takes the unwritten bytes, too. The line has
- * an end, so that a part of it says nothing wrong.
+ * The marker only needs to outlive this process: a power failure also discards the unwritten bytes.
+ * It ends with a newline, so that a partial write cannot be misread.
  */
 export async function writeSyncFailureMarker(
   fs: VirtualFileSystem,
@@ -27,7 +27,7 @@ export async function writeSyncFailureMarker(
   }
 }
 
-/** Where the acknowledged part of a file ends, if there is more; else undefined. */
+/** The end of the acknowledged part of a file, if the marker names that file. */
 export function acknowledgedBytesOf(
   fileName: string,
   givenUp: SyncFailureMarker | undefined,
@@ -35,7 +35,7 @@ export function acknowledgedBytesOf(
   return givenUp?.fileName === fileName ? givenUp.durableBytes : undefined;
 }
 
-/** Undefined when the mark does not say it. */
+/** Undefined when the marker is incomplete. */
 export async function readSyncFailureMarker(
   fs: VirtualFileSystem,
   directory: string,

@@ -2,13 +2,13 @@ import { crc32c } from '../crc32c.js';
 import type { FileWindow } from './file-window.js';
 import { CHECKSUM_BYTES, readChecksum, recordSize, writeVarint } from './segment-format.js';
 
-/** Unit that a disk writes whole or not at all. */
+/** The unit that a disk writes atomically. */
 const SECTOR_BYTES = 512;
-/** Fields of an entry, with room for unknown ones. */
+/** Maximum number of fields in an entry, allowing for unknown ones. */
 const FIELDS_MAX = 16;
 const LENGTH_BYTES_MAX = 5;
 
-/** Position behind the protobuf field at `at`, or undefined when there is no whole field. */
+/** Position after the protobuf field at `at`, or undefined if the field is incomplete. */
 function endOfField(bytes: Uint8Array, at: number): number | undefined {
   const readVarint = (from: number): { value: number; next: number } | undefined => {
     let value = 0;
@@ -32,8 +32,8 @@ function endOfField(bytes: Uint8Array, at: number): number | undefined {
 }
 
 /**
- * Whether a whole, intact record starts at bytes[0] under another length than its prefix says. Then
- * the prefix is what was damaged, and the record was written completely: it may be acknowledged.
+ * Whether an intact record starts at bytes[0] with a different length than its prefix says. If so,
+ * only the prefix is corrupt: the record was fully written and may have been acknowledged.
  */
 export function isIntactUnderOtherLength(bytes: Uint8Array): boolean {
   for (let prefixBytes = 1; prefixBytes <= LENGTH_BYTES_MAX; prefixBytes++) {
@@ -69,16 +69,16 @@ async function coversZeroSector(window: FileWindow, from: number, to: number): P
 }
 
 /**
- * Whether the bad record at `position` is one whose writing was cut short, rather than a damaged
- * one. It is, when it runs past the end of the file; or when a 512-byte sector
- * that it covers is all zero and only zeros follow it. The caller has checked that the segment is
- * open, and that no known commit index reaches the record.
+ * Whether the invalid record at `position` is a torn write rather than corruption. It is torn if it
+ * runs past the end of the file, or if a 512-byte sector that it covers is all zeros and only zeros
+ * follow the record. The caller has checked that the segment is open and that no known commit index
+ * reaches the record.
  *
- * A damaged length can make a complete record look cut short; such a record is recognised by its
- * checksum and counts as damage.
+ * A corrupt length can make a complete record look torn; such a record is recognized by its
+ * checksum and counts as corruption.
  *
- * @param recordEnd position behind the record as its prefix tells, undefined when the prefix itself
- * is cut by the end of the file
+ * @param recordEnd position after the record according to its prefix; undefined when the file ends
+ * inside the prefix
  */
 export async function isTornRecord(
   window: FileWindow,

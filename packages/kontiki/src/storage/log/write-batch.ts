@@ -2,7 +2,7 @@ import type { LogEntry } from '../../proto/wire/types.js';
 import type { TermIndex } from '../../protocol/term-index.js';
 import { recordFrame, recordSize, writeRecord } from './segment-format.js';
 
-/** Entries from this size on are not copied, but get their own place in the `writev`. */
+/** Entries above this size are not copied, but passed to `writev` as separate buffers. */
 const COPY_MAX_BYTES = 64 << 10;
 const FIRST_CHUNK_BYTES = COPY_MAX_BYTES;
 const CHUNK_BYTES = 1 << 20;
@@ -11,39 +11,39 @@ const SPARE_CHUNKS_MAX = 8;
 const spareFirstChunks: Uint8Array[] = [];
 const spareChunks: Uint8Array[] = [];
 
-/** The first chunk of a batch is a small one, since most batches are. Any record fits. */
+/** The first chunk of a batch is small, since most batches are. Any copied record fits in it. */
 function takeChunk(isFirst: boolean): Uint8Array {
   return isFirst
     ? (spareFirstChunks.pop() ?? new Uint8Array(FIRST_CHUNK_BYTES))
     : (spareChunks.pop() ?? new Uint8Array(CHUNK_BYTES));
 }
 
-function giveBack(chunk: Uint8Array): void {
+function releaseChunk(chunk: Uint8Array): void {
   const spares = chunk.length === CHUNK_BYTES ? spareChunks : spareFirstChunks;
   if (spares.length < SPARE_CHUNKS_MAX) spares.push(chunk);
 }
 
-/** Work of the state machine that an entry waits for. The promise never rejects. */
+/** A state machine data operation that an entry waits for. The promise never rejects. */
 export interface DataWork {
   readonly entry: LogEntry;
-  /** Undefined when done, or why it failed. */
+  /** Resolves to undefined on success, or to the error. */
   readonly done: Promise<{ readonly error: unknown } | undefined>;
-  /** Nobody needs it any more: it counts as done, whatever becomes of it. */
-  readonly letGo: () => void;
+  /** Stops waiting: the operation counts as done, whatever its result. */
+  readonly abandon: () => void;
 }
 
 /**
- * Consecutive entries of one segment, one generation, on their way to the disk. Records are encoded
- * as entries are appended: small ones are joined in chunks, so that a batch of thousands is a few
- * buffers.
+ * Consecutive entries of one segment and generation that are waiting to be written. Records are
+ * encoded as entries are appended; small ones are packed into chunks, so that a batch of thousands
+ * needs only a few buffers.
  */
 export class WriteBatch {
   readonly generation: number;
   readonly firstIndex: number;
   readonly dataWork: DataWork[] = [];
-  /** The last that a later truncation left. */
+  /** The last index that has not been truncated since it was added. */
   validLastIndex: number;
-  /** When the first entry came, and when the writing began. */
+  /** When the first entry was added, and when the write began. */
   startedMs = 0;
   writeStartedMs = 0;
   #lastEntry: LogEntry;
@@ -95,29 +95,29 @@ export class WriteBatch {
     this.validLastIndex = entry.index;
   }
 
-  /** The last entries were cut from the log. */
+  /** The last entries of the batch were truncated from the log. */
   get isCut(): boolean {
     return this.validLastIndex < this.#lastEntry.index;
   }
 
-  /** A truncation left none of the entries. */
+  /** All entries of the batch were truncated. */
   get isVoid(): boolean {
     return this.validLastIndex < this.firstIndex;
   }
 
-  /** Entries from `index` on are cut from the log. */
-  cut(index: number): void {
+  /** Marks the entries from `index` on as truncated. */
+  truncate(index: number): void {
     this.validLastIndex = Math.min(this.validLastIndex, index - 1);
-    for (const work of this.dataWork) if (work.entry.index >= index) work.letGo();
+    for (const work of this.dataWork) if (work.entry.index >= index) work.abandon();
   }
 
-  /** What is to be written. Nothing may be added afterwards. */
+  /** Returns the buffers to write. Nothing may be added afterwards. */
   seal(): readonly Uint8Array[] {
     this.#endPart();
     return this.#buffers;
   }
 
-  /** The same, of the first records only. */
+  /** Like `seal`, but returns only the first `sizeBytes`. */
   sealFirst(sizeBytes: number): readonly Uint8Array[] {
     let left = sizeBytes;
     return this.seal().flatMap((buffer) => {
@@ -127,9 +127,9 @@ export class WriteBatch {
     });
   }
 
-  /** The buffers are written: gives them back. */
+  /** Returns the chunks to the pool after they are written. */
   recycle(): void {
-    for (const chunk of this.#chunks) giveBack(chunk);
+    for (const chunk of this.#chunks) releaseChunk(chunk);
     this.#chunks.length = 0;
     this.#buffers.length = 0;
     this.#chunk = undefined;

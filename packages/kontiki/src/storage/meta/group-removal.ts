@@ -9,25 +9,25 @@ import { joinPath } from '../paths.js';
 import { retryWithBackoff } from '../retry-with-backoff.js';
 import { syncAncestors } from '../sync-ancestors.js';
 
-/** Up to this many times a removal goes on when files vanish meanwhile (spec: storage 1.5). */
+/** How often a removal is attempted when files vanish concurrently (spec: storage 1.5). */
 const REMOVE_ATTEMPTS = 5;
 
-/** What the name of a directory ends in that was a group's, by what is to become of it. */
+/** Suffixes for the directory of a removed group, by what is to happen to it. */
 const DELETED = '.deleted';
 const MOVED = '.moved';
-/** No group's name, so that no start looks for one in it. */
+/** Not a valid group id, so startup does not look for a group in it. */
 const ARCHIVE = 'removed-groups';
 const ASIDE = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}(?:\.\d+)?(?:\.deleted|\.moved)$/;
 
-/** What removals need. */
+/** The dependencies of a removal. */
 export interface RemovalContext {
   readonly fs: VirtualFileSystem;
   readonly logger: Logger;
-  /** `raft.server.removed.groups.dir`; undefined: a folder in the volume of the group. */
+  /** `raft.server.removed.groups.dir`; when undefined, a directory on the group's volume. */
   readonly removedGroupsDirectory?: string | undefined;
 }
 
-/** What becomes of the directory of a group that is removed (spec: storage 1.5). */
+/** What happens to the directory of a removed group (spec: storage 1.5). */
 export interface RemoveGroupOptions extends RemovalContext {
   readonly rootDirectory: string;
   readonly deleteDirectory: boolean;
@@ -36,11 +36,11 @@ export interface RemoveGroupOptions extends RemovalContext {
 }
 
 /**
- * Deletes, moves away or leaves the directory of a group whose division is closed (spec: storage
- * 1.5). The first step gives the directory a name that is no group's: a crash in the midst of the
- * others must leave nothing that a start takes for a group, or for a damaged one. Errors of those
- * are only logged, since `finishRemovals` does the rest. While the first step fails it is tried
- * again; then this rejects with StorageUnavailableError, because the group would come back.
+ * Deletes, archives or keeps the directory of a group whose division is closed (spec: storage 1.5).
+ * The first step renames the directory to a name that is not a group id, so that a crash during
+ * later steps leaves nothing that startup would treat as a group, intact or corrupt. Errors in
+ * later steps are only logged, since `finishRemovals` completes them. The first step is retried; if
+ * it keeps failing, this rejects with StorageUnavailableError, because the group would come back.
  */
 export async function removeGroupStorage(options: RemoveGroupOptions): Promise<void> {
   const { rootDirectory, deleteDirectory, renameDirectory, timers } = options;
@@ -48,8 +48,8 @@ export async function removeGroupStorage(options: RemoveGroupOptions): Promise<v
   let aside = deleteDirectory ? rootDirectory + DELETED : '';
   try {
     await retryWithBackoff(timers, async () => {
-      // A further attempt goes on with the name that the first one gave.
-      if (aside === '') aside = rootDirectory + (await freeNumber(options)) + MOVED;
+      // A retry reuses the name that the first attempt chose.
+      if (aside === '') aside = rootDirectory + (await uniqueSuffix(options)) + MOVED;
       await setAside(options, rootDirectory, aside);
     });
   } catch (error) {
@@ -59,31 +59,32 @@ export async function removeGroupStorage(options: RemoveGroupOptions): Promise<v
   await finish(options, aside);
 }
 
-/** Where groups of the same volume go that are to be kept. */
+/** The directory to which removed groups of this volume are archived. */
 function archiveOf(context: RemovalContext, rootDirectory: string): string {
   return context.removedGroupsDirectory ?? joinPath(dirname(rootDirectory), ARCHIVE);
 }
 
 /**
- * What makes the name of the archive one that no earlier group has, or another server's; nor one
- * that could not be moved yet.
+ * Returns a suffix that makes the archive name unique among earlier groups, other servers' groups,
+ * and directories that are still waiting to be moved.
  */
-async function freeNumber(options: RemoveGroupOptions): Promise<string> {
+async function uniqueSuffix(options: RemoveGroupOptions): Promise<string> {
   const { fs, rootDirectory } = options;
   const archive = archiveOf(options, rootDirectory);
   const name = basename(rootDirectory);
   for (let number = 1; ; number++) {
     const suffix = number === 1 ? '' : `.${number}`;
     if (await fs.exists(rootDirectory + suffix + MOVED)) continue;
-    if (await isMadeNow(fs, archive, name + suffix)) return suffix;
+    if (await tryCreate(fs, archive, name + suffix)) return suffix;
   }
 }
 
 /**
- * False: it was there, perhaps since another server on this machine removes the same group. A
- * folder that cannot be used is no reason to stay: what is set aside waits for it.
+ * Creates the directory; returns false if it already existed, perhaps because another server on
+ * this machine is removing the same group. An unusable archive does not block the removal: the
+ * renamed directory waits until it can be moved.
  */
-async function isMadeNow(fs: VirtualFileSystem, folder: string, name: string): Promise<boolean> {
+async function tryCreate(fs: VirtualFileSystem, folder: string, name: string): Promise<boolean> {
   try {
     await fs.mkdir(folder, { recursive: true });
   } catch {
@@ -98,8 +99,8 @@ async function isMadeNow(fs: VirtualFileSystem, folder: string, name: string): P
 }
 
 /**
- * Deletes the directory of a group that was never open, all of it or nothing that counts. Rejects
- * when the directory stays.
+ * Deletes the directory of a group that was never opened; a partial deletion leaves nothing that
+ * counts as a group. Rejects if the directory remains.
  */
 export async function removeHalfMadeGroup(
   context: RemovalContext,
@@ -110,7 +111,7 @@ export async function removeHalfMadeGroup(
   await finish(context, aside);
 }
 
-/** Repeated, it goes on where it failed. */
+/** Idempotent: a retry resumes at the step that failed. */
 async function setAside(
   context: RemovalContext,
   rootDirectory: string,
@@ -133,7 +134,7 @@ async function finish(context: RemovalContext, aside: string): Promise<void> {
   }
 }
 
-/** Ends removals that a crash broke off. Errors are only logged. */
+/** Completes removals that a crash interrupted. Errors are only logged. */
 export async function finishRemovals(
   volumes: readonly string[],
   context: RemovalContext,
@@ -152,8 +153,8 @@ export async function finishRemovals(
 }
 
 /**
- * The directory's name is durable before anything goes from it: a process may have been killed
- * right behind the rename, and a loss of power would give the group back, without its metadata.
+ * Syncs the directory's new name before removing anything from it: the process may have been killed
+ * right after the rename, and a power failure would then restore the group without its metadata.
  */
 async function dispose(context: RemovalContext, aside: string): Promise<void> {
   await context.fs.syncDirectory(dirname(aside));
@@ -169,7 +170,7 @@ async function dispose(context: RemovalContext, aside: string): Promise<void> {
 async function removeTree(fs: VirtualFileSystem, directory: string): Promise<void> {
   for (let attempt = 1; ; attempt++) {
     try {
-      // Of a link to the directory, only the link would go.
+      // If the directory is a symlink, removing it directly would remove only the link.
       const entries = (await fs.exists(directory)) ? await fs.list(directory) : [];
       for (const { name } of entries) await fs.removeTree(joinPath(directory, name));
       await fs.removeTree(directory);
@@ -181,9 +182,9 @@ async function removeTree(fs: VirtualFileSystem, directory: string): Promise<voi
 }
 
 /**
- * Moves what can be moved; on another file system a copy is durable before its original goes.
- * Rejects with the first error when something could not: it stays where it is, since somebody wants
- * it kept.
+ * Moves as much as possible; across file systems, each copy is durable before its original is
+ * deleted. Files that cannot be moved stay in place, since they are meant to be kept, and the first
+ * error is thrown.
  */
 async function moveTree(context: RemovalContext, from: string, to: string): Promise<void> {
   const { fs } = context;
@@ -202,7 +203,7 @@ async function moveTree(context: RemovalContext, from: string, to: string): Prom
     }
   }
   if (failure !== undefined) throw failure;
-  // The new names are durable before the directory with the old ones goes.
+  // The new names must be durable before the directory with the old ones is removed.
   await fs.syncDirectory(to);
 }
 

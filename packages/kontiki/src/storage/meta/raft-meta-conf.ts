@@ -15,18 +15,20 @@ import { joinPath } from '../paths.js';
 import type { StoredConfiguration } from '../types.js';
 
 export const CONFIGURATION_FILE = 'raft-meta.conf';
-/** What a leader told with a snapshot, before the log or the snapshot is that far. */
+/** The configuration that a leader sent with a snapshot, until the log or snapshot reaches it. */
 export const SNAPSHOT_CONFIGURATION_FILE = 'raft-meta.told';
-/** Is there while a state machine fetches a snapshot, until a later configuration is committed. */
+/** Exists from when a state machine fetches a snapshot until a later configuration is committed. */
 export const FETCHING_FILE = 'raft-meta.fetching';
-/** Tells that an operator wrote the configuration of one index, and the term of the group then. */
+/**
+ * Records that an operator wrote the configuration at an index, and the group's term at the time.
+ */
 const RECOVERY_FILE = 'raft-meta.recovery';
 const RECOVERY = /^term=(\d+) index=(\d+)$/;
 
 /**
- * The configuration of raft-meta.conf; undefined when missing, and, with a warning, when it holds
- * none (spec: storage 3). Rejects when the disk does not give it: behind a purged log it is all
- * that tells who the members are, and those of the group's start may be others.
+ * Reads raft-meta.conf. Returns undefined when it is missing or, with a warning, holds no
+ * configuration (spec: storage 3). Rejects on a read error: once the log is purged, this file is
+ * the only record of the members, which may differ from the initial ones.
  */
 export async function readConfigurationFile(
   fs: VirtualFileSystem,
@@ -41,10 +43,7 @@ export async function readConfigurationFile(
   return { configuration, recoveredInTerm: isRecovered ? Number(term) : undefined };
 }
 
-/**
- * What a leader told last, and `writeSnapshotConfiguration` has written; undefined when there is
- * nothing.
- */
+/** Reads what `writeSnapshotConfiguration` last wrote; undefined when there is nothing. */
 export function readTold(
   fs: VirtualFileSystem,
   directory: string,
@@ -53,7 +52,7 @@ export function readTold(
   return read(fs, joinPath(directory, SNAPSHOT_CONFIGURATION_FILE), logger);
 }
 
-/** Apart from the members that are known to be committed: these may be lost with the leader. */
+/** Stored separately from the committed configuration, since it may be lost with its leader. */
 export function writeSnapshotConfiguration(
   fs: VirtualFileSystem,
   directory: string,
@@ -64,7 +63,7 @@ export function writeSnapshotConfiguration(
   return replaceFile(fs, directory, SNAPSHOT_CONFIGURATION_FILE, content, logger);
 }
 
-/** Removes a file that may not be there, durably. */
+/** Durably removes a file, if it exists. */
 export async function removeMark(
   fs: VirtualFileSystem,
   directory: string,
@@ -118,8 +117,8 @@ export function writeConfigurationFile(
 }
 
 /**
- * Marks the configuration at `index`, which is written after this, as one that an operator gives:
- * see `StoredConfiguration`.
+ * Marks the configuration at `index`, which is written next, as set by an operator: see
+ * `StoredConfiguration`.
  */
 export function writeRecovery(
   fs: VirtualFileSystem,

@@ -65,8 +65,7 @@ export function decodeMetadata(path: string, content: Uint8Array): RaftMetadata 
     const missing = term === undefined ? 'term' : 'votedFor';
     throw new StorageCorruptedError(path, undefined, `the key ${missing} is missing`);
   }
-  // An empty vote is none; the other implementation takes it for a vote after a restart (spec:
-  // H-16).
+  // An empty vote means no vote; Ratis treats it as a vote after a restart (spec: H-16).
   return { term: parseTerm(path, term), votedFor: votedFor === '' ? undefined : votedFor };
 }
 

@@ -22,7 +22,7 @@ export interface StorageContext {
 
 type OpenOptions = OpenStorageOptions & StorageContext;
 
-/** How many names are directly inside a volume; a missing volume is empty. */
+/** The number of entries directly in a volume; a missing volume is empty. */
 async function countIn(fs: VirtualFileSystem, volume: string): Promise<number> {
   return (await fs.exists(volume)) ? (await fs.list(volume)).length : 0;
 }
@@ -44,7 +44,7 @@ async function formatOnEmptiest(options: OpenOptions): Promise<RaftStorage> {
   let firstError: unknown;
   for (const volume of volumes) {
     try {
-      // With a thousand groups each look at all of them would be felt.
+      // Skipped for a single volume: listing it for each of a thousand groups would be slow.
       const count = volumes.length === 1 ? 0 : await countIn(fs, volume);
       counted.push({ volume, count });
     } catch (error) {
@@ -57,7 +57,7 @@ async function formatOnEmptiest(options: OpenOptions): Promise<RaftStorage> {
     try {
       return await openRoot({ ...options, startupOption: 'FORMAT' }, volume);
     } catch (error) {
-      // Another start makes it, or has made it, and may have voted in it since.
+      // Another startup is creating the group, or has created it and may have voted since.
       if (error instanceof StorageLockedError) throw error;
       if (error instanceof StorageExistsError) {
         if (options.startupOption === 'FORMAT') throw error;
@@ -72,18 +72,18 @@ async function formatOnEmptiest(options: OpenOptions): Promise<RaftStorage> {
 }
 
 /**
- * A failed formatting must not be taken for the group's home at the next start (spec: storage
- * 14.14).
+ * Removes a failed format, which the next startup would mistake for the group's directory (spec:
+ * storage 14.14).
  */
 async function removeHalfMade(options: OpenOptions, volume: string): Promise<void> {
   const { fs, logger, groupUuid } = options;
   const rootDirectory = joinPath(volume, groupUuid);
   try {
-    // Somebody else's lock file means that the directory is theirs.
+    // If another process or division holds the lock, the directory belongs to it.
     const root = { ...options, rootDirectory };
     if (!(await fs.exists(rootDirectory))) return;
     if (await StorageRoot.isOwnedByOther(root)) return;
-    // It was made since, and perhaps used.
+    // The directory has been formatted since, and may have been used.
     if (await fs.exists(joinPath(rootDirectory, 'current', META_FILE))) return;
     await removeHalfMadeGroup(options, rootDirectory);
   } catch (error) {
@@ -118,8 +118,8 @@ export async function openStorage(options: OpenOptions): Promise<RaftStorage> {
     if (startupOption === 'RECOVER' && volumes.length > 1) {
       throw new StorageVolumeError(`group ${groupUuid} is on none of the volumes ${volumes}`);
     }
-    // It may be on a volume that can't be read now. Made anew there it would be deleted, and on
-    // another it would know nothing of its votes.
+    // The group may be on the unreadable volume. Formatting it there would delete it, and
+    // formatting it elsewhere would forget its votes.
     if (unreadable !== undefined) {
       const text = `group ${groupUuid} may be on a volume that cannot be read`;
       throw toUnavailableError(unreadable, text);
@@ -139,7 +139,7 @@ export function isNewStorage(storage: RaftStorage): boolean {
   return storage instanceof StorageRoot && storage.isNew;
 }
 
-/** What is in a volume; nothing when it is missing. */
+/** Lists a volume; a missing volume is empty. */
 async function listVolume(volume: string, fs: VirtualFileSystem): Promise<DirectoryEntry[]> {
   try {
     return (await fs.exists(volume)) ? await fs.list(volume) : [];
@@ -163,8 +163,9 @@ function canonicalUuid(name: string): string | undefined {
 }
 
 /**
- * Groups that have a directory on one of the volumes, each once (spec: storage 1.4). Rejects with
- * StorageUnavailableError when one cannot be read: what is on it would be taken for missing.
+ * Lists the groups that have a directory on any volume, without duplicates (spec: storage 1.4).
+ * Rejects with StorageUnavailableError when a volume cannot be read, since its groups would appear
+ * to be missing.
  */
 export async function discoverGroups(
   volumes: readonly string[],

@@ -32,7 +32,7 @@ import {
 const LOCK_FILE = 'in_use.lock';
 const LOCK_ATTEMPTS = 5;
 const LOCK_PAUSE_MS = 1000;
-/** A disk that has not answered by then is not healthy. */
+/** A disk that does not respond within this time is unhealthy. */
 const HEALTH_LIMIT_MS = 2000;
 const INITIAL_METADATA: RaftMetadata = { term: 0, votedFor: undefined };
 
@@ -62,9 +62,9 @@ export class StorageRoot implements RaftStorage {
   #metadata = INITIAL_METADATA;
   #lock: FileLock | undefined;
   #closing: Promise<void> | undefined;
-  /** Each look at a disk that hangs keeps a thread: there is one at a time. */
-  #look: Promise<boolean> | undefined;
-  /** Writes are carried out one after the other. */
+  /** One check at a time: each call to a hung disk occupies a thread. */
+  #healthCheck: Promise<boolean> | undefined;
+  /** Writes are executed one at a time, in order. */
   #lastWrite: Promise<void> = Promise.resolve();
 
   private constructor(options: RootOptions, isNew: boolean) {
@@ -125,9 +125,9 @@ export class StorageRoot implements RaftStorage {
   }
 
   async readTold(): Promise<RaftConfiguration | undefined> {
-    const told = await readTold(this.#fs, this.currentDirectory, this.#options.logger);
-    this.#toldIndex = told?.index ?? -1;
-    return told;
+    const configuration = await readTold(this.#fs, this.currentDirectory, this.#options.logger);
+    this.#toldIndex = configuration?.index ?? -1;
+    return configuration;
   }
 
   persistTold(configuration: RaftConfiguration | undefined): Promise<void> {
@@ -172,14 +172,14 @@ export class StorageRoot implements RaftStorage {
   }
 
   isHealthy(): Promise<boolean> {
-    this.#look ??= this.#isFormatted().finally(() => {
-      this.#look = undefined;
+    this.#healthCheck ??= this.#isFormatted().finally(() => {
+      this.#healthCheck = undefined;
     });
-    const look = this.#look;
+    const check = this.#healthCheck;
     return new Promise((resolve, reject) => {
       const { timers } = this.#options.runtime;
       const timer = timers.schedule(HEALTH_LIMIT_MS, () => resolve(false));
-      void look.then(resolve, reject).then(() => timer.cancel());
+      void check.then(resolve, reject).then(() => timer.cancel());
     });
   }
 
@@ -202,7 +202,7 @@ export class StorageRoot implements RaftStorage {
         throw toUnavailableError(error, action);
       });
     });
-    // A failure is the caller's; the next write is tried all the same.
+    // The caller handles the failure; the next write is still attempted.
     this.#lastWrite = done.catch(() => undefined);
     return done;
   }
@@ -235,11 +235,11 @@ export class StorageRoot implements RaftStorage {
       await this.#fs.unlink(joinPath(this.currentDirectory, temporary));
     }
     if (names.includes(META_FILE)) {
-      // A process that was killed behind a rename leaves names that a loss of power would take
-      // back, and with them a vote.
+      // A process killed after a rename leaves a directory entry that a power failure could undo,
+      // losing a vote.
       await this.#fs.syncDirectory(this.currentDirectory);
       await repairSnapshotSwap({ storage: this, fs: this.#fs, logger: this.#options.logger });
-      // Some copies leave out folders that are empty.
+      // Some copy tools omit empty directories.
       await this.#fs.mkdir(this.stateMachineDirectory, { recursive: true });
       this.#metadata = await readMetadata(this.#fs, this.currentDirectory);
       return;
@@ -286,12 +286,12 @@ export class StorageRoot implements RaftStorage {
   async #format(): Promise<void> {
     await this.#makeEmpty(this.currentDirectory);
     await this.#makeEmpty(this.stateMachineDirectory);
-    // Once raft-meta is there the root counts as formatted, so the way to it must be durable
-    // before. Its own name becomes so with whatever comes into the directory next: without that,
+    // The root counts as formatted once raft-meta exists, so the path to it must be durable first.
+    // The name raft-meta itself becomes durable with the next file in the directory; until then
     // there is nothing to lose.
     const { logger, runtime } = this.#options;
-    const way = syncAncestors(this.#fs, this.rootDirectory, logger);
-    await Promise.all([this.#fs.syncDirectory(this.rootDirectory), way]);
+    const ancestors = syncAncestors(this.#fs, this.rootDirectory, logger);
+    await Promise.all([this.#fs.syncDirectory(this.rootDirectory), ancestors]);
     const content = encodeMetadata(INITIAL_METADATA, runtime.clock.wallTimeMs());
     await putFile(this.#fs, this.currentDirectory, META_FILE, content, logger);
   }

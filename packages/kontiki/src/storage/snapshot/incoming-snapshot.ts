@@ -8,14 +8,14 @@ import { joinPath } from '../paths.js';
 import { checkRetryCacheVersion } from './retry-cache-files.js';
 
 const PREFIX = 'sm/';
-/** The name under which outcomes of writes travel with a snapshot, between Kontiki members. */
+/** The file name under which Kontiki members send the retry cache along with a snapshot. */
 export const RETRY_CACHE_NAME = 'retry-cache';
-/** Where they are until the snapshot is complete, beside its directory. */
+/** Until the snapshot is complete, the retry cache is stored next to its directory. */
 export const RETRY_CACHE_SUFFIX = '.retry-cache';
 const DIGEST_BYTES = 16;
 /**
- * The leader gives up on a piece that is not answered in time, and a network may be faster than the
- * disk: no piece may have to wait for the sync of a large file.
+ * Syncs after this many bytes. The leader times out on unacknowledged chunks, and the network may
+ * be faster than the disk, so no chunk should wait for the fsync of a whole large file.
  */
 const SYNC_BYTES = 64 * 1024 * 1024;
 
@@ -30,7 +30,7 @@ interface OpenFile {
 export interface IncomingOptions {
   /** Where the files go; removed when the transfer starts over. */
   readonly directory: string;
-  /** Where outcomes of writes belong that come with the snapshot. */
+  /** The final path of the retry cache that comes with the snapshot. */
   readonly retryCachePath: string;
   readonly fs: VirtualFileSystem;
   readonly logger: Logger;
@@ -38,16 +38,16 @@ export interface IncomingOptions {
 }
 
 /**
- * The files of a snapshot as they arrive, piece by piece and one file after the other (spec:
- * storage 11). Every method rejects with SnapshotTransferError when the sender breaks a rule, or
- * with the file system's error; the transfer is lost then.
+ * Receives the files of a snapshot chunk by chunk, one file after another (spec: storage 11). Every
+ * method rejects with SnapshotTransferError on a protocol violation, or with the file system's
+ * error; either ends the transfer.
  */
 export class IncomingSnapshot {
   readonly directory: string;
   readonly #options: IncomingOptions;
   #open: OpenFile | undefined;
   #hasRetryCache = false;
-  /** Directories that got files, to be made durable. */
+  /** Directories that received files and must be synced. */
   readonly #directories = new Set<string>();
 
   private constructor(options: IncomingOptions) {
@@ -79,7 +79,7 @@ export class IncomingSnapshot {
     if (chunk.done) await this.#finishFile(open, chunk.fileDigest);
   }
 
-  /** All files are there and durable. */
+  /** Checks that all files are complete, and makes them durable. */
   async complete(): Promise<void> {
     if (this.#open !== undefined) {
       throw new SnapshotTransferError(`${this.#open.name} is not complete`);
@@ -97,7 +97,7 @@ export class IncomingSnapshot {
     return this.directory + RETRY_CACHE_SUFFIX;
   }
 
-  /** Gives the transfer up and removes its files, but not those that proved to be corrupt. */
+  /** Aborts the transfer and removes its files, except those found to be corrupt. */
   async abandon(): Promise<void> {
     const open = this.#open;
     this.#open = undefined;
@@ -127,7 +127,7 @@ export class IncomingSnapshot {
     return this.#open;
   }
 
-  /** Path of a file, in a directory that is there. */
+  /** Returns the path for a file, creating its directory. */
   async #pathFor(filename: string): Promise<string> {
     if (filename === RETRY_CACHE_NAME) return this.#retryCacheFile;
     const parts = partsOf(filename);
@@ -165,7 +165,7 @@ export class IncomingSnapshot {
     await replaceFile(fs, directory, `${name}.md5`, new TextEncoder().encode(line), logger);
   }
 
-  /** One damaged file is enough to look at; more could fill the disk. */
+  /** One corrupt file is enough for diagnosis; more could fill the disk. */
   async #removeOldCorrupt(): Promise<void> {
     const { fs } = this.#options;
     const parent = joinPath(this.directory, '..');
@@ -175,7 +175,7 @@ export class IncomingSnapshot {
   }
 }
 
-/** Parts of a name below `sm/`; whatever could lead out of it is refused (spec: storage 11). */
+/** Splits a name under `sm/` into parts, rejecting any that could escape it (spec: storage 11). */
 function partsOf(filename: string): string[] {
   const parts = filename.slice(PREFIX.length).split('/');
   const isBad = (part: string) =>

@@ -9,8 +9,8 @@ import { joinPath } from '../paths.js';
 import type { RaftStorage } from '../types.js';
 
 const NAME = /^retry-cache\.(\d+)_(\d+)$/;
-const BROKEN = /^retry-cache\.(\d+_\d+|draft)\.tmp$/;
-const DRAFT = `retry-cache.draft${TEMPORARY_SUFFIX}`;
+const UNFINISHED = /^retry-cache\.(\d+_\d+|draft)\.tmp$/;
+const PREWRITTEN = `retry-cache.draft${TEMPORARY_SUFFIX}`;
 const MAGIC = new TextEncoder().encode('kontiki retries');
 const VERSION = 1;
 const HEADER_BYTES = MAGIC.length + 1;
@@ -19,12 +19,12 @@ const BLOCK_HEAD_BYTES = 8;
 const KEPT = 2;
 
 export interface RetryCacheFile {
-  /** The last entry whose outcome may be in the file. */
+  /** The last entry whose result may be in the file. */
   readonly termIndex: TermIndex;
   readonly path: string;
 }
 
-/** The beginning of a file, which counts for nothing until `write` has completed it. */
+/** The prewritten start of a file, which is ignored until `write` completes it. */
 export interface PrewrittenRetryCache {
   readonly path: string;
   readonly sizeBytes: number;
@@ -37,12 +37,11 @@ export interface RetryCacheFilesOptions {
 }
 
 /**
- * Outcomes of writes that a snapshot covers, in files `current/retry-cache.<term>_<index>`, so that
- * a retry is not applied again when the log starts behind them. Java ignores
- * these names.
+ * Stores the results of writes that a snapshot covers in `current/retry-cache.<term>_<index>`, so
+ * that a retry is not applied again once the log starts after them. Ratis ignores these files.
  *
- * A file: `kontiki retries`, the version (u8), blocks of {length u32, CRC-32C u32, bytes}, and a
- * block of length 0 at the end. The bytes mean nothing here.
+ * Format: `kontiki retries`, the version (u8), blocks of {length u32, CRC-32C u32, bytes}, and a
+ * final block of length 0. The bytes are opaque to this class.
  */
 export class RetryCacheFiles {
   readonly #directory: string;
@@ -59,20 +58,21 @@ export class RetryCacheFiles {
     return joinPath(this.#directory, `retry-cache.${termIndex.term}_${termIndex.index}`);
   }
 
-  /**
-   * The file that covers a snapshot at `index`: that of the snapshot, or else the next later one.
-   */
+  /** The file that covers a snapshot at `index`: the snapshot's own, or else the next later one. */
   async find(index: number): Promise<RetryCacheFile | undefined> {
     return (await this.list()).find((file) => file.termIndex.index >= index);
   }
 
-  /** Writes and syncs the first blocks of a file. There is one at a time; `cleanup` removes it. */
+  /**
+   * Prewrites and syncs the first blocks of a file. Only one exists at a time; `cleanup` removes
+   * it.
+   */
   async draft(blocks: Iterable<Uint8Array>): Promise<PrewrittenRetryCache> {
-    const path = joinPath(this.#directory, DRAFT);
+    const path = joinPath(this.#directory, PREWRITTEN);
     return { path, sizeBytes: await this.#append({ path, sizeBytes: 0 }, blocks, false) };
   }
 
-  /** Writes a file atomically, behind what its draft has; it is durable when this resolves. */
+  /** Writes a file atomically, after any prewritten blocks; it is durable when this resolves. */
   async write(
     termIndex: TermIndex,
     blocks: Iterable<Uint8Array>,
@@ -90,7 +90,7 @@ export class RetryCacheFiles {
     await this.#fs.syncDirectory(this.#directory);
   }
 
-  /** Returns the size of the file, which is synced; it is removed when that fails. */
+  /** Appends and syncs, and returns the size of the file. Removes the file on failure. */
   async #append(
     { path, sizeBytes }: PrewrittenRetryCache,
     blocks: Iterable<Uint8Array>,
@@ -114,8 +114,8 @@ export class RetryCacheFiles {
   }
 
   /**
-   * The blocks of a file. Throws StorageCorruptedError at the first that is damaged, or when the
-   * end is missing, and UnsupportedFormatError for an unknown version.
+   * Yields the blocks of a file. Throws StorageCorruptedError at the first corrupt block or when
+   * the final block is missing, and UnsupportedFormatError for an unknown version.
    */
   async *read(path: string): AsyncGenerator<Uint8Array> {
     const file = await this.#fs.open(path, 'r');
@@ -145,14 +145,14 @@ export class RetryCacheFiles {
   }
 
   /**
-   * Keeps the newest files only: each knows what those before it knew, but for what has become old,
-   * so that it serves for older snapshots, too. What broken writes left goes as well.
+   * Keeps only the newest files: each contains the unexpired results of its predecessors, so it
+   * also serves older snapshots. Also removes the leftovers of interrupted writes.
    */
   async cleanup(): Promise<void> {
     const files = await this.list();
     for (const { path } of files.slice(0, -KEPT)) await this.#remove(path);
     for (const { name } of await this.#fs.list(this.#directory)) {
-      if (BROKEN.test(name)) await this.#remove(joinPath(this.#directory, name));
+      if (UNFINISHED.test(name)) await this.#remove(joinPath(this.#directory, name));
     }
   }
 
@@ -201,7 +201,7 @@ function checkHeader(path: string, header: Uint8Array): boolean {
   return true;
 }
 
-/** Returns where it ends. */
+/** Returns the offset after the block. */
 async function writeHeader(file: VirtualFile): Promise<number> {
   const header = new Uint8Array(HEADER_BYTES);
   header.set(MAGIC);
@@ -210,7 +210,7 @@ async function writeHeader(file: VirtualFile): Promise<number> {
   return HEADER_BYTES;
 }
 
-/** Returns where it ends. */
+/** Returns the offset after the block. */
 async function writeBlock(file: VirtualFile, block: Uint8Array, at: number): Promise<number> {
   const head = new Uint8Array(BLOCK_HEAD_BYTES);
   viewOf(head).setUint32(0, block.length);
@@ -232,7 +232,7 @@ async function readExactly(
   const bytes = new Uint8Array(count);
   for (let at = 0; at < count; ) {
     const read = await file.read(bytes.subarray(at), position + at);
-    if (read === 0) throw new StorageCorruptedError(path, position + at, 'it ends here');
+    if (read === 0) throw new StorageCorruptedError(path, position + at, 'unexpected end');
     at += read;
   }
   return bytes;

@@ -8,8 +8,8 @@ import { RETRY_CACHE_SUFFIX } from './incoming-snapshot.js';
 const COMPLETE = 'sm.installing';
 /** The state machine's directory that it replaces. */
 const REPLACED = 'sm.replaced';
-/** What the other implementation calls the replaced directory, with a time behind it. */
-const JAVA_REPLACED = /^sm\.tmp\d/;
+/** Ratis' name for the replaced directory, followed by a timestamp. */
+const RATIS_REPLACED = /^sm\.tmp\d/;
 const INCOMING = /^snapshot-/;
 
 export interface SwapOptions {
@@ -21,15 +21,15 @@ export interface SwapOptions {
   readonly logger: Logger;
 }
 
-/** Where the files of one transfer are gathered (spec: storage 11). */
+/** The directory in which the files of one transfer are collected (spec: storage 11). */
 export function incomingDirectory(storage: SwapOptions['storage'], requestId: string): string {
   return joinPath(storage.temporaryDirectory, `snapshot-${requestId}`);
 }
 
 /**
- * Puts a received snapshot in the place of the state machine's directory. Whatever was there is
- * discarded. After a crash at any point `repairSnapshotSwap` finds the old or the new directory
- * whole (spec: storage 11).
+ * Replaces the state machine's directory with a received snapshot, discarding its old content.
+ * After a crash at any point, `repairSnapshotSwap` finds either the old or the new directory intact
+ * (spec: storage 11).
  */
 export async function swapSnapshot(options: SwapOptions, received: string): Promise<void> {
   const { storage, fs, logger } = options;
@@ -50,9 +50,9 @@ export async function swapSnapshot(options: SwapOptions, received: string): Prom
 }
 
 /**
- * At start: finishes a swap whose old directory is out of the way, and undoes one that had not got
- * so far. What broken transfers left is removed: the next one starts over. A directory that the
- * other implementation moved away and did not replace is put back.
+ * At startup, finishes a swap whose old directory was already moved away, and rolls back one that
+ * did not get that far. Leftovers of interrupted transfers are removed, since the next transfer
+ * starts over. A directory that Ratis moved away but did not replace is restored.
  */
 export async function repairSnapshotSwap(options: SwapOptions): Promise<void> {
   const { storage, fs, logger } = options;
@@ -67,8 +67,8 @@ export async function repairSnapshotSwap(options: SwapOptions): Promise<void> {
     await fs.syncDirectory(rootDirectory);
   }
   const left = [COMPLETE, REPLACED].filter((name) => names.includes(name));
-  // Whoever was killed behind a rename leaves names that a loss of power would take back: what they
-  // stand for now must be so for good before the other directory goes.
+  // A process killed after a rename leaves names that a power failure could undo, so they must be
+  // durable before the other directory is removed.
   if (left.length > 0) await fs.syncDirectory(rootDirectory);
   for (const name of left) await discard(fs, joinPath(rootDirectory, name), logger);
   if (names.some((name) => joinPath(rootDirectory, name) === storage.temporaryDirectory)) {
@@ -76,14 +76,14 @@ export async function repairSnapshotSwap(options: SwapOptions): Promise<void> {
   }
 }
 
-/** Which directory a start takes for the state machine's that is missing; undefined: none. */
+/** The directory that startup uses in place of a missing state machine directory, if any. */
 export function directoryAfterSwap(names: readonly string[]): string | undefined {
   if (names.includes('sm')) return undefined;
-  const moved = names.filter((name) => JAVA_REPLACED.test(name)).sort();
+  const moved = names.filter((name) => RATIS_REPLACED.test(name)).sort();
   return [COMPLETE, REPLACED].find((name) => names.includes(name)) ?? moved.at(-1);
 }
 
-/** Removes what transfers left behind that did not get to their end. */
+/** Removes the leftovers of unfinished transfers. */
 export async function discardIncoming(options: SwapOptions): Promise<void> {
   const { storage, fs, logger } = options;
   const { temporaryDirectory } = storage;
