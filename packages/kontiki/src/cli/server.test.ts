@@ -270,7 +270,7 @@ test('says which segment is damaged, and where', async (t) => {
   assert.equal(out, '');
   assert.match(
     err,
-    new RegExp(`^kontiki server: .*${segment} at byte 8 is damaged: .*storage check.*\\n$`),
+    new RegExp(`^kontiki server: .*${segment} at byte 8 is corrupt: .*storage check.*\\n$`),
   );
 });
 

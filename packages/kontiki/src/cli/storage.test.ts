@@ -180,9 +180,9 @@ test('damage is found, named, and left as it is', async (t) => {
   const current = join(directory, 'current');
   const segment = (await readdir(current)).find((one) => one.startsWith('log_')) ?? '';
   for (const [name, canStart, problem] of [
-    ['raft-meta', false, /raft-meta is damaged/],
+    ['raft-meta', false, /raft-meta is corrupt/],
     ['raft-meta.conf', true, /raft-meta\.conf is unreadable: ignored/],
-    [segment, false, new RegExp(`${segment} at byte \\d+ is damaged`)],
+    [segment, false, new RegExp(`${segment} at byte \\d+ is corrupt`)],
   ] as const) {
     const path = join(current, name);
     const whole = await readFile(path);
@@ -191,12 +191,12 @@ test('damage is found, named, and left as it is', async (t) => {
     assert.deepEqual([checked.code, report.canStart], [1, canStart], name);
     assert.match(report.problems.join(), problem);
     assert.equal(dumped.code, 1, name);
-    assert.match(dumped.err, new RegExp(`${name} (at byte \\d+ )?is damaged`));
+    assert.match(dumped.err, new RegExp(`${name} (at byte \\d+ )?is corrupt`));
     if (name !== segment) await writeFile(path, whole);
   }
   const before = await stateOf(current);
   const recovered = await kontiki('storage', 'recover', directory, '--peers', 'n0:a:1', '--yes');
-  assert.match(recovered.err, /is damaged/);
+  assert.match(recovered.err, /is corrupt/);
   assert.deepEqual(await stateOf(current), before);
 });
 
@@ -209,7 +209,7 @@ test('what Java wrote, whole or damaged, is checked and dumped without a change'
     const { checked, dumped, report, parts } = await lookInto(directory);
     const isWhole = report.canStart && report.problems.length === 0;
     assert.equal(checked.code, isWhole ? 0 : 1, checked.out);
-    if (dumped.code !== 0) assert.match(dumped.err, / is damaged: | out of range: /);
+    if (dumped.code !== 0) assert.match(dumped.err, / is corrupt: | out of range: /);
     for (const { kind } of parts) kinds.add(kind);
     return isWhole;
   };

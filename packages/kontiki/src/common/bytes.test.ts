@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { equalAt, equalBytes, unpinned } from './bytes.js';
 
-test('a small part of a large buffer is copied, and does not keep it', () => {
+test('a small view of a large buffer is copied, so that it does not retain the buffer', () => {
   const message = Uint8Array.from({ length: 100_000 }, (_, i) => i % 251);
   const sizes = [0, 10, 1000, 1024, 1025, 20_000];
   const parts = sizes.map((size, i) => message.subarray(i * 7, i * 7 + size));
@@ -18,7 +18,7 @@ test('a large part, and a part of a small buffer, are not copied', () => {
   assert.equal(unpinned(small), small);
 });
 
-test('a difference in any byte is seen, whatever the length and the place', () => {
+test('detects a difference in any byte, at any length and offset', () => {
   const whole = Uint8Array.from({ length: 30 }, (_, i) => i);
   for (let length = 0; length <= 21; length++) {
     const part = whole.slice(3, 3 + length);
@@ -29,6 +29,6 @@ test('a difference in any byte is seen, whatever the length and the place', () =
   }
 });
 
-test('nothing stands beyond the end, not even zeros', () => {
+test('nothing matches past the end, not even zeros', () => {
   assert.ok(!equalAt(new Uint8Array(4), 1, new Uint8Array(4)));
 });

@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { Deque } from './deque.js';
 
 describe('Deque', () => {
-  it('does what an array does', () => {
+  it('behaves like an array', () => {
     const operation = fc.oneof(
       fc.record({ kind: fc.constant('push' as const), value: fc.nat() }),
       fc.record({ kind: fc.constant('shift' as const) }),

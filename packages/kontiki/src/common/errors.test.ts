@@ -30,21 +30,21 @@ test('gives the message of anything thrown', () => {
   );
 });
 
-test('gives a text for what has none', () => {
+test('describes a thrown object that cannot be converted to a string', () => {
   const odd: unknown = Object.create(null);
   assert.equal(messageOf(odd), 'an object without a text');
   assert.equal(toError(odd).message, 'an object without a text');
 });
 
-test('leaves an error as it is and wraps what is none', () => {
+test('returns an Error unchanged and wraps other values', () => {
   const error = new TypeError('m');
   assert.equal(toError(error), error);
   assert.equal(toError(5).message, '5');
 });
 
-test('an answer carries no stack, and errors made after it do', () => {
-  const answer = withoutStack(() => new InvalidArgumentError('no'));
-  assert.equal(answer.stack, 'InvalidArgumentError: no');
+test('withoutStack omits the stack trace, and later errors still have one', () => {
+  const reply = withoutStack(() => new InvalidArgumentError('no'));
+  assert.equal(reply.stack, 'InvalidArgumentError: no');
   assert.throws(() =>
     withoutStack(() => {
       throw new InvalidArgumentError('thrown');

@@ -10,7 +10,7 @@ function idOf(first: number, last: number): Uint8Array {
   return id;
 }
 
-test('values are found by the bytes of their id, also when ids end alike', () => {
+test('finds values by the bytes of their id, even when ids end in the same bytes', () => {
   const table = new IdTable<string>();
   for (const [first, last] of [
     [1, 1],

@@ -1,9 +1,9 @@
 import type { Runtime } from './runtime.js';
 
-/** A clock that the test turns, with timers and deferred calls that it runs. */
+/** A runtime whose clock, timers and deferred calls are driven by the test. */
 export class ManualRuntime {
   now = 0;
-  /** The wall clock, which the test turns by itself. */
+  /** The wall clock, which the test sets separately. */
   wallMs = 0;
   readonly timers: { atMs: number; callback: () => void }[] = [];
   readonly deferred: (() => void)[] = [];

@@ -88,7 +88,7 @@ test('decodes escapes, and an unknown one as its character', () => {
   assert.deepEqual(entries('a=\\t\\n\\r\\f\\q\\\\\\u00e9\\u0041'), [['a', '\t\n\r\fq\\éA']]);
 });
 
-test('takes the last of equal keys', () => {
+test('the last duplicate key wins', () => {
   assert.deepEqual(entries('term=1\nterm=2'), [['term', '2']]);
 });
 

@@ -10,7 +10,7 @@ function describe(options: RaftOptions, key: KeyName): Pick<KeyDescription, 'val
   return { value, source };
 }
 
-test('describes every key', () => {
+test('describes every setting', () => {
   const all = describeConfiguration(new RaftProperties());
   assert.deepEqual(
     all.map(({ key }) => key),
@@ -32,7 +32,7 @@ test('shows what was set as it was written', () => {
   );
 });
 
-test('shows the value in force of a boolean that does not parse', () => {
+test('shows the effective value of an invalid boolean', () => {
   const key = 'raft.server.leaderelection.pre-vote';
   assert.deepEqual(describe({ [key]: 'no' }, key), { value: 'true', source: 'set' });
 });

@@ -43,7 +43,7 @@ test('stops at a reference that resolves to nothing and leaves it', () => {
   assert.equal(expand('${a} ${none} ${a2}', { a: 'x', a2: 'y' }), 'x ${none} ${a2}');
 });
 
-test('gives the original back when a reference comes up twice', () => {
+test('returns the original text when a reference repeats', () => {
   assert.equal(expand('${a}', { a: '${b}', b: '${a}' }), '${a}');
 });
 

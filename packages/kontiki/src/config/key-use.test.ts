@@ -11,7 +11,7 @@ const NOT_COUNTED = /^(config|testing)[\\/]|\.test\.ts$|\.test-support\.ts$|\.d\
 const READ = /\bget(?:WithSource)?\(\s*'([^']+)'/g;
 
 const FIELD = /^ {4}(\w+): (?:\w+\()?(?:properties\.)?get\(/gm;
-/** Where values of keys become fields, and where such fields are declared. */
+/** The files that read settings into fields, and those that declare such fields. */
 const DECLARING = /[\\/](server-config|client-options|types|transport)\.ts$/;
 
 /** Text of the sources by name, apart from the registry, the test kit and the tests. */
@@ -32,7 +32,7 @@ function keysRead(): Set<string> {
 
 const READ_KEYS = keysRead();
 
-test('finds where keys are read', () => {
+test('finds where settings are read', () => {
   assert.ok(READ_KEYS.has('raft.server.rpc.timeout.min'));
   assert.ok(READ_KEYS.has('raft.client.rpc.request.timeout'));
 });
@@ -47,14 +47,14 @@ for (const key of KEY_NAMES) {
   });
 }
 
-test('lists known keys only, each reason a sentence', () => {
+test('lists only known settings, each with a full sentence as its reason', () => {
   for (const [key, reason] of UNUSED_KEYS) {
     assert.ok(isKeyName(key), key);
     assert.match(reason, /^[A-Z].*\.$/, key);
   }
 });
 
-test('every field that a key is read into is used', () => {
+test('every field that a setting is read into is used', () => {
   const declaring = [...TEXTS].filter(([name]) => DECLARING.test(name));
   const using = [...TEXTS].filter(([name]) => !DECLARING.test(name)).map(([, text]) => text);
   const fields = declaring.flatMap(([, text]) => [...text.matchAll(FIELD)].map(([, name]) => name));

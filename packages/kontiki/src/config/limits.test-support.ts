@@ -1,10 +1,10 @@
-/** What no limit of the key stops: more than a timer, a disk or a counter can hold. */
+/** Stands in for "no upper limit": more than a timer, a disk or a counter can hold. */
 const EVER = '10000000day';
 const ALL = '8191p';
 const INT = '2147483647';
 const LONG = '9007199254740991';
 
-/** The least and the greatest value of each key that is a number and has an effect. */
+/** The minimum and maximum of each numeric setting that has an effect. */
 export const LIMITS: Readonly<Record<string, readonly [least: string, greatest: string]>> = {
   'raft.client.rpc.request.timeout': ['1ms', EVER],
   'raft.client.rpc.watch.request.timeout': ['1ms', EVER],

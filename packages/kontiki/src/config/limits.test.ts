@@ -13,7 +13,7 @@ function below(least: string): string {
   return String(Number(least) - 1);
 }
 
-test('every number that has an effect has limits that somebody thought of', () => {
+test('every numeric setting with an effect has explicit limits', () => {
   const numbers = KEY_NAMES.filter(
     (key) => NUMBERS.includes(definitionOf(key).type) && !UNUSED_KEYS.has(key),
   );

@@ -12,13 +12,13 @@ function lineOf(key: string): string {
   return lines[0] ?? '';
 }
 
-test('the page has one row for each key, with five cells', () => {
+test('the page has one row of five cells for each setting', () => {
   for (const key of KEY_NAMES) {
     assert.equal(lineOf(key).split(/(?<!\\)\|/).length, 7, lineOf(key));
   }
 });
 
-test('the page shows defaults, those of Ratis where they differ, and keys that stand in', () => {
+test('the page shows defaults, differing Ratis defaults, and fallbacks', () => {
   assert.match(lineOf('raft.server.rpc.timeout.min'), /\| duration \| `150ms` \|/);
   assert.match(lineOf('raft.server.read.option'), /\| `LINEARIZABLE` \(Ratis: `DEFAULT`\) \|/);
   assert.match(
@@ -28,7 +28,7 @@ test('the page shows defaults, those of Ratis where they differ, and keys that s
   assert.match(lineOf('raft.grpc.server.host'), /\| not set \|/);
 });
 
-test('the page and the table give the reason of each key without effect', () => {
+test('the page and the table say why each unused setting has no effect', () => {
   const table = unusedKeysTable();
   for (const [key, reason] of UNUSED_KEYS) {
     assert.ok(lineOf(key).includes(`**No effect:** ${reason}`), key);

@@ -20,7 +20,7 @@ test('refuses an object of another class', () => {
   assert.throws(() => parameters.get('k', Map), { code: 'KONTIKI_CONFIG_INVALID', key: 'k' });
 });
 
-test('tells an absent object, or refuses it where one is needed', () => {
+test('get returns undefined for a missing object, and getNonNull throws', () => {
   const parameters = new Parameters();
   assert.equal(parameters.get('k', Settings), undefined);
   assert.throws(() => parameters.getNonNull('k', Settings), /k is not set/);

@@ -36,18 +36,18 @@ test('reads options as values and as text', () => {
 test('commas at the end of a list add no element, an empty one between others is refused', () => {
   const get = (text: string): readonly string[] =>
     RaftProperties.from({ 'raft.server.storage.dir': text }).get('raft.server.storage.dir');
-  // An empty directory is the one that the server was started in.
+  // An empty path would mean the server's working directory.
   assert.deepEqual(['/a,', '/a, /b , ,', ',', ''].map(get), [['/a'], ['/a', '/b'], [], []]);
   assert.throws(() => get('/a,,/b'), INVALID);
   assert.throws(() => get(',/b'), INVALID);
 });
 
-test('a path that is set to nothing is not set', () => {
+test('an empty path counts as not set', () => {
   const key = 'raft.server.removed.groups.dir';
   assert.equal(RaftProperties.from({ [key]: '' }).get(key), undefined);
 });
 
-test('a duration without a unit has that of the key that stands in for it', () => {
+test('a duration without a unit takes the unit of its fallback setting', () => {
   const get = (staging: string, timeoutMax = '300ms'): number =>
     RaftProperties.from({
       'raft.server.staging.timeout': staging,
@@ -80,7 +80,7 @@ for (const text of ['', 'ten', '1.5', '0x', '2147483648']) {
   });
 }
 
-test('takes text that is no boolean as the default', () => {
+test('uses the default for an invalid boolean', () => {
   const get = (text: string): boolean =>
     RaftProperties.from({ 'raft.server.log.log-metadata.enabled': text }).get(
       'raft.server.log.log-metadata.enabled',
@@ -96,7 +96,7 @@ test('takes text that is no boolean as the default', () => {
   ]);
 });
 
-test('warns of text that is no boolean, which counts as the default', () => {
+test('warns about an invalid boolean, which counts as the default', () => {
   const key = 'raft.server.snapshot.auto.trigger.enabled';
   for (const text of ['yes', 'on', '1']) {
     const properties = RaftProperties.from({ [key]: text });
@@ -113,7 +113,7 @@ test('warns of text that is no boolean, which counts as the default', () => {
 test('refuses a constant in another case', () => {
   assert.throws(() => RaftProperties.from({ 'raft.server.read.option': 'linearizable' }), {
     ...INVALID,
-    message: 'raft.server.read.option = linearizable is none of DEFAULT, LINEARIZABLE',
+    message: 'raft.server.read.option = linearizable is not one of DEFAULT, LINEARIZABLE',
   });
 });
 
@@ -147,7 +147,7 @@ test('checks values that a program sets by the limits of setters', () => {
   assert.throws(() => properties.set('raft.server.storage.dir', ['/a,b']), INVALID);
 });
 
-test('falls back to the key that stands in', () => {
+test('uses the fallback setting when one is not set', () => {
   const properties = RaftProperties.from({
     'raft.server.rpc.timeout.max': 400,
     'raft.grpc.server.host': 'h',
@@ -173,7 +173,7 @@ test('reads an alias when the preferred name is not set', () => {
   assert.equal(properties.get('raft.grpc.server.log-appender.connections'), 2);
 });
 
-test('connections for entries are 1 to 1024, under both names', () => {
+test('allows 1 to 1024 appender connections, under both names', () => {
   for (const key of [
     'raft.grpc.server.log.appender.connections',
     'raft.grpc.server.log-appender.connections',
@@ -211,7 +211,7 @@ test('sets only what is unset', () => {
   assert.equal(properties.getRaw('k'), '1');
 });
 
-test('copies without following later changes', () => {
+test('a copy is independent of later changes', () => {
   const properties = RaftProperties.from({ 'raft.grpc.server.port': 1 });
   const copy = properties.copy();
   properties.clear();
@@ -219,7 +219,7 @@ test('copies without following later changes', () => {
   assert.equal(properties.get('raft.grpc.server.port'), 0);
 });
 
-test('lists unknown keys with the one that was perhaps meant', () => {
+test('lists unknown settings with a suggestion', () => {
   const properties = RaftProperties.fromEntries([
     ['raft.server.rpc.timeout.mn', '1ms'],
     ['raft.server.rpc.timeout.max', '1s'],
@@ -230,7 +230,7 @@ test('lists unknown keys with the one that was perhaps meant', () => {
   ]);
 });
 
-test('warns once of keys that are unknown or without effect, whoever has a copy', () => {
+test('warns once about unknown or unused settings, across all copies', () => {
   const properties = RaftProperties.fromEntries([
     ['raft.server.rpc.timeout.mn', '1ms'],
     ['raft.zookeeper', 'x'],
@@ -245,7 +245,7 @@ test('warns once of keys that are unknown or without effect, whoever has a copy'
     'unknown key raft.zookeeper',
     'raft.server.rpc.sleep.time has no effect: Appenders always stream; ' +
       'raft.server.log.appender.retry.policy sets their back-off',
-    'raft.grpc.tls.conf is an object that programs give; its text has no effect',
+    'raft.grpc.tls.conf is an object that programs pass; its text has no effect',
   ]);
   assert.deepEqual(copy.takeWarnings(), []);
   copy.setRaw('raft.x', '1');

@@ -51,7 +51,7 @@ function noBooleanWarning(name: KeyName, text: string): string | undefined {
 /** A warning if a setting and its expanded, trimmed value will not have the apparent effect. */
 export function warningOf(name: string, text: string): string | undefined {
   if (Object.hasOwn(PARAMETER_KEYS, name)) {
-    return `${name} is an object that programs give; its text has no effect`;
+    return `${name} is an object that programs pass; its text has no effect`;
   }
   const reason = UNUSED_KEYS.get(name);
   if (reason !== undefined) return `${name} has no effect: ${reason.replace(/\.$/, '')}`;
@@ -245,7 +245,7 @@ export class RaftProperties {
   /** The unit in which a duration setting is written. Throws like `get`. */
   #unitOf(key: KeyName): TimeUnit {
     const { defaultText = '' } = definitionOf(key);
-    this.get(key); // tells by its name what is no duration
+    this.get(key); // Throws an error naming the setting if the value is invalid.
     const { unit } = TimeDuration.parse(defaultText, 'ms');
     return TimeDuration.parse(this.#textOf(key) ?? defaultText, unit).unit;
   }

@@ -13,7 +13,7 @@ function properties(entries: Record<string, string>): RaftProperties {
   return RaftProperties.fromEntries(Object.entries(entries));
 }
 
-test('lists keys that changed, went and came, and no others', () => {
+test('lists only the settings that were changed, removed or added', () => {
   const changes = computeChanges(
     properties({ same: '1', changed: '1', gone: '1' }),
     properties({ same: '1', changed: '2', fresh: '3' }),
@@ -25,7 +25,7 @@ test('lists keys that changed, went and came, and no others', () => {
   ]);
 });
 
-test('applies every change, keeps effective values, and tells what failed', () => {
+test('applies every change, keeps effective values, and reports failures', () => {
   const target: Reconfigurable = {
     properties: properties({ a: '1', gone: '1', fixed: '1', broken: '1' }),
     isPropertyReconfigurable: (name) => name !== 'fixed',

@@ -44,7 +44,7 @@ const TYPES: Readonly<Record<string, readonly KeyType[]>> = {
   'class name': ['text'],
 };
 
-/** Ranges that are narrower than in Ratis, where the rest breaks a server. */
+/** Ranges that are narrower than in Ratis, because the other values break a server. */
 const NARROWER: Readonly<Record<string, string>> = {
   'raft.grpc.admin.port': '-1..65535',
   'raft.grpc.client.port': '-1..65535',
@@ -55,13 +55,13 @@ const NARROWER: Readonly<Record<string, string>> = {
   'raft.server.snapshot.auto.trigger.threshold': '>= 1',
 };
 
-/** What the table's text of a default says; undefined when the key is unset by default. */
+/** The value of a default in the table; undefined when the setting has none. */
 function tableDefault(text: string): string | undefined {
   if (/^(unset|none|all 0|max\()/.test(text)) return undefined;
   return text.replace(/; falls back.*$/, '').replace(/ \(.*\)$/, '');
 }
 
-test('knows every key of the table, and no other but own ones', () => {
+test('has every setting of the table, and otherwise only Kontiki settings', () => {
   const known = KEY_NAMES.filter((key) => !key.startsWith('kontiki.'));
   assert.deepEqual(known.sort(), TEXT_ROWS.map(({ key }) => key).sort());
   assert.deepEqual(Object.keys(PARAMETER_KEYS).sort(), PARAMETER_ROWS.map(({ key }) => key).sort());
@@ -109,7 +109,7 @@ test('differs from the defaults of the table in four keys only', () => {
   );
 });
 
-test('says of every key what it means and which part reads it', () => {
+test('every setting has a description and a component', () => {
   for (const key of KEY_NAMES) {
     const { meaning, component, range } = definitionOf(key);
     assert.match(meaning, /^[A-Z].*\.$/, key);
@@ -127,11 +127,11 @@ test('points fallbacks and aliases at known keys', () => {
   }
 });
 
-test('finds the key that was meant', () => {
+test('suggests the closest setting', () => {
   assert.equal(nearestKey('raft.server.rpc.timout.min'), 'raft.server.rpc.timeout.min');
   assert.equal(nearestKey('raft.grpc.tls.config'), 'raft.grpc.tls.conf');
 });
 
-test('finds no key for a name that looks like none', () => {
+test('suggests nothing for a name that resembles no setting', () => {
   assert.equal(nearestKey('zookeeper.ticks'), undefined);
 });

@@ -39,12 +39,12 @@ for (const [text, message] of BAD) {
   });
 }
 
-test('prints the input, and the bytes when they say it differently', () => {
+test('prints the input, and the byte count when it reads differently', () => {
   assert.equal(SizeInBytes.parse('64MB').toString(), '64MB (=67108864)');
   assert.equal(SizeInBytes.parse('10').toString(), '10');
   assert.equal(SizeInBytes.of(1024).toString(), '1024');
 });
 
-test('refuses a size that is no whole number', () => {
+test('rejects a size that is not an integer', () => {
   assert.throws(() => SizeInBytes.of(1.5), { code: 'KONTIKI_INVALID_ARGUMENT' });
 });

@@ -57,7 +57,7 @@ function enumerationSyntax<C extends string>(
   const find = (text: string, key: string): C => {
     const constant = constants.find((name) => name === normalize(text));
     if (constant !== undefined) return constant;
-    throw new ConfigurationError(key, `${key} = ${text} is none of ${constants.join(', ')}`);
+    throw new ConfigurationError(key, `${key} = ${text} is not one of ${constants.join(', ')}`);
   };
   return { type: 'enumeration', parse: find, format: find, isUnset: () => false };
 }
@@ -106,7 +106,7 @@ export function rpcTypeName(
     const upper = text.toUpperCase();
     return known.includes(upper) ? upper : text;
   };
-  const range = `${defaultText}, or the name of a transport that the program gives`;
+  const range = `${defaultText}, or the name of a transport that the program provides`;
   return keyOf({ ...textSyntax('text'), parse: normalize }, defaultText, range, meaning);
 }
 
@@ -129,7 +129,7 @@ export function optionalInt(
     try {
       return parseInteger(text, min, max);
     } catch (cause) {
-      throw new ConfigurationError(key, `${key} = ${text} is no whole number ${range}`, { cause });
+      throw new ConfigurationError(key, `${key} = ${text} is not an integer ${range}`, { cause });
     }
   };
   const syntax: Syntax<number | undefined> = {

@@ -91,7 +91,7 @@ test('multiplies very small by very large numbers', () => {
   );
 });
 
-test('refuses a factor that is no number', () => {
+test('rejects a factor that is not a number', () => {
   assert.throws(() => TimeDuration.of(1, 's').multiply(Number.NaN), InvalidArgumentError);
 });
 
@@ -109,7 +109,7 @@ test('formats in another unit, with decimals only where needed', () => {
   assert.equal(TimeDuration.of(2, 's').format('ms', 3), '2000ms');
 });
 
-test('refuses a count that is no 64-bit integer', () => {
+test('rejects a count that is not a 64-bit integer', () => {
   assert.throws(() => TimeDuration.of(1.5, 's'), InvalidArgumentError);
   assert.throws(() => TimeDuration.of(2n ** 63n, 's'), InvalidArgumentError);
 });

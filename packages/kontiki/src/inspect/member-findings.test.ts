@@ -20,7 +20,7 @@ function memberWith(id: string, meanMs: number, p99Ms: number): MemberView {
 }
 
 test('a member with a damaged log is added again as a new one', () => {
-  const notes = { failure: 'log_0-5 at byte 8 is damaged' };
+  const notes = { failure: 'log_0-5 at byte 8 is corrupt' };
   const info = { diagnostics: { values: {}, notes } } as unknown as GroupInfoReply;
   const [finding] = memberFindings([{ ...memberWith('n0', 0, 0), info }]);
   assert.equal(finding?.cause, 'damagedLog');

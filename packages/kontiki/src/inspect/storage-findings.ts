@@ -10,14 +10,14 @@ import type { Finding } from './finding.js';
 export async function storageFindings(directory: string): Promise<Finding[]> {
   const base = { severity: 'error', cause: 'damagedLog', member: null } as const;
   try {
-    const { damage } = await scanSegments(nodeFileSystem(), directory);
-    if (damage === undefined) return [];
+    const { corruption } = await scanSegments(nodeFileSystem(), directory);
+    if (corruption === undefined) return [];
     const next =
       'remove the member from the group, move the directory away, start it with --join, and add ' +
       'it again: the leader sends it all. Just started on an empty one, it would have forgotten ' +
       'its votes. ' +
       'When no other member has the entries, keep a copy before you try anything';
-    return [{ ...base, what: `the log is damaged: ${damage.message}`, next }];
+    return [{ ...base, what: `the log is damaged: ${corruption.message}`, next }];
   } catch (error) {
     const what = `the log in ${directory} can't be read: ${messageOf(error)}`;
     return [{ ...base, cause: 'error', what, next: 'check the path and who may read it' }];

@@ -12,7 +12,7 @@ test('puts each lower bound in its own bucket, and one less in the bucket before
   }
 });
 
-test('stands for a number within 1/32', () => {
+test('represents a value to within 1/32', () => {
   fc.assert(
     fc.property(fc.integer({ min: 0, max: 0xffff_ffff }), (value) => {
       assert.ok(Math.abs(bucketMiddle(bucketIndex(value)) - value) <= value / 32);
@@ -20,7 +20,7 @@ test('stands for a number within 1/32', () => {
   );
 });
 
-test('counts numbers beyond the last bucket in it', () => {
+test('counts values above the last bucket in that bucket', () => {
   assert.equal(bucketIndex(2 ** 40), BUCKET_COUNT - 1);
   assert.equal(bucketIndex(Number.POSITIVE_INFINITY), BUCKET_COUNT - 1);
 });
@@ -42,7 +42,7 @@ test('gives count, sum, mean, maximum and percentiles', () => {
   }
 });
 
-test('tells times apart down to a microsecond', () => {
+test('resolves times down to a microsecond', () => {
   const timer = new Timer();
   timer.record(0.003);
   timer.record(0.005);
@@ -74,7 +74,7 @@ test('lists filled buckets with their upper bounds', () => {
   ]);
 });
 
-test('does not change a snapshot by later values', () => {
+test('a snapshot is not affected by later values', () => {
   const histogram = new Histogram();
   histogram.record(1);
   const snapshot = histogram.snapshot();

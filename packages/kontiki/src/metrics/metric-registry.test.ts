@@ -55,7 +55,7 @@ test('keeps the first gauge of a name and reads it on demand (spec: metrics 1)',
   assert.deepEqual(registry.snapshot(), []);
 });
 
-test('tells timers from histograms', () => {
+test('distinguishes timers from histograms', () => {
   const registry = new MetricRegistry(INFO);
   registry.timer('t').record(1.5);
   registry.histogram('h', 10).record(40);
@@ -71,7 +71,7 @@ test('removes a metric', () => {
   assert.deepEqual(registry.snapshot(), []);
 });
 
-test('shares a registry until its last user leaves (spec: metrics 1)', () => {
+test('shares a registry until its last user releases it (spec: metrics 1)', () => {
   const registries = new MetricRegistries();
   const first = registries.acquire(INFO);
   assert.equal(registries.acquire({ ...INFO }), first);
@@ -84,7 +84,7 @@ test('shares a registry until its last user leaves (spec: metrics 1)', () => {
   assert.equal(registries.get(INFO), undefined);
 });
 
-test('tells hooks of registries that are there, come and go', () => {
+test('notifies hooks of existing, added and removed registries', () => {
   const registries = new MetricRegistries();
   const events: string[] = [];
   const hook = {

@@ -19,7 +19,7 @@ const SET = defineMetrics({
   },
 });
 
-test('writes counters, gauges and labels as Prometheus wants them', () => {
+test('writes counters, gauges and labels in the Prometheus format', () => {
   const registries = new MetricRegistries();
   for (const group of ['a', 'b"\\']) {
     const registry = registries.acquireSet(SET, group, { group });
@@ -72,7 +72,7 @@ test('a histogram has the same series before and after its first value', () => {
   assert.deepEqual(series(), before);
 });
 
-test('all metrics have exported names of their own', () => {
+test('all metrics have unique exported names', () => {
   const names = METRIC_SETS.flatMap((set) =>
     Object.entries(set.metrics).map(([name, one]) => exportNameOf(set, name, one)),
   );

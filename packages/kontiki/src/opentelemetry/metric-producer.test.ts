@@ -40,7 +40,7 @@ test('a reader of the SDK exports the metrics with their units, labels and bucke
   await provider.shutdown();
 });
 
-test('a gauge that fails costs neither other registries nor the program its metrics', async () => {
+test('a failing gauge drops no metrics of other registries or of the program', async () => {
   const metrics = new MetricRegistries();
   const acquire = (component: string) =>
     metrics.acquire({ prefix: 'n0', application: 'app', component, description: '' });

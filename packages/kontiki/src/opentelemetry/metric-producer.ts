@@ -85,7 +85,7 @@ function dataOf(family: ExportedFamily, times: Times): MetricData {
 }
 
 function histogramPoint(sample: MetricSample, factor: number, times: Times): DataPoint<Histogram> {
-  if ('value' in sample) throw new TypeError(`${sample.fullName} is no histogram`);
+  if ('value' in sample) throw new TypeError(`${sample.fullName} is not a histogram`);
   const { histogram, labels } = sample;
   const bounds = bucketBounds(resolutionOf(sample));
   const below = [...histogram.countsBelow(bounds), histogram.count];

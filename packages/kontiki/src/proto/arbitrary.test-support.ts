@@ -15,13 +15,13 @@ import {
 const bytes = (maxLength: number) => fc.uint8Array({ maxLength });
 const filled = (maxLength: number) => fc.uint8Array({ minLength: 1, maxLength });
 const utf8 = fc.string({ maxLength: 80, unit: 'binary' }).map((s) => new TextEncoder().encode(s));
-/** All 64 bits, with the edges more often. */
+/** Any 64-bit value, biased toward the edges. */
 export const uint64 = fc.oneof(
   fc.bigInt({ min: 0n, max: 300n }),
   fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }),
   fc.constantFrom(2n ** 28n, 2n ** 32n, 2n ** 53n - 1n, 2n ** 53n, 2n ** 63n, 2n ** 64n - 1n),
 );
-/** What terms and indices may be. */
+/** The valid range of terms and indices. */
 export const index = fc.oneof(
   fc.bigInt({ min: 0n, max: 300n }),
   fc.bigInt({ min: 0n, max: 2n ** 53n - 1n }),

@@ -23,7 +23,7 @@ import {
   type LogEntry,
 } from './wire/index.js';
 
-/** Generated messages in the flat form of the hand codec, made without its help. */
+/** Converts generated messages to the flat form of the handwritten codec, without using it. */
 
 const EMPTY = new Uint8Array(0);
 const text = (bytes: Uint8Array | undefined) => new TextDecoder().decode(bytes ?? EMPTY);
@@ -109,7 +109,7 @@ function flatCommitInfos(infos: readonly CommitInfoProto[]): CommitInfoMessage[]
   }));
 }
 
-/** The serialized exception and its field number, cut out of a reply that holds nothing else. */
+/** The serialized exception and its field number, extracted from an otherwise empty reply. */
 function exceptionFields(proto: RaftClientReplyProto): [number, Uint8Array | undefined] {
   const { ExceptionDetails } = proto;
   if (ExceptionDetails.case === undefined) return [0, undefined];

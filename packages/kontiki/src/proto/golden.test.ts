@@ -6,7 +6,9 @@ import { loadVectors, schemaOf, toHex } from './vectors.test-support.js';
 
 const vectors = loadVectors();
 
-/** Long stack traces are cut in the expectation: `<start>...(trimmed, <n> base64 characters)`. */
+/**
+ * Long stack traces are trimmed in the expectation: `<start>...(trimmed, <n> base64 characters)`.
+ */
 function cutLike(actual: unknown, expected: unknown): unknown {
   if (typeof expected === 'string' && typeof actual === 'string') {
     const cut = /^(.*)\.\.\.\(trimmed, (\d+) base64 characters\)$/.exec(expected);
@@ -26,7 +28,7 @@ function cutLike(actual: unknown, expected: unknown): unknown {
   return actual;
 }
 
-describe('Messages of a Java peer', () => {
+describe('Messages recorded from Ratis', () => {
   it('are all there', () => {
     assert.equal(vectors.length, 691);
     assert.equal(new Set(vectors.map((vector) => vector.type)).size, 21);

@@ -12,7 +12,7 @@ export function chances(seed: number): () => number {
   };
 }
 
-interface Piece {
+interface Part {
   readonly no: number;
   readonly bytes: Uint8Array;
 }
@@ -27,8 +27,8 @@ function lengthDelimited(no: number, content: Uint8Array): Uint8Array {
   return written((w) => w.tag(no, WireType.LengthDelimited).bytes(content));
 }
 
-function join(pieces: readonly Uint8Array[]): Uint8Array {
-  return Uint8Array.from(Buffer.concat(pieces));
+function join(encoded: readonly Uint8Array[]): Uint8Array {
+  return Uint8Array.from(Buffer.concat(encoded));
 }
 
 function unpacked(no: number, content: Uint8Array): Uint8Array[] {
@@ -41,57 +41,57 @@ function unpacked(no: number, content: Uint8Array): Uint8Array[] {
   return parts;
 }
 
-function cut(desc: DescMessage, content: Uint8Array): [Uint8Array, Uint8Array] {
-  const pieces = split(desc, content);
-  const half = pieces.length >> 1;
-  const part = (list: readonly Piece[]) => join(list.map((piece) => piece.bytes));
-  return [part(pieces.slice(0, half)), part(pieces.slice(half))];
+function halve(desc: DescMessage, content: Uint8Array): [Uint8Array, Uint8Array] {
+  const encoded = split(desc, content);
+  const half = encoded.length >> 1;
+  const part = (list: readonly Part[]) => join(list.map((item) => item.bytes));
+  return [part(encoded.slice(0, half)), part(encoded.slice(half))];
 }
 
-/** The fields of a message, one piece each. */
-function split(_desc: DescMessage, bytes: Uint8Array): Piece[] {
+/** Splits a message into its encoded fields. */
+function split(_desc: DescMessage, bytes: Uint8Array): Part[] {
   const reader = new BinaryReader(bytes);
-  const pieces: Piece[] = [];
+  const encoded: Part[] = [];
   while (reader.pos < reader.len) {
     const start = reader.pos;
     const [no, wireType] = reader.tag();
     reader.skip(wireType, no);
-    pieces.push({ no, bytes: bytes.slice(start, reader.pos) });
+    encoded.push({ no, bytes: bytes.slice(start, reader.pos) });
   }
-  return pieces;
+  return encoded;
 }
 
-function contentOf(piece: Piece): Uint8Array {
-  const reader = new BinaryReader(piece.bytes);
+function contentOf(item: Part): Uint8Array {
+  const reader = new BinaryReader(item.bytes);
   reader.tag();
   return reader.bytes();
 }
 
 /** Other ways to write one field with the same meaning. */
-function vary(field: DescField, piece: Piece, next: () => number, unknown: boolean): Uint8Array[] {
+function vary(field: DescField, item: Part, next: () => number, unknown: boolean): Uint8Array[] {
   if (field.fieldKind === 'message' && field.message !== undefined) {
-    const content = contentOf(piece);
+    const content = contentOf(item);
     if (next() < 0.5)
-      return [lengthDelimited(piece.no, mangle(field.message, content, next, unknown))];
-    const [first, second] = cut(field.message, content);
-    return [lengthDelimited(piece.no, first), lengthDelimited(piece.no, second)];
+      return [lengthDelimited(item.no, mangle(field.message, content, next, unknown))];
+    const [first, second] = halve(field.message, content);
+    return [lengthDelimited(item.no, first), lengthDelimited(item.no, second)];
   }
   if (field.fieldKind === 'list' && field.listKind === 'message') {
-    return [lengthDelimited(piece.no, mangle(field.message, contentOf(piece), next, unknown))];
+    return [lengthDelimited(item.no, mangle(field.message, contentOf(item), next, unknown))];
   }
   if (field.fieldKind === 'list' && field.listKind === 'scalar') {
-    return next() < 0.5 ? unpacked(piece.no, contentOf(piece)) : [piece.bytes];
+    return next() < 0.5 ? unpacked(item.no, contentOf(item)) : [item.bytes];
   }
-  if (field.fieldKind === 'map' || next() < 0.6) return [piece.bytes];
-  const wireType = (piece.bytes[0] ?? 0) & 7;
+  if (field.fieldKind === 'map' || next() < 0.6) return [item.bytes];
+  const wireType = (item.bytes[0] ?? 0) & 7;
   const earlier =
     wireType === WireType.Varint
-      ? written((w) => w.tag(piece.no, WireType.Varint).uint32(1))
-      : lengthDelimited(piece.no, Uint8Array.of(0x7a, 0x7a));
-  return [earlier, piece.bytes];
+      ? written((w) => w.tag(item.no, WireType.Varint).uint32(1))
+      : lengthDelimited(item.no, Uint8Array.of(0x7a, 0x7a));
+  return [earlier, item.bytes];
 }
 
-function unknownPiece(next: () => number): Piece {
+function unknownField(next: () => number): Part {
   const no = 100 + Math.floor(next() * 4);
   const write = [
     (w: BinaryWriter) => w.tag(no, WireType.Varint).uint64(BigInt(Math.floor(next() * 1e9))),
@@ -105,19 +105,18 @@ function unknownPiece(next: () => number): Piece {
   return { no, bytes: written(chosen) };
 }
 
-/** Any order of the pieces in which those of one field stay in theirs. */
-function shuffled(pieces: readonly Piece[], next: () => number): Piece[] {
+/** Shuffles the fields, keeping the occurrences of each field in order. */
+function shuffled(encoded: readonly Part[], next: () => number): Part[] {
   const places = new Map<number, number[]>();
-  for (const { no } of pieces) places.set(no, [...(places.get(no) ?? []), next()]);
+  for (const { no } of encoded) places.set(no, [...(places.get(no) ?? []), next()]);
   for (const list of places.values()) list.sort((a, b) => b - a);
-  const keyed = pieces.map((piece) => ({ piece, key: places.get(piece.no)?.pop() ?? 0 }));
-  return keyed.sort((a, b) => a.key - b.key).map(({ piece }) => piece);
+  const keyed = encoded.map((item) => ({ item, key: places.get(item.no)?.pop() ?? 0 }));
+  return keyed.sort((a, b) => a.key - b.key).map(({ item }) => item);
 }
 
 /**
- * Writes a message in another way that means the same: fields in another order, overwritten
- * scalars, messages in two parts, lists unpacked, and, if asked for, unknown fields of every wire
- * type.
+ * Re-encodes a message without changing its meaning: reordered fields, overwritten scalars, split
+ * messages, unpacked lists and, optionally, unknown fields of every wire type.
  */
 export function mangle(
   desc: DescMessage,
@@ -125,12 +124,12 @@ export function mangle(
   next: () => number,
   unknown: boolean,
 ): Uint8Array {
-  const pieces: Piece[] = [];
-  for (const piece of split(desc, bytes)) {
-    const field = desc.fields.find((candidate) => candidate.number === piece.no);
-    const parts = field === undefined ? [piece.bytes] : vary(field, piece, next, unknown);
-    pieces.push(...parts.map((part) => ({ no: piece.no, bytes: part })));
+  const encoded: Part[] = [];
+  for (const item of split(desc, bytes)) {
+    const field = desc.fields.find((candidate) => candidate.number === item.no);
+    const parts = field === undefined ? [item.bytes] : vary(field, item, next, unknown);
+    encoded.push(...parts.map((part) => ({ no: item.no, bytes: part })));
   }
-  if (unknown && next() < 0.7) pieces.push(unknownPiece(next));
-  return join(shuffled(pieces, next).map((piece) => piece.bytes));
+  if (unknown && next() < 0.7) encoded.push(unknownField(next));
+  return join(shuffled(encoded, next).map((item) => item.bytes));
 }

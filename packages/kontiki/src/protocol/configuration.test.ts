@@ -18,7 +18,7 @@ function voters(...peers: PeerSet['voters']): PeerSet {
   return { voters: peers, listeners: [] };
 }
 
-test('starts with roles by start-up role and without an index (spec: consensus 0.3)', () => {
+test('starts with the startup roles and without an index (spec: consensus 0.3)', () => {
   assert.deepEqual(initialConfiguration([A, C, B]), {
     cur: { voters: [A, B], listeners: [C] },
     old: undefined,

@@ -31,7 +31,7 @@ test('names a suggested leader with its address (spec: client 14)', () => {
   );
 });
 
-test('words the messages that others match (spec: client 14)', () => {
+test('keeps the wording of messages that other programs match (spec: client 14)', () => {
   const { LeaderNotReadyException, NotReplicatedException, StateMachineException } = exceptions;
   assert.deepEqual(
     [
@@ -49,14 +49,14 @@ test('words the messages that others match (spec: client 14)', () => {
   );
 });
 
-test('lets a leader go on after an error of its state machine only when told so', () => {
+test('a state machine error makes the leader step down unless that is turned off', () => {
   const { StateMachineException } = exceptions;
   assert.equal(new StateMachineException('m', 'E', 'x').leaderShouldStepDown, true);
   const stays = new StateMachineException('m', 'E', 'x', { leaderShouldStepDown: false });
   assert.equal(stays.leaderShouldStepDown, false);
 });
 
-test('gives every class a code of its own', () => {
+test('gives every class a unique code', () => {
   const codes = SIMPLE.map(([, Class]) => new Class('x').code);
   assert.ok(codes.length > 15);
   assert.equal(new Set(codes).size, codes.length);

@@ -29,7 +29,7 @@ test('refuses ids of other than 16 bytes', () => {
   assert.throws(() => ClientId.of(new Uint8Array(17)), BAD_ARGUMENT);
 });
 
-test('does not follow changes of the bytes it was made from', () => {
+test('copies the bytes that it is created from', () => {
   const bytes = new Uint8Array(16);
   const id = RaftGroupId.of(bytes);
   bytes[0] = 1;

@@ -44,7 +44,7 @@ test('uses the server address where a role has none', () => {
   assert.deepEqual([clientAddressOf(own), adminAddressOf(own)], ['h:2', 'h:3']);
 });
 
-test('tells peers apart by every field', () => {
+test('compares peers by every field', () => {
   const base = createPeer({ id: 'a' });
   assert.ok(samePeer(base, { ...base }));
   for (const change of [

@@ -26,7 +26,7 @@ for (const [type, readOnly] of TYPES) {
   });
 }
 
-test('knows the dummy content by its bytes (spec: wire-grpc 5.2)', () => {
+test('recognizes the dummy content by its bytes (spec: wire-grpc 5.2)', () => {
   const utf8 = new TextEncoder();
   assert.ok(isDummy(utf8.encode('DUMMY')));
   for (const text of ['', 'DUMM', 'dummy', 'DUMMY1']) assert.ok(!isDummy(utf8.encode(text)));

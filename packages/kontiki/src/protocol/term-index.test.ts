@@ -22,7 +22,7 @@ test('orders by term, then by index (spec: consensus 0.1)', () => {
   ]);
 });
 
-test('takes two absent positions as equal, and none as equal to a present one', () => {
+test('two absent positions are equal, and an absent one differs from a present one', () => {
   assert.ok(equalTermIndex(undefined, undefined));
   assert.ok(equalTermIndex({ term: 1, index: 2 }, { term: 1, index: 2 }));
   assert.ok(!equalTermIndex({ term: 1, index: 2 }, { term: 2, index: 2 }));

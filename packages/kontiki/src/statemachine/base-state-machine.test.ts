@@ -16,7 +16,7 @@ import {
 import { takeSnapshotOf } from './take-snapshot.js';
 import type { TransactionContext } from './types.js';
 
-/** The least that a state machine can be: it keeps the last write. */
+/** A minimal state machine: it keeps the last write. */
 class LastWrite extends BaseStateMachine {
   last: Uint8Array = new Uint8Array(0);
 
@@ -46,7 +46,7 @@ function applyTo(machine: LastWrite, index: number, byte: number): void {
   machine.applyTransaction(context);
 }
 
-test('follows what was applied, writes and other entries', async (t) => {
+test('tracks the last applied entry, for writes and other entries', async (t) => {
   const machine = new LastWrite();
   await machine.initialize(TEST_SERVER, storageAt(await temporaryFolder(t)));
   assert.deepEqual(machine.lastAppliedTermIndex, { term: 0, index: -1 });
@@ -58,7 +58,7 @@ test('follows what was applied, writes and other entries', async (t) => {
   assert.deepEqual(machine.lastAppliedTermIndex, { term: 1, index: 1 });
 });
 
-test('a snapshot whose place in the log is unclear is refused, unless it is told', async (t) => {
+test('a snapshot with an ambiguous log position needs an explicit one', async (t) => {
   const storage = storageAt(await temporaryFolder(t));
   class Copying extends RestorableLastWrite {
     tellsPlace = false;
@@ -118,13 +118,13 @@ test('saves no snapshot that it could not read into one buffer', async (t) => {
   applyTo(machine, 4, 42);
   await machine.takeSnapshot();
   applyTo(machine, 5, 43);
-  // No machine has so much memory.
+  // No machine has this much memory.
   machine.last = Object.defineProperty(new Uint8Array(1), 'length', { value: 2 ** 53 });
   await assert.rejects(machine.takeSnapshot(), SnapshotNotSupportedError);
   assert.equal(machine.getLatestSnapshot()?.termIndex.index, 4);
 });
 
-test('refuses a snapshot whose MD5 does not fit', async (t) => {
+test('rejects a snapshot whose MD5 does not match', async (t) => {
   const folder = await temporaryFolder(t);
   const machine = new RestorableLastWrite();
   await machine.initialize(TEST_SERVER, storageAt(folder));
@@ -145,7 +145,7 @@ test('says that it cannot read a snapshot when there is no restore method', asyn
   await assert.rejects(again.initialize(TEST_SERVER, storage), SnapshotNotSupportedError);
 });
 
-test('answers a stale read once the index is applied', async (t) => {
+test('serves a stale read once the index is applied', async (t) => {
   const machine = new LastWrite();
   await machine.initialize(TEST_SERVER, storageAt(await temporaryFolder(t)));
   applyTo(machine, 3, 5);

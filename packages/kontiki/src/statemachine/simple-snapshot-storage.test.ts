@@ -25,7 +25,7 @@ async function storageWith(t: TestContext, vector: string) {
 }
 
 for (const vector of ['good', 'text-mode-path-no-newline']) {
-  test(`reads the digest of the vector ${vector}, which Java reads, too`, async (t) => {
+  test(`reads the digest of the vector ${vector}, as Ratis does`, async (t) => {
     const { storage } = await storageWith(t, vector);
     const latest = await storage.loadLatest();
     assert.deepEqual(latest?.termIndex, { term: 1, index: 2 });
@@ -50,7 +50,7 @@ test('reads a snapshot that is too large to be read at once', async (t) => {
   assert.ok(Buffer.compare(await storage.read(file), content) === 0);
 });
 
-test('many small pieces are few writes', async (t) => {
+test('many small chunks take few writes', async (t) => {
   const fs = nodeFileSystem();
   const open = fs.open.bind(fs);
   let writes = 0;
@@ -69,7 +69,7 @@ test('many small pieces are few writes', async (t) => {
   assert.equal(writes, 2, 'one for the state, one for its MD5');
 });
 
-test('takes a snapshot without an MD5 file as one of unknown digest', async (t) => {
+test('treats a snapshot without an MD5 file as having an unknown digest', async (t) => {
   const { storage } = await storageWith(t, 'missing');
   const latest = await storage.loadLatest();
   assert.equal(latest?.files[0]?.digest, undefined);
@@ -77,7 +77,7 @@ test('takes a snapshot without an MD5 file as one of unknown digest', async (t) 
 });
 
 for (const vector of ['malformed', 'wrong-name']) {
-  test(`takes the snapshot of the vector ${vector} unchecked, with a warning`, async (t) => {
+  test(`uses the snapshot of the vector ${vector} unverified, with a warning`, async (t) => {
     const folder = await temporaryFolder(t);
     await cp(join(VECTORS, vector), folder, { recursive: true });
     const warnings: string[] = [];
@@ -92,7 +92,7 @@ for (const vector of ['malformed', 'wrong-name']) {
     assert.deepEqual(latest?.termIndex, { term: 1, index: 2 });
     assert.equal(latest.files[0]?.digest, undefined);
     assert.deepEqual(warnings, [
-      'warn the MD5 file of snapshot.1_2 is damaged: it is taken unchecked',
+      'warn the MD5 file of snapshot.1_2 is corrupt: the snapshot is not verified',
     ]);
   });
 }
@@ -102,10 +102,10 @@ test('refuses the content of the vector wrong-digest', async (t) => {
   const [file] = (await storage.loadLatest())?.files ?? [];
   assert.ok(file !== undefined);
   await assert.rejects(storage.read(file), StorageCorruptedError);
-  await assert.rejects(storage.verify(file), /is damaged: its MD5 is not that of its MD5 file/);
+  await assert.rejects(storage.verify(file), /is corrupt: its MD5 does not match its MD5 file/);
 });
 
-test('writes a snapshot and its MD5 file as Java does, byte by byte', async (t) => {
+test('writes a snapshot and its MD5 file byte for byte as Ratis does', async (t) => {
   const folder = await temporaryFolder(t);
   const storage = new SimpleSnapshotStorage(folder);
   const saved = await storage.save({ term: 1, index: 2 }, [
@@ -141,7 +141,7 @@ test('finds nothing in a folder that does not exist', async (t) => {
   assert.equal(await new SimpleSnapshotStorage(folder).loadLatest(), undefined);
 });
 
-test('deletes what is behind the newest snapshots with an MD5 file', async (t) => {
+test('deletes snapshots older than the newest ones with an MD5 file', async (t) => {
   const folder = await temporaryFolder(t);
   const storage = new SimpleSnapshotStorage(folder);
   for (const index of [1, 2, 3, 4]) await storage.save({ term: 1, index }, [bytes('x')]);
@@ -217,14 +217,14 @@ for (const [before, after, why] of [
   });
 }
 
-test('a bad MD5 file is not made a missing one by the cleanup', async (t) => {
+test('cleanup does not turn a corrupt MD5 file into a missing one', async (t) => {
   const folder = await folderWith(t, 'b200 n300');
   const storage = new SimpleSnapshotStorage(folder);
   await storage.cleanup(1);
   assert.equal((await storage.loadLatest())?.termIndex.index, 200);
 });
 
-test('the latest is nothing, then each newer one, whatever becomes of its MD5 file', async (t) => {
+test('the latest snapshot is the newest one, even if its MD5 file is corrupt', async (t) => {
   const folder = await temporaryFolder(t);
   const storage = new SimpleSnapshotStorage(folder);
   assert.equal(await storage.loadLatest(), undefined);
@@ -261,20 +261,20 @@ test('a snapshot that is saved again stays readable at every moment', async (t) 
   assert.deepEqual(await storage.read(file), bytes('state, written once'));
 });
 
-test('a snapshot that is damaged is replaced when it is saved again', async (t) => {
+test('a corrupt snapshot is replaced when it is saved again', async (t) => {
   const folder = await temporaryFolder(t);
   const storage = new SimpleSnapshotStorage(folder);
   const place = { term: 1, index: 5 };
-  for (const damaged of ['snapshot.1_5', 'snapshot.1_5.md5']) {
+  for (const corrupt of ['snapshot.1_5', 'snapshot.1_5.md5']) {
     await storage.save(place, [bytes('state')]);
-    await writeFile(join(folder, damaged), 'stale');
+    await writeFile(join(folder, corrupt), 'stale');
     const saved = await storage.save(place, [bytes('state')]);
     assert.deepEqual(await storage.loadLatest(), saved);
     for (const file of saved.files) assert.deepEqual(await storage.read(file), bytes('state'));
   }
 });
 
-test('knows names of snapshots, and no others', () => {
+test('recognizes snapshot file names and no others', () => {
   assert.deepEqual(parseSnapshotFileName('snapshot.12_345'), { term: 12, index: 345 });
   for (const name of ['snapshot.1_2.md5', 'snapshot.1_2.tmp', 'snapshot.1', 'xsnapshot.1_2']) {
     assert.equal(parseSnapshotFileName(name), undefined);
@@ -282,7 +282,7 @@ test('knows names of snapshots, and no others', () => {
   assert.equal(parseSnapshotFileName('snapshot.1_99999999999999999999'), undefined);
 });
 
-test('a snapshot that the disk does not give for a moment is not passed over', async (t) => {
+test('a snapshot is not skipped because of a transient read error', async (t) => {
   const folder = await temporaryFolder(t);
   const disk = new Disk();
   const storage = new SimpleSnapshotStorage(folder, { fs: disk.mount() });
@@ -295,7 +295,7 @@ test('a snapshot that the disk does not give for a moment is not passed over', a
   }
 });
 
-test('a snapshot that could not be written takes no room', async (t) => {
+test('a failed snapshot write leaves no file behind', async (t) => {
   const folder = await temporaryFolder(t);
   const disk = new Disk();
   const storage = new SimpleSnapshotStorage(folder, { fs: disk.mount() });

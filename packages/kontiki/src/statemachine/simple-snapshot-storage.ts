@@ -8,7 +8,7 @@ import { TEMPORARY_SUFFIX } from '../storage/atomic-file.js';
 import { StorageCorruptedError } from '../storage/errors.js';
 import { joinPath } from '../storage/paths.js';
 import { digestFile, formatMd5Line, MD5_SUFFIX, parseMd5Line } from './md5.js';
-import { inBlocks, discardContent, type SnapshotContent } from './snapshot-content.js';
+import { discardContent, inBlocks, type SnapshotContent } from './snapshot-content.js';
 import type { SnapshotFile, SnapshotInfo } from './types.js';
 
 const SNAPSHOT_NAME = /^snapshot\.(\d+)_(\d+)$/;
@@ -78,7 +78,10 @@ export class SimpleSnapshotStorage {
     const found = await this.#scan();
     const best = found.find(({ isComplete }) => isComplete) ?? found[0];
     if (best?.isComplete === true && best.digest === undefined) {
-      this.#logger.log('warn', `the MD5 file of ${best.name} is corrupt: the snapshot is not verified`);
+      this.#logger.log(
+        'warn',
+        `the MD5 file of ${best.name} is corrupt: the snapshot is not verified`,
+      );
     }
     const latest = best === undefined ? undefined : await this.#describe(best);
     // A process killed after a rename leaves a directory entry that a power failure could undo,

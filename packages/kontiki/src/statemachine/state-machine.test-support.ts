@@ -17,14 +17,14 @@ export const TEST_SERVER: StateMachineServer = {
   write: () => Promise.reject(new Error('there is no group here')),
 };
 
-/** A folder that goes when the test is over. */
+/** A temporary directory that is removed when the test ends. */
 export async function temporaryFolder(t: TestContext): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'kontiki-machine-'));
   t.after(() => rm(folder, { recursive: true, force: true }));
   return folder;
 }
 
-/** As much of a storage root as state machines use. */
+/** The part of a storage root that state machines use. */
 export function storageAt(rootDirectory: string): RaftStorage {
   return {
     rootDirectory,

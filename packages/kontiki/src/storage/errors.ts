@@ -70,7 +70,7 @@ export class StorageCorruptedError extends KontikiError {
 
   constructor(file: string, position: number | undefined, what: string, cause?: unknown) {
     const where = position === undefined ? file : `${file} at byte ${position}`;
-    super(`${where} is damaged: ${what}`, cause === undefined ? undefined : { cause });
+    super(`${where} is corrupt: ${what}`, cause === undefined ? undefined : { cause });
     this.file = file;
     this.position = position;
   }

@@ -35,7 +35,7 @@ const { javaServer } = JSON.parse(readFileSync(join(TEST_DATA, 'expected.json'),
 };
 
 for (const [name, snapshotIndex] of Object.entries(SNAPSHOTS)) {
-  test(`Java's directory ${name} opens, replays, continues and reopens`, async (t) => {
+  test(`the Ratis directory ${name} opens, replays, continues and reopens`, async (t) => {
     const volume = await temporaryFolder(t);
     await cp(join(TEST_DATA, 'java-server', name), volume, { recursive: true });
     const open = () =>

@@ -91,7 +91,7 @@ export interface TestLogOptions {
   readonly dataStore?: LogDataStore;
 }
 
-/** An open log, and what it told its listener. */
+/** An open log, and the notifications that its listener received. */
 export class TestLog {
   readonly opened: OpenedLog;
   readonly flushes: { readonly flushed: TermIndex; readonly generation: number }[];
@@ -140,7 +140,7 @@ export class TestLog {
     return this.opened.log;
   }
 
-  /** Resolves when `condition` holds; looks after each thing that the log tells. */
+  /** Resolves when `condition` holds; checked after each notification from the log. */
   until(condition: () => boolean): Promise<void> {
     return new Promise((resolve) => {
       const check = () => {

@@ -6,10 +6,7 @@ import type {
   VirtualFileSystem,
 } from '../runtime/vfs/types.js';
 
-/**
- * A file system in memory for this folder's tests, whose power can be cut and whose operations can
- * fail.
- */
+/** An in-memory file system for this folder's tests, with injectable power failures and errors. */
 
 const SECTOR_BYTES = 512;
 
@@ -22,10 +19,7 @@ class Inode {
     this.durable = content;
   }
 
-  /**
-   * Content after a power cut: of what was not synced, any sectors may be there, and the old or new
-   * size.
-   */
+  /** The content after a power failure: any of the unsynced sectors, and the old or new size. */
   afterPowerCut(random: () => number): Uint8Array {
     const { content, durable } = this;
     const sizeBytes = random() < 0.5 ? content.length : durable.length;
@@ -124,11 +118,11 @@ export class MemoryFileSystem implements VirtualFileSystem {
   readonly #directories = new Set<string>();
   readonly #locks = new Set<string>();
 
-  /** The file system as it is found after the power was cut now. */
+  /** The file system as a power failure at this moment would leave it. */
   afterPowerCut(random: () => number): MemoryFileSystem {
     const next = new MemoryFileSystem();
     const names = new Map(this.#durableNames);
-    // A journal keeps the order of changes: a prefix of them is there.
+    // A journal preserves the order of changes, so a prefix of them survives.
     const kept = Math.floor(random() * (this.#nameChanges.length + 1));
     for (const change of this.#nameChanges.slice(0, kept)) change(names);
     for (const [path, inode] of names) {
@@ -140,7 +134,7 @@ export class MemoryFileSystem implements VirtualFileSystem {
     return next;
   }
 
-  /** The file system as it is found after the process was killed now. */
+  /** The file system as killing the process at this moment would leave it. */
   afterKill(): MemoryFileSystem {
     const next = new MemoryFileSystem();
     for (const [path, { content }] of this.#names) next.setFile(path, content);

@@ -37,10 +37,7 @@ interface Expected {
 
 const expected = JSON.parse(readFileSync(join(TEST_DATA, 'expected.json'), 'utf8')) as Expected;
 
-/**
- * Where Kontiki departs from what Java does with a vector, on purpose (spec:
- * storage 14).
- */
+/** The vectors that Kontiki deliberately handles differently from Ratis (spec: storage 14). */
 const DIVERGENCES: Readonly<
   Record<
     string,
@@ -149,7 +146,7 @@ for (const [name, vector] of Object.entries(expected.meta)) {
   });
 }
 
-test('raft-meta large-term differs from a damaged one', () => {
+test('raft-meta large-term is distinguished from a corrupt one', () => {
   const text = (term: string) => new TextEncoder().encode(`term=${term}\nvotedFor=\n`);
   assert.throws(() => decodeMetadata('f', text('9007199254740993')), NumberOutOfRangeException);
   assert.throws(() => decodeMetadata('f', text('9223372036854775808')), StorageCorruptedError);

@@ -84,7 +84,7 @@ test('a retry cache file is synced, also when its first part was written ahead',
   const files = new RetryCacheFiles({ ...context, storage });
   await files.write({ term: 1, index: 5 }, [CONTENT]);
   assertSynced();
-  await files.write({ term: 1, index: 9 }, [CONTENT], await files.draft([CONTENT]));
+  await files.write({ term: 1, index: 9 }, [CONTENT], await files.prewrite([CONTENT]));
   assertSynced();
 });
 

@@ -99,7 +99,7 @@ async function dumpSegment(path: string, options: DumpOptions, io: ConsoleIo): P
       else print(entryText(entry));
     },
   });
-  if (end.damage !== undefined) throw new CliError(end.damage.message);
+  if (end.corruption !== undefined) throw new CliError(end.corruption.message);
   if (asJson) return;
   print(`Num Total Entries: ${total}`);
   print(`Num Conf Entries: ${count[EntryKind.CONFIGURATION]}`);

@@ -181,7 +181,7 @@ test('finds damage by checksums, for readers and for followers', async (t) => {
   await truncate(join(driver.machine.directory, 'b@1'), 1);
   await driver.restart();
   for (const index of [0, 1]) driver.apply(index);
-  await assert.rejects(driver.read('a', 0, 3), /a@0 at byte 0 is damaged: its checksum differs/);
+  await assert.rejects(driver.read('a', 0, 3), /a@0 at byte 0 is corrupt: its checksum differs/);
   await assert.rejects(driver.dataAt(0), StorageCorruptedError);
   await assert.rejects(driver.read('b', 0, 3), /it ends too early/);
 });

@@ -11,7 +11,7 @@ import {
 } from '../wire/index.js';
 import * as convert from './index.js';
 
-/** Requests that were made wrong on purpose, and how they are refused (spec: wire-grpc 4.5). */
+/** Deliberately invalid requests, and how they are rejected (spec: wire-grpc 4.5). */
 const REFUSED: Readonly<Record<string, string>> = {
   'hand-made-client-1#18': 'RAFT_ILLEGAL_ARGUMENT',
   'hand-made-client-2#11': 'RAFT_ILLEGAL_STATE',
@@ -36,7 +36,7 @@ function roundTrips(
   });
 }
 
-/** A reply as we send it: stack traces and causes of Java are not kept (spec: wire-grpc 6.2). */
+/** A reply as Kontiki sends it, without Ratis' stack traces and causes (spec: wire-grpc 6.2). */
 function withoutStackTraces({ bytes }: Vector): Uint8Array {
   const reply = fromBinary(RaftClientReplyProtoSchema, bytes);
   const details = reply.ExceptionDetails;

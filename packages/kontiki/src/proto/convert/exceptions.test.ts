@@ -52,7 +52,7 @@ describe('Exceptions in replies', () => {
     assert.deepEqual(back.groupIdBytes, GROUP);
   });
 
-  it('have a Java stack trace where Java needs one', () => {
+  it('have a Java stack trace where Ratis needs one', () => {
     assert.equal(EMPTY_STACK_TRACE.length, 55);
     const wire = replyExceptionToWire(new exceptions.StateMachineException('s', 'c', 'm'));
     assert.ok(toHex(wire.exception ?? GROUP).endsWith(`1a37${toHex(EMPTY_STACK_TRACE)}`));
@@ -131,7 +131,7 @@ describe('Exceptions in the status', () => {
     assert.equal(back.causeMessage, 'a: b\nc');
   });
 
-  it('degrade to IOException where Java cannot make them from a text', () => {
+  it('degrade to IOException when Ratis cannot construct them from a message', () => {
     for (const error of [
       new exceptions.NotLeaderException('s1', undefined, []),
       new exceptions.RaftRetryFailureException('r', 2),
@@ -152,7 +152,7 @@ describe('Exceptions in the status', () => {
     assert.equal(error.cause, cause);
   });
 
-  it('are none without a type', () => {
+  it('are absent without a type', () => {
     assert.equal(exceptionOfTrailers({}, 'x'), undefined);
     assert.equal(exceptionOfTrailers({ 'exception-type': GROUP }, 'x'), undefined);
   });
@@ -174,7 +174,7 @@ describe('Exceptions in the status', () => {
     assert.deepEqual(large, { callId: 2n ** 63n - 1n, heartbeat: true });
   });
 
-  it('are cut so that the trailers of a Java peer hold them (spec: wire-grpc 4.3)', () => {
+  it('are truncated to fit the trailer limit of Ratis (spec: wire-grpc 4.3)', () => {
     for (const unit of ['x', 'é', '€', '😀', '%']) {
       const { message } = trailersOfException(new Error(unit.repeat(20_000)));
       const encoded = encodeURIComponent(message).length;

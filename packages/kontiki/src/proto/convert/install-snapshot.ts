@@ -114,14 +114,14 @@ function configurationOfEntry(entry: LogEntryProto | undefined): RaftConfigurati
   if (entry === undefined) return undefined;
   const body = entry.LogEntryBody;
   if (body.case !== 'configurationEntry') {
-    throw new MalformedMessageError('the last configuration is no configuration entry');
+    throw new MalformedMessageError('the last configuration is not a configuration entry');
   }
   return configurationFromProto(body.value, toInteger(entry.index));
 }
 
 /**
- * File data are views on `bytes`. Throws MalformedMessageError, IllegalStateException on invalid ids,
- * NumberOutOfRangeException.
+ * File data are views on `bytes`. Throws MalformedMessageError, IllegalStateException on invalid
+ * ids, NumberOutOfRangeException.
  */
 export function decodeInstallSnapshotRequest(bytes: Uint8Array): InstallSnapshotRequest {
   const proto = parseMessage(InstallSnapshotRequestProtoSchema, bytes);
@@ -153,7 +153,9 @@ export function encodeInstallSnapshotReply(reply: InstallSnapshotReply): Uint8Ar
   });
 }
 
-/** Throws MalformedMessageError, IllegalStateException on invalid ids, NumberOutOfRangeException. */
+/**
+ * Throws MalformedMessageError, IllegalStateException on invalid ids, NumberOutOfRangeException.
+ */
 export function decodeInstallSnapshotReply(bytes: Uint8Array): InstallSnapshotReply {
   const proto = parseMessage(InstallSnapshotReplyProtoSchema, bytes);
   const body = proto.InstallSnapshotReplyBody;

@@ -63,7 +63,9 @@ export function encodeReadIndexReply(reply: ReadIndexReply): Uint8Array {
   });
 }
 
-/** Throws MalformedMessageError, IllegalStateException on invalid ids, NumberOutOfRangeException. */
+/**
+ * Throws MalformedMessageError, IllegalStateException on invalid ids, NumberOutOfRangeException.
+ */
 export function decodeReadIndexReply(bytes: Uint8Array): ReadIndexReply {
   const proto = parseMessage(ReadIndexReplyProtoSchema, bytes);
   return {

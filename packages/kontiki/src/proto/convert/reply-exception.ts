@@ -163,7 +163,7 @@ function throwable(field: number, bytes: Uint8Array): RaftException | undefined 
   const { className, errorMessage } = parseMessage(ThrowableProtoSchema, bytes);
   const exception = new type(errorMessage);
   if (className !== exception.javaClass) {
-    throw new MalformedMessageError(`class ${className} in the place of ${exception.javaClass}`);
+    throw new MalformedMessageError(`class ${className} instead of ${exception.javaClass}`);
   }
   return exception;
 }

@@ -17,7 +17,7 @@ const SIZES = [
   [SEPARATE_ENTRY_BYTES, 0],
 ] as const;
 
-test('large entries and large data are sent from where they lie, in their place', () => {
+test('large entries and large data are sent in order without copying', () => {
   const entries = SIZES.map(([logBytes, dataBytes], i) =>
     createStateMachineEntry({
       term: 1,

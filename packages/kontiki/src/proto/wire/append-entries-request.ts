@@ -110,7 +110,7 @@ export function encodeAppendEntriesRequest(
 ): Uint8Array[] {
   const writer = new Writer(joinedSize(header, entries));
   const parts: Uint8Array[] = [];
-  let cut = 0;
+  let partStart = 0;
   writeHead(writer, header);
   for (let i = 0; i < entries.length; i++) {
     const entry = entries[i] as LogEntry;
@@ -118,14 +118,14 @@ export function encodeAppendEntriesRequest(
     const part = partOf(entry);
     const place = part === entry.stored ? writer.pos : writeWireEntry(writer, entry, part);
     if (part === undefined) continue;
-    parts.push(writer.bytes.subarray(cut, place), part);
-    cut = place;
+    parts.push(writer.bytes.subarray(partStart, place), part);
+    partStart = place;
   }
   writer.numberField(0x28, header.leaderCommit);
   writer.boolField(0x30, header.initializing);
   writeCommitInfos(writer, header.commitInfos);
-  if (cut === 0) return [writer.bytes];
-  if (cut < writer.pos) parts.push(writer.bytes.subarray(cut));
+  if (partStart === 0) return [writer.bytes];
+  if (partStart < writer.pos) parts.push(writer.bytes.subarray(partStart));
   return parts;
 }
 

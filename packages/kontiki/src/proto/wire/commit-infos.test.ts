@@ -43,9 +43,9 @@ test('messages that end with the same commit infos share them, others do not', (
   }
 });
 
-test('what follows commit infos is read, also when it is more of them', () => {
+test('fields after commit infos are read, including further commit infos', () => {
   const infos = [['n0', 5]] as const;
-  // logIndex = 9 behind them, and twice between them.
+  // logIndex = 9 after them, and twice between them.
   for (let i = 0; i < 2; i++) {
     const message = decodeClientReply(reply(infos, 0x70, 9));
     assert.equal(message.logIndex, 9);

@@ -33,9 +33,9 @@ const group = (depth: number) =>
     ...new Array<number>(depth).fill(0xf4).flatMap((tag) => [tag, 0x01]),
   ]);
 
-describe('Damaged and hostile messages', () => {
+describe('Corrupt and hostile messages', () => {
   for (const hot of HOT_MESSAGES) {
-    it(`cut anywhere raise typed errors only: ${hot.type}`, () => {
+    it(`truncated anywhere raise typed errors only: ${hot.type}`, () => {
       const vectors = loadVectors(hot.type).slice(0, 40);
       for (const { bytes } of vectors) {
         for (let i = 0; i < Math.min(bytes.length, 400); i++) {
@@ -130,7 +130,7 @@ describe('Damaged and hostile messages', () => {
     assert.throws(() => decodeClientReply(bytes), MalformedMessageError);
   });
 
-  it('refuse peers that no server may have', () => {
+  it('with an invalid peer are rejected', () => {
     assert.throws(() => decodePeer(new Uint8Array(0)), MalformedMessageError);
     assert.throws(() => decodePeer(fromHex('0a01613800')), MalformedMessageError);
     assert.throws(() => decodePeer(fromHex('0a016118ffffffff0f')), MalformedMessageError);

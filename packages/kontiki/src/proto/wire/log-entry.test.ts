@@ -58,7 +58,7 @@ function transaction(logDataBytes: number, dataBytes: number) {
 }
 
 describe('State machine data', () => {
-  it('is split off as Java stores it (spec: storage 8)', () => {
+  it('is split off as Ratis stores it (spec: storage 8)', () => {
     const entry = parseWireEntry(FULL);
     assert.equal(toHex(entry.stored), toHex(STRIPPED));
     assert.equal(entry.fullSizeBytes, 99);
@@ -70,7 +70,7 @@ describe('State machine data', () => {
     assert.equal(parseWireEntry(FULL).data?.buffer, FULL.buffer);
   });
 
-  it('comes back when it is at hand again', () => {
+  it('can be attached again', () => {
     const { data } = parseWireEntry(FULL);
     assert.ok(data !== undefined);
     const entry = withData(parseStoredEntry(STRIPPED), data);
@@ -85,7 +85,7 @@ describe('State machine data', () => {
     assert.throws(() => withData(createMetadataEntry(1, 1, 0), CLIENT), InvalidArgumentError);
   });
 
-  it('is refused inside of the log, and missed on the wire', () => {
+  it('is rejected in the log, and required on the wire', () => {
     assert.throws(() => parseStoredEntry(FULL), MalformedMessageError);
     assert.throws(() => parseWireEntry(STRIPPED), MalformedMessageError);
   });
@@ -107,7 +107,7 @@ describe('State machine data', () => {
     });
   }
 
-  it('in the last place without anything behind it leaves no empty part', () => {
+  it('in the last entry of a request leaves no empty part', () => {
     const header = { ...HEADER, leaderCommit: 0, commitInfos: [] };
     const entry = createStateMachineEntry({
       term: 1,
@@ -125,7 +125,7 @@ describe('State machine data', () => {
 });
 
 describe('A log entry', () => {
-  it('tells what it adds to a request', () => {
+  it('reports its size in a request', () => {
     const empty = joinParts(encodeAppendEntriesRequest(HEADER, [])).length;
     for (const entry of [transaction(0, 0), transaction(200, 0), transaction(9, 20_000)]) {
       const length = joinParts(encodeAppendEntriesRequest(HEADER, [entry])).length;
@@ -133,7 +133,7 @@ describe('A log entry', () => {
     }
   });
 
-  it('of a transaction tells its parts', () => {
+  it('of a transaction exposes its fields', () => {
     const body = stateMachineBodyOf(transaction(30, 100));
     assert.equal(body.logData.length, 30);
     assert.equal(body.type, 0);
@@ -173,13 +173,13 @@ describe('A log entry', () => {
     assert.equal(configurationOf(parseWireEntry(entry.stored)).index, -1);
   });
 
-  it('of a metadata entry tells the commit index', () => {
+  it('of the metadata kind exposes the commit index', () => {
     const entry = createMetadataEntry(1, 2, 1);
     assert.equal(toHex(entry.stored), '080110022a020801');
     assert.equal(commitIndexOf(parseStoredEntry(entry.stored)), 1);
   });
 
-  it('asked for what another kind holds is a programming error', () => {
+  it('throws an assertion error when read as another kind', () => {
     assert.throws(() => commitIndexOf(transaction(1, 0)), AssertionFailedError);
     assert.throws(() => configurationOf(transaction(1, 0)), AssertionFailedError);
     assert.throws(() => stateMachineBodyOf(createMetadataEntry(1, 2, 1)), AssertionFailedError);
@@ -211,7 +211,7 @@ describe('The check for the canonical form', () => {
     'a default inside of the body': '080110022a0408000801',
     'a number with more than 64 bits': '080110022a0b' + '08818080808080808080' + '02',
   })) {
-    it(`finds ${what}, and writes the entry anew`, () => {
+    it(`finds ${what}, and re-encodes the entry`, () => {
       const entry = parseStoredEntry(fromHex(hex));
       assert.equal(toHex(entry.stored), toHex(canonical));
       assert.equal(commitIndexOf(entry), 1);
@@ -224,7 +224,7 @@ describe('The check for the canonical form', () => {
     assert.equal(toHex(entry.stored), '1a026801');
   });
 
-  it('sorts unknown fields behind the known ones', () => {
+  it('sorts unknown fields after the known ones', () => {
     const entry = parseStoredEntry(fromHex('a00601' + '0801' + 'f20101ff' + '10022a020801'));
     assert.equal(toHex(entry.stored), '080110022a020801' + 'f20101ff' + 'a00601');
   });

@@ -33,13 +33,13 @@ const HEADER = {
   spanContext: undefined,
 };
 
-/** The full form of an entry, cut out of a request. */
+/** The full form of an entry, extracted from a request. */
 function fullForm(entry: LogEntry): Uint8Array {
   const request = joinParts(encodeAppendEntriesRequest(HEADER, [entry]));
   return request.subarray(request.length - entry.fullSizeBytes);
 }
 
-/** What a message means, without what is unknown in it. */
+/** The meaning of a message, without its unknown fields. */
 function known(schema: DescMessage, bytes: Uint8Array) {
   return fromBinary(schema, bytes, { readUnknownFields: false });
 }
@@ -63,7 +63,7 @@ describe('The hand codec on random messages', () => {
           const recoded = hot.recode(mangled);
           const wanted = known(hot.schema, mangled);
           assert.ok(equals(hot.schema, known(hot.schema, recoded), wanted));
-          // Nested messages that stay serialized keep what is unknown in them, so only this one is
+          // Nested messages that stay serialized keep their unknown fields, so only this one is
           // equal field by field.
           if (hot.type === 'AppendEntriesReplyProto') {
             assert.deepEqual(hot.decode(mangled), hot.flatten(mangled));
@@ -86,7 +86,7 @@ describe('Log entries in unusual forms', () => {
     );
   });
 
-  it('keep what is unknown in them', () => {
+  it('keep their unknown fields', () => {
     fc.assert(
       fc.property(entryBytes, seed, (bytes, start) => {
         const unknown = Uint8Array.from([...bytes, 0xa0, 0x06, 0x05, 0xaa, 0x06, 0x01, 0x09]);
@@ -97,7 +97,7 @@ describe('Log entries in unusual forms', () => {
     );
   });
 
-  it('have a fixed point: what was made canonical stays as it is', () => {
+  it('are not changed by a second canonicalization', () => {
     fc.assert(
       fc.property(entryBytes, seed, (bytes, start) => {
         const mangled = mangle(LogEntryProtoSchema, bytes, chances(start), true);

@@ -20,7 +20,7 @@ test('the same bytes give the same id, also after they changed', () => {
   assert.deepEqual([...id.bytes], [...bytesOf(1, 2)]);
 });
 
-test('ids that share a place are told apart', () => {
+test('ids that share a cache slot are distinguished', () => {
   const ids = new RecentIds(ClientId.of);
   for (const first of [1, 2, 1]) assert.deepEqual(ids.of(bytesOf(first, 7)).bytes[0], first);
   assert.equal(ids.of(bytesOf(3, 7 + 64)).bytes[15], 71);

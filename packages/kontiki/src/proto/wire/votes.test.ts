@@ -39,7 +39,7 @@ const peer = fc.record({
   priority: fc.nat(),
 });
 
-/** The hand codec reads what the generated code wrote, however it lies there, and writes it so. */
+/** The handwritten codec reads any encoding from the generated code, and writes the same bytes. */
 function agrees<T extends DescMessage>(
   schema: T,
   fields: fc.Arbitrary<object>,
@@ -58,7 +58,7 @@ function agrees<T extends DescMessage>(
   });
 }
 
-describe('The hand codec of what is said around elections', () => {
+describe('The handwritten codec for election messages', () => {
   agrees(
     RequestVoteRequestProtoSchema,
     fc.record({

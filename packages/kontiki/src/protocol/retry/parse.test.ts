@@ -68,13 +68,13 @@ test("gives the appender's pauses by count of errors (spec: consensus 3.3, H-19)
   );
 });
 
-test('turns exponential back-off into pauses up to the longest one', () => {
+test('turns exponential back-off into delays up to the maximum', () => {
   assert.deepEqual(parseRetryPauses('ExponentialBackoffRetry,100ms,1s,2147483647', KEY), [
     [200, 1],
     [400, 1],
     [800, 1],
     [1000, 2_147_483_643],
   ]);
-  // Without any pause an appender would ask a dead follower as fast as it can.
+  // Without a delay, an appender would call a dead follower in a tight loop.
   assert.deepEqual(parseRetryPauses('ExponentialBackoffRetry,100ms,1s,1', KEY), [[200, 1]]);
 });

@@ -43,7 +43,7 @@ function event(fields: Partial<RetryEvent>): RetryEvent {
   };
 }
 
-/** Pause after each of the attempts; undefined where there is no further one. */
+/** The delay after each attempt; undefined when there is no retry. */
 function pauses(policy: RetryPolicy, attempts: readonly number[]): (number | undefined)[] {
   return attempts.map((attemptCount) => {
     const { shouldRetry, sleepMs } = policy.handle(event({ attemptCount }));
@@ -51,12 +51,12 @@ function pauses(policy: RetryPolicy, attempts: readonly number[]): (number | und
   });
 }
 
-test('retries for ever without a pause, or never', () => {
+test('retries forever without a delay, or never', () => {
   assert.deepEqual(pauses(RETRY_FOREVER_NO_SLEEP, [1, 1e9]), [0, 0]);
   assert.deepEqual(pauses(NO_RETRY, [1]), [undefined]);
 });
 
-test('retries for ever with a pause', () => {
+test('retries forever with a delay', () => {
   assert.deepEqual(pauses(new RetryForeverWithSleep(SECOND), [1, 1e9]), [1000, 1000]);
 });
 
@@ -65,7 +65,7 @@ test('makes at most the limit of attempts', () => {
   assert.deepEqual(pauses(new RetryLimited(0, SECOND), [1]), [undefined]);
 });
 
-test('doubles the pause with each attempt up to the longest one', () => {
+test('doubles the delay with each attempt up to the maximum', () => {
   const policy = new ExponentialBackoffRetry(
     {
       baseSleepTime: TimeDuration.of(100, 'ms'),
@@ -77,13 +77,13 @@ test('doubles the pause with each attempt up to the longest one', () => {
   assert.deepEqual(pauses(policy, [0, 1, 2, 3, 4, 5]), [100, 200, 400, 800, 1000, undefined]);
 });
 
-test('gives a finite pause after very many attempts without a longest one', () => {
+test('gives a finite delay after very many attempts without a maximum', () => {
   const policy = new ExponentialBackoffRetry({ baseSleepTime: SECOND }, MIDDLE);
   const [sleepMs = Number.NaN] = pauses(policy, [5000]);
   assert.ok(Number.isFinite(sleepMs));
 });
 
-test('varies pauses from half to one and a half', () => {
+test('jitters delays by a factor of 0.5 to 1.5', () => {
   const parameters = { baseSleepTime: SECOND, maxSleepTime: SECOND };
   const [low] = pauses(new ExponentialBackoffRetry(parameters, fixedRandom(0)), [1]);
   const [high = 0] = pauses(new ExponentialBackoffRetry(parameters, fixedRandom(2 ** 32 - 1)), [1]);
@@ -91,7 +91,7 @@ test('varies pauses from half to one and a half', () => {
   assert.ok(high > 1499 && high < 1500);
 });
 
-test('walks pairs of pause and count (spec: consensus Appendix A)', () => {
+test('steps through pairs of delay and count (spec: consensus Appendix A)', () => {
   const policy = new MultipleLinearRandomRetry(
     [
       { sleepTime: TimeDuration.of(1, 'ms'), count: 10 },
@@ -141,7 +141,7 @@ test('does not match a subclass', () => {
   assert.equal(action.shouldRetry, false);
 });
 
-test('chooses by the kind of request and ends at its time', () => {
+test('chooses by the kind of request and stops at its timeout', () => {
   const policy = new RequestTypeDependentRetryPolicy({
     policies: [['WRITE', NO_RETRY]],
     timeouts: [['WATCH', 100]],
@@ -155,7 +155,7 @@ test('chooses by the kind of request and ends at its time', () => {
   assert.equal(retries({}), true);
 });
 
-test('asks the policy of an exception below that of a kind of request', () => {
+test('nests an exception-dependent policy in a request-type-dependent one', () => {
   const limited = (attempts: number, seconds: number) =>
     new RetryLimited(attempts, TimeDuration.of(seconds, 's'));
   const ofWrites = new ExceptionDependentRetry({
@@ -227,7 +227,7 @@ test('refuses a class, a kind or a time that is given twice', () => {
   assert.throws(() => new RequestTypeDependentRetryPolicy({ timeouts }), BAD_ARGUMENT);
 });
 
-test('prints each policy as the field knows it', () => {
+test('prints each policy as Ratis does', () => {
   const hundredMs = TimeDuration.of(100, 'ms');
   assert.deepEqual(
     [

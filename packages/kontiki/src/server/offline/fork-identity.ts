@@ -7,7 +7,7 @@ import {
   readIdentityFile,
   writeIdentityFile,
 } from '../../storage/meta/group-identity-file.js';
-import { removeMark } from '../../storage/meta/raft-meta-conf.js';
+import { removeFileDurably } from '../../storage/meta/raft-meta-conf.js';
 import { votersOf } from '../identity/group-identity.js';
 import { digestOf } from '../identity/verdict.js';
 
@@ -25,7 +25,7 @@ export async function forkIdentity(
   const old = await readIdentityFile(fs, currentDirectory);
   if (old === undefined || (!old.isEstablished && old.foundedTerm === 0)) {
     // The new members agree on a random one.
-    await removeMark(fs, currentDirectory, IDENTITY_FILE);
+    await removeFileDurably(fs, currentDirectory, IDENTITY_FILE);
     return;
   }
   // A recovery that is repeated before a server has run gives what a single one would.

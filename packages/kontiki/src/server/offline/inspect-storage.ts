@@ -148,7 +148,7 @@ class Inspection {
         },
       }),
     );
-    if (read?.damage !== undefined) this.#problems.add(read.damage.message);
+    if (read?.corruption !== undefined) this.#problems.add(read.corruption.message);
     return { name, entries, first, last, fileBytes: read?.fileBytes ?? 0 };
   }
 

@@ -62,7 +62,7 @@ test('a start fails on a newest snapshot that is damaged, though the log goes ba
   const { canStart, problems } = await inspectStorage(directory, OPTIONS);
   assert.equal(canStart, false);
   assert.match(problems.join(), /does not match its MD5 file/);
-  await assert.rejects(cluster.startServer('n0'), /MD5|damaged/);
+  await assert.rejects(cluster.startServer('n0'), /MD5|corrupt/);
 });
 
 test('a snapshot with a damaged MD5 file is reported, and a start takes it', async () => {

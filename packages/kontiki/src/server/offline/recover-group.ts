@@ -6,7 +6,7 @@ import { StorageCorruptedError } from '../../storage/errors.js';
 import {
   CONFIGURATION_FILE,
   FETCHING_FILE,
-  removeMark,
+  removeFileDurably,
   SNAPSHOT_CONFIGURATION_FILE,
   writeConfigurationFile,
   writeRecovery,
@@ -66,7 +66,7 @@ export function recoverGroup(
     const hadFile = await fs.exists(old);
     if (hadFile) await copyFile(fs, old, copy);
     for (const name of [SNAPSHOT_CONFIGURATION_FILE, FETCHING_FILE])
-      await removeMark(fs, current, name);
+      await removeFileDurably(fs, current, name);
     await forkIdentity(current, configuration, term, options);
     await writeRecovery(fs, current, { term, index }, logger);
     await writeConfigurationFile(fs, current, configuration, logger);

@@ -60,7 +60,7 @@ export class RetryCacheStore<P extends object> {
     const draft: Draft = { index: appliedIndex };
     this.#draft = draft;
     try {
-      draft.file = await this.#files.draft(this.#cache.outcomes(appliedIndex));
+      draft.file = await this.#files.prewrite(this.#cache.outcomes(appliedIndex));
     } catch (error) {
       const text = `outcomes cannot be written ahead of a snapshot: ${messageOf(error)}`;
       this.#logger.log('warn', text, { error });

@@ -16,10 +16,7 @@ const SMALL_SEGMENTS: Partial<RaftLogConfig> = {
   segmentCacheSizeMaxBytes: 4000,
 };
 
-/**
- * Runs a random load against a file system whose power is cut at a random moment; what must be
- * there afterwards.
- */
+/** Runs a random load with a power failure at a random moment, and returns what must survive. */
 class CrashRun {
   readonly #random: () => number;
   readonly fs = new MemoryFileSystem();
@@ -91,7 +88,7 @@ function isPrefix(found: readonly LogEntry[], whole: readonly LogEntry[]): boole
   );
 }
 
-test('after a power cut every acknowledged entry is there, or the store is refused', async () => {
+test('a power failure loses no acknowledged entry, or the log is rejected', async () => {
   let refused = 0;
   const runs = caseCount(60, 300);
   for (let seed = 1; seed <= runs; seed++) {
@@ -180,8 +177,7 @@ function apply(step: Step, model: Model, log: TestLog, generation: number): void
 
 async function check(model: Model, log: TestLog): Promise<void> {
   assert.equal(log.log.lastIndex, model.nextIndex - 1);
-  // A log that lost all its entries by truncation, after a purge, forgets over a restart where it
-  // began.
+  // A log that was purged and then fully truncated forgets its start index on restart.
   if (model.entries.length === 0) return;
   assert.equal(log.log.startIndex, model.startIndex);
   assert.deepEqual(await log.entries(), model.entries);

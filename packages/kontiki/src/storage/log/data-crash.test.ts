@@ -7,13 +7,13 @@ import type { LogDataStore, RaftLogConfig } from '../types.js';
 
 const turn = () => new Promise<void>((resolve) => setImmediate(resolve));
 
-/** Some writes take a while, and some end only when their entry is cut. */
+/** Some writes are slow, and some finish only when their entry is truncated. */
 class SlowDataStore implements LogDataStore {
   readonly #random: () => number;
   readonly #pending = new Map<LogEntry, (error: Error) => void>();
-  /** What a start would find, by index. */
+  /** What a restart would find, by index. */
   data = new Map<number, LogEntry>();
-  /** The first entry whose write does not end by itself. */
+  /** The first entry whose write never finishes by itself. */
   stuckIndex = Number.POSITIVE_INFINITY;
 
   constructor(random: () => number) {
@@ -51,7 +51,9 @@ class SlowDataStore implements LogDataStore {
   }
 }
 
-/** A log whose end is replaced again and again, and what a sudden end at any moment would leave. */
+/**
+ * A log whose tail is replaced repeatedly, and the state that a crash at any moment would leave.
+ */
 class Run {
   readonly #random: () => number;
   readonly #fs = new MemoryFileSystem();
@@ -84,7 +86,7 @@ class Run {
       const { lastIndex } = test.log;
       if (isStuck || this.#random() < 0.5) {
         const first = Math.min(lastIndex, isStuck ? this.#store.stuckIndex : lastIndex);
-        // The second one cuts more, while the first may wait.
+        // The second truncation removes more, while the first may still be pending.
         for (const index of [first, Math.max(0, first - this.#below(5))]) {
           test.log.truncate(index, ++this.#generation);
           this.#term++;
@@ -111,7 +113,7 @@ class Run {
   }
 }
 
-test('a sudden end leaves a log that opens, and no entry without its data', async () => {
+test('a crash leaves a log that opens, and no entry without its data', async () => {
   let found = 0;
   for (let seed = 1; seed <= 60; seed++) {
     const run = new Run(seed);

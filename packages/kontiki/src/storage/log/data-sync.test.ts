@@ -11,7 +11,7 @@ import type { LogDataStore, RaftLogConfig } from '../types.js';
 import { DataSync } from './data-sync.js';
 import { LogMeter } from './log-meter.js';
 
-/** Keeps data in memory, notes the calls, and finishes writes when told. */
+/** Keeps data in memory, records the calls, and finishes writes on demand. */
 class TestDataStore implements LogDataStore {
   readonly calls: string[] = [];
   readonly data = new Map<number, Uint8Array>();
@@ -105,7 +105,7 @@ test('an entry is not durable before its data is, in either mode', async () => {
   }
 });
 
-test('the stored entry has no data; read gives it back from the state machine', async () => {
+test('the stored entry has no data; read fetches it from the state machine', async () => {
   const store = new TestDataStore();
   const fs = new MemoryFileSystem();
   const entry = entryOf(1, 1, 20, DATA);
@@ -132,14 +132,14 @@ test('the stored entry has no data; read gives it back from the state machine', 
   await again.log.close();
 });
 
-test('failed data ends the log, and names the entry', async () => {
+test('a failed data write fails the log and names the entry', async () => {
   const store = new TestDataStore();
   const log = await openAt(store);
-  store.writeError = new Error('no room');
+  store.writeError = new Error('no space');
   log.log.append([entryOf(1, 1, 20, DATA)], 0);
   await log.failed();
   assert.equal(log.failures[0]?.entry?.index, 1);
-  assert.match(log.failures[0]?.error.message ?? '', /no room/);
+  assert.match(log.failures[0]?.error.message ?? '', /no space/);
   assert.equal(log.log.flushIndex, 0);
   assert.equal(store.calls.includes('writev'), false);
   await log.log.close();
@@ -158,7 +158,7 @@ test('a throw of the data write fails the append, and leaves the log usable', as
   await log.log.close();
 });
 
-test('a data write beyond its time and retries is an error (sync.timeout.retry)', async () => {
+test('a data write that keeps timing out is an error (sync.timeout.retry)', async () => {
   const store = new TestDataStore();
   const log = await openAt(store, {
     stateMachineDataSyncTimeoutMs: 5,
@@ -186,7 +186,7 @@ test('H-15: a DATASTREAM entry without data is durable when it is linked, not be
   await log.log.close();
 });
 
-test('data goes when the log is cut on the disk, and what replaces it comes then', async () => {
+test('data is dropped and replaced only after the log is truncated on disk', async () => {
   const store = new TestDataStore();
   const fs = new MemoryFileSystem();
   const log = await openAt(store, { stateMachineDataCachingEnabled: true }, fs);
@@ -201,14 +201,14 @@ test('data goes when the log is cut on the disk, and what replaces it comes then
   log.log.truncate(2, 1);
   log.log.append([next], 1);
   const limits = { maxBytes: 1 << 20, maxCount: 1, withData: true };
-  assert.deepEqual(await log.log.read(2, 2, limits), [next], 'nobody has its data but the log');
+  assert.deepEqual(await log.log.read(2, 2, limits), [next], 'only the log has its data');
   await log.flushed();
   assert.deepEqual(store.calls, ['sync', 'truncate 2', 'write 2', 'flush 2']);
   assert.equal(log.log.flushIndex, 2);
   await log.log.close();
 });
 
-test('each of several truncations comes between the data before and behind it', async () => {
+test('several truncations stay in order with the data writes between them', async () => {
   const store = new TestDataStore();
   const log = await openAt(store);
   log.log.append([entryOf(1, 1, 20, DATA)], 0);
@@ -225,7 +225,7 @@ test('each of several truncations comes between the data before and behind it', 
   await log.log.close();
 });
 
-test('data that is cut before it is written is no failure', async () => {
+test('truncating data before it is written is not a failure', async () => {
   const store = new TestDataStore();
   const log = await openAt(store);
   let giveUp: (error: Error) => void = () => undefined;
@@ -234,7 +234,7 @@ test('data that is cut before it is written is no failure', async () => {
       giveUp = reject;
       setImmediate(resolve);
     });
-  store.truncate = async () => giveUp(new Error('the data is cut'));
+  store.truncate = async () => giveUp(new Error('the data is truncated'));
   log.log.append([entryOf(1, 1, 20, DATA)], 0);
   log.log.truncate(1, 1);
   log.log.append([entryOf(2, 1)], 1);
@@ -243,7 +243,7 @@ test('data that is cut before it is written is no failure', async () => {
   await log.log.close();
 });
 
-test('a slow read of data is told, and waited for', async () => {
+test('a slow data read is logged and awaited', async () => {
   const store = new TestDataStore();
   let finish: (data: Uint8Array) => void = () => undefined;
   store.read = () => new Promise((resolve) => (finish = resolve));
@@ -260,6 +260,6 @@ test('a slow read of data is told, and waited for', async () => {
   const sync = new DataSync(store, config, runtime, logger, new LogMeter(runtime.clock));
   assert.equal(await sync.read(entryOf(1, 7, 20, DATA), store), DATA);
   assert.deepEqual(warnings, [
-    'reading state machine data of entry 7 takes longer than 1 ms, waiting on',
+    'reading state machine data of entry 7 takes longer than 1 ms, still waiting',
   ]);
 });

@@ -11,7 +11,7 @@ async function startsIn(folder: string): Promise<number[]> {
   return names.map((name) => name?.startIndex ?? -1).sort((a, b) => a - b);
 }
 
-test('old segments that could not be removed go with the next purge, without a gap', async (t) => {
+test('the next purge removes the segments that a failed one left, without a gap', async (t) => {
   const folder = await temporaryFolder(t);
   const disk = new Disk();
   const config = { segmentSizeMaxBytes: 150, purgeGap: 1 };

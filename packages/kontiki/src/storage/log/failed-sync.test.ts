@@ -11,7 +11,7 @@ const EIO = Object.assign(new Error('EIO'), { code: 'EIO' });
 
 const later = () => new Promise<void>((resolve) => setTimeout(resolve, 50));
 
-/** A promise, and what settles it. */
+/** A promise and its resolve function. */
 function gate() {
   let open = (): void => undefined;
   const opened = new Promise<void>((resolve) => {
@@ -20,7 +20,7 @@ function gate() {
   return { open: () => open(), opened };
 }
 
-test('a write beside a failed sync leaves no gap for the next start', async (t) => {
+test('a write concurrent with a failed fsync leaves no gap for the next start', async (t) => {
   const folder = await temporaryFolder(t);
   const disk = new Disk();
   const config = { asyncFlushEnabled: true };
@@ -41,13 +41,13 @@ test('a write beside a failed sync leaves no gap for the next start', async (t) 
     writing.open();
     await write.opened;
   });
-  // Of two generations, so that they are two writes; the second begins beside the first's sync.
+  // Two generations make two writes; the second begins during the first one's fsync.
   log.log.append([entryOf(1, 1, 2_000)], 0);
   log.log.append([entryOf(1, 2)], 1);
   await writing.opened;
   sync.open();
   await log.failed();
-  // Whoever cuts the file now does so before the write is done.
+  // A truncation at this point would happen before the write completes.
   await Promise.race([cut.opened, later()]);
   write.open();
   await log.log.close();
@@ -56,13 +56,13 @@ test('a write beside a failed sync leaves no gap for the next start', async (t) 
   await again.log.close();
 });
 
-test('what was given up is cut or marked once the disk lets it', async (t) => {
+test('bytes lost by a failed fsync are truncated or marked once the disk recovers', async (t) => {
   const folder = await temporaryFolder(t);
   const disk = new Disk();
   const log = await TestLog.open(folder, { fs: disk.mount() });
   log.log.append([entryOf(1, 0)], 0);
   await log.flushed();
-  // All that could keep the next start from trusting it fails some times.
+  // Both the truncation and the marker fail a few times.
   let failures = 9;
   disk.intercept({ operation: ['sync', 'truncate', 'open'] }, () => {
     if (failures-- > 0) throw EIO;
@@ -76,7 +76,7 @@ test('what was given up is cut or marked once the disk lets it', async (t) => {
   await again.log.close();
 });
 
-test('a write that failed in the middle, and could not be cut, is no damage', async (t) => {
+test('a partial write that could not be truncated is not corruption', async (t) => {
   const folder = await temporaryFolder(t);
   const disk = new Disk();
   const log = await TestLog.open(folder, { fs: disk.mount() });
@@ -98,7 +98,7 @@ test('a write that failed in the middle, and could not be cut, is no damage', as
   outage.end();
   const mark = join(folder, SYNC_FAILURE_MARKER);
   const [fileName, durableBytes] = (await readFile(mark, 'utf8')).trim().split(' ');
-  // A byte later it would be an entry that counted.
+  // With the marker one byte later, the entry would count as acknowledged.
   await writeFile(mark, `${fileName} ${Number(durableBytes) + 1}\n`);
   await assert.rejects(TestLog.open(folder), StorageCorruptedError);
   await writeFile(mark, `${fileName} ${durableBytes}\n`);
@@ -108,7 +108,7 @@ test('a write that failed in the middle, and could not be cut, is no damage', as
   await assert.rejects(readFile(mark), { code: 'ENOENT' });
 });
 
-test('a start that the disk fails says so, and the next one finds all', async (t) => {
+test('a disk error at startup is reported, and the next start finds all entries', async (t) => {
   const folder = await temporaryFolder(t);
   const log = await TestLog.open(folder);
   log.log.append([entryOf(1, 0)], 0);

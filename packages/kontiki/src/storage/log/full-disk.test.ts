@@ -12,7 +12,7 @@ import { openStorage } from '../meta/storage-directory.js';
 
 const GROUP = '02511d47-d67c-49a3-9011-abb3109a44c1';
 
-test('on a full disk the log fails by name and keeps what it acknowledged', async (t) => {
+test('a full disk fails the log with a typed error and loses no acknowledged entry', async (t) => {
   if (process.platform !== 'linux' || process.getuid?.() !== 0)
     return t.skip('needs root on Linux');
   const volume = join(await temporaryFolder(t), 'mount');
@@ -42,7 +42,7 @@ test('on a full disk the log fails by name and keeps what it acknowledged', asyn
     const acknowledged = log.log.flushIndex;
     assert.ok(acknowledged > 20);
     await log.log.close();
-    // Term and vote need space of their own; an old value stays whole.
+    // Writing the term and vote needs space too; the old value stays intact.
     await assert.rejects(
       storage.persistMetadata({ term: 5, votedFor: 'x'.repeat(2_000_000) }),
       (error) => error instanceof Error,
@@ -65,7 +65,7 @@ test('on a full disk the log fails by name and keeps what it acknowledged', asyn
   }
 });
 
-test('a disk without room for zeros has room for entries', async (t) => {
+test('a disk too full for preallocation still accepts entries', async (t) => {
   const folder = await temporaryFolder(t);
   const disk = new Disk();
   const log = await TestLog.open(folder, { fs: disk.mount() });
@@ -75,7 +75,7 @@ test('a disk without room for zeros has room for entries', async (t) => {
     await log.until(() => log.log.flushIndex === index - 1 || log.failures.length > 0);
   };
   for (let i = 0; i < 5; i++) await append(50_000);
-  // The next step of the preallocation is as large as what is there.
+  // The next preallocation step equals the current size.
   disk.fill(100_000);
   for (let i = 0; i < 30; i++) await append(100);
   assert.deepEqual(log.failures, []);

@@ -9,7 +9,7 @@ function entriesFrom(first: number, count: number, term = 1) {
   return Array.from({ length: count }, (_, i) => entryOf(term, first + i));
 }
 
-test('quirk 6: a snapshot behind the log drops all of it, the open segment too', async (t) => {
+test('quirk 6: a snapshot ahead of the log drops all segments, even the open one', async (t) => {
   const folder = await temporaryFolder(t);
   const { log } = await TestLog.open(folder, SMALL);
   log.append(entriesFrom(0, 20), 0);
@@ -29,7 +29,7 @@ test('quirk 6: a snapshot behind the log drops all of it, the open segment too',
   await again.log.close();
 });
 
-test('quirk 7: a snapshot inside of the open segment keeps what is behind it', async (t) => {
+test('quirk 7: a snapshot inside the open segment keeps the entries after it', async (t) => {
   const folder = await temporaryFolder(t);
   const test = await TestLog.open(folder);
   test.log.append(entriesFrom(0, 10), 0);
@@ -52,7 +52,7 @@ test('quirk 8: entries queued at the installation have no newer generation', asy
   await test.log.close();
 });
 
-test('a kill at any step of the removal leaves a log that opens behind the snapshot', async (t) => {
+test('a kill at any step of the removal leaves a log that opens after the snapshot', async (t) => {
   for (let crashAt = 1; ; crashAt++) {
     const folder = await temporaryFolder(t);
     const disk = new Disk();

@@ -37,7 +37,7 @@ export interface LoadedSegments {
   /** All entries after the snapshot, or none if there are too many. */
   readonly entries: readonly LogEntry[];
   /** An fsync of the open segment failed, so some of its bytes may not be on disk. */
-  readonly isGivenUp: boolean;
+  readonly hasSyncFailed: boolean;
   /**
    * The open segment was not closed: the process was killed, possibly right after a failed fsync.
    */
@@ -65,11 +65,11 @@ class SegmentLoader {
   #entries: LogEntry[] = [];
   #keptBytes = 0;
   #directoryChanged = false;
-  #isGivenUp = false;
+  #hasSyncFailed = false;
   #wasKilled = false;
-  #givenUp: SyncFailureMarker | undefined;
+  #marker: SyncFailureMarker | undefined;
   /** The first corruption that the policy tolerated. */
-  #damage: StorageCorruptedError | undefined;
+  #corruption: StorageCorruptedError | undefined;
   /** Run only once all segments are consistent, so that a rejected log is left unchanged. */
   readonly #repairs: (() => Promise<void>)[] = [];
 
@@ -100,7 +100,7 @@ class SegmentLoader {
       configurations: this.#configurations,
       lastMetadataCommitIndex: this.#lastMetadataCommitIndex,
       entries: this.#entries,
-      isGivenUp: this.#isGivenUp,
+      hasSyncFailed: this.#hasSyncFailed,
       wasKilled: this.#wasKilled,
     };
   }
@@ -110,8 +110,8 @@ class SegmentLoader {
     const names: SegmentName[] = [];
     for (const { name, isDirectory } of await fs.list(directory)) {
       if (name === SYNC_FAILURE_MARKER) {
-        this.#isGivenUp = true;
-        this.#givenUp = await readSyncFailureMarker(fs, directory);
+        this.#hasSyncFailed = true;
+        this.#marker = await readSyncFailureMarker(fs, directory);
       }
       const parsed = isDirectory ? undefined : parseSegmentName(name);
       if (parsed === undefined) continue;
@@ -121,7 +121,7 @@ class SegmentLoader {
         logger.log('warn', `deleting the empty segment file ${path}`);
         await this.#delete(name);
       } else if (name !== openName(parsed.startIndex)) {
-        throw new StorageCorruptedError(path, undefined, 'not a name that a log writer gives');
+        throw new StorageCorruptedError(path, undefined, 'not a valid name for an open segment');
       } else names.push(parsed);
     }
     return names.sort(compareNames);
@@ -164,7 +164,7 @@ class SegmentLoader {
   #scan(window: FileWindow, path: string, name: SegmentName, segment: Segment): Promise<ScanEnd> {
     return new SegmentScanner(window, {
       path,
-      acknowledgedBytes: acknowledgedBytesOf(name.name, this.#givenUp),
+      acknowledgedBytes: acknowledgedBytesOf(name.name, this.#marker),
       name,
       onEntry: (entry, recordBytes) => {
         segment.add(entry.term, entry.kind, entry.hasData, recordBytes, entry.fullSizeBytes);
@@ -190,18 +190,31 @@ class SegmentLoader {
   }
 
   /** Applies the corruption policy, and logs what will be truncated. */
-  #applyPolicy(path: string, name: SegmentName, segment: Segment, end: ScanEnd, sizeBytes: number): void {
+  #applyPolicy(
+    path: string,
+    name: SegmentName,
+    segment: Segment,
+    end: ScanEnd,
+    sizeBytes: number,
+  ): void {
     const { logger, config } = this.#options;
     const isLost = name.endIndex !== undefined && segment.count === 0;
-    const damage =
-      end.damage ?? (isLost ? new StorageCorruptedError(path, 0, 'it has no entries') : undefined);
-    if (damage !== undefined) {
-      if (config.corruptionPolicy === 'EXCEPTION') throw damage;
-      this.#damage ??= damage;
-      logger.log('warn', `${damage.message}: going on with ${segment.count} entries before it`);
+    const corruption =
+      end.corruption ??
+      (isLost ? new StorageCorruptedError(path, 0, 'it has no entries') : undefined);
+    if (corruption !== undefined) {
+      if (config.corruptionPolicy === 'EXCEPTION') throw corruption;
+      this.#corruption ??= corruption;
+      logger.log(
+        'warn',
+        `${corruption.message}: continuing with the ${segment.count} entries before it`,
+      );
     } else if (end.isTorn) {
       const lost = sizeBytes - end.totalBytes;
-      logger.log('warn', `${path}: the last record was not written completely, truncated ${lost} bytes`);
+      logger.log(
+        'warn',
+        `${path}: the last record was not written completely, truncated ${lost} bytes`,
+      );
     } else if (name.endIndex !== undefined && segment.endIndex < name.endIndex) {
       logger.log('warn', `${path} ends at entry ${segment.endIndex} already`);
     }
@@ -213,7 +226,7 @@ class SegmentLoader {
    */
   async #removeEmpty(name: string, end: ScanEnd): Promise<void> {
     const { fs, directory, nowText, logger } = this.#options;
-    if (end.damage === undefined && !end.isTorn) return this.#delete(name);
+    if (end.corruption === undefined && !end.isTorn) return this.#delete(name);
     const aside = `damaged-${nowText}-${name}`;
     logger.log('warn', `${joinPath(directory, name)} is set aside as ${aside}`);
     await fs.rename(joinPath(directory, name), joinPath(directory, aside));
@@ -227,8 +240,8 @@ class SegmentLoader {
       throw new StorageCorruptedError(path, undefined, 'it follows an open segment');
     }
     if (list.last !== undefined && segment.startIndex !== list.lastIndex + 1) {
-      const what = `it starts at ${segment.startIndex}, the one before ends at ${list.lastIndex}`;
-      throw this.#damage ?? new StorageCorruptedError(path, undefined, what);
+      const what = `it starts at ${segment.startIndex}, the previous one ends at ${list.lastIndex}`;
+      throw this.#corruption ?? new StorageCorruptedError(path, undefined, what);
     }
     list.add(segment);
   }
@@ -239,9 +252,9 @@ class SegmentLoader {
     const first = list.segments[0];
     if (first === undefined || first.startIndex <= snapshotIndex + 1) return;
     const covered = snapshotIndex < 0 ? 'there is no snapshot' : `the snapshot is ${snapshotIndex}`;
-    const what = `the log begins with it, and ${covered}`;
+    const what = `it is the first segment, and ${covered}`;
     const path = joinPath(directory, first.diskName);
-    throw this.#damage ?? new StorageCorruptedError(path, undefined, what);
+    throw this.#corruption ?? new StorageCorruptedError(path, undefined, what);
   }
 
   /** Renames the last closed segment to match the entries that it holds (spec: storage 14.3). */

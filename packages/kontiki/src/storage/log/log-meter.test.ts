@@ -6,7 +6,7 @@ import type { LogWriter } from './log-writer.js';
 import type { SegmentCache } from './segment-cache.js';
 import type { SegmentList } from './segment-list.js';
 
-test('a log that is opened again is measured, not the one that was closed', () => {
+test('the metrics follow a reopened log, not the closed one', () => {
   const info = { prefix: 'p', application: 'a', component: 'c', description: '' };
   const registry = new MetricRegistry(info);
   for (const pendingEntries of [1, 2]) {

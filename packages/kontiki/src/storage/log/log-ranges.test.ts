@@ -44,7 +44,7 @@ async function reopened({ fs, log }: Filled, options: TestLogOptions = {}): Prom
   return TestLog.open('/s', { fs, ...options });
 }
 
-test('a thousand entries of five terms are there again; others are refused', async () => {
+test('a thousand entries of five terms survive a restart; invalid ones are rejected', async () => {
   const state = await filled();
   const { log } = await reopened(state);
   assert.equal(log.startIndex, 0);
@@ -56,7 +56,7 @@ test('a thousand entries of five terms are there again; others are refused', asy
   await log.close();
 });
 
-test('a log behind a snapshot begins with the entry behind it', async () => {
+test('a log after a snapshot begins with the next entry', async () => {
   const fs = new MemoryFileSystem();
   const log = await TestLog.open('/s', { fs, snapshotIndex: TOTAL - 1 });
   assert.equal(log.log.lastIndex, TOTAL - 1);
@@ -67,7 +67,7 @@ test('a log behind a snapshot begins with the entry behind it', async () => {
   await log.log.close();
 });
 
-test('entries behind a snapshot that is not installed yet are a gap', async () => {
+test('entries after a snapshot that is not installed yet are a gap', async () => {
   const state = await filled();
   const { log } = state.log;
   const behind = TOTAL + 100;
@@ -92,7 +92,7 @@ test('the next entry is accepted when a snapshot covers the whole log', async ()
   await log.log.close();
 });
 
-test('full segments are closed and counted, and their content is there again', async () => {
+test('full segments are closed and counted, and their content survives a restart', async () => {
   const fs = new MemoryFileSystem();
   const config = { segmentSizeMaxBytes: 128 << 10, preallocatedSizeBytes: 16 << 10 };
   const log = await TestLog.open('/s', { fs, config });
@@ -160,7 +160,7 @@ test('a purge below the gap, or of entries that are to be kept, removes nothing'
   await kept.log.close();
 });
 
-test('appends and purges in turn do not wait for one another', async () => {
+test('alternating appends and purges do not wait for one another', async () => {
   const fs = new MemoryFileSystem();
   const log = await TestLog.open('/s', { fs, config: { purgeGap: 1 } });
   for (let term = 1; term <= 5; term++) {
@@ -189,7 +189,7 @@ test('entries of another leader replace the end of a log, in a segment of their 
   await again.log.close();
 });
 
-test('reading goes on to the end from anywhere, and no further', async () => {
+test('a read from any index continues to the end of the log, and no further', async () => {
   const state = await filled();
   const limits = { maxBytes: 1 << 24, maxCount: TOTAL, withData: false };
   const log = await reopened(state);
@@ -200,7 +200,7 @@ test('reading goes on to the end from anywhere, and no further', async () => {
   await log.log.close();
 });
 
-test('who looks while an entry is appended sees nothing of it', async () => {
+test('an entry is not visible while it is being appended', async () => {
   const fs = new MemoryFileSystem();
   const seen: unknown[] = [];
   const store = {
@@ -221,7 +221,7 @@ test('who looks while an entry is appended sees nothing of it', async () => {
   await log.log.close();
 });
 
-test('zeros behind the records of an open file are not read, and cut by the close', async () => {
+test('padding after the records of an open file is ignored, and truncated on close', async () => {
   const fs = new MemoryFileSystem();
   const config = { segmentSizeMaxBytes: 1 << 20, preallocatedSizeBytes: 16 << 10 };
   const log = await TestLog.open('/s', { fs, config });

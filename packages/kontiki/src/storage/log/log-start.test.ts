@@ -4,7 +4,7 @@ import { StorageCorruptedError } from '../errors.js';
 import { entryOf, TestLog } from '../log.test-support.js';
 import { MemoryFileSystem } from '../memory-file-system.test-support.js';
 
-test('a log that begins behind its snapshot is refused: entries are lost', async () => {
+test('a log with a gap after its snapshot is rejected, since entries are missing', async () => {
   const fs = new MemoryFileSystem();
   const config = { segmentSizeMaxBytes: 200, purgeGap: 1 };
   const log = await TestLog.open('/s', { fs, config });
@@ -18,7 +18,7 @@ test('a log that begins behind its snapshot is refused: entries are lost', async
   await log.log.close();
   await assert.rejects(TestLog.open('/s', { fs, config }), (error) => {
     assert.ok(error instanceof StorageCorruptedError);
-    assert.match(error.message, /the log begins with it, and there is no snapshot$/);
+    assert.match(error.message, /it is the first segment, and there is no snapshot$/);
     return true;
   });
   const options = { fs, config, snapshotIndex: start - 1 };
@@ -36,7 +36,7 @@ test('a log that cannot make its last entries durable is refused, and keeps no f
   assert.equal(fs.openFiles, 0);
 });
 
-test('damage that no start can go on behind is not cut, whatever the policy', async () => {
+test('unrecoverable corruption is not truncated under any policy', async () => {
   const fs = new MemoryFileSystem();
   const log = await TestLog.open('/s', { fs, config: { segmentSizeMaxBytes: 400 } });
   for (let index = 0; index < 30; index++) {
@@ -48,20 +48,20 @@ test('damage that no start can go on behind is not cut, whatever the policy', as
   const [first, second] = names.sort();
   assert.ok(second !== undefined, 'there are several closed segments');
   const path = `/s/${first}`;
-  const damaged = fs.contentOf(path)?.slice() ?? new Uint8Array(0);
-  damaged[150] = (damaged[150] ?? 0) ^ 1;
-  fs.setFile(path, damaged);
+  const corrupt = fs.contentOf(path)?.slice() ?? new Uint8Array(0);
+  corrupt[150] = (corrupt[150] ?? 0) ^ 1;
+  fs.setFile(path, corrupt);
   for (const corruptionPolicy of ['WARN_AND_RETURN', 'EXCEPTION'] as const) {
     await assert.rejects(TestLog.open('/s', { fs, config: { corruptionPolicy } }), (error) => {
       assert.ok(error instanceof StorageCorruptedError);
       assert.equal(error.file, path);
       return true;
     });
-    assert.deepEqual(fs.contentOf(path), damaged);
+    assert.deepEqual(fs.contentOf(path), corrupt);
   }
 });
 
-test('entries that a cut left in the file do not come back: its name tells the end', async () => {
+test('truncated entries left in a file do not come back: the file name gives its end', async () => {
   const fs = new MemoryFileSystem();
   const log = await TestLog.open('/s', { fs });
   const entries = Array.from({ length: 6 }, (_, index) => entryOf(1, index));
@@ -81,7 +81,7 @@ test('entries that a cut left in the file do not come back: its name tells the e
   );
 });
 
-test('what follows the snapshot is in memory after a start, when it is little', async () => {
+test('a short log tail after the snapshot is cached at startup', async () => {
   for (const [logBytes, isKept] of [
     [20, true],
     [10_000, false],
@@ -105,7 +105,7 @@ test('what follows the snapshot is in memory after a start, when it is little', 
   }
 });
 
-test('a loss of power between two segments takes no entry, whichever name it leaves', async () => {
+test('a power failure between two segments loses no entry, whichever name it leaves', async () => {
   const fs = new MemoryFileSystem();
   const log = await TestLog.open('/s', { fs });
   log.log.append([entryOf(1, 0)], 0);

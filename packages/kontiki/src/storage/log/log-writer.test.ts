@@ -45,14 +45,14 @@ for (const [operation, code] of [
     assert.deepEqual(log.flushes, []);
     assert.equal(log.failures.length, 1);
 
-    // Until restart: what was acknowledged is there, what was not may be.
+    // After a restart, acknowledged entries are present, and unacknowledged ones may be.
     const again = await TestLog.open('/s', { fs });
     assert.ok(again.log.lastIndex >= 0 && again.log.lastIndex <= 1);
     await again.log.close();
   });
 }
 
-test('entries queued behind a failed write are not written', async () => {
+test('entries queued after a failed write are not written', async () => {
   const fs = new MemoryFileSystem();
   const log = await openWithOneEntry(fs);
   let release = () => {};
@@ -79,7 +79,7 @@ test('entries queued behind a failed write are not written', async () => {
   assert.equal(log.failures[0]?.entry?.index, 2);
 });
 
-test('a failed rename while rolling ends the log', async () => {
+test('a failed rename while rolling fails the log', async () => {
   const fs = new MemoryFileSystem();
   const log = await openWithOneEntry(fs);
   failing(fs, 'rename', 'EIO', true);
@@ -89,7 +89,7 @@ test('a failed rename while rolling ends the log', async () => {
   assert.deepEqual(log.flushes, []);
 });
 
-test('a queue above its limits says so, and tells when it is drained', async () => {
+test('a queue above its limits signals back-pressure, and calls back when drained', async () => {
   const config = { queueElementLimit: 10 };
   const log = await openWithOneEntry(new MemoryFileSystem(), config);
   const some = Array.from({ length: 10 }, (_, i) => entryOf(1, i + 1));
@@ -102,7 +102,7 @@ test('a queue above its limits says so, and tells when it is drained', async () 
   await log.log.close();
 });
 
-test('whoever waits for a drained queue is woken by a failure, too', async () => {
+test('a failure also wakes callers that wait for the queue to drain', async () => {
   const fs = new MemoryFileSystem();
   const log = await openWithOneEntry(fs, { queueElementLimit: 1 });
   failing(fs, 'writev', 'EIO', false);
@@ -159,7 +159,7 @@ test('with async-flush, an entry waits for a sync of its own (spec: storage 14.9
   fs.pause = async () => {
     syncs++;
     if (syncs > 1) return;
-    // Written while the first sync is under way: not covered by it.
+    // Written while the first fsync is in flight, so not covered by it.
     log.log.append([entryOf(1, 2)], 0);
     await new Promise((resolve) => setImmediate(() => setImmediate(resolve)));
     assert.equal(log.log.flushIndex, 0);
@@ -174,7 +174,7 @@ test('with async-flush, an entry waits for a sync of its own (spec: storage 14.9
 });
 
 for (const mode of ['asyncFlushEnabled', 'unsafeFlushEnabled'] as const) {
-  test(`a failed background sync ends the log (${mode})`, async () => {
+  test(`a failed background fsync fails the log (${mode})`, async () => {
     const fs = new MemoryFileSystem();
     const log = await openWithOneEntry(fs, { [mode]: true });
     failing(fs, 'datasync', 'EIO', true);

@@ -20,7 +20,7 @@ type Task =
   | {
       readonly kind: 'truncate';
       readonly plan: TruncationPlan;
-      readonly cutName: string;
+      readonly shortenedName: string;
       readonly last: TermIndex | undefined;
       readonly generation: number;
       readonly index: number;
@@ -118,11 +118,11 @@ export class LogWriter {
     last: TermIndex | undefined,
     generation: number,
   ): void {
-    for (const batch of this.#pending) batch.cut(index);
+    for (const batch of this.#pending) batch.truncate(index);
     this.#flushIndex = Math.min(this.#flushIndex, index - 1);
     this.#options.data.announceTruncation();
-    const cutName = plan.cut?.segment.name ?? '';
-    this.#push({ kind: 'truncate', plan, cutName, last, generation, index });
+    const shortenedName = plan.shortened?.segment.name ?? '';
+    this.#push({ kind: 'truncate', plan, shortenedName, last, generation, index });
   }
 
   purge(segments: readonly Segment[]): void {
@@ -222,13 +222,13 @@ export class LogWriter {
     if (failed !== undefined) return this.#failData(failed);
     if (this.#failure !== undefined) return;
     assert(
-      batch.isCut || files.nextRecordAt === segment.offsetOf(batch.firstIndex),
+      batch.isTruncated || files.nextRecordAt === segment.offsetOf(batch.firstIndex),
       'records are written where the index of their segment does not expect them',
     );
     const fromMs = meter.nowMs();
     // Entries truncated meanwhile may lack their data, so their records must not be written.
-    const sizeBytes = batch.isCut ? validBytesOf(segment, batch) : batch.recordBytes;
-    const records = batch.isCut ? batch.sealFirst(sizeBytes) : batch.seal();
+    const sizeBytes = batch.isTruncated ? validBytesOf(segment, batch) : batch.recordBytes;
+    const records = batch.isTruncated ? batch.sealFirst(sizeBytes) : batch.seal();
     if (config.asyncFlushEnabled || config.unsafeFlushEnabled) {
       this.#writing = files.write(records, sizeBytes);
       await this.#writing;
@@ -285,7 +285,7 @@ export class LogWriter {
         await files.closeFile();
         return files.purge(task.segments);
       case 'truncate': {
-        await meter.task('truncate', files.truncate(task.plan, task.cutName));
+        await meter.task('truncate', files.truncate(task.plan, task.shortenedName));
         await data.truncate(task.index);
         // The remaining entries were reported under an older generation, or not at all if their
         // flush was in flight.
@@ -343,7 +343,7 @@ export class LogWriter {
     for (const task of dropped) if (task.kind === 'barrier') task.done(failure);
     this.#pending.clear();
     this.#unsynced.length = 0;
-    this.#options.logger.log('error', 'the log failed, nothing is written any more', {
+    this.#options.logger.log('error', 'the log failed and accepts no more writes', {
       error: failure,
     });
     this.#options.listener.onFailed(failure, entry);
@@ -354,7 +354,7 @@ export class LogWriter {
       await this.#options.files.abandon();
     } catch (error) {
       const text =
-        'the system may show entries that no disk has, and the next start cannot know: restart ' +
+        'the page cache may hold unwritten entries that the next start cannot detect: restart ' +
         'the machine before this server';
       this.#options.logger.log('error', text, { error });
     }

@@ -12,7 +12,7 @@ function openWith(onFlushed: (flushed: TermIndex, generation: number) => void): 
   return new MemoryRaftLog({ listener, runtime: nodeRuntime(), snapshotIndex: 4 });
 }
 
-test('the log in memory reports flushes in a later turn, under the newest generation', async () => {
+test('the in-memory log reports flushes in a later tick, under the newest generation', async () => {
   const reported = await new Promise<[TermIndex, number]>((resolve) => {
     const log = openWith((flushed, generation) => resolve([flushed, generation]));
     log.append([entryOf(1, 5), entryOf(1, 6), entryOf(1, 7)], 1);
@@ -24,7 +24,7 @@ test('the log in memory reports flushes in a later turn, under the newest genera
   assert.deepEqual(reported, [{ term: 2, index: 7 }, 2]);
 });
 
-test('the log in memory reads, purges and refuses like the one on disk', async () => {
+test('the in-memory log reads, purges and rejects like the one on disk', async () => {
   const log = openWith(() => undefined);
   const entries = [5, 6, 7, 8].map((index) => entryOf(1, index));
   log.append(entries, 0);

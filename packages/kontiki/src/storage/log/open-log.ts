@@ -82,7 +82,7 @@ async function open(options: OpenLogOptions): Promise<OpenedLog> {
   const { list } = loaded;
   const files = new SegmentWriter(fs, runtime.timers, directory, config);
   if (list.open !== undefined) await files.resume(list.open, loaded);
-  else if (loaded.isGivenUp) await files.forgetGivenUp();
+  else if (loaded.hasSyncFailed) await files.removeSyncFailureMarker();
   const data = new DataSync(dataStore, config, runtime, logger, meter);
   const flushIndex = Math.max(list.lastIndex, snapshotIndex);
   const cache = new SegmentCache(config.segmentCacheNumMax, config.segmentCacheSizeMaxBytes);

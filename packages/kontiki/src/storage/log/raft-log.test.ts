@@ -4,7 +4,7 @@ import { InvalidArgumentError } from '../../common/errors.js';
 import { RaftLogIOException } from '../errors.js';
 import { entryOf, segmentFiles, TestLog, temporaryFolder } from '../log.test-support.js';
 
-test('what is appended is flushed, read back, and there again after a restart', async (t) => {
+test('appended entries are flushed, read back, and survive a restart', async (t) => {
   const folder = await temporaryFolder(t);
   const first = await TestLog.open(folder);
   const entries = [0, 1, 2, 3].map((index) => entryOf(1, index));
@@ -25,7 +25,7 @@ test('what is appended is flushed, read back, and there again after a restart', 
   await third.log.close();
 });
 
-test('everything appended in one turn is one flush', async (t) => {
+test('everything appended in one tick shares one flush', async (t) => {
   const test = await TestLog.open(await temporaryFolder(t));
   for (let index = 0; index < 500; index++) test.log.append([entryOf(1, index)], 0);
   await test.flushed();
@@ -33,7 +33,7 @@ test('everything appended in one turn is one flush', async (t) => {
   await test.log.close();
 });
 
-test('a truncated log goes on with other entries', async (t) => {
+test('a truncated log continues with other entries', async (t) => {
   const folder = await temporaryFolder(t);
   const log = await TestLog.open(folder);
   log.log.append(
@@ -53,7 +53,7 @@ test('a truncated log goes on with other entries', async (t) => {
   await again.log.close();
 });
 
-test('gaps and falling terms are refused, and change nothing', async (t) => {
+test('gaps and decreasing terms are rejected, and change nothing', async (t) => {
   const { log } = await TestLog.open(await temporaryFolder(t));
   log.append([entryOf(2, 0)], 0);
   assert.throws(() => log.append([entryOf(2, 2)], 0), InvalidArgumentError);
@@ -63,14 +63,14 @@ test('gaps and falling terms are refused, and change nothing', async (t) => {
   await log.close();
 });
 
-test('entries above the limit of today are no damage: it was higher then', async (t) => {
+test('entries written under a higher size limit are not corruption', async (t) => {
   const directory = await temporaryFolder(t);
   const first = await TestLog.open(directory);
   first.log.append([entryOf(1, 0, 900), entryOf(1, 1)], 0);
   await first.log.close();
   const { log } = await TestLog.open(directory, { config: { entrySizeMaxBytes: 100 } });
   assert.equal(log.lastIndex, 1);
-  // Nor does the leader with the higher limit wait for ever.
+  // A leader with the higher limit must not be blocked forever either.
   log.append([entryOf(1, 2, 900)], 0);
   await log.close();
   assert.throws(() => log.append([entryOf(1, 3)], 0), RaftLogIOException);

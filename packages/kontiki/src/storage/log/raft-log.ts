@@ -98,7 +98,7 @@ export class SegmentedRaftLog implements RaftLog {
     if (index > this.lastIndex) return;
     const plan = this.#list.truncate(index);
     for (const segment of plan.deleted) this.#cache.drop(segment);
-    if (plan.cut !== undefined) this.#cache.truncate(plan.cut.segment, index);
+    if (plan.shortened !== undefined) this.#cache.truncate(plan.shortened.segment, index);
     this.#writer.truncate(index, plan, this.#list.lastTermIndex, generation);
   }
 
@@ -310,7 +310,7 @@ export class SegmentedRaftLog implements RaftLog {
     if (!entry.hasData || entry.data !== undefined) return entry;
     const { dataStore } = this.#parts;
     if (dataStore === undefined) {
-      throw new RaftLogIOException(`nobody has the state machine data of entry ${entry.index}`);
+      throw new RaftLogIOException(`no data API to read the data of entry ${entry.index}`);
     }
     return withData(entry, await this.#parts.data.read(entry, dataStore));
   }

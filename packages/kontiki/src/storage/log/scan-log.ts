@@ -13,7 +13,7 @@ import {
 /** The result of scanning a log from its first entry up to the first corruption. */
 export interface SegmentsScan {
   readonly entries: number;
-  readonly damage: StorageCorruptedError | undefined;
+  readonly corruption: StorageCorruptedError | undefined;
 }
 
 /**
@@ -27,7 +27,7 @@ export async function scanSegments(
   const directory = joinPath(groupDirectory, 'current');
   const listed = await fs.list(directory);
   const isMarked = listed.some(({ name }) => name === SYNC_FAILURE_MARKER);
-  const givenUp = isMarked ? await readSyncFailureMarker(fs, directory) : undefined;
+  const marker = isMarked ? await readSyncFailureMarker(fs, directory) : undefined;
   const names = listed
     .map(({ name, isDirectory }) => (isDirectory ? undefined : parseSegmentName(name)))
     .filter((name) => name !== undefined)
@@ -37,17 +37,17 @@ export async function scanSegments(
     const path = joinPath(directory, name.name);
     const file = await fs.open(path, 'r');
     try {
-      const { damage } = await new SegmentScanner(new FileWindow(file, await file.size()), {
+      const { corruption } = await new SegmentScanner(new FileWindow(file, await file.size()), {
         path,
         name,
-        acknowledgedBytes: acknowledgedBytesOf(name.name, givenUp),
+        acknowledgedBytes: acknowledgedBytesOf(name.name, marker),
         onEntry: () => entries++,
         knownCommitIndex: () => -1,
       }).scan();
-      if (damage !== undefined) return { entries, damage };
+      if (corruption !== undefined) return { entries, corruption };
     } finally {
       await file.close();
     }
   }
-  return { entries, damage: undefined };
+  return { entries, corruption: undefined };
 }

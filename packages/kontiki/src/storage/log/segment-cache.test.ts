@@ -79,7 +79,7 @@ test('above its size the cache drops applied entries of the open segment, too', 
   assert.equal(cache.bytes, 0);
 });
 
-test('evicted entries are read from disk, across segments and beside cached ones', async (t) => {
+test('evicted entries are read from disk, across segments and among cached ones', async (t) => {
   const config = {
     segmentSizeMaxBytes: 2000,
     segmentCacheNumMax: 1,
@@ -106,7 +106,7 @@ test('evicted entries are read from disk, across segments and beside cached ones
   await log.log.close();
 });
 
-test('what nobody needs any more is released, whole segments and the front of one', () => {
+test('entries that are no longer needed are released, as whole segments or from the front', () => {
   const cache = new SegmentCache(10, 1e6);
   const list = filled(cache, 3);
   cache.release(24);
@@ -124,7 +124,7 @@ test('what nobody needs any more is released, whole segments and the front of on
   assert.equal(cache.get(open, 30)?.index, 30);
 });
 
-test('the log keeps what is not applied, or not at a follower, and reads the rest', async (t) => {
+test('the log caches unapplied and unreplicated entries, and rereads the rest', async (t) => {
   const log = await TestLog.open(await temporaryFolder(t));
   const all = Array.from({ length: 20 }, (_, i) => entryOf(1, i, 100));
   log.log.append(all, 0);

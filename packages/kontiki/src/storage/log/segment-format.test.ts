@@ -22,14 +22,14 @@ test('the checksum is CRC-32C, by table and natively, in one or more parts', () 
   assert.equal(crc32c(large, 4900, 5000, crc32c(large, 0, 4900)), crc32c(large));
 });
 
-test('length prefixes come back, up to 31 bits', () => {
+test('length prefixes round-trip, up to 31 bits', () => {
   fc.assert(
     fc.property(fc.integer({ min: 0, max: 0x7fff_ffff }), (value) => {
       const bytes = new Uint8Array(8);
       const sizeBytes = writeVarint(bytes, 0, value);
       assert.deepEqual(readLengthPrefix(bytes, 0), { kind: 'ok', value, sizeBytes });
       if (sizeBytes > 1) {
-        assert.equal(readLengthPrefix(bytes.subarray(0, sizeBytes - 1), 0).kind, 'cut');
+        assert.equal(readLengthPrefix(bytes.subarray(0, sizeBytes - 1), 0).kind, 'incomplete');
       }
     }),
   );
@@ -47,7 +47,7 @@ test('a record is the same whether it is copied or framed in place', () => {
   }
 });
 
-test('the size of a record tells that of its entry', () => {
+test('the size of an entry can be derived from the size of its record', () => {
   const boundaries = [1, 7, 14, 21, 28, 31].map((bits) => 2 ** bits);
   const near = boundaries.flatMap((size) => [-6, -5, -4, -3, -2, -1].map((less) => size + less));
   for (const size of near.filter((size) => size >= 0)) {

@@ -21,7 +21,7 @@ function listOf(segments: number, perSegment: number, startIndex = 0): SegmentLi
   return list;
 }
 
-test('a truncation deletes the segments that go whole and cuts one, ten times over', () => {
+test('repeated truncations delete whole segments and shorten one', () => {
   const list = listOf(6, 100);
   for (let last = 599; last > 599 - 370; ) {
     const before = list.segments.map((segment) => segment.startIndex);
@@ -29,30 +29,30 @@ test('a truncation deletes the segments that go whole and cuts one, ten times ov
     const plan = list.truncate(from);
     last = from - 1;
     assert.equal(list.lastIndex, last);
-    assert.equal(list.open, undefined, 'what was cut is closed');
+    assert.equal(list.open, undefined, 'a truncated segment is closed');
     assert.deepEqual(
       plan.deleted.map((segment) => segment.startIndex),
       before.filter((start) => start >= from).reverse(),
     );
     const isBoundary = from % 100 === 0;
-    assert.equal(plan.cut?.segment.endIndex, isBoundary ? undefined : last);
+    assert.equal(plan.shortened?.segment.endIndex, isBoundary ? undefined : last);
     const left = last - Math.floor(last / 100) * 100 + 1;
-    if (!isBoundary) assert.equal(plan.cut?.sizeBytes, HEADER_BYTES + left * RECORD_BYTES);
+    if (!isBoundary) assert.equal(plan.shortened?.sizeBytes, HEADER_BYTES + left * RECORD_BYTES);
   }
-  assert.deepEqual(list.truncate(list.lastIndex + 1), { deleted: [], cut: undefined });
+  assert.deepEqual(list.truncate(list.lastIndex + 1), { deleted: [], shortened: undefined });
 });
 
-test('a segment that is cut has the size of what is left, and none is left at its start', () => {
+test('a truncated segment has the size of what is left, and is deleted if nothing is', () => {
   const list = listOf(1, 100, 1000);
   for (const index of [1080, 1050, 1001]) {
     const plan = list.truncate(index);
-    assert.equal(plan.cut?.segment.count, index - 1000);
-    assert.equal(plan.cut?.segment.sizeBytes, HEADER_BYTES + (index - 1000) * RECORD_BYTES);
-    assert.equal(plan.cut?.segment.isClosed, true);
+    assert.equal(plan.shortened?.segment.count, index - 1000);
+    assert.equal(plan.shortened?.segment.sizeBytes, HEADER_BYTES + (index - 1000) * RECORD_BYTES);
+    assert.equal(plan.shortened?.segment.isClosed, true);
   }
-  const { deleted, cut } = list.truncate(1000);
+  const { deleted, shortened } = list.truncate(1000);
   assert.equal(deleted.length, 1);
-  assert.equal(cut, undefined);
+  assert.equal(shortened, undefined);
   assert.equal(list.startIndex, 1000);
   assert.equal(list.lastTermIndex, undefined);
 });
@@ -66,7 +66,7 @@ test('a purge inside of the open segment removes all closed ones, and never the 
   assert.equal(list.open?.startIndex, 500);
 });
 
-test('a purge that ends one entry before a closed segment does keeps that segment', () => {
+test('a purge that stops one entry short of the end of a closed segment keeps it', () => {
   const list = listOf(3, 100);
   assert.equal(list.purge(198).length, 1);
   assert.equal(list.startIndex, 100);
@@ -74,7 +74,7 @@ test('a purge that ends one entry before a closed segment does keeps that segmen
   assert.equal(list.startIndex, 200);
 });
 
-test('every entry is found in its segment, and none before or behind', () => {
+test('every entry is found in its segment, and none before or after the log', () => {
   const list = listOf(3, 100, 50);
   for (let index = 50; index < 350; index++) {
     assert.equal(list.find(index)?.startIndex, 50 + Math.floor((index - 50) / 100) * 100);

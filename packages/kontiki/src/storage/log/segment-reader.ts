@@ -31,7 +31,7 @@ export interface ScanEnd {
   /** The last record is a torn write from a crash. */
   readonly isTorn: boolean;
   /** The corruption found, if any, for the corruption policy to handle. */
-  readonly damage: StorageCorruptedError | undefined;
+  readonly corruption: StorageCorruptedError | undefined;
 }
 
 export interface ScanOptions {
@@ -49,7 +49,7 @@ export interface ScanOptions {
 type RecordResult =
   | { readonly kind: 'entry'; readonly entry: LogEntry; readonly sizeBytes: number }
   | { readonly kind: 'end' | 'torn' }
-  | { readonly kind: 'damage'; readonly position: number; readonly what: string };
+  | { readonly kind: 'corruption'; readonly position: number; readonly what: string };
 
 /** Reads a segment file record by record (spec: storage 5.1, 5.2). */
 export class SegmentScanner {
@@ -76,7 +76,7 @@ export class SegmentScanner {
     while (endIndex === undefined || this.#nextIndex <= endIndex) {
       const result = await this.#scanRecord();
       if (result.kind === 'entry') this.#accept(result.entry, result.sizeBytes);
-      else if (result.kind === 'damage' && !this.#isUnacknowledged) {
+      else if (result.kind === 'corruption' && !this.#isUnacknowledged) {
         return this.#end(false, this.#corruptionAt(result.position, result.what));
       } else return this.#end(result.kind !== 'end', undefined);
     }
@@ -88,8 +88,8 @@ export class SegmentScanner {
     return this.#position >= (this.#options.acknowledgedBytes ?? Number.POSITIVE_INFINITY);
   }
 
-  #end(isTorn: boolean, damage: StorageCorruptedError | undefined): ScanEnd {
-    return { totalBytes: this.#position, isTorn, damage };
+  #end(isTorn: boolean, corruption: StorageCorruptedError | undefined): ScanEnd {
+    return { totalBytes: this.#position, isTorn, corruption };
   }
 
   #corruptionAt(position: number, what: string, cause?: unknown): StorageCorruptedError {
@@ -116,15 +116,16 @@ export class SegmentScanner {
     }
     const prefix = readLengthPrefix(window.bytesAt(position), 0);
     if (window.bytesAt(position)[0] === 0) return this.#scanPadding();
-    if (prefix.kind === 'malformed') return { kind: 'damage', position, what: 'malformed length' };
-    if (prefix.kind === 'incomplete') return this.#badRecord(undefined, 'the length is cut');
+    if (prefix.kind === 'malformed')
+      return { kind: 'corruption', position, what: 'malformed length' };
+    if (prefix.kind === 'incomplete') return this.#badRecord(undefined, 'truncated length');
     const protoBytes = prefix.value;
     if (protoBytes === 0) {
       // The rest of the prefix may not have reached the disk.
       return this.#badRecord(position + prefix.sizeBytes + CHECKSUM_BYTES, 'entry of 0 bytes');
     }
     if (protoBytes < 0 || recordSize(protoBytes) > ENTRY_MAX_BYTES) {
-      return { kind: 'damage', position, what: `entry of ${protoBytes} bytes` };
+      return { kind: 'corruption', position, what: `entry of ${protoBytes} bytes` };
     }
     const sizeBytes = prefix.sizeBytes + protoBytes + CHECKSUM_BYTES;
     if (position + sizeBytes > window.sizeBytes) {
@@ -134,7 +135,7 @@ export class SegmentScanner {
     const bytes = window.bytesAt(position);
     const protoEnd = prefix.sizeBytes + protoBytes;
     if (crc32c(bytes, 0, protoEnd) !== readChecksum(bytes, protoEnd)) {
-      return this.#badRecord(position + sizeBytes, 'the checksum of a record differs');
+      return this.#badRecord(position + sizeBytes, 'record checksum mismatch');
     }
     return this.#parse(bytes.subarray(prefix.sizeBytes, protoEnd), sizeBytes);
   }
@@ -143,9 +144,9 @@ export class SegmentScanner {
     const nonZero = await this.#window.firstNonZero(this.#position);
     if (nonZero === undefined) return { kind: 'end' };
     return {
-      kind: 'damage',
+      kind: 'corruption',
       position: nonZero,
-      what: 'bytes other than zero behind the last record',
+      what: 'non-zero bytes after the last record',
     };
   }
 
@@ -156,7 +157,7 @@ export class SegmentScanner {
     if (mayBeTorn && (await isTornRecord(this.#window, position, recordEnd))) {
       return { kind: 'torn' };
     }
-    return { kind: 'damage', position, what };
+    return { kind: 'corruption', position, what };
   }
 
   #parse(proto: Uint8Array, sizeBytes: number): RecordResult {
@@ -165,7 +166,7 @@ export class SegmentScanner {
     } catch (error) {
       if (error instanceof NumberOutOfRangeException) throw error;
       this.#refuseStateMachineData(proto);
-      return { kind: 'damage', position: this.#position, what: messageOf(error) };
+      return { kind: 'corruption', position: this.#position, what: messageOf(error) };
     }
   }
 

@@ -13,7 +13,7 @@ import type { TruncationPlan } from './segment-list.js';
 import { SYNC_FAILURE_MARKER, writeSyncFailureMarker } from './sync-failure-marker.js';
 
 /** The signs that part of an open segment may not be on disk. */
-type UncleanShutdown = Pick<LoadedSegments, 'isGivenUp' | 'wasKilled'>;
+type UncleanShutdown = Pick<LoadedSegments, 'hasSyncFailed' | 'wasKilled'>;
 
 /**
  * A segment is preallocated after this many writes: an idle group must not hold megabytes of zeros.
@@ -173,11 +173,11 @@ export class SegmentWriter {
    * Removes and truncates files, highest start index first (spec: storage 7.1). Durable when this
    * resolves.
    */
-  async truncate(plan: TruncationPlan, cutName: string): Promise<void> {
+  async truncate(plan: TruncationPlan, shortenedName: string): Promise<void> {
     await this.closeFile();
     await this.#remove(plan.deleted);
-    if (plan.cut !== undefined) {
-      const { segment, sizeBytes } = plan.cut;
+    if (plan.shortened !== undefined) {
+      const { segment, sizeBytes } = plan.shortened;
       const file = await this.#fs.open(this.#path(segment.diskName), 'r+');
       let foundBytes: number;
       try {
@@ -188,9 +188,9 @@ export class SegmentWriter {
       } finally {
         await file.close();
       }
-      if (foundBytes > 0 && segment.diskName !== cutName) {
-        await this.#fs.rename(this.#path(segment.diskName), this.#path(cutName));
-        segment.diskName = cutName;
+      if (foundBytes > 0 && segment.diskName !== shortenedName) {
+        await this.#fs.rename(this.#path(segment.diskName), this.#path(shortenedName));
+        segment.diskName = shortenedName;
       }
     }
     await this.#fs.syncDirectory(this.#directory);
@@ -259,20 +259,21 @@ export class SegmentWriter {
   async #makeDurable(
     file: VirtualFile,
     sizeBytes: number,
-    { isGivenUp, wasKilled }: UncleanShutdown,
+    { hasSyncFailed, wasKilled }: UncleanShutdown,
   ): Promise<void> {
-    if (isGivenUp || wasKilled) await rewrite(file, sizeBytes);
+    if (hasSyncFailed || wasKilled) await rewrite(file, sizeBytes);
     try {
       await file.datasync();
     } catch (error) {
-      if (!isGivenUp) await retryWithBackoff(this.#timers, () => this.#markSyncFailure(sizeBytes));
+      if (!hasSyncFailed)
+        await retryWithBackoff(this.#timers, () => this.#markSyncFailure(sizeBytes));
       throw error;
     }
-    if (isGivenUp) await this.forgetGivenUp();
+    if (hasSyncFailed) await this.removeSyncFailureMarker();
   }
 
   /** Removes the sync failure marker: the next startup need not rewrite the open segment. */
-  async forgetGivenUp(): Promise<void> {
+  async removeSyncFailureMarker(): Promise<void> {
     await this.#fs.unlink(this.#path(SYNC_FAILURE_MARKER));
     await this.#fs.syncDirectory(this.#directory);
   }

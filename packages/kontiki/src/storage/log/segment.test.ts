@@ -5,7 +5,7 @@ import { EntryKind } from '../../proto/wire/types.js';
 import { Segment } from './segment.js';
 import { HEADER_BYTES, recordSize } from './segment-format.js';
 
-test('places and sizes of entries stay, with and without data beside the log', () => {
+test('offsets and sizes of entries are kept, with and without state machine data', () => {
   const segment = new Segment(10);
   const sizes = Array.from({ length: 300 }, (_, i) => 40 + i);
   const fullSizeOf = (i: number) => (sizes[i] ?? 0) + (i % 7 === 5 ? 1_000_000 : 0);
@@ -29,7 +29,7 @@ test('places and sizes of entries stay, with and without data beside the log', (
   check(200);
 });
 
-test('records of any sizes keep their places, wherever the segment is cut', () => {
+test('records of any size keep their offsets, wherever the segment is truncated', () => {
   const sizes = fc.array(
     fc.oneof(
       { weight: 50, arbitrary: fc.integer({ min: 10, max: 255 }) },

@@ -30,9 +30,9 @@ export async function writeSyncFailureMarker(
 /** The end of the acknowledged part of a file, if the marker names that file. */
 export function acknowledgedBytesOf(
   fileName: string,
-  givenUp: SyncFailureMarker | undefined,
+  marker: SyncFailureMarker | undefined,
 ): number | undefined {
-  return givenUp?.fileName === fileName ? givenUp.durableBytes : undefined;
+  return marker?.fileName === fileName ? marker.durableBytes : undefined;
 }
 
 /** Undefined when the marker is incomplete. */

@@ -13,7 +13,7 @@ const PADDING_BYTES = 8192;
 interface SegmentImage {
   readonly bytes: Uint8Array;
   readonly entries: readonly LogEntry[];
-  /** Position behind the record of each entry. */
+  /** The position after each entry's record. */
   readonly ends: readonly number[];
 }
 
@@ -30,7 +30,7 @@ function imageOf(entries: readonly LogEntry[]): SegmentImage {
 }
 
 /** Ends in two records of some size, the first of which is small or large. */
-function imagesToDamage(): SegmentImage[] {
+function imagesToCorrupt(): SegmentImage[] {
   const head = [entryOf(1, 0), entryOf(1, 1), metadataEntryOf(1, 2, 1)];
   return [
     imageOf([...head, entryOf(1, 3, 40), entryOf(1, 4, 30)]),
@@ -39,7 +39,7 @@ function imagesToDamage(): SegmentImage[] {
   ];
 }
 
-/** Loads the bytes; the entries found, or undefined when the store is refused as damaged. */
+/** Loads the bytes and returns the entries, or undefined when the log is rejected as corrupt. */
 async function load(bytes: Uint8Array): Promise<LogEntry[] | undefined> {
   const fs = new MemoryFileSystem();
   fs.setFile(PATH, bytes);
@@ -60,8 +60,8 @@ function startOfLastTwo(image: SegmentImage): number {
   return image.ends.at(-3) ?? 0;
 }
 
-test('a file cut at any byte of its last two records keeps exactly the intact ones', async () => {
-  for (const image of imagesToDamage()) {
+test('a file torn at any byte of its last two records keeps exactly the intact ones', async () => {
+  for (const image of imagesToCorrupt()) {
     for (let cut = startOfLastTwo(image); cut <= image.bytes.length; cut++) {
       const intact = image.ends.filter((end) => end <= cut).length;
       const found = await load(image.bytes.slice(0, cut));
@@ -70,13 +70,13 @@ test('a file cut at any byte of its last two records keeps exactly the intact on
   }
 });
 
-test('a cut inside preallocated zeros keeps the intact records or is refused', async () => {
+test('a torn write inside preallocated zeros keeps the intact records or is rejected', async () => {
   let kept = 0;
-  for (const image of imagesToDamage()) {
+  for (const image of imagesToCorrupt()) {
     for (let cut = startOfLastTwo(image); cut <= image.bytes.length; cut++) {
       const bytes = new Uint8Array(image.bytes.length + PADDING_BYTES);
       bytes.set(image.bytes.subarray(0, cut));
-      // Bytes that were zero before the cut are not lost by it.
+      // Bytes that were already zero are not lost by the torn write.
       const intact = image.ends.findLastIndex((end) =>
         image.bytes.subarray(0, end).every((byte, i) => byte === bytes[i]),
       );
@@ -89,7 +89,7 @@ test('a cut inside preallocated zeros keeps the intact records or is refused', a
   assert.ok(kept > 100, `only ${kept} cuts were recovered`);
 });
 
-test('a cut at a sector boundary inside preallocated zeros is always recovered', async () => {
+test('a write torn at a sector boundary in preallocated zeros is always recovered', async () => {
   const image = imageOf([entryOf(1, 0), entryOf(1, 1, 3000), entryOf(1, 2, 3000)]);
   for (let cut = 512; cut < image.bytes.length; cut += 512) {
     const bytes = new Uint8Array(image.bytes.length + PADDING_BYTES);
@@ -104,8 +104,8 @@ const MASKS = [1, 2, 4, 8, 16, 32, 64, 128, 255];
 for (const padding of [0, PADDING_BYTES]) {
   // Every byte gets one of the masks, or all of them.
   const stride = MASKS.length / caseCount(1, MASKS.length);
-  test(`a flipped bit in the last two records is refused, ${padding} zeros behind`, async () => {
-    for (const image of imagesToDamage()) {
+  test(`a flipped bit in the last two records is rejected, padding ${padding}`, async () => {
+    for (const image of imagesToCorrupt()) {
       for (let at = startOfLastTwo(image); at < image.bytes.length; at++) {
         for (const mask of MASKS.filter((_, i) => (at + i) % stride === 0)) {
           const bytes = new Uint8Array(image.bytes.length + padding);
@@ -118,9 +118,9 @@ for (const padding of [0, PADDING_BYTES]) {
   });
 }
 
-test('a record at or below the known commit index is never cut as torn', async () => {
-  // The metadata entry says that entry 3 is committed: losing its bytes is damage, not a torn
-  // write.
+test('a record at or below the known commit index is never treated as torn', async () => {
+  // The metadata entry says that entry 3 is committed, so losing its bytes is corruption, not a
+  // torn write.
   const image = imageOf([
     entryOf(1, 0),
     entryOf(1, 1),
@@ -133,7 +133,7 @@ test('a record at or below the known commit index is never cut as torn', async (
   assert.equal(await load(padded), undefined);
 });
 
-/** An entry whose serialized form has so many bytes. */
+/** An entry whose serialized form has the given size. */
 function entryOfSize(index: number, storedBytes: number): LogEntry {
   const empty = entryOf(1, index, 200).stored.length - 200;
   for (let logBytes = storedBytes - empty; logBytes > 0; logBytes--) {
@@ -143,7 +143,7 @@ function entryOfSize(index: number, storedBytes: number): LogEntry {
   throw new Error(`no entry has ${storedBytes} bytes`);
 }
 
-test('a record is torn between the bytes of its length, whatever they are', async () => {
+test('a record torn inside its length prefix is recognized, for any length', async () => {
   const first = entryOfSize(0, 1023 - SEGMENT_HEADER.length - 6);
   for (const storedBytes of [1023, 1024, 1025, 2048, 16_384]) {
     const image = imageOf([first, entryOfSize(1, storedBytes)]);
@@ -154,14 +154,14 @@ test('a record is torn between the bytes of its length, whatever they are', asyn
   }
 });
 
-test('a lost sector with records behind it is damage', async () => {
+test('a lost sector followed by records is corruption', async () => {
   const image = imageOf([entryOf(1, 0), entryOf(1, 1, 2000), entryOf(1, 2, 2000)]);
   const bytes = image.bytes.slice();
   bytes.fill(0, 512, 1024);
   assert.equal(await load(bytes), undefined);
 });
 
-test('a torn record in a closed segment is damage: closed segments are synced', async () => {
+test('a torn record in a closed segment is corruption: closed segments are synced', async () => {
   const image = imageOf([entryOf(1, 0), entryOf(1, 1)]);
   const fs = new MemoryFileSystem();
   fs.setFile('/s/log_0-1', image.bytes.slice(0, -3));

@@ -96,7 +96,7 @@ export class WriteBatch {
   }
 
   /** The last entries of the batch were truncated from the log. */
-  get isCut(): boolean {
+  get isTruncated(): boolean {
     return this.validLastIndex < this.#lastEntry.index;
   }
 

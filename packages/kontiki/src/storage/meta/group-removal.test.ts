@@ -16,7 +16,7 @@ const GROUP = '02511d47-d67c-49a3-9011-abb3109a44c1';
 const fs = nodeFileSystem();
 const logger = NULL_LOGGER;
 const { timers: realTimers } = nodeRuntime();
-/** Nobody waits between attempts. */
+/** No delay between attempts. */
 const timers: Timers = {
   ...realTimers,
   schedule: (_delayMs, callback) => realTimers.schedule(0, callback),
@@ -54,7 +54,7 @@ test('a removed group is deleted, moved away, or left (spec: storage 1.5)', asyn
   }
 });
 
-test('a group whose directory is a link is deleted with what that leads to', async (t) => {
+test('deleting a group whose directory is a symlink also deletes its content', async (t) => {
   const folder = await temporaryFolder(t);
   const storage = await open(folder);
   await storage.close();
@@ -68,7 +68,7 @@ test('a group whose directory is a link is deleted with what that leads to', asy
   assert.deepEqual(await readdir(elsewhere), []);
 });
 
-test('a group that comes again and goes again is archived beside its first life', async (t) => {
+test('a group that is added and removed again gets a second archive', async (t) => {
   const folder = await temporaryFolder(t);
   const removedGroupsDirectory = join(folder, 'removed');
   const how = { deleteDirectory: false, renameDirectory: true, removedGroupsDirectory };
@@ -87,7 +87,7 @@ test('a group that comes again and goes again is archived beside its first life'
   assert.deepEqual(await Promise.all(lives), ['first', 'second', 'third']);
 });
 
-/** Does so many steps; from then on nothing happens any more, as in a process that was killed. */
+/** Allows a number of steps and then stops everything, as if the process were killed. */
 function killedAfter(steps: number): { readonly fs: VirtualFileSystem; wasKilled: boolean } {
   const killed = { fs: {} as VirtualFileSystem, wasKilled: false };
   let left = steps;
@@ -103,7 +103,7 @@ function killedAfter(steps: number): { readonly fs: VirtualFileSystem; wasKilled
     mkdir: (path, options) => step().then(() => fs.mkdir(path, options)),
     rename: (from, to) => step().then(() => fs.rename(from, to)),
     syncDirectory: (path) => step().then(() => fs.syncDirectory(path)),
-    // File by file, as systems do it.
+    // File by file, as real file systems do.
     removeTree: async (path) => {
       for (const { name, isDirectory } of await fs.list(path)) {
         if (isDirectory) await killed.fs.removeTree(join(path, name));
@@ -152,7 +152,7 @@ for (const deleteDirectory of [true, false]) {
   });
 }
 
-test('what a killed removal left keeps its name for good before anything goes', async (t) => {
+test('the rename of a killed removal is made durable before anything is deleted', async (t) => {
   const volume = await temporaryFolder(t);
   const removedGroupsDirectory = join(await temporaryFolder(t), 'removed');
   for (const ending of ['.deleted', '.moved']) {
@@ -180,7 +180,7 @@ test('what a killed removal left keeps its name for good before anything goes', 
   }
 });
 
-test('a directory that was no group is not taken for one that is being removed', async (t) => {
+test('an unrelated directory is not mistaken for an unfinished removal', async (t) => {
   const volume = await temporaryFolder(t);
   const names = ['notes.deleted', `${GROUP}.deleted.bak`, `${GROUP}.old`];
   for (const name of names) await mkdir(join(volume, name));
@@ -207,7 +207,7 @@ async function removeOn(t: TestContext, disk: Disk, deleteDirectory: boolean) {
   return { volume, removal, removedGroupsDirectory };
 }
 
-test('a removal is tried again while the disk fails, and refused when it goes on', async (t) => {
+test('a removal is retried on disk errors, and rejected if they persist', async (t) => {
   for (const operation of ['rename', 'syncDirectory', 'stat'] as const) {
     const disk = new Disk();
     let failures = 3;
@@ -281,7 +281,7 @@ test('servers of one machine that archive a group at once do not mix their files
   assert.deepEqual((await Promise.all(found)).sort(), servers);
 });
 
-test('without a folder for it, a removed group stays on its volume and is no group', async (t) => {
+test('by default a removed group is archived on its volume and not discovered', async (t) => {
   const volume = await temporaryFolder(t);
   const storage = await open(volume);
   await storage.close();
@@ -292,7 +292,7 @@ test('without a folder for it, a removed group stays on its volume and is no gro
   assert.match(await readFile(moved, 'utf8'), /term=0/);
   assert.deepEqual(await readdir(volume), ['removed-groups']);
   assert.deepEqual(await discoverGroups([volume], fs), []);
-  // Nothing of it is left to finish, and the group may come again.
+  // No removal is left to finish, and the group can be added again.
   await finishRemovals([volume], { fs, logger });
   await (await open(volume)).close();
   assert.match(await readFile(moved, 'utf8'), /term=0/);

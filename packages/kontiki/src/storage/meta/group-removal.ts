@@ -129,7 +129,7 @@ async function finish(context: RemovalContext, aside: string): Promise<void> {
   try {
     await dispose(context, aside);
   } catch (error) {
-    const text = `removing ${aside} failed, the next start goes on with it`;
+    const text = `removing ${aside} failed; the next start will retry`;
     context.logger.log('error', text, { error });
   }
 }

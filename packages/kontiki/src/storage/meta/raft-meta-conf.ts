@@ -64,7 +64,7 @@ export function writeSnapshotConfiguration(
 }
 
 /** Durably removes a file, if it exists. */
-export async function removeMark(
+export async function removeFileDurably(
   fs: VirtualFileSystem,
   directory: string,
   name: string,

@@ -25,7 +25,7 @@ import { discoverGroups, openStorage } from './storage-directory.js';
 const GROUP = '02511d47-d67c-49a3-9011-abb3109a44c1';
 const fs = nodeFileSystem();
 const real = nodeRuntime();
-/** Timers fire at once: nobody waits a second between attempts to lock. */
+/** Timers fire immediately, to skip the one-second delay between lock attempts. */
 const runtime = {
   ...real,
   timers: {
@@ -63,7 +63,7 @@ test('a new root is formatted: raft-meta, an empty sm, a lock (spec: storage 1.2
   await storage.close();
 });
 
-test('a disk that hangs is not healthy, and keeps one call only', async (t) => {
+test('a hung disk is unhealthy, and blocks only one call', async (t) => {
   const disk = new Disk();
   const options = { startupOption: 'FORMAT', fs: disk.mount() } as const;
   const storage = await open([await temporaryFolder(t)], options);
@@ -87,7 +87,7 @@ test('a volume may be given relative to the working directory', async (t) => {
   assert.deepEqual(await readdir(volume), [GROUP]);
 });
 
-test('term, vote and configuration are there after a restart', async (t) => {
+test('term, vote and configuration survive a restart', async (t) => {
   const volume = await temporaryFolder(t);
   const first = await open([volume]);
   await first.persistMetadata({ term: 7, votedFor: 'a:b=c #d!e\\f' });
@@ -105,7 +105,7 @@ test('term, vote and configuration are there after a restart', async (t) => {
   assert.match(text, /^#\n#\w{3} \w{3} \d\d \d\d:\d\d:\d\d UTC \d{4}\nvotedFor=\nterm=8\n$/);
 });
 
-test('the same metadata again is not written, and writes keep their order', async (t) => {
+test('unchanged metadata is not rewritten, and writes keep their order', async (t) => {
   const storage = await open([await temporaryFolder(t)]);
   const path = join(storage.currentDirectory, 'raft-meta');
   const writes: Promise<void>[] = [];
@@ -121,7 +121,7 @@ test('the same metadata again is not written, and writes keep their order', asyn
   await assert.rejects(storage.persistMetadata({ term: 21, votedFor: undefined }));
 });
 
-test('a second opener is told who holds the lock (spec: storage 1.6)', async (t) => {
+test('the error for a second opener names the lock holder (spec: storage 1.6)', async (t) => {
   const volume = await temporaryFolder(t);
   const first = await open([volume]);
   await assert.rejects(open([volume]), (error) => {
@@ -133,7 +133,7 @@ test('a second opener is told who holds the lock (spec: storage 1.6)', async (t)
   await (await open([volume])).close();
 });
 
-/** Another start makes the group, votes and ends while this one is about to take the lock. */
+/** Another process formats the group, votes and exits just before this one takes the lock. */
 function overtaken(volume: string, isLocked: boolean): VirtualFileSystem {
   const late = nodeFileSystem();
   const tryLock = late.tryLock.bind(late);
@@ -150,7 +150,7 @@ function overtaken(volume: string, isLocked: boolean): VirtualFileSystem {
   return late;
 }
 
-test('of two first starts at once, the second keeps what the first has made', async (t) => {
+test('of two concurrent first starts, the second keeps what the first created', async (t) => {
   const voted = { term: 5, votedFor: 'n2' };
   const cases = [
     { startupOption: 'RECOVER', isLocked: false, error: undefined },
@@ -200,7 +200,7 @@ test('a group goes to the emptiest volume, and is found there (spec: storage 1.3
   await assert.rejects(open(volumes, { groupUuid: other }), StorageVolumeError);
 });
 
-test('a volume that cannot be used is passed over; none left is an error', async (t) => {
+test('an unusable volume is skipped, and having none left is an error', async (t) => {
   const folder = await temporaryFolder(t);
   await writeFile(join(folder, 'file'), '');
   const bad = join(folder, 'file', 'below');
@@ -211,7 +211,7 @@ test('a volume that cannot be used is passed over; none left is an error', async
   await assert.rejects(open([bad], { startupOption: 'FORMAT' }), StorageUnavailableError);
 });
 
-test('too little free space leaves no half-made group (spec: storage 14.14)', async (t) => {
+test('too little free space leaves no partly formatted group (spec: storage 14.14)', async (t) => {
   const volume = await temporaryFolder(t);
   const freeSpaceMinBytes = Number.MAX_SAFE_INTEGER;
   const startupOption = 'FORMAT';
@@ -230,7 +230,7 @@ test('groups are found by their directory names (spec: storage 1.4)', async (t) 
   assert.deepEqual(found.sort(), ['00000001-0002-0003-0004-000000000005', GROUP]);
 });
 
-test('the names that a killed process left are made durable before they count', async (t) => {
+test('directory entries left by a killed process are synced before use', async (t) => {
   const volume = await temporaryFolder(t);
   await (await open([volume])).close();
   const sync = t.mock.method(fs, 'syncDirectory');
@@ -239,7 +239,7 @@ test('the names that a killed process left are made durable before they count', 
   await storage.close();
 });
 
-test('a raft-meta that is not one is told with its path', async (t) => {
+test('an invalid raft-meta is reported with its path', async (t) => {
   const volume = await temporaryFolder(t);
   const storage = await open([volume]);
   const path = join(storage.currentDirectory, 'raft-meta');
@@ -247,7 +247,7 @@ test('a raft-meta that is not one is told with its path', async (t) => {
   await writeFile(path, 'votedFor=n0\nterm=-5\n');
   await assert.rejects(open([volume]), {
     code: 'KONTIKI_STORAGE_CORRUPTED',
-    message: `${path} is damaged: the term -5 is negative`,
+    message: `${path} is corrupt: the term -5 is negative`,
   });
   await rm(path);
   await mkdir(path);
@@ -257,7 +257,7 @@ test('a raft-meta that is not one is told with its path', async (t) => {
   });
 });
 
-test('a temporary raft-meta beside a good one is removed, and the good one is read', async (t) => {
+test('a temporary raft-meta next to a valid one is removed and ignored', async (t) => {
   const volume = await temporaryFolder(t);
   const first = await open([volume]);
   await first.persistMetadata({ term: 123, votedFor: 'n5' });
@@ -269,7 +269,7 @@ test('a temporary raft-meta beside a good one is removed, and the good one is re
   await second.close();
 });
 
-test('of ten volumes the one that is not used yet is taken; of none, none', async (t) => {
+test('the unused one of ten volumes is chosen, and having no volumes is an error', async (t) => {
   const folder = await temporaryFolder(t);
   const volumes = Array.from({ length: 10 }, (_, i) => join(folder, `v${i}`));
   for (const [i, volume] of volumes.entries()) {
@@ -282,13 +282,13 @@ test('of ten volumes the one that is not used yet is taken; of none, none', asyn
   await assert.rejects(open([], { startupOption: 'FORMAT' }), StorageUnavailableError);
 });
 
-test('a file in the place of the directory of a group cannot be used', async (t) => {
+test('a file in place of the directory of a group is rejected', async (t) => {
   const volume = await temporaryFolder(t);
   await writeFile(join(volume, GROUP), 'a file');
   await assert.rejects(open([volume]), StorageUnavailableError);
 });
 
-test('no group is made anew while one of the volumes cannot be read', async (t) => {
+test('no group is formatted while one of the volumes cannot be read', async (t) => {
   const folder = await temporaryFolder(t);
   const volumes = [join(folder, 'a'), join(folder, 'b')];
   for (const volume of volumes) await mkdir(volume);
@@ -302,7 +302,7 @@ test('no group is made anew while one of the volumes cannot be read', async (t) 
   await (await open(volumes, options)).close();
 });
 
-test('a new group needs the folders above it on the disk', async (t) => {
+test('formatting a group syncs its ancestor directories', async (t) => {
   const folder = await temporaryFolder(t);
   const volume = join(folder, 'new', 'volume');
   const disk = new Disk();
@@ -311,12 +311,12 @@ test('a new group needs the folders above it on the disk', async (t) => {
   await assert.rejects(open([volume], options), StorageUnavailableError);
   assert.deepEqual(await readdir(volume), []);
   outage.end();
-  // Another user's folders can't be synced; they are there for long.
+  // Another user's directories cannot be synced, but they have long been durable.
   disk.fail({ operation: 'syncDirectory', path: (path) => path === folder }, 'EACCES');
   await (await open([volume], options)).close();
 });
 
-test('the configuration is not taken for missing when the disk does not give it', async (t) => {
+test('a read error is not mistaken for a missing configuration', async (t) => {
   const volume = await temporaryFolder(t);
   const disk = new Disk();
   const storage = await open([volume], { fs: disk.mount() });

@@ -87,7 +87,7 @@ async function removeHalfMade(options: OpenOptions, volume: string): Promise<voi
     if (await fs.exists(joinPath(rootDirectory, 'current', META_FILE))) return;
     await removeHalfMadeGroup(options, rootDirectory);
   } catch (error) {
-    logger.log('warn', `the half-made ${rootDirectory} stays`, { error });
+    logger.log('warn', `cannot remove the partly formatted ${rootDirectory}`, { error });
   }
 }
 
@@ -128,7 +128,7 @@ export async function openStorage(options: OpenOptions): Promise<RaftStorage> {
   }
   if (startupOption === 'FORMAT') {
     throw new StorageExistsError(
-      `${joinPath(only, groupUuid)} exists already: it can be recovered, not formatted`,
+      `${joinPath(only, groupUuid)} already exists: it can be recovered, not formatted`,
     );
   }
   return openRoot(options, only);

@@ -23,7 +23,7 @@ import {
   FETCHING_FILE,
   readConfigurationFile,
   readTold,
-  removeMark,
+  removeFileDurably,
   SNAPSHOT_CONFIGURATION_FILE,
   writeConfigurationFile,
   writeSnapshotConfiguration,
@@ -134,7 +134,7 @@ export class StorageRoot implements RaftStorage {
     this.#toldIndex = configuration?.index ?? -1;
     return this.#inOrder(() =>
       configuration === undefined
-        ? removeMark(this.#fs, this.currentDirectory, SNAPSHOT_CONFIGURATION_FILE)
+        ? removeFileDurably(this.#fs, this.currentDirectory, SNAPSHOT_CONFIGURATION_FILE)
         : writeSnapshotConfiguration(
             this.#fs,
             this.currentDirectory,
@@ -160,7 +160,7 @@ export class StorageRoot implements RaftStorage {
       if (isFetching) {
         const nothing = new Uint8Array(0);
         await replaceFile(this.#fs, this.currentDirectory, FETCHING_FILE, nothing, logger);
-      } else await removeMark(this.#fs, this.currentDirectory, FETCHING_FILE);
+      } else await removeFileDurably(this.#fs, this.currentDirectory, FETCHING_FILE);
       this.#isFetching = isFetching;
     });
   }
@@ -219,7 +219,9 @@ export class StorageRoot implements RaftStorage {
     await this.#checkSpace();
     await this.#takeLock();
     if (await this.#isFormatted()) {
-      throw new StorageExistsError(`${this.rootDirectory} was made by another start meanwhile`);
+      throw new StorageExistsError(
+        `${this.rootDirectory} was formatted by another start meanwhile`,
+      );
     }
     await this.#format();
   }
@@ -271,7 +273,7 @@ export class StorageRoot implements RaftStorage {
       cause = error;
     }
     throw new StorageUnavailableError(
-      `${rootDirectory} is no directory that can be written` +
+      `${rootDirectory} is not a writable directory` +
         (cause === undefined ? '' : `: ${messageOf(cause)}`),
       { cause },
     );

@@ -22,7 +22,7 @@ function bytes(text: string): Uint8Array {
   return new TextEncoder().encode(text);
 }
 
-function piece(
+function fileChunk(
   filename: string,
   offsetBytes: number,
   data: Uint8Array,
@@ -54,12 +54,12 @@ async function incomingIn(
   });
 }
 
-test('files arrive in pieces, in folders, and empty; each gets its MD5 beside it', async (t) => {
+test('chunked, nested and empty files are received, each with an MD5 file', async (t) => {
   const incoming = await incomingIn(t);
   const [a, b] = [bytes('one'), bytes('two')];
-  await incoming.write(piece('sm/snapshot.1_5', 0, a));
-  await incoming.write(piece('sm/snapshot.1_5', 3, b, digestOf(a, b)));
-  await incoming.write(piece('sm/more/deep/empty', 0, NONE, digestOf()));
+  await incoming.write(fileChunk('sm/snapshot.1_5', 0, a));
+  await incoming.write(fileChunk('sm/snapshot.1_5', 3, b, digestOf(a, b)));
+  await incoming.write(fileChunk('sm/more/deep/empty', 0, NONE, digestOf()));
   await incoming.complete();
   const at = (...parts: string[]) => readFile(join(incoming.directory, ...parts), 'utf8');
   assert.equal(await at('snapshot.1_5'), 'onetwo');
@@ -70,15 +70,15 @@ test('files arrive in pieces, in folders, and empty; each gets its MD5 beside it
 
 test('offset 0 starts a file over', async (t) => {
   const incoming = await incomingIn(t);
-  await incoming.write(piece('sm/a', 0, bytes('wrong and long')));
-  await incoming.write(piece('sm/a', 0, bytes('right'), digestOf(bytes('right'))));
+  await incoming.write(fileChunk('sm/a', 0, bytes('wrong and long')));
+  await incoming.write(fileChunk('sm/a', 0, bytes('right'), digestOf(bytes('right'))));
   assert.equal(await readFile(join(incoming.directory, 'a'), 'utf8'), 'right');
 });
 
 test('a file with another MD5, or without one, is set aside', async (t) => {
   const incoming = await incomingIn(t);
-  await assert.rejects(incoming.write(piece('sm/a', 0, bytes('x'), digestOf())), REFUSED);
-  const short = { ...piece('sm/b', 0, bytes('y')), done: true };
+  await assert.rejects(incoming.write(fileChunk('sm/a', 0, bytes('x'), digestOf())), REFUSED);
+  const short = { ...fileChunk('sm/b', 0, bytes('y')), done: true };
   await assert.rejects(incoming.write(short), REFUSED);
   await incoming.abandon();
   // Only the last one is kept.
@@ -87,12 +87,12 @@ test('a file with another MD5, or without one, is set aside', async (t) => {
   ]);
 });
 
-test('pieces out of order are refused', async (t) => {
+test('out-of-order chunks are rejected', async (t) => {
   const incoming = await incomingIn(t);
-  await assert.rejects(incoming.write(piece('sm/a', 5, bytes('x'))), REFUSED);
-  await incoming.write(piece('sm/a', 0, bytes('abc')));
-  await assert.rejects(incoming.write(piece('sm/a', 2, bytes('x'))), REFUSED);
-  await assert.rejects(incoming.write(piece('sm/b', 0, bytes('x'))), REFUSED);
+  await assert.rejects(incoming.write(fileChunk('sm/a', 5, bytes('x'))), REFUSED);
+  await incoming.write(fileChunk('sm/a', 0, bytes('abc')));
+  await assert.rejects(incoming.write(fileChunk('sm/a', 2, bytes('x'))), REFUSED);
+  await assert.rejects(incoming.write(fileChunk('sm/b', 0, bytes('x'))), REFUSED);
   await assert.rejects(incoming.complete(), REFUSED);
   await incoming.abandon();
 });
@@ -101,34 +101,34 @@ test('names that lead out of the directory are refused', async (t) => {
   const incoming = await incomingIn(t);
   const names = ['a', 'sm/', 'sm/../a', '/sm/a', 'sm//a', 'sm/./a', 'current/raft-meta', 'sm/a\\b'];
   for (const name of names) {
-    await assert.rejects(incoming.write(piece(name, 0, bytes('x'))), REFUSED, name);
+    await assert.rejects(incoming.write(fileChunk(name, 0, bytes('x'))), REFUSED, name);
   }
 });
 
-test('outcomes of writes take their place once the snapshot is complete', async (t) => {
+test('the retry cache is moved into place once the snapshot is complete', async (t) => {
   const incoming = await incomingIn(t);
   const [a, retries] = [bytes('one'), bytes('outcomes')];
   const place = join(incoming.directory, '..', 'retry-cache.1_5');
-  await incoming.write(piece('sm/snapshot.1_5', 0, a, digestOf(a)));
-  await incoming.write(piece('retry-cache', 0, retries, digestOf(retries)));
+  await incoming.write(fileChunk('sm/snapshot.1_5', 0, a, digestOf(a)));
+  await incoming.write(fileChunk('retry-cache', 0, retries, digestOf(retries)));
   await assert.rejects(readFile(place), { code: 'ENOENT' });
   await incoming.complete();
   assert.equal(await readFile(place, 'utf8'), 'outcomes');
   assert.deepEqual(await readdir(incoming.directory), ['snapshot.1_5', 'snapshot.1_5.md5']);
 });
 
-test('outcomes of writes that arrive damaged, or incomplete, leave nothing', async (t) => {
+test('a corrupt or incomplete retry cache leaves nothing behind', async (t) => {
   const incoming = await incomingIn(t);
   const folder = join(incoming.directory, '..');
-  const damaged = incoming.write(piece('retry-cache', 0, bytes('x'), digestOf(bytes('y'))));
-  await assert.rejects(damaged, REFUSED);
-  await incoming.write(piece('retry-cache', 0, bytes('x'), digestOf(bytes('x'))));
+  const corrupt = incoming.write(fileChunk('retry-cache', 0, bytes('x'), digestOf(bytes('y'))));
+  await assert.rejects(corrupt, REFUSED);
+  await incoming.write(fileChunk('retry-cache', 0, bytes('x'), digestOf(bytes('x'))));
   await incoming.abandon();
   const left = (await readdir(folder)).filter((name) => !name.includes('.corrupt'));
   assert.deepEqual(left, []);
 });
 
-test('a large file is synced while it arrives: its end must not wait for all of it', async (t) => {
+test('a large file is synced as it arrives, not all at its last chunk', async (t) => {
   const fs = nodeFileSystem();
   const open = fs.open.bind(fs);
   let unsyncedBytes = 0;
@@ -146,7 +146,7 @@ test('a large file is synced while it arrives: its end must not wait for all of 
   };
   const incoming = await incomingIn(t, fs);
   const data = new Uint8Array(16 << 20);
-  for (let i = 0; i < 10; i++) await incoming.write(piece('sm/a', i * data.length, data));
+  for (let i = 0; i < 10; i++) await incoming.write(fileChunk('sm/a', i * data.length, data));
   assert.equal(mostBytes, 64 << 20);
   await incoming.abandon();
 });
@@ -154,7 +154,7 @@ test('a large file is synced while it arrives: its end must not wait for all of 
 test('a retry cache of an unknown version is refused before it is put in place', async (t) => {
   const incoming = await incomingIn(t);
   const content = bytes('kontiki retries\x02');
-  await incoming.write(piece('retry-cache', 0, content, digestOf(content)));
+  await incoming.write(fileChunk('retry-cache', 0, content, digestOf(content)));
   await assert.rejects(incoming.complete(), { code: 'KONTIKI_UNSUPPORTED_FORMAT' });
   await incoming.abandon();
   assert.deepEqual(await readdir(join(incoming.directory, '..')), []);

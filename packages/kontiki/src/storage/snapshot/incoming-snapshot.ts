@@ -111,7 +111,7 @@ export class IncomingSnapshot {
     if (chunk.offsetBytes > 0) {
       if (open?.name === chunk.filename && open.sizeBytes === chunk.offsetBytes) return open;
       const where = open === undefined ? 'no open file' : `${open.name} at ${open.sizeBytes}`;
-      const text = `a piece of ${chunk.filename} at ${chunk.offsetBytes} follows ${where}`;
+      const text = `a chunk of ${chunk.filename} at ${chunk.offsetBytes} follows ${where}`;
       throw new SnapshotTransferError(text);
     }
     if (open !== undefined) {
@@ -152,8 +152,8 @@ export class IncomingSnapshot {
       const corrupt = `${this.directory}.corrupt${timeText(this.#options.wallTimeMs())}`;
       await this.#removeOldCorrupt();
       await fs.rename(path, corrupt);
-      logger.log('error', `${open.name} arrived damaged, it is kept as ${corrupt}`);
-      throw new SnapshotTransferError(`the MD5 of ${open.name} does not fit`);
+      logger.log('error', `${open.name} arrived corrupt and is kept as ${corrupt}`);
+      throw new SnapshotTransferError(`the MD5 of ${open.name} does not match`);
     }
     if (isRetryCache) {
       this.#hasRetryCache = true;
@@ -181,7 +181,7 @@ function partsOf(filename: string): string[] {
   const isBad = (part: string) =>
     part === '' || part === '.' || part === '..' || /[\\\0]/.test(part);
   if (!filename.startsWith(PREFIX) || parts.some(isBad)) {
-    throw new SnapshotTransferError(`${JSON.stringify(filename)} is no name below ${PREFIX}`);
+    throw new SnapshotTransferError(`${JSON.stringify(filename)} is not a name under ${PREFIX}`);
   }
   return parts;
 }

@@ -6,7 +6,7 @@ import { nodeFileSystem } from '../../runtime/index.js';
 import { temporaryFolder } from '../log.test-support.js';
 import { RetryCacheFiles } from './retry-cache-files.js';
 
-const DAMAGED = { code: 'KONTIKI_STORAGE_CORRUPTED' };
+const CORRUPTED = { code: 'KONTIKI_STORAGE_CORRUPTED' };
 const BLOCKS = [Uint8Array.of(1, 2, 3), new Uint8Array(70_000).fill(7), Uint8Array.of(9)];
 
 async function filesIn(t: TestContext): Promise<{ files: RetryCacheFiles; folder: string }> {
@@ -42,10 +42,10 @@ test('a changed byte or a missing end is corruption, but another version is not'
     changed[at] = (changed[at] ?? 0) ^ 0x10;
     await writeFile(path, changed);
     const isVersion = at === 'kontiki retries'.length;
-    const expected = isVersion ? { code: 'KONTIKI_UNSUPPORTED_FORMAT', version: 17 } : DAMAGED;
+    const expected = isVersion ? { code: 'KONTIKI_UNSUPPORTED_FORMAT', version: 17 } : CORRUPTED;
     await assert.rejects(readAll(files, path), expected, `byte ${at} changed`);
     await writeFile(path, whole.subarray(0, at));
-    await assert.rejects(readAll(files, path), DAMAGED, `cut at byte ${at}`);
+    await assert.rejects(readAll(files, path), CORRUPTED, `cut at byte ${at}`);
   }
 });
 
@@ -57,7 +57,7 @@ test('the file for a snapshot is its own, or else the next later one', async (t)
   assert.equal(await files.find(31), undefined);
 });
 
-test('the newest two files are kept, and what a broken write left goes', async (t) => {
+test('the newest two files are kept, and unfinished ones are removed', async (t) => {
   const { files, folder } = await filesIn(t);
   for (const index of [100, 20, 30]) await files.write({ term: 1, index }, BLOCKS);
   await writeFile(`${files.pathOf({ term: 1, index: 7 })}.tmp`, 'half');

@@ -67,7 +67,7 @@ export class RetryCacheFiles {
    * Prewrites and syncs the first blocks of a file. Only one exists at a time; `cleanup` removes
    * it.
    */
-  async draft(blocks: Iterable<Uint8Array>): Promise<PrewrittenRetryCache> {
+  async prewrite(blocks: Iterable<Uint8Array>): Promise<PrewrittenRetryCache> {
     const path = joinPath(this.#directory, PREWRITTEN);
     return { path, sizeBytes: await this.#append({ path, sizeBytes: 0 }, blocks, false) };
   }
@@ -76,10 +76,10 @@ export class RetryCacheFiles {
   async write(
     termIndex: TermIndex,
     blocks: Iterable<Uint8Array>,
-    draft?: PrewrittenRetryCache,
+    prewritten?: PrewrittenRetryCache,
   ): Promise<void> {
     const path = this.pathOf(termIndex);
-    const temporary = draft ?? { path: path + TEMPORARY_SUFFIX, sizeBytes: 0 };
+    const temporary = prewritten ?? { path: path + TEMPORARY_SUFFIX, sizeBytes: 0 };
     await this.#append(temporary, blocks, true);
     try {
       await this.#fs.rename(temporary.path, path);
@@ -133,7 +133,7 @@ export class RetryCacheFiles {
         }
         const block = await readExactly(file, path, at + BLOCK_HEAD_BYTES, sizeBytes);
         if (crc32c(block) !== blockHead.getUint32(4)) {
-          throw new StorageCorruptedError(path, at, 'the checksum differs');
+          throw new StorageCorruptedError(path, at, 'checksum mismatch');
         }
         if (sizeBytes === 0) return;
         yield block;

@@ -59,7 +59,7 @@ test('a kill at any step of a swap leaves the old snapshot or the new one, whole
     const content = await contentOf(storage.stateMachineDirectory);
     outcomes.push('snapshot.2_9' in content ? 'new' : 'old');
     assert.deepEqual(content, 'snapshot.2_9' in content ? NEW : OLD);
-    // A swap that said it is done is done.
+    // A swap that reported success must survive.
     if (error === undefined) assert.deepEqual(content, NEW);
     if (!crash.hasCrashed) break;
   }
@@ -74,7 +74,7 @@ test('a directory that was moved away and not replaced is put back', async (t) =
   assert.deepEqual(await contentOf(join(root, 'sm')), OLD);
 });
 
-test('a complete snapshot does not take the place of a directory that is there', async (t) => {
+test('a complete snapshot does not replace an existing directory', async (t) => {
   const root = await temporaryFolder(t);
   await fill(join(root, 'sm'), OLD);
   await fill(join(root, 'tmp', 'snapshot-x'), NEW);

@@ -22,7 +22,7 @@ const BEHAVIOURS: readonly (readonly [string, RegExp])[] = [
   ['empty segment deleted', /deleting the empty segment/],
   ['closed segment shorter than its name', /ends at entry \d+ already/],
   ['segment set aside', /is set aside/],
-  ['log failed', /the log failed, nothing is written/],
+  ['log failed', /the log failed and accepts no more writes/],
   ['disk full', /ENOSPC/],
   ['no snapshot for a failure', /no snapshot/],
   ['peer silent', /no answer from/],

@@ -75,7 +75,7 @@ export type StateMachineLogEntryProto = Message<"ratis.common.StateMachineLogEnt
   logData: Uint8Array;
 
   /**
-   * Absent unless the state machine keeps data beside the log.
+   * Absent unless the state machine stores data outside the log.
    *
    * @generated from field: ratis.common.StateMachineEntryProto stateMachineEntry = 2;
    */
@@ -137,7 +137,7 @@ export const StateMachineLogEntryProto_TypeSchema: GenEnum<StateMachineLogEntryP
   enumDesc(file_ratis_common_log, 1, 0);
 
 /**
- * Data beside the log: the data itself on the wire, the size of the whole entry in the file.
+ * State machine data: the data itself on the wire, the size of the whole entry in the file.
  *
  * @generated from message ratis.common.StateMachineEntryProto
  */
@@ -161,7 +161,7 @@ export const StateMachineEntryProtoSchema: GenMessage<StateMachineEntryProto> = 
   messageDesc(file_ratis_common_log, 2);
 
 /**
- * What a leader had committed when it wrote the entry.
+ * The leader's commit index when it wrote the entry.
  *
  * @generated from message ratis.common.MetadataProto
  */

@@ -17,7 +17,7 @@ export const file_ratis_common_rpc: GenFile = /*@__PURE__*/
   fileDesc("ChZyYXRpcy9jb21tb24vcnBjLnByb3RvEgxyYXRpcy5jb21tb24i+gIKE1JhZnRScGNSZXF1ZXN0UHJvdG8SEwoLcmVxdWVzdG9ySWQYASABKAwSDwoHcmVwbHlJZBgCIAEoDBIzCgtyYWZ0R3JvdXBJZBgDIAEoCzIeLnJhdGlzLmNvbW1vbi5SYWZ0R3JvdXBJZFByb3RvEg4KBmNhbGxJZBgEIAEoBBIQCgh0b0xlYWRlchgFIAEoCBIzCgtzcGFuQ29udGV4dBgLIAEoCzIeLnJhdGlzLmNvbW1vbi5TcGFuQ29udGV4dFByb3RvEhYKDnJlcGxpZWRDYWxsSWRzGAwgAygEEhEKCXRpbWVvdXRNcxgNIAEoBBI1Cgxyb3V0aW5nVGFibGUYDiABKAsyHy5yYXRpcy5jb21tb24uUm91dGluZ1RhYmxlUHJvdG8SPAoSc2xpZGluZ1dpbmRvd0VudHJ5GA8gASgLMiAucmF0aXMuY29tbW9uLlNsaWRpbmdXaW5kb3dFbnRyeRIRCghpZGVudGl0eRjpByABKAwiNQoSU2xpZGluZ1dpbmRvd0VudHJ5Eg4KBnNlcU51bRgBIAEoBBIPCgdpc0ZpcnN0GAIgASgIIqIBChFSYWZ0UnBjUmVwbHlQcm90bxITCgtyZXF1ZXN0b3JJZBgBIAEoDBIPCgdyZXBseUlkGAIgASgMEjMKC3JhZnRHcm91cElkGAMgASgLMh4ucmF0aXMuY29tbW9uLlJhZnRHcm91cElkUHJvdG8SDgoGY2FsbElkGAQgASgEEg8KB3N1Y2Nlc3MYDyABKAgSEQoIaWRlbnRpdHkY6QcgASgMIm4KClJvdXRlUHJvdG8SLQoGcGVlcklkGAEgASgLMh0ucmF0aXMuY29tbW9uLlJhZnRQZWVySWRQcm90bxIxCgpzdWNjZXNzb3JzGAIgAygLMh0ucmF0aXMuY29tbW9uLlJhZnRQZWVySWRQcm90byI9ChFSb3V0aW5nVGFibGVQcm90bxIoCgZyb3V0ZXMYASADKAsyGC5yYXRpcy5jb21tb24uUm91dGVQcm90byKAAQoQU3BhbkNvbnRleHRQcm90bxI8Cgdjb250ZXh0GAEgAygLMisucmF0aXMuY29tbW9uLlNwYW5Db250ZXh0UHJvdG8uQ29udGV4dEVudHJ5Gi4KDENvbnRleHRFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBYgZwcm90bzM", [file_ratis_common_peers]);
 
 /**
- * Head of every request.
+ * Header of every request.
  *
  * @generated from message ratis.common.RaftRpcRequestProto
  */
@@ -30,7 +30,7 @@ export type RaftRpcRequestProto = Message<"ratis.common.RaftRpcRequestProto"> & 
   requestorId: Uint8Array;
 
   /**
-   * Peer id of the server that is asked.
+   * Peer id of the target server.
    *
    * @generated from field: bytes replyId = 2;
    */
@@ -47,7 +47,7 @@ export type RaftRpcRequestProto = Message<"ratis.common.RaftRpcRequestProto"> & 
   callId: bigint;
 
   /**
-   * The sender believes that it asks the leader.
+   * The sender believes that the target is the leader.
    *
    * @generated from field: bool toLeader = 5;
    */
@@ -59,7 +59,7 @@ export type RaftRpcRequestProto = Message<"ratis.common.RaftRpcRequestProto"> & 
   spanContext?: SpanContextProto | undefined;
 
   /**
-   * Calls whose replies have arrived: their retry cache entries may go.
+   * Calls whose replies have arrived: their retry cache entries may be evicted.
    *
    * @generated from field: repeated uint64 repliedCallIds = 12;
    */
@@ -85,7 +85,7 @@ export type RaftRpcRequestProto = Message<"ratis.common.RaftRpcRequestProto"> & 
   slidingWindowEntry?: SlidingWindowEntry | undefined;
 
   /**
-   * Kontiki's own, between servers: a serialized IdentityClaimProto.
+   * Kontiki extension, between servers: a serialized IdentityClaimProto.
    *
    * @generated from field: bytes identity = 1001;
    */
@@ -100,7 +100,7 @@ export const RaftRpcRequestProtoSchema: GenMessage<RaftRpcRequestProto> = /*@__P
   messageDesc(file_ratis_common_rpc, 0);
 
 /**
- * Place of a request in its ordered window, counted from 1.
+ * Position of a request in its sliding window, counted from 1.
  *
  * @generated from message ratis.common.SlidingWindowEntry
  */
@@ -111,7 +111,7 @@ export type SlidingWindowEntry = Message<"ratis.common.SlidingWindowEntry"> & {
   seqNum: bigint;
 
   /**
-   * This request starts the window anew.
+   * This request starts a new window.
    *
    * @generated from field: bool isFirst = 2;
    */
@@ -126,7 +126,7 @@ export const SlidingWindowEntrySchema: GenMessage<SlidingWindowEntry> = /*@__PUR
   messageDesc(file_ratis_common_rpc, 1);
 
 /**
- * Head of every reply. The ids are those of the request, they are not swapped.
+ * Header of every reply. The ids are those of the request, they are not swapped.
  *
  * @generated from message ratis.common.RaftRpcReplyProto
  */
@@ -157,7 +157,7 @@ export type RaftRpcReplyProto = Message<"ratis.common.RaftRpcReplyProto"> & {
   success: boolean;
 
   /**
-   * Kontiki's own, between servers: a serialized IdentityClaimProto.
+   * Kontiki extension, between servers: a serialized IdentityClaimProto.
    *
    * @generated from field: bytes identity = 1001;
    */
