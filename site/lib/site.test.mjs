@@ -117,4 +117,5 @@ test('a link to a page for contributors keeps only its label', () => {
   const text =
     '[a](../contributing/a.md#x), [b](contributing/b.md), [c](spec/README.md), [d](d.md)';
   assert.equal(relink(text), 'a, b, c, [d](d.md)');
+  assert.equal(relink('[e](../bench/README.md)'), 'e');
 });

@@ -14,7 +14,7 @@ const placeOf = (page) =>
   page.replace(/(?<=^|\()README\.md$/, 'guide.md').replace(/README\.md$/, 'index.md');
 
 /** A link to a page for contributors. Those are not on the site, so only its label stays. */
-const OUTSIDE_LINK = /\[([^\]]*)\]\((?:\.\.\/)?(?:contributing|spec)\/[^)]*\)/g;
+const OUTSIDE_LINK = /\[([^\]]*)\]\((?:\.\.\/)?(?:contributing|spec|bench)\/[^)]*\)/g;
 
 /** The text of a page with its relative links as they are on the site. */
 export function relink(text) {
