@@ -31,8 +31,8 @@ import {
 
 /** What takes longer hangs. Node 20 counts this for a whole file, later versions for each test. */
 const TEST_TIMEOUT_MS = 900_000;
-/** Tests with real timers need processor time to spare. */
-const FILES_AT_ONCE = Math.min(Math.max(availableParallelism(), 2), 6);
+/** One more than there are cores, since clusters often wait. More would starve their timers. */
+const FILES_AT_ONCE = Math.min(availableParallelism() + 1, 6);
 /** Starting Node and loading the library costs more than most unit test files do. */
 const UNIT_FILES_PER_PROCESS = 20;
 

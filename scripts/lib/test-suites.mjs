@@ -9,15 +9,8 @@ import { workspaces } from './workspaces.mjs';
  * order.
  */
 export const LONG = [
-  // Real processes under faults.
-  'cluster/election/blocked-leader.',
-  'cluster/election/frozen-processes.',
-  'chaos/chaos-run.',
-  'recipes/trials/processes.',
-  'cluster/lifecycle/event-loop-threads.',
-  'testing/process/process-cluster.',
-  'rpc/threads/thread-death.',
-  'rpc/threads/accepting.',
+  // A compiler process for each case.
+  'scripts/verify.test.',
   // Pages of the manual and deployment files, run as they are written.
   'scripts/tutorial.test.',
   'scripts/how-to.test.',
@@ -27,16 +20,35 @@ export const LONG = [
   'scripts/testing-page.test.',
   'scripts/simulator-page.test.',
   'scripts/deployment.test.',
+  'scripts/readme.test.',
+  // Server processes.
+  'cluster/election/blocked-leader.',
+  'cluster/election/frozen-processes.',
+  'chaos/chaos-run.',
+  'recipes/trials/processes.',
+  'cli/store.',
+  'cli/server.',
+  'cli/demo/',
+  'cli/doctor.',
+  'cli/storage.',
+  'cluster/lifecycle/process-end.',
+  'testing/process/process-cluster.',
+  'vfs/fcntl-lock.',
   // Campaigns.
   'build-test/sim/',
   'build-test/fuzz/',
   'testing/compliance/',
-  // A compiler process for each case.
-  'scripts/verify.test.',
+  'recipes/trials/simulated.',
+  // Threads, connections and memory under load.
+  'cluster/lifecycle/event-loop-threads.',
+  'rpc/threads/thread-death.',
+  'rpc/threads/transport.',
+  'rpc/threads/accepting.',
+  'rpc/grpc/channel.',
+  'rpc/grpc/inbound-memory.',
+  'runtime/heap-headroom.',
+  'runtime/young-generation.',
 ];
-
-/** The longest files of `npm test`. They start first, so that none runs alone at the end. */
-export const START_FIRST = [];
 
 /** Code that starts a cluster, a process or a thread, or that opens a socket. */
 const NOT_UNIT = new RegExp(
@@ -89,12 +101,11 @@ export function isUnit(path) {
 /** Whether the file runs more cases in `npm run test:long` than it does otherwise. */
 export const hasCaseCounts = (path) => /\bcaseCount\(/.test(codeOf(path));
 
-/** The files in the order in which they should start. */
+/** Long files start first, so that none of them runs alone at the end. */
 export function longestFirst(paths) {
-  const order = [...LONG, ...START_FIRST];
   const placeOf = (path) => {
-    const place = order.findIndex((part) => path.includes(part));
-    return isSlow(path) ? -1 : place < 0 ? order.length : place;
+    const place = LONG.findIndex((part) => path.includes(part));
+    return isSlow(path) ? -1 : place < 0 ? LONG.length : place;
   };
   return paths.toSorted((a, b) => placeOf(a) - placeOf(b));
 }

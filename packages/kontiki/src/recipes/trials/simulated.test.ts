@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { caseCount } from '../../common/case-count.test-support.js';
 import { ElectionTrial } from './election-trial.test-support.js';
 import { ItemTrial } from './item-trial.test-support.js';
 import { LockTrial } from './lock-trial.test-support.js';
@@ -12,7 +11,7 @@ import type { Trial } from './trial.test-support.js';
 import { WatchTrial } from './watch-trial.test-support.js';
 
 /** Faults of many kinds, and yet clients get something done between them. */
-const SEEDS = [7, 15, 19].slice(0, caseCount(1, 3));
+const SEEDS = [7, 15, 19];
 
 /** What is promised, and the trial that would show it broken. */
 const TRIALS: readonly (readonly [string, (store: SimulatedStore) => Trial])[] = [
