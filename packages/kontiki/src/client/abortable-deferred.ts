@@ -3,7 +3,7 @@ interface Listeners {
   readonly onAbort: () => void;
 }
 
-/** One listener for each signal, however many calls it ends: Node warns of more than ten. */
+/** One listener per signal, however many calls share the signal: Node warns about more than ten. */
 const listeners = new WeakMap<AbortSignal, Listeners>();
 
 function listen(signal: AbortSignal, callback: () => void): void {
@@ -25,7 +25,7 @@ function unlisten(signal: AbortSignal, callback: () => void): void {
   signal.removeEventListener('abort', known.onAbort);
 }
 
-/** The two ends of a promise that is settled from elsewhere, and the caller's AbortSignal, once. */
+/** A promise that is settled once, from outside or by the caller's AbortSignal. */
 export class AbortableDeferred<T> {
   readonly promise: Promise<T>;
   #resolve: (value: T) => void = () => undefined;
@@ -82,7 +82,7 @@ export class AbortableDeferred<T> {
   }
 }
 
-/** The reason of an aborted signal: an AbortError unless the user gave another Error. */
+/** The reason of an aborted signal: an AbortError unless the user supplied another Error. */
 function abortReason(signal: AbortSignal): Error {
   const reason: unknown = signal.reason;
   return reason instanceof Error ? reason : new DOMException(String(reason), 'AbortError');

@@ -14,21 +14,23 @@ import {
 import type { UnorderedAsync } from './unordered-async.js';
 
 export interface WriteOptions extends CallOptions {
-  /** When the write is answered; MAJORITY when absent. */
+  /**
+   * The replication level that the write must reach before the reply is sent. Default: MAJORITY.
+   */
   readonly replication?: ReplicationLevel;
 }
 
 export interface ReadOptions extends CallOptions {
-  /** Asks this server and no other. */
+  /** Sends the read to this server only. */
   readonly serverId?: RaftPeerId;
 }
 
 /**
- * Requests that share long-lived streams. Those on the ordered path are carried
- * out in the order of the calls; at most `raft.client.async.outstanding-requests.max` are on their
- * way, the others wait in memory, so await some before you send more.
+ * Requests that share long-lived streams. Ordered requests are executed in call order. At most
+ * `raft.client.async.outstanding-requests.max` are in flight and the rest are queued in memory, so
+ * await some before you send more.
  *
- * Every call rejects with the exception of its reply, with what ended its attempts, or with
+ * A call rejects with the exception in its reply, with the error that ended its retries, or with
  * AlreadyClosedException when the client is closed.
  */
 export class AsyncApi {
@@ -46,21 +48,21 @@ export class AsyncApi {
     return this.#ordered.send(type, messageBytes(message), undefined, options?.signal);
   }
 
-  /** An ordered read: of the state after all earlier requests of this client. */
+  /** An ordered read, which sees the state after all earlier requests of this client. */
   sendReadOnly(message: MessageInput, options?: ReadOptions): Promise<RaftClientReply> {
     return this.#ordered.send(READ, messageBytes(message), options?.serverId, options?.signal);
   }
 
   /**
-   * An ordered read that sees the client's own earlier writes; that of a message stream only once
-   * it is answered, as its last part may wait for the others.
+   * An ordered read that sees the client's own earlier writes. A message stream's write is visible
+   * only after its reply, because its last part may wait for the other parts.
    */
   sendReadAfterWrite(message: MessageInput, options?: CallOptions): Promise<RaftClientReply> {
     const content = messageBytes(message);
     return this.#ordered.send(READ_AFTER_WRITE, content, undefined, options?.signal);
   }
 
-  /** An ordered read at the leader that may be stale, whatever the servers' read option. */
+  /** An ordered read at the leader that may be stale, regardless of the servers' read option. */
   sendReadOnlyNonLinearizable(
     message: MessageInput,
     options?: CallOptions,
@@ -74,7 +76,7 @@ export class AsyncApi {
     return this.#unordered.send(READ, messageBytes(message), options?.serverId, options?.signal);
   }
 
-  /** A read of the state of one server, which must have committed `minIndex`. */
+  /** Reads the state of one server, which must have committed `minIndex`. */
   sendStaleRead(
     message: MessageInput,
     minIndex: number,
@@ -86,8 +88,8 @@ export class AsyncApi {
   }
 
   /**
-   * Waits until the entry at `index` is replicated so far; rejects with NotReplicatedException when
-   * that takes too long.
+   * Waits until the entry at `index` reaches the given replication level. Rejects with
+   * NotReplicatedException on timeout.
    */
   watch(
     index: number,
@@ -98,7 +100,7 @@ export class AsyncApi {
     return this.#unordered.send(type, undefined, undefined, options?.signal);
   }
 
-  /** Hands the leader a serialized data stream request. For the data stream client. */
+  /** Forwards a serialized data stream request to the leader. Used by the data stream client. */
   sendForward(request: Uint8Array, options?: CallOptions): Promise<RaftClientReply> {
     return this.#ordered.send(FORWARD, request, undefined, options?.signal);
   }

@@ -15,9 +15,8 @@ import {
 } from './request-types.js';
 
 /**
- * Requests that each have a stream of their own and know no order: Ratis'
- * blocking calls. An abort cancels the attempt that is on its way. Calls reject as those of
- * AsyncApi do.
+ * Ratis' blocking calls: each request has its own stream, and requests are not ordered. An abort
+ * cancels the attempt in flight. Calls reject like those of AsyncApi.
  */
 export class BlockingApi {
   readonly #core: ClientCore;
@@ -26,7 +25,7 @@ export class BlockingApi {
     this.#core = core;
   }
 
-  /** A write, answered when a majority has it. */
+  /** A write that resolves once a majority has replicated it. */
   send(message: MessageInput, options?: CallOptions): Promise<RaftClientReply> {
     const type = writeType(ReplicationLevel.MAJORITY);
     return sendBlocking(this.#core, type, messageBytes(message), undefined, options?.signal);
@@ -37,7 +36,7 @@ export class BlockingApi {
     return sendBlocking(this.#core, READ, content, options?.serverId, options?.signal);
   }
 
-  /** A read at the leader that may be stale, whatever the servers' read option. */
+  /** A read at the leader that may be stale, regardless of the servers' read option. */
   sendReadOnlyNonLinearizable(
     message: MessageInput,
     options?: CallOptions,
@@ -52,7 +51,7 @@ export class BlockingApi {
     return sendBlocking(this.#core, READ_AFTER_WRITE, content, undefined, options?.signal);
   }
 
-  /** A read of the state of one server, which must have committed `minIndex`. */
+  /** Reads the state of one server, which must have committed `minIndex`. */
   sendStaleRead(
     message: MessageInput,
     minIndex: number,
@@ -64,8 +63,8 @@ export class BlockingApi {
   }
 
   /**
-   * Waits until the entry at `index` is replicated so far. A watch that runs out of time at the
-   * server is repeated by policy.
+   * Waits until the entry at `index` reaches the given replication level. A watch that times out at
+   * the server is retried according to the retry policy.
    */
   watch(
     index: number,

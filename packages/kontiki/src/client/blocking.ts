@@ -6,9 +6,9 @@ import type { RaftClientReply, RequestType } from '../protocol/requests.js';
 import { replyFromWire } from '../rpc/ratis/client/reply.js';
 import type { RequestBody } from '../rpc/ratis/client/request-encoder.js';
 import type { ClientCore } from './client-core.js';
-import { type AttemptOutcome, RetryingCall } from './retrying-call.js';
+import { type AttemptCallback, RetryingCall } from './retrying-call.js';
 
-/** One request of the blocking path: a stream of its own for each attempt (spec: client 5). */
+/** Sends one blocking request, with a new stream for each attempt (spec: client 5). */
 export function sendBlocking(
   core: ClientCore,
   type: RequestType,
@@ -26,42 +26,42 @@ export function sendBlocking(
     type,
     content,
     isBlocking: true,
-    booksReply: true,
+    recordsReply: true,
     describe: () => `${type.kind} request ${callId} of ${core.clientId}`,
-    attempt: (target, outcome) => attemptAlone(core, body, target, outcome),
+    attempt: (target, onResult) => attemptOnOwnStream(core, body, target, onResult),
   });
   return call.start(signal);
 }
 
-/** One attempt on a stream of its own. The result ends it without an outcome. */
-export function attemptAlone(
+/** Starts one attempt on its own stream. The returned function cancels it without calling back. */
+export function attemptOnOwnStream(
   core: ClientCore,
   body: RequestBody,
   serverId: RaftPeerId,
-  outcome: AttemptOutcome<RaftClientReply>,
+  onResult: AttemptCallback<RaftClientReply>,
 ): () => void {
   const bytes = core.encoder.encode(body, serverId, undefined, false);
   const connection = core.connections.get(serverId);
   const exchange = connection.callOnce(bytes, core.timeoutOf(body.type), (error, reply) => {
-    if (reply === undefined) outcome(error, undefined);
-    else deliver(reply, (bytes) => replyFromWire(decodeClientReply(bytes), core), outcome);
+    if (reply === undefined) onResult(error, undefined);
+    else deliver(reply, (bytes) => replyFromWire(decodeClientReply(bytes), core), onResult);
   });
   return () => exchange.cancel();
 }
 
-/** Decodes a reply; one that cannot be read counts as a failure of the exchange. */
+/** Decodes a reply. An undecodable reply counts as a failed exchange. */
 export function deliver<R>(
   bytes: Uint8Array,
   decode: (bytes: Uint8Array) => R,
-  outcome: (error: RaftException | undefined, reply: R | undefined) => void,
+  onResult: (error: RaftException | undefined, reply: R | undefined) => void,
 ): void {
   let reply: R;
   try {
     reply = decode(bytes);
   } catch (thrown) {
     const error = toError(thrown);
-    outcome(new RaftIOException(`unusable reply: ${error.message}`, { cause: error }), undefined);
+    onResult(new RaftIOException(`unusable reply: ${error.message}`, { cause: error }), undefined);
     return;
   }
-  outcome(undefined, reply);
+  onResult(undefined, reply);
 }

@@ -1,19 +1,19 @@
 import type { Clock, Runtime } from '../common/runtime.js';
 
-/** Calls a millisecond that no process makes. */
-const CALLS_A_MS = 1_000;
+/** A call rate that no process reaches. */
+const CALLS_PER_MS = 1_000;
 
-/** Numbers the calls of all clients that share a runtime, from 1 (spec: client 1). */
+/** Assigns call ids, starting at 1, for all clients that share a runtime (spec: client 1). */
 export class CallIds {
   #next = 1;
 
   /**
-   * Goes on beyond all numbers of earlier processes. Servers remember the outcome of a call by the
-   * id of its client and its own: a process that used both again would be told what became of the
-   * call of another, and its own would not be carried out.
+   * Skips past all call ids of earlier processes. The retry cache is keyed by client id and call
+   * id: a process that reused both would receive the result of another call, and its own call would
+   * not be executed.
    */
-  leaveBehind(clock: Clock): void {
-    this.#next = Math.max(this.#next, Math.floor(clock.wallTimeMs()) * CALLS_A_MS);
+  skipEarlierProcesses(clock: Clock): void {
+    this.#next = Math.max(this.#next, Math.floor(clock.wallTimeMs()) * CALLS_PER_MS);
   }
 
   next(): number {
@@ -23,9 +23,7 @@ export class CallIds {
 
 const counters = new WeakMap<Runtime, CallIds>();
 
-/**
- * The counter of `runtime`: one for the whole process in production, one for each simulated one.
- */
+/** The counter of `runtime`: one per process, real or simulated. */
 export function callIdsOf(runtime: Runtime): CallIds {
   let counter = counters.get(runtime);
   if (counter === undefined) {

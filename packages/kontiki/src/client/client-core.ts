@@ -25,27 +25,28 @@ import { problemOf, problemOfContent } from './request-types.js';
 import { Sleeper } from './sleeper.js';
 
 /**
- * Room in a request for everything but its content and its replied call ids, and for one of these.
+ * Space reserved in a request for everything except its content and replied call ids, and for one
+ * replied call id.
  */
 const REQUEST_HEAD_BYTES = 256;
 const CALL_ID_BYTES = 8;
-/** Servers forget an outcome by themselves: a request need not name them all. */
+/** Retry cache entries expire anyway, so a request need not list all replied call ids. */
 const REPLIED_MAX = 10_000;
 
-/** Limits and times of a client, from its properties. */
+/** The limits and timeouts of a client, from its properties. */
 export interface ClientSettings {
-  /** For one attempt of any request but a watch. */
+  /** The timeout for one attempt of any request except a watch. */
   readonly requestTimeoutMs: number;
   readonly watchRequestTimeoutMs: number;
-  /** Ordered requests without a reply. */
+  /** The maximum number of ordered requests that await a reply. */
   readonly maxOutstandingRequests: number;
   readonly sendDummyRequest: boolean;
   readonly maxMessageBytes: number;
-  /** Chunk of a message stream. */
+  /** The size of one part of a message stream. */
   readonly submessageBytes: number;
 }
 
-/** Something that waits for an answer and must hear of the end of the client. */
+/** An operation that awaits a reply and must be notified when the client closes. */
 export interface Outstanding {
   onClientClosed(error: AlreadyClosedException): void;
 }
@@ -64,7 +65,7 @@ export interface ClientCoreOptions {
   readonly tracing: Tracing | undefined;
 }
 
-/** What the paths of one client share. */
+/** State shared by the ordered, unordered and blocking paths of one client. */
 export class ClientCore {
   readonly clientId: ClientId;
   readonly groupId: RaftGroupId;
@@ -106,9 +107,9 @@ export class ClientCore {
   }
 
   /**
-   * Why a request with `content` cannot be sent at all, if so. Too large a request, or one that
-   * cannot be encoded, is refused before it is sent anywhere: on the ordered path it would be the
-   * end of its window.
+   * The reason why a request with `content` cannot be sent at all, if any. A request that is too
+   * large or cannot be encoded is rejected before it is sent: on the ordered path it would fail the
+   * whole window.
    */
   refusalOf(type: RequestType, content: Uint8Array | undefined): Error | undefined {
     if (this.#closed) return this.closedError();
@@ -140,17 +141,17 @@ export class ClientCore {
   }
 
   /**
-   * Books the answer to a leader-bound request that was sent `attemptCount` times (spec: client 6,
-   * handleReply). Servers forget the outcome of what they hear is answered, and would carry out an
-   * earlier attempt that was held up on its way: they are told only of what was sent once.
+   * Records the reply to a leader-bound request that was sent `attemptCount` times (spec: client 6,
+   * handleReply). Servers drop the retry cache entries of calls reported as replied, and would then
+   * execute a delayed earlier attempt again. Only calls that were sent once are therefore reported.
    */
   onReply(type: RequestType, callId: number, reply: RaftClientReply, attemptCount: number): void {
     if (attemptCount === 1 && !isReadOnly(type)) this.replied.add(callId);
-    if (reply.exception === undefined) this.#learn(() => this.leader.onAnswered(reply));
+    if (reply.exception === undefined) this.#learn(() => this.leader.onSuccess(reply));
     else this.onRefused(reply);
   }
 
-  /** A leader-bound request was answered with an exception that is not about who leads. */
+  /** Handles a reply to a leader-bound request whose exception is not about leadership. */
   onRefused(reply: RaftClientReply): void {
     const { exception } = reply;
     const isLeaderless =
@@ -163,21 +164,21 @@ export class ClientCore {
       learn();
     } catch (thrown) {
       const error = toError(thrown);
-      this.logger.log('warn', 'the members that a reply names cannot be read', { error });
+      this.logger.log('warn', 'cannot decode the peers in a reply', { error });
     }
   }
 
   /**
-   * Pause before the next attempt at `serverId`, at least `delayMs`: longer while the server cannot
-   * be reached.
+   * The delay before the next attempt at `serverId`: at least `delayMs`, and longer while the
+   * server is unreachable.
    */
   delayBefore(serverId: RaftPeerId, delayMs: number): number {
     return Math.max(delayMs, this.connections.backoffMs(serverId));
   }
 
   /**
-   * For one attempt. Whoever waits for the replication of an entry, by a watch or with a write,
-   * gets the servers' own answer after their time for it.
+   * The timeout for one attempt. A watch, or a write that waits for replication, gets enough time
+   * to receive the server's reply after the server's own timeout.
    */
   timeoutOf(type: RequestType): number {
     const { requestTimeoutMs, watchRequestTimeoutMs } = this.settings;
@@ -187,7 +188,7 @@ export class ClientCore {
     return waits ? watchRequestTimeoutMs + requestTimeoutMs : requestTimeoutMs;
   }
 
-  /** Rejects everything that is outstanding. */
+  /** Rejects all outstanding calls. */
   close(): void {
     this.#closed = true;
     this.sleeper.close();

@@ -11,7 +11,7 @@ import { CheckedSlots } from '../rpc/tls/slots.js';
 import type { RpcTransport, TlsOptions, TransportLimits } from '../rpc/transport.js';
 import type { ClientSettings } from './client-core.js';
 
-/** TLS slots of a client; an unset one falls back to `default`, and that to plain text. */
+/** The TLS slots of a client. An unset slot falls back to `default`, and that to plaintext. */
 export interface ClientTls {
   readonly default?: TlsOptions;
   readonly client?: TlsOptions;
@@ -19,40 +19,40 @@ export interface ClientTls {
   readonly admin?: TlsOptions;
 }
 
-/** What RaftClient.create takes. */
+/** The options of RaftClient.create. */
 export interface RaftClientOptions {
-  /** The group and where to find it; needs at least one peer. */
+  /** The group and its peers' addresses; needs at least one peer. */
   readonly group: RaftGroup;
   /**
-   * Random when absent. A process may take up the id of an earlier one, whose clock was not ahead;
-   * two clients at a time may not share one.
+   * Default: random. A process may reuse the id of an earlier process whose clock was not ahead of
+   * its own. Two clients must not use the same id at the same time.
    */
   readonly clientId?: ClientId;
-  /** First guess of the leader. */
+  /** The initial guess of the leader. */
   readonly leaderId?: RaftPeerId;
-  /** Configuration by key, as values or text. */
+  /** Settings by name, as values or text. */
   readonly options?: RaftOptions;
-  /** Configuration that exists already; `options` are set on a copy of it. */
+  /** Existing properties; `options` are applied to a copy of them. */
   readonly properties?: RaftProperties;
   readonly tls?: ClientTls;
-  /** Retry for ever when absent, without sleep but paced: see the documentation of RaftClient. */
+  /** Default: retry forever, without sleep but paced; see RaftClient. */
   readonly retryPolicy?: RetryPolicy;
-  /** gRPC when absent. */
+  /** Default: gRPC. */
   readonly transport?: RpcTransport;
-  /** Where spans are recorded; default: as `raft.otel.tracing.enabled` says. */
+  /** Where spans are recorded. Default: determined by `raft.otel.tracing.enabled`. */
   readonly tracing?: Tracing;
-  /** Where its calls are counted, if anywhere. */
+  /** The registries for the client's call metrics, if any. */
   readonly metrics?: MetricRegistries;
   readonly runtime?: Runtime;
   readonly logger?: Logger;
 }
 
-/** Pauses between attempts to reach a server that cannot be reached. */
+/** The back-off between attempts to connect to an unreachable server. */
 const RECONNECT_BACKOFF_MIN_MS = 100;
 const RECONNECT_BACKOFF_MAX_MS = 1_000;
 const CONNECT_TIMEOUT_MS = 3_000;
 const SEND_BUFFER_BYTES = 1 << 20;
-/** Java's trailers hold stack traces beyond 8 KiB (spec: wire-grpc 4.3). */
+/** Ratis' trailers contain stack traces that exceed 8 KiB (spec: wire-grpc 4.3). */
 const MAX_HEADER_LIST_BYTES = 64 * 1024;
 
 export function settingsOf(properties: RaftProperties): ClientSettings {

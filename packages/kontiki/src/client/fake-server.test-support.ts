@@ -41,7 +41,7 @@ export const CLIENT_ID = ClientId.parse('01234567-89ab-cdef-0123-456789abcdef');
 /** Fields of a reply that a test chooses. */
 export type ReplyFields = Partial<ClientReplyMessage>;
 
-/** What a reply says when the request was carried out. */
+/** The reply fields of a successful request. */
 export function success(content = '', logIndex = 1): ReplyFields {
   return { success: true, content: text.encode(content), logIndex };
 }
@@ -84,7 +84,7 @@ export function leaderNotReady(peerId: string): ReplyFields {
   return { exceptionCase: 6, exception: toBinary(LeaderNotReadyExceptionProtoSchema, exception) };
 }
 
-/** A status as servers end streams with it. */
+/** A status with which a server ends a stream. */
 export function failure(javaName: string, message: string): RpcStatus {
   const name = `org.apache.ratis.protocol.exceptions.${javaName}`;
   return { code: StatusCode.INTERNAL, message, metadata: { 'exception-type': name } };
@@ -94,7 +94,7 @@ export function failure(javaName: string, message: string): RpcStatus {
 export class FakeStream implements StreamListener {
   readonly kind: 'ordered' | 'unordered';
   readonly requests: ClientRequestMessage[] = [];
-  /** The same, as they came. */
+  /** The raw bytes of the requests. */
   readonly raw: Uint8Array[] = [];
   readonly #stream: ServerStream;
   readonly #server: FakeServer;
@@ -153,26 +153,26 @@ export class FakeStream implements StreamListener {
     this.#stream.end(status);
   }
 
-  /** Numbers of the requests that came, the first ones marked. */
+  /** The sequence numbers of the received requests, with first requests flagged. */
   get numbers(): string[] {
     return this.requests.map((request) => `${request.seqNum}${request.isFirst ? '*' : ''}`);
   }
 
-  /** Contents of the requests that came. */
+  /** The contents of the received requests. */
   get contents(): string[] {
     const decoder = new TextDecoder();
     return this.requests.map((request) => decoder.decode(request.content));
   }
 }
 
-/** A server that does what a test says. */
+/** A server that the test scripts. */
 export class FakeServer {
   readonly peer: RaftPeer;
   readonly streams: FakeStream[] = [];
   readonly calls: ServerCall[] = [];
-  /** What happens when a request comes. Default: nothing. */
+  /** Called for each request. Default: does nothing. */
   onRequest: (stream: FakeStream, request: ClientRequestMessage) => void = () => undefined;
-  /** What happens on an admin call. Default: nothing. */
+  /** Called for each admin call. Default: does nothing. */
   onCall: (path: string, call: ServerCall) => void = () => undefined;
   #server: RpcServer | undefined;
 
@@ -282,7 +282,7 @@ export async function withCluster(
   }
 }
 
-/** Answers every request at once with success and the request's own content. */
+/** Replies to every request immediately with success and the request's own content. */
 export function echo(server: FakeServer): void {
   const decoder = new TextDecoder();
   server.onRequest = (stream, request) => {

@@ -1,7 +1,7 @@
 import type { Runtime } from '../common/runtime.js';
 import type { RaftGroupId, RaftPeerId } from '../protocol/ids.js';
 
-/** An entry is dropped so long after its last use. */
+/** An entry expires this long after its last use. */
 const EXPIRY_MS = 60_000;
 const MAX_ENTRIES = 1024;
 
@@ -11,8 +11,8 @@ interface Entry {
 }
 
 /**
- * Leaders that clients of one process have seen, by group: the first guess of the next client
- * (spec: client 6).
+ * The leaders seen by the clients of one process, by group. A new client uses the entry as its
+ * first guess (spec: client 6).
  */
 export class LeaderCache {
   readonly #runtime: Runtime;

@@ -45,7 +45,7 @@ class FakeConnections implements FailoverConnections {
   }
 }
 
-it('another server is asked when one has no leader to learn a read index from', () => {
+it('another server is tried when one has no leader to get a read index from', () => {
   const { tracker } = setUp([peerOf('a'), peerOf('b')], 'a');
   tracker.onLeaderless(answerOf('b'));
   assert.equal(tracker.leaderId, 'a');
@@ -58,7 +58,7 @@ it('another server is asked when one has no leader to learn a read index from', 
   assert.equal(alone.leaderId, 'd');
 });
 
-/** What the tracker reads of an answer of a leader. */
+/** The fields of a leader's reply that the tracker reads. */
 function answerOf(serverId: string, members: readonly RaftPeer[] = []): RaftClientReply {
   const commitInfos = members.map((server) => ({ server, commitIndex: 1 }));
   return { serverId, commitInfos } as unknown as RaftClientReply;
@@ -101,7 +101,7 @@ describe('the first leader guess (spec: client 6)', () => {
 
   it('is the leader that another client of the group has seen within a minute', async () => {
     const { tracker, group, runtime, connections } = setUp(THREE, 'a');
-    tracker.onAnswered(answerOf('c'));
+    tracker.onSuccess(answerOf('c'));
     const next = () => new LeaderTracker(group, undefined, connections, runtime).leaderId;
     const guess = setUp(THREE).tracker.leaderId;
     assert.notEqual(guess, 'c');
@@ -120,14 +120,14 @@ describe('failover (spec: client 6)', () => {
     assert.deepEqual(connections.resets, []);
   });
 
-  it('looks for a server elsewhere when another one answers where it was', () => {
+  it('switches to the latest address when another server replies at the old one', () => {
     const { tracker, connections } = setUp(THREE, 'a');
     tracker.onFailure('a', new NotLeaderException('b', peerOf('a'), []));
     assert.equal(tracker.leaderId, 'a');
     assert.deepEqual(connections.resets, ['moved a']);
   });
 
-  it('takes over the peers of the NotLeader', () => {
+  it('adopts the peers of a NotLeader', () => {
     const { tracker, connections } = setUp(THREE, 'a');
     tracker.onFailure('a', new NotLeaderException('a', undefined, [peerOf('a'), peerOf('d')]));
     assert.equal(tracker.leaderId, 'd');
@@ -138,18 +138,18 @@ describe('failover (spec: client 6)', () => {
     );
   });
 
-  it('tries members that replies have named when those it was told of are gone', () => {
+  it('tries peers listed in replies when the configured ones are gone', () => {
     const { tracker, connections } = setUp(THREE, 'a');
-    tracker.onAnswered(answerOf('a', [peerOf('a'), peerOf('d'), createPeer({ id: 'bare' })]));
+    tracker.onSuccess(answerOf('a', [peerOf('a'), peerOf('d'), createPeer({ id: 'bare' })]));
     assert.ok(!connections.has('bare'));
     for (const gone of ['b', 'c']) connections.unreachable.add(gone);
     tracker.onFailure('a', new AlreadyClosedException('gone'));
     assert.equal(tracker.leaderId, 'd');
   });
 
-  it('tries them also when those it was told of can be reached, but do not take part', () => {
+  it('tries peers listed in replies when the configured ones are reachable but not ready', () => {
     const { tracker } = setUp([peerOf('a'), peerOf('b')], 'a');
-    tracker.onAnswered(answerOf('a', [peerOf('d')]));
+    tracker.onSuccess(answerOf('a', [peerOf('d')]));
     const asked = new Set<string>();
     for (let i = 0; i < 50; i++) {
       asked.add(tracker.leaderId);
@@ -158,9 +158,9 @@ describe('failover (spec: client 6)', () => {
     assert.deepEqual([...asked].sort(), ['a', 'b', 'd']);
   });
 
-  it('tries them when those it was told of give no answer, though none is refused', () => {
+  it('tries peers listed in replies when the configured ones time out', () => {
     const { tracker } = setUp(THREE, 'a');
-    tracker.onAnswered(answerOf('a', [peerOf('d')]));
+    tracker.onSuccess(answerOf('a', [peerOf('d')]));
     const asked: string[] = [];
     for (let i = 0; i < 4; i++) {
       asked.push(tracker.leaderId);
@@ -169,7 +169,7 @@ describe('failover (spec: client 6)', () => {
     assert.deepEqual([...asked].sort(), ['a', 'b', 'c', 'd']);
   });
 
-  it('goes back to the servers it was given when one names others that are gone', () => {
+  it('returns to the configured servers when one suggests peers that are gone', () => {
     const { tracker } = setUp(THREE, 'a');
     const old = [peerOf('a'), peerOf('x'), peerOf('y')];
     const asked = new Set<string>();
@@ -182,10 +182,10 @@ describe('failover (spec: client 6)', () => {
     assert.ok(asked.has('b') || asked.has('c'), [...asked].join());
   });
 
-  it('looks further when those that answer find no leader for long', async () => {
-    // b gave no answer once; d was named, but is no peer of a and c.
+  it('widens the search when the responsive servers have no leader for a long time', async () => {
+    // b failed to reply once; d was listed, but is not a peer of a and c.
     const { tracker, runtime } = setUp(THREE, 'b');
-    tracker.onAnswered(answerOf('b', [peerOf('d')]));
+    tracker.onSuccess(answerOf('b', [peerOf('d')]));
     await runtime.advance(60_000);
     tracker.onFailure('b', new TimeoutIOException('late'));
     const askedUntil = async (endMs: number) => {
@@ -202,13 +202,13 @@ describe('failover (spec: client 6)', () => {
     assert.deepEqual(await askedUntil(200_000), ['a', 'b', 'c', 'd']);
   });
 
-  it('looks at the members that replies name once in a second', async () => {
+  it('reads the peers listed in replies once per second', async () => {
     const { tracker, connections, runtime } = setUp(THREE, 'a');
-    tracker.onAnswered(answerOf('a'));
-    tracker.onAnswered(answerOf('a', [peerOf('d')]));
+    tracker.onSuccess(answerOf('a'));
+    tracker.onSuccess(answerOf('a', [peerOf('d')]));
     assert.ok(!connections.has('d'));
     await runtime.advance(1_000);
-    tracker.onAnswered(answerOf('a', [peerOf('d')]));
+    tracker.onSuccess(answerOf('a', [peerOf('d')]));
     assert.ok(connections.has('d'));
   });
 
@@ -223,7 +223,7 @@ describe('failover (spec: client 6)', () => {
     for (const address of ['', 'host', 'host:0', ':1']) {
       const bare = createPeer({ id: 'x', address });
       const { tracker, connections } = setUp([peerOf('a'), peerOf('b')], 'a');
-      tracker.onAnswered(answerOf('a', [bare]));
+      tracker.onSuccess(answerOf('a', [bare]));
       tracker.onFailure('a', new NotLeaderException('a', bare, [bare, peerOf('a'), peerOf('b')]));
       assert.equal(tracker.leaderId, 'b');
       assert.ok(!connections.has('x'), address);
@@ -235,7 +235,7 @@ describe('failover (spec: client 6)', () => {
     }
   });
 
-  it('chooses another peer and replaces the connection on a lost one', () => {
+  it('chooses another peer and replaces the connection after a connection loss', () => {
     const { tracker, connections } = setUp(THREE, 'a');
     tracker.onFailure('a', new TimeoutIOException('late'));
     assert.notEqual(tracker.leaderId, 'a');
@@ -258,7 +258,7 @@ describe('failover (spec: client 6)', () => {
     assert.deepEqual(connections.resets, []);
   });
 
-  it('stays with the only peer there is', () => {
+  it('stays with the only peer', () => {
     const { tracker } = setUp([peerOf('a')], 'a');
     tracker.onFailure('a', new RaftIOException('broken'));
     assert.equal(tracker.leaderId, 'a');

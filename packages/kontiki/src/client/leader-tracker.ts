@@ -17,25 +17,28 @@ import { shouldReconnect } from '../rpc/ratis/client/status-error.js';
 import { inJavaOrder } from './java-order.js';
 import { type LeaderCache, leaderCacheOf } from './leader-cache.js';
 
-/** The same leader is noted in the cache again after so long. */
+/** The interval at which an unchanged leader is written to the cache again. */
 const CACHE_REFRESH_MS = 5_000;
-/** Members that a leader's replies name are looked at again after so long. */
+/** The interval at which the peers in the leader's replies are read again. */
 const MEMBERS_REFRESH_MS = 1_000;
 
-/** After so long without a leader, any server is asked that the client has ever heard of. */
-const LOST_MS = 10_000;
+/** After this long without a leader, the client tries any server that it has ever known. */
+const LEADER_SEARCH_MS = 10_000;
 
-/** The same server is asked again after these: it leads, or knows first who will. */
-const STAYS = [
+/**
+ * After these exceptions the same server is retried: it is the leader, or the first to know the
+ * next one.
+ */
+const RETRY_SAME_SERVER = [
   LeaderNotReadyException,
   LeaderSteppingDownException,
   ResourceUnavailableException,
 ] as const;
 
-/** What failover asks of the connections. */
+/** The part of the connections that failover uses. */
 export interface FailoverConnections {
   addPeers(peers: readonly RaftPeer[]): void;
-  /** All that were added. */
+  /** All peers that were added. */
   readonly peers: readonly RaftPeer[];
   has(id: RaftPeerId): boolean;
   reset(id: RaftPeerId): void;
@@ -43,20 +46,20 @@ export interface FailoverConnections {
   backoffMs(id: RaftPeerId): number;
 }
 
-/**
- * The leader of a group as a client guesses it, and how failures change the guess (spec: client 6).
- */
+/** The client's guess of a group's leader, and how failures change that guess (spec: client 6). */
 export class LeaderTracker {
   readonly #groupId: RaftGroupId;
   readonly #connections: FailoverConnections;
   readonly #random: Random;
   readonly #clock: Clock;
   readonly #cache: LeaderCache;
-  /** Servers that do not have the group, since one has answered that does. */
-  readonly #strangers = new Set<RaftPeerId>();
-  /** Servers that gave no answer when they were asked last. */
-  readonly #silent = new Set<RaftPeerId>();
-  /** Since when no leader was found among those that answer; undefined while there is one. */
+  /** Servers that reported not having the group since the last successful reply. */
+  readonly #withoutGroup = new Set<RaftPeerId>();
+  /** Servers that did not reply to their latest request. */
+  readonly #unresponsive = new Set<RaftPeerId>();
+  /**
+   * When the search for a leader among responsive servers began; undefined while a leader is known.
+   */
   #seekingSinceMs: number | undefined;
   #peers: readonly RaftPeer[];
   #leaderId: RaftPeerId;
@@ -91,14 +94,14 @@ export class LeaderTracker {
   }
 
   /**
-   * A leader-bound request was answered without exception. The members that the reply names are
-   * remembered: a client that meets no refusal hears of new ones in no other way, and the ones it
-   * knew may all be gone when it needs them. Throws MalformedMessageError when they cannot be read.
+   * Handles a successful reply to a leader-bound request and remembers the peers that it lists. A
+   * client that is never rejected has no other way to learn of new peers, and the peers it knew may
+   * all be gone when it needs them. Throws MalformedMessageError if the peers cannot be decoded.
    */
-  onAnswered(reply: RaftClientReply): void {
+  onSuccess(reply: RaftClientReply): void {
     const { serverId } = reply;
-    if (this.#strangers.size > 0) this.#strangers.clear(); // `clear` allocates, also for nothing
-    this.#silent.delete(serverId);
+    if (this.#withoutGroup.size > 0) this.#withoutGroup.clear(); // `clear` allocates even when empty
+    this.#unresponsive.delete(serverId);
     this.#seekingSinceMs = undefined;
     const nowMs = this.#clock.nowMs();
     if (nowMs - this.#membersMs >= MEMBERS_REFRESH_MS) {
@@ -112,8 +115,7 @@ export class LeaderTracker {
   }
 
   /**
-   * A request to `serverId` failed with `error`: maybe guesses another leader, maybe replaces the
-   * connection.
+   * Handles a failed request to `serverId`. May change the leader guess and replace the connection.
    */
   onFailure(serverId: RaftPeerId, error: Error): void {
     if (error instanceof NotLeaderException) this.#onNotLeader(serverId, error);
@@ -121,21 +123,21 @@ export class LeaderTracker {
   }
 
   /**
-   * A failure of the blocking path, which does not follow the hint of a NotLeader that came as an
-   * RPC error.
+   * Handles a failure on the blocking path, which ignores the leader hint of a NotLeaderException
+   * that arrived as an RPC error.
    */
   onRpcFailure(serverId: RaftPeerId, error: Error): void {
     this.#onFailure(serverId, error, undefined);
   }
 
   /**
-   * A server answered, but could not learn how new a read must be: nobody leads it, perhaps because
-   * it left the group. The next request goes to another server, maybe to one that this reply is the
-   * first to name. Throws MalformedMessageError when the members cannot be read.
+   * Handles a reply from a server that could not obtain a read index: it has no leader, perhaps
+   * because it left the group. The next request goes to another server, possibly one first listed
+   * in this reply. Throws MalformedMessageError if the peers cannot be decoded.
    */
   onLeaderless(reply: RaftClientReply): void {
     const { serverId } = reply;
-    this.#silent.delete(serverId);
+    this.#unresponsive.delete(serverId);
     try {
       this.#remember(reply);
     } finally {
@@ -144,16 +146,16 @@ export class LeaderTracker {
   }
 
   /**
-   * `serverId` has nothing for this caller. True when another server is to be asked: this one may
-   * only have left the group. False: all that are known have said so.
+   * Handles a rejection by `serverId`. Returns true if another server should be tried, because this
+   * one may merely have left the group, and false once all known servers have rejected the caller.
    */
   onRejected(serverId: RaftPeerId, error: Error): boolean {
     if (!(error instanceof GroupMismatchException)) return false;
-    this.#strangers.add(serverId);
-    const others = this.#connections.peers.filter(({ id }) => !this.#strangers.has(id));
+    this.#withoutGroup.add(serverId);
+    const others = this.#connections.peers.filter(({ id }) => !this.#withoutGroup.has(id));
     const next = this.#pick(others.filter((peer) => this.#isReachable(peer))) ?? this.#pick(others);
-    if (next === undefined) this.#strangers.clear();
-    else if (this.#strangers.has(this.#leaderId)) this.#leaderId = next;
+    if (next === undefined) this.#withoutGroup.clear();
+    else if (this.#withoutGroup.has(this.#leaderId)) this.#leaderId = next;
     return next !== undefined;
   }
 
@@ -168,68 +170,69 @@ export class LeaderTracker {
       this.#connections.addPeers(error.peers.filter(hasAddress));
     }
     if (suggested !== undefined && hasAddress(suggested)) this.#connections.addPeers([suggested]);
-    // It names the one that was asked: another server has its address now.
+    // The hint names the server that was asked, so another server now has its address.
     if (suggested?.id === serverId) this.#connections.moved(serverId);
     const usable = suggested !== undefined && this.#isReachable(suggested);
     this.#onFailure(serverId, error, usable ? suggested.id : undefined);
   }
 
   #onFailure(serverId: RaftPeerId, error: Error, suggested: RaftPeerId | undefined): void {
-    if (STAYS.some((type) => error instanceof type)) return;
-    const isSilent = shouldReconnect(error);
-    this.#noteSilence(serverId, isSilent);
-    const still = serverId === this.#leaderId;
-    const next = still ? (suggested ?? this.#otherAfter(serverId, error)) : undefined;
+    if (RETRY_SAME_SERVER.some((type) => error instanceof type)) return;
+    const isUnresponsive = shouldReconnect(error);
+    this.#recordResponsiveness(serverId, isUnresponsive);
+    const isCurrentGuess = serverId === this.#leaderId;
+    const next = isCurrentGuess ? (suggested ?? this.#otherAfter(serverId, error)) : undefined;
     if (next !== undefined) this.#leaderId = next;
-    if (isSilent) this.#connections.reset(serverId);
+    if (isUnresponsive) this.#connections.reset(serverId);
   }
 
-  #noteSilence(serverId: RaftPeerId, isSilent: boolean): void {
-    if (!isSilent) {
-      this.#silent.delete(serverId);
+  #recordResponsiveness(serverId: RaftPeerId, isUnresponsive: boolean): void {
+    if (!isUnresponsive) {
+      this.#unresponsive.delete(serverId);
       return;
     }
-    this.#silent.add(serverId);
-    // Not for one that was asked by its name: that says nothing of the search for the leader.
+    this.#unresponsive.add(serverId);
+    // A request to a named server says nothing about the search for the leader.
     if (serverId === this.#leaderId) this.#seekingSinceMs = this.#clock.nowMs();
   }
 
   /**
-   * `serverId` may have left the group, and with it all others that the client was last told of.
+   * Picks the next server. `serverId` may have left the group, as may all peers in the client's
+   * latest configuration.
    */
   #otherAfter(serverId: RaftPeerId, error: Error): RaftPeerId | undefined {
     const nowMs = this.#clock.nowMs();
     this.#seekingSinceMs ??= nowMs;
-    const isLost = nowMs - this.#seekingSinceMs >= LOST_MS;
+    const isLost = nowMs - this.#seekingSinceMs >= LEADER_SEARCH_MS;
     if (isLost) {
       this.#seekingSinceMs = nowMs;
-      this.#silent.clear();
+      this.#unresponsive.clear();
     }
     const isIdle = error instanceof ServerNotReadyException;
     return isIdle || isLost ? this.#randomKnown(serverId) : this.#randomOther(serverId);
   }
 
   /**
-   * Any peer but `serverId`; one that can be reached and answered last time, when there is one, if
-   * need be one that is not among the members as the client was last told.
+   * Any peer except `serverId`. Prefers one that is reachable and replied last time, if necessary
+   * from outside the client's latest configuration.
    */
   #randomOther(serverId: RaftPeerId): RaftPeerId | undefined {
     const others = this.#peers.filter((peer) => peer.id !== serverId && this.#isUsable(peer));
-    const near = others.filter((peer) => this.#isReachable(peer));
-    const known = this.#reachableBut(serverId);
-    const answers = ({ id }: RaftPeer) => !this.#silent.has(id);
-    const best = this.#pick(near.filter(answers)) ?? this.#pick(known.filter(answers));
+    const reachable = others.filter((peer) => this.#isReachable(peer));
+    const known = this.#reachableExcept(serverId);
+    const isResponsive = ({ id }: RaftPeer) => !this.#unresponsive.has(id);
+    const best = this.#pick(reachable.filter(isResponsive)) ?? this.#pick(known.filter(isResponsive));
     if (best !== undefined) return best;
-    this.#silent.clear();
-    return this.#pick(near) ?? this.#pick(known) ?? this.#pick(others);
+    this.#unresponsive.clear();
+    return this.#pick(reachable) ?? this.#pick(known) ?? this.#pick(others);
   }
 
-  /** Any server but `serverId` that the client has ever heard of, preferably a reachable one. */
+  /** Any server except `serverId` that the client has ever known, preferably a reachable one. */
   #randomKnown(serverId: RaftPeerId): RaftPeerId | undefined {
-    return this.#pick(this.#reachableBut(serverId)) ?? this.#randomOther(serverId);
+    return this.#pick(this.#reachableExcept(serverId)) ?? this.#randomOther(serverId);
   }
 
-  #reachableBut(serverId: RaftPeerId): readonly RaftPeer[] {
+  #reachableExcept(serverId: RaftPeerId): readonly RaftPeer[] {
     return this.#connections.peers.filter(
       (peer) => peer.id !== serverId && this.#isReachable(peer),
     );
@@ -240,7 +243,7 @@ export class LeaderTracker {
     return peers[randomInteger(this.#random, 0, peers.length - 1)]?.id;
   }
 
-  /** A follower goes on naming a leader that has just died: no reason to wait for that one. */
+  /** A follower keeps suggesting a leader that has just died; the client does not wait for it. */
   #isReachable(peer: RaftPeer): boolean {
     return this.#isUsable(peer) && this.#connections.backoffMs(peer.id) === 0;
   }
@@ -257,7 +260,7 @@ export class LeaderTracker {
   }
 }
 
-/** Whoever changes members may name one without an address, or without its port. */
+/** A membership change may list a peer without an address, or without a port. */
 function hasAddress(peer: RaftPeer): boolean {
   try {
     parseTarget(clientAddressOf(peer));

@@ -21,30 +21,35 @@ const WRITE = writeType(ReplicationLevel.MAJORITY);
 const STREAM_EXCEPTION = new StreamException('').javaClass;
 
 /**
- * Messages that are sent in parts; the leader joins the parts of each and writes the sum as one.
+ * Sends messages in parts. The leader joins the parts of each message and writes them as one entry.
  *
- * A leader of Java takes the parts of a message from whichever comes first there, so what follows a
- * change of the leader, or its restart, would become a message of its own, without its beginning.
- * That is why the last part leaves only when the others are answered, all over one stream: a leader
- * ends it when it loses the office. Otherwise the message fails, and this stream with it: nothing
- * of the message is written. Each message has a stream id of its own, so that its parts always
- * count from 0: servers of this kind take no other beginning.
+ * A Ratis leader starts a message at whichever part reaches it first, so the parts sent after a
+ * leader change or restart would become a message without its beginning. The last part is therefore
+ * sent only after all other parts were acknowledged over a single stream, which a leader closes
+ * when it steps down. Otherwise the message and this stream fail, and nothing of the message is
+ * written. Each message has its own stream id, so that its parts are numbered from 0: Kontiki
+ * servers accept no other start.
  */
 export class MessageOutputStream {
   readonly #ordered: OrderedAsync;
   readonly #newStreamId: () => number;
-  /** That of the message that is open, or else of the last one. */
+  /** The stream id of the open message, or else of the last one. */
   #streamId = 0;
   #nextMessageId = 0;
   #isClosed = false;
-  /** Parts of the open message that are not answered yet. */
+  /** Parts of the open message that await a reply. */
   readonly #open = new Set<Promise<unknown>>();
-  /** Over which stream to the leader the parts of the open message were answered so far. */
+  /** The stream to the leader on which the open message's parts have been acknowledged so far. */
   #streamNumber: number | undefined;
   #failure: Error | undefined;
-  /** Resolves when a last part has left that waits for the others: nothing may overtake it. */
-  #leaving: Promise<void> | undefined;
-  /** Reply of the write that the last part completed; undefined while parts of the next are out. */
+  /**
+   * Resolves once a last part that waits for the other parts has been sent; nothing may overtake
+   * it.
+   */
+  #barrier: Promise<void> | undefined;
+  /**
+   * The reply to the last completed message; undefined once parts of the next one have been sent.
+   */
   #lastWrite: Promise<RaftClientReply> | undefined;
 
   constructor(ordered: OrderedAsync, newStreamId: () => number) {
@@ -53,8 +58,8 @@ export class MessageOutputStream {
   }
 
   /**
-   * Sends the next part. With `endOfRequest` it is the last one of its message, maybe the only one,
-   * and its reply that of the write; the next part begins another message.
+   * Sends the next part. With `endOfRequest`, the part is the last (or only) one of its message and
+   * its reply is that of the write; the next part starts a new message.
    */
   sendAsync(
     message: MessageInput,
@@ -63,7 +68,7 @@ export class MessageOutputStream {
     return this.#send(messageBytes(message), options?.endOfRequest ?? false, options?.signal);
   }
 
-  /** Ends the message that is open, and the stream; resolves to the reply of the last write. */
+  /** Ends the open message and the stream. Resolves to the reply of the last write. */
   closeAsync(options?: CallOptions): Promise<RaftClientReply> {
     const reply = this.#lastWrite ?? this.#send(undefined, true, options?.signal);
     this.#isClosed = true;
@@ -79,17 +84,17 @@ export class MessageOutputStream {
       const text = `message stream ${this.#streamId} was closed`;
       return Promise.reject(new AlreadyClosedException(text));
     }
-    const reply = this.#sendInTurn(content, endOfRequest, signal);
+    const reply = this.#sendInOrder(content, endOfRequest, signal);
     this.#lastWrite = endOfRequest ? reply : undefined;
     return reply;
   }
 
-  async #sendInTurn(
+  async #sendInOrder(
     content: Uint8Array | undefined,
     endOfRequest: boolean,
     signal: AbortSignal | undefined,
   ): Promise<RaftClientReply> {
-    while (this.#leaving !== undefined) await this.#leaving;
+    while (this.#barrier !== undefined) await this.#barrier;
     return endOfRequest ? this.#sendLast(content, signal) : this.#sendPart(content, signal);
   }
 
@@ -99,16 +104,16 @@ export class MessageOutputStream {
   ): Promise<RaftClientReply> {
     const call = this.#submit(content, false, signal);
     const reply = call.promise.catch(rethrow);
-    const noted = reply.then(
-      () => this.#noteStream(call.streamNumber),
+    const recorded = reply.then(
+      () => this.#recordStream(call.streamNumber),
       (error: Error) => this.#fail(error),
     );
-    this.#open.add(noted);
-    void noted.then(() => this.#open.delete(noted));
+    this.#open.add(recorded);
+    void recorded.then(() => this.#open.delete(recorded));
     return reply;
   }
 
-  #noteStream(number: number): void {
+  #recordStream(number: number): void {
     this.#streamNumber ??= number;
     if (this.#streamNumber === number) return;
     const text = 'the leader, or the connection to it, changed between its parts';
@@ -120,44 +125,44 @@ export class MessageOutputStream {
     signal: AbortSignal | undefined,
   ): Promise<RaftClientReply> {
     const isWaiting = this.#open.size > 0;
-    const leave = isWaiting ? this.#holdOthers() : undefined;
+    const unblock = isWaiting ? this.#blockOtherParts() : undefined;
     try {
-      if (isWaiting) await this.#othersAnswered(signal);
+      if (isWaiting) await this.#awaitOtherParts(signal);
       this.#streamNumber = undefined;
       const { promise } = this.#submit(content, true, signal);
-      leave?.();
+      unblock?.();
       return await promise.catch(rethrow);
     } catch (error) {
       this.#fail(toError(error));
       throw error;
     } finally {
-      leave?.();
+      unblock?.();
     }
   }
 
   /**
-   * Nothing else leaves until the result is called, and then those who wait are first: whoever
-   * calls in the same moment finds them still waiting.
+   * Blocks other parts until the returned function is called. Waiting parts then go first: a caller
+   * in the same tick still finds them waiting.
    */
-  #holdOthers(): () => void {
-    let left = (): void => undefined;
-    const leaving = new Promise<void>((resolve) => {
-      left = resolve;
+  #blockOtherParts(): () => void {
+    let unblock = (): void => undefined;
+    const barrier = new Promise<void>((resolve) => {
+      unblock = resolve;
     });
-    void leaving.then(() => {
-      // A later message may hold them by now.
-      if (this.#leaving === leaving) this.#leaving = undefined;
+    void barrier.then(() => {
+      // A later message may be blocking them by now.
+      if (this.#barrier === barrier) this.#barrier = undefined;
     });
-    this.#leaving = leaving;
-    return left;
+    this.#barrier = barrier;
+    return unblock;
   }
 
-  /** Rejects when the caller gives up: the message has no end then. */
-  async #othersAnswered(signal: AbortSignal | undefined): Promise<void> {
-    const answered = new AbortableDeferred<void>();
-    if (signal !== undefined) answered.listenTo(signal, undefined);
-    void Promise.all(this.#open).then(() => answered.resolve());
-    await answered.promise;
+  /** Rejects when the caller aborts, which leaves the message unfinished. */
+  async #awaitOtherParts(signal: AbortSignal | undefined): Promise<void> {
+    const replied = new AbortableDeferred<void>();
+    if (signal !== undefined) replied.listenTo(signal, undefined);
+    void Promise.all(this.#open).then(() => replied.resolve());
+    await replied.promise;
   }
 
   #fail(error: Error): void {
@@ -175,7 +180,7 @@ export class MessageOutputStream {
       throw new StreamException(text, { cause: this.#failure });
     }
     if (this.#nextMessageId === 0) {
-      // Servers know no message whose first part is its last.
+      // Servers do not accept a streamed message whose first part is also its last.
       if (endOfRequest && content !== undefined) {
         return this.#ordered.start(WRITE, content, undefined, signal);
       }
@@ -192,7 +197,10 @@ export class MessageOutputStream {
   }
 }
 
-/** Servers of this kind say so in a reply, which has one form for all that they refuse. */
+/**
+ * Kontiki servers report a StreamException in a reply, where every rejection takes the form of a
+ * StateMachineException.
+ */
 function rethrow(error: unknown): never {
   if (!(error instanceof StateMachineException) || error.causeClass !== STREAM_EXCEPTION) {
     throw error;
@@ -201,8 +209,8 @@ function rethrow(error: unknown): never {
 }
 
 /**
- * Large messages in parts. A part that fails makes the whole message fail; what
- * was sent vanishes with the leader.
+ * Sends large messages in parts. If one part fails, the whole message fails. Parts that were
+ * already sent are lost on a leader change.
  */
 export class MessageStreamApi {
   readonly #core: ClientCore;
@@ -220,8 +228,8 @@ export class MessageStreamApi {
 
   /**
    * Sends `message` in parts of `submessageBytes` (default
-   * `raft.client.message-stream.submessage-size`). Rejects with the first failure of a part, or
-   * with that of the write.
+   * `raft.client.message-stream.submessage-size`). Rejects with the first error of a part, or with
+   * the error of the write.
    */
   async streamAsync(
     message: MessageInput,

@@ -33,7 +33,7 @@ const decoder = new TextDecoder();
 const textOf = (bytes: Uint8Array | undefined) => decoder.decode(bytes);
 
 describe('the sliding window of the ordered path (spec: wire-grpc 5.4)', () => {
-  it('sends only the first request, marked, until it is answered, then all others in order', () =>
+  it('sends only the flagged first request until its reply arrives, then all others in order', () =>
     withCluster({}, async ({ client, servers: [n0], runtime }) => {
       const replies = ['a', 'b', 'c'].map((message) => client.async().send(message));
       await runtime.settle();
@@ -67,7 +67,7 @@ describe('the sliding window of the ordered path (spec: wire-grpc 5.4)', () => {
       },
     ));
 
-  it('waits for the answer to the dummy watch no longer than for that to a write', () =>
+  it('applies the write timeout to the dummy watch', () =>
     withCluster(
       { properties: { 'raft.client.async.experimental.send-dummy-request': 'true' } },
       async ({ client, servers: [, n1, n2], runtime }) => {
@@ -79,7 +79,7 @@ describe('the sliding window of the ordered path (spec: wire-grpc 5.4)', () => {
       },
     ));
 
-  it('takes success and NotLeader as answers to the dummy watch, too', () =>
+  it('accepts success and NotLeader as replies to the dummy watch', () =>
     withCluster(
       { properties: { 'raft.client.async.experimental.send-dummy-request': 'true' } },
       async ({ client, servers: [n0, n1], runtime }) => {
@@ -92,7 +92,7 @@ describe('the sliding window of the ordered path (spec: wire-grpc 5.4)', () => {
       },
     ));
 
-  it('takes NotLeader for an answer to the dummy watch at a named server', () =>
+  it('accepts NotLeader as the reply to the dummy watch at a named server', () =>
     withCluster(
       { properties: { 'raft.client.async.experimental.send-dummy-request': 'true' } },
       async ({ client, servers: [n0, n1] }) => {
@@ -104,7 +104,7 @@ describe('the sliding window of the ordered path (spec: wire-grpc 5.4)', () => {
       },
     ));
 
-  it('sends what was in flight to the suggested leader, with the same numbers and ids', () =>
+  it('resends in-flight requests to the suggested leader, with the same numbers and ids', () =>
     withCluster({}, async ({ client, servers: [n0, n1], runtime }) => {
       n0.onRequest = (stream, request) => {
         if (request.seqNum === 1) stream.reply(request, success());
@@ -124,7 +124,7 @@ describe('the sliding window of the ordered path (spec: wire-grpc 5.4)', () => {
       assert.equal(client.leaderId, 'n1');
     }));
 
-  it('keeps the mark of a request that was first once', () =>
+  it('keeps the first flag of a request on later attempts', () =>
     withCluster({}, async ({ client, servers: [n0, n1], runtime }) => {
       const replies = ['a', 'b'].map((message) => client.async().send(message));
       await runtime.settle();
@@ -155,7 +155,7 @@ describe('the sliding window of the ordered path (spec: wire-grpc 5.4)', () => {
       assert.equal(textOf((await reply).message), 'a');
     }));
 
-  it('sends a frozen server no more after the request timeout and goes elsewhere', () =>
+  it('fails over from a frozen server after the request timeout', () =>
     withCluster({}, async ({ client, servers: [n0, n1, n2], runtime }) => {
       echo(n1);
       echo(n2);
@@ -171,7 +171,7 @@ describe('the sliding window of the ordered path (spec: wire-grpc 5.4)', () => {
       assert.ok(n0.stream.ended !== undefined);
     }));
 
-  it('ignores replies that were never asked for', () =>
+  it('ignores replies to unknown calls', () =>
     withCluster({}, async ({ client, servers: [n0], runtime }) => {
       const reply = client.async().send('a');
       await runtime.settle();
@@ -182,7 +182,7 @@ describe('the sliding window of the ordered path (spec: wire-grpc 5.4)', () => {
       assert.equal(textOf((await reply).message), 'right');
     }));
 
-  it('rejects a request with the exception of its reply and goes on', () =>
+  it('rejects a request with the exception of its reply and continues', () =>
     withCluster({}, async ({ client, servers: [n0] }) => {
       n0.onRequest = (stream, request) =>
         stream.reply(request, request.seqNum === 1 ? stateMachineFailure('/ by zero') : success());
@@ -222,8 +222,8 @@ describe('the sliding window of the ordered path (spec: wire-grpc 5.4)', () => {
     }));
 });
 
-describe('what one request of a window does to others', () => {
-  it('keeps the order of writes while leadership is handed over', () =>
+describe('the effect of one request on others in its window', () => {
+  it('keeps the order of writes during a leadership transfer', () =>
     withCluster({}, async ({ client, servers: [n0, n1], runtime }) => {
       echo(n0);
       await client.async().send('a');
@@ -240,7 +240,7 @@ describe('what one request of a window does to others', () => {
       assert.equal(n1.stream.requests[0]?.callId, callId);
     }));
 
-  it('keeps it also when the hand-over fails, or the first refusal is followed by others', () =>
+  it('keeps the order when the transfer fails, or more rejections follow the first', () =>
     withCluster({}, async ({ client, servers: [n0, n1], runtime }) => {
       for (const server of [n0, n1]) echo(server);
       await client.async().send('a');
@@ -269,7 +269,7 @@ describe('what one request of a window does to others', () => {
       assert.deepEqual(n1.streams.find((stream) => stream.kind === 'ordered')?.contents, ['d']);
     }));
 
-  it('lets a write that waits for all servers have their time, and those behind it theirs', () =>
+  it('gives a write that waits for all servers, and the requests behind it, their full timeouts', () =>
     withCluster({ retryPolicy: NO_RETRY }, async ({ client, servers: [n0], runtime }) => {
       echo(n0);
       await client.async().send('a');
@@ -285,7 +285,7 @@ describe('what one request of a window does to others', () => {
       assert.equal((await next).success, true);
     }));
 
-  it('does not end it by the first request of the client itself', () => {
+  it('does not fail a window because of the dummy request', () => {
     const retryPolicy = new RequestTypeDependentRetryPolicy({ policies: [['WATCH', NO_RETRY]] });
     const properties = { 'raft.client.async.experimental.send-dummy-request': 'true' };
     return withCluster({ retryPolicy, properties }, async ({ client, servers: [n0, n1] }) => {
@@ -295,7 +295,7 @@ describe('what one request of a window does to others', () => {
     });
   });
 
-  it('is not blamed for the failure of another message stream', () =>
+  it('does not blame a write for the failure of another message stream', () =>
     withCluster({}, async ({ client, servers: [n0, n1, n2], runtime }) => {
       echo(n0);
       for (const one of [n1, n2]) {
@@ -320,7 +320,7 @@ describe('what one request of a window does to others', () => {
 });
 
 describe('permits, replied call ids, abort and close', () => {
-  it('has no more requests on the way than it has permits', () =>
+  it('has no more requests in flight than permits', () =>
     withCluster(
       { properties: { 'raft.client.async.outstanding-requests.max': '2' } },
       async ({ client, servers: [n0], runtime }) => {
@@ -336,7 +336,7 @@ describe('permits, replied call ids, abort and close', () => {
       },
     ));
 
-  it('tells the leader once of the writes that were answered', () =>
+  it('reports replied writes to the leader once', () =>
     withCluster({}, async ({ client, servers: [n0], runtime }) => {
       echo(n0);
       await client.async().send('a');
@@ -355,7 +355,7 @@ describe('permits, replied call ids, abort and close', () => {
       assert.deepEqual(n0.stream.requests[4]?.repliedCallIds, [b?.callId, c?.callId]);
     }));
 
-  it('says so again in a retry', () =>
+  it('repeats the replied call ids in a retry', () =>
     withCluster({}, async ({ client, servers: [n0, n1] }) => {
       echo(n0);
       await client.async().send('a');
@@ -365,7 +365,7 @@ describe('permits, replied call ids, abort and close', () => {
       assert.deepEqual(n1.stream.requests[0]?.repliedCallIds, [n0.stream.requests[0]?.callId]);
     }));
 
-  it('does not tell of what was sent again: an earlier attempt may still come', async () => {
+  it('does not report a resent call, since an earlier attempt may still arrive', async () => {
     for (const path of ['async', 'io'] as const) {
       await withCluster({}, async ({ client, servers, runtime }) => {
         const reply = client[path]().send('a');
@@ -396,7 +396,7 @@ describe('permits, replied call ids, abort and close', () => {
       for (const read of reads) await assert.rejects(read, { name: 'AbortError' });
     }));
 
-  it('refuses at once what no server could carry out', () =>
+  it('immediately rejects a request that no server could execute', () =>
     withCluster({}, async ({ client }) => {
       const api = client.async();
       await assert.rejects(api.watch(Number.NaN, ReplicationLevel.ALL), InvalidArgumentError);
@@ -406,7 +406,7 @@ describe('permits, replied call ids, abort and close', () => {
       await assert.rejects(api.send('', { replication }), InvalidArgumentError);
     }));
 
-  it('refuses messages that are neither bytes nor text, and goes on', () =>
+  it('rejects messages that are neither bytes nor text, and continues', () =>
     withCluster({}, async ({ client, servers: [n0], runtime }) => {
       echo(n0);
       const replies = [client.async().send('a')];
@@ -421,7 +421,7 @@ describe('permits, replied call ids, abort and close', () => {
       assert.deepEqual(n0.stream.contents, ['a', 'b']);
     }));
 
-  it('takes any number of requests on their way', () =>
+  it('supports any number of in-flight requests', () =>
     withCluster(
       { properties: { 'raft.client.async.outstanding-requests.max': '2147483647' } },
       async ({ client, servers: [n0] }) => {
@@ -447,8 +447,8 @@ describe('permits, replied call ids, abort and close', () => {
     ));
 });
 
-describe('servers that cannot be reached', () => {
-  it('are tried again for ever, but not in a busy loop', () =>
+describe('unreachable servers', () => {
+  it('are retried forever, but not in a busy loop', () =>
     withCluster({ down: ['n0', 'n1', 'n2'] }, async ({ client, runtime, transport }) => {
       let attempts = 0;
       const createChannel = transport.createChannel.bind(transport);
@@ -463,7 +463,7 @@ describe('servers that cannot be reached', () => {
       assert.ok(attempts < 60, `${attempts} attempts`);
     }));
 
-  it('are left alone while others can be reached', () =>
+  it('are skipped while others are reachable', () =>
     withCluster({ down: ['n0'] }, async ({ client, servers: [, n1, n2], runtime }) => {
       echo(n1);
       echo(n2);
@@ -472,7 +472,7 @@ describe('servers that cannot be reached', () => {
       assert.equal((await reply).success, true);
     }));
 
-  it('are paced when all of them say that they do not lead', () =>
+  it('are paced when all of them reply NotLeader', () =>
     withCluster({}, async ({ client, servers, runtime }) => {
       for (const server of servers) {
         server.onRequest = (stream, request) => stream.reply(request, notLeader());
@@ -486,7 +486,7 @@ describe('servers that cannot be reached', () => {
       assert.ok(asked > 10 && asked < 40, `${asked} attempts`);
     }));
 
-  it('are asked without a pause when they are named as the leader', () =>
+  it('are tried without delay when suggested as the leader', () =>
     withCluster({}, async ({ client, servers, runtime }) => {
       const [n0, n1, n2] = servers;
       for (const server of servers) {

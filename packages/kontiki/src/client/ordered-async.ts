@@ -9,7 +9,10 @@ import { OrderedCall } from './ordered-call.js';
 import { DUMMY_WATCH } from './request-types.js';
 import { SlidingWindow } from './sliding-window.js';
 
-/** Records a span from now until the reply, and sends its context along (spec: client 16). */
+/**
+ * Records a span from now until the reply, and sends its context with the request (spec: client
+ * 16).
+ */
 function trace(tracing: Tracing, call: OrderedCall, serverId: RaftPeerId | undefined): void {
   const span = tracing.start('Async::send', 'client', {
     'raft.peer.id': serverId ?? 'LEADER',
@@ -28,7 +31,7 @@ class TargetQueue {
   readonly #core: ClientCore;
   readonly #window: SlidingWindow;
   #waiting = new Deque<OrderedCall>();
-  /** Of those that wait; they go as soon as they are half of them. */
+  /** The number of aborted calls in the queue. They are removed once they make up half of it. */
   #abortedCount = 0;
   #permits: number;
   #granting = false;
@@ -48,7 +51,7 @@ class TargetQueue {
     this.#submit(call);
   }
 
-  /** A request was given up. One that waits is never sent. */
+  /** Handles an aborted request. A request that is still queued is never sent. */
   onAborted(call: OrderedCall): void {
     if (call.seqNum > 0) {
       this.#window.onAborted();
@@ -73,8 +76,8 @@ class TargetQueue {
   }
 
   /**
-   * Gives the permit back and hands it on. A loop, not a recursion: a dead window gives its permits
-   * back at once.
+   * Releases a permit and grants it to the next request. Loops instead of recursing, because a
+   * failed window releases its permits synchronously.
    */
   #release(): void {
     this.#permits++;
@@ -95,11 +98,11 @@ class TargetQueue {
 }
 
 /**
- * The ordered path: permits and a sliding window for the leader, and for each named server (spec:
- * client 9). Requests beyond the permits wait here in the order of the calls.
+ * The ordered path: permits and a sliding window for the leader and for each named server (spec:
+ * client 9). Requests without a permit are queued here in call order.
  *
- * An abort rejects the promise at once. A request that was sent may still be carried out; it is
- * dropped when an attempt fails. One that has not left never does.
+ * An abort rejects the promise immediately. A request that was already sent may still be executed,
+ * and is dropped when an attempt fails. An unsent request is never sent.
  */
 export class OrderedAsync {
   readonly #core: ClientCore;
@@ -113,8 +116,8 @@ export class OrderedAsync {
   }
 
   /**
-   * Sends one request in order. Rejects with the reply's exception, or with what ended the
-   * attempts.
+   * Sends one request in order. Rejects with the reply's exception, or with the error that ended
+   * the retries.
    */
   send(
     type: RequestType,
@@ -125,7 +128,7 @@ export class OrderedAsync {
     return this.start(type, content, serverId, signal).promise;
   }
 
-  /** Like `send`, for those who want to know more of the call than its reply. */
+  /** Like `send`, but returns the call instead of only its reply. */
   start(
     type: RequestType,
     content: Uint8Array | undefined,

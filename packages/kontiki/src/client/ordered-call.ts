@@ -4,28 +4,31 @@ import { AbortableDeferred } from './abortable-deferred.js';
 import type { Attempts } from './retry.js';
 
 /**
- * One request on its way through a sliding window. Its call id and replied call ids are set when it
- * gets its permit.
+ * One request in a sliding window. Its call id and replied call ids are set when it gets its
+ * permit.
  */
 export class OrderedCall extends AbortableDeferred<RaftClientReply> implements RequestBody {
   readonly type: RequestType;
   readonly content: Uint8Array | undefined;
   readonly toLeader: boolean;
-  /** The client's own first request, whose outcome nobody waits for (spec: client 9). */
+  /** True for the client's own first request, whose result nobody awaits (spec: client 9). */
   readonly isDummy: boolean;
   callId = 0;
   repliedCallIds: readonly number[] = [];
   seqNum = 0;
-  /** The trace that it belongs to, serialized. */
+  /** The serialized trace context. */
   spanContext: Uint8Array | undefined;
-  /** Sent with the mark of a first request: every later attempt keeps it (spec: wire-grpc 5.4). */
+  /**
+   * True once sent with the first-request flag, which every later attempt keeps (spec: wire-grpc
+   * 5.4).
+   */
   isFirst = false;
-  /** When the current attempt was sent, monotonic. */
+  /** When the current attempt was sent, on the monotonic clock. */
   sentMs = 0;
-  /** How often it was sent, whether the retry policy heard of it or not. */
+  /** How many times the request was sent, including attempts that the retry policy did not see. */
   sentCount = 0;
   attempts: Attempts | undefined;
-  /** Number of the stream that answered it, among those of its window. */
+  /** The number of the window's stream on which the reply arrived. */
   streamNumber = 0;
 
   constructor(

@@ -30,19 +30,19 @@ const decoder = new TextDecoder();
 const textOf = (bytes: Uint8Array | undefined) => decoder.decode(bytes);
 
 describe('final failures of a window (spec: client 9)', () => {
-  it('ends a request to a named server that does not lead', () =>
+  it('fails a request to a named server that is not the leader', () =>
     withCluster({}, async ({ client, servers: [n0, n1] }) => {
       n1.onRequest = (stream, request) => stream.reply(request, notLeader(n0.peer));
       await assert.rejects(client.async().sendStaleRead('q', 0, 'n1'), NotLeaderException);
     }));
 
-  it('fails a request with its error, and with AlreadyClosed what was to follow it', () =>
+  it('fails a request with its error, and the requests behind it with AlreadyClosed', () =>
     withCluster({}, async ({ client, servers }) => {
       for (const server of servers) turnAway(server);
       const [a, b] = ['a', 'b'].map((message) => client.async().send(message));
       b?.catch(() => undefined);
       await assert.rejects(a as Promise<unknown>, GroupMismatchException);
-      // The group is added, and whoever is told sends it again at once.
+      // The group is added, and the caller resends as soon as it gets the error.
       for (const server of servers) echo(server);
       const later = ['c', 'd'].map((message) => client.async().send(message));
       await assert.rejects(b as Promise<unknown>, AlreadyClosedException);
@@ -51,7 +51,7 @@ describe('final failures of a window (spec: client 9)', () => {
       assert.deepEqual(server?.stream.numbers, ['1*', '2']);
     }));
 
-  it('tells the first request why the window could not even be opened', () =>
+  it('reports to the first request why the window could not be opened', () =>
     withCluster(
       { properties: { 'raft.client.async.experimental.send-dummy-request': 'true' } },
       async ({ client }) => {
@@ -61,7 +61,7 @@ describe('final failures of a window (spec: client 9)', () => {
       },
     ));
 
-  it('fails only the request that is too large for the server, or its answer for the client', () =>
+  it('fails only the request that is too large, or whose reply is too large', () =>
     withCluster({}, async ({ client, servers: [n0], runtime }) => {
       const message = 'message of 9 bytes is larger than the limit of 8';
       n0.onRequest = (stream, request) => {
@@ -83,7 +83,7 @@ describe('final failures of a window (spec: client 9)', () => {
       }
     }));
 
-  it('fails only the query that the state machine of a Java server refuses', () =>
+  it('fails only the query that the state machine of a Ratis server rejects', () =>
     withCluster({}, async ({ client, servers, runtime }) => {
       const metadata = { 'exception-type': 'java.lang.IllegalArgumentException' };
       for (const server of servers) {
@@ -106,7 +106,7 @@ describe('final failures of a window (spec: client 9)', () => {
       );
     }));
 
-  it('ends a request whose retry policy throws', () => {
+  it('fails a request whose retry policy throws', () => {
     const retryPolicy = {
       handle: () => {
         throw new RangeError('no such case');
@@ -122,7 +122,7 @@ describe('final failures of a window (spec: client 9)', () => {
     });
   });
 
-  it('ends a request whose retry policy gives no pause, and no others', () => {
+  it('fails only the request whose retry policy returns an invalid delay', () => {
     const bad = { shouldRetry: true } as RetryAction;
     const retryPolicy: RetryPolicy = {
       handle: ({ requestKind }) =>
@@ -141,7 +141,7 @@ describe('final failures of a window (spec: client 9)', () => {
     });
   });
 
-  it('does without a trace when the tracing throws', async () => {
+  it('continues without a trace when the tracing throws', async () => {
     const fail = () => {
       throw new Error('no exporter');
     };
@@ -184,7 +184,7 @@ describe('final failures of a window (spec: client 9)', () => {
     });
   });
 
-  it('refuses a message that is too large without spoiling the window', () =>
+  it('rejects an oversized message without failing the window', () =>
     withCluster(
       { properties: { 'raft.grpc.message.size.max': '4KB' } },
       async ({ client, servers: [n0] }) => {
@@ -194,7 +194,7 @@ describe('final failures of a window (spec: client 9)', () => {
       },
     ));
 
-  it('names the known servers when it is asked for another one', () =>
+  it('lists the known servers in the error for an unknown one', () =>
     withCluster({}, async ({ client }) => {
       await assert.rejects(client.async().sendStaleRead('r', 0, 'n9'), (error: Error) => {
         assert.ok(error instanceof InvalidArgumentError);

@@ -2,15 +2,15 @@ import { InvalidArgumentError } from '../common/errors.js';
 import { AlreadyClosedException, RaftIOException } from '../protocol/exceptions.js';
 import type { RaftClientReply } from '../protocol/requests.js';
 
-/** What an output stream needs of a client. */
+/** The part of a client that an output stream uses. */
 export interface OutputStreamClient {
   async(): { send(message: Uint8Array): Promise<RaftClientReply> };
   close(): Promise<void>;
 }
 
 /**
- * Bytes that go to the state machine in messages of at most one buffer each, in order. Owns its
- * client.
+ * Sends bytes to the state machine in order, in messages of at most one buffer each. Closing the
+ * stream closes its client.
  */
 export class RaftOutputStream {
   readonly #client: OutputStreamClient;
@@ -18,13 +18,15 @@ export class RaftOutputStream {
   #buffer: Uint8Array;
   #filled = 0;
   #positionBytes = 0;
-  /** What was sent and is not known to be written. A part that failed stays: every flush tells. */
+  /**
+   * Sent parts that are not known to be written. A failed part stays, so every flush reports it.
+   */
   readonly #pending = new Set<Promise<RaftClientReply>>();
-  /** A part failed: sent now, what comes after it would be written without it. */
+  /** True after a part has failed: later parts would be written with a gap before them. */
   #isBroken = false;
   #closing: Promise<void> | undefined;
 
-  /** Throws InvalidArgumentError unless `bufferBytes` is a positive whole number. */
+  /** Throws InvalidArgumentError unless `bufferBytes` is a positive integer. */
   constructor(client: OutputStreamClient, bufferBytes: number) {
     if (!Number.isInteger(bufferBytes) || bufferBytes <= 0) {
       throw new InvalidArgumentError(`buffer size ${bufferBytes} is not a positive whole number`);
@@ -35,15 +37,15 @@ export class RaftOutputStream {
   }
 
   /**
-   * Takes bytes; full buffers are sent without waiting for them, and not at all after a part that
-   * failed. Throws AlreadyClosedException after close, and InvalidArgumentError for what is no
-   * Uint8Array.
+   * Buffers `bytes`. Full buffers are sent without waiting for replies; nothing is sent after a
+   * part has failed. Throws AlreadyClosedException after close, and InvalidArgumentError if `bytes`
+   * is not a Uint8Array.
    */
   write(bytes: Uint8Array): void {
     this.#requireOpen();
     const given: unknown = bytes;
     if (!(given instanceof Uint8Array)) {
-      throw new InvalidArgumentError(`a ${typeof given} can't be written: bytes are wanted`);
+      throw new InvalidArgumentError(`cannot write a ${typeof given}: expected a Uint8Array`);
     }
     let taken = 0;
     while (taken < bytes.length) {
@@ -56,8 +58,8 @@ export class RaftOutputStream {
   }
 
   /**
-   * Sends the rest and waits for everything sent. Rejects with RaftIOException when a part failed,
-   * now or earlier: the stream is of no use any more.
+   * Sends the buffered bytes and waits for all replies. Rejects with RaftIOException if any part
+   * has failed, now or earlier; the stream is then unusable.
    */
   async flush(): Promise<void> {
     this.#requireOpen();
@@ -104,15 +106,15 @@ export class RaftOutputStream {
   async #flush(): Promise<void> {
     this.#sendBuffer();
     const pending = [...this.#pending];
-    const outcomes = await Promise.allSettled(pending);
+    const results = await Promise.allSettled(pending);
     for (const [i, reply] of pending.entries()) {
-      const outcome = outcomes[i];
-      if (outcome?.status === 'fulfilled' && outcome.value.success) {
+      const result = results[i];
+      if (result?.status === 'fulfilled' && result.value.success) {
         this.#pending.delete(reply);
         continue;
       }
       const text = `Failed to flush at position ${this.#positionBytes}`;
-      const cause: unknown = outcome?.status === 'rejected' ? outcome.reason : undefined;
+      const cause: unknown = result?.status === 'rejected' ? result.reason : undefined;
       throw new RaftIOException(text, cause === undefined ? undefined : { cause });
     }
   }

@@ -23,7 +23,7 @@ import { RaftClient } from './raft-client.js';
 
 const limits = limitsOf(new RaftProperties());
 
-/** A gRPC server that answers each request with its own content. */
+/** A gRPC server that echoes each request's content. */
 async function startEcho(): Promise<RpcServer> {
   const transport = new GrpcTransport();
   const server = transport.createServer({ host: '127.0.0.1', port: 0, tls: undefined, limits });
@@ -66,7 +66,7 @@ describe('a client over gRPC', () => {
     }
   });
 
-  it('takes messages beyond the send buffer without losing their order', async () => {
+  it('keeps the order of messages beyond the send buffer', async () => {
     const server = await startEcho();
     try {
       await using client = RaftClient.create({ group: groupAt(server.address.port) });
@@ -81,7 +81,7 @@ describe('a client over gRPC', () => {
     }
   });
 
-  it('can be closed while it connects to something that does not speak', async () => {
+  it('can be closed while it connects to a silent peer', async () => {
     const sockets: Socket[] = [];
     const silent = createServer((socket) => sockets.push(socket));
     silent.listen(0, '127.0.0.1');
@@ -98,8 +98,8 @@ describe('a client over gRPC', () => {
   });
 });
 
-describe('what a client makes of its options', () => {
-  /** Notes the channels that are asked for. */
+describe('client options', () => {
+  /** Records the channels that are created. */
   function recording(inner: RpcTransport) {
     const channels: [string, TlsOptions | undefined][] = [];
     const transport: RpcTransport = {
@@ -114,7 +114,7 @@ describe('what a client makes of its options', () => {
 
   const slot = (name: string): TlsOptions => ({ trustCertificates: name, mutual: false });
 
-  it('goes to the client and admin addresses with their TLS slots', () =>
+  it('connects to the client and admin addresses with their TLS slots', () =>
     withCluster({}, async ({ transport: inner, runtime }) => {
       const { channels, transport } = recording(inner);
       const peer = createPeer({

@@ -31,10 +31,10 @@ import { MessageStreamApi } from './message-stream.js';
 import { OrderedAsync } from './ordered-async.js';
 import { UnorderedAsync } from './unordered-async.js';
 
-/** One world for all clients that are given none, so that they share call ids and known leaders. */
+/** The default runtime, shared so that clients also share call ids and known leaders. */
 let processRuntime: Runtime | undefined;
 
-/** How long idle streams have to say goodbye when a client is closed. */
+/** How long idle streams get to close gracefully when the client closes. */
 const CLOSE_GRACE_MS = 1_000;
 
 /** A random (version 4) UUID. */
@@ -46,18 +46,16 @@ function randomClientId(runtime: Runtime): ClientId {
 }
 
 /**
- * A client of one group. It finds the leader, follows it when it changes, and
- * repeats what failed as its retry policy says; servers carry out a repeated write once, as long as
- * they remember it (`raft.server.retrycache.expirytime`, a minute).
+ * A client of one group. It finds the leader, follows leader changes, and retries failed requests
+ * according to its retry policy. Servers execute a retried write only once while it is in their
+ * retry cache (`raft.server.retrycache.expirytime`, one minute).
  *
- * The default policy retries for ever. Policies without sleep are paced all the same: the first
- * three attempts of a request follow each other at once, later ones after 1 to 50 ms, but a leader
- * that is named for the first time is asked at once; a server that cannot be reached is tried again
- * after 0.1 to 1 s. Give calls an AbortSignal, or the client
- * another policy, to bound them.
+ * The default policy retries forever. Even policies without sleep are paced: the first three
+ * attempts of a request follow each other immediately and later ones after 1 to 50 ms, except that
+ * a newly suggested leader is tried immediately. An unreachable server is retried after 0.1 to 1 s.
+ * To bound a call, pass an AbortSignal or give the client another policy.
  *
- * Close it, or declare it with `await using`: an open client keeps connections, and so the process,
- * alive.
+ * Close the client, or declare it with `await using`: its open connections keep the process alive.
  */
 export class RaftClient {
   readonly #core: ClientCore;
@@ -84,9 +82,9 @@ export class RaftClient {
   }
 
   /**
-   * Makes a client; nothing is connected before its first call. Throws InvalidArgumentError when
-   * the group has no peers, ConfigurationError on a bad property or option, and
-   * TlsConfigurationError on TLS material that cannot be used.
+   * Creates a client, which connects on its first call. Throws InvalidArgumentError if the group
+   * has no peers, ConfigurationError for an invalid property or option, and TlsConfigurationError
+   * for unusable TLS material.
    */
   static create(options: RaftClientOptions): RaftClient {
     processRuntime ??= nodeRuntime();
@@ -103,7 +101,7 @@ export class RaftClient {
     const inUse = transportInUse(options.transport, properties, { runtime, logger });
     const clientId = options.clientId ?? randomClientId(runtime);
     const callIds = callIdsOf(runtime);
-    if (options.clientId !== undefined) callIds.leaveBehind(runtime.clock);
+    if (options.clientId !== undefined) callIds.skipEarlierProcesses(runtime.clock);
     const { metrics } = options;
     const transport =
       metrics === undefined
@@ -143,22 +141,24 @@ export class RaftClient {
     return this.#core.groupId;
   }
 
-  /** The current guess. */
+  /** The client's current guess of the leader. */
   get leaderId(): RaftPeerId {
     return this.#core.leader.leaderId;
   }
 
-  /** As `RaftServer.updateTls`. */
+  /** Replaces the client's TLS material; see `RaftServer.updateTls`. */
   updateTls(tls: ClientTls): void {
     this.#tls.renew(tls, this.#transport.updateTls);
   }
 
-  /** Requests over shared streams: ordered ones, and reads and watches without order. */
+  /**
+   * The API for requests over shared streams: ordered requests, and unordered reads and watches.
+   */
   async(): AsyncApi {
     return this.#async;
   }
 
-  /** Requests with a stream of their own each. */
+  /** The API for requests that each use their own stream. */
   io(): BlockingApi {
     return this.#io;
   }
@@ -179,7 +179,7 @@ export class RaftClient {
     );
   }
 
-  /** Of one server, or of whoever is leader. */
+  /** The snapshot API of one server, or of the current leader if `serverId` is omitted. */
   snapshotManagement(serverId?: RaftPeerId): SnapshotManagementApi {
     return cached(
       this.#snapshotManagement,
@@ -197,8 +197,8 @@ export class RaftClient {
   }
 
   /**
-   * Rejects everything that is outstanding with AlreadyClosedException and closes all connections;
-   * resolves when the sockets are gone. Further calls return the same promise.
+   * Rejects all outstanding calls with AlreadyClosedException and closes all connections. Resolves
+   * when the sockets are closed. Further calls return the same promise.
    */
   close(): Promise<void> {
     this.#closing ??= this.#close();

@@ -17,7 +17,7 @@ import {
   withCluster,
 } from './fake-server.test-support.js';
 
-/** What may happen at a server instead of an answer. */
+/** The faults that a server may produce instead of a reply. */
 const FAULTS = ['complete', 'fail', 'notLeader', 'notReady', 'handOver', 'ignore'] as const;
 const STEPPING_DOWN = replyExceptionToWire(new LeaderSteppingDownException('it steps down'));
 type Fault = (typeof FAULTS)[number] | 'none';
@@ -29,7 +29,7 @@ interface StreamState {
 }
 
 /**
- * A group that keeps one order of writes and carries each call id out once; its leader moves about.
+ * A group that keeps one order of writes and executes each call id once, while its leader changes.
  */
 class Group {
   readonly applied: string[] = [];
@@ -45,7 +45,7 @@ class Group {
     for (const server of cluster.servers) this.#serve(server);
   }
 
-  /** The rules of an ordered stream at a server (spec: wire-grpc 5.3), answering at once. */
+  /** The server-side rules of an ordered stream (spec: wire-grpc 5.3), with immediate replies. */
   #serve(server: FakeServer): void {
     const states = new Map<FakeStream, StreamState>();
     server.onRequest = (stream, request) => {
@@ -67,7 +67,7 @@ class Group {
     };
   }
 
-  /** False when the stream takes nothing more. */
+  /** Returns false when the stream accepts nothing more. */
   #process(server: FakeServer, stream: FakeStream, request: ClientRequestMessage): boolean {
     const fault = this.#faults.shift() ?? 'none';
     if (server !== this.#leader) {
@@ -114,7 +114,7 @@ class Group {
 }
 
 describe('ordered writes under random faults', () => {
-  it('are carried out once each, in order, and answered with their own results', () =>
+  it('are executed once each, in order, and get their own results', () =>
     fc.assert(
       fc.asyncProperty(
         fc.array(fc.constantFrom<Fault>(...FAULTS, 'none', 'none', 'none'), { maxLength: 40 }),

@@ -1,9 +1,9 @@
 const NONE: readonly number[] = Object.freeze([]);
 
 /**
- * Call ids of requests that were answered and that no later request has told the servers of yet, so
- * that these can drop their retry cache entries early (spec: client 3.2). Whoever takes the set
- * keeps it with its request and sends it again on each retry.
+ * The ids of replied calls that have not yet been reported to the servers, which use them to drop
+ * retry cache entries early (spec: client 3.2). A request keeps the ids that it took and resends
+ * them on each retry.
  */
 export class RepliedCallIds {
   #replied: number[] = [];
@@ -12,7 +12,7 @@ export class RepliedCallIds {
     this.#replied.push(callId);
   }
 
-  /** The oldest ones, ascending, and not more than fit into a request; they are gone afterwards. */
+  /** Removes and returns up to `countMax` of the oldest ids, in ascending order. */
   take(countMax: number): readonly number[] {
     if (this.#replied.length === 0) return NONE;
     const taken = this.#replied.slice(0, countMax);

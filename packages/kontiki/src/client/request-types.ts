@@ -1,16 +1,16 @@
 import { ReplicationLevel, type RequestType } from '../protocol/requests.js';
 
 /**
- * Ends a call early: its promise rejects with the signal's reason at once. The request may have
- * been, or still be, carried out.
+ * Options of every call. Aborting `signal` rejects the call's promise immediately with the signal's
+ * reason. The request may have been executed, or may still be.
  */
 export interface CallOptions {
   readonly signal?: AbortSignal;
 }
 
 /**
- * What users hand in as message: bytes, or text that is sent as UTF-8. The bytes must not be
- * changed before the call has settled.
+ * A message: bytes, or a string that is sent as UTF-8. The bytes must not be modified until the
+ * call has settled.
  */
 export type MessageInput = Uint8Array | string;
 
@@ -26,20 +26,20 @@ const WRITES: readonly RequestType[] = Object.values(ReplicationLevel).map((repl
   Object.freeze({ kind: 'write', replication }),
 );
 
-/** Why `content` cannot be sent: programs without types may hand in anything. */
+/** The reason why `content` cannot be sent, if any: untyped callers may pass anything. */
 export function problemOfContent(content: unknown): string | undefined {
   if (content === undefined || content instanceof Uint8Array) return undefined;
-  return `a value of type ${typeof content} can't be sent: a Uint8Array or a string is wanted`;
+  return `cannot send a value of type ${typeof content}: expected a Uint8Array or a string`;
 }
 
-/** Why no server could carry out a request of this type. */
+/** The reason why no server could execute a request of this type, if any. */
 export function problemOf(type: RequestType): string | undefined {
   if (type.kind === 'write' || type.kind === 'watch') {
     const isKnown = WRITES[type.replication] !== undefined;
     if (!isKnown) return `there is no replication level ${type.replication}`;
   }
   const index = type.kind === 'watch' ? type.index : type.kind === 'staleRead' ? type.minIndex : 0;
-  return Number.isSafeInteger(index) ? undefined : `${index} is no index of a log`;
+  return Number.isSafeInteger(index) ? undefined : `${index} is not a valid log index`;
 }
 
 export function writeType(replication: ReplicationLevel): RequestType {

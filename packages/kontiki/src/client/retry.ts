@@ -9,8 +9,8 @@ import type { RetryAction, RetryPolicy, RetryRequestKind } from '../protocol/ret
 import { isConnectionLoss, RpcStatusError } from '../rpc/ratis/client/status-error.js';
 
 /**
- * Failures in a row that are answered without a pause, and the pauses after them: 1, 2, 4 ... 50
- * ms.
+ * The number of consecutive failures that are retried without delay, and the cap on later delays:
+ * 1, 2, 4 ... 50 ms.
  */
 const UNPACED_ATTEMPTS = 3;
 const MAX_PACE_MS = 50;
@@ -25,36 +25,36 @@ const KINDS: Readonly<Record<RequestType['kind'], RetryRequestKind>> = {
   forward: 'FORWARD',
 };
 
-/** What a failed attempt leads to. */
+/** The decision after a failed attempt. */
 export type RetryDecision =
   | { readonly retry: true; readonly delayMs: number }
   | { readonly retry: false; readonly error: Error };
 
 /**
- * The least pause before the attempt that follows `attemptCount` vain ones. Policies without sleep
- * (the default) would spin while no server is ready, for example during an election of a group that
- * lost its majority.
+ * The minimum delay after `attemptCount` attempts without progress. Without it, policies without
+ * sleep (the default) would spin while no server is ready, for example in a group that has lost its
+ * majority.
  */
 function paceMs(attemptCount: number): number {
   const beyond = attemptCount - UNPACED_ATTEMPTS;
   return beyond <= 0 ? 0 : Math.min(MAX_PACE_MS, 2 ** Math.min(beyond - 1, 16));
 }
 
-/** One pause that is no number would stop the timer of all of them. */
+/** A single non-numeric delay would stop the timer that all delays share. */
 function requireUsable({ shouldRetry, sleepMs }: RetryAction): void {
   if (!shouldRetry || (typeof sleepMs === 'number' && sleepMs >= 0)) return;
   throw new InvalidArgumentError(`the retry policy gave ${sleepMs} as sleepMs`);
 }
 
-/** How often a request was tried and why it failed (spec: client 7). */
+/** Tracks how often a request was attempted and why it failed (spec: client 7). */
 export class Attempts {
   readonly #createdMs: number;
   readonly #causes = new Map<unknown, number>();
-  /** Leaders that were named so far. */
+  /** The leaders suggested so far. */
   readonly #leaders = new Set<string>();
   #count = 0;
-  /** Failures since the last that helped to find the leader. */
-  #vain = 0;
+  /** Failures since the last one that helped to find the leader. */
+  #fruitless = 0;
 
   constructor(createdMs: number) {
     this.#createdMs = createdMs;
@@ -65,23 +65,23 @@ export class Attempts {
   }
 
   /**
-   * Hears why an attempt failed, before `onFailure`. A leader that is named for the first time is
-   * tried at once: what waits for the end of an election is not to wait longer. One that cannot be
-   * reached costs no pause either, as its connection has its own.
+   * Records why an attempt failed; call it before `onFailure`. A newly suggested leader is tried
+   * immediately, so that a request that waited for an election waits no longer. An unreachable
+   * server adds no delay either, since its connection has its own back-off.
    */
   learn(failure: Error): void {
     const leader = namedLeader(failure);
     if (leader !== undefined && !this.#leaders.has(leader)) {
       this.#leaders.add(leader);
-      this.#vain = Math.min(this.#vain, UNPACED_ATTEMPTS);
+      this.#fruitless = Math.min(this.#fruitless, UNPACED_ATTEMPTS);
     } else if (!isUnreachable(failure)) {
-      this.#vain++;
+      this.#fruitless++;
     }
   }
 
   /**
-   * Counts a failed attempt and asks the policy. `cause` is undefined where the path hides it
-   * (spec: client 5). `describe` prints the request for the error that ends it.
+   * Counts a failed attempt and consults the policy. `cause` is undefined where the path hides it
+   * (spec: client 5). `describe` formats the request for the final error.
    */
   onFailure(
     policy: RetryPolicy,
@@ -107,7 +107,7 @@ export class Attempts {
     if (!action.shouldRetry)
       return { retry: false, error: this.#finalError(policy, cause, describe) };
     const hinted = cause instanceof NotLeaderException && cause.suggestedLeader !== undefined;
-    return { retry: true, delayMs: Math.max(hinted ? 0 : action.sleepMs, paceMs(this.#vain)) };
+    return { retry: true, delayMs: Math.max(hinted ? 0 : action.sleepMs, paceMs(this.#fruitless)) };
   }
 
   #countCause(cause: Error | undefined): number {
@@ -127,7 +127,10 @@ export class Attempts {
   }
 }
 
-/** The leader as a server names it; that it is not ready yet is news, too. */
+/**
+ * The leader that a server suggests. A leader that is not ready yet counts as a separate
+ * suggestion.
+ */
 function namedLeader(failure: Error): string | undefined {
   if (failure instanceof NotLeaderException) return failure.suggestedLeader?.id;
   return failure instanceof LeaderNotReadyException ? `${failure.peerId}, not ready` : undefined;

@@ -38,7 +38,7 @@ const decoder = new TextDecoder();
 const textOf = (bytes: Uint8Array | undefined) => decoder.decode(bytes);
 
 describe('the unordered path (spec: client 8)', () => {
-  it('uses one stream for all requests and takes replies in any order', () =>
+  it('uses one stream for all requests and accepts replies in any order', () =>
     withCluster({}, async ({ client, servers: [n0], runtime }) => {
       const [a, b] = ['a', 'b'].map((message) => client.async().sendReadOnlyUnordered(message));
       await runtime.settle();
@@ -52,7 +52,7 @@ describe('the unordered path (spec: client 8)', () => {
       assert.equal(n0.streams.length, 1);
     }));
 
-  it('repeats all pending requests elsewhere when the server turns out not to lead', () =>
+  it('retries all pending requests elsewhere when the server is not the leader', () =>
     withCluster({}, async ({ client, servers: [n0, n1], runtime }) => {
       echo(n1);
       const replies = ['a', 'b'].map((message) => client.async().sendReadOnlyUnordered(message));
@@ -63,7 +63,7 @@ describe('the unordered path (spec: client 8)', () => {
       assert.deepEqual(n1.stream.requests.map((request) => request.callId).sort(), callIds.sort());
     }));
 
-  it('repeats a request whose stream another request has broken', () =>
+  it('retries a request whose stream another request has broken', () =>
     withCluster({}, async ({ client, servers, runtime }) => {
       const [n0] = servers;
       const reply = client.async().sendReadOnlyUnordered('a');
@@ -82,7 +82,7 @@ describe('the unordered path (spec: client 8)', () => {
       read.catch(() => outcomes.push('read'));
       await runtime.advance(3_000);
       assert.deepEqual(outcomes, ['read']);
-      // The servers' own answer comes after ten.
+      // The server's own reply comes after ten seconds.
       await runtime.advance(9_000);
       assert.deepEqual(outcomes, ['read']);
       await runtime.advance(1_000);
@@ -105,7 +105,7 @@ describe('the unordered path (spec: client 8)', () => {
       });
     }));
 
-  it('goes on where the group is when the server has left it, and ends when all have', () =>
+  it('tries other servers when one has left the group, and fails when all have', () =>
     withCluster({}, async ({ client, servers }) => {
       const [n0, n1, n2] = servers;
       const leave = (server: FakeServer) => {
@@ -136,7 +136,7 @@ describe('the blocking path (spec: client 5)', () => {
       assert.equal((await Promise.all(replies)).length, 2);
     }));
 
-  it('gives a state machine exception back without another attempt', () =>
+  it('returns a state machine exception without a retry', () =>
     withCluster({}, async ({ client, servers: [n0] }) => {
       n0.onRequest = (stream, request) => stream.reply(request, stateMachineFailure('no'));
       await assert.rejects(client.io().send('a'), (error: Error) => {
@@ -147,7 +147,7 @@ describe('the blocking path (spec: client 5)', () => {
       assert.equal(n0.streams.length, 1);
     }));
 
-  it('repeats LeaderNotReady at the same server and follows NotLeader, with one call id', () =>
+  it('retries LeaderNotReady at the same server and follows NotLeader, with one call id', () =>
     withCluster({}, async ({ client, servers: [n0, n1], runtime }) => {
       let asked = 0;
       n0.onRequest = (stream, request) =>
@@ -159,7 +159,7 @@ describe('the blocking path (spec: client 5)', () => {
       assert.deepEqual([n0.streams.length, n1.streams.length], [2, 1]);
     }));
 
-  it('finds the group by the refusal of a server that left it, when all it knew have left', () => {
+  it('finds the group through a rejection when all known servers have left it', () => {
     const group = createGroup(GROUP_ID, [createPeer({ id: 'n0', address: 'host0:6000' })]);
     const retryPolicy = new RetryLimited(5, TimeDuration.of(5, 'ms'));
     return withCluster({ group, retryPolicy }, async ({ client, servers, runtime }) => {
@@ -172,14 +172,14 @@ describe('the blocking path (spec: client 5)', () => {
     });
   });
 
-  it('asks others when the server that was taken for the leader knows none', () =>
+  it('tries other servers when the presumed leader knows no leader', () =>
     withCluster({}, async ({ client, servers: [n0, n1, n2], runtime }) => {
       const refusal = replyExceptionToWire(new ReadIndexException('the leader is unknown'));
       n0.onRequest = (stream, request) => stream.reply(request, refusal);
       for (const other of [n1, n2]) echo(other);
       const { message } = await runtime.until(client.async().sendReadOnlyUnordered('a'));
       assert.equal(textOf(message), 'a');
-      // One that was named is not replaced by another.
+      // A named server is not replaced by another.
       const named = client.async().sendReadOnlyUnordered('c', { serverId: 'n0' });
       await assert.rejects(runtime.until(named), ReadIndexException);
     }));
@@ -214,7 +214,7 @@ describe('the blocking path (spec: client 5)', () => {
       assert.equal(runtime.timerCount, 0);
     }));
 
-  it('is refused when its signal is aborted already', () =>
+  it('is rejected when its signal is already aborted', () =>
     withCluster({}, async ({ client, servers: [n0], runtime }) => {
       const signal = AbortSignal.abort();
       await assert.rejects(client.io().send('a', { signal }), { name: 'AbortError' });
@@ -233,10 +233,10 @@ describe('the blocking path (spec: client 5)', () => {
       await assert.rejects(pausing, AlreadyClosedException);
     }));
 
-  it('never takes a call id again of an earlier process with the same client id', () => {
+  it('never reuses a call id of an earlier process with the same client id', () => {
     const firstAt = (wallTimeMs: number): number => {
       const callIds = new CallIds();
-      callIds.leaveBehind({ nowMs: () => 0, wallTimeMs: () => wallTimeMs });
+      callIds.skipEarlierProcesses({ nowMs: () => 0, wallTimeMs: () => wallTimeMs });
       return callIds.next();
     };
     assert.ok(firstAt(1_001) >= firstAt(1_000) + 1_000);

@@ -21,11 +21,11 @@ import { isFaultOfRequest, RpcStatusError } from '../rpc/ratis/client/status-err
 import { AbortableDeferred } from './abortable-deferred.js';
 import type { ClientCore, Outstanding } from './client-core.js';
 import { Attempts } from './retry.js';
-import { isRejected } from './turned-away.js';
+import { isRejected } from './rejection.js';
 
 /**
- * Exceptions that end a blocking call without another attempt (spec: client 5). Ratis repeats the
- * first two for ever, though no attempt can mend them.
+ * Exceptions that end a blocking call without a retry (spec: client 5). Ratis retries the first two
+ * forever, although no retry can succeed.
  */
 const FINAL_WHEN_BLOCKING = [
   IllegalArgumentException,
@@ -40,42 +40,43 @@ const FINAL_WHEN_BLOCKING = [
   ReconfigurationTimeoutException,
 ] as const;
 
-/** Takes the outcome of one attempt: exactly one of the arguments is defined. */
-export type AttemptOutcome<R> = (error: RaftException | undefined, reply: R | undefined) => void;
+/** Receives the result of one attempt: exactly one of the arguments is defined. */
+export type AttemptCallback<R> = (error: RaftException | undefined, reply: R | undefined) => void;
 
-/** One kind of request on a path without order. */
+/** Describes a request on the unordered or blocking path. */
 export interface CallPlan<R extends RaftClientReply> {
   readonly callId: number;
-  /** Undefined: the leader. */
+  /** The target server; undefined means the leader. */
   readonly serverId: RaftPeerId | undefined;
-  /** Of a request to the leader: who is asked first. */
+  /** The server to try first when the target is the leader. */
   readonly firstServerId?: RaftPeerId | undefined;
   readonly toLeader: boolean;
-  /** For the check of its size. */
+  /** Used for the size check. */
   readonly content: Uint8Array | undefined;
   /** For the retry policy; admin requests have a nominal one (spec: client 3.1). */
   readonly type: RequestType;
-  /** Whether the rules of blocking calls hold, or those of the unordered path. */
+  /** True if the rules of blocking calls apply, false for those of the unordered path. */
   readonly isBlocking: boolean;
-  /** False: the first failure of an attempt is final. Default: the retry policy decides. */
+  /** If false, the first failed attempt is final. By default the retry policy decides. */
   readonly isRetried?: boolean;
-  /** Whether replied call ids and the leader cache are kept from the answer. */
-  readonly booksReply: boolean;
+  /** Whether the reply updates the replied call ids and the leader cache. */
+  readonly recordsReply: boolean;
   describe(): string;
   /**
-   * Starts one attempt; the outcome is never given before this returns. The result ends it without
-   * an outcome. `isAlone`: no other request may be at fault when it fails.
+   * Starts one attempt and never calls `onResult` synchronously. The returned function cancels the
+   * attempt without calling back. With `isAlone` the attempt uses its own stream, so that no other
+   * request can cause its failure.
    */
   attempt(
     serverId: RaftPeerId,
-    outcome: AttemptOutcome<R>,
+    onResult: AttemptCallback<R>,
     isAlone: boolean,
   ): (() => void) | undefined;
 }
 
 /**
- * A request that is tried until it is answered, the policy ends it, or the caller gives up (spec:
- * client 5 and 8). Attempts of different calls know nothing of one another.
+ * A request that is retried until a reply arrives, the policy gives up, or the caller aborts (spec:
+ * client 5 and 8). Attempts of different calls are independent.
  */
 export class RetryingCall<R extends RaftClientReply>
   extends AbortableDeferred<R>
@@ -85,7 +86,7 @@ export class RetryingCall<R extends RaftClientReply>
   readonly #plan: CallPlan<R>;
   readonly #attempts: Attempts;
   #cancel: (() => void) | undefined;
-  /** Number of the running attempt, from 1; outcomes of others are stale. */
+  /** The number of the current attempt, from 1. Results of other attempts are stale. */
   #attempt = 0;
   #isAlone: boolean;
 
@@ -116,16 +117,16 @@ export class RetryingCall<R extends RaftClientReply>
     const first = this.#attempts.count === 0 ? this.#plan.firstServerId : undefined;
     const serverId = this.#plan.serverId ?? first ?? this.#core.leader.leaderId;
     const attempt = ++this.#attempt;
-    const outcome: AttemptOutcome<R> = (error, reply) => {
+    const onResult: AttemptCallback<R> = (error, reply) => {
       if (attempt !== this.#attempt || this.isSettled) return;
       this.#cancel = undefined;
       if (reply !== undefined) this.#onReply(serverId, reply);
       else if (error !== undefined) this.#onError(serverId, error);
     };
     try {
-      this.#cancel = this.#plan.attempt(serverId, outcome, this.#isAlone);
+      this.#cancel = this.#plan.attempt(serverId, onResult, this.#isAlone);
     } catch (thrown) {
-      // an address or TLS slot that cannot be used, a server that is not known
+      // An unusable address or TLS slot, or an unknown server.
       this.#fail(toError(thrown));
     }
   }
@@ -134,7 +135,7 @@ export class RetryingCall<R extends RaftClientReply>
     const { isBlocking } = this.#plan;
     const exception = reply.exception;
     if (this.#plan.serverId !== undefined && exception instanceof NotLeaderException) {
-      // It will not serve the request another time either.
+      // The named server would reject a retry too.
       this.#fail(exception);
       return;
     }
@@ -144,11 +145,11 @@ export class RetryingCall<R extends RaftClientReply>
       return;
     }
     if (exception === undefined) {
-      this.#book(reply);
+      this.#recordReply(reply);
       this.#finish();
       this.resolve(reply);
     } else if (!isBlocking && !this.#isLeaderless(exception)) {
-      this.#book(reply);
+      this.#recordReply(reply);
       this.#fail(exception);
     } else if (isFinalWhenBlocking(exception)) {
       this.#fail(exception);
@@ -158,7 +159,7 @@ export class RetryingCall<R extends RaftClientReply>
     }
   }
 
-  /** Whoever was taken for the leader knows none either: others are asked. */
+  /** The presumed leader knows no leader either, so other servers are tried. */
   #isLeaderless(exception: RaftException): boolean {
     return exception instanceof ReadIndexException && this.#plan.serverId === undefined;
   }
@@ -181,7 +182,7 @@ export class RetryingCall<R extends RaftClientReply>
     if (!this.#plan.isBlocking) {
       this.#core.leader.onFailure(serverId, error);
     } else if (isFinalWhenBlocking(error) && !this.#mayHelpElsewhere(error)) {
-      this.#fail(error); // the server has decided: no reason to think of another leader
+      this.#fail(error); // the server's decision is final, so keep the leader guess
       return;
     } else {
       this.#core.leader.onRpcFailure(serverId, error);
@@ -190,7 +191,7 @@ export class RetryingCall<R extends RaftClientReply>
   }
 
   /**
-   * A connection that was closed at this end, or a server that is closing when any other will do.
+   * True for a locally closed connection, or for a closing server when any other server will do.
    */
   #mayHelpElsewhere(error: RaftException): boolean {
     if (!(error instanceof AlreadyClosedException)) return false;
@@ -198,7 +199,7 @@ export class RetryingCall<R extends RaftClientReply>
   }
 
   /**
-   * `isKnown` false hides the cause from the policy, as the blocking path does with leader
+   * With `isKnown` false the policy does not see the cause, as on the blocking path for leader
    * exceptions in replies.
    */
   #retry(cause: Error, isKnown = true): void {
@@ -224,9 +225,9 @@ export class RetryingCall<R extends RaftClientReply>
     this.#core.sleeper.sleep(delayMs, () => this.#run());
   }
 
-  #book(reply: R): void {
-    const { toLeader, booksReply, type, callId } = this.#plan;
-    if (toLeader && booksReply) this.#core.onReply(type, callId, reply, this.#attempt);
+  #recordReply(reply: R): void {
+    const { toLeader, recordsReply, type, callId } = this.#plan;
+    if (toLeader && recordsReply) this.#core.onReply(type, callId, reply, this.#attempt);
   }
 
   #fail(error: Error): void {

@@ -18,7 +18,7 @@ describe('Sleeper', () => {
     assert.equal(runtime.timerCount, 0);
   });
 
-  it('wakes nobody after it is closed', async () => {
+  it('calls no callback after it is closed', async () => {
     const runtime = new VirtualRuntime();
     const sleeper = new Sleeper(runtime);
     let woken = 0;

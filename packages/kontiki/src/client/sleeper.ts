@@ -6,11 +6,11 @@ interface Sleeping {
   readonly wake: () => void;
 }
 
-/** Pauses between attempts, all of them on one timer. */
+/** Runs all retry delays on one timer. */
 export class Sleeper {
   readonly #runtime: Runtime;
   readonly #timer: LazyTimer;
-  /** By due time. */
+  /** Sorted by due time. */
   #sleeping: Sleeping[] = [];
   #closed = false;
 
@@ -23,7 +23,7 @@ export class Sleeper {
     );
   }
 
-  /** Calls `wake` once, `delayMs` from now; never before this returns. */
+  /** Calls `wake` once after `delayMs`, never synchronously. */
   sleep(delayMs: number, wake: () => void): void {
     if (delayMs <= 0) {
       this.#runtime.timers.defer(() => {
@@ -38,7 +38,7 @@ export class Sleeper {
     this.#timer.arm(dueMs);
   }
 
-  /** Nobody is woken any more. */
+  /** Cancels all pending wake-ups. */
   close(): void {
     this.#closed = true;
     this.#sleeping = [];

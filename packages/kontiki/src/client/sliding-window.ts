@@ -20,44 +20,48 @@ import { isFaultOfRequest } from '../rpc/ratis/client/status-error.js';
 import type { ClientCore } from './client-core.js';
 import type { OrderedCall } from './ordered-call.js';
 import { Attempts } from './retry.js';
-import { isRejected } from './turned-away.js';
+import { isRejected } from './rejection.js';
 
 /**
- * The ordered requests of one target: the leader, or one named server (spec: client 9, wire-grpc
+ * The ordered requests for one target: the leader, or one named server (spec: client 9, wire-grpc
  * 5.4).
  *
- * A window has its own `ordered` stream, so that windows of one server do not disturb each other's
- * numbers, and stays with that stream's server until the stream ends or nothing is in flight. On a
- * new stream the lowest request goes alone, marked first; its reply opens the window. Whatever ends
- * the stream sends all requests in flight round again, with their numbers, over the next stream.
+ * Each window has its own `ordered` stream, so that windows to the same server do not mix their
+ * sequence numbers. It stays with that stream's server until the stream ends or nothing is in
+ * flight. On a new stream the lowest request is sent alone, flagged as first, and its reply opens
+ * the window. When the stream ends for any reason, all in-flight requests are resent on the next
+ * stream with the same sequence numbers.
  */
 export class SlidingWindow implements RequestStreamListener {
   readonly #core: ClientCore;
   readonly #serverId: RaftPeerId | undefined;
   readonly #onDone: (call: OrderedCall) => void;
-  /** Unanswered requests by number. The first `#inFlight` were sent on the current stream. */
+  /**
+   * Requests that await a reply, by sequence number. The first `#inFlight` were sent on the current
+   * stream.
+   */
   readonly #calls = new Deque<OrderedCall>();
   readonly #timer: LazyTimer;
   #inFlight = 0;
   #nextSeqNum = 1;
   #firstReplied = false;
-  /** When the last reply came: those behind it could not be answered before. */
+  /** When the last reply arrived. Later requests could not have received a reply before then. */
   #repliedMs = Number.NEGATIVE_INFINITY;
   #stream: RequestStream | undefined;
-  /** So many were opened. */
+  /** The number of streams opened so far. */
   #streamCount = 0;
   #connection: PeerConnection | undefined;
   #full = false;
-  #resting = false;
-  /** Somebody gave up a request that is in the window. */
-  #hasGivenUp = false;
-  /** Why everything is refused for the moment. */
+  #isBackingOff = false;
+  /** True if a request in the window was aborted. */
+  #hasAborted = false;
+  /** The error with which all requests are currently rejected. */
   #failure: Error | undefined;
-  #isFailureTold = false;
+  #isFailureReported = false;
 
   /**
-   * `serverId` undefined is the leader. `onDone` is called once for each call that needs no permit
-   * any more.
+   * An undefined `serverId` means the leader. `onDone` is called once for each call that no longer
+   * needs its permit.
    */
   constructor(
     core: ClientCore,
@@ -74,16 +78,16 @@ export class SlidingWindow implements RequestStreamListener {
     );
   }
 
-  /** Requests without an answer. */
+  /** The number of requests that await a reply. */
   get pendingCount(): number {
     return this.#calls.length;
   }
 
-  /** Takes the next number for `call` and sends it as soon as order allows. */
+  /** Assigns the next sequence number to `call` and sends it as soon as the order allows. */
   submit(call: OrderedCall): void {
     if (this.#failure !== undefined) {
-      call.reject(this.#isFailureTold ? notSent(this.#failure) : this.#failure);
-      this.#isFailureTold = true;
+      call.reject(this.#isFailureReported ? notSent(this.#failure) : this.#failure);
+      this.#isFailureReported = true;
       this.#onDone(call);
       return;
     }
@@ -92,12 +96,12 @@ export class SlidingWindow implements RequestStreamListener {
     this.#pump();
   }
 
-  /** A request was given up: if it has not left, it will not. */
+  /** Records that a request was aborted. If it is still unsent, it will not be sent. */
   onAborted(): void {
-    this.#hasGivenUp = true;
+    this.#hasAborted = true;
   }
 
-  /** Rejects everything; nothing is sent any more. */
+  /** Rejects all requests and sends nothing more. */
   close(error: AlreadyClosedException): void {
     const inUse = this.#inFlight > 0;
     this.#failFrom(0, error, error);
@@ -111,7 +115,7 @@ export class SlidingWindow implements RequestStreamListener {
     const position = this.#positionOf(reply.callId);
     if (position === undefined) return;
     const call = this.#calls.at(position);
-    assert(call !== undefined, 'an answered request is in the window');
+    assert(call !== undefined, 'a replied request is in the window');
     if (isLeaderException(reply.exception) && !this.#isFinal(call, reply.exception)) {
       this.#stream?.fail(reply.exception, this.#inFlight > 1);
       return;
@@ -131,8 +135,8 @@ export class SlidingWindow implements RequestStreamListener {
   }
 
   /**
-   * The stream is over: every request in flight has failed in this attempt. Whatever nobody waits
-   * for any more is not sent again, or what no server can answer would hold up all others.
+   * The stream has ended, so this attempt failed for every in-flight request. Aborted requests are
+   * not resent: otherwise a request that no server can serve would block all others.
    */
   onFailed(error: RaftException): void {
     const serverId = this.#connection?.peer.id;
@@ -145,12 +149,12 @@ export class SlidingWindow implements RequestStreamListener {
     const isOfFirst = this.#isOfFirst(inFlight, error);
     const first = this.#calls.at(0);
     const awaited = this.#countAwaited(inFlight);
-    const givenUp = this.#dropGivenUp(0);
-    // Who was at fault is gone already, or is found when the next one goes alone.
-    if (isOfFirst ? first === givenUp[0] : isFaultOfRequest(error)) this.#rest(0);
+    const aborted = this.#dropAborted(0);
+    // The offending request is already gone, or is identified when the next one is sent alone.
+    if (isOfFirst ? first === aborted[0] : isFaultOfRequest(error)) this.#retryAfter(0);
     else this.#onAttemptFailed(serverId, awaited, error, isOfFirst);
-    // Their permits let others in, behind those that are left.
-    for (const call of givenUp) this.#onDone(call);
+    // Their permits admit other requests, behind the remaining ones.
+    for (const call of aborted) this.#onDone(call);
   }
 
   #countAwaited(inFlight: number): number {
@@ -159,24 +163,29 @@ export class SlidingWindow implements RequestStreamListener {
     return count;
   }
 
-  /** Takes out what was given up, from a place on that was not sent on the current stream. */
-  #dropGivenUp(from: number): readonly OrderedCall[] {
+  /**
+   * Removes aborted requests from position `from` on, none of which was sent on the current stream.
+   */
+  #dropAborted(from: number): readonly OrderedCall[] {
     const calls = this.#calls.takeFrom(from);
-    const givenUp: OrderedCall[] = [];
+    const aborted: OrderedCall[] = [];
     let seqNum = calls[0]?.seqNum ?? this.#nextSeqNum;
     for (const call of calls) {
       if (call.isSettled) {
-        givenUp.push(call);
+        aborted.push(call);
         continue;
       }
       call.seqNum = seqNum++;
       this.#calls.push(call);
     }
     this.#nextSeqNum = seqNum;
-    return givenUp;
+    return aborted;
   }
 
-  /** `failed`: so many requests that somebody waits for. `isOfFirst`: the first one is at fault. */
+  /**
+   * `failed` is the number of failed requests that are still awaited. `isOfFirst` means that the
+   * first request caused the failure.
+   */
   #onAttemptFailed(
     serverId: RaftPeerId,
     failed: number,
@@ -185,7 +194,7 @@ export class SlidingWindow implements RequestStreamListener {
   ): void {
     if (failed === 0) {
       this.#core.leader.onFailure(serverId, error);
-      if (this.#calls.length > 0) this.#rest(0);
+      if (this.#calls.length > 0) this.#retryAfter(0);
       return;
     }
     if (isRejected(error) && !this.#mayHelpElsewhere(serverId, error)) {
@@ -193,7 +202,8 @@ export class SlidingWindow implements RequestStreamListener {
       return;
     }
     if (isOfFirst) {
-      // Its parts are lost, or were taken before: no attempt can mend that. The others go on.
+      // Its parts were lost or already consumed, so no retry can succeed. The other requests
+      // continue.
       const call = this.#calls.remove(0);
       call?.reject(error);
       if (call !== undefined) this.#onDone(call);
@@ -202,10 +212,10 @@ export class SlidingWindow implements RequestStreamListener {
     }
     const delayMs = this.#askPolicy(failed, error);
     this.#core.leader.onFailure(serverId, error);
-    if (delayMs !== undefined) this.#rest(delayMs);
+    if (delayMs !== undefined) this.#retryAfter(delayMs);
   }
 
-  /** A named server that does not lead will not serve the request another time either. */
+  /** A named server that is not the leader would reject a retry too. */
   #isFinal(call: OrderedCall, exception: RaftException): boolean {
     if (this.#serverId === undefined) return false;
     return call.isDummy || exception instanceof NotLeaderException;
@@ -216,9 +226,9 @@ export class SlidingWindow implements RequestStreamListener {
   }
 
   /**
-   * Whether a failure that no attempt can mend is that of the first request in flight. One that
-   * only message streams have: a last part may have been written, and others may be at fault. Sent
-   * again, it is answered.
+   * Whether an unretryable failure belongs to the first in-flight request. For a StreamException
+   * with other requests in flight, a last part may have been written and the others may be the
+   * cause; resending it gets its reply.
    */
   #isOfFirst(inFlight: number, error: RaftException): boolean {
     if (isFaultOfRequest(error)) return inFlight === 1;
@@ -236,7 +246,7 @@ export class SlidingWindow implements RequestStreamListener {
     this.#onDone(call);
   }
 
-  /** Replies come in order; only those of a stream that is being closed do not. */
+  /** Replies arrive in order, except on a stream that is being closed. */
   #positionOf(callId: CallId): number | undefined {
     for (let i = 0; i < this.#inFlight; i++) {
       if (this.#calls.at(i)?.callId === callId) return i;
@@ -245,28 +255,28 @@ export class SlidingWindow implements RequestStreamListener {
   }
 
   #pump(): void {
-    if (this.#hasGivenUp) {
-      this.#hasGivenUp = false;
-      for (const call of this.#dropGivenUp(this.#inFlight)) this.#onDone(call);
+    if (this.#hasAborted) {
+      this.#hasAborted = false;
+      for (const call of this.#dropAborted(this.#inFlight)) this.#onDone(call);
     }
-    if (this.#resting || this.#calls.length === 0) return;
+    if (this.#isBackingOff || this.#calls.length === 0) return;
     if (this.#inFlight === 0 && !this.#prepareStream()) return;
     if (!this.#firstReplied) {
       if (this.#inFlight === 0) this.#sendNext(true);
       return;
     }
     while (this.#inFlight < this.#calls.length && !this.#full) {
-      // Where another leader is known, what is in flight is let come to its end first.
-      if (this.#stream === undefined || this.#isToMove()) return;
+      // If another leader is known, let the in-flight requests finish first.
+      if (this.#stream === undefined || this.#hasLeaderMoved()) return;
       this.#sendNext(false);
     }
   }
 
-  #isToMove(): boolean {
+  #hasLeaderMoved(): boolean {
     return this.#serverId === undefined && this.#connection?.peer.id !== this.#core.leader.leaderId;
   }
 
-  /** Has a stream to the right server; false when the window failed over it. */
+  /** Ensures a stream to the right server. Returns false if that failed, which fails the window. */
   #prepareStream(): boolean {
     const target = this.#serverId ?? this.#core.leader.leaderId;
     if (this.#stream !== undefined) {
@@ -310,8 +320,8 @@ export class SlidingWindow implements RequestStreamListener {
   }
 
   /**
-   * Counts the failed attempt of the first `count` requests. Returns the pause, or undefined when
-   * nothing is left.
+   * Counts a failed attempt for the first `count` requests. Returns the retry delay, or undefined
+   * if no request is left.
    */
   #askPolicy(count: number, error: RaftException): number | undefined {
     let delayMs: number | undefined;
@@ -322,7 +332,7 @@ export class SlidingWindow implements RequestStreamListener {
       call.attempts ??= new Attempts(call.sentMs);
       call.attempts.learn(error);
       const { retryPolicy, clientId } = this.#core;
-      // The client's own first request is tried for the sake of the one behind it.
+      // The dummy request is retried on behalf of the request behind it.
       const { type } = (call.isDummy && this.#calls.at(i + 1)) || call;
       const decision = call.attempts.onFailure(retryPolicy, type, error, nowMs, () => {
         return `${call.type.kind} request ${call.callId} (seq ${call.seqNum}) of ${clientId}`;
@@ -336,51 +346,52 @@ export class SlidingWindow implements RequestStreamListener {
     return this.#calls.length === 0 ? undefined : (delayMs ?? 0);
   }
 
-  #rest(delayMs: number): void {
+  #retryAfter(delayMs: number): void {
     const target = this.#serverId ?? this.#core.leader.leaderId;
     const pauseMs = this.#core.delayBefore(target, delayMs);
     if (pauseMs === 0) {
       this.#pump();
       return;
     }
-    this.#resting = true;
+    this.#isBackingOff = true;
     this.#core.sleeper.sleep(pauseMs, () => {
-      this.#resting = false;
+      this.#isBackingOff = false;
       this.#pump();
     });
   }
 
   /**
-   * Everything from `position` on fails, and what is sent before its users can know it (spec:
-   * client 9, fail): nothing may overtake a request that it was to follow.
+   * Fails every request from `position` on, and every request submitted before the callers can
+   * learn of the failure (spec: client 9, fail): no request may overtake one that it was meant to
+   * follow.
    */
   #failFrom(position: number, first: Error, cause: Error): void {
     if (this.#failure === undefined) {
-      // After those who were told of earlier answers in this turn, before those who are told of
-      // this.
+      // Runs after the callers that got earlier replies in this tick, and before those that get
+      // this error.
       this.#core.runtime.timers.enqueue(() => {
         this.#failure = undefined;
       });
     }
     this.#failure = cause;
     const failed = this.#calls.takeFrom(position);
-    this.#isFailureTold = failed.some((call) => !call.isDummy);
+    this.#isFailureReported = failed.some((call) => !call.isDummy);
     this.#nextSeqNum = failed[0]?.seqNum ?? this.#nextSeqNum;
     this.#inFlight = Math.min(this.#inFlight, position);
-    // Nobody sees what became of the client's own first request: the next one tells it.
-    const told = failed[0]?.isDummy === true ? 1 : 0;
+    // Nobody sees the dummy request's result, so the next request reports the error.
+    const reportAt = failed[0]?.isDummy === true ? 1 : 0;
     for (const [i, call] of failed.entries()) {
-      call.reject(i <= told || first instanceof AlreadyClosedException ? first : notSent(cause));
+      call.reject(i <= reportAt || first instanceof AlreadyClosedException ? first : notSent(cause));
       this.#onDone(call);
     }
   }
 
-  /** The client's own first request is a watch that waits for nothing. */
+  /** The dummy request is a watch that waits for nothing. */
   #timeoutOf({ isDummy, type }: OrderedCall): number {
     return isDummy ? this.#core.settings.requestTimeoutMs : this.#core.timeoutOf(type);
   }
 
-  /** When the oldest request in flight has waited too long. */
+  /** When the oldest in-flight request times out. */
   get #deadlineMs(): number | undefined {
     const oldest = this.#calls.at(0);
     if (this.#inFlight === 0 || oldest === undefined) return undefined;
@@ -394,8 +405,8 @@ export class SlidingWindow implements RequestStreamListener {
 }
 
 /**
- * Whether a request was refused that a leader will take. It is sent again from here, also when
- * leadership is handed over: nobody else can keep it in front of those that came after it.
+ * Whether the request was rejected but a leader will accept it. The window resends it, even during
+ * a leadership transfer, because only the window can keep it ahead of later requests.
  */
 function isLeaderException(error: RaftException | undefined): error is RaftException {
   return (

@@ -41,7 +41,7 @@ describe('message streams (spec: client 11)', () => {
       assert.equal(n0.stream.requests[3]?.content, undefined);
     }));
 
-  it('count their ids by client, one a message, and take nothing after the end', () =>
+  it('number their ids per client, one per message, and accept nothing after closing', () =>
     withCluster({}, async ({ client, servers: [n0] }) => {
       echo(n0);
       await client.messageStream().stream().closeAsync();
@@ -75,7 +75,7 @@ describe('message streams (spec: client 11)', () => {
       assert.equal(new Set(n0.stream.requests.map(({ type }) => type)).size, 1);
     }));
 
-  it('keep the parts of a message from overtaking the end of the one before', () =>
+  it('keep the parts of a message from overtaking the end of the previous one', () =>
     withCluster({}, async ({ client, servers: [n0] }) => {
       echo(n0);
       const stream = client.messageStream().stream();
@@ -98,7 +98,7 @@ describe('message streams (spec: client 11)', () => {
       );
     }));
 
-  it('keep to that while the end of an earlier message is still answered', () =>
+  it('keep that order while the end of an earlier message awaits its reply', () =>
     withCluster({}, async ({ client, servers: [n0], runtime }) => {
       echo(n0);
       await client.async().send('first');
@@ -124,7 +124,7 @@ describe('message streams (spec: client 11)', () => {
       await Promise.all(replies);
     }));
 
-  it('keep to that whenever the next part is handed in', async () => {
+  it('keep that order whenever the next part is submitted', async () => {
     for (let turns = 0; turns < 16; turns++) {
       await withCluster({}, async ({ client, servers: [n0] }) => {
         echo(n0);
@@ -142,7 +142,7 @@ describe('message streams (spec: client 11)', () => {
     }
   });
 
-  it('fail when the leader lost the office between the parts, though it leads again', () =>
+  it('fail when the leader stepped down between the parts, even if it is leader again', () =>
     withCluster({}, async ({ client, servers, runtime }) => {
       for (const server of servers) {
         server.onRequest = (stream, request) =>
@@ -160,7 +160,7 @@ describe('message streams (spec: client 11)', () => {
       assert.ok(!requests.some(({ endOfRequest }) => endOfRequest));
     }));
 
-  it('are not blamed for a part of another one that was given up', () =>
+  it('are not blamed for an aborted part of another stream', () =>
     withCluster({}, async ({ client, servers: [n0], runtime }) => {
       echo(n0);
       await runtime.until(client.async().send('first'));
@@ -178,7 +178,7 @@ describe('message streams (spec: client 11)', () => {
       await runtime.until(good);
     }));
 
-  it('tell what a server refuses by a reply', () =>
+  it('report a rejection that a server sends in a reply', () =>
     withCluster({}, async ({ client, servers: [n0], runtime }) => {
       const refusal = new StateMachineException(
         'n0',
@@ -194,7 +194,7 @@ describe('message streams (spec: client 11)', () => {
       });
     }));
 
-  it('end by an abort also while the last part waits for the others', () =>
+  it('can be aborted while the last part waits for the others', () =>
     withCluster({}, async ({ client, runtime }) => {
       const stream = client.messageStream().stream();
       stream.sendAsync('a').catch(() => undefined);
@@ -233,14 +233,14 @@ describe('RaftOutputStream (spec: client 10)', () => {
       await assert.rejects(stream.flush(), /was closed/);
     }));
 
-  it('takes nothing but bytes', () =>
+  it('accepts only bytes', () =>
     withCluster({}, async ({ client }) => {
       const stream = new RaftOutputStream(client, 4);
       const bad = new ArrayBuffer(3) as unknown as Uint8Array;
       assert.throws(() => stream.write(bad), InvalidArgumentError);
     }));
 
-  it('waits for what another flush waits for', () =>
+  it('makes concurrent flushes wait for the same parts', () =>
     withCluster({}, async ({ client, servers: [n0], runtime }) => {
       const stream = new RaftOutputStream(client, 4);
       stream.write(new TextEncoder().encode('ab'));
@@ -258,7 +258,7 @@ describe('RaftOutputStream (spec: client 10)', () => {
       );
     }));
 
-  it('tells the position at which a flush failed', () =>
+  it('reports the position at which a flush failed', () =>
     withCluster({}, async ({ client, servers: [n0] }) => {
       n0.onRequest = (stream, request) => stream.reply(request, stateMachineFailure('full'));
       const stream = new RaftOutputStream(client, 4);
@@ -271,7 +271,7 @@ describe('RaftOutputStream (spec: client 10)', () => {
       });
     }));
 
-  it('writes nothing after a part that was lost, and never says that all is written', () =>
+  it('writes nothing after a lost part, and never reports success', () =>
     withCluster({ retryPolicy: NO_RETRY }, async ({ client, servers: [n0], runtime }) => {
       const write = async (text: string) => {
         stream.write(new TextEncoder().encode(text));

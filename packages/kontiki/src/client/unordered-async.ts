@@ -2,7 +2,7 @@ import type { RaftPeerId } from '../protocol/ids.js';
 import type { RaftClientReply, RequestType } from '../protocol/requests.js';
 import type { PeerConnection } from '../rpc/ratis/client/peer-connection.js';
 import { UnorderedStream } from '../rpc/ratis/client/unordered-stream.js';
-import { attemptAlone } from './blocking.js';
+import { attemptOnOwnStream } from './blocking.js';
 import type { ClientCore } from './client-core.js';
 import { RetryingCall } from './retrying-call.js';
 
@@ -35,19 +35,19 @@ export class UnorderedAsync {
       type,
       content,
       isBlocking: false,
-      booksReply: true,
+      recordsReply: true,
       describe: () => `${type.kind} request ${callId} of ${core.clientId}`,
-      attempt: (target, outcome, isAlone) => {
-        if (isAlone) return attemptAlone(core, body, target, outcome);
+      attempt: (target, onResult, isAlone) => {
+        if (isAlone) return attemptOnOwnStream(core, body, target, onResult);
         const bytes = core.encoder.encode(body, target, undefined, false);
-        this.#streamTo(target).send(callId, bytes, core.timeoutOf(type), outcome);
+        this.#streamTo(target).send(callId, bytes, core.timeoutOf(type), onResult);
         return undefined;
       },
     });
     return call.start(signal);
   }
 
-  /** The calls are told one by one; here the streams end. */
+  /** Closes the streams; each call is notified separately. */
   onClientClosed(): void {
     for (const stream of this.#streams.values()) stream.abandon();
     this.#streams.clear();

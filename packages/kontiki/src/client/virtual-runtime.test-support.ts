@@ -2,7 +2,7 @@ import { ManualRuntime } from '../common/manual-runtime.test-support.js';
 import type { Runtime } from '../common/runtime.js';
 import { SeededRandom } from '../common/seeded-random.js';
 
-/** Drives the manual clock for asynchronous code: turns and microtasks are Node's own. */
+/** Drives the manual clock for asynchronous code: event-loop ticks and microtasks are Node's own. */
 export class VirtualRuntime implements Runtime {
   readonly #manual = new ManualRuntime();
 
@@ -14,12 +14,12 @@ export class VirtualRuntime implements Runtime {
   };
   readonly random = new SeededRandom(1);
 
-  /** Timers that are set. */
+  /** The number of pending timers. */
   get timerCount(): number {
     return this.#manual.timers.length;
   }
 
-  /** Lets everything happen that needs no time to pass. */
+  /** Runs all work that needs no time to pass. */
   async settle(): Promise<void> {
     for (let turn = 0; turn < 12; turn++) await new Promise((resolve) => setImmediate(resolve));
   }

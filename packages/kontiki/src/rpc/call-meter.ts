@@ -30,7 +30,7 @@ const SERVER_NAMES: CallNames = {
   completed: '<server>_<service>_<method>_<status>_completed_total',
 };
 
-/** Counts the calls of one method, by their status at the end (spec: metrics 8). */
+/** Counts the calls of one method by their final status (spec: metrics 8). */
 export class MethodMeter {
   readonly #registry: MetricRegistry;
   readonly #names: CallNames;
@@ -61,7 +61,7 @@ export class MethodMeter {
   }
 }
 
-/** The server's end of a stream, which tells its meter how it ended. */
+/** A server stream that reports its final status to a meter. */
 class MeteredStream implements ServerStream {
   readonly #stream: ServerStream;
   readonly #meter: MethodMeter;
@@ -97,7 +97,7 @@ class MeteredStream implements ServerStream {
   }
 }
 
-/** Passes everything on, and tells its meter how the stream ended. */
+/** Forwards all events and reports the stream's final status to a meter. */
 export class MeteredListener implements StreamListener {
   readonly #listener: StreamListener;
   readonly #meter: MethodMeter;
@@ -115,7 +115,7 @@ export class MeteredListener implements StreamListener {
     this.#listener.onHalfClose?.();
   }
 
-  /** The peer, or a lost connection, ended it. */
+  /** The peer or a lost connection ended the stream. */
   onEnd(status: RpcStatus): void {
     this.#meter.completed(status.code);
     this.#listener.onEnd(status);

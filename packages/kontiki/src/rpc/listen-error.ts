@@ -1,9 +1,10 @@
 import { KontikiError, messageOf } from '../common/errors.js';
 
 /**
- * The server cannot listen at its address: taken, forbidden, or not of this machine.
+ * The server cannot listen on its address, which is in use, not permitted, or not local to this
+ * machine.
  *
- * What to do: stop who has it, or choose another.
+ * What to do: stop the process that uses the address, or choose another address.
  */
 export class ListenError extends KontikiError {
   readonly code = 'KONTIKI_LISTEN_FAILED';

@@ -79,7 +79,7 @@ class MeteredChannel implements RpcChannel {
   }
 }
 
-/** A transport whose channels count their calls, for a client by name (spec: metrics 8). */
+/** A transport whose channels count their calls under the name `client` (spec: metrics 8). */
 export function meteredTransport(
   transport: RpcTransport,
   metrics: MetricRegistries,

@@ -6,7 +6,7 @@ export class MethodTable {
   readonly #streams = new Map<string, StreamHandler>();
   readonly #unary = new Map<string, UnaryHandler>();
 
-  /** Throws InvalidArgumentError for a path that is not one, or is served already. */
+  /** Throws InvalidArgumentError for a path that is invalid or already served. */
   add(service: ServiceDefinition): void {
     for (const [path, handler] of Object.entries(service.streams ?? {})) {
       this.#checkFree(path);

@@ -7,7 +7,7 @@ import { GrpcTransport } from './grpc/transport.js';
 import { RenewableTls } from './renewable-tls.js';
 import { type RpcStatus, StatusCode } from './transport.js';
 
-/** A certificate for loopback, with the trust in its own authority. */
+/** A loopback certificate that trusts its own CA. */
 function slotOf(name: string) {
   const authority = createCertificateAuthority(name);
   const own = authority.issue({ commonName: name, ipAddresses: ['127.0.0.1'] });
@@ -19,7 +19,7 @@ function slotOf(name: string) {
   };
 }
 
-test('certificates that a server cannot use are not taken by channels either', async () => {
+test('certificates that a server cannot use are not applied to channels either', async () => {
   const transport = new RenewableTls(new GrpcTransport());
   const tls = slotOf('old');
   const options = { tls, limits: TEST_LIMITS };

@@ -9,14 +9,14 @@ import type {
   TlsOptions,
 } from './transport.js';
 
-/** Channels and servers that were made with one slot, and the certificates they have now. */
+/** The channels and servers created with one TLS slot, and their current certificates. */
 interface Slot {
   current: TlsOptions;
   readonly channels: Set<RpcChannel>;
   readonly servers: Set<RpcServer>;
 }
 
-/** A transport whose channels and servers get other certificates while they are open. */
+/** A transport whose channels and servers can get new certificates while they are open. */
 export class RenewableTls implements RpcTransport {
   readonly #transport: RpcTransport;
   readonly #slots = new Map<TlsOptions, Slot>();
@@ -42,21 +42,22 @@ export class RenewableTls implements RpcTransport {
   }
 
   /**
-   * What was made with a slot of `made`, and will be, uses that of `next` for new connections; a
-   * slot that `next` does not have stays. Throws InvalidArgumentError for one that `made` does not
-   * have, and TlsConfigurationError for an unusable one, which is not taken.
+   * Switches all current and future users of each slot in `initial` to the same slot in `next`, for
+   * new connections. A slot missing from `next` is unchanged. Throws InvalidArgumentError for a
+   * slot missing from `initial`, and TlsConfigurationError for an unusable slot, which is not
+   * applied.
    */
-  update(made: NamedSlots, next: NamedSlots): void {
+  update(initial: NamedSlots, next: NamedSlots): void {
     for (const name of ['default', 'server', 'client', 'admin'] as const) {
       const tls = next[name];
       if (tls === undefined) continue;
-      const slot = this.#slotOf(made[name]);
+      const slot = this.#slotOf(initial[name]);
       if (slot === undefined) throw new InvalidArgumentError(`there is no TLS slot ${name}`);
       const ends = [...slot.channels, ...slot.servers];
       try {
         for (const end of ends) end.updateTls?.(tls);
       } catch (error) {
-        // A server asks more of a slot than a channel does.
+        // Roll back: a server has stricter requirements for a slot than a channel has.
         for (const end of ends) end.updateTls?.(slot.current);
         throw error;
       }

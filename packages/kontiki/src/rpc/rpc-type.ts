@@ -2,8 +2,8 @@ import { ConfigurationError } from '../config/errors.js';
 import type { RaftProperties } from '../config/raft-properties.js';
 
 /**
- * Checks that the transport that is used when a program gives none is the one that the
- * configuration asks for. Throws ConfigurationError.
+ * Checks that the configuration asks for the default transport, which is used when a program
+ * supplies none. Throws ConfigurationError.
  */
 export function checkDefaultTransport(properties: RaftProperties): void {
   const key = 'raft.rpc.type';

@@ -7,26 +7,26 @@ import { ThreadedTransport } from './threads/index.js';
 import type { NamedSlots } from './tls/slots.js';
 import type { RpcTransport } from './transport.js';
 
-/** The transport of a server or client, and what to do about it when that closes. */
+/** The transport of a server or client, and how to shut it down when its owner closes. */
 export interface TransportInUse {
   readonly transport: RpcTransport;
-  /** Calls `callback` once the input that waits now was handed out. */
+  /** Calls `callback` once the currently pending input has been delivered. */
   afterInput(callback: () => void): void;
   /**
-   * The calling thread is there, and means to be so again at `atMs` (`Clock.nowMs`), or at once
-   * when that is past. While it is late event-loop threads stand in for it
+   * Reports that the calling thread is running and expects to run again at `atMs` (`Clock.nowMs`),
+   * or immediately if that is in the past. While it is late, event-loop threads stand in for it
    * (`ClientStream.standIn`).
    */
   backAt(atMs: number): void;
   /** See `RenewableTls.update`. */
-  updateTls(made: NamedSlots, next: NamedSlots): void;
+  updateTls(initial: NamedSlots, next: NamedSlots): void;
   /** Ends the event-loop threads, after all channels and servers were closed. */
   close(): Promise<void>;
 }
 
 /**
- * The transport that a program gave, which stays its own, or else the one that the configuration
- * asks for. Throws ConfigurationError when there is no such.
+ * The transport that a program supplied and still owns, or else the one that the configuration asks
+ * for. Throws ConfigurationError if there is no such transport.
  */
 export function transportInUse(
   given: RpcTransport | undefined,
@@ -38,10 +38,10 @@ export function transportInUse(
     const renewable = new RenewableTls(given);
     return {
       transport: renewable,
-      updateTls: (made, next) => renewable.update(made, next),
+      updateTls: (initial, next) => renewable.update(initial, next),
       afterInput: (callback) =>
         given.afterInput === undefined ? timers.defer(callback) : given.afterInput(callback),
-      // Others use it, too, and have plans of their own.
+      // The transport may be shared with other users, which have their own schedules.
       backAt: () => undefined,
       close: () => Promise.resolve(),
     };
@@ -56,7 +56,7 @@ export function transportInUse(
   const renewable = new RenewableTls(transport);
   return {
     transport: renewable,
-    updateTls: (made, next) => renewable.update(made, next),
+    updateTls: (initial, next) => renewable.update(initial, next),
     afterInput: (callback) => transport.afterInput(callback),
     backAt: (atMs) => transport.backAt(atMs),
     close: () => transport.close(),

@@ -2,12 +2,12 @@
  * The interface between the Ratis services (`rpc/ratis`) and a transport (`rpc/grpc` over HTTP/2,
  * `rpc/memory` in process, the simulator's network). A transport knows nothing of Raft.
  *
- * Contract: messages of a stream arrive in order and at most once; a broken
- * stream loses a suffix in each direction; a unary call that failed may have been carried out;
- * nothing is repeated but by the caller. Every callback is called from a fresh turn or from the
- * transport's own input handling, never from inside a call that the user makes on the same object.
- * After `onEnd` (or a call's callback) nothing more is called. A connection may live in another
- * thread, hence events and counted credits, not promises.
+ * Contract: messages of a stream arrive in order and at most once; a broken stream loses a suffix
+ * in each direction; a failed unary call may have been executed; only the caller retries. Every
+ * callback is called asynchronously or from the transport's own input handling, never from inside a
+ * call that the user makes on the same object. Nothing is called after `onEnd` (or a call's
+ * callback). A connection may live in another thread, hence events and counted credits instead of
+ * promises.
  */
 
 /** gRPC status codes. */
@@ -46,18 +46,18 @@ export interface RpcStatus {
   /** Trailers other than `grpc-status` and `grpc-message`. */
   readonly metadata: Metadata;
   /**
-   * Set when the status was made locally (lost connection, cancel, deadline, size limit): what
-   * happened underneath.
+   * The underlying error, set when the status was created locally (lost connection, cancellation,
+   * deadline, size limit).
    */
   readonly cause?: Error;
 }
 
 export const OK_STATUS: RpcStatus = { code: StatusCode.OK, message: '', metadata: {} };
 
-/** One message, or its parts in order (a head and a payload that must not be copied twice). */
+/** One message, or its parts in order (a header and a payload that must not be copied twice). */
 export type OutgoingMessage = Uint8Array | readonly Uint8Array[];
 
-/** What the user of a stream is told. */
+/** The events of a stream. */
 export interface StreamListener {
   /**
    * One whole message. The bytes belong to the receiver; they may be a view on a buffer that other
@@ -66,21 +66,24 @@ export interface StreamListener {
   onMessage(message: Uint8Array): void;
   /** Server side: the client sends no more. Client side: never called. */
   onHalfClose?(): void;
-  /** The stream is over; server side: cancelled or lost (never called after own `end`). */
+  /**
+   * The stream has ended. On the server side it was cancelled or lost; never called after the
+   * server's own `end`.
+   */
   onEnd(status: RpcStatus): void;
-  /** `send` returned false earlier, and there is room again. */
+  /** There is capacity again after `send` returned false. */
   onDrain?(): void;
 }
 
 /** Common to both ends of a stream. */
 export interface RpcStream {
   /**
-   * Takes one message for sending. Returns false when the stream's buffer is above its mark: the
-   * message is still taken, but the sender must wait for `onDrain` before it sends more. Ignored
-   * after the end. The buffers must not be changed afterwards.
+   * Queues one message. Returns false when the stream's buffer is above its high-water mark: the
+   * message is still accepted, but the sender must wait for `onDrain` before sending more. Ignored
+   * after the stream has ended. The buffers must not be modified afterwards.
    */
   send(message: OutgoingMessage): boolean;
-  /** Bytes taken and not yet handed to the operating system. */
+  /** Bytes accepted but not yet handed to the operating system. */
   readonly bufferedBytes: number;
   /**
    * Stops reading: the peer is slowed down by flow control. At most what is already in flight
@@ -90,17 +93,17 @@ export interface RpcStream {
   resume(): void;
 }
 
-/** A message that another thread sends while the one that gave it stands still. */
+/** A message that another thread sends while the thread that registered it is blocked. */
 export interface StandIn {
-  /** It is to be sent no more; the other thread is told at once. */
+  /** Stops sending the message; the other thread is notified immediately. */
   cancel(): void;
 }
 
 export interface ClientStream extends RpcStream {
   /**
-   * Has `message` sent again and again while the calling thread stands still, for a limited time,
-   * and only if nothing else waits to be sent. Ends with the stream, or by `cancel`. Undefined
-   * where the connection is in the calling thread.
+   * Has `message` sent repeatedly while the calling thread is blocked, for a limited time and only
+   * if nothing else waits to be sent. Stops when the stream ends, or on `cancel`. Undefined if the
+   * connection is in the calling thread.
    */
   standIn?(message: OutgoingMessage): StandIn;
   /** No more messages from this side. */
@@ -111,8 +114,8 @@ export interface ClientStream extends RpcStream {
 
 export interface ServerStream extends RpcStream {
   /**
-   * Tells how much the user keeps of what came while it waits for more. It counts like what is
-   * still arriving, where that is bounded.
+   * Reports how many received bytes the handler holds while it waits for more. They count toward
+   * the inbound memory limit, if there is one.
    */
   keep?(byteCount: number): void;
   /** Ends the stream; queued messages go first. */
@@ -120,7 +123,7 @@ export interface ServerStream extends RpcStream {
   readonly peer: PeerIdentity;
 }
 
-/** Who is at the other end of a connection. */
+/** The identity of the other end of a connection. */
 export interface PeerIdentity {
   /** `host:port` as seen by the socket. */
   readonly remoteAddress: string;
@@ -130,20 +133,20 @@ export interface PeerIdentity {
    */
   readonly certificateNames: readonly string[];
   /**
-   * The verified certificate is good for a TLS server, too; false when it is for clients only, and
-   * without mutual TLS.
+   * True if the verified certificate is also valid for a TLS server; false for a client-only
+   * certificate and without mutual TLS.
    */
   readonly hasServerCertificate: boolean;
 }
 
-/** What is known of who showed no certificate. */
+/** The identity of a peer that presented no certificate. */
 export const NO_CERTIFICATE = {
   certificateNames: [],
   hasServerCertificate: false,
 } as const satisfies Omit<PeerIdentity, 'remoteAddress'>;
 
 export interface CallOptions {
-  /** The call fails with DEADLINE_EXCEEDED after so many milliseconds; sent as `grpc-timeout`. */
+  /** The call fails with DEADLINE_EXCEEDED after this many milliseconds; sent as `grpc-timeout`. */
   readonly timeoutMs?: number;
   readonly metadata?: Metadata;
 }
@@ -159,11 +162,14 @@ export type ChannelState = 'idle' | 'connecting' | 'ready' | 'backoff' | 'closed
 export interface RpcChannel {
   readonly target: string;
   readonly state: ChannelState;
-  /** Connections for streams that were made so far; undefined without such. */
+  /**
+   * The number of stream connections established so far; undefined if the transport has no
+   * connections.
+   */
   readonly connects?: number;
   /**
-   * Opens a bidirectional stream. While connecting, messages are held (bounded by the stream's own
-   * mark).
+   * Opens a bidirectional stream. While connecting, messages are buffered (bounded by the stream's
+   * high-water mark).
    */
   openStream(path: string, listener: StreamListener, options?: CallOptions): ClientStream;
   /**
@@ -176,24 +182,24 @@ export interface RpcChannel {
     callback: (status: RpcStatus, reply: Uint8Array | undefined) => void,
   ): PendingCall;
   /**
-   * New connections use other certificates; those that are open keep theirs, and end if that of the
-   * other end is revoked by now. Throws TlsConfigurationError. Missing where a transport has no TLS
-   * of ours.
+   * Sets the certificates for new connections. Open connections keep theirs, and are closed if the
+   * other end's certificate is now revoked. Throws TlsConfigurationError. Absent if the transport
+   * does not use Kontiki's TLS.
    */
   updateTls?(tls: TlsOptions): void;
-  /** Forgets the back-off: the next use connects at once. */
+  /** Resets the back-off, so that the next use connects immediately. */
   resetBackoff(): void;
   /**
-   * New calls fail; open ones may finish for `graceMs`, then are cut. `done` is called when the
-   * socket is gone.
+   * New calls fail; open ones may finish within `graceMs` and are then aborted. `done` is called
+   * when the socket is closed.
    */
   close(graceMs: number, done?: () => void): void;
 }
 
-/** Handles one incoming bidirectional stream: gets the stream, gives its listener. */
+/** Handles one incoming bidirectional stream and returns its listener. */
 export type StreamHandler = (stream: ServerStream) => StreamListener;
 
-/** A unary call at the server: answer exactly once by `reply` or `fail`. */
+/** A unary call at the server. Complete it exactly once, with `reply` or `fail`. */
 export interface ServerCall {
   readonly request: Uint8Array;
   readonly peer: PeerIdentity;
@@ -201,7 +207,9 @@ export interface ServerCall {
   readonly timeoutMs: number | undefined;
   reply(message: OutgoingMessage): void;
   fail(status: RpcStatus): void;
-  /** Calls `listener` when the caller gave up (cancel, deadline, lost connection). */
+  /**
+   * Calls `listener` when the caller abandons the call (cancellation, deadline, lost connection).
+   */
   onCancel(listener: () => void): void;
 }
 export type UnaryHandler = (call: ServerCall) => void;
@@ -215,15 +223,17 @@ export interface ServiceDefinition {
 export interface RpcServer {
   addService(service: ServiceDefinition): void;
   /**
-   * Starts to accept. Rejects with an error that names address and reason (in use, no permission).
+   * Starts accepting connections. Rejects with an error that names the address and the reason (in
+   * use, no permission).
    */
   listen(): Promise<void>;
-  /** As that of RpcChannel. */
+  /** See `RpcChannel.updateTls`. */
   updateTls?(tls: TlsOptions): void;
-  /** `host:port` that is bound; the port is the real one. Only after `listen`. */
+  /** The bound host and the actual port. Available only after `listen`. */
   readonly address: { readonly host: string; readonly port: number };
   /**
-   * Refuses new connections and streams (GOAWAY); open ones may finish for `graceMs`, then are cut.
+   * Refuses new connections and streams (GOAWAY); open ones may finish within `graceMs` and are
+   * then aborted.
    */
   close(graceMs: number): Promise<void>;
 }
@@ -263,7 +273,8 @@ export interface TlsOptions {
 /** Limits and windows shared by the channels and servers of one transport. */
 export interface TransportLimits {
   /**
-   * Largest message taken from a peer, bytes; a larger one ends the stream with RESOURCE_EXHAUSTED.
+   * The largest message accepted from a peer, in bytes; a larger one ends the stream with
+   * RESOURCE_EXHAUSTED.
    */
   readonly maxInboundMessageBytes: number;
   /**
@@ -273,31 +284,34 @@ export interface TransportLimits {
   readonly maxOutboundMessageBytes: number;
   /** HTTP/2 window of each stream and of the connection, bytes. */
   readonly flowControlWindowBytes: number;
-  /** Mark above which `send` returns false, bytes a stream. */
+  /** The high-water mark above which `send` returns false, in bytes per stream. */
   readonly sendBufferBytes: number;
   /** Largest header list accepted, bytes (HTTP/2 accounting). */
   readonly maxHeaderListBytes: number;
   /**
-   * A silent peer is pinged after so long. Client: as often as Java servers allow; 0 is 10 seconds.
-   * Server: always; 0 is a minute.
+   * A silent peer is pinged after this long. A client pings only as often as Ratis servers allow,
+   * and 0 means 10 seconds. A server always pings, and 0 means one minute.
    */
   readonly keepaliveTimeMs: number;
-  /** The connection is dropped when a ping is not answered for so long. */
+  /** The connection is dropped when a ping gets no reply for this long. */
   readonly keepaliveTimeoutMs: number;
-  /** First and largest pause between connection attempts. */
+  /** The initial and the maximum back-off between connection attempts. */
   readonly reconnectBackoffMinMs: number;
   readonly reconnectBackoffMaxMs: number;
-  /** A connection attempt (TCP, TLS, SETTINGS) is given up after so long. */
+  /** The timeout of a connection attempt (TCP, TLS, SETTINGS). */
   readonly connectTimeoutMs: number;
 }
 
 export interface ServerOptions {
-  /** Connections at a time, in each thread; others are closed at once. Default: any number. */
+  /**
+   * The maximum number of concurrent connections per thread; further ones are closed immediately.
+   * Default: unlimited.
+   */
   readonly connectionsMax?: number;
   /**
-   * Bytes that messages may take together, in memory, before they are there as a whole and taken.
-   * Above it senders have to wait, or their streams end with RESOURCE_EXHAUSTED. Replies that peers
-   * do not take have twice as much. Default: 1 GiB.
+   * The memory limit, in bytes, for all messages that are incomplete or not yet consumed. Above it,
+   * senders have to wait or their streams end with RESOURCE_EXHAUSTED. Replies that peers have not
+   * read may use twice as much. Default: 1 GiB.
    */
   readonly inboundMemoryBytes?: number;
   readonly host: string | undefined;
@@ -311,19 +325,20 @@ export interface ChannelOptions {
   readonly tls: TlsOptions | undefined;
   readonly limits: TransportLimits;
   /**
-   * It will carry far more than others, as entries do beside votes and heartbeats. Event-loop
-   * threads get equal numbers of such channels.
+   * Marks a channel that carries far more data than others, such as entries compared with votes and
+   * heartbeats. Bulk channels are spread evenly over the event-loop threads.
    */
   readonly isBulk?: boolean;
 }
 
-/** Makes channels and servers: `rpc/grpc`, `rpc/memory`, or the simulator's network. */
+/** Creates channels and servers: `rpc/grpc`, `rpc/memory`, or the simulator's network. */
 export interface RpcTransport {
   createChannel(target: string, options: ChannelOptions): RpcChannel;
   createServer(options: ServerOptions): RpcServer;
   /**
-   * Calls `callback` once what waits at the sockets now was handed out. For transports whose
-   * sockets are in other threads; else the end of a turn does (`Timers.defer`).
+   * Calls `callback` once the input currently pending at the sockets has been delivered. For
+   * transports whose sockets are in other threads; otherwise the end of the event-loop tick is used
+   * (`Timers.defer`).
    */
   afterInput?(callback: () => void): void;
 }

@@ -50,7 +50,7 @@ export class UnaryCallListener implements StreamListener, PendingCall {
   }
 }
 
-/** Serves a unary call on a stream: collects the single request, then asks `handler`. */
+/** Serves a unary call on a stream: collects the single request, then calls `handler`. */
 export function unaryListener(
   stream: ServerStream,
   timeoutMs: number | undefined,
@@ -75,7 +75,7 @@ export function unaryListener(
       handler(call);
     },
     onEnd() {
-      call?.tellCancelled();
+      call?.notifyCancelled();
     },
   };
 }
@@ -111,7 +111,7 @@ class StreamServerCall implements ServerCall {
     this.#cancelListener = listener;
   }
 
-  tellCancelled(): void {
+  notifyCancelled(): void {
     const listener = this.#cancelListener;
     this.#cancelListener = undefined;
     listener?.();

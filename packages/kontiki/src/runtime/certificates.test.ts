@@ -53,7 +53,7 @@ describe('certificate authority', () => {
     assert.doesNotThrow(() => createSecureContext({ crl }));
   });
 
-  it('limits certificates to what they are for', () => {
+  it('restricts certificates to their usages', () => {
     const usagesOf = (...usages: CertificateUsage[]) =>
       new X509Certificate(authority.issue({ commonName: 'x', usages }).certificatePem).keyUsage;
     assert.deepEqual(usagesOf('client'), ['1.3.6.1.5.5.7.3.2']);
@@ -73,7 +73,7 @@ describe('certificate authority', () => {
     assert.ok(Date.parse(new X509Certificate(certificatePem).validTo) < Date.now());
   });
 
-  it('refuses what is no IP address', () => {
+  it('refuses an invalid IP address', () => {
     for (const address of ['localhost', '1.2.3', '::ffff:1.2.3.4', 'fe80::1%eth0', '']) {
       assert.throws(
         () => authority.issue({ commonName: 'x', ipAddresses: [address] }),

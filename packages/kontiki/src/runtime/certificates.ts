@@ -33,20 +33,20 @@ export interface CertificateRequest {
   readonly commonName: string;
   readonly dnsNames?: readonly string[];
   readonly ipAddresses?: readonly string[];
-  /** Days of validity from now; negative makes a certificate that has expired. Default 365. */
+  /** Days of validity from now; a negative value creates an expired certificate. Default: 365. */
   readonly days?: number;
-  /** What it is limited to; an empty list is no limit. Default: server and client. */
+  /** The permitted usages; an empty list means no restriction. Default: server and client. */
   readonly usages?: readonly CertificateUsage[];
 }
 
 /** The end of a connection that a certificate is for. */
 export type CertificateUsage = 'server' | 'client';
 
-/** A certificate authority of its own, for demonstrations and tests. */
+/** A private certificate authority (CA), for demonstrations and tests. */
 export interface CertificateAuthority extends IssuedCertificate {
-  /** Makes a certificate. Throws InvalidArgumentError for a bad IP address or number of days. */
+  /** Issues a certificate. Throws InvalidArgumentError for a bad IP address or number of days. */
   issue(request: CertificateRequest): IssuedCertificate;
-  /** A list, valid for a month, that takes back these certificates (PEM); as PEM text. */
+  /** Returns a PEM revocation list, valid for a month, that revokes these PEM certificates. */
   revoke(...certificates: readonly string[]): string;
 }
 
@@ -73,7 +73,7 @@ const LAST_TIME_MS = Date.UTC(10_000, 0) - 1;
 const CA_DAYS = 3_650;
 const REVOCATION_DAYS = 30;
 const DEFAULT_DAYS = 365;
-/** Certificates are valid from an hour ago, so that clocks which differ a little do not matter. */
+/** Certificates are valid from an hour ago, to tolerate clock skew. */
 const CLOCK_SKEW_MS = 3_600_000;
 
 interface Subject {
@@ -89,7 +89,7 @@ interface Issuer {
   readonly publicKey: KeyObject;
 }
 
-/** Makes a certificate authority with ECDSA P-256 keys. Nothing is written to disk. */
+/** Creates a CA with ECDSA P-256 keys. Nothing is written to disk. */
 export function createCertificateAuthority(name: string): CertificateAuthority {
   const keys = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const issuer: Issuer = { commonName: name, ...keys };

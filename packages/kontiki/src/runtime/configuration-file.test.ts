@@ -211,7 +211,7 @@ describe('readConfigurationFile', () => {
     }
   });
 
-  it('takes an empty XML access rule for nobody', () => {
+  it('treats an empty XML access rule as allowing nobody', () => {
     assert.deepEqual(read(xml(property(CLIENTS, ''))).properties.get(CLIENTS), []);
   });
 

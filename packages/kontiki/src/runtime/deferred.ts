@@ -1,4 +1,7 @@
-/** A promise and its ends. It may be rejected without anybody waiting for it. */
+/**
+ * A promise with its resolve and reject functions. A rejection that nobody awaits is not reported
+ * as unhandled.
+ */
 export interface Deferred<T> {
   readonly promise: Promise<T>;
   resolve(value: T): void;
@@ -7,14 +10,14 @@ export interface Deferred<T> {
 
 /** `Promise.withResolvers`, which Node 20 lacks. */
 export function createDeferred<T = void>(): Deferred<T> {
-  let ends: Pick<Deferred<T>, 'resolve' | 'reject'> | undefined;
+  let resolvers: Pick<Deferred<T>, 'resolve' | 'reject'> | undefined;
   const promise = new Promise<T>((resolve, reject) => {
-    ends = { resolve, reject };
+    resolvers = { resolve, reject };
   });
   promise.catch(() => undefined);
   return {
     promise,
-    resolve: (value) => ends?.resolve(value),
-    reject: (error) => ends?.reject(error),
+    resolve: (value) => resolvers?.resolve(value),
+    reject: (error) => resolvers?.reject(error),
   };
 }

@@ -1,6 +1,6 @@
 /**
- * The few ASN.1 DER types that a certificate is made of (ITU-T X.690). Each function gives one
- * whole element.
+ * The few ASN.1 DER types that a certificate consists of (ITU-T X.690). Each function returns one
+ * complete element.
  */
 
 function element(tag: number, ...content: readonly Uint8Array[]): Buffer {
@@ -32,7 +32,7 @@ export function boolean(value: boolean): Buffer {
   return element(0x01, Buffer.of(value ? 0xff : 0x00));
 }
 
-/** A number as two's complement bytes, biggest first. */
+/** An integer from big-endian two's complement bytes. */
 export function integer(bytes: Uint8Array): Buffer {
   return element(0x02, bytes);
 }
@@ -71,12 +71,12 @@ function base128(value: number): number[] {
   return bytes;
 }
 
-/** A primitive element with a tag of its context. */
+/** A primitive element with a context-specific tag. */
 export function context(tag: number, bytes: Uint8Array): Buffer {
   return element(0x80 | tag, bytes);
 }
 
-/** An element wrapped in a tag of its context. */
+/** An element wrapped in an explicit context-specific tag. */
 export function explicit(tag: number, item: Uint8Array): Buffer {
   return element(0xa0 | tag, item);
 }

@@ -28,13 +28,13 @@ async function callsUntilOptimized(before: string): Promise<number> {
   return Number(stdout);
 }
 
-test('functions are optimized after fewer calls where V8 lets us say so', async () => {
+test('functions are optimized after fewer calls where V8 has the flag', async () => {
   const module = new URL('./early-optimizer.js', import.meta.url).href;
   const without = await callsUntilOptimized('');
   const early = await callsUntilOptimized(
     `import { optimizeEarly } from '${module}'; optimizeEarly();`,
   );
-  // Later versions know no such flag, and would say so.
+  // Later versions have no such flag and would print an error.
   if (Number.parseInt(process.versions.v8, 10) > 11) return;
   assert.ok(early * 2 < without, `${early} calls, ${without} without`);
 });

@@ -1,14 +1,14 @@
 import { setFlagsFromString } from 'node:v8';
 
-/** Later versions have a quick optimizer between, and no such flag. */
+/** Later V8 versions have a fast mid-tier optimizer and no such flag. */
 const LAST_V8_WITH_BUDGET = 11;
-/** A sixth of what V8 gives by itself, bytes of bytecode. */
+/** A sixth of V8's default, in bytes of bytecode. */
 const BUDGET_BYTES = 12_000;
 
 /**
- * Has V8 optimize functions after fewer calls. A server that gets one write after the other runs
- * much code a write, each piece seldom: without this it takes some thousand writes until that code
- * is fast. Changes a flag of the process, so it is for programs, not for libraries.
+ * Makes V8 optimize functions after fewer calls. A server that gets sequential writes runs a lot of
+ * code per write but each function rarely, so it would otherwise take thousands of writes to warm
+ * up. Changes a process-wide flag, so it is for programs, not for libraries.
  */
 export function optimizeEarly(): void {
   if (Number.parseInt(process.versions.v8, 10) > LAST_V8_WITH_BUDGET) return;

@@ -29,8 +29,8 @@ const LOAD = `
   console.log(live.length === 100_000 ? count : -1);
 `;
 
-/** How many collections more or fewer mean nothing. */
-const CHANCE = 5;
+/** Differences of up to this many collections are noise. */
+const NOISE = 5;
 
 async function fullCollections(before: string): Promise<number> {
   const script = `${before}\n${LOAD}`;
@@ -52,8 +52,8 @@ test('a small heap is collected less often with headroom', async () => {
     `import { keepHeapHeadroom } from '${module}'; keepHeapHeadroom();`,
   );
   const found = `${withHeadroom} with headroom, ${without} without`;
-  assert.ok(withHeadroom >= 0 && withHeadroom <= without + CHANCE, found);
-  // Where V8 collects often by itself, headroom spares most of that. Later versions than that of
-  // Node 20 do not, nor does that one on a busy machine.
-  if (without > 4 * CHANCE) assert.ok(withHeadroom * 2 < without, found);
+  assert.ok(withHeadroom >= 0 && withHeadroom <= without + NOISE, found);
+  // Where V8 collects often by itself, headroom avoids most of that. V8 does not do so in versions
+  // after Node 20, nor in Node 20 on a busy machine.
+  if (without > 4 * NOISE) assert.ok(withHeadroom * 2 < without, found);
 });

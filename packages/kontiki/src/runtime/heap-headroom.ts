@@ -17,10 +17,10 @@ export function growthPercent(usedBytes: number): number {
 
 /**
  * Lets the heap of this process grow by about 48 MB between two full collections; larger heaps are
- * left to V8. V8 derives the next collection from the size of the heap, which is small here, but
- * counts the bytes of buffers too: with 1 MiB messages it would mark the whole heap every eight
- * messages. Changes flags of the process, so it is for programs, not for libraries. Returns how to
- * stop it.
+ * left to V8. V8 schedules the next collection from the heap size, which is small here, but also
+ * counts buffer bytes: with 1 MiB messages it would mark the whole heap every eight messages.
+ * Changes process-wide flags, so it is for programs, not for libraries. Returns a function that
+ * stops it.
  */
 export function keepHeapHeadroom(): () => void {
   let current = 0;

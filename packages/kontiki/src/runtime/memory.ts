@@ -1,12 +1,12 @@
 import { totalmem } from 'node:os';
 
-/** Memory that this process may use at most, bytes: the machine's, or that of its container. */
+/** The memory limit of this process in bytes: the machine's memory, or its container's limit. */
 export function memoryBytes(): number {
   known ??= readMemory();
   return known;
 }
 
-/** Read once, for it comes from files of the system. */
+/** Cached, because it is read from system files. */
 let known: number | undefined;
 
 function readMemory(): number {

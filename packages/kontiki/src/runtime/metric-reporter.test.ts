@@ -6,7 +6,7 @@ import { LOG_METRICS } from '../metrics/sets/log-metrics.js';
 import { reportMetrics } from './metric-reporter.js';
 import { nodeRuntime } from './node-runtime.js';
 
-test('reports what happened, with rates since the last time, until it is stopped', () => {
+test('reports active metrics, with rates since the last report, until it is stopped', () => {
   const metrics = new MetricRegistries();
   const registry = metrics.acquireSet(LOG_METRICS, 'n0@group');
   const { flushCount, syncTime } = registry.instruments(LOG_METRICS);

@@ -34,7 +34,7 @@ function lineOf(sample: MetricSample, perSecond: number): string {
   return `${fullName} ${count}, ${rate}, ${times}`;
 }
 
-/** State machines and programs have gauges of their own, which may fail. */
+/** State machines and programs register their own gauges, which may throw. */
 function samplesOf(registry: MetricRegistry, stream: LogStream): MetricSample[] {
   try {
     return registry.snapshot();
@@ -45,9 +45,9 @@ function samplesOf(registry: MetricRegistry, stream: LogStream): MetricSample[] 
 }
 
 /**
- * Writes the metrics again and again, as Ratis' reporter for the console does: rates in a second,
- * durations in milliseconds. What never happened is left out. Does not keep the
- * process alive. Returns how to stop it.
+ * Writes the metrics periodically, like Ratis' console reporter: rates per second, durations in
+ * milliseconds. Metrics that have counted nothing are omitted. Does not keep the process alive.
+ * Returns a function that stops it.
  */
 export function reportMetrics(
   metrics: MetricRegistries,

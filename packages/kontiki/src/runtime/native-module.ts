@@ -1,14 +1,14 @@
 import { createRequire } from 'node:module';
 
 /**
- * Loads a package or a module of Node at the time of the call, out of sight of bundlers. A CommonJS
- * bundle has no `import.meta.url`.
+ * Loads a package or Node module at call time, hidden from bundlers. A CommonJS bundle has no
+ * `import.meta.url`.
  */
 export function requirePackage(name: string): unknown {
   return createRequire(import.meta.url ?? __filename)(name);
 }
 
-/** A package with native code, or the error of loading it: not every platform has a build. */
+/** A package with native code, or the error from loading it: not every platform has a build. */
 export type NativeModule<T> =
   | { readonly module: T; readonly error?: undefined }
   | { readonly module?: undefined; readonly error: unknown };

@@ -1,7 +1,7 @@
 import { LOG_LEVELS, type Logger, type LogLevel } from '../common/logger.js';
 import { printableMessage } from '../common/printable.js';
 
-/** What the logger needs of a stream. */
+/** The part of a stream that the logger uses. */
 export interface LogStream {
   write(text: string): unknown;
 }
@@ -30,7 +30,9 @@ export interface LevelledLogger extends Logger {
   level: LogLevel;
 }
 
-/** Writes one line a message: ISO time, level, message, `key=value` fields. */
+/**
+ * Creates a logger that writes one line per message: ISO time, level, message, `key=value` fields.
+ */
 export function createConsoleLogger(options: ConsoleLoggerOptions = {}): LevelledLogger {
   let lowest = LOG_LEVELS.indexOf(options.level ?? 'info');
   const stream = options.stream ?? process.stderr;

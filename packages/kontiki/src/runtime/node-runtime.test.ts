@@ -16,13 +16,13 @@ test('a timer fires once, not before its time, and not when it was cancelled', a
   cancelled.cancel();
 });
 
-test('a wait of parts of a millisecond needs one timer, not two', (t) => {
+test('a wait of a fractional millisecond needs one timer, not two', (t) => {
   const { mock } = t.mock.method(globalThis, 'setTimeout');
   timers.schedule(2.25, () => undefined).cancel();
   assert.equal(mock.calls[0]?.arguments[1], 3);
 });
 
-test('a timer waits for months when it is to', async () => {
+test('a timer can wait for months', async () => {
   const months = [2 ** 31, 2 ** 40, Number.POSITIVE_INFINITY];
   const long = months.map((delayMs) => timers.schedule(delayMs, () => assert.fail('too early')));
   // Timers fire in the order of their times.
@@ -62,7 +62,7 @@ test('random numbers fill their range, and bytes differ', () => {
   assert.notDeepEqual(random.bytes(16), random.bytes(16));
 });
 
-test('the logger writes one line a message from its level on', () => {
+test('the logger writes one line per message at or above its level', () => {
   const lines: string[] = [];
   const logger = createConsoleLogger({ level: 'warn', stream: { write: (s) => lines.push(s) } });
   assert.equal(logger.isEnabled('info'), false);

@@ -19,12 +19,12 @@ const nodeClock: Clock = {
   wallTimeMs: () => Date.now(),
 };
 
-/** Node's timers can't wait longer, and fire at once when they are to. */
+/** The longest delay of a Node timer; a longer one fires immediately. */
 const DELAY_MAX_MS = 2 ** 31 - 1;
 
 const KEPT_LIST_MS = 60_000;
 
-/** Waits for any time, by one timer after the other. */
+/** Waits for any duration by chaining timers. */
 function scheduleLong(delayMs: number, callback: () => void, background: boolean): Timer {
   let timer: Timer;
   const waitOn = (): void => {
@@ -37,10 +37,11 @@ function scheduleLong(delayMs: number, callback: () => void, background: boolean
 const nodeTimers: Timers = {
   schedule(delayMs: number, callback: () => void, background = false): Timer {
     if (delayMs > DELAY_MAX_MS) return scheduleLong(delayMs, callback, background);
-    // Node counts whole milliseconds: a timer that is early has to be set again.
+    // Node counts whole milliseconds; round up, since a timer that fires early must be set again.
     const timeout = setTimeout(callback, Math.max(0, Math.ceil(delayMs)));
     if (background) timeout.unref();
-    // Node keeps the list of timers of this length then; a limit for each write would make it anew.
+    // After `unref`, Node keeps its timer list for this duration; otherwise a timeout per write
+    // would recreate the list each time.
     return { cancel: () => clearTimeout(delayMs <= KEPT_LIST_MS ? timeout.unref() : timeout) };
   },
   defer: (callback) => {
@@ -49,7 +50,9 @@ const nodeTimers: Timers = {
   enqueue: (callback) => queueMicrotask(callback),
 };
 
-/** Cryptographic random numbers, drawn in blocks because one system call a number would be slow. */
+/**
+ * Cryptographic random numbers, drawn in blocks because one system call per number would be slow.
+ */
 class NodeRandom implements Random {
   readonly #pool = new Uint32Array(RANDOM_POOL_WORDS);
   #next = RANDOM_POOL_WORDS;
@@ -69,7 +72,7 @@ class NodeRandom implements Random {
   }
 }
 
-/** The world as Node gives it: system clock, timers of the event loop, cryptographic randomness. */
+/** The runtime of Node: system clock, event-loop timers and cryptographic randomness. */
 export function nodeRuntime(): Runtime {
   return { clock: nodeClock, timers: nodeTimers, random: new NodeRandom() };
 }

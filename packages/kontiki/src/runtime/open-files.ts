@@ -4,8 +4,8 @@ import { systemCodeOf } from './vfs/errors.js';
 let known: { readonly max: number | undefined } | undefined;
 
 /**
- * How many files and connections this process may have open; undefined where none can tell. Looked
- * up once.
+ * The limit on open files and connections of this process; undefined if it cannot be determined.
+ * Looked up once.
  */
 export function openFilesMax(): number | undefined {
   known ??= { max: readOpenFilesMax() };
@@ -18,7 +18,7 @@ function readOpenFilesMax(): number | undefined {
     const [, max] = /^Max open files\s+(\d+)/m.exec(limits) ?? [];
     return max === undefined ? undefined : Number(max);
   } catch (error) {
-    // Only Linux has it.
+    // Only Linux has this file.
     if (systemCodeOf(error) === 'ENOENT') return undefined;
     throw error;
   }

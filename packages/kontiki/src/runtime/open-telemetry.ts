@@ -6,15 +6,15 @@ import { ConfigurationError } from '../config/errors.js';
 import type { RaftProperties } from '../config/raft-properties.js';
 import { requirePackage } from './native-module.js';
 
-/** Ratis' name for it, so that the spans of both are found together. */
+/** Ratis' tracer name, so that Kontiki's and Ratis' spans are found together. */
 const TRACER = 'org.apache.ratis';
 const KEY = 'raft.otel.tracing.enabled';
 
 const NO_SPAN: TraceSpan = { context: undefined, end: () => undefined };
 
 /**
- * The program's own, or that of OpenTelemetry if the configuration asks for it. What it throws is
- * logged: no request fails for its trace.
+ * The program's own tracing, or OpenTelemetry if the configuration enables it. Its exceptions are
+ * logged, so tracing never fails a request.
  */
 export function tracingOf(
   properties: RaftProperties,
@@ -41,8 +41,8 @@ export function tracingOf(
 }
 
 /**
- * Spans by `@opentelemetry/api`, which does nothing until the program sets an SDK up. Throws
- * ConfigurationError when the package is not installed.
+ * Records spans with `@opentelemetry/api`, which does nothing until the program sets up an SDK.
+ * Throws ConfigurationError if the package is not installed.
  */
 export function openTelemetryTracing(): Tracing {
   const api = loadApi();
@@ -54,7 +54,7 @@ export function openTelemetryTracing(): Tracing {
   };
   return {
     start(name, kind, attributes, parent) {
-      // What serves a request belongs to its sender's trace, not to what happens to run here.
+      // A span that serves a request belongs to the sender's trace, not to the locally active one.
       const base = kind === 'client' ? api.context.active() : api.ROOT_CONTEXT;
       const above = parent === undefined ? base : api.propagation.extract(base, parent);
       const span = tracer.startSpan(name, { kind: kinds[kind], attributes }, above);

@@ -1,8 +1,8 @@
 import type { Lookups } from '../config/expansion.js';
 
 /**
- * Where `${env.NAME}` in a configuration value is looked up: the environment of this process. Node
- * has no other settings of a process.
+ * Resolves `${env.NAME}` in configuration values from the environment of this process. Node has no
+ * equivalent of Java's system properties.
  */
 export const PROCESS_LOOKUPS: Lookups = {
   environmentVariable: (name) => process.env[name],

@@ -1,22 +1,22 @@
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 
-/** That of Node 20, which lets the young generation grow to two halves of 16 MB by itself. */
+/** The V8 version of Node 20, which limits the young generation to two semi-spaces of 16 MB. */
 const LAST_V8_WITH_SMALL_LIMIT = 11;
-/** Halves double, and have a little less room than their size: this is one of 8 MB. */
+/** Semi-spaces double in size and hold a little less than their size: this detects one of 8 MB. */
 const FULL_GROWN_BYTES = 6 * 1024 * 1024;
 
-/** What new objects can take before a young collection, bytes. */
+/** The bytes that new objects can use before a young collection. */
 export function youngCapacityBytes(): number {
   const young = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
   return young === undefined ? 0 : young.space_used_size + young.space_available_size;
 }
 
 /**
- * Stops the growth of the young generation at two halves of 8 MB. Node 24 goes on to
- * halves of 64 MB, which makes a busy leader over 100 MB larger and no faster. The limit itself can
- * be set only at the start of a process, and one that was set so is respected. Changes a flag of
- * the process, so it is for programs, not for libraries. Returns how to stop it.
+ * Stops the young generation from growing beyond two semi-spaces of 8 MB. Node 24 grows them to 64
+ * MB, which makes a busy leader over 100 MB larger and no faster. The real limit can be set only at
+ * process start, and is respected if it was. Changes a process-wide flag, so it is for programs,
+ * not for libraries. Returns a function that stops it.
  */
 export function boundYoungGeneration(): () => void {
   const { NODE_OPTIONS: options = '' } = process.env;
@@ -30,8 +30,8 @@ export function boundYoungGeneration(): () => void {
     setFlagsFromString(`--semi-space-growth-factor=${mayGrow ? 2 : 1}`);
   };
   const adapt = () => allow(youngCapacityBytes() < FULL_GROWN_BYTES);
-  // After each collection, as a few of them double it. It shrinks while there is nothing to do, and
-  // may grow again then.
+  // Checked after each collection, since a few collections double the size. The young generation
+  // shrinks when idle and may then grow again.
   const collections = new PerformanceObserver(adapt);
   collections.observe({ type: 'gc' });
   adapt();

@@ -6,13 +6,13 @@ import type { ClientCore } from '../client-core.js';
 import type { CallOptions } from '../request-types.js';
 import { sendAdmin } from './admin-call.js';
 
-/** The members that a group is to have. */
+/** The new configuration of a group. */
 export interface SetConfigurationArguments {
   readonly servers: readonly RaftPeer[];
   readonly listeners?: readonly RaftPeer[];
   /**
-   * SET_UNCONDITIONALLY when absent. ADD merges; COMPARE_AND_SET fails unless the current members
-   * are as given.
+   * Default: SET_UNCONDITIONALLY. ADD merges with the current configuration; COMPARE_AND_SET fails
+   * unless it equals `currentServers` and `currentListeners`.
    */
   readonly mode?: SetConfigurationMode;
   readonly currentServers?: readonly RaftPeer[];
@@ -20,7 +20,9 @@ export interface SetConfigurationArguments {
 }
 
 export interface TransferOptions extends CallOptions {
-  /** The current leader, when the caller knows it better than the client. */
+  /**
+   * The server to try first, if the caller knows the current leader better than the client does.
+   */
   readonly leaderId?: RaftPeerId;
 }
 
@@ -29,7 +31,7 @@ function checkUnique(peers: readonly RaftPeer[], what: string): void {
   if (ids.size !== peers.length) throw new InvalidArgumentError(`a peer occurs twice in ${what}`);
 }
 
-/** Changes of membership and leadership, carried out by the leader. */
+/** Membership changes and leadership transfers, executed by the leader. */
 export class AdminApi {
   readonly #core: ClientCore;
 
@@ -38,10 +40,10 @@ export class AdminApi {
   }
 
   /**
-   * Changes members, or their priorities: to these voters and no listeners, to these voters and
-   * listeners, or as the arguments say. Resolves when the new configuration is committed. Rejects
-   * with SetConfigurationException when the servers refuse, and with InvalidArgumentError when a
-   * peer occurs twice.
+   * Changes the group's members or their priorities. Takes the voters (no listeners remain), the
+   * voters and the listeners, or SetConfigurationArguments. Resolves when the new configuration is
+   * committed. Rejects with SetConfigurationException when the servers refuse the change, and with
+   * InvalidArgumentError when a peer occurs twice.
    */
   setConfiguration(
     configuration: readonly RaftPeer[] | SetConfigurationArguments,
@@ -88,8 +90,9 @@ export class AdminApi {
   }
 
   /**
-   * Makes `newLeader` the leader, or the leader step down when it is undefined. Rejects with
-   * TransferLeadershipException when that is refused or not done within `timeoutMs`.
+   * Transfers leadership to `newLeader`, or makes the leader step down if `newLeader` is undefined.
+   * Rejects with TransferLeadershipException when the transfer is refused or does not complete
+   * within `timeoutMs`.
    */
   transferLeadership(
     newLeader: RaftPeerId | undefined,

@@ -13,18 +13,18 @@ import type { ClientCore } from '../client-core.js';
 import { READ, writeType } from '../request-types.js';
 import { RetryingCall } from '../retrying-call.js';
 
-/** What one admin call is about. */
+/** The parameters of one admin call. */
 export interface AdminCall {
   readonly operation: AdminOperation;
-  /** Undefined: the leader. */
+  /** The target server; undefined means the leader. */
   readonly serverId: RaftPeerId | undefined;
-  /** Who is asked first then. */
+  /** The server to try first when the target is the leader. */
   readonly firstServerId?: RaftPeerId | undefined;
-  /** Travels as it is; a server knows an admin request for the leader by it. */
+  /** Sent unchanged; servers recognize an admin request for the leader by this flag. */
   readonly toLeader: boolean;
-  /** The client's own group when absent. */
+  /** Default: the client's own group. */
   readonly groupId?: RaftGroupId;
-  /** 0 is none. */
+  /** 0 means no timeout. */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal | undefined;
 }
@@ -43,14 +43,14 @@ function attemptTimeoutMs(core: ClientCore, call: AdminCall): number {
     case 'transferLeadership':
       return requestTimeoutMs + (call.timeoutMs ?? 0);
     case 'snapshotCreate':
-      // A deadline before the server's own answer would only hide that answer.
+      // A deadline that expires before the server replies would only hide that reply.
       return Math.max(requestTimeoutMs, (call.timeoutMs ?? 0) + SNAPSHOT_GRACE_MS);
     default:
       return requestTimeoutMs;
   }
 }
 
-/** Time for the answer to travel, after the server's time for a snapshot is over. */
+/** Time for the reply to arrive after the server's snapshot timeout has expired. */
 const SNAPSHOT_GRACE_MS = 1_000;
 
 function createRequest(
@@ -75,7 +75,7 @@ function attemptOnce<R extends RaftClientReply>(
   call: AdminCall,
   callId: number,
   serverId: RaftPeerId,
-  outcome: (error: RaftException | undefined, reply: R | undefined) => void,
+  onResult: (error: RaftException | undefined, reply: R | undefined) => void,
 ): () => void {
   const request = createRequest(core, call, callId, serverId);
   const exchange = core.connections
@@ -85,16 +85,16 @@ function attemptOnce<R extends RaftClientReply>(
       encodeAdminRequest(request),
       attemptTimeoutMs(core, call),
       (error, bytes) => {
-        if (bytes === undefined) outcome(error, undefined);
-        else deliver(bytes, (reply) => decodeAdminReply(call.operation, reply) as R, outcome);
+        if (bytes === undefined) onResult(error, undefined);
+        else deliver(bytes, (reply) => decodeAdminReply(call.operation, reply) as R, onResult);
       },
     );
   return () => exchange.cancel();
 }
 
 /**
- * Sends an admin request by the rules of blocking calls: tried until answered, with one call id
- * (spec: client 5, wire-grpc 8).
+ * Sends an admin request under the rules of blocking calls: it is retried with the same call id
+ * until a reply arrives (spec: client 5, wire-grpc 8).
  */
 export function sendAdmin<R extends RaftClientReply = RaftClientReply>(
   core: ClientCore,
@@ -110,9 +110,9 @@ export function sendAdmin<R extends RaftClientReply = RaftClientReply>(
     type: nominalType(call.operation),
     isBlocking: true,
     isRetried: call.operation.kind !== 'groupList' && call.operation.kind !== 'groupInfo',
-    booksReply: call.serverId === undefined,
+    recordsReply: call.serverId === undefined,
     describe: () => `${call.operation.kind} request ${callId} of ${core.clientId}`,
-    attempt: (serverId, outcome) => attemptOnce(core, call, callId, serverId, outcome),
+    attempt: (serverId, onResult) => attemptOnce(core, call, callId, serverId, onResult),
   });
   return retrying.start(call.signal);
 }

@@ -51,7 +51,7 @@ function replyTo(request: AdminRequest, exception?: RaftException): RaftClientRe
 }
 
 /**
- * Answers admin calls; `answer` returns the exception of the reply, if any, and throws for a
+ * Serves admin calls. The callback returns the exception of the reply, if any, and throws for a
  * status.
  */
 function serve(
@@ -85,7 +85,7 @@ function withAdmin(body: (cluster: Cluster, seen: AdminRequest[]) => Promise<voi
 }
 
 describe('admin calls (spec: client 3, wire-grpc 8)', () => {
-  it('sends each operation as Java fills it', () =>
+  it('fills in each operation as Ratis does', () =>
     withAdmin(async ({ client, group }, seen) => {
       const [peer] = group.peers;
       assert.ok(peer !== undefined);
@@ -124,7 +124,7 @@ describe('admin calls (spec: client 3, wire-grpc 8)', () => {
       assert.ok(seen.every((request) => request.clientId.equals(CLIENT_ID)));
     }));
 
-  it('allows the server the time of a transfer beyond the request timeout', () =>
+  it('adds the transfer timeout to the request timeout', () =>
     withAdmin(async ({ client, servers: [n0] }) => {
       await client.admin().transferLeadership('n1', 500);
       await client.groupManagement('n0').list();
@@ -145,7 +145,7 @@ describe('admin calls (spec: client 3, wire-grpc 8)', () => {
       assert.equal(seen[0]?.callId, seen[1]?.callId);
     }));
 
-  it('gives a refusal back without another attempt, and keeps its leader', () =>
+  it('returns a rejection without a retry, and keeps its leader', () =>
     withAdmin(async ({ client, group, servers: [n0] }, seen) => {
       serve(n0, seen, ({ operation }) => {
         if (operation.kind === 'groupAdd') throw new AlreadyExistsException('exists');
@@ -160,7 +160,7 @@ describe('admin calls (spec: client 3, wire-grpc 8)', () => {
       assert.equal(client.leaderId, 'n0');
     }));
 
-  it('asks for lists and infos once', () =>
+  it('does not retry list and info requests', () =>
     withAdmin(async ({ client, servers: [n0] }, seen) => {
       serve(n0, seen, () => {
         throw new Error('broken');
@@ -175,7 +175,7 @@ describe('admin calls (spec: client 3, wire-grpc 8)', () => {
       await assert.rejects(client.admin().setConfiguration([peer, peer]), /occurs twice/);
     }));
 
-  it('knows new members by their addresses afterwards', () =>
+  it('learns the addresses of new members', () =>
     withAdmin(async ({ client, group, servers: [n0] }, seen) => {
       const added = createPeer({ id: 'n3', address: n0.peer.address });
       await client.admin().setConfiguration({ servers: [...group.peers, added], mode: 'ADD' });

@@ -6,18 +6,21 @@ import type { CallOptions } from '../request-types.js';
 import { sendAdmin } from './admin-call.js';
 
 export interface GroupAddOptions extends CallOptions {
-  /** True (the default) formats the storage, false recovers what is there. */
+  /** True (the default) formats the storage; false recovers the existing storage. */
   readonly format?: boolean;
 }
 
 export interface GroupRemoveOptions extends CallOptions {
-  /** Deletes the group's directory. Wins over `renameDirectory`. */
+  /** Deletes the group's directory. Takes precedence over `renameDirectory`. */
   readonly deleteDirectory?: boolean;
-  /** Moves it to `raft.server.removed.groups.dir`. Without either it stays. */
+  /**
+   * Moves the group's directory to `raft.server.removed.groups.dir`. With neither option, the
+   * directory stays in place.
+   */
   readonly renameDirectory?: boolean;
 }
 
-/** The groups of one server. */
+/** Manages the groups of one server. */
 export class GroupManagementApi {
   readonly #core: ClientCore;
   readonly #serverId: RaftPeerId;
@@ -27,7 +30,10 @@ export class GroupManagementApi {
     this.#serverId = serverId;
   }
 
-  /** Starts a division of `group` there. Rejects with AlreadyExistsException when there is one. */
+  /**
+   * Starts a division of `group` on the server. Rejects with AlreadyExistsException if the server
+   * already has one.
+   */
   add(group: RaftGroup, options?: GroupAddOptions): Promise<RaftClientReply> {
     this.#core.connections.addPeers(group.peers);
     return sendAdmin(this.#core, {
@@ -39,7 +45,10 @@ export class GroupManagementApi {
     });
   }
 
-  /** Ends the division. Rejects with GroupMismatchException when there is none. */
+  /**
+   * Stops and removes the server's division of the group. Rejects with GroupMismatchException if
+   * the server has none.
+   */
   remove(groupId: RaftGroupId, options?: GroupRemoveOptions): Promise<RaftClientReply> {
     return sendAdmin(this.#core, {
       operation: {
@@ -55,7 +64,7 @@ export class GroupManagementApi {
     });
   }
 
-  /** All groups of the server. One attempt only. */
+  /** Lists all groups of the server. Not retried. */
   list(options?: CallOptions): Promise<GroupListReply> {
     return sendAdmin<GroupListReply>(this.#core, {
       operation: { kind: 'groupList' },
@@ -65,7 +74,7 @@ export class GroupManagementApi {
     });
   }
 
-  /** What the server knows of a group: the client's own unless named. One attempt only. */
+  /** Returns the server's view of a group, by default the client's own. Not retried. */
   info(groupId?: RaftGroupId, options?: CallOptions): Promise<GroupInfoReply> {
     return sendAdmin<GroupInfoReply>(this.#core, {
       operation: { kind: 'groupInfo' },

@@ -4,7 +4,7 @@ import type { ClientCore } from '../client-core.js';
 import type { CallOptions } from '../request-types.js';
 import { sendAdmin } from './admin-call.js';
 
-/** Whether one server may start elections. */
+/** Controls whether one server may start elections. */
 export class LeaderElectionManagementApi {
   readonly #core: ClientCore;
   readonly #serverId: RaftPeerId;
@@ -14,7 +14,7 @@ export class LeaderElectionManagementApi {
     this.#serverId = serverId;
   }
 
-  /** The server starts no elections until it is resumed. */
+  /** Stops the server from starting elections until `resume` is called. */
   pause(options?: CallOptions): Promise<RaftClientReply> {
     return this.#send({ kind: 'electionPause' }, options);
   }

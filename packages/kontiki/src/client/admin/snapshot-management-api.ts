@@ -6,16 +6,16 @@ import type { CallOptions } from '../request-types.js';
 import { sendAdmin } from './admin-call.js';
 
 export interface SnapshotOptions extends CallOptions {
-  /** Takes one although nearly nothing was applied since the last: a gap of 1. */
+  /** Takes a snapshot even if few entries were applied since the last one: a `creationGap` of 1. */
   readonly force?: boolean;
   /**
-   * Entries that must have been applied since the last snapshot; 0 (the default) is the server's
-   * setting.
+   * The number of entries that must have been applied since the last snapshot; 0 (the default) uses
+   * the server's setting.
    */
   readonly creationGap?: number;
 }
 
-/** Snapshots of one server, or of the leader. */
+/** Manages the snapshots of one server, or of the leader. */
 export class SnapshotManagementApi {
   readonly #core: ClientCore;
   readonly #serverId: RaftPeerId | undefined;
@@ -26,18 +26,19 @@ export class SnapshotManagementApi {
   }
 
   /**
-   * Has a snapshot taken; the reply's log index is the snapshot's, an older one when too little was
-   * applied since. An attempt that the server does not finish within `timeoutMs` counts as failed.
+   * Asks the server to take a snapshot. The reply's log index is that of the new snapshot, or of
+   * the previous one if too few entries were applied since. An attempt that the server does not
+   * finish within `timeoutMs` counts as failed.
    */
   async create(timeoutMs: number, options?: SnapshotOptions): Promise<RaftClientReply> {
     const creationGap = options?.force === true ? 1 : (options?.creationGap ?? 0);
     if (!Number.isSafeInteger(creationGap) || creationGap < 0) {
-      throw new InvalidArgumentError(`creationGap ${creationGap} is negative or no whole number`);
+      throw new InvalidArgumentError(`creationGap ${creationGap} is not a non-negative integer`);
     }
     return sendAdmin(this.#core, {
       operation: { kind: 'snapshotCreate', creationGap },
       serverId: this.#serverId,
-      // Whichever server is named, as Java has it (spec: wire-grpc 2.4).
+      // Set even when a server is named, as in Ratis (spec: wire-grpc 2.4).
       toLeader: true,
       timeoutMs,
       signal: options?.signal,

@@ -14,14 +14,12 @@ import {
 } from './harness.test-support.js';
 
 const MESSAGE_BYTES = 10_000;
-/**
- * Window of stream and connection, the send buffer's mark, and what sockets of the loopback hold.
- */
-const ROOM_BYTES = 16_000_000;
+/** Covers the stream and connection windows, the send buffer, and the loopback socket buffers. */
+const BUFFERED_BYTES = 16_000_000;
 
 export function describeBackpressure(harness: TransportHarness): void {
   describe('back-pressure', () => {
-    it('reaches the client when the server stops reading, and lets go again', async () => {
+    it('reaches the client when the server stops reading, and is released again', async () => {
       const { path, service, listener: atServer, stream: serverSide } = capture();
       await withServer(harness, service, async ({ channel }) => {
         const { stream, listener } = open(channel, path);
@@ -34,7 +32,7 @@ export function describeBackpressure(harness: TransportHarness): void {
       });
     });
 
-    it('reaches the server when the client stops reading, and lets go again', async () => {
+    it('reaches the server when the client stops reading, and is released again', async () => {
       const { path, service, listener: atServer, stream: serverSide } = capture();
       await withServer(harness, service, async ({ channel }) => {
         const { stream, listener } = open(channel, path);
@@ -88,7 +86,7 @@ export function describeBackpressure(harness: TransportHarness): void {
       });
     });
 
-    it('loses nothing that came together with the end', async () => {
+    it('loses nothing that arrived together with the end', async () => {
       const { path, service, stream: serverSide } = capture();
       await withServer(harness, service, async ({ channel }) => {
         const { stream, listener } = open(channel, path);
@@ -122,12 +120,12 @@ async function stopAndGo(
   const before = atReader.messages.length;
   let sent = 0;
   let drains: number;
-  // What the windows and sockets hold drains at first; then it stops for good.
+  // The windows and socket buffers accept data at first; then sending stalls.
   do {
     drains = atSender.drains;
     while (sender.send(new Uint8Array(MESSAGE_BYTES))) {
       sent++;
-      assert.ok(sent * MESSAGE_BYTES < ROOM_BYTES, 'send never said stop');
+      assert.ok(sent * MESSAGE_BYTES < BUFFERED_BYTES, 'send never said stop');
     }
     sent++;
     await sleep(100);

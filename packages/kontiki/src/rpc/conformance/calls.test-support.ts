@@ -15,7 +15,7 @@ const UNARY = '/test.Echo/unary';
 
 export function describeCalls(harness: TransportHarness): void {
   describe('unary calls', () => {
-    it('carry a request there and a reply back', async () => {
+    it('deliver a request and its reply', async () => {
       await withServer(harness, ECHO, async ({ channel }) => {
         const { status, reply } = await call(channel, UNARY, bytes('hello'));
         assert.equal(status.code, StatusCode.OK);
@@ -39,7 +39,7 @@ export function describeCalls(harness: TransportHarness): void {
       });
     });
 
-    it('bring back a failure with message, text and bytes', async () => {
+    it('return a failure with its message and its text and binary metadata', async () => {
       const failure: RpcStatus = {
         code: StatusCode.INTERNAL,
         message: '100 % süß\n終わり',
@@ -62,7 +62,7 @@ export function describeCalls(harness: TransportHarness): void {
       });
     });
 
-    it('to an address where nobody listens are UNAVAILABLE, with a cause', async () => {
+    it('to an address without a listener are UNAVAILABLE, with a cause', async () => {
       await withServer(harness, ECHO, async ({ server, channel }) => {
         await server.close(0);
         const { status } = await call(channel, UNARY, bytes('x'));
@@ -72,7 +72,7 @@ export function describeCalls(harness: TransportHarness): void {
       });
     });
 
-    it('tell the handler the deadline, and both ends when it passed', async () => {
+    it('pass the deadline to the handler, and notify both ends when it expires', async () => {
       let seen: number | undefined;
       let told: () => void = () => undefined;
       const cancelled = new Promise<void>((resolve) => {
@@ -99,7 +99,7 @@ export function describeCalls(harness: TransportHarness): void {
       });
     });
 
-    it('can be cancelled; both ends hear of it once', async () => {
+    it('can be cancelled, which notifies both ends once', async () => {
       let cancels = 0;
       let arrived: () => void = () => undefined;
       const arrival = new Promise<void>((resolve) => {
@@ -181,7 +181,7 @@ export function describeCalls(harness: TransportHarness): void {
       });
     }
 
-    it('are RESOURCE_EXHAUSTED when the reply is larger than the client takes', async () => {
+    it('are RESOURCE_EXHAUSTED when the reply exceeds the inbound limit of the client', async () => {
       await withServer(harness, ECHO, async ({ openChannel }) => {
         const channel = openChannel({ maxInboundMessageBytes: 1_000 });
         const { status } = await call(channel, UNARY, new Uint8Array(1_001));
@@ -189,7 +189,7 @@ export function describeCalls(harness: TransportHarness): void {
       });
     });
 
-    it('are RESOURCE_EXHAUSTED when the reply is larger than the server sends', async () => {
+    it('are RESOURCE_EXHAUSTED when the reply exceeds the outbound limit of the server', async () => {
       const handler = (request: ServerCall) => request.reply(new Uint8Array(501));
       await withServer(
         harness,

@@ -26,7 +26,7 @@ export function describeClosing(harness: TransportHarness): void {
         const closed = server.close(10_000);
         const ask = async () => (await call(channel, '/test.Echo/unary', bytes('x'))).status.code;
         let code = await ask();
-        // A call may reach a thread that owns the connection before the word to close does.
+        // A call may reach the connection's thread before the close request does.
         for (let i = 0; i < 5 && code === StatusCode.UNIMPLEMENTED; i++) code = await ask();
         assert.equal(code, StatusCode.UNAVAILABLE);
         stream.send(bytes('after'));
@@ -39,7 +39,7 @@ export function describeClosing(harness: TransportHarness): void {
       });
     });
 
-    it('of a server cuts what is still open after the grace period', async () => {
+    it('of a server aborts open streams after the grace period', async () => {
       const { path, service, listener: atServer } = capture();
       await withServer(harness, service, async ({ server, channel }) => {
         const { stream, listener } = open(channel, path);
@@ -51,7 +51,7 @@ export function describeClosing(harness: TransportHarness): void {
       });
     });
 
-    it('of a server tells each of several streams that it is gone', async () => {
+    it('of a server notifies each of several streams', async () => {
       await withServer(harness, ECHO, async ({ server, channel }) => {
         const opened = Array.from({ length: 5 }, () => open(channel, '/test.Echo/stream'));
         for (const { stream } of opened) stream.send(bytes('x'));
@@ -64,7 +64,7 @@ export function describeClosing(harness: TransportHarness): void {
       });
     });
 
-    it('of a channel lets open streams finish, fails new calls, and reports', async () => {
+    it('of a channel lets open streams finish, fails new calls, and calls back', async () => {
       await withServer(harness, ECHO, async ({ channel }) => {
         const { stream, listener } = open(channel, '/test.Echo/stream');
         stream.send(bytes('one'));
@@ -81,7 +81,7 @@ export function describeClosing(harness: TransportHarness): void {
       });
     });
 
-    it('of a channel cuts streams after the grace period', async () => {
+    it('of a channel aborts streams after the grace period', async () => {
       const { path, service, listener: atServer } = capture();
       await withServer(harness, service, async ({ channel }) => {
         const { stream, listener } = open(channel, path);
@@ -96,7 +96,7 @@ export function describeClosing(harness: TransportHarness): void {
       });
     });
 
-    it('of a channel that was never used reports, too', async () => {
+    it('of an unused channel also calls back', async () => {
       await withServer(harness, ECHO, async ({ channel }) => {
         assert.equal(channel.state, 'idle');
         await new Promise<void>((resolve) => channel.close(10_000, resolve));
@@ -105,7 +105,7 @@ export function describeClosing(harness: TransportHarness): void {
       });
     });
 
-    it('frees the address for the next server, and a used one is refused', async () => {
+    it('frees the address for the next server, and an address in use is refused', async () => {
       const { transport, host } = harness;
       await withServer(harness, ECHO, async ({ server, channel }) => {
         await call(channel, '/test.Echo/unary', bytes('x'));

@@ -75,7 +75,7 @@ export async function withServer(
   }
 }
 
-/** The outcome of a unary call. */
+/** The result of a unary call. */
 export interface CallResult {
   readonly status: RpcStatus;
   readonly reply: Uint8Array | undefined;
@@ -103,7 +103,7 @@ export async function untilSeen(
   for (let timeoutMs = 150; !isSeen(); timeoutMs *= 2) await attempt(timeoutMs);
 }
 
-/** A listener that keeps everything, and whose events can be awaited. */
+/** A listener that records all events and lets tests await them. */
 export class RecordingListener implements StreamListener {
   readonly messages: Uint8Array[] = [];
   readonly statuses: RpcStatus[] = [];

@@ -48,7 +48,7 @@ export function describeStreams(harness: TransportHarness): void {
       });
     });
 
-    it('let the server answer after the half-close', async () => {
+    it('let the server reply after the half-close', async () => {
       const { path, service, listener: atServer, stream: serverSide } = capture();
       await withServer(harness, service, async ({ channel }) => {
         const { stream, listener } = open(channel, path);
@@ -97,7 +97,7 @@ export function describeStreams(harness: TransportHarness): void {
       });
     });
 
-    it('can be cancelled: both ends hear CANCELLED, once, in a fresh turn', async () => {
+    it('can be cancelled: both ends get CANCELLED, once and asynchronously', async () => {
       const { path, service, listener: atServer } = capture();
       await withServer(harness, service, async ({ channel }) => {
         const { stream, listener } = open(channel, path);
@@ -130,7 +130,7 @@ export function describeStreams(harness: TransportHarness): void {
       });
     });
 
-    it('end with DEADLINE_EXCEEDED at the client when time is up', async () => {
+    it('end with DEADLINE_EXCEEDED at the client when the deadline passes', async () => {
       const { path, service, listener: atServer } = capture();
       await withServer(harness, service, async ({ channel }) => {
         const attempt = async (timeoutMs: number) => {

@@ -42,7 +42,7 @@ function openChannel(port: number, limits = {}) {
 }
 
 describe('a channel', () => {
-  it('takes an answer that came before the deadline, though it is read after it', async () => {
+  it('accepts a reply that arrived before the deadline but is read after it', async () => {
     const server = await startServer();
     const base = nodeRuntime();
     const TIMEOUT_MS = 123_456;
@@ -75,7 +75,7 @@ describe('a channel', () => {
     assert.equal(status.code, StatusCode.OK);
   });
 
-  it('refuses a target that is no address', () => {
+  it('refuses a target that is not an address', () => {
     for (const target of ['', 'host', 'host:', ':80', 'host:0', 'host:70000', '::1:80', 'a b:1']) {
       assert.throws(
         () => transport.createChannel(target, { tls: undefined, limits: TEST_LIMITS }),
@@ -85,7 +85,7 @@ describe('a channel', () => {
     }
   });
 
-  it('goes from idle over connecting to ready, and to backoff after a failed attempt', async () => {
+  it('goes from idle through connecting to ready, and to backoff after a failed attempt', async () => {
     const server = await startServer();
     const channel = openChannel(server.address.port, {
       reconnectBackoffMinMs: 60_000,
@@ -132,7 +132,7 @@ describe('a channel', () => {
     await server.close(0);
   });
 
-  it('replaces a connection that loses everything without a word', async () => {
+  it('replaces a connection that silently drops all packets', async () => {
     const server = await startServer();
     const relay = await startRelay(server.address.port);
     const channel = openChannel(relay.port, { keepaliveTimeMs: 200, keepaliveTimeoutMs: 200 });
@@ -148,14 +148,14 @@ describe('a channel', () => {
     await server.close(0);
   });
 
-  it('finds a lost connection also after many slow answers', async () => {
+  it('detects a lost connection even after many slow replies', async () => {
     const server = await startServer();
     server.addService({
       unary: { '/test.Slow/unary': (request) => void setTimeout(() => request.reply(SMALL), 500) },
     });
     const relay = await startRelay(server.address.port);
     const base = nodeRuntime();
-    // The 5 minutes for which Java servers want no further ping never pass.
+    // The 5 minutes during which Ratis servers allow no further ping never pass.
     const runtime = { ...base, clock: { ...base.clock, nowMs: () => 0 } };
     const channel = new GrpcTransport({ runtime }).createChannel(`127.0.0.1:${relay.port}`, {
       tls: undefined,
@@ -171,7 +171,7 @@ describe('a channel', () => {
     await server.close(0);
   });
 
-  it('is closed at once when all that waited for its connection was cancelled', async () => {
+  it('closes immediately when all calls that waited for its connection were cancelled', async () => {
     const mute = new RawServer(false);
     const channel = openChannel(await mute.listen(), { connectTimeoutMs: 3_600_000 });
     const { stream, listener } = open(channel, '/a.B/c');
@@ -182,7 +182,7 @@ describe('a channel', () => {
     mute.close();
   });
 
-  it('connects with more time than a timer has', async () => {
+  it('connects with a timeout beyond the range of a timer', async () => {
     const server = await startServer();
     const channel = openChannel(server.address.port, { connectTimeoutMs: 2 ** 40 });
     assert.equal((await call(channel, UNARY, SMALL)).status.code, StatusCode.OK);
@@ -190,7 +190,7 @@ describe('a channel', () => {
     await server.close(0);
   });
 
-  it('takes no other connection for a call that none would take', async () => {
+  it('opens no new connection for a call that no connection would accept', async () => {
     const server = await startServer();
     const channel = openChannel(server.address.port);
     for (const name of ['keep-alive', 'upgrade', 'transfer-encoding']) {
@@ -217,7 +217,7 @@ describe('a channel', () => {
     await server.close(0);
   });
 
-  it('lets calls end that wait for their turn when the channel closes, or ends them', async () => {
+  it('lets queued calls finish, or ends them, when the channel closes', async () => {
     const server = await startServer();
     for (const graceMs of [60_000, 0]) {
       const channel = openChannel(server.address.port);
@@ -250,7 +250,7 @@ describe('a channel', () => {
     await server.close(0);
   });
 
-  it('outlives 3,000 cancelled calls, and its streams do not notice', async () => {
+  it('survives 3,000 cancelled calls without affecting its streams', async () => {
     const server = await startServer();
     server.addService({ unary: { '/test.Silent/unary': () => undefined } });
     const channel = openChannel(server.address.port);
@@ -280,7 +280,7 @@ describe('a channel', () => {
     await server.close(0);
   });
 
-  it('drops a connection whose pings are not answered, and keeps one whose are', async () => {
+  it('drops a connection whose pings get no reply, and keeps one whose pings do', async () => {
     const limits = { keepaliveTimeMs: 40, keepaliveTimeoutMs: 60 };
     const silent = new RawServer();
     const channel = openChannel(await silent.listen(), limits);
@@ -295,9 +295,9 @@ describe('a channel', () => {
     const { path, service, listener: atServer } = capture();
     const server = await startServer();
     server.addService(service);
-    // Both ends stand still at once when this process does, so the answer has more time.
-    const patient = { ...limits, keepaliveTimeoutMs: 1_000 };
-    const answered = openChannel(server.address.port, patient);
+    // A process pause stops both ends at once, so the reply gets more time.
+    const longTimeout = { ...limits, keepaliveTimeoutMs: 1_000 };
+    const answered = openChannel(server.address.port, longTimeout);
     const { stream, listener: living } = open(answered, path);
     await sleep(1_500);
     assert.equal(living.statuses.length, 0);
@@ -307,7 +307,7 @@ describe('a channel', () => {
     await server.close(0);
   });
 
-  it('lets the process end by itself after everything was closed', async () => {
+  it('lets the process exit after everything was closed', async () => {
     const script = fileURLToPath(new URL('./exit.test-support.js', import.meta.url));
     const child = fork(script, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });
     let report: unknown;

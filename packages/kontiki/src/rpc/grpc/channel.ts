@@ -17,7 +17,7 @@ import { type ClientStreamContext, GrpcClientStream } from './client-stream.js';
 import { ConnectionSlot } from './connection-slot.js';
 import { parseTarget } from './target.js';
 
-/** The order in which the states of the two connections show in the channel's. */
+/** The precedence of the two connections' states in the channel's state. */
 const STATE_ORDER: readonly ChannelState[] = ['closed', 'ready', 'connecting', 'backoff', 'idle'];
 
 /**
@@ -32,7 +32,7 @@ export class GrpcChannel implements RpcChannel {
   readonly #calls: ConnectionSlot;
   readonly #runtime: Runtime;
   #tls: ClientTlsContext | undefined;
-  #cutTimer: Timer | undefined;
+  #destroyTimer: Timer | undefined;
   #closed = false;
   #gone = false;
   readonly #onGone: (() => void)[] = [];
@@ -80,7 +80,9 @@ export class GrpcChannel implements RpcChannel {
     return call;
   }
 
-  /** A stream over the connection of unary calls, for a call whose ends are elsewhere. */
+  /**
+   * Opens a stream on the unary calls' connection, for a call that is driven from another thread.
+   */
   openCallStream(path: string, listener: StreamListener, options: CallOptions): ClientStream {
     const stream = new GrpcClientStream(this.#context, path, listener, options);
     this.#calls.start(stream);
@@ -93,8 +95,8 @@ export class GrpcChannel implements RpcChannel {
   }
 
   /**
-   * New connections use other certificates; those that are open keep theirs, and end if that of the
-   * server is revoked by now. Throws TlsConfigurationError.
+   * Sets the certificates for new connections. Open connections keep theirs, and are closed if the
+   * server's certificate is now revoked. Throws TlsConfigurationError.
    */
   updateTls(tls: TlsOptions): void {
     this.#tls = clientTlsContext(tls);
@@ -108,7 +110,7 @@ export class GrpcChannel implements RpcChannel {
       else this.#onGone.push(done);
     }
     if (this.#gone) return;
-    this.#cut(graceMs);
+    this.#destroyAfter(graceMs);
     if (this.#closed) return;
     this.#closed = true;
     let open = 2;
@@ -122,13 +124,13 @@ export class GrpcChannel implements RpcChannel {
 
   #onAllGone(): void {
     this.#gone = true;
-    this.#cutTimer?.cancel();
+    this.#destroyTimer?.cancel();
     for (const done of this.#onGone.splice(0)) this.#runtime.timers.enqueue(done);
   }
 
-  #cut(graceMs: number): void {
-    this.#cutTimer?.cancel();
-    this.#cutTimer = this.#runtime.timers.schedule(Math.max(0, graceMs), () => {
+  #destroyAfter(graceMs: number): void {
+    this.#destroyTimer?.cancel();
+    this.#destroyTimer = this.#runtime.timers.schedule(Math.max(0, graceMs), () => {
       this.#streams.destroy();
       this.#calls.destroy();
     });

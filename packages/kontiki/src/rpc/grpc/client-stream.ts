@@ -28,7 +28,7 @@ export interface ClientStreamContext {
   readonly runtime: Runtime;
 }
 
-/** The client's end of one stream: waiting for a session, open, or over. */
+/** The client side of one stream: waiting for a session, open, or ended. */
 export class GrpcClientStream implements ClientStream {
   readonly #context: ClientStreamContext;
   readonly #listener: StreamListener & WriteListener;
@@ -37,8 +37,8 @@ export class GrpcClientStream implements ClientStream {
   readonly #deadlineMs: number | undefined;
   readonly #deadlineTimer: Timer | undefined;
   /**
-   * Node's `close` of a stream half-closes it before the reset, which a server could take for an
-   * orderly end; a signal only resets.
+   * Node's `close` half-closes a stream before resetting it, which a server could mistake for a
+   * graceful end. An abort signal only resets.
    */
   readonly #cancel = new AbortController();
   #reader: FrameReader | undefined;
@@ -72,7 +72,7 @@ export class GrpcClientStream implements ClientStream {
       this.#deadlineMs = clock.nowMs() + timeoutMs;
       const text = `deadline of ${timeoutMs} ms exceeded`;
       this.#deadlineTimer = timers.schedule(timeoutMs, () => {
-        // What came while this process stood still is read first.
+        // Data that arrived during a process pause is read first.
         timers.defer(() => this.#abort(localStatus(StatusCode.DEADLINE_EXCEEDED, text)));
       });
     }
@@ -120,7 +120,7 @@ export class GrpcClientStream implements ClientStream {
     this.#reader?.resume();
   }
 
-  /** Starts on `session`. Throws when the session takes no more streams. */
+  /** Starts the stream on `session`. Throws if the session accepts no more streams. */
   open(session: ClientSession): void {
     const { limits, runtime } = this.#context;
     if (this.#deadlineMs !== undefined) {
@@ -130,7 +130,7 @@ export class GrpcClientStream implements ClientStream {
     const http2 = session.request(this.#headers, this.#cancel.signal);
     this.#session = session;
     this.#http2 = http2;
-    http2.on('error', () => undefined); // 'close' follows, and the code tells more
+    http2.on('error', () => undefined); // 'close' follows, with a more specific code
     http2.once('response', (headers, flags) => this.#onResponse(headers, flags));
     http2.on('trailers', (headers: IncomingHttpHeaders) => {
       this.#trailers = headers;
@@ -177,7 +177,7 @@ export class GrpcClientStream implements ClientStream {
   }
 
   #onReadEnd(truncated: boolean): void {
-    if (this.#session?.isLost === true && this.#trailers === undefined) return; // 'close' tells why
+    if (this.#session?.isLost === true && this.#trailers === undefined) return; // 'close' has the cause
     if (this.#http2 !== undefined && this.#trailers === undefined && this.#http2.rstCode !== 0)
       return;
     this.#abort(this.#endStatus(truncated));
@@ -197,7 +197,7 @@ export class GrpcClientStream implements ClientStream {
   #onClose(http2: ClientHttp2Stream): void {
     if (this.#over) return;
     const session = this.#session;
-    // Its user will hear of the end after the last message.
+    // The listener gets `onEnd` after the last message.
     if (this.#trailers !== undefined && this.#reader?.hasLeftovers === true) return;
     if (session?.isLost === true) {
       const error = session.error;
@@ -221,7 +221,7 @@ export class GrpcClientStream implements ClientStream {
     this.#writer.stop();
   }
 
-  /** Ends the stream here; tells the peer unless it ended it already. */
+  /** Ends the stream locally, and resets it unless the peer has already ended it. */
   #abort(status: RpcStatus): void {
     if (this.#over) return;
     const http2 = this.#http2;
@@ -239,7 +239,9 @@ export class GrpcClientStream implements ClientStream {
     this.#listener.onEnd(status);
   }
 
-  /** An exception of the listener must not reach Node's stream code: it ends this stream. */
+  /**
+   * An exception from the listener must not reach Node's stream code; it ends this stream instead.
+   */
   #guard(callback: () => void): void {
     if (this.#over) return;
     try {
@@ -251,7 +253,7 @@ export class GrpcClientStream implements ClientStream {
   }
 }
 
-/** Request headers in Java's order (spec: wire-grpc 3.1). */
+/** Request headers in grpc-java's order (spec: wire-grpc 3.1). */
 function requestHeaders(
   context: ClientStreamContext,
   path: string,

@@ -7,14 +7,14 @@ import { ConnectionError } from './errors.js';
 import { ClientSession, type SessionOptions } from './session.js';
 import { localStatus } from './status.js';
 
-/** Growth of the pause from one failed attempt to the next, and its random part. */
+/** The growth factor of the back-off after each failed attempt, and its jitter. */
 const BACKOFF_FACTOR = 1.6;
 const BACKOFF_JITTER_PERCENT = 20;
 
 /**
- * One connection of a channel and its replacement: idle → connecting → ready → idle, and connecting
- * → backoff → idle after a failed attempt. A connection that was ready and is lost costs no pause;
- * while in back-off, streams fail at once with the last error.
+ * One connection of a channel, replaced as needed: idle → connecting → ready → idle, or connecting
+ * → backoff → idle after a failed attempt. Losing a ready connection causes no back-off. During
+ * back-off, streams fail immediately with the last error.
  */
 export class ConnectionSlot {
   readonly #options: Omit<SessionOptions, 'tls'>;
@@ -41,12 +41,12 @@ export class ConnectionSlot {
     return this.#options.runtime.clock.nowMs() < this.#backoffUntilMs ? 'backoff' : 'idle';
   }
 
-  /** Connections that were made so far. */
+  /** The number of connections established so far. */
   get connects(): number {
     return this.#connects;
   }
 
-  /** Gives `stream` a session, now or when it is there; or fails it, in a fresh turn. */
+  /** Gives `stream` a session, now or once connected, or fails it asynchronously. */
   start(stream: GrpcClientStream): void {
     const state = this.state;
     if (state === 'closed' || state === 'backoff') {
@@ -64,14 +64,14 @@ export class ConnectionSlot {
   }
 
   /**
-   * Lets open streams finish; `onEmpty` is called when no connection is left. Streams that wait for
-   * a connection still get theirs.
+   * Lets open streams finish and calls `onEmpty` when no connection is left. Streams that wait for
+   * a connection still get one.
    */
   close(onEmpty: () => void): void {
     this.#closed = true;
     this.#onEmpty = onEmpty;
     this.#closeUnlessWaiting();
-    // What was cancelled just before is over then.
+    // Streams that were cancelled just before have ended by then.
     this.#options.runtime.timers.enqueue(() => this.#closeUnlessWaiting());
     this.#reportEmpty();
   }
@@ -82,13 +82,13 @@ export class ConnectionSlot {
     for (const session of this.#sessions) session.close();
   }
 
-  /** Cuts what is still open. */
+  /** Destroys all remaining connections. */
   destroy(): void {
     this.#closed = true;
     for (const session of this.#sessions) session.destroy('channel closed');
   }
 
-  /** Cuts connections to servers whose certificates are revoked now. */
+  /** Destroys connections to servers whose certificates are now revoked. */
   endRevoked(): void {
     for (const session of this.#sessions) session.endIfRevoked(this.#tls());
   }
@@ -101,12 +101,12 @@ export class ConnectionSlot {
       return true;
     } catch (error) {
       if (!session.isLost && !(error instanceof ConnectionError)) {
-        // Another connection would not take it either.
+        // Another connection would not accept the stream either.
         const status = localStatus(StatusCode.INTERNAL, messageOf(error), toError(error));
         this.#options.runtime.timers.enqueue(() => stream.fail(status));
         return true;
       }
-      // It is full, or between GOAWAY or loss and their event: the next connection will take it.
+      // The session is full, or its GOAWAY or loss has not been reported yet. Use the next one.
       this.#current = undefined;
       session.close();
       return false;
@@ -130,7 +130,7 @@ export class ConnectionSlot {
     this.#connects++;
     this.resetBackoff();
     this.#lastError = undefined;
-    // Its handshake may have begun before there was a new list.
+    // The handshake may have started before the revocation list was updated.
     session.endIfRevoked(this.#tls());
     const waiting = this.#waiting;
     this.#waiting = [];

@@ -10,7 +10,7 @@ import { readsWhileWriting } from './http2-options.js';
 import { startRelay } from './relay.test-support.js';
 import { GrpcTransport } from './transport.js';
 
-/** More than the buffers of two sockets take. */
+/** More than the buffers of two sockets hold. */
 const LARGE_BYTES = 12 << 20;
 const LIMITS = {
   ...TEST_LIMITS,
@@ -47,7 +47,7 @@ test('both ends of a connection may send large messages at the same time', async
   await withServer(harness, { streams: { [path]: answer } }, exchange, LIMITS);
 });
 
-test('a client that hangs in the midst of a message is given up with its socket', async () => {
+test('a client that hangs in the middle of a message has its socket closed', async () => {
   const transport = new GrpcTransport();
   const limits = { ...LIMITS, keepaliveTimeMs: 100, keepaliveTimeoutMs: 100 };
   const server = transport.createServer({ host: '127.0.0.1', port: 0, tls: undefined, limits });
@@ -59,7 +59,7 @@ test('a client that hangs in the midst of a message is given up with its socket'
   server.addService({ streams: { [path]: flood } });
   await server.listen();
   const relay = await startRelay(server.address.port);
-  // Its windows are large, as Java's can be.
+  // Its windows are large, as those of Ratis can be.
   const client = connect(`http://127.0.0.1:${relay.port}`, {
     settings: { initialWindowSize: LARGE_BYTES },
   });
@@ -78,7 +78,7 @@ test('a client that hangs in the midst of a message is given up with its socket'
   relay.close();
 });
 
-test('knows the versions of Node whose connections read while they write', () => {
+test('knows which Node versions read from a connection while writing', () => {
   for (const version of ['24.22.0', '24.24.1', '26.13.0', '27.0.0']) {
     assert.ok(readsWhileWriting(version), version);
   }
@@ -87,7 +87,7 @@ test('knows the versions of Node whose connections read while they write', () =>
   }
 });
 
-test('a host need not fit a URL', async (t) => {
+test('a host need not be valid in a URL', async (t) => {
   const atServer = receiver();
   const path = '/test.Duplex/one';
   const transport = new GrpcTransport();

@@ -1,4 +1,4 @@
-/** A process that uses both ends, closes them, and must then end by itself. */
+/** A process that uses both ends, closes them, and must then exit by itself. */
 import { createCertificateAuthority } from '../../runtime/certificates.js';
 import { call, ECHO, open, TEST_LIMITS } from '../conformance/harness.test-support.js';
 import { GrpcTransport } from './transport.js';

@@ -14,7 +14,7 @@ const LIMITS = {
   sendBufferBytes: LARGE_BYTES,
 };
 
-/** A server that notes what comes on two streams, and can stop reading the bulky one. */
+/** A server that records the messages of two streams, and can stop reading the bulk stream. */
 class Receiver {
   readonly order: string[] = [];
   bulk: ServerStream | undefined;
@@ -49,7 +49,7 @@ class Receiver {
   }
 }
 
-/** Has large messages queued on a stream all the time, until all are taken. */
+/** Keeps large messages queued on a stream until all are sent. */
 function sendLarge(channel: RpcChannel): void {
   const content = new Uint8Array(LARGE_BYTES);
   let sent = 0;
@@ -71,7 +71,7 @@ function sendLarge(channel: RpcChannel): void {
 const HARNESS = { name: 'gRPC', transport: new GrpcTransport(), host: '127.0.0.1' };
 const QUIET = { onMessage: () => undefined, onEnd: () => undefined };
 
-test('small messages pass large ones of another stream on the same connection', async () => {
+test('small messages overtake large ones of another stream on the same connection', async () => {
   const receiver = new Receiver();
   await withServer(
     HARNESS,
@@ -86,7 +86,7 @@ test('small messages pass large ones of another stream on the same connection', 
         const before = receiver.countOf('large');
         small.send(new Uint8Array(10));
         await receiver.until(() => receiver.countOf('small') === i + 1);
-        // What is under way already: a window, and the rest of a message.
+        // Data already in flight: a window, and the rest of a message.
         const ahead = receiver.countOf('large') - before;
         assert.ok(ahead <= 3, `${ahead} MiB went ahead of a small message`);
       }
@@ -96,7 +96,7 @@ test('small messages pass large ones of another stream on the same connection', 
   );
 });
 
-test('a stream that nobody reads holds up no other on the same connection', async () => {
+test('an unread stream blocks no other stream on the same connection', async () => {
   const receiver = new Receiver();
   await withServer(
     HARNESS,
@@ -121,7 +121,7 @@ test('a stream that nobody reads holds up no other on the same connection', asyn
 
 for (const direction of ['requests', 'replies']) {
   for (const size of [LARGE_BYTES, LARGE_BYTES / 32]) {
-    test(`all busy streams of a connection come on: ${direction} of ${size} bytes`, async () => {
+    test(`all busy streams of a connection make progress: ${direction} of ${size} bytes`, async () => {
       const streams = 32;
       const mean = (4 * LARGE_BYTES) / size;
       const counts = new Array<number>(streams).fill(0);

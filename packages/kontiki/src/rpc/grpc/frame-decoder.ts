@@ -11,20 +11,20 @@ const SLAB_BYTES = 8_192;
 const NO_COPY = new ArrayBuffer(0);
 
 /**
- * A longer message gets its buffer when this part of it has come: the five bytes of a head must not
- * cost as much memory as they announce.
+ * A longer message gets its buffer only once this fraction of it has arrived: a five-byte header
+ * must not cost as much memory as it announces.
  */
 const PROMPT_BYTES = 65_536;
 const PART_BEFORE_BUFFER = 1 / 16;
 
-/** What a chunk takes beside its bytes. */
+/** The memory that a chunk uses in addition to its bytes. */
 const CHUNK_OVERHEAD_BYTES = 128;
 
 /**
- * Takes the bytes of one stream in chunks and gives whole messages. Each byte is copied once, out
- * of the receive chunk: small messages that came together at once, others into a buffer of the
- * announced length, once a part of it is there and `hasCapacity` agrees. A length above the limit
- * is refused at once.
+ * Turns the chunks of one stream into complete messages. Each byte is copied once, out of the
+ * receive chunk. Small messages that arrived together are copied in one step; others go into a
+ * buffer of the announced length, once part of the message has arrived and `hasCapacity` agrees. A
+ * length above the limit is rejected immediately.
  */
 export class FrameDecoder {
   readonly #maxMessageBytes: number;
@@ -35,20 +35,24 @@ export class FrameDecoder {
   #chunks: Uint8Array[] = [];
   #chunkBytes = 0;
   #offset = 0;
-  /** Small messages of the first chunk: how far they were copied, where to, and how far off. */
+  /**
+   * For the small messages of the first chunk: how far they were copied, the target buffer, and the
+   * offset from source to target.
+   */
   #copiedTo = 0;
   #copy = NO_COPY;
   #copyShift = 0;
-  /** Of the message whose head was read; -1 when there is none. */
+  /** The length of the message whose header was read, or -1. */
   #length = -1;
   #body: Uint8Array | undefined;
   #bodyBytes = 0;
   #failure: RpcStatus | undefined;
 
   /**
-   * `hasCapacity` is asked before a buffer of more than 64 KiB is made, and again by each `next`.
-   * By gRPC's rules a compressed message is UNIMPLEMENTED only in a request that named its encoding
-   * (`isEncodingUnsupported`); in any other request, and in a response, it is INTERNAL.
+   * `hasCapacity` is called before a buffer of more than 64 KiB is allocated, and again by each
+   * `next`. Under gRPC's rules a compressed message is UNIMPLEMENTED only in a request that named
+   * its encoding (`isEncodingUnsupported`); in any other request, and in a response, it is
+   * INTERNAL.
    */
   constructor(
     maxMessageBytes: number,
@@ -60,7 +64,7 @@ export class FrameDecoder {
     this.#hasCapacity = hasCapacity;
   }
 
-  /** Set after `next` found bytes that are no valid frame; nothing more comes out then. */
+  /** Set once `next` has found an invalid frame; no more messages are returned then. */
   get failure(): RpcStatus | undefined {
     return this.#failure;
   }
@@ -70,13 +74,13 @@ export class FrameDecoder {
     return this.#headBytes > 0 || this.#chunks.length > 0;
   }
 
-  /** What is kept in memory, apart from the buffers that `hasCapacity` was asked for. */
+  /** The bytes held in memory, excluding buffers reserved through `hasCapacity`. */
   get heldBytes(): number {
     const length = this.#body?.length ?? 0;
     return this.#chunkBytes + (length > PROMPT_BYTES ? 0 : length);
   }
 
-  /** So much of the message that is arriving is in its buffer. */
+  /** How many bytes of the incoming message are in its buffer. */
   get receivedBytes(): number {
     return this.#body === undefined ? 0 : this.#bodyBytes;
   }
@@ -87,14 +91,14 @@ export class FrameDecoder {
     this.#chunkBytes += chunkSize(chunk);
   }
 
-  /** To be called when the last chunk has to wait. */
+  /** Call when the last chunk cannot be consumed yet. */
   detachLast(): void {
     const last = this.#chunks.length - 1;
     const chunk = this.#chunks[last];
     if (chunk !== undefined) this.#chunks[last] = detached(chunk);
   }
 
-  /** Forgets all that it keeps. */
+  /** Drops all buffered data. */
   clear(): void {
     this.#chunks = [];
     this.#chunkBytes = 0;
@@ -113,7 +117,7 @@ export class FrameDecoder {
     return this.#readBody();
   }
 
-  /** The next message if it is small and lies in the first chunk as a whole. */
+  /** The next message, if it is small and lies entirely within the first chunk. */
   #nextSmall(chunk: Uint8Array): Uint8Array | undefined {
     const start = this.#offset;
     const bodyStart = start + FRAME_HEAD_BYTES;
@@ -129,7 +133,10 @@ export class FrameDecoder {
     return message;
   }
 
-  /** Copies the message from `start` to `end`, and what follows it as far as the slab has room. */
+  /**
+   * Copies the message from `start` to `end`, plus as much of the following data as fits in the
+   * slab.
+   */
   #copySmall(chunk: Uint8Array, start: number, end: number): void {
     const place = reserve(end - start, chunk.length - start);
     this.#copy = slab;
@@ -139,7 +146,7 @@ export class FrameDecoder {
     new Uint8Array(slab, place).set(source);
   }
 
-  /** Reads as much of the head as is there; a bad one leaves no chunks. */
+  /** Reads as much of the header as has arrived. An invalid header drops all chunks. */
   #readHead(chunk: Uint8Array): void {
     const head = this.#head;
     while (this.#headBytes < FRAME_HEAD_BYTES && this.#offset < chunk.length) {
@@ -169,8 +176,8 @@ export class FrameDecoder {
     return undefined;
   }
 
-  /** Whether enough of a message has come to make its buffer. */
-  #isUnderWay(): boolean {
+  /** Whether enough of a message has arrived to allocate its buffer. */
+  #hasEnoughToAllocate(): boolean {
     const needed = this.#length <= PROMPT_BYTES ? 0 : this.#length * PART_BEFORE_BUFFER;
     const overheadBytes = this.#chunks.length * CHUNK_OVERHEAD_BYTES;
     return this.#chunkBytes - overheadBytes - this.#offset >= needed;
@@ -178,7 +185,7 @@ export class FrameDecoder {
 
   #readBody(): Uint8Array | undefined {
     if (this.#body === undefined) {
-      if (!this.#isUnderWay()) return undefined;
+      if (!this.#hasEnoughToAllocate()) return undefined;
       if (this.#length > PROMPT_BYTES && !this.#hasCapacity(this.#length)) return undefined;
       this.#body = allocate(this.#length);
       this.#bodyBytes = 0;
@@ -210,14 +217,14 @@ export class FrameDecoder {
   }
 }
 
-/** The memory that a chunk takes while it waits. */
+/** The memory that a queued chunk uses. */
 export function chunkSize(chunk: Uint8Array): number {
   return chunk.length + CHUNK_OVERHEAD_BYTES;
 }
 
 /**
- * A small chunk that has to wait, in memory of its own: else it would keep all that came with it
- * from the socket.
+ * Copies a small chunk that has to be queued; otherwise it would pin the whole socket read that it
+ * came from.
  */
 export function detached(chunk: Uint8Array): Uint8Array {
   return 4 * chunk.length < chunk.buffer.byteLength ? new Uint8Array(chunk) : chunk;
@@ -235,7 +242,7 @@ function lengthAt(bytes: Uint8Array, at: number): number {
 let slab = NO_COPY;
 let slabBytes = 0;
 
-/** Takes at least `least` bytes of the slab, and up to `most`. Returns where they begin. */
+/** Reserves between `least` and `most` bytes of the slab and returns their offset. */
 function reserve(least: number, most: number): number {
   if (slabBytes + least > slab.byteLength) {
     slab = Buffer.allocUnsafeSlow(SLAB_BYTES).buffer;
@@ -248,7 +255,8 @@ function reserve(least: number, most: number): number {
 
 function allocate(length: number): Uint8Array {
   if (length > SLAB_MESSAGE_BYTES) return new Uint8Array(Buffer.allocUnsafeSlow(length).buffer);
-  // First, as it may take a new slab: the old one is full of messages that are in use.
+  // Reserve before reading `slab`: this may replace it, and the old slab is full of messages in
+  // use.
   const start = reserve(length, length);
   return new Uint8Array(slab, start, length);
 }

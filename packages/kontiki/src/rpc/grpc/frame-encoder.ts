@@ -4,20 +4,17 @@ import type { OutgoingMessage } from '../transport.js';
 /** Compressed flag and length in front of each message. */
 export const FRAME_HEAD_BYTES = 5;
 
-/**
- * Frames `messages` into one fresh buffer of `totalBytes`, which is the sum of their sizes and
- * heads.
- */
+/** Frames `messages` into one new buffer of `totalBytes`, the sum of their sizes and headers. */
 export function encodeFrames(messages: readonly OutgoingMessage[], totalBytes: number): Buffer {
-  // Node's pool serves small buffers; a large one of its own is not zeroed, since every byte is
-  // written below.
+  // Small buffers come from Node's pool. The buffer is not zeroed, since every byte is written
+  // below.
   const target = Buffer.allocUnsafe(totalBytes);
   let offset = 0;
   for (const message of messages) offset = encodeFrame(target, offset, message);
   return target;
 }
 
-/** The head of a frame alone. */
+/** Encodes only the header of a frame. */
 export function encodeHead(length: number): Buffer {
   const head = Buffer.allocUnsafe(FRAME_HEAD_BYTES);
   writeHead(head, 0, length);

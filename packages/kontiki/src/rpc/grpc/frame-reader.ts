@@ -10,22 +10,22 @@ export interface FrameReaderOptions {
   readonly isPaused: boolean;
   /** The stream is a request that named a `grpc-encoding` other than identity. */
   readonly isEncodingUnsupported?: boolean;
-  /** Counts what is held; undefined: nobody does. */
+  /** Accounts for the buffered bytes; undefined disables the accounting. */
   readonly memory?: ConnectionMemory;
 }
 
 export interface FrameReaderHandler {
   onMessage(message: Uint8Array): void;
-  /** The peer's bytes ended; `truncated` tells that they ended inside a message. */
+  /** The peer's data ended; `truncated` is true if it ended inside a message. */
   onReadEnd(truncated: boolean): void;
-  /** The bytes are not acceptable; nothing more is read. */
+  /** The data is unacceptable; nothing more is read. */
   onReadFailure(status: RpcStatus): void;
 }
 
 /**
- * The receiving half of a stream. While it is paused, or a large message has no room, nothing is
- * taken from HTTP/2, so the peer's window fills up and stops it; messages that are already here
- * wait in the decoder.
+ * The receiving half of a stream. While it is paused, or a large message waits for memory, nothing
+ * is read from HTTP/2, so flow control stops the peer. Messages that have already arrived wait in
+ * the decoder.
  */
 export class FrameReader implements InboundStream {
   readonly #source: Readable;
@@ -37,10 +37,10 @@ export class FrameReader implements InboundStream {
   #ended = false;
   #stopped = false;
   #draining = false;
-  /** What came while nothing was taken, and waits in the source. */
+  /** Bytes that arrived while reading was paused and are queued in the source. */
   #queuedBytes = 0;
   #countsQueue = false;
-  /** What the user keeps of the messages that it got. */
+  /** Bytes of delivered messages that the consumer still holds. */
   #keptBytes = 0;
 
   constructor(source: Readable, options: FrameReaderOptions, handler: FrameReaderHandler) {
@@ -66,7 +66,7 @@ export class FrameReader implements InboundStream {
     if (options.isPaused) this.#pauseSource();
   }
 
-  /** All has come, and waits for `resume`. */
+  /** True when all data has arrived and waits for `resume`. */
   get hasLeftovers(): boolean {
     return this.#ended && !this.#stopped;
   }
@@ -80,14 +80,17 @@ export class FrameReader implements InboundStream {
     if (!this.#stopped) this.#pauseSource();
   }
 
-  /** Goes on from a fresh turn. */
+  /** Resumes reading asynchronously. */
   resume(): void {
     if (!this.#paused) return;
     this.#paused = false;
     if (!this.#stopped) this.#timers.enqueue(() => this.#continue());
   }
 
-  /** The user still keeps so much of the messages that it got, and may wait for more. */
+  /**
+   * Reports how many bytes of delivered messages the consumer still holds while it may wait for
+   * more.
+   */
   keep(byteCount: number): void {
     this.#keptBytes = byteCount;
     this.#count();
@@ -103,7 +106,7 @@ export class FrameReader implements InboundStream {
     this.#handler.onReadFailure(status);
   }
 
-  /** Hands out nothing more; what still arrives is thrown away, so that the stream can end. */
+  /** Stops delivering messages. Further data is discarded, so that the stream can end. */
   stop(): void {
     this.#memory?.end();
     if (this.#stopped) return;
@@ -142,7 +145,7 @@ export class FrameReader implements InboundStream {
         this.stop();
         this.#handler.onReadFailure(this.#decoder.failure);
       } else {
-        // What waits for room came as a whole, perhaps.
+        // A message that waits for memory may have arrived completely.
         if (this.#ended && this.#memory?.isWaiting !== true) {
           this.#stopped = true;
           this.#handler.onReadEnd(this.#decoder.isPartial);
@@ -163,7 +166,7 @@ export class FrameReader implements InboundStream {
     this.#source.pause();
     if (this.#memory === undefined || this.#countsQueue) return;
     this.#countsQueue = true;
-    // No event tells what comes to a source that is paused.
+    // No event reports data that arrives at a paused source.
     const source = this.#source;
     const push = source.push.bind(source);
     source.push = (chunk: Uint8Array | null) => {

@@ -49,7 +49,7 @@ function makeWriter(sendBufferBytes = 1_000_000) {
 }
 
 describe('frame writer', () => {
-  it('joins the small messages of a turn into one write', async () => {
+  it('joins the small messages of a tick into one write', async () => {
     const { writer, sink } = makeWriter();
     writer.attach(sink);
     for (let i = 0; i < 100; i++) writer.send(new Uint8Array(10));
@@ -58,7 +58,7 @@ describe('frame writer', () => {
     assert.deepEqual(sink.writes, [1_500]);
   });
 
-  it('writes large messages each in one piece', async () => {
+  it('writes each large message in one write', async () => {
     const { writer, sink } = makeWriter();
     writer.attach(sink);
     for (const size of [10, 100_000, 200_000, 10, 10]) writer.send(new Uint8Array(size));
@@ -130,7 +130,7 @@ describe('frame writer', () => {
     assert.equal(writer.bufferedBytes, 0);
   });
 
-  it('tells when it is full and when there is room again, once', async () => {
+  it('signals a full buffer, and signals drain once', async () => {
     const { writer, events, sink } = makeWriter(100);
     writer.attach(sink);
     assert.equal(writer.send(new Uint8Array(95)), true);
@@ -143,7 +143,7 @@ describe('frame writer', () => {
     assert.equal(writer.bufferedBytes, 0);
   });
 
-  it('finishes after the queued messages, with the last bytes in hand', async () => {
+  it('finishes after the queued messages, passing on the last bytes', async () => {
     const { writer, sink } = makeWriter();
     writer.attach(sink);
     const finished: unknown[] = [];

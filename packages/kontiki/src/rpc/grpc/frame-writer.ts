@@ -14,25 +14,25 @@ const JOINED_WRITE_BYTES = 64 * 1_024;
 /** Writes handed to Node at a time: the second one is ready when the first is done. */
 const WRITES_IN_FLIGHT = 2;
 
-/** What a thread that lends its buffers needs to know of a stream. */
+/** Write progress of a stream, for a thread that lends its buffers. */
 export interface WriteListener {
-  /** Client side: there is a connection. Before, nothing has left the buffers that were sent. */
+  /** Client side: the stream has a connection. Until then, no sent buffer has been read. */
   onAttached?(): void;
   /**
-   * So many more bytes of what was sent, frame heads included, were handed to the operating system:
-   * their buffers are free again. Not called for the last small messages before an end.
+   * Another `byteCount` sent bytes, including frame headers, were handed to the operating system,
+   * so their buffers are free again. Not called for the last small messages before the end.
    */
   onWritten?(byteCount: number): void;
   /**
-   * Server side, also after own `end`: the stream is gone, `onWritten` is not called any more. A
-   * client's stream is gone with its `onEnd`.
+   * Server side, even after a local `end`: the stream is gone and `onWritten` is no longer called.
+   * A client stream is gone with its `onEnd`.
    */
   onGone?(): void;
 }
 
 export interface FrameWriterOptions {
   readonly timers: Timers;
-  /** Mark above which `send` returns false, bytes. */
+  /** The high-water mark, in bytes, above which `send` returns false. */
   readonly sendBufferBytes: number;
   /** Called when the buffer fell below the mark after `send` returned false. */
   readonly onDrain: () => void;
@@ -40,18 +40,18 @@ export interface FrameWriterOptions {
 }
 
 /**
- * The sending half of a stream: holds messages until there is a sink, and joins what is sent in one
- * turn, or while an earlier write is under way, into one write. HTTP/2 flow control of the peer
- * delays the writes, and so fills the buffer.
+ * The sending half of a stream. Holds messages until there is a sink, and joins those sent in one
+ * tick, or while an earlier write is in flight, into one write. The peer's HTTP/2 flow control
+ * delays the writes, which fills the buffer.
  */
 export class FrameWriter {
   readonly #options: FrameWriterOptions;
   #queue: OutgoingMessage[] = [];
   #head = 0;
   #bufferedBytes = 0;
-  /** Size of the messages that were taken from the queue last. They count as written together. */
+  /** The size of the messages last taken from the queue. They count as written together. */
   #takenBytes = 0;
-  /** What the sink has not got of them yet, last part first. */
+  /** Their parts that the sink has not received yet, in reverse order. */
   #rest: Uint8Array[] = [];
   #restBytes = 0;
   #writes = 0;
@@ -67,7 +67,7 @@ export class FrameWriter {
     this.#options = options;
   }
 
-  /** Bytes taken and not yet handed to the operating system, frame heads included. */
+  /** Bytes accepted but not yet handed to the operating system, including frame headers. */
   get bufferedBytes(): number {
     return this.#bufferedBytes;
   }
@@ -80,7 +80,7 @@ export class FrameWriter {
     this.#flush();
   }
 
-  /** Takes one message; false when the buffer is above its mark. */
+  /** Queues one message. Returns false when the buffer is above the high-water mark. */
   send(message: OutgoingMessage): boolean {
     if (this.#stopped || this.#finish !== undefined) return true;
     this.#queue.push(message);
@@ -157,7 +157,9 @@ export class FrameWriter {
     finish?.(sink, last);
   }
 
-  /** Takes the next message as it lies, if it is large: its bytes must not change any more. */
+  /**
+   * Takes the next message without copying, if it is large. Its bytes must not change afterwards.
+   */
   #takeLarge(): boolean {
     const message = this.#queue[this.#head] ?? [];
     const size = messageBytes(message);
@@ -175,7 +177,10 @@ export class FrameWriter {
     this.#takenBytes = byteCount;
   }
 
-  /** Writes this stream's share of what was taken. One system call, since parts are corked. */
+  /**
+   * Writes this stream's share of the taken messages, in one system call since the parts are
+   * corked.
+   */
   #write(sink: Writable): void {
     this.#setWrites(this.#writes + 1);
     let left = this.#share?.allow(this.#restBytes) ?? this.#restBytes;
@@ -230,7 +235,7 @@ export class FrameWriter {
   }
 
   #onWritten(count: number, error: Error | null | undefined): void {
-    // After an error nobody knows how far the system has read; the sink's end follows.
+    // After an error it is unknown how much the system has read; the sink closes next.
     if (this.#stopped || error) return;
     this.#setWrites(this.#writes - 1);
     this.#bufferedBytes -= count;

@@ -33,7 +33,7 @@ describe('frame encoder', () => {
 });
 
 describe('frame decoder', () => {
-  it('makes no room for a large message before a part of it is there', () => {
+  it('allocates no buffer for a large message before part of it has arrived', () => {
     const length = 50_000_000;
     const head = Buffer.alloc(FRAME_HEAD_BYTES);
     head.writeUInt32BE(length, 1);
@@ -47,7 +47,7 @@ describe('frame decoder', () => {
     assert.ok(process.memoryUsage().arrayBuffers - before < length);
   });
 
-  it('gives large messages however the bytes are cut', () => {
+  it('returns large messages however the bytes are split', () => {
     const large = Buffer.from(Array.from({ length: 200_000 }, (_, i) => i * 7));
     const messages = [large, Buffer.of(1), large.subarray(0, 70_000), large];
     const bytes = frames(...messages);
@@ -66,7 +66,7 @@ describe('frame decoder', () => {
     }
   });
 
-  it('gives the same messages however the bytes are cut', () => {
+  it('returns the same messages however the bytes are split', () => {
     fc.assert(
       fc.property(
         fc.array(fc.uint8Array({ maxLength: 3_000 }), { maxLength: 8 }),
@@ -91,7 +91,7 @@ describe('frame decoder', () => {
     );
   });
 
-  it('gives bytes that do not depend on the received chunk', () => {
+  it('returns bytes that do not depend on the received chunk', () => {
     const chunk = frames(Uint8Array.of(1, 2, 3), new Uint8Array(5_000).fill(9));
     const decoder = new FrameDecoder(10_000);
     decoder.push(chunk);
@@ -101,7 +101,7 @@ describe('frame decoder', () => {
     assert.ok(large?.every((byte) => byte === 9));
   });
 
-  it('never writes into a message that it gave before, wherever its bytes were cut', () => {
+  it('never writes into a message that it has returned, however its bytes were split', () => {
     const sent = Array.from({ length: 500 }, (_, i) => new Uint8Array(150).fill(i % 251));
     const bytes = frames(...sent);
     const decoder = new FrameDecoder(1_000);
@@ -113,7 +113,7 @@ describe('frame decoder', () => {
     assert.deepEqual(kept, sent);
   });
 
-  it('keeps the messages of streams apart that share their memory', () => {
+  it('keeps apart the messages of streams that share a slab', () => {
     const sizes = fc.array(fc.integer({ min: 0, max: 1_100 }), { minLength: 30, maxLength: 60 });
     const streams = fc.array(fc.tuple(sizes, fc.integer({ min: 1, max: 5_000 })), {
       minLength: 1,
@@ -149,7 +149,7 @@ describe('frame decoder', () => {
     assert.equal(message?.buffer.byteLength, 500_000);
   });
 
-  it('refuses a length above the limit as soon as the head is there', () => {
+  it('refuses a length above the limit as soon as the header has arrived', () => {
     const decoder = new FrameDecoder(10);
     decoder.push(Uint8Array.of(0, 0xff, 0xff, 0xff));
     assert.equal(decoder.next(), undefined);
@@ -164,7 +164,7 @@ describe('frame decoder', () => {
     assert.equal(decoder.next(), undefined, 'nothing comes after a failure');
   });
 
-  it('takes a message of exactly the limit', () => {
+  it('accepts a message of exactly the limit', () => {
     const decoder = new FrameDecoder(10);
     decoder.push(frames(new Uint8Array(10)));
     assert.equal(decoder.next()?.length, 10);

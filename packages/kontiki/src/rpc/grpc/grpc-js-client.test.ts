@@ -75,7 +75,7 @@ describe('a grpc-js client at our server', () => {
     });
   });
 
-  it('exceeds its deadline; the handler is told', async () => {
+  it('exceeds its deadline, and the handler is notified', async () => {
     let told: () => void = () => undefined;
     const cancelled = new Promise<void>((resolve) => {
       told = resolve;
@@ -114,7 +114,7 @@ describe('a grpc-js client at our server', () => {
     });
   });
 
-  it('cancels a stream; the server hears CANCELLED', async () => {
+  it('cancels a stream, and the server gets CANCELLED', async () => {
     const { path, service, listener } = capture();
     await withPeer(service, async (client) => {
       const call = client.stream(path);
@@ -126,7 +126,7 @@ describe('a grpc-js client at our server', () => {
     });
   });
 
-  it('hears the end of a stream that it has not half-closed', async () => {
+  it('gets the end of a stream that it has not half-closed', async () => {
     const { path, service, listener, stream } = capture();
     await withPeer(service, async (client) => {
       const call = client.stream(path);

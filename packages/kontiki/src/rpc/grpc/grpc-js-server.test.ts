@@ -77,7 +77,7 @@ describe('our client at a grpc-js server', () => {
     });
   });
 
-  it('takes trailers of 30 KB', async () => {
+  it('accepts trailers of 30 KB', async () => {
     const unary: PeerUnary = (_request, reply) => {
       const metadata = new grpc.Metadata();
       metadata.set('stack-bin', Buffer.alloc(22_000, 3));
@@ -129,7 +129,7 @@ describe('our client at a grpc-js server', () => {
     });
   });
 
-  it('hears a deadline, and a status that the server sends before the half-close', async () => {
+  it('gets a deadline, and a status that the server sends before the half-close', async () => {
     const stream: PeerStream = (peer) => {
       peer.on('error', () => undefined);
       peer.once('data', () => {

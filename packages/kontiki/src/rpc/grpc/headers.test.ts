@@ -40,7 +40,7 @@ describe('grpc-timeout', () => {
 });
 
 describe('grpc-message', () => {
-  it('comes back as it was', () => {
+  it('survives a round trip', () => {
     fc.assert(
       fc.property(fc.string({ unit: 'grapheme', maxLength: 50 }), (text) => {
         const encoded = encodeMessage(text);
@@ -50,7 +50,7 @@ describe('grpc-message', () => {
     );
   });
 
-  it('is coded as Java does it', () => {
+  it('is encoded as grpc-java encodes it', () => {
     assert.equal(encodeMessage('a\nb%é'), 'a%0Ab%25%C3%A9');
     // Node drops fields that begin or end with a space.
     assert.equal(encodeMessage(' unexpected end: '), '%20unexpected end:%20');
@@ -62,7 +62,7 @@ describe('grpc-message', () => {
     assert.equal(decodeMessage('%ff'), '\ufffd');
   });
 
-  it('is cut between characters', () => {
+  it('is truncated between characters', () => {
     fc.assert(
       fc.property(
         fc.string({ unit: 'grapheme', maxLength: 30 }),
@@ -86,7 +86,7 @@ describe('metadata', () => {
     }
   });
 
-  it('comes back through headers, without what belongs to the protocol', () => {
+  it('survives a round trip through headers, without the reserved ones', () => {
     const headers: Record<string, string> = { ':path': '/', te: 'trailers', 'grpc-timeout': '1S' };
     addMetadata(headers, { 'call-id': '7', 'x-bin': Uint8Array.of(1) });
     const read = readMetadata({ ...headers, 'user-agent': 'x', 'content-type': 'y' });

@@ -50,7 +50,7 @@ const STREAM = {
 };
 const SETTINGS = rawFrame(FRAME.SETTINGS, 0, 0, new Uint8Array(0));
 
-describe('a server outlives a peer that sends', () => {
+describe('a server survives a peer that sends', () => {
   it('GOAWAY, and does not hang up', async () => {
     const server = transport.createServer({ host: '127.0.0.1', port: 0, ...OPTIONS });
     await server.listen();
@@ -75,7 +75,7 @@ describe('a server outlives a peer that sends', () => {
       sendRaw(address.port, PREFACE, SETTINGS, rawFrame(FRAME.DATA, 0, 1, new Uint8Array(100_000))),
     ));
 
-  it('header blocks that are no HPACK', () =>
+  it('header blocks that are not HPACK', () =>
     survive(({ address }) =>
       sendRaw(
         address.port,
@@ -85,7 +85,7 @@ describe('a server outlives a peer that sends', () => {
       ),
     ));
 
-  it('header lists without end', () =>
+  it('endless header lists', () =>
     survive(async ({ address }) => {
       const channel = transport.createChannel(`127.0.0.1:${address.port}`, OPTIONS);
       const metadata = Object.fromEntries(
@@ -130,7 +130,7 @@ describe('a server outlives a peer that sends', () => {
       const first = session.request(STREAM, { endStream: false });
       let refused = 0;
       for (let i = 1; i < 10_001; i++) {
-        // Node 24 closes a connection on which thousands of answers come at once.
+        // Node 24 closes a connection on which thousands of replies arrive at once.
         if (i % 500 === 1) await new Promise((resolve) => session.ping(resolve));
         const stream = session.request(STREAM, { endStream: false });
         stream.on('error', () => undefined);
@@ -147,7 +147,7 @@ describe('a server outlives a peer that sends', () => {
       session.destroy();
     }));
 
-  it('connections that are cut at every stage', () =>
+  it('connections that are dropped at every stage', () =>
     survive(async ({ address }) => {
       const bytes = Buffer.concat([Buffer.from(PREFACE), SETTINGS, SETTINGS.subarray(0, 4)]);
       for (let length = 0; length <= bytes.length; length += 3) {
@@ -162,7 +162,7 @@ describe('a server outlives a peer that sends', () => {
     }));
 });
 
-describe('a client outlives a peer that sends', () => {
+describe('a client survives a peer that sends', () => {
   for (const [what, bytes] of [
     ['noise', Buffer.alloc(1_000, 0xff)],
     ['header blocks that are no HPACK', rawFrame(FRAME.HEADERS, 4, 1, Buffer.alloc(50, 0xff))],

@@ -2,38 +2,37 @@ import type { Settings } from 'node:http2';
 import type { TransportLimits } from '../transport.js';
 
 /**
- * Least header list that is advertised: Java's trailers with serialized stack traces need it (spec:
- * wire-grpc 4.3).
+ * The minimum advertised header list size, needed for Ratis' trailers with serialized stack traces
+ * (spec: wire-grpc 4.3).
  */
 const MIN_HEADER_LIST_BYTES = 65_536;
 
 /**
- * No limit. Node counts messages that wait to be sent, refuses new streams beyond it, and Node 20
- * never forgets those of streams that ended before. Messages have bounds of their own, and so have
- * streams.
+ * Effectively unlimited. Node counts unsent messages against this limit and refuses new streams
+ * above it, and Node 20 never subtracts those of streams that ended early. Messages and streams
+ * have their own limits.
  */
 const MAX_SESSION_MEMORY_MB = 1_000_000;
 
-/** What Java servers announce. */
+/** The value that Ratis servers advertise. */
 const MAX_CONCURRENT_STREAMS = 2_147_483_647;
 
 const MAX_WINDOW_BYTES = 2_147_483_647;
 
 /**
- * Java sends no `date` header. (An option of Node's `respond` that its type declarations leave
- * out.)
+ * Ratis sends no `date` header. (An option of Node's `respond` that its type declarations omit.)
  */
 export const NO_DATE = { sendDate: false } as const;
 
 /**
- * Older versions of Node read nothing from a connection while a write to it is unfinished. When
- * both ends write more than the buffers of their sockets take, neither reads, for ever. So clients
- * there leave the window of their connections at 64 KiB, which the buffers do take: servers finish
- * their writes, and read on. (Java reads in any case.)
+ * Older Node versions read nothing from a connection while a write to it is pending. If both ends
+ * write more than their socket buffers hold, they deadlock. On those versions clients therefore
+ * leave the connection window at 64 KiB, which the buffers do hold, so servers finish their writes
+ * and keep reading. (Ratis always reads.)
  */
 export const READS_WHILE_WRITING = readsWhileWriting(process.versions.node);
 
-/** Whether a version of Node has the correction: 24.22, 26.13 and what follows them. */
+/** Whether a Node version has the fix: 24.22, 26.13 and their successors. */
 export function readsWhileWriting(version: string): boolean {
   const [major = 0, minor = 0] = version.split('.').map(Number);
   return major > 26 || (major === 26 && minor >= 13) || (major === 24 && minor >= 22);
@@ -54,9 +53,9 @@ export function http2Settings(limits: TransportLimits, server: boolean): Setting
 }
 
 /**
- * Limits of one HTTP/2 session. Java cancels calls as a matter of course, so later Node versions
- * are told to bear many resets before they end the session (older ones ignore the two stream reset
- * options).
+ * Limits of one HTTP/2 session. Ratis cancels calls routinely, so newer Node versions are
+ * configured to tolerate many resets before they close the session (older ones ignore the two
+ * stream reset options).
  */
 export function http2SessionOptions(limits: TransportLimits, server: boolean) {
   return {
@@ -64,7 +63,8 @@ export function http2SessionOptions(limits: TransportLimits, server: boolean) {
     maxSessionMemory: MAX_SESSION_MEMORY_MB,
     maxDeflateDynamicTableSize: 4_096,
     maxOutstandingPings: 10,
-    // Java does not code spaces at the ends of its messages: later versions would drop those.
+    // Ratis does not encode leading or trailing spaces in its messages; newer Node versions would
+    // drop such fields.
     strictFieldWhitespaceValidation: false,
     streamResetBurst: 100_000,
     streamResetRate: 10_000,

@@ -1,4 +1,7 @@
-/** What is used of `node:http2`, which is loaded with the first connection or listener. */
+/**
+ * The parts of `node:http2` that are used. The module is loaded with the first connection or
+ * listener.
+ */
 import type * as Http2 from 'node:http2';
 import { requirePackage } from '../../runtime/native-module.js';
 

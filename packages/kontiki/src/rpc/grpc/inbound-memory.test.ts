@@ -19,7 +19,7 @@ import {
 import { InboundMemory, type InboundStream, type StreamMemory } from './inbound-memory.js';
 import { destroyOutsideReads } from './outside-reads.js';
 
-/** A stream that tells what it heard. */
+/** A stream that records its events. */
 class Stream implements InboundStream {
   receivedBytes = 0;
   heard = '';
@@ -56,8 +56,8 @@ class Fixture {
 type Opened = { stream: Stream; memory: StreamMemory };
 const heard = (...all: readonly Opened[]) => all.map(({ stream }) => stream.heard);
 
-describe('memory for messages that are arriving', () => {
-  it('has large ones wait for their turn', () => {
+describe('memory for incoming messages', () => {
+  it('makes large messages wait in order', () => {
     const f = new Fixture();
     const [a, b, c] = f.streams(3) as [Opened, Opened, Opened];
     assert.equal(a.memory.reserve(150), true);
@@ -73,7 +73,7 @@ describe('memory for messages that are arriving', () => {
     assert.equal(f.memory.heldBytes, 0);
   });
 
-  it('always has room for one message, however long', () => {
+  it('always admits one message, however long', () => {
     const f = new Fixture();
     const [a, b] = f.streams(2) as [Opened, Opened];
     assert.equal(a.memory.reserve(5_000), true);
@@ -83,7 +83,7 @@ describe('memory for messages that are arriving', () => {
     assert.equal(f.memory.heldBytes, 0);
   });
 
-  it('gives the turn of a stream that ends to the next one', () => {
+  it('admits the next stream when a stream ends', () => {
     const f = new Fixture();
     const [a, b, c] = f.streams(3) as [Opened, Opened, Opened];
     a.memory.reserve(150);
@@ -93,7 +93,7 @@ describe('memory for messages that are arriving', () => {
     assert.deepEqual(heard(b, c), ['', 'room']);
   });
 
-  it('refuses what a connection holds beyond its part, and says so', () => {
+  it('refuses and logs what a connection holds beyond its share', () => {
     const f = new Fixture();
     const [a, b] = f.streams(2) as [Opened, Opened];
     a.memory.hold(300, 50);
@@ -118,7 +118,7 @@ describe('memory for messages that are arriving', () => {
     assert.equal(f.memory.heldBytes, 620);
   });
 
-  it('has others wait for messages that were handed out and are still kept', () => {
+  it('makes others wait while delivered messages are still held', () => {
     const f = new Fixture();
     const [a, b] = f.streams(2) as [Opened, Opened];
     assert.equal(a.memory.reserve(150), true);
@@ -129,7 +129,7 @@ describe('memory for messages that are arriving', () => {
     assert.deepEqual(heard(a, b), ['', 'room']);
   });
 
-  it('ends a large message that does not come on while others wait', () => {
+  it('ends a stalled large message while others wait', () => {
     const f = new Fixture();
     const [slow, idle, next] = f.streams(3) as [Opened, Opened, Opened];
     slow.memory.reserve(100);
@@ -148,7 +148,7 @@ const LIMIT = 16_000_000;
 const OPTIONS = { host: '127.0.0.1', port: 0, tls: undefined, limits: TEST_LIMITS };
 const LENGTH = 983_040;
 
-/** So much of a message, and its head. */
+/** A frame header and the first `byteCount` bytes of its message. */
 function beginning(length: number, byteCount: number): Buffer {
   const bytes = Buffer.alloc(5 + byteCount);
   bytes.writeUInt32BE(length, 1);
@@ -218,11 +218,11 @@ for (const serverThreads of [0, 1]) {
         }));
     }
 
-    it('takes more large messages than it has room for, one after the other', () =>
+    it('accepts more large messages than fit in memory, one after the other', () =>
       serve(async (_server, channel) => {
         const request = Buffer.alloc(LENGTH, 7);
-        // Four have room. Each of the others holds a sixteenth of its message, Node's buffer for a
-        // stream (64 KiB since Node 22) and a window: together within the connection's other half.
+        // Four fit. Each of the others holds a sixteenth of its message, Node's buffer for a stream
+        // (64 KiB since Node 22) and a window: together within the connection's other half.
         const length = getDefaultHighWaterMark(false) > 16_384 ? 20 : 30;
         const all = Array.from({ length }, () => call(channel, '/test.Echo/unary', request));
         for (const { status, reply } of await Promise.all(all)) {

@@ -5,34 +5,34 @@ import { type RpcStatus, StatusCode } from '../transport.js';
 import { localStatus } from './status.js';
 
 /**
- * While others wait for room, a large message must come on by a hundredth of its length in so many
- * milliseconds.
+ * While others wait for memory, a large message must progress by 1 % of its length within this
+ * time.
  */
 const STALL_MS = 10_000;
 const PROGRESS = 1 / 100;
 
-/** The stream whose bytes are counted. Both calls come in a turn of their own. */
+/** A stream whose bytes are counted. Both callbacks are called asynchronously. */
 export interface InboundStream {
-  /** Of the large message that is arriving. */
+  /** The received bytes of the incoming large message. */
   readonly receivedBytes: number;
-  /** There is room for the large message that `reserve` refused. */
+  /** There is now memory for the large message that `reserve` refused. */
   onCapacity(): void;
-  /** The stream must end, and let go of all that it holds. */
+  /** The stream must end and release everything that it holds. */
   onRefused(status: RpcStatus): void;
 }
 
 /**
- * What the connections of a server hold of messages that are still arriving, or that nobody has
- * taken yet; one may have half. Large messages, whole or not, get half of the room: when it is
- * full, more of them wait, and flow control holds their senders back. Small ones, and the
- * beginnings of large ones, cannot be held back: who brings too much of them is refused.
+ * Limits the memory that a server uses for incoming or unconsumed messages; one connection may use
+ * half of it. Large messages, complete or not, share half of the limit. When that is full, further
+ * ones wait and flow control holds their senders back. Small messages and the beginnings of large
+ * ones cannot be held back, so a stream that sends too much of them is rejected.
  */
 export class InboundMemory {
   readonly #limitBytes: number;
   readonly #runtime: Runtime;
   readonly #warnings: SparseWarnings;
   readonly #connections = new Set<ConnectionMemory>();
-  /** Connections with large messages that wait for room, by the time since when. */
+  /** Connections with large messages that wait for memory, longest-waiting first. */
   readonly #waiting = new Set<ConnectionMemory>();
   #heldBytes = 0;
   #largeBytes = 0;
@@ -49,7 +49,7 @@ export class InboundMemory {
     return this.#heldBytes;
   }
 
-  /** For a new connection. */
+  /** Creates the account of a new connection. */
   connect(remoteAddress: string): ConnectionMemory {
     return new ConnectionMemory(this, this.#limitBytes / 2, remoteAddress);
   }
@@ -71,7 +71,7 @@ export class InboundMemory {
     if (addedLargeBytes < 0) this.admitSoon();
   }
 
-  /** Has the connection that holds the most let go of something while there is too much. */
+  /** While the limit is exceeded, rejects streams of the connection that holds the most. */
   enforce(): void {
     while (this.#heldBytes > this.#limitBytes) {
       let most: ConnectionMemory | undefined;
@@ -92,7 +92,9 @@ export class InboundMemory {
     return this.#largeBytes === 0 || this.#largeBytes + byteCount <= this.#limitBytes / 2;
   }
 
-  /** In a turn of its own: what a message gives back may be kept by its user at once. */
+  /**
+   * Deferred, because the consumer may immediately `keep` the bytes that a message has released.
+   */
   admitSoon(): void {
     if (this.#isAdmitting || this.#waiting.size === 0) return;
     this.#isAdmitting = true;
@@ -102,7 +104,7 @@ export class InboundMemory {
     });
   }
 
-  /** Nobody overtakes one that the whole server has no room for. */
+  /** No message overtakes one that waits for server-wide capacity. */
   #admit(): void {
     for (const connection of this.#waiting) {
       const isServerFull = connection.admit();
@@ -111,7 +113,7 @@ export class InboundMemory {
     }
   }
 
-  /** Who holds much and sends next to nothing must not keep it from others for ever. */
+  /** A stream that holds much memory but sends almost nothing must not block others forever. */
   #watchStalled(): void {
     this.#stallTimer ??= this.#runtime.timers.schedule(
       STALL_MS,
@@ -126,12 +128,12 @@ export class InboundMemory {
   }
 }
 
-/** The part of one connection. */
+/** The inbound memory account of one connection. */
 export class ConnectionMemory {
   readonly #server: InboundMemory;
   readonly #limitBytes: number;
   readonly #remoteAddress: string;
-  /** Those that hold something. */
+  /** The streams that hold memory. */
   readonly #streams = new Set<StreamMemory>();
   readonly #waiting = new Set<StreamMemory>();
   #heldBytes = 0;
@@ -171,7 +173,10 @@ export class ConnectionMemory {
     this.#server.change(this, addedBytes, addedLargeBytes);
   }
 
-  /** `stream` holds more than before. One that is alone has room whatever it holds. */
+  /**
+   * Enforces the limits after `stream` grew. A connection's only stream is exempt from the
+   * connection limit.
+   */
   enforce(stream: StreamMemory): void {
     if (this.#heldBytes > this.#limitBytes && this.#streams.size > 1) {
       stream.refuse('messages that are still arriving take too much memory of the connection');
@@ -193,7 +198,7 @@ export class ConnectionMemory {
     this.#server.admitSoon();
   }
 
-  /** Gives room to those that wait, oldest first. Returns whether the whole server lacks it. */
+  /** Admits waiting streams, oldest first. Returns true if the server as a whole lacks capacity. */
   admit(): boolean {
     for (const stream of this.#waiting) {
       const size = stream.wantedBytes;
@@ -210,20 +215,20 @@ export class ConnectionMemory {
   }
 }
 
-/** The part of one stream. */
+/** The inbound memory account of one stream. */
 export class StreamMemory {
   readonly #connection: ConnectionMemory;
   readonly #stream: InboundStream;
-  /** Beginnings of messages, and what waits to be read. */
+  /** Beginnings of messages, and data that waits to be read. */
   #arrivingBytes = 0;
-  /** Messages that the user got, and still keeps. */
+  /** Delivered messages that the consumer still holds. */
   #keptBytes = 0;
-  /** Of the large message that has a buffer, or waits for one. */
+  /** The size of the large message that has a buffer or waits for one. */
   #wantedBytes = 0;
   #hasBuffer = false;
   #isAsking = false;
   #isOver = false;
-  /** When it was looked at last. */
+  /** The counts at the last stall check. */
   #before = { receivedBytes: 0, keptBytes: 0 };
 
   constructor(connection: ConnectionMemory, stream: InboundStream) {
@@ -243,7 +248,7 @@ export class StreamMemory {
     return this.#wantedBytes > 0 && !this.#hasBuffer;
   }
 
-  /** The stream holds so much now, apart from the buffer of a large message. */
+  /** Sets how much the stream holds, excluding the buffer of a large message. */
   hold(arrivingBytes: number, keptBytes: number): void {
     if (this.#isOver) return;
     const addedLargeBytes = keptBytes - this.#keptBytes;
@@ -255,7 +260,10 @@ export class StreamMemory {
     if (addedBytes > 0) this.#connection.enforce(this);
   }
 
-  /** Whether there is room for a large message; when not, `onCapacity` tells that there is. */
+  /**
+   * Reserves memory for a large message. If this returns false, `onCapacity` is called once there
+   * is memory.
+   */
   reserve(byteCount: number): boolean {
     if (this.#hasBuffer) return true;
     if (this.#isOver || this.#wantedBytes > 0) return false;
@@ -266,7 +274,7 @@ export class StreamMemory {
     return this.#hasBuffer;
   }
 
-  /** The large message was handed out, or is given up. */
+  /** Releases the memory of a large message that was delivered or abandoned. */
   release(): void {
     const byteCount = this.#wantedBytes;
     if (byteCount === 0) return;
@@ -277,7 +285,7 @@ export class StreamMemory {
     } else this.#connection.stopWaiting(this);
   }
 
-  /** Nothing is held any more. */
+  /** Releases everything. */
   end(): void {
     this.hold(0, 0);
     this.#isOver = true;

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { ManualRuntime } from '../../common/manual-runtime.test-support.js';
 import { Keepalive } from './keepalive.js';
 
-/** A session, and its socket as Node shows it: asking it throws once the session is destroyed. */
+/** A session and its socket, which like Node's throws on access once the session is destroyed. */
 class FakeSession {
   destroyed = false;
   closed = false;
@@ -34,7 +34,7 @@ function start(mayPing?: () => boolean) {
   return { session, manual, timeouts };
 }
 
-test('a silent peer is pinged, and given up when it does not answer', () => {
+test('a silent peer is pinged, and dropped when it does not reply', () => {
   const { session, manual, timeouts } = start();
   for (let i = 0; i < 4; i++) manual.turn();
   assert.equal(session.pings, 1);
@@ -42,7 +42,7 @@ test('a silent peer is pinged, and given up when it does not answer', () => {
   assert.deepEqual(timeouts, ['no answer to a ping within 10 ms']);
 });
 
-test('an answer that waited while this process stood still is read before it is missed', () => {
+test('a reply that arrived during a process pause is read before the ping times out', () => {
   const { session, manual, timeouts } = start();
   for (let i = 0; i < 4; i++) manual.turn();
   manual.fireNext();
@@ -52,7 +52,7 @@ test('an answer that waited while this process stood still is read before it is 
   assert.equal(manual.timers.length, 1);
 });
 
-test('a silent peer that may not be pinged now is pinged as soon as it may', () => {
+test('a silent peer that may not be pinged yet is pinged as soon as that is allowed', () => {
   let isAllowed = false;
   const { session, manual, timeouts } = start(() => isAllowed);
   for (let i = 0; i < 20; i++) manual.turn();
@@ -71,7 +71,7 @@ test('a connection that the peer drains is not pinged, as Node would not send it
   assert.deepEqual(timeouts, []);
 });
 
-test('a session that is destroyed is not looked at, whatever the timers still do', () => {
+test('a destroyed session is not checked, even if timers still fire', () => {
   const { session, manual, timeouts } = start();
   session.destroyed = true;
   manual.turn();
@@ -79,7 +79,7 @@ test('a session that is destroyed is not looked at, whatever the timers still do
   assert.deepEqual(timeouts, []);
 });
 
-test('a session that is destroyed after a ping is not looked at either', () => {
+test('a session that is destroyed after a ping is not checked either', () => {
   const { session, manual, timeouts } = start();
   for (let i = 0; i < 4; i++) manual.turn();
   session.destroyed = true;

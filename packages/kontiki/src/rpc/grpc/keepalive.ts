@@ -1,34 +1,32 @@
 import type { Http2Session } from 'node:http2';
 import type { Timer, Timers } from '../../common/runtime.js';
 
-/** Where input is counted. */
+/** Counts received bytes. */
 export interface InputCounter {
   readonly bytesRead: number;
 }
 
 export interface KeepaliveTimes {
-  /** Ping after so long without input. */
+  /** Ping after this long without input. */
   readonly keepaliveTimeMs: number;
-  /** The peer is lost when a ping is not answered for so long. */
+  /** The peer counts as lost when a ping gets no reply for this long. */
   readonly keepaliveTimeoutMs: number;
 }
 
 const TIMEOUT_MS = 20_000;
 
-/** The times of `limits`, or usual ones where they are 0. */
-export function keepaliveTimes(limits: KeepaliveTimes, usualTimeMs: number): KeepaliveTimes {
+/** The times in `limits`, with defaults for those that are 0. */
+export function keepaliveTimes(limits: KeepaliveTimes, defaultTimeMs: number): KeepaliveTimes {
   return {
-    keepaliveTimeMs: limits.keepaliveTimeMs || usualTimeMs,
+    keepaliveTimeMs: limits.keepaliveTimeMs || defaultTimeMs,
     keepaliveTimeoutMs: limits.keepaliveTimeoutMs || TIMEOUT_MS,
   };
 }
 
-/** The input is looked at so many times in one keepalive time. */
+/** How often the input is checked per keepalive period. */
 const CHECKS_PER_PERIOD = 4;
 
-/**
- * Pings a silent peer, and reports it when it does not answer. Only input counts as a sign of life.
- */
+/** Pings a silent peer and reports a missing reply. Only input counts as a sign of life. */
 export class Keepalive {
   readonly #http2: Http2Session;
   readonly #socket: InputCounter;
@@ -39,7 +37,7 @@ export class Keepalive {
   #timer: Timer | undefined;
   #lastBytesRead = 0;
   #silentChecks = 0;
-  /** No answer came in time, unless it is there by the end of this turn. */
+  /** The ping has timed out, unless its reply is read by the end of this tick. */
   #isLate = false;
 
   constructor(
@@ -80,12 +78,12 @@ export class Keepalive {
     this.#arm(this.#times.keepaliveTimeMs / CHECKS_PER_PERIOD, () => this.#check());
   }
 
-  /** The socket of a session that is lost can't be asked, though its `close` may be yet to come. */
+  /** The socket of a destroyed session cannot be queried, even if its `close` is still to come. */
   #check(): void {
     if (this.#http2.destroyed) return;
     if (this.#sawInput()) this.#silentChecks = 0;
     else this.#silentChecks++;
-    // Node sends no ping on a connection that the peer drains: silence says nothing there.
+    // Node sends no ping on a connection that the peer is draining, so silence means nothing there.
     const isDue = this.#silentChecks >= CHECKS_PER_PERIOD && !this.#http2.closed;
     if (!isDue || !this.#mayPing()) {
       this.#checkLater();
@@ -104,13 +102,13 @@ export class Keepalive {
         this.start();
         return;
       }
-      // After a stall of this process the answer may wait to be read.
+      // After a process pause the reply may still be unread.
       this.#isLate = true;
-      this.#timers.defer(() => this.#judge());
+      this.#timers.defer(() => this.#confirmTimeout());
     });
   }
 
-  #judge(): void {
+  #confirmTimeout(): void {
     if (!this.#isLate || this.#http2.destroyed) return;
     if (this.#sawInput()) this.start();
     else this.#onTimeout(`no answer to a ping within ${this.#times.keepaliveTimeoutMs} ms`);

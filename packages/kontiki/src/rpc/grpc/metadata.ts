@@ -44,7 +44,7 @@ function encodeValue(name: string, value: string | Uint8Array): string {
   return value;
 }
 
-/** Base64 without padding, as Java writes binary headers (spec: wire-grpc 4.1). */
+/** Base64 without padding, as grpc-java writes binary headers (spec: wire-grpc 4.1). */
 export function encodeBinary(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
     .toString('base64')
@@ -52,8 +52,8 @@ export function encodeBinary(bytes: Uint8Array): string {
 }
 
 /**
- * Reads a binary header: padded or not; of several values joined by commas the last one counts, as
- * in Java's `Metadata.get`.
+ * Reads a binary header, padded or not. Of several comma-separated values the last one counts, as
+ * in grpc-java's `Metadata.get`.
  */
 export function decodeBinary(text: string): Uint8Array {
   const last = text.slice(text.lastIndexOf(',') + 1).trim();

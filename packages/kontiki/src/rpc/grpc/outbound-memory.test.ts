@@ -12,7 +12,7 @@ import { GrpcTransport } from './transport.js';
 const HOST = '127.0.0.1';
 const READ = '/test.Store/read';
 
-/** A stream that has sent `bufferedBytes`, and whose peer takes nothing. */
+/** A stream that has sent `bufferedBytes`, and whose peer reads nothing. */
 class Stream implements OutboundStream {
   bufferedBytes = 0;
   readonly #connection: ConnectionOutput;
@@ -34,8 +34,8 @@ class Stream implements OutboundStream {
   }
 }
 
-describe('memory for replies that are not taken', () => {
-  it('is taken from the largest replies of the connection that holds the most', () => {
+describe('memory for unread replies', () => {
+  it('is reclaimed from the largest replies of the connection that holds the most', () => {
     const lines: string[] = [];
     const logger = {
       isEnabled: () => true,
@@ -57,7 +57,7 @@ describe('memory for replies that are not taken', () => {
     assert.match(lines.join(), /^warn: reply to 10\.0\.0\.1:5 given up/);
   });
 
-  it('has room for one stream, whatever it holds', () => {
+  it('is unlimited for a single stream', () => {
     const logger = { isEnabled: () => false, log: () => undefined };
     const memory = new OutboundMemory(1_000, new ManualRuntime().runtime.clock, logger);
     const [a, b] = [memory.connect('a'), memory.connect('b')].map((one) => new Stream(one));
@@ -67,7 +67,7 @@ describe('memory for replies that are not taken', () => {
     assert.deepEqual([a?.bufferedBytes, b?.bufferedBytes], [0, 1]);
   });
 
-  it('is bounded for a peer that asks on many streams', async () => {
+  it('is bounded for a peer that sends requests on many streams', async () => {
     const transport = new GrpcTransport();
     const common = { tls: undefined, limits: TEST_LIMITS };
     const server = transport.createServer({

@@ -2,17 +2,17 @@ import type { Logger } from '../../common/logger.js';
 import type { Clock } from '../../common/runtime.js';
 import { SparseWarnings } from '../../common/sparse-warnings.js';
 
-/** The stream whose bytes are counted. */
+/** A stream whose bytes are counted. */
 export interface OutboundStream {
   readonly bufferedBytes: number;
-  /** Lets go of all that the peer has not taken, before this returns: the stream is over. */
+  /** Ends the stream and synchronously drops everything that the peer has not read. */
   refuse(): void;
 }
 
 /**
- * What a server holds of replies that its peers have not taken yet. A stream bounds its own, but a
- * peer may ask on thousands of them. When there is too much, the connection that holds the most
- * loses its largest replies.
+ * Limits the memory that a server uses for replies that its peers have not read yet. Each stream
+ * bounds its own buffer, but a peer may use thousands of streams. Above the limit, the connection
+ * that holds the most loses its largest replies.
  */
 export class OutboundMemory {
   readonly #limitBytes: number;
@@ -29,7 +29,7 @@ export class OutboundMemory {
     return this.#heldBytes;
   }
 
-  /** For a new connection, until `disconnect`. */
+  /** Creates the account of a new connection, which lasts until `disconnect`. */
   connect(remoteAddress: string): ConnectionOutput {
     const connection = new ConnectionOutput(this, remoteAddress);
     this.#connections.add(connection);
@@ -45,7 +45,7 @@ export class OutboundMemory {
     if (addedBytes > 0 && this.#heldBytes > this.#limitBytes) this.#enforce();
   }
 
-  /** A stream that is alone has room whatever it holds. */
+  /** A stream that is the only one holding memory is exempt from the limit. */
   #enforce(): void {
     while (this.#heldBytes > this.#limitBytes) {
       const connection = largest(this.#connections, ({ heldBytes }) => heldBytes);
@@ -64,10 +64,10 @@ export class OutboundMemory {
   }
 }
 
-/** The part of one connection. */
+/** The outbound memory account of one connection. */
 export class ConnectionOutput {
   readonly remoteAddress: string;
-  /** That are open. */
+  /** The open streams. */
   readonly streams = new Set<OutboundStream>();
   readonly #server: OutboundMemory;
   #heldBytes = 0;
@@ -87,7 +87,7 @@ export class ConnectionOutput {
   }
 }
 
-/** The one of the largest size above 0. */
+/** The largest element with a size above 0. */
 function largest<T>(all: Iterable<T>, sizeOf: (one: T) => number): T | undefined {
   let found: T | undefined;
   let foundSize = 0;

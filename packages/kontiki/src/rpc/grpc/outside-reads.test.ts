@@ -13,7 +13,7 @@ const STREAMS = 50;
 
 type Native = Record<string, (...values: unknown[]) => unknown>;
 
-/** What `node:http2` has below a stream or a session: the calls that may send at once. */
+/** The native handle of a `node:http2` stream or session, whose calls may send immediately. */
 function nativeOf(object: object): Native {
   const key = Object.getOwnPropertySymbols(object).find((one) => one.description === 'kHandle');
   assert.ok(key !== undefined, 'this version of Node keeps its handles elsewhere');
@@ -65,7 +65,7 @@ describe('streams are reset and sessions end outside of reads', () => {
       calls.some((one) => one.name === name),
       `${name} was never called`,
     );
-    // A socket that the other end has closed tells so in a turn of its own.
+    // A socket that the other end has closed reports that in its own tick.
     const safe = /processImmediate|processTimers|socketOnClose/;
     for (const { stack } of calls) assert.match(stack, safe);
   };
@@ -80,7 +80,7 @@ describe('streams are reset and sessions end outside of reads', () => {
     for (const back of restore) back();
   });
 
-  it('when a client gives up other streams because one has ended', async () => {
+  it('when a client cancels other streams because one has ended', async () => {
     const server = new GrpcTransport().createServer({ host: '127.0.0.1', port: 0, ...OPTIONS });
     const status = { code: StatusCode.UNAVAILABLE, message: 'not the leader', metadata: {} };
     server.addService({

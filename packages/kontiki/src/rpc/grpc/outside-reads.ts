@@ -1,19 +1,20 @@
 /**
- * When streams are reset and connections end.
+ * Safe timing for resetting streams and closing connections.
  *
- * Node tells what arrived while nghttp2 still reads: listeners of `node:http2` run in the midst of
- * it, and so do the microtasks after them. If a stream is reset there, or a session ends, some
- * versions of Node send at once and free what nghttp2 goes on to use, which corrupts the memory of
- * the process (docs/platforms.md names them). So all of that happens here, in a turn of its own.
+ * Node emits events while nghttp2 is still reading: `node:http2` listeners, and the microtasks
+ * after them, run in the middle of the read. If a stream is reset or a session is closed there,
+ * some Node versions send immediately and free memory that nghttp2 still uses, which corrupts the
+ * process (docs/platforms.md lists them). These operations are therefore deferred to a later
+ * event-loop tick.
  */
 import type { Http2Session, Http2Stream, ServerHttp2Session, ServerHttp2Stream } from 'node:http2';
 import type { Timers } from '../../common/runtime.js';
 import { constants } from './http2.js';
 
-/** A peer that takes no bytes for the moment is looked at so often, milliseconds. */
+/** The polling interval, in milliseconds, for a peer that currently accepts no bytes. */
 const UNSENT_PAUSE_MS = 10;
 
-/** Calls `reset` soon, unless the stream is over by then. */
+/** Calls `reset` in a later tick, unless the stream has ended by then. */
 export function resetOutsideReads(http2: Http2Stream, timers: Timers, reset: () => void): void {
   timers.defer(() => {
     if (!http2.closed && !http2.destroyed) reset();
@@ -21,8 +22,8 @@ export function resetOutsideReads(http2: Http2Stream, timers: Timers, reset: () 
 }
 
 /**
- * A client that has not half-closed would keep the stream open: tells it, once all is written, that
- * nothing more is read (RFC 9113, 8.1).
+ * A client that has not half-closed would keep the stream open. Once everything is written, this
+ * signals that nothing more is read (RFC 9113, 8.1).
  */
 export function releaseOutsideReads(http2: ServerHttp2Stream, timers: Timers): void {
   if (http2.readableEnded || http2.closed || http2.destroyed) return;
@@ -36,30 +37,30 @@ export function releaseOutsideReads(http2: ServerHttp2Stream, timers: Timers): v
 }
 
 /**
- * From now on `destroy` of this session waits for a turn of its own, when Node calls it, too. After
- * an orderly end Node waits for the peer to close its half of the connection, which a dead one
- * never does: it gets `patienceMs`.
+ * Defers every later `destroy` of this session to its own tick, including Node's own calls. After a
+ * graceful close Node waits for the peer to close its half of the connection, which a dead peer
+ * never does; the wait is limited to `closeTimeoutMs`.
  */
 export function destroyOutsideReads(
   session: Http2Session,
   timers: Timers,
-  patienceMs: number,
+  closeTimeoutMs: number,
 ): void {
   const destroy = session.destroy.bind(session);
-  // Node lets nobody have the socket itself, but for what its methods return.
+  // Node exposes the real socket only through the return values of its methods.
   const socket = session.socket.off('close', () => undefined);
   session.destroy = (error, code) =>
     timers.defer(() => {
       if (session.destroyed) return;
       destroy(error, code);
-      timers.schedule(patienceMs, () => socket.destroy(), true);
+      timers.schedule(closeTimeoutMs, () => socket.destroy(), true);
     });
 }
 
 /**
- * From now on `close` of this session sends GOAWAY, and closes when that is out. Node resets the
- * streams that reach a closed session while it reads them; but nghttp2 hands it none any more once
- * it has sent a GOAWAY.
+ * Makes `close` of this session send GOAWAY first and close once that is sent. Node resets streams
+ * that reach a closed session while it is reading them, but nghttp2 delivers no new streams after
+ * sending GOAWAY.
  */
 export function closeOutsideReads(session: ServerHttp2Session, timers: Timers): void {
   const close = session.close.bind(session);
@@ -68,13 +69,13 @@ export function closeOutsideReads(session: ServerHttp2Session, timers: Timers): 
     if (session.state.outboundQueueSize === 0) close();
     else timers.schedule(UNSENT_PAUSE_MS, closeWhenSent, true);
   };
-  let isAsked = false;
+  let isRequested = false;
   session.close = (callback) => {
     if (callback !== undefined) session.once('close', callback);
     if (session.destroyed) return;
     if (session.socket.destroyed) close();
-    else if (!isAsked) {
-      isAsked = true;
+    else if (!isRequested) {
+      isRequested = true;
       session.goaway();
       timers.defer(closeWhenSent);
     }

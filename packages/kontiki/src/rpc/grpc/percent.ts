@@ -2,8 +2,9 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 /**
- * Percent-codes `grpc-message`: UTF-8 bytes outside the printable ASCII range, and `%` itself
- * (spec: wire-grpc 4.1); also a space at either end, with which Node drops the whole field.
+ * Percent-encodes `grpc-message`: UTF-8 bytes outside the printable ASCII range, and `%` itself
+ * (spec: wire-grpc 4.1). Also encodes a leading or trailing space, which would make Node drop the
+ * whole field.
  */
 export function encodeMessage(message: string): string {
   return percentCoded(message).replace(/^ | $/g, '%20');
@@ -41,8 +42,8 @@ export function decodeMessage(text: string): string {
 }
 
 /**
- * The longest start of percent-coded `text` that has at most `maxLength` characters and cuts no
- * character of the message.
+ * The longest prefix of percent-encoded `text` that has at most `maxLength` characters and splits
+ * no character of the message.
  */
 export function truncateMessage(text: string, maxLength: number): string {
   if (text.length <= maxLength) return text;
@@ -50,8 +51,7 @@ export function truncateMessage(text: string, maxLength: number): string {
   for (let back = 1; back <= 2 && end - back >= 0; back++) {
     if (text.charCodeAt(end - back) === 0x25) end -= back;
   }
-  // Continuation bytes (80..BF) follow a lead byte; step back to the start of the character that
-  // was cut.
+  // Continuation bytes (80..BF) follow a lead byte; step back to the start of the split character.
   while (end >= 3 && /^%[89AB][0-9A-F]$/.test(text.slice(end, end + 3)) && text[end - 3] === '%')
     end -= 3;
   return text.slice(0, end).trimEnd();

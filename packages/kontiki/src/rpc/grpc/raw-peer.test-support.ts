@@ -1,6 +1,6 @@
 import { createServer, type Server, type Socket } from 'node:net';
 
-/** One HTTP/2 frame as it stands on the wire. */
+/** One HTTP/2 frame in its wire format. */
 export interface RawFrame {
   readonly type: number;
   readonly flags: number;
@@ -30,7 +30,7 @@ export function rawFrame(type: number, flags: number, stream: number, payload: U
   return frame;
 }
 
-/** Cuts a byte stream into frames. */
+/** Splits a byte stream into frames. */
 export class RawFrameReader {
   #pending = Buffer.alloc(0);
 
@@ -51,7 +51,7 @@ export class RawFrameReader {
   }
 }
 
-/** A server that speaks just enough HTTP/2 to greet, and records what the client sends. */
+/** A server that speaks just enough HTTP/2 for the handshake, and records what the client sends. */
 export class RawServer {
   readonly frames: RawFrame[] = [];
   readonly sockets: Socket[] = [];

@@ -19,7 +19,7 @@ function steppedRuntime() {
   return { runtime, state };
 }
 
-/** A port where nobody listens. */
+/** A port without a listener. */
 async function freePort(): Promise<number> {
   const server = new RawServer();
   const port = await server.listen();
@@ -37,7 +37,7 @@ function headerBlock(fields: Readonly<Record<string, string>>): Buffer {
   return Buffer.concat(parts);
 }
 
-describe('the pause after failed connection attempts', () => {
+describe('the back-off after failed connection attempts', () => {
   it('grows by a factor up to its limit, and starts again after resetBackoff', async () => {
     const { runtime, state } = steppedRuntime();
     const limits = { ...TEST_LIMITS, reconnectBackoffMinMs: 100, reconnectBackoffMaxMs: 300 };
@@ -65,7 +65,7 @@ describe('the pause after failed connection attempts', () => {
     channel.close(0);
   });
 
-  it('is spread by a fifth to both sides', async () => {
+  it('has a jitter of 20 % either way', async () => {
     for (const [random, pauseMs] of [
       [0, 80],
       [0xffff_ffff, 120],
@@ -85,8 +85,8 @@ describe('the pause after failed connection attempts', () => {
   });
 });
 
-describe('a GOAWAY in two steps, as Java sends it (spec: wire-grpc 3.1)', () => {
-  it('gets its PING answered, open streams finish, new ones take a new connection', async () => {
+describe('a two-step GOAWAY, as Ratis sends it (spec: wire-grpc 3.1)', () => {
+  it('gets its PING acknowledged; open streams finish and new ones use a new connection', async () => {
     const server = new RawServer();
     const target = `127.0.0.1:${await server.listen()}`;
     const options = { tls: undefined, limits: TEST_LIMITS };

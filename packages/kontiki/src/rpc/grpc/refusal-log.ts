@@ -6,14 +6,14 @@ import { formatAddress } from '../listen-error.js';
 
 export const UNKNOWN_ADDRESS = 'unknown';
 
-/** Host and port of the peer. A socket that is closed no longer tells them. */
+/** The peer's host and port. A closed socket no longer reports them. */
 export function addressOf(socket: Pick<Partial<Socket>, 'remoteAddress' | 'remotePort'>): string {
   const { remoteAddress, remotePort } = socket;
   if (remoteAddress === undefined || remotePort === undefined) return UNKNOWN_ADDRESS;
   return formatAddress(remoteAddress, remotePort);
 }
 
-/** Tells why connections were refused; seldom for the same host and reason. */
+/** Logs why connections were refused, rate-limited per host and reason. */
 export class RefusalLog {
   readonly #warnings: SparseWarnings;
 

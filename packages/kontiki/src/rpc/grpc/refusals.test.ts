@@ -97,11 +97,11 @@ async function assertRefused(
   });
 }
 
-describe('a connection that does not fit', () => {
-  it('is told to a TLS client at a plain server, and logged there', () =>
+describe('a mismatched connection', () => {
+  it('is reported to a TLS client of a plaintext server, and logged there', () =>
     assertRefused(undefined, slot(true), /TLS handshake failed: /, /does not speak HTTP\/2/));
 
-  it('is told to a plain client at a TLS server, and logged there', () =>
+  it('is reported to a plaintext client of a TLS server, and logged there', () =>
     assertRefused(
       slot(true),
       undefined,
@@ -109,14 +109,14 @@ describe('a connection that does not fit', () => {
       /TLS handshake failed: /,
     ));
 
-  it('is warned of once while it is tried over and over', () =>
+  it('is logged once while it is retried repeatedly', () =>
     withServer(slot(true), async ({ target, warnings, warned }) => {
       for (let i = 0; i < 3; i++) await callOnce(target, slot(false));
       await warned();
       assert.equal(warnings.length, 1, warnings.join('\n'));
     }));
 
-  it('is told to a client that does not trust the server', () =>
+  it('is reported to a client that does not trust the server', () =>
     assertRefused(
       slot(true),
       slot(true, issued, stranger),
@@ -124,7 +124,7 @@ describe('a connection that does not fit', () => {
       undefined,
     ));
 
-  it('is told to a client without a certificate where one is demanded', () =>
+  it('is reported to a client without a certificate where one is required', () =>
     assertRefused(
       slot(true),
       slot(false),
@@ -132,7 +132,7 @@ describe('a connection that does not fit', () => {
       /TLS handshake failed: peer did not return a certificate/,
     ));
 
-  it('is told to a client whose certificate the server does not trust', () =>
+  it('is reported to a client whose certificate the server does not trust', () =>
     assertRefused(
       slot(true),
       {
@@ -143,7 +143,7 @@ describe('a connection that does not fit', () => {
       /TLS handshake failed: client certificate not accepted \(.+\)/,
     ));
 
-  it('is told to a client when the name or the time of the certificate is wrong', async () => {
+  it('is reported to a client when the name or validity period of the certificate is wrong', async () => {
     await assertRefused(slot(true, elsewhere), slot(true), /127\.0\.0\.1.*cert/, undefined);
     await assertRefused(slot(true, expired), slot(true), /certificate has expired/, undefined);
   });
@@ -167,7 +167,7 @@ describe('a connection that does not fit', () => {
     }
   });
 
-  it('is told to a client whose peer speaks HTTP/1, or says nothing', async () => {
+  it('is reported to a client whose peer speaks HTTP/1 or sends nothing', async () => {
     const server = createServer((socket) => {
       socket.on('error', () => undefined);
       socket.once('data', () => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n'));
@@ -200,8 +200,8 @@ describe('a connection that does not fit', () => {
   });
 });
 
-describe('a server with enough connections', () => {
-  it('closes others, says so, and takes new ones when there is room', async () => {
+describe('a server at its connection limit', () => {
+  it('closes and logs further connections, and accepts new ones when there is capacity', async () => {
     const transport = new GrpcTransport();
     const options = { host: '127.0.0.1', port: 0, tls: undefined, limits: TEST_LIMITS };
     const server = transport.createServer({ ...options, connectionsMax: 1 });
@@ -222,7 +222,7 @@ describe('a server with enough connections', () => {
 });
 
 describe('TLS', () => {
-  it('tells the server who the client is, and only with mutual TLS', async () => {
+  it('gives the server the identity of the client, only with mutual TLS', async () => {
     for (const mutual of [true, false]) {
       const { path, service, stream } = capture();
       await withServer(slot(mutual), async ({ server, target }) => {
@@ -247,7 +247,7 @@ describe('TLS', () => {
     });
   });
 
-  it('looks at the certificate of each connection, and resumes no session', async () => {
+  it('checks the certificate of each connection, and resumes no session', async () => {
     await withServer(slot(true), async ({ server }) => {
       const { port } = server.address;
       const { trustCertificates: ca, certificateChain: cert, privateKey: key } = slot(true);
@@ -261,7 +261,7 @@ describe('TLS', () => {
           socket.on('session', (next: Buffer) => {
             session = next;
           });
-          // Its SETTINGS come after what it tells of sessions.
+          // The server's SETTINGS follow its session tickets.
           await once(socket, 'data');
           assert.equal(socket.isSessionReused(), false, `${maxVersion}, ${time} time`);
           socket.destroy();
@@ -271,7 +271,7 @@ describe('TLS', () => {
     });
   });
 
-  it('takes new certificates without a restart; open connections stay', async () => {
+  it('accepts new certificates without a restart; open connections stay', async () => {
     await withServer(slot(true), async ({ server, target }) => {
       const options = { tls: slot(true), limits: TEST_LIMITS };
       const channel = new GrpcTransport().createChannel(target, options);
@@ -282,7 +282,7 @@ describe('TLS', () => {
       assert.equal((await call(channel, path, Buffer.from('x'))).status.code, StatusCode.OK);
       assert.equal((await callOnce(target, slot(true))).code, StatusCode.UNAVAILABLE);
       assert.equal((await callOnce(target, slot(true, own, stranger))).code, StatusCode.OK);
-      // Who may do what was settled by what the server was made with.
+      // Authorization was fixed by the options that the server was created with.
       assert.throws(
         () => server.updateTls(slot(false)),
         /needs certificates of clients, and keeps/,
@@ -311,7 +311,7 @@ describe('TLS', () => {
     });
   });
 
-  it('takes a revocation list of each of several authorities, at both ends', async () => {
+  it('accepts a revocation list from each of several CAs, at both ends', async () => {
     const second = createCertificateAuthority('second');
     const ipAddresses = ['127.0.0.1'];
     const owners = [authority, second].map((own) => ({
@@ -371,7 +371,7 @@ describe('TLS', () => {
       await good.listener.until(() => good.listener.messages.length === 2);
       for (const { channel } of [good, bad]) channel.close(0);
     });
-    // The other way round: a client hears that the server's is revoked.
+    // The reverse: a client learns that the server's certificate is revoked.
     await withServer(slot(true, revoked), async ({ target }) => {
       const { channel, stream, listener } = openBy(target, issued);
       stream.send(Buffer.from('x'));

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 
-/** A TCP relay whose connections can be counted, cut and lost. */
+/** A TCP relay whose connections can be counted, closed and blackholed. */
 export async function startRelay(toPort: number) {
   const sockets: Socket[] = [];
   const pairs: Socket[][] = [];
@@ -22,11 +22,11 @@ export async function startRelay(toPort: number) {
   await once(server, 'listening');
   return {
     sockets,
-    /** What is sent over the present connections vanishes, without a word to either end. */
+    /** Silently drops everything sent over the current connections. */
     lose: () => {
       for (const socket of pairs.flat()) socket.unpipe().resume();
     },
-    /** The present connections stay, and nobody reads from them any more. */
+    /** Keeps the current connections open but stops reading from them. */
     freeze: () => {
       for (const socket of pairs.flat()) socket.unpipe().pause();
     },

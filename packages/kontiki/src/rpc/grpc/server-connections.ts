@@ -19,18 +19,15 @@ import { addressOf, RefusalLog, UNKNOWN_ADDRESS } from './refusal-log.js';
  */
 const HANDSHAKE_TIMEOUT_MS = 20_000;
 
-/**
- * A silent peer is pinged after so long, and given up after so long, unless the limits say
- * otherwise.
- */
+/** The default time after which a silent peer is pinged. */
 const PING_TIME_MS = 60_000;
 
-/** For messages that are not there as a whole, unless the options say otherwise. */
+/** The default memory limit for incomplete messages. */
 export const INBOUND_MEMORY_BYTES = 1024 * 1024 * 1024;
 
 /**
- * Replies that are not taken may use more: many callers may ask at the same time, and the network
- * is slower than the answers.
+ * Unread replies may use more memory: many callers may send requests at once, and replies are
+ * produced faster than the network carries them.
  */
 const OUTBOUND_SHARE = 2;
 
@@ -39,17 +36,17 @@ interface Connection {
   readonly tlsPeer?: TlsPeer | undefined;
   readonly memory: ConnectionMemory;
   readonly output: ConnectionOutput;
-  /** That are open. */
+  /** The number of open streams. */
   streams: number;
   greeted: boolean;
 }
 
-/** The sockets and sessions of a server: who is there, what went wrong, and how they end. */
+/** Tracks the sockets and sessions of a server: their peers, their errors and their shutdown. */
 export class ServerConnections {
   readonly #runtime: Runtime;
   readonly #logger: Logger;
   readonly #sockets = new Set<Socket>();
-  /** A socket that is closed no longer tells its address. */
+  /** A closed socket no longer reports its address. */
   readonly #addresses = new WeakMap<Socket, string>();
   readonly #sessions = new Map<ServerHttp2Session, Connection>();
   readonly #times: KeepaliveTimes;
@@ -59,7 +56,7 @@ export class ServerConnections {
   /** A handshake uses the material that was current when its socket was accepted. */
   readonly #acceptedWith = new WeakMap<Socket, TlsMaterial | undefined>();
   #material: TlsMaterial | undefined;
-  #cutTimer: Timer | undefined;
+  #destroyTimer: Timer | undefined;
   #closing = false;
   #onEmpty: (() => void) | undefined;
 
@@ -118,7 +115,7 @@ export class ServerConnections {
     const timer = this.#runtime.timers.schedule(
       HANDSHAKE_TIMEOUT_MS,
       () => {
-        // What came while this process stood still is read first.
+        // Data that arrived during a process pause is read first.
         this.#runtime.timers.defer(() => {
           if (connection.greeted || session.destroyed) return;
           this.#refusals.warn(connection.identity.remoteAddress, 'no HTTP/2 SETTINGS within 20 s');
@@ -141,11 +138,13 @@ export class ServerConnections {
       this.#output.disconnect(output);
     });
     if (this.#closing) session.close();
-    // Its handshake may have begun before there was a new list.
+    // The handshake may have started before the revocation list was updated.
     this.#endIfRevoked(session, connection);
   }
 
-  /** New connections use this material; those whose certificates it revokes end. */
+  /**
+   * Sets the material for new connections, and closes connections whose certificates it revokes.
+   */
   renew(material: TlsMaterial): void {
     this.#material = material;
     for (const [session, connection] of this.#sessions) this.#endIfRevoked(session, connection);
@@ -159,8 +158,8 @@ export class ServerConnections {
   }
 
   /**
-   * Pings a silent peer. This finds dead connections, and those that Node 20 leaves open, without
-   * reading from them, after it answered a protocol error by GOAWAY.
+   * Pings a silent peer. This detects dead connections, and those that Node 20 leaves open but
+   * stops reading after it has sent GOAWAY for a protocol error.
    */
   #watch(session: ServerHttp2Session, connection: Connection): Keepalive {
     const { timers } = this.#runtime;
@@ -186,15 +185,15 @@ export class ServerConnections {
     for (const session of this.#sessions.keys()) session.close();
   }
 
-  cutAfter(graceMs: number): void {
-    this.#cutTimer?.cancel();
+  destroyAfter(graceMs: number): void {
+    this.#destroyTimer?.cancel();
     if (this.#sockets.size === 0) return;
-    this.#cutTimer = this.#runtime.timers.schedule(Math.max(0, graceMs), () => this.cut());
+    this.#destroyTimer = this.#runtime.timers.schedule(Math.max(0, graceMs), () => this.destroyAll());
   }
 
-  /** Nothing more is read or written from now on. */
-  cut(): void {
-    // A session that is destroyed would first reset its streams, with a code that says no error.
+  /** Destroys all sockets; nothing more is read or written. */
+  destroyAll(): void {
+    // Destroying the session would first reset its streams with NO_ERROR.
     for (const socket of this.#sockets) socket.destroy();
   }
 
@@ -218,7 +217,7 @@ export class ServerConnections {
 
   #reportEmpty(): void {
     if (this.#onEmpty === undefined || this.#sockets.size > 0) return;
-    this.#cutTimer?.cancel();
+    this.#destroyTimer?.cancel();
     const onEmpty = this.#onEmpty;
     this.#onEmpty = undefined;
     onEmpty();
@@ -241,15 +240,17 @@ export class ServerConnections {
   }
 }
 
-/** The TCP socket below a TLS socket. Node does not document it, so callers can do without. */
+/**
+ * The TCP socket below a TLS socket. Node does not document it, so callers must tolerate undefined.
+ */
 function tcpSocketOf(socket: Socket): Socket | undefined {
   return (socket as { readonly _parent?: Socket | null })._parent ?? undefined;
 }
 
 function describeTls(error: Error, socket: TLSSocket): string {
   const { reason, code } = error as { reason?: string; code?: string };
-  // Node hangs up on a certificate that it could not verify, and keeps the reason here (a code,
-  // whatever the type says).
+  // Node disconnects on a certificate that it cannot verify and stores the reason here (a code,
+  // despite the declared type).
   const rejection: unknown = socket.authorizationError;
   if (rejection != null) return `client certificate not accepted (${String(rejection)})`;
   return reason === undefined ? error.message : `${reason} (${code ?? 'TLS'})`;

@@ -37,14 +37,14 @@ export interface ExchangeContext {
 export interface ExchangeListener {
   onMessage(message: Uint8Array): void;
   onHalfClose(): void;
-  /** The exchange is over by the peer's act, the deadline or a failure; never after `end`. */
+  /** The peer, the deadline or a failure ended the exchange. Never called after `end`. */
   onEnd(status: RpcStatus): void;
   onDrain(): void;
 }
 
 const ACCEPTED_ENCODINGS = { 'grpc-accept-encoding': 'identity' } as const;
 
-/** Response headers in Java's order; they go out with the first message (spec: wire-grpc 3.1). */
+/** Response headers in grpc-java's order, sent with the first message (spec: wire-grpc 3.1). */
 const RESPONSE_HEADERS = {
   ':status': 200,
   'content-type': 'application/grpc',
@@ -63,7 +63,7 @@ export class ServerExchange implements OutboundStream {
   #writeListener: WriteListener | undefined;
   #listener: ExchangeListener | undefined;
   #reader: FrameReader | undefined;
-  /** Of what waits to be sent, so much is counted. */
+  /** The unsent bytes that are counted in the outbound memory. */
   #countedBytes = 0;
   #ended = false;
   #responded = false;
@@ -116,7 +116,7 @@ export class ServerExchange implements OutboundStream {
       {
         onMessage: (message) => this.#guard((to) => to.onMessage(message)),
         onReadEnd: (truncated) => this.#onReadEnd(truncated),
-        onReadFailure: (status) => this.#failByUs(status),
+        onReadFailure: (status) => this.#failLocally(status),
       },
     );
   }
@@ -133,7 +133,7 @@ export class ServerExchange implements OutboundStream {
     const text = `message of ${size} bytes is larger than the sending limit of ${limit}`;
     const status = localStatus(StatusCode.RESOURCE_EXHAUSTED, text);
     this.#sendEnd(status);
-    this.#tellEndLater(status);
+    this.#notifyEndLater(status);
     return true;
   }
 
@@ -210,29 +210,31 @@ export class ServerExchange implements OutboundStream {
   }
 
   #onReadEnd(truncated: boolean): void {
-    // Node ends the input of a stream that was reset, too; 'close' follows then and tells why.
+    // Node also ends the input of a reset stream; 'close' then follows with the cause.
     if (this.#http2.aborted || (this.#http2.rstCode ?? 0) !== constants.NGHTTP2_NO_ERROR) return;
     if (truncated) {
-      this.#failByUs(localStatus(StatusCode.INTERNAL, 'peer half-closed inside a message'));
+      this.#failLocally(localStatus(StatusCode.INTERNAL, 'peer half-closed inside a message'));
     } else {
       this.#guard((listener) => listener.onHalfClose());
     }
   }
 
-  #failByUs(status: RpcStatus): void {
+  #failLocally(status: RpcStatus): void {
     if (this.#ended) return;
     this.#sendEnd(status);
-    this.#tellEnd(status);
+    this.#notifyEnd(status);
   }
 
-  /** Also after an own end: a caller that takes nothing would keep its reply here for ever. */
+  /**
+   * Applies even after a local `end`: a caller that never reads would keep its reply here forever.
+   */
   #onDeadline(): void {
     const status = localStatus(StatusCode.DEADLINE_EXCEEDED, 'deadline exceeded');
-    if (this.#writer.bufferedBytes === 0) this.#failByUs(status);
+    if (this.#writer.bufferedBytes === 0) this.#failLocally(status);
     else this.#abandon(constants.NGHTTP2_CANCEL, status);
   }
 
-  /** Ends the exchange without what the peer has not taken. */
+  /** Ends the exchange and drops the data that the peer has not read. */
   #abandon(http2Code: number, status: RpcStatus): void {
     this.#writer.stop();
     this.#count();
@@ -241,7 +243,7 @@ export class ServerExchange implements OutboundStream {
     if (this.#ended) return;
     this.#ended = true;
     this.#reader?.stop();
-    this.#tellEndLater(status);
+    this.#notifyEndLater(status);
   }
 
   #onClose(): void {
@@ -253,7 +255,7 @@ export class ServerExchange implements OutboundStream {
     if (this.#ended) return;
     this.#ended = true;
     this.#reader?.stop();
-    this.#tellEnd(this.#closeStatus());
+    this.#notifyEnd(this.#closeStatus());
   }
 
   #closeStatus(): RpcStatus {
@@ -264,11 +266,11 @@ export class ServerExchange implements OutboundStream {
     return statusOfReset(this.#http2.rstCode ?? constants.NGHTTP2_CANCEL);
   }
 
-  #tellEndLater(status: RpcStatus): void {
-    this.context.runtime.timers.enqueue(() => this.#tellEnd(status));
+  #notifyEndLater(status: RpcStatus): void {
+    this.context.runtime.timers.enqueue(() => this.#notifyEnd(status));
   }
 
-  #tellEnd(status: RpcStatus): void {
+  #notifyEnd(status: RpcStatus): void {
     const listener = this.#listener;
     this.#listener = undefined;
     try {
@@ -279,8 +281,8 @@ export class ServerExchange implements OutboundStream {
   }
 
   /**
-   * An exception of a handler ends its stream as an unchecked one does in Java (spec: wire-grpc
-   * 4.5).
+   * An exception from a handler ends its stream, like an unchecked exception in Ratis (spec:
+   * wire-grpc 4.5).
    */
   #guard(callback: (listener: ExchangeListener) => void): void {
     const listener = this.#listener;
@@ -289,7 +291,7 @@ export class ServerExchange implements OutboundStream {
       callback(listener);
     } catch (error) {
       this.#logFailure(error);
-      this.#failByUs(localStatus(StatusCode.UNKNOWN, 'Application error processing RPC'));
+      this.#failLocally(localStatus(StatusCode.UNKNOWN, 'Application error processing RPC'));
     }
   }
 

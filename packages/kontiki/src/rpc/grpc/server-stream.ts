@@ -61,7 +61,7 @@ export class GrpcServerStream implements ServerStream {
   }
 }
 
-/** Lets `handler` take the stream of `exchange`. */
+/** Passes the stream of `exchange` to `handler`. */
 export function serveStream(exchange: ServerExchange, handler: StreamHandler): void {
   const stream = new GrpcServerStream(exchange);
   let listener: StreamListener & WriteListener;

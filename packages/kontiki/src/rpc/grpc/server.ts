@@ -31,9 +31,10 @@ import { localStatus } from './status.js';
 import { parseTimeout } from './timeout.js';
 
 /**
- * Open ones of a connection. Java's blocking calls have one each, and its leaders forget streams
- * without a word: they would take the end of one for that of its successor (spec: wire-grpc 7.3.4).
- * So the peer is sent to a new connection, and the full one goes on with what it has.
+ * The maximum number of open streams per connection. Ratis uses one per blocking call, and its
+ * leaders abandon streams silently and would mistake the end of one for the end of its successor
+ * (spec: wire-grpc 7.3.4). At the limit the peer is therefore sent to a new connection, and the
+ * full one keeps its streams.
  */
 const STREAMS_MAX = 10_000;
 const KEPT_HEADERS_MAX = 1_024;
@@ -70,7 +71,7 @@ export class GrpcServer implements RpcServer {
     return this.#address;
   }
 
-  /** Of the socket that it listens with; undefined before, and on Windows. */
+  /** The file descriptor of the listening socket; undefined before `listen` and on Windows. */
   get descriptor(): number | undefined {
     const { fd = -1 } = (this.#server as { _handle?: { fd?: number } | null })._handle ?? {};
     return fd < 0 ? undefined : fd;
@@ -82,7 +83,8 @@ export class GrpcServer implements RpcServer {
 
   /**
    * `shared`: other threads of this process listen on the same port, which not every system and
-   * version of Node can do. `socket`: one that listens there already, and is this server's now.
+   * Node version supports. `socket`: a socket that is already listening, which this server takes
+   * over.
    */
   async listen(where: { port?: number; shared?: boolean; socket?: Server } = {}): Promise<void> {
     const { host } = this.#options;
@@ -107,16 +109,17 @@ export class GrpcServer implements RpcServer {
     await this.#opening;
   }
 
-  /** Serves a connection that was accepted elsewhere, and that nothing was read from. */
+  /** Serves a connection that was accepted elsewhere and has not been read from. */
   adopt(socket: Socket): void {
-    // One that came from another thread does not read yet, and HTTP/2 would not begin to.
+    // A socket from another thread is not reading yet, and HTTP/2 would not start it.
     socket.read(0);
     this.#server.emit('connection', socket);
   }
 
   /**
-   * New connections get these certificates; open ones end if theirs is revoked by now. Throws
-   * InvalidArgumentError without TLS, TlsConfigurationError for unusable ones.
+   * Sets the certificates for new connections, and closes open connections whose certificates are
+   * now revoked. Throws InvalidArgumentError without TLS, and TlsConfigurationError for unusable
+   * certificates.
    */
   updateTls(tls: TlsOptions): void {
     const material = loadRenewedServerTls(tls, this.#options.tls);
@@ -128,7 +131,7 @@ export class GrpcServer implements RpcServer {
 
   close(graceMs: number): Promise<void> {
     if (this.#closing !== undefined) {
-      this.#connections.cutAfter(graceMs);
+      this.#connections.destroyAfter(graceMs);
       return this.#closing;
     }
     this.#closing = new Promise((resolve) => {
@@ -137,14 +140,14 @@ export class GrpcServer implements RpcServer {
       if (this.#server.listening || this.#opening === undefined) stop();
       else this.#opening.then(stop, stop);
       this.#connections.closeAll();
-      this.#connections.cutAfter(graceMs);
+      this.#connections.destroyAfter(graceMs);
     });
     return this.#closing;
   }
 
-  /** Cuts all connections, before this returns. */
-  cut(): void {
-    this.#connections.cut();
+  /** Destroys all connections synchronously. */
+  abort(): void {
+    this.#connections.destroyAll();
   }
 
   #onSession(session: ServerHttp2Session): void {
@@ -153,7 +156,7 @@ export class GrpcServer implements RpcServer {
   }
 
   #onStream(http2: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
-    http2.on('error', () => undefined); // 'close' follows, and its code tells more
+    http2.on('error', () => undefined); // 'close' follows, with a more specific code
     if (http2.destroyed || http2.closed || http2.session === undefined) return;
     const connection = this.#connections.of(http2.session);
     connection.streams++;
@@ -193,7 +196,7 @@ export class GrpcServer implements RpcServer {
     });
     if (malformed !== undefined) exchange.end(localStatus(StatusCode.INTERNAL, malformed));
     else if (this.#closing === undefined) this.#dispatch(exchange, path);
-    // It came before GOAWAY went out, which may tell the peer that nobody looked at this stream.
+    // The stream arrived before GOAWAY was sent, which may report it to the peer as unprocessed.
     else exchange.end(localStatus(StatusCode.UNAVAILABLE, 'the server is closing'));
   }
 

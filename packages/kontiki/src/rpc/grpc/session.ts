@@ -13,23 +13,23 @@ import { Keepalive, keepaliveTimes } from './keepalive.js';
 import { destroyOutsideReads } from './outside-reads.js';
 import type { Target } from './target.js';
 
-/** A server is pinged after so much silence. */
+/** A server is pinged after this long without input. */
 const PING_TIME_MS = 10_000;
 
 /**
- * Java servers take a ping every 5 minutes while calls are open, the first one 5 minutes after the
- * beginning, and two others each time that they have sent headers or data; then they end the
+ * Ratis servers allow one ping every 5 minutes while calls are open, the first 5 minutes after
+ * connecting, plus two more each time they have sent headers or data. Beyond that they close the
  * connection (spec: wire-grpc 3.1).
  */
 const PING_PAUSE_MS = 310_000;
 const EXTRA_PINGS = 2;
 
-/** Node refuses more for one address of a host. */
+/** The longest connect timeout that Node accepts for one address of a host. */
 const ATTEMPT_MAX_MS = 2 ** 31 - 1;
 
 /**
- * Streams open at once. Later Node versions take more than 5,000 frames that wait to be sent for a
- * flood, at either end, and close the connection.
+ * The maximum number of open streams. Newer Node versions treat more than 5,000 unsent frames, at
+ * either end, as a flood and close the connection.
  */
 const MAX_STREAMS = 2_000;
 
@@ -44,11 +44,11 @@ export interface SessionOptions {
 }
 
 export interface SessionListener {
-  /** TCP, TLS and the peer's SETTINGS are there. */
+  /** TCP and TLS are established and the peer's SETTINGS have arrived. */
   onReady(): void;
   /** The peer sent GOAWAY: open streams may finish, new ones need another session. */
   onDraining(): void;
-  /** The socket is gone. `error` is undefined after an orderly close. Called exactly once. */
+  /** The socket is closed. `error` is undefined after a graceful close. Called exactly once. */
   onClosed(error: ConnectionError | undefined): void;
 }
 
@@ -67,8 +67,8 @@ export class ClientSession {
   #openStreams = 0;
   #nextPingMs = Number.POSITIVE_INFINITY;
   #extraPings = EXTRA_PINGS;
-  /** Something was sent since the server was last heard, or pinged. */
-  #owesAnswer = false;
+  /** True if something was sent since the last input from the server or the last ping. */
+  #awaitsReply = false;
   #wasReady = false;
 
   constructor(options: SessionOptions, listener: SessionListener) {
@@ -77,7 +77,7 @@ export class ClientSession {
     this.#step = 'connect failed';
     const { target, tls, runtime, limits } = options;
     this.#connectTimer = runtime.timers.schedule(limits.connectTimeoutMs, () => {
-      // What came while this process stood still is read first.
+      // Data that arrived during a process pause is read first.
       runtime.timers.defer(() => {
         if (this.#state !== 'connecting') return;
         this.destroy(`${this.#step}: no answer within ${limits.connectTimeoutMs} ms`);
@@ -99,19 +99,21 @@ export class ClientSession {
     return this.#wasReady;
   }
 
-  /** Why the connection was lost; undefined while it lives, and after an orderly close. */
+  /** Why the connection was lost; undefined while it is open and after a graceful close. */
   get error(): ConnectionError | undefined {
     return this.#error;
   }
 
-  /** True when streams of this session cannot have been ended by the peer's own word. */
+  /**
+   * True if the session's streams ended with the connection, not by an explicit act of the peer.
+   */
   get isLost(): boolean {
     return this.#error !== undefined || this.#socket.destroyed || this.#http2?.destroyed === true;
   }
 
   /**
-   * Opens a stream, which `cancel` resets. Throws when the session takes no more; the caller then
-   * uses another one.
+   * Opens a stream, which `cancel` resets. Throws if the session accepts no more streams; the
+   * caller then uses another session.
    */
   request(headers: Record<string, string>, cancel: AbortSignal): ClientHttp2Stream {
     const http2 = this.#http2;
@@ -121,12 +123,12 @@ export class ClientSession {
     if (this.#openStreams >= MAX_STREAMS) throw this.#errorOf('the connection is full');
     const stream = http2.request(headers, { endStream: false, signal: cancel });
     if (stream.id === undefined) {
-      // A connection has numbers for 2^30 streams.
-      stream.on('error', () => undefined); // told here
+      // A connection has ids for 2^30 streams.
+      stream.on('error', () => undefined); // reported by the throw below
       throw this.#errorOf('the connection takes no more streams');
     }
     this.#openStreams++;
-    this.#owesAnswer = true;
+    this.#awaitsReply = true;
     stream.once('close', () => {
       this.#openStreams--;
       if (this.#state === 'draining') this.#closeIfIdle();
@@ -134,14 +136,14 @@ export class ClientSession {
     return stream;
   }
 
-  /** A message went out on one of its streams. */
+  /** Records that a message was sent on one of the streams. */
   sent(): void {
-    this.#owesAnswer = true;
+    this.#awaitsReply = true;
   }
 
-  /** Headers or a message came on one of its streams. */
+  /** Records that headers or a message arrived on one of the streams. */
   heard(): void {
-    this.#owesAnswer = false;
+    this.#awaitsReply = false;
     this.#extraPings = EXTRA_PINGS;
   }
 
@@ -168,14 +170,15 @@ export class ClientSession {
     this.destroy(`the certificate of the server is ${revocation}`);
   }
 
-  /** Cuts the connection; its streams end with `reason`. */
+  /** Destroys the connection; its streams end with `reason`. */
   destroy(reason?: string): void {
     if (this.#state === 'closed') return;
     this.#closeWith(reason === undefined ? undefined : this.#errorOf(reason));
   }
 
   #addressOf({ host, port }: Target): TcpNetConnectOpts {
-    // For each address of a host: Node's own 250 ms are less than some networks take.
+    // The timeout for each address of a host: Node's default of 250 ms is too short for some
+    // networks.
     const timeoutMs = Math.floor(this.#options.limits.connectTimeoutMs / 2);
     const attemptMs = Math.min(Math.max(10, timeoutMs), ATTEMPT_MAX_MS);
     return { host, port, autoSelectFamilyAttemptTimeout: attemptMs };
@@ -210,10 +213,11 @@ export class ClientSession {
   #startHttp2(): void {
     if (this.#state !== 'connecting') return;
     const { limits, runtime, tls } = this.#options;
-    // With TLS 1.3 the server judges our certificate after our own handshake is done.
+    // With TLS 1.3 the server verifies the client certificate after the client's handshake is done.
     if (tls === undefined) this.#step = 'peer does not speak HTTP/2';
     const options = http2SessionOptions(limits, false);
-    // The socket is there, and each call has an authority of its own; not every host fits a URL.
+    // The socket exists and each call has its own `:authority`; not every host name is valid in a
+    // URL.
     const http2 = nodeHttp2().connect(
       tls === undefined ? 'http://localhost' : 'https://localhost',
       {
@@ -243,23 +247,23 @@ export class ClientSession {
   }
 
   /**
-   * Pings find a server whose packets vanish without a word: the system would try for a quarter of
-   * an hour. The extra ones are kept for a server that owes an answer.
+   * Pings detect a server whose packets are silently dropped, where the operating system would
+   * retry for 15 minutes. The extra pings are reserved for a server that owes a reply.
    */
   #mayPing(): boolean {
     const nowMs = this.#options.runtime.clock.nowMs();
     if (this.#openStreams > 0 && nowMs >= this.#nextPingMs) {
       this.#nextPingMs = nowMs + PING_PAUSE_MS;
     } else {
-      if (!this.#owesAnswer || this.#extraPings === 0) return false;
+      if (!this.#awaitsReply || this.#extraPings === 0) return false;
       this.#extraPings--;
     }
-    this.#owesAnswer = false; // its answer shows that all before has arrived
+    this.#awaitsReply = false; // the ping's reply confirms all earlier data
     return true;
   }
 
   #onReady(): void {
-    // SETTINGS may still come after it was destroyed.
+    // SETTINGS may still arrive after the session was destroyed.
     if (this.#state !== 'connecting' || this.isLost) return;
     this.#connectTimer.cancel();
     this.#step = 'connection lost';
@@ -343,8 +347,8 @@ const REASONS: Readonly<Record<string, string>> = {
 };
 
 /**
- * The reason for people, and the system's name for it. Node's own texts repeat the address, which
- * the error names already; OpenSSL's are long lines of library positions.
+ * A readable reason plus the system's error code. Node's messages repeat the address, which the
+ * error already contains, and OpenSSL's are long lists of source positions.
  */
 function describe(error: Error): string {
   const { reason, code, library } = error as { reason?: string; code?: string; library?: string };

@@ -6,13 +6,12 @@ import { addMetadata, headerListBytes, readMetadata } from './metadata.js';
 import { decodeMessage, encodeMessage, truncateMessage } from './percent.js';
 
 /**
- * Bound of all trailers together. A Java peer refuses header lists of more than 8192 bytes (spec:
- * wire-grpc 4.3); the rest leaves room for the fields that a reply made of trailers only has in
- * front.
+ * The limit for all trailers together. A Ratis peer rejects header lists above 8192 bytes (spec:
+ * wire-grpc 4.3); the remainder is for the leading fields of a trailers-only response.
  */
 export const MAX_TRAILER_BYTES = 8_000;
 
-/** A status that is made at this end. */
+/** A status that originates at this end. */
 export function localStatus(code: StatusCode, message: string, cause?: Error): RpcStatus {
   return cause === undefined
     ? { code, message, metadata: {} }
@@ -20,14 +19,14 @@ export function localStatus(code: StatusCode, message: string, cause?: Error): R
 }
 
 /**
- * The trailers of a status. Kept below MAX_TRAILER_BYTES: metadata that does not fit is left out,
- * then the message is cut. Metadata that cannot be sent at all turns the status into INTERNAL, so
- * that the peer always hears of the end.
+ * The trailers of a status, kept below MAX_TRAILER_BYTES: metadata that does not fit is omitted,
+ * then the message is truncated. Metadata that cannot be sent at all turns the status into
+ * INTERNAL, so that the peer always learns of the end.
  */
 export function encodeTrailers(status: RpcStatus): Record<string, string> {
   const trailers: Record<string, string> = { 'grpc-status': String(status.code) };
   let message = status.message;
-  let room = MAX_TRAILER_BYTES - headerListBytes(trailers);
+  let freeBytes = MAX_TRAILER_BYTES - headerListBytes(trailers);
   const fields: Record<string, string> = {};
   try {
     addMetadata(fields, status.metadata);
@@ -37,13 +36,13 @@ export function encodeTrailers(status: RpcStatus): Record<string, string> {
   }
   for (const [name, value] of Object.entries(fields)) {
     const size = headerListBytes({ [name]: value });
-    if (size > room) delete fields[name];
-    else room -= size;
+    if (size > freeBytes) delete fields[name];
+    else freeBytes -= size;
   }
   if (message !== '') {
     const overhead = headerListBytes({ 'grpc-message': '' });
-    trailers['grpc-message'] = truncateMessage(encodeMessage(message), room - overhead);
-    if (room <= overhead) delete trailers['grpc-message'];
+    trailers['grpc-message'] = truncateMessage(encodeMessage(message), freeBytes - overhead);
+    if (freeBytes <= overhead) delete trailers['grpc-message'];
   }
   return { ...fields, ...trailers };
 }
@@ -65,7 +64,10 @@ function isStatusCode(code: number): code is StatusCode {
   return Number.isInteger(code) && code >= StatusCode.OK && code <= StatusCode.UNAUTHENTICATED;
 }
 
-/** The status of an HTTP answer that is not gRPC (the table of the gRPC protocol documents). */
+/**
+ * The status for an HTTP response that is not gRPC, following the table in the gRPC protocol
+ * documents.
+ */
 export function statusOfHttp(httpStatus: number, contentType: string | undefined): RpcStatus {
   const type = contentType === undefined ? 'without content type' : `of type ${contentType}`;
   const text = `peer does not speak gRPC: HTTP status ${httpStatus}, body ${type}`;

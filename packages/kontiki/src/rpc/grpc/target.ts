@@ -5,12 +5,10 @@ export interface Target {
   readonly port: number;
 }
 
-/**
- * How gRPC writes that a name is to be looked up: `dns:///`, and `dns:` before a host and a port.
- */
+/** gRPC's prefixes for a name to resolve: `dns:///`, and `dns:` before a host and a port. */
 const DNS_PREFIX = /^dns:(?:\/\/[^/]*\/|(?=.+:\d+$))/;
 
-/** Splits `host:port` or `[IPv6]:port`, also behind `dns:///`. Throws InvalidArgumentError. */
+/** Splits `host:port` or `[IPv6]:port`, optionally after `dns:///`. Throws InvalidArgumentError. */
 export function parseTarget(target: string): Target {
   const text = target.replace(DNS_PREFIX, '');
   const match = /^(?:\[([0-9a-fA-F:.]+(?:%[\w.-]+)?)\]|([^:[\]/\s]+)):(\d{1,5})$/.exec(text);

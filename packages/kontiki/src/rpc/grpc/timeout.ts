@@ -14,8 +14,8 @@ const UNIT_NANOS: Readonly<Record<string, number>> = {
 const MAX_DIGITS_VALUE = 99_999_999;
 
 /**
- * The text of a `grpc-timeout` header: microseconds while they fit in eight digits, as Java sends
- * them, then coarser units, rounded up (spec: wire-grpc 3.1).
+ * The text of a `grpc-timeout` header: microseconds while they fit in eight digits, as grpc-java
+ * sends them, then coarser units, rounded up (spec: wire-grpc 3.1).
  */
 export function formatTimeout(timeoutMs: number): string {
   const micros = Math.max(1, Math.round(timeoutMs * 1_000));

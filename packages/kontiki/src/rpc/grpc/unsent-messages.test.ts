@@ -12,7 +12,7 @@ const LARGE = { maxOutboundMessageBytes: 8 * MEBIBYTE, maxInboundMessageBytes: 8
 const transport = new GrpcTransport();
 const HARNESS = { name: 'grpc', transport, host: '127.0.0.1' };
 
-/** Reads nothing of what comes on its stream. */
+/** Never reads from its stream. */
 const DEAF: ServiceDefinition = {
   unary: { ...ECHO.unary },
   streams: {
@@ -23,15 +23,15 @@ const DEAF: ServiceDefinition = {
   },
 };
 
-describe('a connection goes on', () => {
-  it('after many messages were given up that had not left', () =>
+describe('a connection keeps working', () => {
+  it('after many unsent messages were cancelled', () =>
     withServer(
       HARNESS,
       DEAF,
       async ({ channel }) => {
         const message = new Uint8Array(4 * MEBIBYTE);
         await call(channel, '/test.Echo/unary', new Uint8Array(1));
-        // Node 20 counted them for ever, and refused all streams beyond 64 MB.
+        // Node 20 counts them forever, and would refuse all streams beyond 64 MB.
         for (let i = 0; i < 30; i++) {
           const { stream, listener } = open(channel, '/test.Echo/deaf');
           stream.send(message);
@@ -45,7 +45,7 @@ describe('a connection goes on', () => {
       LARGE,
     ));
 
-  it('when a server answers before it has everything', async () => {
+  it('when a server replies before it has received everything', async () => {
     const server = createServer();
     server.on('stream', (stream) => {
       stream.on('error', () => undefined);
@@ -70,7 +70,7 @@ describe('a connection goes on', () => {
   });
 });
 
-describe('a reply that nobody takes', () => {
+describe('an unread reply', () => {
   it('is kept until the deadline of its caller', () =>
     withServer(HARNESS, ECHO, async ({ server }) => {
       const { port } = server.address;

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { takesTurns, WindowShare } from './window-share.js';
+import { isRoundRobin, WindowShare } from './window-share.js';
 
-test('streams take turns in nghttp2 before 1.65, and in no version that is unknown', () => {
+test('nghttp2 is round-robin before 1.65, and unknown versions are assumed not to be', () => {
   const versions = ['1.60.0', '1.64.0', '1.65.0', '2.0.0', ''];
-  assert.deepEqual(versions.filter(takesTurns), ['1.60.0', '1.64.0']);
+  assert.deepEqual(versions.filter(isRoundRobin), ['1.60.0', '1.64.0']);
 });
 
 test('a write of each busy stream, and one more, fit into half of the widest window', () => {

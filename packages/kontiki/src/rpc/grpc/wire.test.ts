@@ -13,8 +13,8 @@ import { GrpcTransport } from './transport.js';
 const transport = new GrpcTransport();
 const OPTIONS = { tls: undefined, limits: TEST_LIMITS };
 
-describe('what goes over the wire', () => {
-  it('are request headers in the order of Java (spec: wire-grpc 3.1)', async () => {
+describe('the wire format', () => {
+  it('has request headers in the order of grpc-java (spec: wire-grpc 3.1)', async () => {
     const server = createServer();
     const seen = new Promise<string[]>((resolve) => {
       server.on(
@@ -58,7 +58,7 @@ describe('what goes over the wire', () => {
     assert.ok(timeout > 30_000_000 && timeout <= 90_000_000, `grpc-timeout ${raw[19]}`);
   });
 
-  it('are response headers as Java sends them, with the first message only', async () => {
+  it('has response headers as grpc-java sends them, with the first message only', async () => {
     await withHttp2Client(async (request) => {
       const stream = request('/test.Echo/stream');
       let headers: string[] = [];
@@ -84,7 +84,7 @@ describe('what goes over the wire', () => {
     });
   });
 
-  it('is one header block with the status when there is no message', async () => {
+  it('has one header block with the status when there is no message', async () => {
     await withHttp2Client(async (request) => {
       const stream = request('/test.Echo/none');
       const [headers, flags] = await new Promise<[Record<string, unknown>, number]>((resolve) => {
@@ -97,7 +97,7 @@ describe('what goes over the wire', () => {
     });
   });
 
-  it('refuses what is no gRPC request by an HTTP status', async () => {
+  it('refuses non-gRPC requests with an HTTP status', async () => {
     await withHttp2Client(async (request) => {
       const statuses = [];
       for (const headers of [{ ':method': 'GET' }, { 'content-type': 'text/plain' }]) {
@@ -111,7 +111,7 @@ describe('what goes over the wire', () => {
     });
   });
 
-  it('answers bad frames with a status: compressed, unknown flag, too long, cut', async () => {
+  it('replies to bad frames with a status: compressed, unknown flag, too long, truncated', async () => {
     await withHttp2Client(async (request) => {
       const codes: unknown[] = [];
       for (const bytes of [
@@ -158,7 +158,7 @@ describe('what goes over the wire', () => {
     });
   });
 
-  it('answers a malformed grpc-timeout with INTERNAL', async () => {
+  it('replies to a malformed grpc-timeout with INTERNAL', async () => {
     await withHttp2Client(async (request) => {
       const stream = request('/test.Echo/stream', { 'grpc-timeout': '10 s' });
       stream.resume();

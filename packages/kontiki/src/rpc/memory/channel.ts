@@ -19,8 +19,8 @@ import { local, MemoryStream } from './stream.js';
 import { StreamSet } from './stream-set.js';
 
 /**
- * A channel to an address of a MemoryNetwork. There is no connection that could be lost: it is
- * ready while a server listens.
+ * A channel to an address in a MemoryNetwork. It has no connection to lose, and is ready while a
+ * server listens.
  */
 export class MemoryChannel implements RpcChannel {
   readonly target: string;
@@ -103,6 +103,6 @@ export class MemoryChannel implements RpcChannel {
       ...local(StatusCode.UNAVAILABLE, `${this.target}: ${reason}`),
       cause: new Error(reason),
     };
-    stream.cut(status, status);
+    stream.terminate(status, status);
   }
 }

@@ -1,7 +1,7 @@
 import { formatAddress, ListenError } from '../listen-error.js';
 import type { MemoryServer } from './server.js';
 
-/** Ports that are given out for port 0 start here. */
+/** The first port assigned for port 0. */
 const FIRST_FREE_PORT = 49_152;
 
 /**
@@ -38,7 +38,7 @@ export class MemoryNetwork {
     }
   }
 
-  /** What servers see as the address of the next channel. */
+  /** The remote address that servers see for the next channel. */
   nextClientAddress(): string {
     return `memory:${this.#nextClient++}`;
   }

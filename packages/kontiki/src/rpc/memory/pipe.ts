@@ -1,7 +1,7 @@
 import type { Timers } from '../../common/runtime.js';
 import type { RpcStatus } from '../transport.js';
 
-/** What goes through one direction of a stream. */
+/** An item that passes through one direction of a stream. */
 export type PipeItem =
   | { readonly kind: 'message'; readonly bytes: Uint8Array }
   | { readonly kind: 'halfClose' }
@@ -9,7 +9,7 @@ export type PipeItem =
 
 export interface PipeOptions {
   readonly timers: Timers;
-  /** Mark above which `push` returns false, bytes. */
+  /** The high-water mark, in bytes, above which `push` returns false. */
   readonly markBytes: number;
   readonly onItem: (item: PipeItem) => void;
   /** The buffer fell to the mark after `push` returned false. */
@@ -17,8 +17,8 @@ export interface PipeOptions {
 }
 
 /**
- * One direction of a stream: hands out in order, in a fresh turn, while its reader is not paused.
- * Starts closed.
+ * One direction of a stream. Delivers items in order and asynchronously while the reader is not
+ * paused. Starts closed.
  */
 export class Pipe {
   readonly #options: PipeOptions;
@@ -48,7 +48,7 @@ export class Pipe {
     return false;
   }
 
-  /** The reader is there. */
+  /** Starts delivery once the reader is attached. */
   open(): void {
     this.#open = true;
     this.#schedule();
@@ -63,7 +63,7 @@ export class Pipe {
     this.#schedule();
   }
 
-  /** Drops what is queued. */
+  /** Drops the queued items. */
   stop(): void {
     this.#stopped = true;
     this.#queue = [];
@@ -80,8 +80,8 @@ export class Pipe {
   }
 
   /**
-   * Hands out what is there now; what is pushed meanwhile waits for the next turn, so that two ends
-   * cannot starve the rest.
+   * Delivers the queued items. Items pushed meanwhile wait for the next tick, so that the two ends
+   * cannot starve the event loop.
    */
   #deliver(): void {
     const batch = this.#queue;

@@ -13,7 +13,7 @@ import type { MemoryNetwork } from './network.js';
 import { local, type MemoryStream } from './stream.js';
 import { StreamSet } from './stream-set.js';
 
-/** Takes the caller's deadline and makes the handler of one stream. */
+/** Creates the handler of one stream from the caller's deadline. */
 type Method = (timeoutMs: number | undefined) => StreamHandler;
 
 /** A server at an address of a MemoryNetwork. */
@@ -59,7 +59,7 @@ export class MemoryServer implements RpcServer {
     return this.#closing;
   }
 
-  /** One incoming stream. */
+  /** Accepts one incoming stream. */
   take(stream: MemoryStream, path: string, timeoutMs: number | undefined): void {
     this.#streams.add(stream);
     const method = this.#methods.get(path);

@@ -2,8 +2,8 @@ import type { Timer, Timers } from '../../common/runtime.js';
 import { StatusCode } from '../transport.js';
 import { local, type MemoryStream } from './stream.js';
 
-/** What the set needs of a stream. */
-export type EndingStream = Pick<MemoryStream, 'whenOver' | 'cut'>;
+/** The part of a stream that the set uses. */
+export type EndingStream = Pick<MemoryStream, 'whenOver' | 'terminate'>;
 
 /** The open streams of a channel or server, and how they end when it closes. */
 export class StreamSet {
@@ -25,15 +25,15 @@ export class StreamSet {
   }
 
   /**
-   * Lets streams finish for `graceMs`, then cuts them; `done` is called in a fresh turn when none
-   * is left.
+   * Lets streams finish for `graceMs`, then terminates them. `done` is called asynchronously when
+   * none is left.
    */
   close(graceMs: number, reason: string, done: () => void): void {
     this.#onEmpty = done;
     this.#timer?.cancel();
     this.#timer = this.#timers.schedule(Math.max(0, graceMs), () => {
       const status = local(StatusCode.UNAVAILABLE, reason);
-      for (const stream of [...this.#streams]) stream.cut(status, status);
+      for (const stream of [...this.#streams]) stream.terminate(status, status);
     });
     this.#reportEmpty();
   }

@@ -15,7 +15,7 @@ import {
 } from '../transport.js';
 import { Pipe, type PipeItem } from './pipe.js';
 
-/** Both ends of one stream in process. */
+/** Both ends of one in-process stream. */
 export class MemoryStream {
   readonly client: ClientStream;
   readonly server: ServerStream;
@@ -30,7 +30,7 @@ export class MemoryStream {
   #onHandlerError: ((error: Error) => void) | undefined;
   #halfClosed = false;
   #serverEnded = false;
-  #cut = false;
+  #isTerminated = false;
   readonly #onOver: (() => void)[] = [];
 
   constructor(
@@ -65,28 +65,28 @@ export class MemoryStream {
         `deadline of ${options.timeoutMs} ms exceeded`,
       );
       this.#deadlineTimer = timers.schedule(options.timeoutMs, () =>
-        this.cut(status, local(StatusCode.CANCELLED, 'deadline of the caller exceeded')),
+        this.terminate(status, local(StatusCode.CANCELLED, 'deadline of the caller exceeded')),
       );
     }
   }
 
   get isOver(): boolean {
-    return this.#clientListener === undefined && (this.#serverEnded || this.#cut);
+    return this.#clientListener === undefined && (this.#serverEnded || this.#isTerminated);
   }
 
-  /** Calls `callback` when nothing more happens on the stream. */
+  /** Calls `callback` when the stream has ended at both ends. */
   whenOver(callback: () => void): void {
     if (this.isOver) callback();
     else this.#onOver.push(callback);
   }
 
-  /** The server takes the stream. */
+  /** Attaches the server to the stream. */
   accept(
     limits: TransportLimits,
     makeListener: (stream: ServerStream) => StreamListener,
     onHandlerError: (error: Error) => void,
   ): void {
-    if (this.#cut) return;
+    if (this.#isTerminated) return;
     this.#serverLimits = limits;
     this.#onHandlerError = onHandlerError;
     this.#toClient.open();
@@ -100,8 +100,11 @@ export class MemoryStream {
     else this.#serverListener = undefined;
   }
 
-  /** Ends the stream at once at both ends, each with its own status; call from a fresh turn. */
-  cut(clientStatus: RpcStatus, serverStatus: RpcStatus): void {
+  /**
+   * Ends the stream immediately at both ends, each with its own status. Call it from a fresh call
+   * stack.
+   */
+  terminate(clientStatus: RpcStatus, serverStatus: RpcStatus): void {
     if (this.isOver) return;
     this.#stop();
     const client = this.#clientListener;
@@ -114,7 +117,7 @@ export class MemoryStream {
   }
 
   #stop(): void {
-    this.#cut = true;
+    this.#isTerminated = true;
     this.#toServer.stop();
     this.#toClient.stop();
     this.#deadlineTimer?.cancel();
@@ -136,7 +139,7 @@ export class MemoryStream {
       },
       send: (message) => this.#sendToServer(message),
       halfClose: () => {
-        if (this.#halfClosed || this.#cut) return;
+        if (this.#halfClosed || this.#isTerminated) return;
         this.#halfClosed = true;
         pipe.push({ kind: 'halfClose' });
       },
@@ -165,7 +168,7 @@ export class MemoryStream {
   }
 
   #sendToServer(message: OutgoingMessage): boolean {
-    if (this.#halfClosed || this.#cut || this.#serverEnded) return true;
+    if (this.#halfClosed || this.#isTerminated || this.#serverEnded) return true;
     const bytes = joined(message);
     const refusal = tooLarge(bytes.length, this.#clientLimits.maxOutboundMessageBytes, 'sending ');
     if (refusal === undefined) return this.#toServer.push({ kind: 'message', bytes });
@@ -175,33 +178,36 @@ export class MemoryStream {
   }
 
   #sendToClient(message: OutgoingMessage): boolean {
-    if (this.#serverEnded || this.#cut) return true;
+    if (this.#serverEnded || this.#isTerminated) return true;
     const bytes = joined(message);
     const refusal = tooLarge(bytes.length, this.#serverLimits.maxOutboundMessageBytes, 'sending ');
     if (refusal === undefined) return this.#toClient.push({ kind: 'message', bytes });
     this.#endServer(refusal);
-    this.#runtime.timers.enqueue(() => this.#tellServerEnd(refusal));
+    this.#runtime.timers.enqueue(() => this.#notifyServerEnd(refusal));
     return true;
   }
 
-  /** The client gives up: both ends hear of it in a fresh turn, and nothing comes before. */
+  /**
+   * Aborts from the client side. Both ends are notified asynchronously, and nothing is delivered
+   * before that.
+   */
   #abort(status: RpcStatus): void {
-    if (this.#cut || this.#clientListener === undefined) return;
+    if (this.#isTerminated || this.#clientListener === undefined) return;
     this.#stop();
     this.#runtime.timers.enqueue(() =>
-      this.cut(status, local(StatusCode.CANCELLED, 'cancelled by the peer')),
+      this.terminate(status, local(StatusCode.CANCELLED, 'cancelled by the peer')),
     );
   }
 
   #endServer(status: RpcStatus): void {
-    if (this.#serverEnded || this.#cut) return;
+    if (this.#serverEnded || this.#isTerminated) return;
     this.#serverEnded = true;
     this.#toServer.stop();
     const { code, message, metadata } = status;
     this.#toClient.push({ kind: 'end', status: { code, message, metadata } });
   }
 
-  #tellServerEnd(status: RpcStatus): void {
+  #notifyServerEnd(status: RpcStatus): void {
     const listener = this.#serverListener;
     this.#serverListener = undefined;
     listener?.onEnd(status);
@@ -216,7 +222,7 @@ export class MemoryStream {
       return;
     }
     this.#endServer(refusal);
-    this.#tellServerEnd(refusal);
+    this.#notifyServerEnd(refusal);
   }
 
   #onClientItem(item: PipeItem): void {
@@ -231,11 +237,11 @@ export class MemoryStream {
     if (item.kind !== 'message') return;
     const refusal = tooLarge(item.bytes.length, this.#clientLimits.maxInboundMessageBytes, '');
     if (refusal === undefined) this.#guardClient((to) => to.onMessage(item.bytes));
-    else this.cut(refusal, local(StatusCode.CANCELLED, 'cancelled by the peer'));
+    else this.terminate(refusal, local(StatusCode.CANCELLED, 'cancelled by the peer'));
   }
 
   #guardClient(callback: (listener: StreamListener) => void): void {
-    if (this.#clientListener === undefined || this.#cut) return;
+    if (this.#clientListener === undefined || this.#isTerminated) return;
     try {
       callback(this.#clientListener);
     } catch (error) {
@@ -245,7 +251,7 @@ export class MemoryStream {
   }
 
   #guardServer(callback: (listener: StreamListener) => void): void {
-    if (this.#serverListener === undefined || this.#cut) return;
+    if (this.#serverListener === undefined || this.#isTerminated) return;
     try {
       callback(this.#serverListener);
     } catch (error) {
@@ -253,28 +259,28 @@ export class MemoryStream {
     }
   }
 
-  /** As in Java, an exception of a handler ends its stream (spec: wire-grpc 4.5). */
+  /** As in Ratis, an exception from a handler ends its stream (spec: wire-grpc 4.5). */
   #failHandler(error: unknown): void {
     this.#onHandlerError?.(toError(error));
     const status = local(StatusCode.UNKNOWN, 'Application error processing RPC');
     this.#endServer(status);
-    this.#tellServerEnd(status);
+    this.#notifyServerEnd(status);
   }
 }
 
-/** A status that is made here. */
+/** A status that originates locally. */
 export function local(code: StatusCode, message: string): RpcStatus {
   return { code, message, metadata: {} };
 }
 
-/** The refusal of a message above its limit; `kind` is 'sending ' or ''. */
+/** The status for a message above its size limit; `kind` is 'sending ' or ''. */
 export function tooLarge(size: number, limit: number, kind: string): RpcStatus | undefined {
   if (size <= limit) return undefined;
   const text = `message of ${size} bytes is larger than the ${kind}limit of ${limit}`;
   return local(StatusCode.RESOURCE_EXHAUSTED, text);
 }
 
-/** A copy in one piece: the bytes belong to the receiver. */
+/** A contiguous copy of the message, since the bytes belong to the receiver. */
 export function joined(message: OutgoingMessage): Uint8Array {
   const bytes = allocate(messageBytes(message));
   if (message instanceof Uint8Array) {

@@ -8,7 +8,7 @@ import { MemoryServer } from './server.js';
 export interface MemoryTransportOptions {
   readonly runtime: Runtime;
   readonly logger?: Logger;
-  /** Default: a network of its own. */
+  /** Default: a new network. */
   readonly network?: MemoryNetwork;
 }
 

@@ -29,7 +29,7 @@ const WAYS: Readonly<Record<Accepting, boolean>> = {
 const DESCRIPTORS = '/proc/self/fd';
 const HAS_PROC = existsSync(DESCRIPTORS);
 
-/** What each descriptor of this process stands for. */
+/** The targets of this process's file descriptors. */
 function openFiles(): string[] {
   return readdirSync(DESCRIPTORS).flatMap((descriptor) => {
     try {
@@ -117,16 +117,16 @@ for (const [accepting, isPossible] of Object.entries(WAYS) as [Accepting, boolea
 
 describe('threads that share a socket', { skip: !WAYS.sharedSocket && 'not here' }, () => {
   for (const survivor of THREADS) {
-    it(`have ${survivor} serve on when the others die, without a pause`, async () => {
+    it(`let ${survivor} keep serving without a pause when the others die`, async () => {
       await using served = await serve('sharedSocket');
       await Promise.all(THREADS.filter((thread) => thread !== survivor).map(served.kill));
-      // Threads that have just started are not replaced for a second, and nothing is tried twice.
+      // Threads that have just started are not replaced for a second, and nothing is retried.
       const channel = served.channel();
       assert.equal((await call(channel, UNARY, bytes('x'))).status.code, StatusCode.OK);
     });
   }
 
-  it('close their own descriptor only, and copy it anew', { skip: !HAS_PROC }, async () => {
+  it('close only their own descriptor, and copy it again', { skip: !HAS_PROC }, async () => {
     await using served = await serve('sharedSocket');
     const socket = openFiles().find(
       (file) => file.startsWith('socket:') && descriptorsOf(file) === THREADS.length,
@@ -139,7 +139,7 @@ describe('threads that share a socket', { skip: !WAYS.sharedSocket && 'not here'
     assert.equal(descriptorsOf(socket), 0);
   });
 
-  it('are one less when one cannot get it, and say so', async () => {
+  it('continue with one thread fewer, and log it, when one cannot get the socket', async () => {
     const warnings: string[] = [];
     const transport = new ThreadedTransport({
       ...{ clientThreads: 0, serverThreads: 2, accepting: 'sharedSocket' },

@@ -2,20 +2,22 @@ import { createServer, Socket } from 'node:net';
 import { ListenError } from '../listen-error.js';
 
 /**
- * How connections come to the threads of a server: one thread listens and serves them all; or all
- * listen with one socket, and the first to wake up gets a connection; or each with its own, and the
- * system spreads them by chance; or an `Acceptor` spreads them evenly.
+ * How connections reach the threads of a server:
+ * - `oneThread`: one thread listens and serves them all.
+ * - `sharedSocket`: all threads listen on one socket, and the first to wake gets the connection.
+ * - `sharedPort`: each thread has its own socket, and the system distributes them randomly.
+ * - `handOver`: an `Acceptor` distributes them evenly.
  */
 export type Accepting = 'oneThread' | 'sharedSocket' | 'sharedPort' | 'handOver';
 
-/** The best way that this Node has, for several threads. */
+/** The best mode for several threads that this Node version supports. */
 export function bestAccepting(): Accepting {
   if (canHandOver()) return 'handOver';
   if (canSharePorts()) return 'sharedPort';
   return canShareSockets() ? 'sharedSocket' : 'oneThread';
 }
 
-/** Whether a listening socket can be copied while it serves; other systems are not relied on. */
+/** Whether a listening socket can be copied while in use. Only Linux is relied on. */
 export function canShareSockets(): boolean {
   return process.platform === 'linux';
 }
@@ -44,8 +46,8 @@ export function canSharePorts(
 }
 
 /**
- * Sockets that share a port do not notice that another process has it, too: a socket that does not
- * share finds out. Rejects with ListenError.
+ * Sockets that share a port do not notice that another process uses it too, so this probes with a
+ * socket that does not share. Rejects with ListenError.
  */
 export async function assertPortIsFree(host: string | undefined, port: number): Promise<void> {
   const probe = createServer();

@@ -10,8 +10,8 @@ import { leastConnected } from './connection-tally.js';
 import type { Bound, ThreadListener } from './thread-listener.js';
 
 /**
- * Accepts the connections of a server in the calling thread, and hands each to an event-loop thread
- * before a byte is read: what Netty's boss group does for Ratis.
+ * Accepts a server's connections in the calling thread and hands each to an event-loop thread
+ * before any byte is read, like Netty's boss group in Ratis.
  */
 export class Acceptor {
   readonly #server = createServer({ pauseOnConnect: true }, (socket) => this.#onSocket(socket));
@@ -20,7 +20,7 @@ export class Acceptor {
   readonly #logger: Logger;
   readonly #refusals: RefusalLog;
 
-  /** `listeners` are looked at anew for each connection. */
+  /** `listeners` is read again for each connection. */
   constructor(
     options: ServerOptions,
     listeners: ReadonlySet<ThreadListener>,
@@ -49,7 +49,7 @@ export class Acceptor {
     return { host: bound.address, port: bound.port };
   }
 
-  /** Gives up the port. The connections are the threads' to close. */
+  /** Releases the port. The threads close their own connections. */
   close(): void {
     if (this.#server.listening) this.#server.close();
   }
@@ -58,17 +58,17 @@ export class Acceptor {
     const address = addressOf(socket);
     const refusal = this.#handOver(socket, address);
     if (refusal !== undefined) this.#refusals.warn(address, refusal);
-    // One that a thread has got is no longer this object's.
+    // Harmless after a hand-over: the connection no longer belongs to this socket object.
     socket.destroy();
   }
 
-  /** Returns why it was not. */
+  /** Returns the reason if the socket was not handed over. */
   #handOver(socket: Socket, address: string): string | undefined {
     const listeners = [...this.#listeners].filter(({ isAlive }) => isAlive);
     if (listeners.length === 0) return 'no event-loop thread runs';
     const { connectionsMax = Number.POSITIVE_INFINITY } = this.#options;
-    const withRoom = listeners.filter(({ connections }) => connections.count < connectionsMax);
-    const listener = leastConnected(withRoom);
+    const withCapacity = listeners.filter(({ connections }) => connections.count < connectionsMax);
+    const listener = leastConnected(withCapacity);
     if (listener === undefined) return `each thread has ${connectionsMax} connections already`;
     try {
       listener.adopt(socket, address);

@@ -9,7 +9,7 @@ import { ThreadedTransport } from './transport.js';
 const MESSAGES = 60;
 const QUIET_MS = 1_000;
 
-test('peers cannot fill the memory while the main thread stands still', async () => {
+test('peers cannot exhaust the memory while the main thread is blocked', async () => {
   const transport = new ThreadedTransport({ clientThreads: 0, serverThreads: 1 });
   const { path, service } = capture();
   const server = transport.createServer({
@@ -32,7 +32,7 @@ test('peers cannot fill the memory while the main thread stands still', async ()
       count = Atomics.load(sent, 0);
     } while (Atomics.wait(sent, 0, count, QUIET_MS) !== 'timed-out');
     assert.ok(count < MESSAGES / 2, `${count} messages were taken`);
-    // It goes on when the main thread is back.
+    // The client continues once the main thread runs again.
     await once(client, 'exit');
     assert.equal(Atomics.load(sent, 0), MESSAGES);
   } finally {

@@ -1,14 +1,15 @@
 import type { BatchPort } from './outbox.js';
 import type { Batch } from './protocol.js';
 
-/** What a record takes beside its messages, about. */
+/** The approximate size of a record, excluding its messages. */
 const RECORD_BYTES = 100;
 
-/** How often a thread that waits looks whether it may go on without being told, milliseconds. */
-const LOOK_AGAIN_MS = 1_000;
+/** How often a blocked thread rechecks without being notified, in milliseconds. */
+const RECHECK_MS = 1_000;
 
 /**
- * No limit is higher, in bytes: the sums begin anew, and a difference from 2^31 on looks negative.
+ * The highest limit, in bytes: the counters wrap around, so a difference of 2^31 or more looks
+ * negative.
  */
 const MAX_LIMIT_BYTES = 2 ** 30;
 
@@ -17,8 +18,8 @@ function sizeOf([records, packets]: Batch<unknown>): number {
 }
 
 /**
- * Counts what the main thread has received of an event-loop thread, in memory that they share. The
- * sum begins anew after 2^32 bytes.
+ * Counts, in shared memory, the bytes that the main thread has received from an event-loop thread.
+ * The counter wraps around at 2^32.
  */
 export class Received {
   readonly memory = new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT);
@@ -31,9 +32,9 @@ export class Received {
 }
 
 /**
- * The port to the main thread, with room for so much that this one has not received yet. When that
- * is used up, the thread stands still, and reads nothing more from its peers: no stream's window
- * bounds what streams leave behind that have ended since.
+ * The port to the main thread, with a limit on the bytes that it has not received yet. At the limit
+ * this thread blocks and stops reading from its peers. Stream windows are not enough, because they
+ * do not bound the data left by streams that have ended.
  */
 export class BoundedPort implements BatchPort {
   readonly #port: BatchPort;
@@ -47,7 +48,7 @@ export class BoundedPort implements BatchPort {
     this.#received = new Int32Array(received);
   }
 
-  /** The lowest limit counts, and 1 GiB at most. */
+  /** Lowers the limit: the lowest value applies, and at most 1 GiB. */
   limit(byteCount: number): void {
     this.#limitBytes = Math.min(this.#limitBytes, byteCount, MAX_LIMIT_BYTES);
   }
@@ -58,7 +59,7 @@ export class BoundedPort implements BatchPort {
     for (;;) {
       const received = Atomics.load(this.#received, 0);
       if (((this.#posted - received) | 0) <= this.#limitBytes) return;
-      Atomics.wait(this.#received, 0, received, LOOK_AGAIN_MS);
+      Atomics.wait(this.#received, 0, received, RECHECK_MS);
     }
   }
 }

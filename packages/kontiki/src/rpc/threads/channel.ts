@@ -21,20 +21,20 @@ import { FromThread, type FromThreadRecord, ToThread } from './protocol.js';
 import type { ThreadGroup } from './thread-group.js';
 import type { ThreadEnd, ThreadLink } from './thread-link.js';
 
-/** Where the connections of a channel are. */
-interface Place {
+/** The thread that holds a channel's connections, and the channel's id there. */
+interface Placement {
   readonly link: ThreadLink;
   readonly id: number;
 }
 
-/** A channel whose connections are in an event-loop thread, which it gets when it is first used. */
+/** A channel whose connections live in an event-loop thread, which is assigned on first use. */
 export class ThreadChannel implements RpcChannel, ThreadEnd {
   readonly target: string;
   readonly isBulk: boolean;
   readonly #group: ThreadGroup;
   readonly #runtime: Runtime;
   #options: ChannelOptions;
-  #place: Place | undefined;
+  #placement: Placement | undefined;
   #state: ChannelState = 'idle';
   #connects = 0;
   #isClosed = false;
@@ -53,7 +53,7 @@ export class ThreadChannel implements RpcChannel, ThreadEnd {
     this.#runtime = runtime;
   }
 
-  /** As the thread last told; it does so with its next message. */
+  /** The state that the thread last reported; it reports changes with its next message. */
   get state(): ChannelState {
     return this.#isClosed ? 'closed' : this.#state;
   }
@@ -78,24 +78,23 @@ export class ThreadChannel implements RpcChannel, ThreadEnd {
   }
 
   resetBackoff(): void {
-    this.#place?.link.outbox.add([ToThread.RESET_BACKOFF, this.#place.id]);
+    this.#placement?.link.outbox.add([ToThread.RESET_BACKOFF, this.#placement.id]);
   }
 
   /**
-   * New connections use other certificates; those that are open keep theirs. Throws
-   * TlsConfigurationError.
+   * Sets the certificates for new connections; open ones keep theirs. Throws TlsConfigurationError.
    */
   updateTls(renewed: TlsOptions): void {
     const tls = loadTls(renewed, 'client').options;
     this.#options = { ...this.#options, tls };
-    this.#place?.link.outbox.add([ToThread.CHANNEL_TLS, this.#place.id, tls]);
+    this.#placement?.link.outbox.add([ToThread.CHANNEL_TLS, this.#placement.id, tls]);
   }
 
   close(graceMs: number, done?: () => void): void {
     this.#isClosed = true;
     if (done !== undefined) this.#onGone.push(done);
-    if (this.#place === undefined) this.#tellGone();
-    else this.#place.link.outbox.add([ToThread.CLOSE_CHANNEL, this.#place.id, graceMs]);
+    if (this.#placement === undefined) this.#notifyGone();
+    else this.#placement.link.outbox.add([ToThread.CLOSE_CHANNEL, this.#placement.id, graceMs]);
   }
 
   receive(record: FromThreadRecord): void {
@@ -103,8 +102,8 @@ export class ThreadChannel implements RpcChannel, ThreadEnd {
       if (record[2] === 'ready' && this.#state !== 'ready') this.#connects++;
       this.#state = record[2];
     }
-    if (record[0] !== FromThread.CHANNEL_CLOSED || this.#place === undefined) return;
-    this.#place.link.removeOwner(this.#place.id);
+    if (record[0] !== FromThread.CHANNEL_CLOSED || this.#placement === undefined) return;
+    this.#placement.link.removeOwner(this.#placement.id);
     this.#leave();
   }
 
@@ -114,9 +113,9 @@ export class ThreadChannel implements RpcChannel, ThreadEnd {
   }
 
   #leave(): void {
-    this.#place = undefined;
+    this.#placement = undefined;
     this.#state = 'idle';
-    if (this.#isClosed) this.#tellGone();
+    if (this.#isClosed) this.#notifyGone();
   }
 
   #open(
@@ -135,16 +134,16 @@ export class ThreadChannel implements RpcChannel, ThreadEnd {
     return new ThreadClientStream(origin, path, listener, { deadlineMs, metadata, isCall });
   }
 
-  #attach(): Place {
-    if (this.#place !== undefined) return this.#place;
+  #attach(): Placement {
+    if (this.#placement !== undefined) return this.#placement;
     const link = this.#group.leastLoaded(this.isBulk);
     const id = link.addOwner(this);
     link.outbox.add([ToThread.CHANNEL, id, this.target, this.#options]);
-    this.#place = { link, id };
-    return this.#place;
+    this.#placement = { link, id };
+    return this.#placement;
   }
 
-  #tellGone(): void {
+  #notifyGone(): void {
     for (const done of this.#onGone.splice(0)) this.#runtime.timers.enqueue(done);
   }
 }

@@ -36,26 +36,26 @@ export class ThreadClientStream extends ThreadStream implements ClientStream {
   ) {
     super(link, limits, timers);
     this.setListener(listener);
-    this.tell([ToThread.OPEN, this.id, channelId, path, options]);
+    this.post([ToThread.OPEN, this.id, channelId, path, options]);
   }
 
   standIn(message: OutgoingMessage): StandIn {
     const key = this.#nextStandIn++;
-    // Cloning a view would clone all that lies below it.
+    // Cloning a view would clone its whole underlying buffer.
     const copy = new Uint8Array(messageBytes(message));
     let offset = 0;
     for (const part of message instanceof Uint8Array ? [message] : message) {
       copy.set(part, offset);
       offset += part.length;
     }
-    if (this.canSend) this.tell([ToThread.STAND_IN, this.id, key, copy]);
+    if (this.canSend) this.post([ToThread.STAND_IN, this.id, key, copy]);
     return { cancel: () => this.#endStandIn(key) };
   }
 
   halfClose(): void {
     if (!this.canSend) return;
     this.#isHalfClosed = true;
-    this.tell([ToThread.HALF_CLOSE, this.id]);
+    this.post([ToThread.HALF_CLOSE, this.id]);
   }
 
   cancel(): void {
@@ -79,21 +79,21 @@ export class ThreadClientStream extends ThreadStream implements ClientStream {
     this.#abort(localStatus(StatusCode.INTERNAL, text, toError(thrown)));
   }
 
-  /** Told at once: this thread may stand still from now on. */
+  /** Flushes immediately, because this thread may block from now on. */
   #endStandIn(key: number): void {
     if (!this.canSend) return;
-    this.tell([ToThread.STAND_IN_OVER, this.id, key]);
+    this.post([ToThread.STAND_IN_OVER, this.id, key]);
     this.link.outbox.flush();
   }
 
   #abort(status: RpcStatus): void {
     if (this.isOver) return;
-    this.tell([ToThread.CANCEL, this.id]);
+    this.post([ToThread.CANCEL, this.id]);
     this.finishLater(status);
   }
 }
 
-/** A stream of a channel that is closed: it only ends. */
+/** A stream of a closed channel, which only ends. */
 export function closedStream(
   target: string,
   listener: StreamListener,

@@ -21,7 +21,7 @@ test('clients that open one connection for calls and one for streams load all th
   );
 });
 
-test('a connection is bulk until it makes a call, and for good once it had a stream', () => {
+test('a connection is bulk until it makes a call, and permanently once it has had a stream', () => {
   const tally = new ConnectionTally();
   const counts = () => [tally.count, tally.bulkCount];
   tally.add('a:1');

@@ -1,10 +1,11 @@
 /**
- * The connections of a server in one thread. A client has one for calls, which carry little, and
- * one for streams: by numbers alone, one thread could get all streams and another all calls.
+ * Counts a server's connections in one thread. A client has one connection for calls, which carry
+ * little data, and one for streams; balanced by count alone, one thread could get all streams and
+ * another all calls.
  */
 export class ConnectionTally {
   #count = 0;
-  /** Addresses of those that have opened nothing yet. */
+  /** The addresses of connections that have opened nothing yet. */
   readonly #fresh = new Set<string>();
   readonly #withCallsOnly = new Set<string>();
 
@@ -12,7 +13,7 @@ export class ConnectionTally {
     return this.#count;
   }
 
-  /** Those that have streams, or may get some. */
+  /** The number of connections that have streams or may get some. */
   get bulkCount(): number {
     return this.#count - this.#withCallsOnly.size;
   }
@@ -36,7 +37,8 @@ export class ConnectionTally {
 }
 
 /**
- * Who should get the next connection: the one with the fewest bulk ones, then the fewest at all.
+ * The candidate for the next connection: the one with the fewest bulk connections, then the fewest
+ * in total.
  */
 export function leastConnected<T extends { readonly connections: ConnectionTally }>(
   all: readonly T[],

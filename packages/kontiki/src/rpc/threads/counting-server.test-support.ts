@@ -1,6 +1,6 @@
 /**
- * A server in a thread of its own, which goes on while the test's thread stands still. It answers
- * each message with itself, and counts them by their first byte in the memory that it is given.
+ * A server in its own thread, which keeps running while the test's thread is blocked. It echoes
+ * each message and counts the messages by their first byte in shared memory.
  */
 import { parentPort, workerData } from 'node:worker_threads';
 import { TEST_LIMITS } from '../conformance/harness.test-support.js';

@@ -1,4 +1,6 @@
-/** A process that closes its channel and server, not the transport, and must then end by itself. */
+/**
+ * A process that closes its channel and server, not the transport, and must then exit by itself.
+ */
 import { bytes, call, ECHO, TEST_LIMITS } from '../conformance/harness.test-support.js';
 import { ThreadedTransport } from './transport.js';
 

@@ -1,6 +1,6 @@
 /**
- * A client in a thread of its own: sends a large message on one stream after the other, cancels
- * each when it is sent, and counts them in the memory that it is given.
+ * A client in its own thread. Sends a large message on one stream after another, cancels each
+ * stream once it is sent, and counts them in shared memory.
  */
 import { workerData } from 'node:worker_threads';
 import { open, TEST_LIMITS } from '../conformance/harness.test-support.js';

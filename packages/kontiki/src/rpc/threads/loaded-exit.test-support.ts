@@ -1,4 +1,4 @@
-/** A process that serves in a thread, and exits with 7 while it does, when it is told to. */
+/** A process that serves in a thread and, on request, exits with code 7 while serving. */
 import { ECHO, TEST_LIMITS } from '../conformance/harness.test-support.js';
 import { ThreadedTransport } from './transport.js';
 

@@ -9,8 +9,8 @@ export interface BatchPort {
 }
 
 /**
- * Gathers what one thread tells another during a turn. A hand-over costs some 20 µs of both threads
- * together, whatever it carries.
+ * Batches the records that one thread sends to another during an event-loop tick. A hand-over costs
+ * both threads together about 20 µs, whatever it carries.
  */
 export class Outbox<R> {
   readonly #port: BatchPort;
@@ -19,10 +19,10 @@ export class Outbox<R> {
   readonly #beforeFlush: (() => void) | undefined;
   #records: R[] = [];
   #messages: OutgoingMessage[][] = [];
-  #turn = 0;
+  #batchNumber = 0;
   #isScheduled = false;
 
-  /** `beforeFlush` may add more to a batch that is about to leave. */
+  /** `beforeFlush` may add more to a batch that is about to be sent. */
   constructor(port: BatchPort, timers: Timers, limits: PacketLimits, beforeFlush?: () => void) {
     this.#beforeFlush = beforeFlush;
     this.#port = port;
@@ -30,30 +30,30 @@ export class Outbox<R> {
     this.#limits = limits;
   }
 
-  /** A batch waits for the end of the turn. */
+  /** True while a batch waits for the end of the tick. */
   get isWaiting(): boolean {
     return this.#isScheduled;
   }
 
-  /** Grows with each batch: what was added in an earlier turn has left. */
-  get turn(): number {
-    return this.#turn;
+  /** Increments with each batch; anything added under an earlier number has been sent. */
+  get batchNumber(): number {
+    return this.#batchNumber;
   }
 
-  /** `messages` may grow until the turn ends, and the record with it. */
+  /** `messages`, and the record with it, may grow until the tick ends. */
   add(record: R, messages?: OutgoingMessage[]): void {
     this.#records.push(record);
     if (messages !== undefined) this.#messages.push(messages);
-    this.hurry();
+    this.scheduleFlush();
   }
 
-  /** The record travels with the next that does not wait, or when there is `hurry`. */
-  addPatiently(record: R): void {
+  /** Adds a record without scheduling a flush; it is sent with the next batch. */
+  addLazily(record: R): void {
     this.#records.push(record);
   }
 
-  /** A batch leaves when this turn ends. */
-  hurry(): void {
+  /** Sends a batch at the end of this tick. */
+  scheduleFlush(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
     this.#timers.defer(() => this.flush());
@@ -71,16 +71,16 @@ export class Outbox<R> {
     const records = this.#records;
     this.#records = [];
     this.#messages = [];
-    this.#turn++;
+    this.#batchNumber++;
     this.#port.postMessage([records, writer.packets], writer.packets);
   }
 }
 
-/** The messages of one stream: those of a turn share a record. */
+/** Sends the messages of one stream; those in the same batch share a record. */
 export class MessageSender<R> {
   readonly #outbox: Outbox<R>;
   readonly #record: (sizes: number[]) => R;
-  #turn = -1;
+  #batchNumber = -1;
   #sizes: number[] = [];
   #messages: OutgoingMessage[] = [];
 
@@ -90,8 +90,8 @@ export class MessageSender<R> {
   }
 
   send(message: OutgoingMessage, size: number): void {
-    if (this.#turn !== this.#outbox.turn) {
-      this.#turn = this.#outbox.turn;
+    if (this.#batchNumber !== this.#outbox.batchNumber) {
+      this.#batchNumber = this.#outbox.batchNumber;
       this.#sizes = [];
       this.#messages = [];
       this.#outbox.add(this.#record(this.#sizes), this.#messages);
@@ -100,8 +100,8 @@ export class MessageSender<R> {
     this.#messages.push(message);
   }
 
-  /** What is sent from now on comes after the records that were added meanwhile. */
+  /** Starts a new record, so that later messages follow the records added in the meantime. */
   separate(): void {
-    this.#turn = -1;
+    this.#batchNumber = -1;
   }
 }

@@ -17,7 +17,7 @@ describe('errors that cross threads', () => {
     assert.equal(error.cause.message, 'inner');
   });
 
-  it('keep what the system said', async () => {
+  it('keep the fields of a system error', async () => {
     const original = await new Promise<Error>((resolve) => {
       connect({ port: 1, host: '127.0.0.1' }).once('error', resolve);
     });
@@ -27,7 +27,7 @@ describe('errors that cross threads', () => {
     assert.equal(error.errno, (original as NodeJS.ErrnoException).errno);
   });
 
-  it('may have a cause that goes in circles', () => {
+  it('may have a circular cause', () => {
     const error = new Error('round');
     error.cause = error;
     assert.equal((travel(error).cause as Error).message, 'round');

@@ -2,19 +2,19 @@ import { InvalidArgumentError } from '../../common/errors.js';
 import { ConnectionError, TlsConfigurationError } from '../grpc/errors.js';
 import type { RpcStatus } from '../transport.js';
 
-/**
- * An error on its way between threads. Structured cloning would lose its class and its `code`.
- */
+/** An error in transit between threads. Structured cloning would lose its class and its `code`. */
 export interface PackedError {
   readonly name: string;
   readonly message: string;
   readonly stack: string | undefined;
-  /** Own properties that can travel: `code`, `errno`, `syscall`, `address`, `port` and the like. */
+  /**
+   * Own properties that can be cloned: `code`, `errno`, `syscall`, `address`, `port` and the like.
+   */
   readonly fields: Readonly<Record<string, string | number | boolean>>;
   readonly cause: PackedError | undefined;
 }
 
-/** A status whose cause can travel. */
+/** A status whose cause can be cloned. */
 export interface PackedStatus extends Omit<RpcStatus, 'cause'> {
   readonly cause?: PackedError;
 }
@@ -30,7 +30,7 @@ const CLASSES: readonly ErrorClass[] = [
   RangeError,
 ];
 
-/** Causes below causes; a chain that is longer is cut, or goes in circles. */
+/** The maximum depth of a cause chain; a longer or circular chain is truncated. */
 const CAUSES_MAX = 8;
 
 export function packError(error: Error, depth = 0): PackedError {

@@ -8,7 +8,7 @@ const SIZES = fc.array(
 );
 
 describe('packets between threads', () => {
-  it('give the messages back that were joined, whatever the limits', () => {
+  it('return the joined messages, whatever the limits', () => {
     const limits = fc.record({
       messageBytes: fc.integer({ min: 1, max: 200 }),
       packetBytes: fc.integer({ min: 1, max: 400 }),
@@ -31,7 +31,7 @@ describe('packets between threads', () => {
     );
   });
 
-  it('hand a large message over as it lies, and copy one that shares its buffer', () => {
+  it('transfer a large message without copying, and copy one that shares its buffer', () => {
     const writer = new PacketWriter({ messageBytes: 10, packetBytes: 100, handOver: true });
     const own = new Uint8Array(50);
     const view = new Uint8Array(100).subarray(0, 50);
@@ -43,7 +43,7 @@ describe('packets between threads', () => {
     assert.equal(writer.packets[1]?.byteLength, 50);
   });
 
-  it('tell when there are fewer bytes than announced', () => {
+  it('throw when there are fewer bytes than announced', () => {
     assert.throws(() => new PacketReader([]).take(1), RangeError);
   });
 });

@@ -7,7 +7,10 @@ export interface PacketLimits {
   readonly messageBytes: number;
   /** Messages are joined up to this size. */
   readonly packetBytes: number;
-  /** A message that fills its own buffer is handed over, not copied: the sender must own it. */
+  /**
+   * If true, a message that fills its own buffer is transferred, not copied; the sender must own
+   * it.
+   */
   readonly handOver: boolean;
 }
 
@@ -39,7 +42,7 @@ export class PacketWriter {
     if (size > single) this.finish();
   }
 
-  /** Writes the packet that was begun. */
+  /** Completes the current packet. */
   finish(): void {
     if (this.#joinedBytes === 0) return;
     const packet = Buffer.allocUnsafeSlow(this.#joinedBytes);
@@ -64,7 +67,7 @@ function ownsBuffer(message: OutgoingMessage): message is Uint8Array<ArrayBuffer
   );
 }
 
-/** Takes messages out of packets again, as views. */
+/** Reads messages from packets, as views. */
 export class PacketReader {
   readonly #packets: readonly ArrayBuffer[];
   #next = 0;

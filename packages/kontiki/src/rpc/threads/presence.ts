@@ -1,8 +1,8 @@
 import type { Clock } from '../../common/runtime.js';
 
 /**
- * When the main thread means to be back, in memory that it shares with an event-loop thread: this
- * one sees by itself, and without a message, that the main thread is late.
+ * The time at which the main thread expects to run next, in memory shared with an event-loop
+ * thread, which can then see without any message that the main thread is late.
  */
 export class Presence {
   readonly memory = new SharedArrayBuffer(Float64Array.BYTES_PER_ELEMENT);
@@ -15,13 +15,13 @@ export class Presence {
     this.confirm();
   }
 
-  /** While something waits to be handed over, the main thread is wanted at once. */
+  /** Sets the expected time. While a batch is unsent, the main thread is expected immediately. */
   plan(atMs: number, hasUnsent: boolean): void {
     this.#plannedMs = atMs;
     this.#set(hasUnsent ? Number.NEGATIVE_INFINITY : atMs);
   }
 
-  /** All was handed over: what was planned last is in force. */
+  /** Everything was handed over, so the latest planned time applies. */
   confirm(): void {
     this.#set(this.#plannedMs);
   }

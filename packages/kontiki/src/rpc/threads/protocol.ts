@@ -12,17 +12,17 @@ import type { Accepting } from './accepting.js';
 import type { PackedError, PackedStatus } from './packed-errors.js';
 
 /**
- * What the main thread and an event-loop thread tell each other. Records are tuples, because names
- * of properties would travel with each of them; those of one turn travel together in a Batch.
- * Streams that the main thread opened have even ids, those that a peer opened odd ones. A unary
- * call is a stream with one message each way.
+ * The records that the main thread and an event-loop thread exchange. Records are tuples, because
+ * property names would be sent with each one; those of one tick are sent together in a Batch.
+ * Streams opened by the main thread have even ids, and those opened by a peer odd ids. A unary call
+ * is a stream with one message each way.
  */
 export const ToThread = {
   /** Some messages of up to PACKED_BYTES each. */
   MESSAGES: 1,
-  /** One message whose large parts lie in slabs. */
+  /** One message whose large parts are in slabs. */
   LARGE: 2,
-  /** The user took so many bytes of what came on a stream. */
+  /** The consumer has read this many bytes of a stream. */
   CONSUMED: 3,
   HALF_CLOSE: 4,
   CANCEL: 5,
@@ -38,22 +38,24 @@ export const ToThread = {
   LISTEN: 14,
   SERVER_TLS: 15,
   CLOSE_SERVER: 16,
-  /** Nothing more comes: the thread ends when its sockets are gone. */
+  /** No more records follow; the thread exits when its sockets are closed. */
   STOP: 17,
-  /** The thread answers with INPUT_READ when it has handed over what waits at its sockets. */
+  /**
+   * The thread replies with INPUT_READ once it has handed over the input pending at its sockets.
+   */
   READ_INPUT: 18,
-  /** A message to send on a stream while the main thread is late, by a key for its end. */
+  /** A message to send on a stream while the main thread is late, with a key to cancel it. */
   STAND_IN: 19,
   STAND_IN_OVER: 20,
-  /** The thread closes all connections of its servers, and ends. */
-  CUT: 21,
+  /** The thread closes all connections of its servers and exits. */
+  ABORT: 21,
   /** A connection for a server, in a batch of its own. */
   ADOPT: 22,
 } as const;
 
 export const FromThread = {
   MESSAGES: 1,
-  /** So many bytes of a stream were handed to the operating system. */
+  /** This many bytes of a stream were handed to the operating system. */
   WRITTEN: 2,
   HALF_CLOSED: 3,
   ENDED: 4,
@@ -70,11 +72,11 @@ export const FromThread = {
   SERVER_CLOSED: 12,
   LOG: 13,
   INPUT_READ: 14,
-  /** One that came by ADOPT. */
+  /** A connection that arrived through ADOPT was closed. */
   CONNECTION_CLOSED: 15,
 } as const;
 
-/** Bytes that are copied into the batch, or a place in a slab. */
+/** Bytes that are copied into the batch, or a reference to a slab. */
 export type LargePart =
   | Uint8Array
   | readonly [slab: number, memory: SharedArrayBuffer, byteCount: number];
@@ -83,15 +85,17 @@ export interface StreamOptions {
   /** On the clock that all threads share (`Clock.nowMs`). */
   readonly deadlineMs: number | undefined;
   readonly metadata: Metadata | undefined;
-  /** Over the connection of unary calls. */
+  /** Whether the stream uses the connection for unary calls. */
   readonly isCall: boolean;
 }
 
 export interface ListenOptions {
   readonly port: number;
-  /** With `handOver` the thread takes no port, and only tells that it is ready. */
+  /** With `handOver` the thread binds no port and only reports that it is ready. */
   readonly accepting: Accepting;
-  /** With `sharedSocket`: of the socket that another thread has for the port, if one has. */
+  /**
+   * With `sharedSocket`: the descriptor of another thread's socket for the port, if there is one.
+   */
   readonly descriptor: number | undefined;
 }
 
@@ -99,7 +103,7 @@ export interface ListenOptions {
 export interface Listening {
   readonly host: string;
   readonly port: number;
-  /** Its own, which it alone may close. */
+  /** The thread's own descriptor, which only it may close. */
   readonly descriptor: number | undefined;
 }
 
@@ -125,10 +129,10 @@ export type ToThreadRecord =
   | readonly [op: To['READ_INPUT']]
   | readonly [op: To['STAND_IN'], stream: number, key: number, message: Uint8Array]
   | readonly [op: To['STAND_IN_OVER'], stream: number, key: number]
-  | readonly [op: To['CUT']]
+  | readonly [op: To['ABORT']]
   | readonly [op: To['ADOPT'], server: number, socket: Socket, address: string];
 
-/** What a stream is when it arrives. */
+/** The properties of an incoming stream. */
 export interface AcceptedStream {
   readonly path: string;
   readonly peer: PeerIdentity;
@@ -156,10 +160,10 @@ export type FromThreadRecord =
 /** Fields of a log line; errors are packed. */
 export type PackedFields = Readonly<Record<string, unknown>>;
 
-/** The records of a turn, and the bytes of their messages in the same order. */
+/** The records of one tick, and the bytes of their messages in the same order. */
 export type Batch<R> = readonly [records: readonly R[], packets: readonly ArrayBuffer[]];
 
-/** What a message counts beside its bytes while it waits for the user. */
+/** The overhead counted for each message while it waits for the consumer. */
 const MESSAGE_OVERHEAD_BYTES = 64;
 
 export function creditOf(messageBytes: number): number {
@@ -167,7 +171,7 @@ export function creditOf(messageBytes: number): number {
 }
 
 /**
- * How many bytes of a stream may be between the thread's socket and the user, before the thread
+ * How many bytes of a stream may be between the thread's socket and the consumer before the thread
  * stops reading. Two windows, so that one message is handed over while the next arrives.
  */
 export function creditWindowBytes(limits: TransportLimits): number {

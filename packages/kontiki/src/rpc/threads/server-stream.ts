@@ -23,8 +23,8 @@ export interface ServerStreamOrigin {
   readonly logger: Logger;
 }
 
-/** Until the handler has given its listener, nothing can arrive: both happen in one turn. */
-const NOBODY: StreamListener = { onMessage: () => undefined, onEnd: () => undefined };
+/** A placeholder. Nothing can arrive before the handler returns its listener, in the same tick. */
+const NO_LISTENER: StreamListener = { onMessage: () => undefined, onEnd: () => undefined };
 
 /** A stream that a peer opened over a thread's connection. */
 export class ThreadServerStream extends ThreadStream implements ServerStream {
@@ -36,14 +36,14 @@ export class ThreadServerStream extends ThreadStream implements ServerStream {
     super(origin.link, origin.limits, origin.timers, id);
     this.#accepted = accepted;
     this.#logger = origin.logger;
-    this.setListener(NOBODY);
+    this.setListener(NO_LISTENER);
   }
 
   get peer(): PeerIdentity {
     return this.#accepted.peer;
   }
 
-  /** Lets `handler` take the stream. */
+  /** Passes the stream to `handler`. */
   start(handler: StreamHandler): void {
     try {
       const listener = handler(this);
@@ -63,7 +63,7 @@ export class ThreadServerStream extends ThreadStream implements ServerStream {
     return !this.#isEnded && !this.isOver;
   }
 
-  /** The orderly end is the one that this side sends. */
+  /** Only an end that this side sends is graceful. */
   protected override isBroken(): boolean {
     return true;
   }
@@ -73,7 +73,7 @@ export class ThreadServerStream extends ThreadStream implements ServerStream {
     this.finishLater(status);
   }
 
-  /** As an unchecked exception does in Java (spec: wire-grpc 4.5). */
+  /** Ends the stream like an unchecked exception in Ratis (spec: wire-grpc 4.5). */
   protected override failListener(thrown: unknown): void {
     this.#logFailure(thrown);
     const status = localStatus(StatusCode.UNKNOWN, 'Application error processing RPC');
@@ -81,7 +81,7 @@ export class ThreadServerStream extends ThreadStream implements ServerStream {
     this.finish(status);
   }
 
-  protected override tellEnd(listener: StreamListener, status: RpcStatus): void {
+  protected override notifyEnd(listener: StreamListener, status: RpcStatus): void {
     try {
       listener.onEnd(status);
     } catch (error) {
@@ -92,7 +92,7 @@ export class ThreadServerStream extends ThreadStream implements ServerStream {
   #sendEnd(status: RpcStatus): void {
     if (this.#isEnded || this.isOver) return;
     this.#isEnded = true;
-    this.tell([ToThread.END, this.id, packStatus(status)]);
+    this.post([ToThread.END, this.id, packStatus(status)]);
   }
 
   #logFailure(thrown: unknown): void {

@@ -16,13 +16,15 @@ import type { ThreadGroup } from './thread-group.js';
 import type { ThreadLink } from './thread-link.js';
 import { ThreadListener } from './thread-listener.js';
 
-/** Pause before another thread listens in place of one that died; twice as long after a failure. */
+/** The delay before another thread replaces a dead listener; doubles after each failure. */
 const FIRST_PAUSE_MS = 100;
 const LONGEST_PAUSE_MS = 10_000;
 
 type Accepted = Extract<FromThreadRecord, readonly [typeof FromThread.ACCEPTED, ...unknown[]]>;
 
-/** A server whose connections are in event-loop threads; `Accepting` says how they get there. */
+/**
+ * A server whose connections live in event-loop threads; `Accepting` determines how they get there.
+ */
 export class ThreadServer implements RpcServer {
   readonly #group: ThreadGroup;
   readonly #accepting: Accepting;
@@ -31,9 +33,9 @@ export class ThreadServer implements RpcServer {
   readonly #methods = new MethodTable();
   readonly #services: ServiceDefinition[] = [];
   readonly #listeners = new Set<ThreadListener>();
-  /** Pauses before another thread listens. */
+  /** The timers of pending listener replacements. */
   readonly #replacements = new Set<Timer>();
-  /** One after the other: the first takes the port, and the next ones may share its socket. */
+  /** Serializes replacements: the first binds the port, and later ones may share its socket. */
   #replacing: Promise<void> = Promise.resolve();
   #acceptor: Acceptor | undefined;
   #options: ServerOptions;
@@ -79,12 +81,15 @@ export class ThreadServer implements RpcServer {
     const isAlone = this.#accepting === 'oneThread';
     const first = isAlone ? this.#group.leastLoaded() : this.#group.at(0);
     this.#address = await this.#listenIn(first, port);
-    for (let place = 1; !isAlone && place < this.#group.size; place++) {
-      await this.#listenBeside(this.#group.at(place), this.#address.port);
+    for (let index = 1; !isAlone && index < this.#group.size; index++) {
+      await this.#listenBeside(this.#group.at(index), this.#address.port);
     }
   }
 
-  /** To copy a socket takes a process, which may be forbidden: the first thread serves without. */
+  /**
+   * Copying a socket needs a child process, which may be forbidden; the first thread then serves
+   * alone.
+   */
   async #listenBeside(link: ThreadLink, port: number): Promise<void> {
     try {
       await this.#listenIn(link, port);
@@ -104,8 +109,8 @@ export class ThreadServer implements RpcServer {
     this.#acceptor = acceptor;
     const address = await acceptor.listen();
     this.#address = address;
-    // All at once: what is accepted from now on waits for its thread to start.
-    const links = Array.from({ length: this.#group.size }, (_, place) => this.#group.at(place));
+    // Start all threads together: connections accepted from now on wait for their thread to start.
+    const links = Array.from({ length: this.#group.size }, (_, index) => this.#group.at(index));
     try {
       await Promise.all(links.map((link) => this.#listenIn(link, address.port)));
     } catch (error) {
@@ -115,8 +120,8 @@ export class ThreadServer implements RpcServer {
   }
 
   /**
-   * New connections get these certificates. Throws InvalidArgumentError without TLS,
-   * TlsConfigurationError for unusable ones.
+   * Sets the certificates for new connections. Throws InvalidArgumentError without TLS, and
+   * TlsConfigurationError for unusable certificates.
    */
   updateTls(renewed: TlsOptions): void {
     const tls = loadRenewedServerTls(renewed, this.#options.tls).options;

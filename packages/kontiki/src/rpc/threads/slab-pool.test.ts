@@ -5,7 +5,7 @@ import { SlabPool } from './slab-pool.js';
 const PAYLOAD_BYTES = 100_000;
 
 describe('slabs for payloads on their way to threads', () => {
-  it('are shared by all who get the same bytes at a time, and used again after the last', () => {
+  it('are shared by concurrent readers of the same bytes, and reused after the last', () => {
     const pool = new SlabPool();
     const payload = new Uint8Array(PAYLOAD_BYTES).fill(1);
     const first = pool.lease(payload);
@@ -22,7 +22,7 @@ describe('slabs for payloads on their way to threads', () => {
     assert.equal(pool.inUse, 2);
   });
 
-  it('are not written to again when a reader cannot tell whether it is done', () => {
+  it('are not reused when a reader may not have finished', () => {
     const pool = new SlabPool();
     const payload = new Uint8Array(PAYLOAD_BYTES);
     const { id, memory } = pool.lease(payload);
@@ -33,7 +33,7 @@ describe('slabs for payloads on their way to threads', () => {
     assert.notEqual(pool.lease(new Uint8Array(PAYLOAD_BYTES)).memory, memory);
   });
 
-  it('that were used again are not taken for what they held before', () => {
+  it('are not mistaken for their previous content after reuse', () => {
     const pool = new SlabPool();
     const old = new Uint8Array(PAYLOAD_BYTES).fill(1);
     const first = pool.lease(old);
@@ -43,7 +43,7 @@ describe('slabs for payloads on their way to threads', () => {
     assert.equal(new Uint8Array(pool.lease(old).memory)[0], 1);
   });
 
-  it('tell other parts of one buffer apart', () => {
+  it('distinguish different parts of one buffer', () => {
     const pool = new SlabPool();
     const buffer = new Uint8Array(2 * PAYLOAD_BYTES).fill(7, PAYLOAD_BYTES);
     const front = pool.lease(buffer.subarray(0, PAYLOAD_BYTES));

@@ -1,24 +1,22 @@
-/** Memory that other threads read from, and who still does. */
+/** Shared memory that other threads read from, with its number of readers. */
 interface Slab {
   readonly id: number;
   readonly memory: SharedArrayBuffer;
   users: number;
   /** Another copy of `source` is not needed while this one is in use. */
   source: Uint8Array | undefined;
-  /**
-   * A reader broke off: the system may read from it for a while, so nothing new is written there.
-   */
+  /** True if a reader aborted: the system may still read from the slab, so it is not reused. */
   isLost: boolean;
 }
 
-/** Slabs that wait to be used again hold so much together at most. */
+/** The maximum total size of the free slabs that are kept for reuse. */
 const KEPT_BYTES = 32 * 1_024 * 1_024;
 
 /**
- * Payloads on their way to event-loop threads. The log and the state machine keep theirs, so a
- * buffer cannot be handed over; it is copied once, for all peers that get it in the same moment. V8
- * does not count shared memory when it decides to collect, therefore slabs are counted here, and
- * used again as soon as they are written.
+ * Holds payloads on their way to event-loop threads. The log and the state machine keep their
+ * buffers, so these cannot be transferred; a buffer is copied once for all peers that get it at the
+ * same time. V8 ignores shared memory when it schedules garbage collection, so slabs are
+ * reference-counted here and reused as soon as they are written.
  */
 export class SlabPool {
   readonly #inUse = new Map<number, Slab>();
@@ -27,7 +25,7 @@ export class SlabPool {
   #freeBytes = 0;
   #nextId = 1;
 
-  /** Slabs that threads read from. */
+  /** The number of slabs that threads read from. */
   get inUse(): number {
     return this.#inUse.size;
   }
@@ -48,7 +46,7 @@ export class SlabPool {
     return slab;
   }
 
-  /** One reader is done with it; `isLost` when it cannot tell. */
+  /** Releases one reader's lease; `isLost` if it is unknown whether reading has finished. */
   release(id: number, isLost = false): void {
     const slab = this.#inUse.get(id);
     if (slab === undefined) return;
@@ -64,8 +62,8 @@ export class SlabPool {
   }
 
   #take(capacity: number): Slab {
-    const place = this.#free.findLastIndex((slab) => slab.memory.byteLength === capacity);
-    const [slab] = place < 0 ? [] : this.#free.splice(place, 1);
+    const index = this.#free.findLastIndex((slab) => slab.memory.byteLength === capacity);
+    const [slab] = index < 0 ? [] : this.#free.splice(index, 1);
     if (slab !== undefined) {
       this.#freeBytes -= capacity;
       return slab;
@@ -87,7 +85,7 @@ function isSame(slab: Slab, bytes: Uint8Array): boolean {
   );
 }
 
-/** Few sizes, so that slabs fit again: steps of an eighth to a quarter of the size. */
+/** Rounds up in steps of an eighth to a quarter of the size, so that slabs can be reused. */
 function capacityFor(length: number): number {
   const step = Math.max(16_384, 2 ** (Math.floor(Math.log2(Math.max(length, 1))) - 2));
   return Math.ceil(length / step) * step;

@@ -8,7 +8,7 @@ import { ThreadedTransport } from './transport.js';
 const STAND_IN_MS = 40;
 const ATTEMPTS_MAX = 20;
 
-test('a thread sends messages for the calling one while that stands still', async () => {
+test('a thread sends messages for the calling thread while that is blocked', async () => {
   const counts = new Int32Array(new SharedArrayBuffer(16));
   const script = new URL('./counting-server.test-support.js', import.meta.url);
   const server = new Worker(script, { workerData: counts.buffer });
@@ -22,8 +22,8 @@ test('a thread sends messages for the calling one while that stands still', asyn
     tls: undefined,
     limits: TEST_LIMITS,
   });
-  /** Keeps this thread, without a turn of its event loop, until there are so many more. */
-  const standStill = (kind: number, more: number): void => {
+  /** Blocks this thread's event loop until `more` further messages were counted. */
+  const block = (kind: number, more: number): void => {
     const wanted = Atomics.load(counts, kind) + more;
     for (let count = 0; count < wanted; count = Atomics.load(counts, kind)) {
       transport.backAt(0);
@@ -34,21 +34,21 @@ test('a thread sends messages for the calling one while that stands still', asyn
   stream.send(Uint8Array.of(0));
   await listener.until(() => listener.messages.length === 1);
   const standIns = [1, 2].map((kind) => stream.standIn?.([Uint8Array.of(kind), Uint8Array.of(9)]));
-  // The thread is told at the end of this turn.
+  // The thread is notified at the end of this tick.
   await new Promise((resolve) => setImmediate(resolve));
-  standStill(2, 3);
+  block(2, 3);
   assert.ok(Atomics.load(counts, 1) >= 3);
 
   standIns[0]?.cancel();
-  // What was sent before its end may be under way for a while.
+  // Messages sent before the cancellation may be in flight for a while.
   for (let attempt = 1, isOver = false; !isOver; attempt++) {
     assert.ok(attempt <= ATTEMPTS_MAX, 'it is sent after its end');
     const before = Atomics.load(counts, 1);
-    standStill(2, 4);
+    block(2, 4);
     isOver = Atomics.load(counts, 1) === before;
   }
 
-  // What the thread sent by itself is not counted as sent from here.
+  // Stand-in messages are not counted as sent by this thread.
   stream.send(Uint8Array.of(3));
   await listener.until(() => listener.messages.some(([kind]) => kind === 3));
   while (stream.bufferedBytes !== 0) await new Promise((resolve) => setImmediate(resolve));

@@ -18,7 +18,7 @@ import { ThreadedTransport } from './transport.js';
 const HOST = '127.0.0.1';
 const UNARY = '/test.Echo/unary';
 const REQUEST = { ':method': 'POST', ':path': UNARY, 'content-type': 'application/grpc' };
-/** About one in 15 used to end the whole process. */
+/** Without protection, about one death in 15 aborts the whole process. */
 const DEATHS = 40;
 
 async function withEcho(
@@ -79,7 +79,7 @@ describe('an event-loop thread that dies', () => {
     });
   });
 
-  it('takes nobody with it, whatever arrives meanwhile', async () => {
+  it('does not crash the process, whatever arrives meanwhile', async () => {
     for (let death = 0; death < DEATHS; death++) {
       const { transport, kill } = mortalTransport({ clientThreads: 0, serverThreads: 1 });
       const server = transport.createServer({
@@ -133,7 +133,7 @@ describe('an event-loop thread that dies', () => {
     }
   });
 
-  it('is ended when it does not end by itself in time', async () => {
+  it('is terminated when it does not exit in time', async () => {
     const real = nodeRuntime();
     const limits: number[] = [];
     const schedule: Timers['schedule'] = (delayMs, callback) => {
@@ -145,7 +145,7 @@ describe('an event-loop thread that dies', () => {
       ...{ clientThreads: 1, serverThreads: 0 },
       runtime: { ...real, timers: { ...real.timers, schedule } },
       createThread: () => {
-        // It hears nothing, and has always something to do.
+        // This worker ignores messages and never becomes idle.
         const worker = new Worker('setInterval(() => undefined, 1000)', { eval: true });
         exit = once(worker, 'exit');
         return worker;
@@ -159,7 +159,7 @@ describe('an event-loop thread that dies', () => {
     assert.ok(limits.includes(5_000), `${limits}`);
   });
 
-  it('right after its start is not started again and again', async () => {
+  it('right after its start is not restarted in a loop', async () => {
     let starts = 0;
     const transport = new ThreadedTransport({
       clientThreads: 1,

@@ -4,7 +4,7 @@ import { ToThread } from './protocol.js';
 import type { SlabPool } from './slab-pool.js';
 import { type CreateThread, ThreadLink } from './thread-link.js';
 
-/** The load of a thread that is taken only when there is no other. */
+/** The load of a thread that is chosen only when there is no other. */
 const NEVER = Number.POSITIVE_INFINITY;
 
 export interface ThreadGroupOptions {
@@ -17,9 +17,7 @@ export interface ThreadGroupOptions {
   readonly createThread: CreateThread;
 }
 
-/**
- * Event-loop threads for one purpose; each starts when it is first needed, and again when it died.
- */
+/** Event-loop threads for one purpose. Each starts on first use, and restarts after it has died. */
 export class ThreadGroup {
   readonly #options: ThreadGroupOptions;
   readonly #links: (ThreadLink | undefined)[];
@@ -38,20 +36,20 @@ export class ThreadGroup {
     return this.#isClosed;
   }
 
-  /** The threads that run. */
+  /** The running threads. */
   get running(): ThreadLink[] {
     return this.#links.filter((link): link is ThreadLink => link?.isGone === false);
   }
 
-  /** The calling thread is there, and means to be so again at `atMs`. */
+  /** Reports that the calling thread is running and expects to run again at `atMs`. */
   backAt(atMs: number): void {
     for (const link of this.#links) link?.backAt(atMs);
   }
 
   /**
-   * The thread with the fewest channels and servers; one that has not started has none. For a bulk
-   * channel, of those with the fewest such: by numbers alone, one thread could get all entries and
-   * the others all heartbeats.
+   * The thread with the fewest channels and servers; an unstarted thread has none. A bulk channel
+   * chooses among the threads with the fewest bulk channels: by count alone, one thread could get
+   * all entries and the others all heartbeats.
    */
   leastLoaded(isBulk = false): ThreadLink {
     const loads = this.#links.map(loadOf);
@@ -60,17 +58,17 @@ export class ThreadGroup {
     return this.at(counts.indexOf(Math.min(...counts)));
   }
 
-  /** One that died right after its start is given for a while, and fails those who use it. */
-  at(place: number): ThreadLink {
-    const known = this.#links[place];
+  /** A thread that died right after starting is still returned for a while, and fails its users. */
+  at(index: number): ThreadLink {
+    const known = this.#links[index];
     if (known?.isReplaceable === false) return known;
     const { name, ...rest } = this.#options;
-    const link = new ThreadLink({ ...rest, name: `${name}-${place}` });
-    this.#links[place] = link;
+    const link = new ThreadLink({ ...rest, name: `${name}-${index}` });
+    this.#links[index] = link;
     return link;
   }
 
-  /** Begins to end all threads; resolves when they are gone, after `limitMs` at the latest. */
+  /** Stops all threads. Resolves when they have exited, after `limitMs` at the latest. */
   async close(limitMs: number): Promise<void> {
     this.#isClosed = true;
     await Promise.all(this.#links.map((link) => link?.stop(limitMs, [ToThread.STOP])));

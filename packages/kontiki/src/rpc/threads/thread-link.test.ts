@@ -7,7 +7,7 @@ import { nodeRuntime } from '../../runtime/index.js';
 import { SlabPool } from './slab-pool.js';
 import { ThreadLink } from './thread-link.js';
 
-test('memory that a thread has not given back is free when it dies, and later', async () => {
+test('slabs that a thread has not returned are freed when it dies, as are later ones', async () => {
   const slabs = new SlabPool();
   const worker = new Worker('setInterval(() => undefined, 1000)', { eval: true });
   const link = new ThreadLink({
@@ -26,7 +26,7 @@ test('memory that a thread has not given back is free when it dies, and later', 
   await once(worker, 'exit');
   assert.equal(link.isGone, true);
   assert.equal(slabs.inUse, 0);
-  // A message that was under way to it when it died.
+  // A message that was in flight to the thread when it died.
   link.lease(payload);
   assert.equal(slabs.inUse, 0);
 });

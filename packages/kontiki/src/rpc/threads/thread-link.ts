@@ -19,9 +19,9 @@ import {
 } from './protocol.js';
 import type { SlabPool } from './slab-pool.js';
 
-/** What a thread is told at its start. */
+/** The start-up data of a thread. */
 export interface ThreadData {
-  /** Log lines below it stay in the thread. */
+  /** The enabled log levels; other log lines stay in the thread. */
   readonly logLevels: readonly LogLevel[];
   /** Memory of the main thread's `Presence`. */
   readonly presence: SharedArrayBuffer;
@@ -29,11 +29,11 @@ export interface ThreadData {
   readonly standInMs: number;
   /** Memory of the main thread's `Received`. */
   readonly received: SharedArrayBuffer;
-  /** One number, not 0 when the thread has closed its connections after `CUT`. */
-  readonly isCut: SharedArrayBuffer;
+  /** One integer, non-zero once the thread has closed its connections after `ABORT`. */
+  readonly isAborted: SharedArrayBuffer;
 }
 
-/** Starts a thread; tests keep what it returns, to end it. */
+/** Starts a thread. Tests keep the returned worker to terminate it. */
 export type CreateThread = (name: string, data: ThreadData) => Worker;
 
 /**
@@ -56,7 +56,7 @@ export interface ThreadEnd {
   /** Of a channel: see `ChannelOptions`. */
   readonly isBulk?: boolean;
   receive(record: FromThreadRecord, messages: PacketReader): void;
-  /** The thread is gone, and all sockets with it. */
+  /** The thread has exited, and all its sockets are gone. */
   onThreadLost(error: ConnectionError): void;
 }
 
@@ -69,15 +69,18 @@ export interface ThreadLinkOptions {
   readonly createThread: CreateThread;
 }
 
-/** Messages up to this size are copied into a batch; the parts of larger ones lie in slabs. */
+/** Messages up to this size are copied into a batch; the parts of larger ones go into slabs. */
 export const PACKED_BYTES = 64 * 1_024;
 
 const PACKETS = { messageBytes: PACKED_BYTES, packetBytes: 4 * PACKED_BYTES, handOver: false };
 
-/** A thread that was told to end at once has so long, milliseconds. */
-const CUT_LIMIT_MS = 100;
+/** How long an aborted thread gets to exit, in milliseconds. */
+const ABORT_LIMIT_MS = 100;
 
-/** A thread that dies at once is not started again and again: so much lies between two starts. */
+/**
+ * The minimum time between two starts, so that a thread that dies immediately does not restart in a
+ * loop.
+ */
 const RESTART_PAUSE_MS = 1_000;
 
 /** One event-loop thread as the main thread sees it. */
@@ -93,7 +96,7 @@ export class ThreadLink implements Guarded {
   readonly #exited: Promise<void>;
   readonly #presence: Presence;
   readonly #received = new Received();
-  readonly #isCut = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+  readonly #isAborted = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
   #afterInput: (() => void)[] = [];
   readonly #startedAtMs: number;
   #nextStream = 2;
@@ -111,7 +114,7 @@ export class ThreadLink implements Guarded {
     const logLevels = LOG_LEVELS.filter((level) => logger.isEnabled(level));
     this.#worker = options.createThread(name, {
       ...{ logLevels, standInMs, presence: this.#presence.memory },
-      ...{ received: this.#received.memory, isCut: this.#isCut.buffer },
+      ...{ received: this.#received.memory, isAborted: this.#isAborted.buffer },
     });
     this.#worker.unref();
     this.outbox = new Outbox(this.#worker, runtime.timers, PACKETS, () => this.#presence.confirm());
@@ -132,18 +135,18 @@ export class ThreadLink implements Guarded {
     return this.#loss !== undefined;
   }
 
-  /** Another thread may take its place. */
+  /** True if another thread may replace this one. */
   get isReplaceable(): boolean {
     const ageMs = this.#options.runtime.clock.nowMs() - this.#startedAtMs;
     return this.isGone && ageMs >= RESTART_PAUSE_MS;
   }
 
-  /** Channels and servers that it serves. */
+  /** The number of channels and servers that the thread serves. */
   get load(): number {
     return this.#owners.size;
   }
 
-  /** Those of them that carry much. */
+  /** The number of bulk channels among them. */
   get bulkLoad(): number {
     return [...this.#owners.values()].filter(({ isBulk }) => isBulk === true).length;
   }
@@ -151,7 +154,7 @@ export class ThreadLink implements Guarded {
   /** The id of a new channel or server. */
   addOwner(owner: ThreadEnd): number {
     const id = this.#nextOwner++;
-    if (this.#tellLoss(owner)) return id;
+    if (this.#notifyLoss(owner)) return id;
     this.#owners.set(id, owner);
     if (this.#owners.size === 1) this.#worker.ref();
     return id;
@@ -164,7 +167,7 @@ export class ThreadLink implements Guarded {
   /** The id of a new stream, or `id` for one that a peer opened. */
   addStream(stream: ThreadEnd, id = this.#nextStream): number {
     if (id === this.#nextStream) this.#nextStream += 2;
-    if (!this.#tellLoss(stream)) this.#streams.set(id, stream);
+    if (!this.#notifyLoss(stream)) this.#streams.set(id, stream);
     return id;
   }
 
@@ -178,16 +181,16 @@ export class ThreadLink implements Guarded {
     this.outbox.add([ToThread.READ_INPUT]);
   }
 
-  /** The main thread is there, and means to be so again at `atMs`. */
+  /** Reports that the main thread is running and expects to run again at `atMs`. */
   backAt(atMs: number): void {
     this.#presence.plan(atMs, this.outbox.isWaiting);
   }
 
-  /** Copies `bytes` to where the thread can read them; it tells when it has. */
+  /** Copies `bytes` into a slab that the thread can read. The thread reports when it is done. */
   lease(bytes: Uint8Array): { readonly id: number; readonly memory: SharedArrayBuffer } {
     const slab = this.#options.slabs.lease(bytes);
     if (this.isGone) {
-      // Nobody will read it, nor give it back.
+      // No thread will read or return the slab.
       this.#options.slabs.release(slab.id);
       return slab;
     }
@@ -196,8 +199,8 @@ export class ThreadLink implements Guarded {
   }
 
   /**
-   * Gives a connection to a server of the thread. It travels alone, so that nothing else is lost
-   * when this throws, as it does without a free descriptor.
+   * Transfers a connection to a server in the thread. It is sent in its own batch, so that nothing
+   * else is lost if this throws, as it does without a free descriptor.
    */
   handOver(server: number, socket: Socket, address: string): void {
     this.outbox.flush();
@@ -206,13 +209,13 @@ export class ThreadLink implements Guarded {
     this.#worker.postMessage(batch, [socket as unknown as Transferable]);
   }
 
-  cut(): Int32Array {
-    this.outbox.add([ToThread.CUT]);
+  abort(): Int32Array {
+    this.outbox.add([ToThread.ABORT]);
     this.outbox.flush();
-    return this.#isCut;
+    return this.#isAborted;
   }
 
-  /** Lets the thread end when its sockets are gone, and ends it after `limitMs`. */
+  /** Lets the thread exit when its sockets are closed, and terminates it after `limitMs`. */
   async stop(limitMs: number, stopRecord: ToThreadRecord): Promise<void> {
     if (this.isGone) return;
     this.#isStopping = true;
@@ -221,15 +224,15 @@ export class ThreadLink implements Guarded {
     const { logger, name, runtime } = this.#options;
     let timer: Timer = runtime.timers.schedule(limitMs, () => {
       logger.log('warn', `${name} did not end in ${limitMs} ms`);
-      this.cut();
-      timer = runtime.timers.schedule(CUT_LIMIT_MS, () => void this.#worker.terminate());
+      this.abort();
+      timer = runtime.timers.schedule(ABORT_LIMIT_MS, () => void this.#worker.terminate());
     });
     await this.#exited;
     timer.cancel();
   }
 
-  /** Who comes too late hears of the loss in a fresh turn. */
-  #tellLoss(end: ThreadEnd): boolean {
+  /** Notifies a late registrant of the thread's loss, asynchronously. */
+  #notifyLoss(end: ThreadEnd): boolean {
     const error = this.#loss;
     if (error === undefined) return false;
     this.#options.runtime.timers.enqueue(() => end.onThreadLost(error));

@@ -16,7 +16,7 @@ export interface ListenerEvents {
   onAccepted(
     record: Extract<FromThreadRecord, readonly [typeof FromThread.ACCEPTED, ...unknown[]]>,
   ): void;
-  /** All sockets are gone, as was asked for. */
+  /** All sockets are closed, as requested. */
   onClosed(): void;
   onLost(error: ConnectionError): void;
 }
@@ -28,7 +28,7 @@ export interface Bound {
 
 /** A server's part in one event-loop thread. */
 export class ThreadListener implements ThreadEnd {
-  /** Those that it has adopted. */
+  /** The connections that this listener has adopted. */
   readonly connections = new ConnectionTally();
   readonly #link: ThreadLink;
   readonly #id: number;
@@ -36,14 +36,14 @@ export class ThreadListener implements ThreadEnd {
   #bound: { resolve(bound: Bound): void; reject(error: Error): void } | undefined;
   #listening: Listening | undefined;
   readonly #closed: Promise<void>;
-  #tellClosed: () => void = () => undefined;
+  #notifyClosed: () => void = () => undefined;
 
   constructor(link: ThreadLink, options: ServerOptions, events: ListenerEvents) {
     this.#link = link;
     this.#events = events;
     this.#id = link.addOwner(this);
     this.#closed = new Promise((resolve) => {
-      this.#tellClosed = resolve;
+      this.#notifyClosed = resolve;
     });
     link.outbox.add([ToThread.SERVER, this.#id, options]);
   }
@@ -52,12 +52,14 @@ export class ThreadListener implements ThreadEnd {
     return !this.#link.isGone;
   }
 
-  /** That of its socket, as long as it listens with one. */
+  /** The descriptor of the listening socket, while there is one. */
   get descriptor(): number | undefined {
     return this.isAlive ? this.#listening?.descriptor : undefined;
   }
 
-  /** `areCalls`: of one message that is used when the client has half-closed. */
+  /**
+   * `areCalls`: the methods are unary, so their one message is used after the client half-closes.
+   */
   addMethods(paths: readonly string[], areCalls: boolean): void {
     this.#link.outbox.add([ToThread.METHODS, this.#id, paths, areCalls]);
   }
@@ -103,14 +105,14 @@ export class ThreadListener implements ThreadEnd {
       case FromThread.SERVER_CLOSED:
         this.#link.removeOwner(this.#id);
         this.#events.onClosed();
-        this.#tellClosed();
+        this.#notifyClosed();
         break;
       default:
     }
   }
 
   onThreadLost(error: ConnectionError): void {
-    this.#tellClosed();
+    this.#notifyClosed();
     if (this.#listening !== undefined) this.#events.onLost(error);
     else this.#bound?.reject(error);
   }

@@ -25,13 +25,13 @@ import {
 } from './protocol.js';
 import { PACKED_BYTES, type ThreadEnd, type ThreadLink } from './thread-link.js';
 
-/** What waits while the user has stopped reading: a message, or what follows the last one. */
+/** An item queued while the stream is paused: a message, or the event that follows the last one. */
 type Held = Uint8Array | 'half-close' | RpcStatus;
 
 /**
  * The main thread's half of a stream whose socket is in an event-loop thread. Both directions are
- * bounded: `send` counts what is not written yet, and the thread stops reading when too much of
- * what it handed over was not taken.
+ * bounded: `send` counts unwritten bytes, and the thread stops reading when too much of what it
+ * handed over is unconsumed.
  */
 export abstract class ThreadStream implements RpcStream, ThreadEnd {
   protected readonly link: ThreadLink;
@@ -79,7 +79,7 @@ export abstract class ThreadStream implements RpcStream, ThreadEnd {
     this.#isPaused = true;
   }
 
-  /** Goes on from a fresh turn. */
+  /** Resumes delivery asynchronously. */
   resume(): void {
     if (!this.#isPaused) return;
     this.#isPaused = false;
@@ -116,7 +116,7 @@ export abstract class ThreadStream implements RpcStream, ThreadEnd {
     return this.#listener === undefined;
   }
 
-  /** Who is told from now on; nobody when undefined. */
+  /** Sets the listener for all further events; undefined detaches the stream. */
   protected setListener(listener: StreamListener | undefined): void {
     this.#listener = listener;
     if (listener !== undefined) return;
@@ -126,47 +126,47 @@ export abstract class ThreadStream implements RpcStream, ThreadEnd {
 
   protected abstract get canSend(): boolean;
 
-  /** Whether the end came before its time: what the user has not taken by then is of no use. */
+  /** Whether the stream ended prematurely, which makes undelivered messages useless. */
   protected abstract isBroken(status: RpcStatus): boolean;
 
-  /** A message cannot be sent: ends the stream, and tells the listener in a fresh turn. */
+  /** A message cannot be sent: ends the stream and notifies the listener asynchronously. */
   protected abstract failSending(status: RpcStatus): void;
 
   /** The listener threw. */
   protected abstract failListener(thrown: unknown): void;
 
-  /** The last word to the listener. */
+  /** Delivers the final event to the listener. */
   protected finish(status: RpcStatus): void {
     const listener = this.#listener;
     this.setListener(undefined);
-    if (listener !== undefined) this.tellEnd(listener, status);
+    if (listener !== undefined) this.notifyEnd(listener, status);
   }
 
   protected finishLater(status: RpcStatus): void {
     const listener = this.#listener;
     this.setListener(undefined);
-    if (listener !== undefined) this.#timers.enqueue(() => this.tellEnd(listener, status));
+    if (listener !== undefined) this.#timers.enqueue(() => this.notifyEnd(listener, status));
   }
 
-  protected tellEnd(listener: StreamListener, status: RpcStatus): void {
+  protected notifyEnd(listener: StreamListener, status: RpcStatus): void {
     listener.onEnd(status);
   }
 
-  /** Records that are added now follow all messages so far, and come before later ones. */
-  protected tell(record: ToThreadRecord): void {
+  /** Posts a record after all messages sent so far and before later ones. */
+  protected post(record: ToThreadRecord): void {
     this.#sender.separate();
     this.link.outbox.add(record);
   }
 
   #sendLarge(message: OutgoingMessage): void {
     const parts = message instanceof Uint8Array ? [message] : message;
-    const places = parts.map((part): LargePart => {
-      // Cloning a view would clone all that lies below it.
+    const largeParts = parts.map((part): LargePart => {
+      // Cloning a view would clone its whole underlying buffer.
       if (part.length <= PACKED_BYTES) return new Uint8Array(part);
       const { id, memory } = this.link.lease(part);
       return [id, memory, part.length];
     });
-    this.tell([ToThread.LARGE, this.#id, places]);
+    this.post([ToThread.LARGE, this.#id, largeParts]);
   }
 
   #onWritten(byteCount: number): void {
@@ -176,15 +176,15 @@ export abstract class ThreadStream implements RpcStream, ThreadEnd {
     if (this.canSend) this.#guard((listener) => listener.onDrain?.());
   }
 
-  #take(what: Held): void {
+  #take(item: Held): void {
     if (this.isOver) return;
-    if (this.#isPaused || this.#held.length > 0) this.#held.push(what);
-    else this.#deliver(what);
+    if (this.#isPaused || this.#held.length > 0) this.#held.push(item);
+    else this.#deliver(item);
   }
 
   /**
-   * What came before an orderly end is delivered first, a broken stream loses it: its user may
-   * never read again.
+   * Messages that arrived before a graceful end are delivered first. A broken stream drops them,
+   * because its consumer may never resume.
    */
   #onEnded(status: RpcStatus): void {
     if (this.#held.length > 0 && !this.isBroken(status)) this.#held.push(status);
@@ -194,21 +194,21 @@ export abstract class ThreadStream implements RpcStream, ThreadEnd {
   #deliverHeld(): void {
     let next = 0;
     while (!this.#isPaused && next < this.#held.length && !this.isOver) {
-      const what = this.#held[next++];
-      if (what !== undefined) this.#deliver(what);
+      const item = this.#held[next++];
+      if (item !== undefined) this.#deliver(item);
     }
     this.#held.splice(0, next);
   }
 
-  #deliver(what: Held): void {
-    if (what instanceof Uint8Array) {
-      this.#guard((listener) => listener.onMessage(what));
-      this.#count(creditOf(what.length));
-    } else if (what === 'half-close') this.#guard((listener) => listener.onHalfClose?.());
-    else this.finish(what);
+  #deliver(item: Held): void {
+    if (item instanceof Uint8Array) {
+      this.#guard((listener) => listener.onMessage(item));
+      this.#count(creditOf(item.length));
+    } else if (item === 'half-close') this.#guard((listener) => listener.onHalfClose?.());
+    else this.finish(item);
   }
 
-  /** Tells the thread what was taken, but not for each message. */
+  /** Reports consumed bytes to the thread, in batches. */
   #count(byteCount: number): void {
     this.#takenBytes += byteCount;
     if (this.isOver || this.#takenBytes < creditWindowBytes(this.#limits) / 4) return;

@@ -2,7 +2,7 @@ import type { Worker } from 'node:worker_threads';
 import { createWorker } from './thread-link.js';
 import { ThreadedTransport, type ThreadedTransportOptions } from './transport.js';
 
-/** A transport whose threads a test can end. */
+/** A transport whose threads a test can crash. */
 export function mortalTransport(options: Omit<ThreadedTransportOptions, 'createThread'>) {
   const threads = new Map<string, Worker>();
   const transport = new ThreadedTransport({
@@ -17,7 +17,8 @@ export function mortalTransport(options: Omit<ThreadedTransportOptions, 'createT
     const worker = threads.get(name);
     if (worker === undefined) return;
     const exited = new Promise<unknown>((resolve) => worker.once('exit', resolve));
-    // It cannot read that, and throws. `terminate` would be another death: see docs/platforms.md.
+    // The thread cannot parse this and throws. `terminate` is a different kind of death: see
+    // docs/platforms.md.
     worker.postMessage(null);
     await exited;
   };

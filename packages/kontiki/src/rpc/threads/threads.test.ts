@@ -64,7 +64,7 @@ describe('event-loop threads', () => {
     await server.close(0);
   });
 
-  it('send large payloads unchanged while their memory is used again', async () => {
+  it('send large payloads unchanged while their memory is reused', async () => {
     const server = transport.createServer({ host: HOST, port: 0, tls: undefined, limits });
     server.addService(ECHO);
     await server.listen();
@@ -93,7 +93,7 @@ describe('event-loop threads', () => {
     await server.close(0);
   });
 
-  it('take new certificates, at both ends', async () => {
+  it('accept new certificates at both ends', async () => {
     const old = slot(createCertificateAuthority('old'));
     const next = slot(createCertificateAuthority('next'));
     const server = transport.createServer({ host: HOST, port: 0, tls: old, limits });
@@ -121,7 +121,7 @@ describe('event-loop threads', () => {
     assert.equal(warning?.level, 'warn', 'the log of a thread is written here');
   });
 
-  it('hand over what waits at their sockets before a late timer decides', async () => {
+  it('hand over pending socket input before a late timer fires', async () => {
     const { path, service, listener } = capture();
     const server = transport.createServer({ host: HOST, port: 0, tls: undefined, limits });
     server.addService(service);
@@ -142,7 +142,7 @@ describe('event-loop threads', () => {
     await new Promise<void>((resolve) => idle.afterInput(resolve));
   });
 
-  it('tell a server that has stopped reading of every end', async () => {
+  it('notify a server that has stopped reading of every stream end', async () => {
     const { path, service, listener, stream } = capture();
     const server = transport.createServer({ host: HOST, port: 0, tls: undefined, limits });
     server.addService(service);
@@ -161,7 +161,7 @@ describe('event-loop threads', () => {
     await server.close(0);
   });
 
-  it('refuse a port that somebody else has', async () => {
+  it('refuse a port that is in use', async () => {
     const other = createServer().listen(0, HOST);
     await once(other, 'listening');
     const { port } = other.address() as { port: number };
@@ -185,7 +185,7 @@ describe('event-loop threads', () => {
     next.close();
   });
 
-  it('let the process end when channels and servers are closed', async () => {
+  it('let the process exit when channels and servers are closed', async () => {
     const script = fileURLToPath(new URL('./exit.test-support.js', import.meta.url));
     const child = fork(script, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });
     const codes: unknown[] = [];

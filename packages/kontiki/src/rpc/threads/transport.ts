@@ -28,22 +28,22 @@ export interface ThreadedTransportOptions {
   /** Threads for the connections that this process accepts; 0: they stay in the calling thread. */
   readonly serverThreads: number;
   /**
-   * How long threads stand in for the calling one when it is late (`ClientStream.standIn`),
-   * milliseconds; 0 when absent: not at all.
+   * How long, in milliseconds, threads stand in for the calling thread when it is late
+   * (`ClientStream.standIn`). Default: 0, which disables this.
    */
   readonly standInMs?: number;
-  /** Its clock must be the system's, which the threads use. */
+  /** Its clock must be the system clock, which the threads use. */
   readonly runtime?: Runtime;
   readonly logger?: Logger;
-  /** For tests: how connections come to several server threads. The best way when absent. */
+  /** For tests: how connections reach several server threads. Default: the best available mode. */
   readonly accepting?: Accepting;
   /** For tests. */
   readonly createThread?: CreateThread;
 }
 
 /**
- * gRPC over HTTP/2 with sockets, TLS and framing in event-loop threads. One
- * group of threads serves what this process opens, another what it accepts.
+ * gRPC over HTTP/2 with sockets, TLS and framing in event-loop threads. One group of threads serves
+ * outgoing connections, another incoming ones.
  */
 export class ThreadedTransport implements RpcTransport {
   readonly #runtime: Runtime;
@@ -84,7 +84,7 @@ export class ThreadedTransport implements RpcTransport {
     return new ThreadServer(options, this.#servers, this.#accepting, this.#runtime, this.#logger);
   }
 
-  /** Does not wait for a thread that is too busy to answer: after 100 ms it goes on without. */
+  /** Waits at most 100 ms for a thread that is too busy to reply. */
   afterInput(callback: () => void): void {
     const links = [...this.#clients.running, ...this.#servers.running];
     const { timers } = this.#runtime;
@@ -107,16 +107,17 @@ export class ThreadedTransport implements RpcTransport {
   }
 
   /**
-   * The calling thread is there, and means to be so again at `atMs` (`Clock.nowMs`), or at once
-   * when that is past. To be called whenever the plan changes, and after each piece of work.
+   * Reports that the calling thread is running and expects to run again at `atMs` (`Clock.nowMs`),
+   * or immediately if that is in the past. Call it whenever that time changes, and after each unit
+   * of work.
    */
   backAt(atMs: number): void {
     this.#clients.backAt(atMs);
   }
 
   /**
-   * Ends all threads, for when all channels and servers are closed: begins with all, then waits. A
-   * thread whose sockets are not gone after 5 s is cut off.
+   * Stops all threads in parallel. Call it after all channels and servers are closed. A thread
+   * whose sockets are still open after 5 s is terminated.
    */
   async close(): Promise<void> {
     const groups = [this.#clients, this.#servers];

@@ -13,12 +13,12 @@ import {
 import { toError } from '../../common/errors.js';
 import { called, type Done } from './called.js';
 import { systemCodeOf } from './errors.js';
-import { patiently } from './patience.js';
+import { retryOnExhaustion } from './retry-on-exhaustion.js';
 
-/** More in one call is refused. */
+/** Node rejects larger reads. */
 const READ_MAX_BYTES = 1 << 30;
 
-/** Buffers behind the first `count` bytes. */
+/** The buffers without their first `count` bytes. */
 function withoutPrefix(buffers: readonly Uint8Array[], count: number): Uint8Array[] {
   const rest: Uint8Array[] = [];
   let skip = count;
@@ -33,14 +33,18 @@ function withoutPrefix(buffers: readonly Uint8Array[], count: number): Uint8Arra
 }
 
 /**
- * An open file. By callbacks: a `FileHandle` costs twice as much, and logs write all the time. What
- * need not wait for a disk is done at once, since a task for the thread pool costs more than it.
+ * An open file. Uses callbacks, because a `FileHandle` costs twice as much and logs write
+ * constantly. Operations that need not wait for the disk run synchronously, since a thread pool
+ * task would cost more than the operation.
  */
 export class Descriptor {
-  /** Operations under way: the descriptor must not be closed, and given to another file. */
+  /**
+   * The number of pending operations. Until they finish, the descriptor must not be closed and
+   * reused for another file.
+   */
   #running = 0;
   #onIdle: (() => void)[] = [];
-  /** Something was written since the last sync: a close may have to wait for it. */
+  /** True if something was written since the last fsync, so that closing may block. */
   #isWritten = false;
   #fd: number;
 
@@ -48,16 +52,16 @@ export class Descriptor {
     this.#fd = fd;
   }
 
-  /** Waits for a descriptor when there is none (`patiently`). */
+  /** Opens a file, retrying while descriptors are exhausted (`retryOnExhaustion`). */
   static open(path: string, flags: string | number): Promise<Descriptor> {
-    return patiently(() => Descriptor.openNow(path, flags));
+    return retryOnExhaustion(() => Descriptor.openNow(path, flags));
   }
 
   static async openNow(path: string, flags: string | number): Promise<Descriptor> {
     return new Descriptor(await called<number>((done) => open(path, flags, done)));
   }
 
-  /** Its number, -1 once it is closed. */
+  /** The descriptor number; -1 once closed. */
   get fd(): number {
     return this.#fd;
   }
@@ -67,7 +71,7 @@ export class Descriptor {
     return fstatSync(this.#fd).size;
   }
 
-  /** Writes everything, also when the system takes only a part at a time. */
+  /** Writes all buffers, continuing after short writes. */
   write(buffers: readonly Uint8Array[], position: number): Promise<void> {
     let left = 0;
     for (const buffer of buffers) left += buffer.length;
@@ -76,7 +80,9 @@ export class Descriptor {
     return this.#run((done) => this.#write(buffers, position, left, done));
   }
 
-  /** Fills the buffer; less at the end of the file, whose count it returns. */
+  /**
+   * Fills the buffer and returns the number of bytes read, which is smaller at the end of the file.
+   */
   async read(buffer: Uint8Array, position: number): Promise<number> {
     let count = 0;
     while (count < buffer.length) {
@@ -88,7 +94,8 @@ export class Descriptor {
         if (got === 0) break;
         count += got;
       } catch (error) {
-        // File systems of the network may be interrupted; Node repeats all calls but this one.
+        // Calls to network file systems may be interrupted; Node retries all of them except this
+        // one.
         if (systemCodeOf(error) !== 'EINTR') throw error;
       }
     }
@@ -110,7 +117,7 @@ export class Descriptor {
     return this.#run((done) => ftruncate(this.#fd, sizeBytes, done));
   }
 
-  /** Closes when nothing is under way. Idempotent. */
+  /** Closes the file once no operation is pending. Idempotent. */
   async close(): Promise<void> {
     if (this.#running > 0) await new Promise<void>((resolve) => this.#onIdle.push(resolve));
     const fd = this.#fd;
@@ -142,7 +149,7 @@ export class Descriptor {
       try {
         start(done);
       } catch (error) {
-        // A descriptor that is closed already is refused at once.
+        // An already closed descriptor is rejected synchronously.
         done(toError(error));
       }
     });

@@ -51,7 +51,7 @@ test('callers that ask during an fsync share one that begins after it', async ()
   assert.equal(started.length, 4);
 });
 
-test('a failure is told to those who shared the sync, and the next one is tried', async () => {
+test('a failure reaches the callers that shared the fsync, and the next one still runs', async () => {
   const { syncs, started } = withStarted();
   const first = syncs.sync('/a');
   const second = syncs.sync('/a');
@@ -68,7 +68,7 @@ test('a failure is told to those who shared the sync, and the next one is tried'
   await third;
 });
 
-test('the system syncs a directory, and says that one is missing', async () => {
+test('the system syncs a directory, and reports a missing one', async () => {
   const syncs = new DirectorySyncs();
   await syncs.sync(tmpdir());
   await assert.rejects(syncs.sync(`${tmpdir()}/is/not/there`), { code: 'ENOENT' });

@@ -1,31 +1,31 @@
 import { closeSync, fsync, openSync } from 'node:fs';
 import { called } from './called.js';
-import { patiently } from './patience.js';
+import { retryOnExhaustion } from './retry-on-exhaustion.js';
 
 interface Running {
-  /** Resolves when it has ended, however it went. */
+  /** Resolves when the fsync has ended, successfully or not. */
   readonly ended: Promise<void>;
-  /** The one behind it, shared by all who asked meanwhile. */
+  /** The next fsync, shared by all callers that arrived meanwhile. */
   next: Promise<void> | undefined;
 }
 
 const ignore = (): void => undefined;
 
 /**
- * Syncs directories, each one at a time. Who asks while a sync is under way, which may have begun
- * before his change, shares the next with all others who do. Where many groups begin at once they
- * all wait for the same few directories.
+ * Runs at most one fsync per directory at a time. A running fsync may have started before a
+ * caller's change, so callers that arrive meanwhile share the next one. When many groups start
+ * together, they all wait for the same few directories.
  */
 export class DirectorySyncs {
   readonly #running = new Map<string, Running>();
   readonly #sync: (path: string) => Promise<void>;
 
-  /** `sync` carries one out; the system's when absent. */
+  /** `sync` performs one fsync. Default: the system's. */
   constructor(sync: (path: string) => Promise<void> = syncNow) {
     this.#sync = sync;
   }
 
-  /** What changed in the directory before this call is durable when this resolves. */
+  /** Resolves once all changes made to the directory before this call are durable. */
   sync(path: string): Promise<void> {
     const running = this.#running.get(path);
     if (running === undefined) return this.#start(path);
@@ -45,8 +45,8 @@ export class DirectorySyncs {
 }
 
 async function syncNow(path: string): Promise<void> {
-  // Its names have just changed, so that they are in memory.
-  const fd = await patiently(() => openSync(path, 'r'));
+  // Opening synchronously is cheap: the directory has just changed, so it is cached.
+  const fd = await retryOnExhaustion(() => openSync(path, 'r'));
   try {
     await called<void>((done) => fsync(fd, done));
   } finally {

@@ -9,8 +9,7 @@ import { type TestContext, test } from 'node:test';
 import { tryLockFile } from './fcntl-lock.js';
 
 /**
- * Takes the lock as the Java implementation does, says `locked` or `refused`, and holds it until
- * its input ends.
+ * Takes the lock as Ratis does, prints `locked` or `refused`, and holds it until its input ends.
  */
 const JAVA_HOLDER = `
 import java.io.RandomAccessFile;
@@ -44,7 +43,7 @@ async function folderOf(t: TestContext): Promise<string> {
   return folder;
 }
 
-/** Starts a holder; its process and what it said first. */
+/** Starts a lock holder and returns its process and its first output. */
 async function start(
   t: TestContext,
   command: string,

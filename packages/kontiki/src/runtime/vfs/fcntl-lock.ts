@@ -84,26 +84,26 @@ class HeldLock implements FileLock {
 }
 
 /**
- * Takes the whole-file write lock without waiting; undefined when somebody else holds it (spec:
+ * Takes the whole-file write lock without waiting; returns undefined if it is already held (spec:
  * storage 1.6).
  *
  * Linux: an open-file-description record lock (`F_OFD_SETLK`). It conflicts with Java's `fcntl`
- * lock in both directions, and with a second lock of this same process; unlike Java's it is not
+ * lock in both directions, and with a second lock in this same process; unlike Java's it is not
  * lost when another descriptor of the file is closed. The kernel drops it when the process dies.
- * macOS: a BSD lock, which excludes other Kontiki processes but not Java. Windows: `LockFileEx`.
+ * macOS: a BSD lock, which excludes other Kontiki processes but not Ratis. Windows: `LockFileEx`.
  * Elsewhere: FileLockUnsupportedError.
  */
 export async function tryLockFile(path: string, content: string): Promise<FileLock | undefined> {
   const locks = nativeLocks();
-  // Neither truncated nor created anew when it is there: another process may just write into it.
+  // An existing file is neither truncated nor recreated: another process may be writing to it.
   const file = await Descriptor.open(path, constants.O_RDWR | constants.O_CREAT);
   try {
     if (!locks.tryLock(file.fd)) {
       await file.close();
       return undefined;
     }
-    // A longer old content keeps its tail, as the other implementation leaves it. The content is
-    // for people who look now, so it need not survive a loss of power.
+    // Longer old content keeps its tail, as in Ratis. The content is only informational, so it need
+    // not survive a power failure.
     await file.write([Buffer.from(content, 'utf8')], 0);
     return new HeldLock(file);
   } catch (error) {

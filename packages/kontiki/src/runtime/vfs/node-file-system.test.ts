@@ -60,7 +60,7 @@ async function openFlags(path: string): Promise<number[]> {
   return found;
 }
 
-test('what is written through is there, on the disk, also after a rename', async (t) => {
+test('writeThrough writes durably, even after a rename', async (t) => {
   const folder = await realpath(await folderOf(t));
   const file = await fs.open(join(folder, 'before'), 'wx+');
   await file.writev([bytes('abcdef')], 0);
@@ -76,7 +76,7 @@ test('what is written through is there, on the disk, also after a rename', async
   if (process.platform === 'linux') assert.deepEqual(await openFlags(path), []);
 });
 
-test('allocate extends with zeros at the end, truncate cuts', async (t) => {
+test('allocate extends a file with zeros, and truncate shortens it', async (t) => {
   const path = join(await folderOf(t), 'file');
   const file = await fs.open(path, 'wx+');
   await file.writev([bytes('abc')], 0);
@@ -89,7 +89,7 @@ test('allocate extends with zeros at the end, truncate cuts', async (t) => {
   assert.deepEqual(new Uint8Array(await readFile(path)), Uint8Array.of(97, 98, 99, 0, 0));
 });
 
-test('a link to a directory is one, and one that leads nowhere is not', async (t) => {
+test('a link to a directory counts as a directory, and a dangling link does not', async (t) => {
   const folder = await folderOf(t);
   await fs.mkdir(join(folder, 'a'), { recursive: true });
   await symlink(join(folder, 'a'), join(folder, 'b'));
@@ -123,7 +123,7 @@ test('directories are made, listed, measured and removed', async (t) => {
   assert.equal(await fs.exists(join(folder, 'a')), false);
 });
 
-test('a full disk is told as ENOSPC', async (t) => {
+test('a full disk is reported as ENOSPC', async (t) => {
   if (process.platform !== 'linux' || process.getuid?.() !== 0)
     return t.skip('needs root on Linux');
   const folder = join(await folderOf(t), 'mount');
@@ -140,7 +140,7 @@ test('a full disk is told as ENOSPC', async (t) => {
   }
 });
 
-test('a file is closed when what is under way on it is done', async (t) => {
+test('a file is closed after its pending operations have finished', async (t) => {
   const path = join(await folderOf(t), 'file');
   const file = await fs.open(path, 'wx+');
   const content = new Uint8Array(1 << 20).fill(7);

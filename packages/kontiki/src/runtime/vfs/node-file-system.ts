@@ -18,16 +18,16 @@ import { Descriptor } from './descriptor.js';
 import { DirectorySyncs } from './directory-syncs.js';
 import { systemCodeOf } from './errors.js';
 import { tryLockFile } from './fcntl-lock.js';
-import { patiently } from './patience.js';
+import { retryOnExhaustion } from './retry-on-exhaustion.js';
 import type { DirectoryEntry, FileLock, VirtualFile, VirtualFileSystem } from './types.js';
 
 const ZERO_BLOCK_BYTES = 1 << 20;
 let zeroBlock: Uint8Array | undefined;
 
 /**
- * The same file once more, each write to which returns when its data is on the disk. Linux only:
- * elsewhere such writes do not empty the disk's own cache, or do not exist. Undefined when it can't
- * be opened, such as without /proc.
+ * Reopens the file with O_DSYNC, so that each write returns once its data is on disk. Linux only:
+ * elsewhere such writes do not flush the disk's cache, or do not exist. Returns undefined if the
+ * file cannot be reopened, for example without /proc.
  */
 async function openSynced(file: Descriptor): Promise<Descriptor | undefined> {
   if (process.platform !== 'linux') return undefined;
@@ -51,7 +51,7 @@ class NodeFile implements VirtualFile {
     return this.#file.write(buffers, position);
   }
 
-  /** One task for the thread pool instead of two: each costs two changes of threads. */
+  /** One thread pool task instead of two; each costs two context switches. */
   async writeThrough(buffers: readonly Uint8Array[], position: number): Promise<void> {
     this.#synced ??= openSynced(this.#file);
     const synced = await this.#synced;
@@ -77,8 +77,8 @@ class NodeFile implements VirtualFile {
   }
 
   /**
-   * Zeros are really written: a sparse file would need new blocks, and so a journal commit, in
-   * every later sync.
+   * Writes real zeros: a sparse file would need new blocks, and thus a journal commit, in every
+   * later fsync.
    */
   async allocate(sizeBytes: number): Promise<void> {
     zeroBlock ??= new Uint8Array(ZERO_BLOCK_BYTES);
@@ -137,7 +137,7 @@ class NodeFileSystem implements VirtualFileSystem {
   }
 
   async list(path: string): Promise<DirectoryEntry[]> {
-    const entries = await patiently(() =>
+    const entries = await retryOnExhaustion(() =>
       called<Dirent[]>((done) => readdir(path, { withFileTypes: true }, done)),
     );
     const found: DirectoryEntry[] = [];
@@ -150,7 +150,7 @@ class NodeFileSystem implements VirtualFileSystem {
     return found;
   }
 
-  /** False for a link that leads nowhere. */
+  /** False for a dangling link. */
   async #leadsToDirectory(path: string): Promise<boolean> {
     return (await this.exists(path)) && (await this.stat(path)).isDirectory;
   }
@@ -181,8 +181,7 @@ class NodeFileSystem implements VirtualFileSystem {
   }
 
   async syncDirectory(path: string): Promise<void> {
-    // Windows has no handle on a directory that could be synced; its file system journals renames
-    // by itself.
+    // Windows cannot fsync a directory; its file system journals renames itself.
     if (process.platform !== 'win32') await this.#directories.sync(path);
   }
 
@@ -196,7 +195,7 @@ class NodeFileSystem implements VirtualFileSystem {
   }
 }
 
-/** The file system of the machine, by `node:fs`. */
+/** The machine's file system, through `node:fs`. */
 export function nodeFileSystem(): VirtualFileSystem {
   return new NodeFileSystem();
 }

@@ -1,7 +1,7 @@
 /**
- * The file system as storage uses it. Node's in production; the simulator's loses what was not
- * synced. All errors are NodeJS.ErrnoException-like (`code` ENOENT, ENOSPC, EIO ...). Paths are
- * absolute.
+ * The file system interface that storage uses. Production uses Node's; the simulator's loses
+ * unsynced data. All errors are like NodeJS.ErrnoException (`code` ENOENT, ENOSPC, EIO ...). Paths
+ * are absolute.
  */
 export interface VirtualFile {
   /** Writes all buffers at `position`, in order, completely (repeats short writes). */
@@ -12,8 +12,8 @@ export interface VirtualFile {
   read(buffer: Uint8Array, position: number): Promise<number>;
   datasync(): Promise<void>;
   /**
-   * `writev` and `datasync` of what it wrote, in one step, where the system can do that faster.
-   * What was written otherwise before stays for `datasync`.
+   * `writev` plus `datasync` of the written data in one step, where the system can do that faster.
+   * Earlier `writev` data still needs `datasync`.
    */
   writeThrough?(buffers: readonly Uint8Array[], position: number): Promise<void>;
   sync(): Promise<void>;
@@ -27,7 +27,7 @@ export interface VirtualFile {
   close(): Promise<void>;
 }
 
-/** An exclusive lock on a file, held against other processes, Java included. */
+/** An exclusive lock on a file, held against other processes, including Ratis. */
 export interface FileLock {
   release(): Promise<void>;
 }
@@ -38,7 +38,7 @@ export interface DirectoryEntry {
 }
 
 export interface VirtualFileSystem {
-  /** flags as Node's: 'r', 'r+', 'w', 'wx', 'a+' ... */
+  /** `flags` are Node's: 'r', 'r+', 'w', 'wx', 'a+' ... */
   open(path: string, flags: string): Promise<VirtualFile>;
   readFile(path: string): Promise<Uint8Array>;
   rename(from: string, to: string): Promise<void>;
@@ -54,7 +54,8 @@ export interface VirtualFileSystem {
   /** Free bytes, root-reserved blocks included. */
   freeBytes(path: string): Promise<number>;
   /**
-   * Takes the lock and writes `content` at the file's start; undefined when somebody else holds it.
+   * Takes the lock and writes `content` at the start of the file; returns undefined if the lock is
+   * already held.
    */
   tryLock(path: string, content: string): Promise<FileLock | undefined>;
 }

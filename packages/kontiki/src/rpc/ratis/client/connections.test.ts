@@ -104,7 +104,7 @@ describe('the connections of a client (spec: client 4.3)', () => {
     );
   });
 
-  it('look for a peer that can not be reached where others say it is, and back', async () => {
+  it('alternate between the first and the latest address of an unreachable peer', async () => {
     const { connections, transport, open } = setUp();
     connections.addPeers([createPeer({ id: 'n0', address: 'other:2' })]);
     for (let attempt = 0; attempt < 3; attempt++) {
@@ -122,7 +122,7 @@ describe('the connections of a client (spec: client 4.3)', () => {
     );
   });
 
-  it('look for a peer elsewhere where packets vanish, before any attempt has failed', () => {
+  it('try the other address when packets are silently dropped, before any attempt has failed', () => {
     const { connections, transport, open } = setUp();
     connections.addPeers([createPeer({ id: 'n0', address: 'other:2' })]);
     open();
@@ -134,7 +134,7 @@ describe('the connections of a client (spec: client 4.3)', () => {
     );
   });
 
-  it('look for a peer by the latest word when another one answers in its place', () => {
+  it('switch to the latest address when another server replies at the old one', () => {
     const { connections, transport, open } = setUp();
     const same = connections.get('n0');
     connections.moved('n0');
@@ -148,19 +148,19 @@ describe('the connections of a client (spec: client 4.3)', () => {
     );
   });
 
-  it('keep the address of a peer that is named without one', () => {
+  it('keep the address of a peer that is listed without one', () => {
     const { connections } = setUp();
     connections.addPeers([createPeer({ id: 'n0' })]);
     connections.moved('n0');
     assert.equal(connections.get('n0').peer.address, 'h:1');
   });
 
-  it('refuse a server that is not known, by name', () => {
+  it('refuse an unknown server and name it', () => {
     const { connections } = setUp();
     assert.throws(() => connections.get('n7'), InvalidArgumentError);
   });
 
-  it('are replaced by a reset: streams of the old one fail, in a turn of their own', async () => {
+  it('are replaced by a reset, and the old streams fail asynchronously', async () => {
     const { connections, transport, failures, open } = setUp();
     open();
     connections.reset('n0');
@@ -183,7 +183,7 @@ describe('the connections of a client (spec: client 4.3)', () => {
     assert.equal(transport.channels.length, 0);
   });
 
-  it('back off from a lost peer, longer each time, also over resets', async () => {
+  it('back off from a lost peer, longer each time, even across resets', async () => {
     const { connections, transport, open, advance } = setUp();
     const pauses: number[] = [];
     for (let attempt = 0; attempt < 5; attempt++) {
@@ -198,7 +198,7 @@ describe('the connections of a client (spec: client 4.3)', () => {
     assert.deepEqual(pauses.map(Math.round), [100, 160, 256, 300, 300]);
   });
 
-  it('count one loss that ends many streams once, and forget it when the peer answers', () => {
+  it('count a loss that ends many streams once, and reset the count when the peer replies', () => {
     const { connections, transport, open } = setUp();
     open();
     open();
@@ -211,7 +211,7 @@ describe('the connections of a client (spec: client 4.3)', () => {
     assert.equal(connections.backoffMs('n0'), 0);
   });
 
-  it('are told from a status that a server sent', () => {
+  it('distinguish a connection loss from a status that a server sent', () => {
     const { connections, transport, open } = setUp();
     open();
     transport.channels[0]?.listeners[0]?.onEnd({
@@ -222,7 +222,7 @@ describe('the connections of a client (spec: client 4.3)', () => {
     assert.equal(connections.backoffMs('n0'), 0);
   });
 
-  it('say goodbye on idle streams, cut those in use, and report the end once', async () => {
+  it('half-close idle streams, cancel those in use, and report the end once', async () => {
     const { connections, transport, open } = setUp();
     open().abandon(false);
     open().abandon(true);

@@ -6,25 +6,26 @@ import { clientAddressOf, type RaftPeer } from '../../../protocol/peer.js';
 import { type ConnectionOptions, PeerConnection } from './peer-connection.js';
 import { isConnectionLoss } from './status-error.js';
 
-/** Growth of the pause before the next attempt at a peer that cannot be reached. */
+/** The growth factor of the back-off for an unreachable peer. */
 const BACKOFF_FACTOR = 1.6;
 
 interface Entry {
   connection: PeerConnection;
-  /** With the addresses that the client heard of first, and those by the latest word. */
+  /** The peer with the addresses that the client learned first, and with the latest ones. */
   readonly first: RaftPeer;
   latest: RaftPeer;
-  /** Attempts in a row that found no connection. */
+  /** Consecutive failed connection attempts. */
   failures: number;
   notBeforeMs: number;
 }
 
 /**
- * The servers that a client knows, each with its connection (spec: client 4.3). A peer is looked
- * for at the addresses that were heard of first (spec: wire-grpc 2.6): servers may have others for
- * each other. When it can't be reached there, it may have moved, so it is looked for at either in
- * turn. A reset gives a fresh connection without the transport's back-off; how often unreachable
- * peers are tried is paced here instead, because it must outlive resets.
+ * The servers that a client knows, each with its connection (spec: client 4.3). A peer is contacted
+ * at the addresses learned first (spec: wire-grpc 2.6), because servers may use different addresses
+ * among themselves. If it is unreachable there it may have moved, so the first and the latest
+ * addresses are tried alternately. A reset creates a fresh connection without the transport's
+ * back-off; the back-off for unreachable peers is kept here instead, because it must outlive
+ * resets.
  */
 export class Connections {
   readonly #options: ConnectionOptions;
@@ -35,17 +36,17 @@ export class Connections {
   #closed = false;
   #onEmpty: (() => void) | undefined;
 
-  /** `owner`: the client, as errors name it. */
+  /** `owner` is the client's name in error messages. */
   constructor(options: ConnectionOptions, runtime: Runtime, owner: string) {
     this.#owner = owner;
     this.#options = options;
     this.#runtime = runtime;
   }
 
-  /** Adds the peers that are not known yet, and notes where the others are now. */
+  /** Adds unknown peers and records the latest addresses of known ones. */
   addPeers(peers: readonly RaftPeer[]): void {
     for (const peer of peers) {
-      // Whoever changes priorities may name members without their addresses.
+      // A priority change may list peers without their addresses.
       if (clientAddressOf(peer) === '') continue;
       const known = this.#entries.get(peer.id);
       if (known !== undefined) {
@@ -70,9 +71,7 @@ export class Connections {
     return this.#entries.has(id);
   }
 
-  /**
-   * Throws AlreadyClosedException after close, InvalidArgumentError for a server that is not known.
-   */
+  /** Throws AlreadyClosedException after close, and InvalidArgumentError for an unknown server. */
   get(id: RaftPeerId): PeerConnection {
     if (this.#closed) throw new AlreadyClosedException('the client is closed');
     const entry = this.#entries.get(id);
@@ -89,12 +88,12 @@ export class Connections {
     if (entry === undefined || this.#closed || entry.connection.isUnused) return;
     const { first, latest, failures, connection: old } = entry;
     const other = old.peer === first ? latest : first;
-    // Where packets vanish, no attempt fails before the caller's time is over.
-    const isVain = failures > 0 || !old.hasAnswered;
-    this.#replace(entry, isVain ? other : old.peer);
+    // If packets are silently dropped, no connection attempt fails before the caller's timeout.
+    const isUnresponsive = failures > 0 || !old.hasReplied;
+    this.#replace(entry, isUnresponsive ? other : old.peer);
   }
 
-  /** Another server answers where `id` was: it is looked for where it is by the latest word. */
+  /** Another server replies at the address of `id`, so switch to its latest address. */
   moved(id: RaftPeerId): void {
     const entry = this.#entries.get(id);
     if (entry === undefined || this.#closed) return;
@@ -106,18 +105,19 @@ export class Connections {
     const old = entry.connection;
     entry.connection = this.#createConnection(peer);
     this.#closing.add(old);
-    // Not at once: the caller may stand in the middle of handling a failure of one of its streams.
+    // Deferred: the caller may be in the middle of handling a failure of one of the connection's
+    // streams.
     this.#runtime.timers.enqueue(() => this.#close(old, 0));
   }
 
-  /** Milliseconds until the next attempt at `id` makes sense; 0 while it answers. */
+  /** Milliseconds until `id` should be tried again; 0 while it is responsive. */
   backoffMs(id: RaftPeerId): number {
     const entry = this.#entries.get(id);
     if (entry === undefined) return 0;
     return Math.max(0, entry.notBeforeMs - this.#runtime.clock.nowMs());
   }
 
-  /** Ends everything; `done` is called when no socket is left. */
+  /** Closes all connections and calls `done` when no socket is left. */
   close(graceMs: number, done: () => void): void {
     this.#closed = true;
     this.#onEmpty = done;

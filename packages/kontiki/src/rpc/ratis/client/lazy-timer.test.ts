@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { ManualRuntime } from '../../../common/manual-runtime.test-support.js';
 import { LazyTimer } from './lazy-timer.js';
 
-/** Deadlines on one timer, in a process whose clock and events are the test's. */
+/** Deadlines on one timer, with a clock and an event loop that the test controls. */
 function setUp(deadlines: number[]) {
   const manual = new ManualRuntime();
   const expired: number[] = [];
@@ -24,7 +24,7 @@ function setUp(deadlines: number[]) {
   };
 }
 
-test('a deadline that passed in a stall is judged after the input was read', () => {
+test('a deadline that passed during a process pause expires only after the input was read', () => {
   const deadlines = [10, 20, 90];
   const { expired, fireAt, endTurn } = setUp(deadlines);
   fireAt(50);
@@ -37,7 +37,7 @@ test('a deadline that passed in a stall is judged after the input was read', () 
   assert.deepEqual(expired, [20, 90]);
 });
 
-test('nothing is judged where all that was due has its answer', () => {
+test('nothing expires when all due requests have their replies', () => {
   const deadlines = [10, 90];
   const { expired, fireAt, endTurn } = setUp(deadlines);
   fireAt(50);

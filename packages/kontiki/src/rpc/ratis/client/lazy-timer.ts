@@ -1,8 +1,8 @@
 import type { Runtime, Timer } from '../../../common/runtime.js';
 
 /**
- * One timer for many deadlines. It is set for the earliest one known and not touched when requests
- * are answered; when it fires, it asks what is left.
+ * One timer for many deadlines. It is set for the earliest known deadline and not reset when
+ * replies arrive; when it fires, it asks which deadlines remain.
  */
 export class LazyTimer {
   readonly #runtime: Runtime;
@@ -43,11 +43,11 @@ export class LazyTimer {
   #fire(): void {
     this.#timer = undefined;
     this.#dueMs = Number.POSITIVE_INFINITY;
-    // After a stall of this process the answers may wait to be read.
-    if (!this.#armNext()) this.#runtime.timers.defer(() => this.#judge());
+    // After a process pause the replies may still be unread.
+    if (!this.#armNext()) this.#runtime.timers.defer(() => this.#expireDue());
   }
 
-  #judge(): void {
+  #expireDue(): void {
     if (this.#armNext()) return;
     this.#expire(this.#runtime.clock.nowMs());
     const next = this.#earliest();

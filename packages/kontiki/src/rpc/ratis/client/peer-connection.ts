@@ -18,14 +18,14 @@ export interface ConnectionOptions {
   readonly admin: ChannelOptions;
 }
 
-/** How an exchange with the peer went, for its back-off. */
+/** Receives the result of each exchange with the peer, for its back-off. */
 export interface HealthListener {
   onAlive(): void;
   onLost(status: RpcStatus): void;
 }
 
-/** Takes the outcome of one call: exactly one of the arguments is defined. */
-export type CallOutcome = (error: RaftException | undefined, reply: Uint8Array | undefined) => void;
+/** Receives the result of one call: exactly one of the arguments is defined. */
+export type CallCallback = (error: RaftException | undefined, reply: Uint8Array | undefined) => void;
 
 /**
  * The client's connection to one server: a channel for requests and one for admin calls, which are
@@ -41,7 +41,7 @@ export class PeerConnection implements StreamOwner {
   #client: RpcChannel | undefined;
   #admin: RpcChannel | undefined;
   #closed = false;
-  #hasAnswered = false;
+  #hasReplied = false;
 
   constructor(peer: RaftPeer, options: ConnectionOptions, health: HealthListener) {
     this.peer = peer;
@@ -54,14 +54,14 @@ export class PeerConnection implements StreamOwner {
     return this.#client === undefined && this.#admin === undefined;
   }
 
-  /** Something came from the peer. */
-  get hasAnswered(): boolean {
-    return this.#hasAnswered;
+  /** True once anything was received from the peer. */
+  get hasReplied(): boolean {
+    return this.#hasReplied;
   }
 
   /**
-   * Opens an `ordered` or `unordered` stream. Throws what the transport says of a bad address or
-   * TLS slot.
+   * Opens an `ordered` or `unordered` stream. Throws the transport's error for a bad address or TLS
+   * slot.
    */
   openStream(kind: 'ordered' | 'unordered', listener: RequestStreamListener): RequestStream {
     const path = kind === 'ordered' ? ORDERED_PATH : UNORDERED_PATH;
@@ -73,14 +73,14 @@ export class PeerConnection implements StreamOwner {
   /**
    * One request on an `unordered` stream of its own: the path of blocking calls (spec: client 4.1).
    */
-  callOnce(request: Uint8Array, timeoutMs: number, outcome: CallOutcome): PendingCall {
+  callOnce(request: Uint8Array, timeoutMs: number, onResult: CallCallback): PendingCall {
     const channel = this.#clientChannel();
     let over = false;
     const finish = (status: RpcStatus | undefined, reply: Uint8Array | undefined) => {
       if (over) return;
       over = true;
       this.#calls.delete(stream);
-      this.#settle(channel, status, reply, outcome);
+      this.#settle(channel, status, reply, onResult);
     };
     const stream = channel.openStream(
       UNORDERED_PATH,
@@ -101,19 +101,19 @@ export class PeerConnection implements StreamOwner {
     path: string,
     request: Uint8Array,
     timeoutMs: number,
-    outcome: CallOutcome,
+    onResult: CallCallback,
   ): PendingCall {
     const channel = this.#adminChannel();
     const call: PendingCall = channel.call(path, request, { timeoutMs }, (status, reply) => {
       this.#calls.delete(call);
-      this.#settle(channel, reply === undefined ? status : undefined, reply, outcome);
+      this.#settle(channel, reply === undefined ? status : undefined, reply, onResult);
     });
     this.#calls.add(call);
     return call;
   }
 
   onAlive(): void {
-    this.#hasAnswered = true;
+    this.#hasReplied = true;
     this.#health.onAlive();
   }
 
@@ -123,8 +123,8 @@ export class PeerConnection implements StreamOwner {
   }
 
   /**
-   * Streams and calls fail with AlreadyClosedException, then the sockets go. `done` is called when
-   * they are gone.
+   * Fails all streams and calls with AlreadyClosedException, then closes the sockets and calls
+   * `done`.
    */
   close(graceMs: number, done: () => void): void {
     this.#closed = true;
@@ -147,20 +147,20 @@ export class PeerConnection implements StreamOwner {
     channel: RpcChannel,
     status: RpcStatus | undefined,
     reply: Uint8Array | undefined,
-    outcome: CallOutcome,
+    onResult: CallCallback,
   ): void {
     if (reply !== undefined) {
       this.onAlive();
-      outcome(undefined, reply);
+      onResult(undefined, reply);
       return;
     }
     if (status !== undefined && status.code !== StatusCode.OK && !this.#closed) {
       this.#health.onLost(status);
-      outcome(failureOf(status, channel.target), undefined);
+      onResult(failureOf(status, channel.target), undefined);
       return;
     }
     const text = `${channel.target} ended the call without an answer`;
-    outcome(new AlreadyClosedException(text), undefined);
+    onResult(new AlreadyClosedException(text), undefined);
   }
 
   #clientChannel(): RpcChannel {

@@ -15,13 +15,13 @@ import {
 } from '../../../protocol/ids.js';
 import type { CommitInfo, RaftClientReply } from '../../../protocol/requests.js';
 
-/** Ids of this client, to spare building them anew for each reply. */
+/** The client's own ids, reused to avoid creating them for each reply. */
 export interface ReplyOwner {
   readonly clientId: ClientId;
   readonly groupId: RaftGroupId;
 }
 
-/** A reply as it came; commit infos are decoded when somebody asks for them. */
+/** A reply from the wire. Commit infos are decoded on first use. */
 class WireReply implements RaftClientReply {
   readonly clientId: ClientId;
   readonly serverId: RaftPeerId;
@@ -40,7 +40,7 @@ class WireReply implements RaftClientReply {
     this.groupId = groupId;
     this.callId = wire.callId;
     this.success = wire.success;
-    // Whoever keeps it must not keep the other replies that came with it.
+    // Keeping this message must not pin the other replies that arrived with it.
     this.message = wire.content === undefined ? undefined : unpinned(wire.content);
     this.logIndex = Number(wire.logIndex);
     this.#wire = wire;

@@ -30,7 +30,7 @@ const READ = {
 } as const;
 const GET = utf8.encode('get');
 
-/** Vector, request, server, number, mark. */
+/** Vector, request, server, sequence number, first flag. */
 const CASES: readonly [string, RequestBody, string, number | undefined, boolean][] = [
   [
     'client-write-first',

@@ -4,7 +4,7 @@ import type { CallId, RaftPeerId } from '../../../protocol/ids.js';
 import type { RequestType } from '../../../protocol/requests.js';
 import type { ReplyOwner } from './reply.js';
 
-/** A client's request, as far as it is the same in every attempt. */
+/** The part of a client request that is the same in every attempt. */
 export interface RequestBody {
   readonly callId: CallId;
   readonly toLeader: boolean;
@@ -12,14 +12,11 @@ export interface RequestBody {
   /** Undefined when the request carries no message. */
   readonly content: Uint8Array | undefined;
   readonly type: RequestType;
-  /** The trace that the request belongs to, serialized. */
+  /** The serialized trace context. */
   readonly spanContext?: Uint8Array | undefined;
 }
 
-/**
- * Encodes the requests of one client (spec: wire-grpc 2.4). Keeps one message object that it fills
- * again and again.
- */
+/** Encodes the requests of one client (spec: wire-grpc 2.4), reusing a single message object. */
 export class RequestEncoder {
   readonly #message: ClientRequestMessage;
 

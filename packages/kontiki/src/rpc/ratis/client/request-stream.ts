@@ -4,17 +4,17 @@ import type { ClientStream, RpcChannel, RpcStatus, StreamListener } from '../../
 import { StatusCode } from '../../transport.js';
 import { failureOf, streamFailure } from './status-error.js';
 
-/** What the user of a request stream is told. After `onFailed` nothing more is called. */
+/** The events of a request stream. Nothing is called after `onFailed`. */
 export interface RequestStreamListener {
   /** One reply message, undecoded. */
   onReply(bytes: Uint8Array): void;
-  /** The stream is over, whoever ended it; what had no answer may have been carried out. */
+  /** The stream was ended by either side. Requests without a reply may have been executed. */
   onFailed(error: RaftException): void;
-  /** `send` returned false, and there is room again. */
+  /** There is capacity again after `send` returned false. */
   onDrain?(): void;
 }
 
-/** Told by its streams how the peer behaves: for back-off, and to end them together. */
+/** Notified by its streams of the peer's behavior, for back-off and to close them together. */
 export interface StreamOwner {
   onAlive(): void;
   onStreamOver(stream: RequestStream, status: RpcStatus | undefined): void;
@@ -44,14 +44,14 @@ export class RequestStream implements StreamListener {
     return this.#over;
   }
 
-  /** False asks to wait for `onDrain`; the message is taken all the same. */
+  /** Returns false to ask the caller to wait for `onDrain`; the message is accepted either way. */
   send(bytes: Uint8Array): boolean {
     return this.#stream.send(bytes);
   }
 
   /**
-   * Ends the stream from this side; the listener is not told. A stream `inUse` is cut, an idle one
-   * says goodbye.
+   * Ends the stream locally without notifying the listener. A stream that is `inUse` is cancelled,
+   * an idle one is half-closed.
    */
   abandon(inUse: boolean): void {
     if (this.#over) return;
@@ -60,7 +60,7 @@ export class RequestStream implements StreamListener {
     else this.#stream.halfClose();
   }
 
-  /** Ends the stream from this side, as `abandon` does, and tells the listener. */
+  /** Ends the stream locally, like `abandon`, and notifies the listener. */
   fail(error: RaftException, inUse: boolean): void {
     if (this.#over) return;
     this.abandon(inUse);

@@ -36,14 +36,14 @@ describe('a status as an exception (spec: wire-grpc 4.2)', () => {
     assert.ok(error.cause instanceof RpcStatusError);
   });
 
-  it('says once where nobody listens', () => {
+  it('names a refused address only once', () => {
     const message = 'n0:1: connect failed: nobody listens there (ECONNREFUSED)';
     const lost = { ...status(StatusCode.UNAVAILABLE, message), cause: new Error('refused') };
     assert.equal(failureOf(lost, 'n0:1').message, message);
   });
 });
 
-describe('the test whether to reconnect (spec: client 4.1)', () => {
+describe('shouldReconnect (spec: client 4.1)', () => {
   it('holds for failures of the transport, timeouts and closed connections', () => {
     const closed = new AlreadyClosedException('closed');
     for (const error of [
@@ -56,7 +56,7 @@ describe('the test whether to reconnect (spec: client 4.1)', () => {
     }
   });
 
-  it('does not hold for what the server said over a connection that works', () => {
+  it('does not hold for a server error received over a working connection', () => {
     const refused = status(StatusCode.INTERNAL, 'not yet', 'ServerNotReadyException');
     const error = failureOf(refused, 'n0:1');
     assert.ok(error instanceof ServerNotReadyException);

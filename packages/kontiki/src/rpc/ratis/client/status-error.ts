@@ -14,7 +14,7 @@ import { type RpcStatus, StatusCode } from '../../transport.js';
 /**
  * A call ended with a gRPC status other than OK. Usually the cause of another error.
  *
- * What to do: see code and text in `status`.
+ * What to do: see the code and message in `status`.
  */
 export class RpcStatusError extends KontikiError {
   readonly code = 'KONTIKI_RPC_STATUS';
@@ -22,7 +22,7 @@ export class RpcStatusError extends KontikiError {
 
   constructor(status: RpcStatus, target: string) {
     const name = Object.entries(StatusCode).find(([, code]) => code === status.code)?.[0];
-    // What was found at this end names the address by itself, and its status tells nothing more.
+    // A local connection error already names the address, and its status code adds nothing.
     const isOwn = isConnectionLoss(status) && status.message.startsWith(`${target}: `);
     const text = status.message === '' ? '' : `: ${status.message}`;
     super(
@@ -33,7 +33,7 @@ export class RpcStatusError extends KontikiError {
   }
 }
 
-/** How both kinds of servers, and this end, word it. */
+/** Matches the size-limit errors of Kontiki servers, Ratis servers and this client. */
 const TOO_LARGE = /^message of \d+ bytes is larger than|exceeds maximum size|message too large/;
 
 /** The exception that a status other than OK stands for (spec: wire-grpc 4.2, client 4.1). */
@@ -59,9 +59,9 @@ function exceptionOf(status: RpcStatus, target: string): RaftException {
 }
 
 /**
- * Whether a status is the fault of a request: it, or the answer to it, is larger than one of the
- * ends takes, or a state machine refuses it, which Java's servers tell in this way. No other
- * attempt helps. On a stream of several requests it may be the fault of any.
+ * Whether a request caused the status, so that a retry cannot help: the request or its reply
+ * exceeds a size limit at either end, or a state machine rejected it, which Ratis servers report
+ * this way. On a stream with several requests, any of them may be the cause.
  */
 export function isFaultOfRequest(error: Error): boolean {
   const isRefused =
@@ -69,15 +69,15 @@ export function isFaultOfRequest(error: Error): boolean {
   return isRefused && error.cause instanceof RpcStatusError;
 }
 
-/** An I/O failure found at this end. */
+/** An I/O failure detected locally. */
 export function streamFailure(message: string, cause: Error): RaftException {
   return new RaftIOException(`${message}: ${cause.message}`, { cause });
 }
 
 /**
- * Whether the connection is worth replacing after `error` (spec: client 4.1): the status says that
- * the transport failed, or something in the chain of causes is a lost or closed connection or a
- * timeout. An exception that the server reported in its trailers came over a connection that works.
+ * Whether the connection should be replaced after `error` (spec: client 4.1): the status reports a
+ * transport failure, or the cause chain contains a lost or closed connection or a timeout. An
+ * exception in the server's trailers arrived over a working connection.
  */
 export function shouldReconnect(error: Error): boolean {
   const status = error.cause instanceof RpcStatusError ? error.cause.status : undefined;
@@ -92,7 +92,7 @@ export function shouldReconnect(error: Error): boolean {
   return false;
 }
 
-/** A status made at this end because no connection could be had or it was lost. */
+/** Whether the status was created locally because the connection failed or was lost. */
 export function isConnectionLoss(status: RpcStatus): boolean {
   return status.code === StatusCode.UNAVAILABLE && status.cause !== undefined;
 }

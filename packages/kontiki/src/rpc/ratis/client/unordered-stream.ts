@@ -13,15 +13,15 @@ import type { PeerConnection } from './peer-connection.js';
 import { type ReplyOwner, replyFromWire } from './reply.js';
 import type { RequestStream, RequestStreamListener } from './request-stream.js';
 
-/** Takes the answer to one request: exactly one of the arguments is defined. */
-export type ReplyOutcome = (
+/** Receives the result of one request: exactly one of the arguments is defined. */
+export type ReplyCallback = (
   error: RaftException | undefined,
   reply: RaftClientReply | undefined,
 ) => void;
 
 interface Pending {
   readonly deadlineMs: number;
-  readonly outcome: ReplyOutcome;
+  readonly onResult: ReplyCallback;
 }
 
 /**
@@ -33,7 +33,9 @@ export class UnorderedStream implements RequestStreamListener {
   readonly connection: PeerConnection;
   readonly #owner: ReplyOwner;
   readonly #runtime: Runtime;
-  /** By timeout, each in the order of sending, so that the first of each is the oldest. */
+  /**
+   * Pending requests by timeout, each map in sending order, so that its first entry is the oldest.
+   */
   readonly #pending = new Map<number, Map<CallId, Pending>>();
   readonly #timer: LazyTimer;
   readonly #stream: RequestStream;
@@ -56,21 +58,21 @@ export class UnorderedStream implements RequestStreamListener {
     return this.#stream.isOver;
   }
 
-  /** Sends one request; `outcome` is called exactly once, never before this returns. */
-  send(callId: CallId, request: Uint8Array, timeoutMs: number, outcome: ReplyOutcome): void {
+  /** Sends one request. `onResult` is called exactly once, never synchronously. */
+  send(callId: CallId, request: Uint8Array, timeoutMs: number, onResult: ReplyCallback): void {
     const deadlineMs = this.#runtime.clock.nowMs() + timeoutMs;
     let ofTimeout = this.#pending.get(timeoutMs);
     if (ofTimeout === undefined) {
       ofTimeout = new Map();
       this.#pending.set(timeoutMs, ofTimeout);
     }
-    ofTimeout.set(callId, { deadlineMs, outcome });
+    ofTimeout.set(callId, { deadlineMs, onResult });
     this.#timer.arm(deadlineMs);
     if (this.#full) this.#held.push(request);
     else this.#full = !this.#stream.send(request);
   }
 
-  /** Ends the stream without telling those who wait. */
+  /** Ends the stream without notifying the pending requests. */
   abandon(): void {
     this.#timer.cancel();
     this.#stream.abandon(this.#takeAll().length > 0);
@@ -79,8 +81,8 @@ export class UnorderedStream implements RequestStreamListener {
   onReply(bytes: Uint8Array): void {
     const reply = replyFromWire(decodeClientReply(bytes), this.#owner);
     const pending = this.#take(reply.callId);
-    if (pending === undefined) return; // answered, timed out or never asked
-    pending.outcome(undefined, reply);
+    if (pending === undefined) return; // already replied, timed out or never sent
+    pending.onResult(undefined, reply);
     const exception = reply.exception;
     if (exception instanceof NotLeaderException || exception instanceof LeaderNotReadyException) {
       this.#stream.fail(exception, this.#hasPending);
@@ -89,7 +91,7 @@ export class UnorderedStream implements RequestStreamListener {
 
   onFailed(error: RaftException): void {
     this.#timer.cancel();
-    for (const pending of this.#takeAll()) pending.outcome(error, undefined);
+    for (const pending of this.#takeAll()) pending.onResult(error, undefined);
   }
 
   onDrain(): void {
@@ -136,8 +138,7 @@ export class UnorderedStream implements RequestStreamListener {
   }
 
   /**
-   * Fails what has waited too long: that alone, the caller decides what it means for the
-   * connection.
+   * Fails only the requests that timed out; the caller decides what that means for the connection.
    */
   #expire(nowMs: number): void {
     for (const ofTimeout of this.#pending.values()) {
@@ -145,7 +146,7 @@ export class UnorderedStream implements RequestStreamListener {
         if (pending.deadlineMs > nowMs) break;
         ofTimeout.delete(callId);
         const target = this.connection.peer.id;
-        pending.outcome(new TimeoutIOException(`no reply from ${target} in time`), undefined);
+        pending.onResult(new TimeoutIOException(`no reply from ${target} in time`), undefined);
       }
     }
   }

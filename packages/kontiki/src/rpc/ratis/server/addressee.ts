@@ -3,8 +3,8 @@ import type { ServerRpc } from '../../../protocol/server-messages.js';
 import type { RaftServerHandler } from './handler.js';
 
 /**
- * Throws when another server meant its request for a different id. Answering would let the sender
- * count this server twice, and Ratis does not check who answers. A request that names nobody
+ * Throws if another server addressed its request to a different id. Replying would let the sender
+ * count this server twice, and Ratis does not check who replies. A request without an addressee
  * passes: its reply names this server.
  */
 export function checkAddressee(

@@ -7,11 +7,11 @@ import {
   type AppendStreamMeter,
 } from './append-entries-sender.js';
 
-/** What a connection for entries has carried. */
+/** The traffic counters of an append connection. */
 export interface AppendTraffic {
   readonly messages: Counter;
   readonly bytes: Counter;
-  /** How often a sender was told to wait: the peer's window or the socket was full. */
+  /** How often a sender hit back-pressure because the peer's window or the socket was full. */
   readonly stalls: Counter;
 }
 
@@ -19,7 +19,7 @@ export interface AppendTraffic {
 export class AppendConnection implements AppendStreamMeter {
   readonly index: number;
   readonly channel: RpcChannel;
-  /** Groups that are held to this connection. */
+  /** The number of groups assigned to this connection. */
   groups = 0;
   readonly #traffic: AppendTraffic;
   readonly #streams = new Set<AppendStream>();
@@ -47,11 +47,11 @@ export class AppendConnection implements AppendStreamMeter {
     return stream;
   }
 
-  sent(bytes: number, room: boolean): void {
+  sent(bytes: number, hasCapacity: boolean): void {
     const { messages, bytes: total, stalls } = this.#traffic;
     messages.increment();
     total.increment(bytes);
-    if (!room) stalls.increment();
+    if (!hasCapacity) stalls.increment();
   }
 
   ended(stream: AppendStream): void {

@@ -35,7 +35,7 @@ const JAVA = [
   ['80000000-0000-0000-0000-000000000000', -2147483648, [0, 0, 1, 0, 5, 0]],
 ] as const;
 
-test('a group gets the connection that Java would give it', () => {
+test('a group gets the connection that Ratis would give it', () => {
   for (const [uuid, hash, remainders] of JAVA) {
     const groupId = RaftGroupId.parse(uuid);
     assert.equal(javaHashOf(groupId), hash);
@@ -46,7 +46,7 @@ test('a group gets the connection that Java would give it', () => {
   }
 });
 
-test('connections but the first are opened when a group needs them', () => {
+test('connections other than the first are opened when a group needs them', () => {
   const { all, opened } = connections(7, 'hash');
   assert.deepEqual(opened, [0]);
   const [first, second] = [JAVA[0], JAVA[2]].map(([uuid]) => RaftGroupId.parse(uuid));
@@ -65,12 +65,12 @@ test('a balanced group gets the connection with the fewest groups, and keeps it'
   const indices = () => groups.map((groupId) => all.of(groupId).index);
   assert.deepEqual(indices(), [0, 1, 2, 0, 1, 2, 0]);
   assert.deepEqual(indices(), [0, 1, 2, 0, 1, 2, 0]);
-  // Two groups leave the second connection: it gets the next one.
+  // Two groups leave the second connection, so it gets the next group.
   for (const i of [1, 4]) all.release(groups[i] as RaftGroupId);
   assert.equal(all.of(RaftGroupId.of(new Uint8Array(16).fill(99))).index, 1);
 });
 
-test('with as many groups on each, the connection that sent less is taken', () => {
+test('with equal numbers of groups, the connection that sent less is chosen', () => {
   const { all } = connections(2, 'balanced');
   const [a, b, c] = ['a', 'b', 'c'].map((letter) => RaftGroupId.parse(letter.repeat(16)));
   assert.ok(a && b && c);

@@ -4,8 +4,8 @@ import type { RpcChannel } from '../../transport.js';
 import { AppendConnection, type AppendTraffic } from './append-connection.js';
 
 /**
- * Which connection a group gets: `hash` takes the one that Ratis would, `balanced` the one with the
- * fewest groups when the group first sends entries.
+ * How a group's connection is chosen: `hash` picks the same one as Ratis, `balanced` the one with
+ * the fewest groups when the group first sends entries.
  */
 export type ConnectionPolicy = 'hash' | 'balanced';
 
@@ -17,21 +17,21 @@ export interface AppendConnectionsOptions {
 
 /** Called once for each connection, when it is first needed. */
 export interface PeerConnectionMetrics {
-  /** Where its traffic is to be counted. */
+  /** The counters for the traffic of connection `index`. */
   trafficOf(index: number): AppendTraffic;
   opened(connection: AppendConnection): void;
 }
 
-/** `UUID.hashCode` of Java: the four 32-bit words, exclusive-or (spec: wire-grpc 10). */
+/** Java's `UUID.hashCode`: the XOR of the four 32-bit words (spec: wire-grpc 10). */
 export function javaHashOf(groupId: RaftGroupId): number {
   const words = new DataView(groupId.bytes.buffer, groupId.bytes.byteOffset, 16);
   return words.getInt32(0) ^ words.getInt32(4) ^ words.getInt32(8) ^ words.getInt32(12);
 }
 
 /**
- * The connections that carry entries to one peer. A group keeps to the one that it got, so that its
- * requests stay in order. The first is the peer's main one; the others are opened when a group
- * first needs them.
+ * The connections that carry entries to one peer. A group stays on its connection, so that its
+ * requests stay in order. The first is the peer's main connection; the others are opened on first
+ * use.
  */
 export class AppendConnections {
   readonly #options: AppendConnectionsOptions;
@@ -39,7 +39,7 @@ export class AppendConnections {
   readonly #byIndex = new Map<number, AppendConnection>();
   readonly #byGroup = new IdTable<AppendConnection>();
 
-  /** `open` makes another connection to the peer. */
+  /** `open` creates another connection to the peer. */
   constructor(main: RpcChannel, open: () => RpcChannel, options: AppendConnectionsOptions) {
     this.#options = options;
     this.#open = open;
@@ -57,7 +57,7 @@ export class AppendConnections {
     return connection;
   }
 
-  /** The group sends no more entries to this peer. */
+  /** Releases the connection of a group that sends no more entries to this peer. */
   release(groupId: RaftGroupId): void {
     const connection = this.#byGroup.get(groupId.bytes);
     if (connection === undefined) return;
@@ -71,7 +71,9 @@ export class AppendConnections {
     return remainder < 0 ? remainder + count : remainder;
   }
 
-  /** The fewest groups, then the fewest bytes sent; one that is not open yet has neither. */
+  /**
+   * The connection with the fewest groups, then the fewest bytes sent. An unopened one has neither.
+   */
   #leastLoaded(): number {
     let best = 0;
     for (let index = 1; index < this.#options.count; index++) {

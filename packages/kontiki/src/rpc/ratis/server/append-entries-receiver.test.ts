@@ -19,7 +19,7 @@ const bytesOf = (message: OutgoingMessage): Uint8Array =>
 class Fixture {
   readonly answered: number[] = [];
   ended: RpcStatus | undefined;
-  /** The peer reads no answers. */
+  /** The peer reads no replies. */
   isFull = false;
   isPaused = false;
   readonly stream: AppendEntriesStream;
@@ -92,7 +92,7 @@ test('a heartbeat that fails ends the stream of its group, and names the call', 
   assert.equal(f.ended?.metadata['heartbeat'], 'true');
 });
 
-test('on a stream that groups share, one that fails is left without an answer', () => {
+test('on a stream that groups share, a failed heartbeat gets no reply', () => {
   const f = new Fixture();
   for (const group of [1, 2, 3, 2, 1]) f.heartbeat(group);
   assert.deepEqual(f.answered, [1, 3, 1]);
@@ -101,7 +101,7 @@ test('on a stream that groups share, one that fails is left without an answer', 
   assert.deepEqual(f.ended, OK_STATUS);
 });
 
-test('a peer that reads no answers is read no more, whatever else was waited for', () => {
+test('a peer that reads no replies stays paused even when the log has capacity again', () => {
   const fixture = new Fixture();
   const { stream } = fixture;
   fixture.isFull = true;

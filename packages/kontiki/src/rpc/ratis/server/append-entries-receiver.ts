@@ -14,7 +14,7 @@ import type { AppendSink, RaftServerHandler } from './handler.js';
 import { type Admission, admit, type RequestCheck } from './identity-check.js';
 import { statusOfError } from './status.js';
 
-/** Ids of groups that a stream remembers. */
+/** The maximum number of group ids that a stream caches. */
 const GROUPS_KEPT = 10_000;
 
 function admissionOf(request: AppendEntriesRequestMessage): Admission {
@@ -86,21 +86,21 @@ class Slot implements AppendSink {
 }
 
 /**
- * The follower's side of an append stream (spec: wire-grpc 7.3.1): replies to requests with entries
- * leave in order of arrival, those to heartbeats as soon as they are there.
+ * The follower's side of an append stream (spec: wire-grpc 7.3.1). Replies to requests with entries
+ * are sent in arrival order, and replies to heartbeats as soon as they are ready.
  */
 export class AppendEntriesStream implements StreamListener {
   readonly #stream: ServerStream;
   readonly #handler: RaftServerHandler;
-  /** Requests with entries that are not answered. */
+  /** Requests with entries whose replies have not been sent. */
   readonly #slots: Slot[] = [];
   #heartbeats = 0;
   readonly #groups = new IdTable<RaftGroupId>();
   #halfClosed = false;
   #isOver = false;
-  /** The log takes no more for now. */
+  /** True while the log applies back-pressure. */
   #isHeld = false;
-  /** The peer does not read the replies. */
+  /** True while the peer is not reading the replies. */
   #isFull = false;
 
   constructor(stream: ServerStream, handler: RaftServerHandler) {
@@ -156,8 +156,8 @@ export class AppendEntriesStream implements StreamListener {
   }
 
   /**
-   * Ends the stream once, naming the request (spec: wire-grpc 4.1). A heartbeat on a stream that
-   * groups share only gets no answer, as in Ratis: the other groups live on.
+   * Ends the stream once, naming the failed request (spec: wire-grpc 4.1). A heartbeat on a stream
+   * that several groups share only gets no reply, as in Ratis, so that the other groups continue.
    */
   fail(error: Error, callId: CallId, heartbeat: boolean): void {
     if (this.#isOver) return;
@@ -204,7 +204,7 @@ export class AppendEntriesStream implements StreamListener {
   #groupOf(bytes: Uint8Array): RaftGroupId {
     const known = this.#groups.get(bytes);
     if (known !== undefined) return known;
-    // No peer has so many groups: whoever names them must not fill the memory.
+    // No real peer has this many groups; a peer that names them must not exhaust the memory.
     if (this.#groups.size >= GROUPS_KEPT) this.#groups.clear();
     const groupId = RaftGroupId.of(bytes);
     this.#groups.set(groupId.bytes, groupId);

@@ -18,14 +18,14 @@ import {
 } from '../../transport.js';
 import { Paths } from './method-paths.js';
 
-/** What an append stream tells the appender. */
+/** The events of an append stream, for the appender. */
 export interface AppendStreamListener {
   onReply(reply: AppendEntriesReplyMessage): void;
-  /** There is room again after `send` returned false. */
+  /** There is capacity again after `send` returned false. */
   onDrain(): void;
   /**
-   * The stream is over. `failed` names the request when the peer told which; `clean`: completed
-   * without an error.
+   * The stream has ended. `failed` identifies the failed request if the peer reported it; `clean`
+   * is true if there was no error.
    */
   onEnd(
     failed: { readonly callId: CallId; readonly isHeartbeat: boolean } | undefined,
@@ -34,25 +34,25 @@ export interface AppendStreamListener {
   ): void;
 }
 
-/** What an appender does with its streams. */
+/** The sending side of an append stream, as an appender uses it. */
 export interface AppendSender {
-  /** False: the stream is full, wait for `onDrain`. */
+  /** Returns false when the stream is full; then wait for `onDrain`. */
   send(header: AppendEntriesRequestHeader, entries: readonly LogEntry[]): boolean;
   /**
-   * Has the request sent again and again while this thread stands still; undefined where no other
-   * thread can do so.
+   * Has another thread send the request repeatedly while this thread is blocked. Returns undefined
+   * if there is no such thread.
    */
   standIn(header: AppendEntriesRequestHeader): StandIn | undefined;
-  /** No more requests; replies are no longer told. */
+  /** Sends no more requests; further replies are not delivered. */
   halfClose(): void;
-  /** Drops the stream; nothing more is told. */
+  /** Cancels the stream; no more events are delivered. */
   cancel(): void;
 }
 
-/** Is told what a stream sends, and when it is over. */
+/** Observes what a stream sends and when it ends. */
 export interface AppendStreamMeter {
-  /** `room` is false when the sender was told to wait. */
-  sent(bytes: number, room: boolean): void;
+  /** `hasCapacity` is false when the sender has to wait. */
+  sent(bytes: number, hasCapacity: boolean): void;
   ended(stream: AppendStream): void;
 }
 
@@ -76,9 +76,9 @@ export class AppendStream implements AppendSender, StreamListener {
 
   send(header: AppendEntriesRequestHeader, entries: readonly LogEntry[]): boolean {
     const message = encodeAppendEntriesRequest(header, entries);
-    const room = this.#stream.send(message);
-    this.#meter?.sent(messageBytes(message), room);
-    return room;
+    const hasCapacity = this.#stream.send(message);
+    this.#meter?.sent(messageBytes(message), hasCapacity);
+    return hasCapacity;
   }
 
   standIn(header: AppendEntriesRequestHeader): StandIn | undefined {

@@ -16,35 +16,35 @@ import type {
 import type { TermIndex } from '../../../protocol/term-index.js';
 import type { RequestCheck } from './identity-check.js';
 
-/** Takes the outcome of one client request: exactly one of the two is called, once. */
+/** Receives the result of one client request: exactly one of the two methods is called, once. */
 export interface ReplySink {
   /**
-   * An earlier request of the same ordered stream was sent back, or the stream was ended from this
-   * side: a request that has no place in the log yet must not get one, because it would overtake.
+   * True if an earlier request of the same ordered stream was rejected for a retry, or the server
+   * ended the stream. A request that is not yet in the log must then not be appended, because it
+   * would overtake.
    */
   readonly isAbandoned?: boolean;
-  /** Its stream is over: nobody hears the outcome. */
+  /** True if the stream has ended, so that nobody receives the result. */
   readonly isOver?: boolean;
   /**
-   * A reply, successful or with an exception that replies can carry. Its
-   * message may be a buffer that the state machine uses again: who keeps the reply takes
-   * `lastingReply` of it.
+   * A reply, successful or with an exception that replies can carry. Its message may be a buffer
+   * that the state machine reuses: to keep the reply, copy it with `lastingReply`.
    */
   onReply(reply: RaftClientReply): void;
   /** An error that ends the RPC. */
   onFailure(error: Error): void;
 }
 
-/** Buffers have a `slice` of their own, which copies nothing. */
+/** Buffer's own `slice` does not copy. */
 const { slice } = Uint8Array.prototype;
 
-/** The reply with a message of its own. */
+/** The reply with its own copy of the message. */
 export function lastingReply(reply: RaftClientReply): RaftClientReply {
   const { message } = reply;
   return message === undefined ? reply : { ...reply, message: slice.call(message) };
 }
 
-/** Takes the outcome of one append request. */
+/** Receives the result of one append request. */
 export interface AppendSink {
   onReply(reply: AppendEntriesReplyMessage): void;
   onFailure(error: Error): void;
@@ -53,18 +53,18 @@ export interface AppendSink {
   resume(): void;
 }
 
-/** A reply without its head, which repeats that of the request. */
+/** A reply without its header, which repeats the request's. */
 export type InstallSnapshotAnswer = Pick<
   InstallSnapshotReply,
   'success' | 'term' | 'result' | 'body' | 'acceptsRetryCache'
 >;
 
-/** Outcome of a call between servers: an error, or a value. */
+/** Receives the result of a call between servers: an error or a value. */
 export type Outcome<T> = (error: Error | undefined, value: T | undefined) => void;
 
 /**
- * What the Ratis services ask of the server that hosts the divisions. Errors of routing go to the
- * sinks, too.
+ * The interface that the Ratis services need from the server that hosts the divisions. Routing
+ * errors also go to the sinks.
  */
 export interface RaftServerHandler {
   readonly id: RaftPeerId;
@@ -77,7 +77,7 @@ export interface RaftServerHandler {
   requestVote(groupId: RaftGroupId, request: VoteRequest, done: Outcome<VoteReply>): void;
   appendEntries(groupId: RaftGroupId, request: AppendEntriesRequestMessage, sink: AppendSink): void;
   /**
-   * The read index for a request that came to another server, which sends it without its message
+   * The read index for a request that another server received and forwards without its message
    * (spec: consensus 7.4).
    */
   readIndex(
@@ -86,9 +86,9 @@ export interface RaftServerHandler {
     request: RaftClientRequest,
     done: Outcome<number>,
   ): void;
-  /** A piece of a snapshot, or the notice of one (spec: wire-grpc 7.5). */
+  /** A snapshot chunk, or a notification to install a snapshot (spec: wire-grpc 7.5). */
   installSnapshot(request: InstallSnapshotRequest, done: Outcome<InstallSnapshotAnswer>): void;
-  /** True when this server campaigns (spec: consensus 2.9). */
+  /** The result is true if this server starts an election (spec: consensus 2.9). */
   startLeaderElection(
     groupId: RaftGroupId,
     leaderId: RaftPeerId,

@@ -18,8 +18,8 @@ class Fixture {
   halfClosed = 0;
   room = true;
   readonly sent: AppendEntriesRequestHeader[] = [];
-  /** What the groups were told, each with its number. */
-  readonly told: string[] = [];
+  /** The events that the groups received, each with the group's number. */
+  readonly events: string[] = [];
   under: AppendStreamListener | undefined;
   readonly stream = new HeartbeatStream((listener) => {
     this.opened++;
@@ -29,7 +29,7 @@ class Fixture {
         this.sent.push(header);
         return this.room;
       },
-      standIn: ({ callId }) => ({ cancel: () => this.told.push(`over ${callId}`) }),
+      standIn: ({ callId }) => ({ cancel: () => this.events.push(`over ${callId}`) }),
       halfClose: () => void this.halfClosed++,
       cancel: () => assert.fail('the stream of the others was cut'),
     };
@@ -37,10 +37,10 @@ class Fixture {
 
   join(i: number) {
     return this.stream.join(GROUPS[i] as RaftGroupId, {
-      onReply: ({ callId }) => this.told.push(`${i} reply ${callId}`),
-      onDrain: () => this.told.push(`${i} drain`),
+      onReply: ({ callId }) => this.events.push(`${i} reply ${callId}`),
+      onDrain: () => this.events.push(`${i} drain`),
       onEnd: (failed, clean, { message }) =>
-        this.told.push(`${i} end ${failed} ${clean} ${message}`),
+        this.events.push(`${i} end ${failed} ${clean} ${message}`),
     });
   }
 
@@ -60,15 +60,15 @@ test('groups share one stream, and each gets its own replies', () => {
   assert.equal(f.sent.length, 3);
   f.reply(2, 5);
   f.reply(0, 5);
-  assert.deepEqual(f.told, ['2 reply 5', '0 reply 5']);
+  assert.deepEqual(f.events, ['2 reply 5', '0 reply 5']);
 });
 
-test('who left hears nothing; the last one to leave ends the stream', () => {
+test('a group that left gets no events, and the last one to leave ends the stream', () => {
   const f = new Fixture();
   const [a, b] = [f.join(0), f.join(1)];
   a.cancel();
   f.reply(0, 1);
-  assert.deepEqual(f.told, []);
+  assert.deepEqual(f.events, []);
   assert.equal(f.halfClosed, 0);
   b.halfClose();
   b.halfClose();
@@ -77,16 +77,16 @@ test('who left hears nothing; the last one to leave ends the stream', () => {
   assert.equal(f.opened, 2);
 });
 
-test('a group that joined again is not thrown out by its former part', () => {
+test('a group that rejoined is not removed by its former share', () => {
   const f = new Fixture();
   const former = f.join(0);
   f.join(0);
   former.cancel();
   f.reply(0, 1);
-  assert.deepEqual(f.told, ['0 reply 1']);
+  assert.deepEqual(f.events, ['0 reply 1']);
 });
 
-test('only those who met a full stream are told that there is room', () => {
+test('only groups that hit a full stream are notified of the drain', () => {
   const f = new Fixture();
   const [a, b] = [f.join(0), f.join(1)];
   assert.ok(a.send(HEADER, []));
@@ -94,25 +94,25 @@ test('only those who met a full stream are told that there is room', () => {
   assert.ok(!b.send(HEADER, []));
   f.under?.onDrain();
   f.under?.onDrain();
-  assert.deepEqual(f.told, ['1 drain']);
+  assert.deepEqual(f.events, ['1 drain']);
 });
 
-test('the end is told to all, and the next to join opens a new stream', () => {
+test('all groups are notified of the end, and the next to join opens a new stream', () => {
   const f = new Fixture();
   f.join(0);
   f.join(1);
   f.under?.onEnd({ callId: 3, isHeartbeat: true }, false, { ...OK_STATUS, message: 'lost' });
-  assert.deepEqual(f.told, ['0 end undefined false lost', '1 end undefined false lost']);
+  assert.deepEqual(f.events, ['0 end undefined false lost', '1 end undefined false lost']);
   f.join(1);
   assert.equal(f.opened, 2);
 });
 
-test('heartbeats for another thread go to the common stream, while there is one', () => {
+test('stand-in heartbeats go to the shared stream while there is one', () => {
   const f = new Fixture();
   const [a, b] = [f.join(0), f.join(1)];
   const standIn = a.standIn({ ...HEADER, callId: 5 });
   standIn?.cancel();
-  assert.deepEqual(f.told, ['over 5']);
+  assert.deepEqual(f.events, ['over 5']);
   f.under?.onEnd(undefined, false, OK_STATUS);
   assert.equal(b.standIn(HEADER), undefined);
 });

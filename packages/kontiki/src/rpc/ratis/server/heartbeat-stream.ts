@@ -8,12 +8,12 @@ import type { CallId, RaftGroupId } from '../../../protocol/ids.js';
 import type { RpcStatus, StandIn } from '../../transport.js';
 import type { AppendSender, AppendStreamListener } from './append-entries-sender.js';
 
-/** The part of one group. */
+/** One group's share of the stream. */
 class Share implements AppendSender {
   readonly group: Uint8Array;
   readonly listener: AppendStreamListener;
-  /** It was told to wait until there is room. */
-  waits = false;
+  /** True while the group waits for capacity. */
+  isWaiting = false;
   readonly #owner: HeartbeatStream;
 
   constructor(owner: HeartbeatStream, group: Uint8Array, listener: AppendStreamListener) {
@@ -23,9 +23,9 @@ class Share implements AppendSender {
   }
 
   send(header: AppendEntriesRequestHeader, entries: readonly LogEntry[]): boolean {
-    const room = this.#owner.send(header, entries);
-    if (!room) this.waits = true;
-    return room;
+    const hasCapacity = this.#owner.send(header, entries);
+    if (!hasCapacity) this.isWaiting = true;
+    return hasCapacity;
   }
 
   standIn(header: AppendEntriesRequestHeader): StandIn | undefined {
@@ -42,9 +42,10 @@ class Share implements AppendSender {
 }
 
 /**
- * One stream to a peer for the heartbeats of all groups: those that are due together leave in one
- * write, and a thousand groups cost no thousand streams. Replies find their group by its id. Ratis
- * has a stream for each group, but its servers keep no group with a stream (spec: wire-grpc 7.3).
+ * One stream to a peer for the heartbeats of all groups: heartbeats that are due together go out in
+ * one write, and a thousand groups do not need a thousand streams. Replies are routed by group id.
+ * Ratis uses one stream per group, but its servers do not bind a stream to a group (spec: wire-grpc
+ * 7.3).
  */
 export class HeartbeatStream {
   readonly #open: (listener: AppendStreamListener) => AppendSender;
@@ -56,8 +57,8 @@ export class HeartbeatStream {
   }
 
   /**
-   * The part of a group, whose earlier one is told nothing more. The stream is opened when there is
-   * none; what the transport throws then is passed on.
+   * Creates a group's share; its previous share gets no more events. Opens the stream if there is
+   * none, and passes on any error that the transport throws.
    */
   join(groupId: RaftGroupId, listener: AppendStreamListener): AppendSender {
     this.#stream ??= this.#open({
@@ -78,7 +79,7 @@ export class HeartbeatStream {
     return this.#stream?.standIn(header);
   }
 
-  /** The stream ends when nobody has a part of it. */
+  /** Removes a share. The stream ends with its last share. */
   leave(share: Share): void {
     if (this.#shares.get(share.group) !== share) return;
     this.#shares.delete(share.group);
@@ -93,13 +94,13 @@ export class HeartbeatStream {
 
   #onDrain(): void {
     for (const share of this.#shares.values()) {
-      if (!share.waits) continue;
-      share.waits = false;
+      if (!share.isWaiting) continue;
+      share.isWaiting = false;
       share.listener.onDrain();
     }
   }
 
-  /** Call ids are those of one group: which one failed is not known. */
+  /** Call ids are per group, so the failed request cannot be identified. */
   #onEnd(
     _failed: { readonly callId: CallId; readonly isHeartbeat: boolean } | undefined,
     clean: boolean,

@@ -53,7 +53,7 @@ function write(): Uint8Array {
 const encoder = new ReplyEncoder();
 const all = { waitingBytes: 0, ended: () => undefined };
 
-/** Whether something is still in use, a turn later. */
+/** Whether an object is still referenced one tick later. */
 async function isKept(what: WeakRef<object> | undefined): Promise<boolean> {
   assert.ok(what !== undefined);
   setFlagsFromString('--expose-gc');
@@ -67,7 +67,7 @@ for (const [kind, open] of [
   ['ordered', (handler) => new OrderedStream(TRANSPORT, handler, encoder, all)],
   ['unordered', (handler) => new UnorderedStream(TRANSPORT, handler, encoder)],
 ] as [string, (handler: RaftServerHandler) => StreamListener][]) {
-  test(`who waits for a reply on an ${kind} stream does not keep the request`, async () => {
+  test(`a pending reply on an ${kind} stream does not retain the request`, async () => {
     const sinks: ReplySink[] = [];
     const requests: WeakRef<RaftClientRequest>[] = [];
     const stream = open({

@@ -18,7 +18,7 @@ import { InstallSnapshotStream } from './install-snapshot-receiver.js';
 const bytesOf = (message: OutgoingMessage): Uint8Array =>
   Array.isArray(message) ? Buffer.concat(message) : (message as Uint8Array);
 
-/** A stream whose peer can leave the answers unread, and whose server answers when told. */
+/** A stream whose peer can leave replies unread, and whose server replies when the test says so. */
 class Fixture {
   readonly answered: number[] = [];
   readonly started: number[] = [];
@@ -83,7 +83,7 @@ const ANSWER: InstallSnapshotAnswer = {
   acceptsRetryCache: false,
 };
 
-test('pieces of a snapshot are taken one after the other', () => {
+test('snapshot chunks are processed one at a time', () => {
   const f = new Fixture();
   for (const callId of [1, 2]) f.request(callId);
   assert.deepEqual(f.started, [1]);
@@ -97,7 +97,7 @@ test('pieces of a snapshot are taken one after the other', () => {
   assert.deepEqual(f.ended, OK_STATUS);
 });
 
-test('a leader that reads no answers is read no more until it does', () => {
+test('a leader that reads no replies is paused until it does', () => {
   const f = new Fixture();
   f.isFull = true;
   for (const callId of [1, 2]) f.request(callId);
@@ -113,7 +113,7 @@ test('a leader that reads no answers is read no more until it does', () => {
   assert.deepEqual(f.ended, OK_STATUS);
 });
 
-test('nothing is taken, or answered, after the stream has ended', () => {
+test('nothing is processed or sent after the stream has ended', () => {
   const f = new Fixture();
   for (const callId of [1, 2]) f.request(callId);
   f.stream.onEnd();

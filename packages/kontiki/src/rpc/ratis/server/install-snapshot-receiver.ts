@@ -21,8 +21,8 @@ const REFUSED = {
 } as const;
 
 /**
- * The follower's side of a snapshot transfer (spec: wire-grpc 7.5, 7.6): one request after the
- * other, and no more is read while one is being carried out.
+ * The follower's side of a snapshot transfer (spec: wire-grpc 7.5, 7.6). Requests are executed one
+ * at a time, and nothing more is read meanwhile.
  */
 export class InstallSnapshotStream implements StreamListener {
   readonly #stream: ServerStream;
@@ -74,18 +74,18 @@ export class InstallSnapshotStream implements StreamListener {
     const check = this.#handler.identityCheckOf?.(request.groupId);
     const done = (
       error: Error | undefined,
-      answer?: InstallSnapshotAnswer,
+      reply?: InstallSnapshotAnswer,
       refusal?: Uint8Array,
     ) => {
       this.#busy = false;
       if (this.#isOver) return;
-      if (answer === undefined) {
-        this.#end(error ?? new Error('no answer'));
+      if (reply === undefined) {
+        this.#end(error ?? new Error('no reply'));
         return;
       }
-      // Who does not read the answers is not read either.
-      this.#busy = !this.#reply(request, answer, refusal ?? check?.claim);
-      if (!this.#busy) this.#goOn();
+      // Back-pressure: stop reading from a peer that does not read the replies.
+      this.#busy = !this.#reply(request, reply, refusal ?? check?.claim);
+      if (!this.#busy) this.#continue();
     };
     const { requestorId: from, identity: claim, leaderTerm, body } = request;
     const position = body?.kind === 'chunk' ? body.termIndex : body?.firstAvailable;
@@ -104,24 +104,24 @@ export class InstallSnapshotStream implements StreamListener {
     if (!this.#isFull) return;
     this.#isFull = false;
     this.#busy = false;
-    this.#goOn();
+    this.#continue();
   }
 
-  #goOn(): void {
+  #continue(): void {
     if (this.#isOver) return;
     this.#stream.resume();
     this.#next();
   }
 
-  /** False when there is no room for another one. */
+  /** Returns false when there is no capacity for another reply. */
   #reply(
     request: InstallSnapshotRequest,
-    answer: InstallSnapshotAnswer,
+    reply: InstallSnapshotAnswer,
     identity: Uint8Array | undefined,
   ): boolean {
     const { requestorId, groupId, callId } = request;
     const head = { requestorId, replyId: this.#handler.id, groupId, callId, identity };
-    this.#isFull = !this.#stream.send(encodeInstallSnapshotReply({ ...head, ...answer }));
+    this.#isFull = !this.#stream.send(encodeInstallSnapshotReply({ ...head, ...reply }));
     return !this.#isFull;
   }
 

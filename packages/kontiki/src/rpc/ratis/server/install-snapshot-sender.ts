@@ -18,12 +18,12 @@ import type { ReplyCheck } from './identity-check.js';
 import { Paths } from './method-paths.js';
 import { errorOfStatus } from './status.js';
 
-/** What a snapshot stream tells its sender. Nothing after `onEnd`. */
+/** The events of a snapshot stream, for its sender. Nothing is called after `onEnd`. */
 export interface InstallStreamListener {
   onReply(reply: InstallSnapshotReply): void;
-  /** There is room again after `send` returned false. */
+  /** There is capacity again after `send` returned false. */
   onDrain(): void;
-  /** The stream is over; without an error: the follower completed it. */
+  /** The stream has ended. Without an error, the follower completed it. */
   onEnd(error: Error | undefined): void;
 }
 
@@ -42,7 +42,7 @@ export class InstallStream implements StreamListener {
     this.#stream = channel.openStream(Paths.installSnapshot, this);
   }
 
-  /** False: the stream is full, wait for `onDrain`. */
+  /** Returns false when the stream is full; then wait for `onDrain`. */
   send(request: InstallSnapshotRequest): boolean {
     this.#addressee = request.replyId;
     return this.#stream.send(
@@ -55,7 +55,7 @@ export class InstallStream implements StreamListener {
     this.#stream.halfClose();
   }
 
-  /** Drops the stream; nothing more is told. */
+  /** Cancels the stream; no more events are delivered. */
   cancel(): void {
     if (this.#ended) return;
     this.#ended = true;

@@ -25,7 +25,7 @@ const GROUP = RaftGroupId.parse('0123456789abcdef');
 const OTHER = RaftGroupId.parse('fedcba9876543210');
 const CLIENT = ClientId.of(new Uint8Array(16).fill(7));
 
-/** A stream with the handler behind it; requests wait until the test answers them. */
+/** A stream with its handler; requests wait until the test replies to them. */
 class Fixture {
   readonly submitted: { request: RaftClientRequest; sink: ReplySink }[] = [];
   readonly sent: RaftClientReply[] = [];
@@ -76,7 +76,7 @@ class Fixture {
     this.stream.onMessage(encodeClientRequest(clientRequestToWire(request)));
   }
 
-  /** Answers the request of a sequence number. */
+  /** Replies to the request with this sequence number. */
   answer(seqNum: number, exception?: RaftException, message?: Uint8Array): void {
     const found = this.submitted.find((one) => one.request.callId === 100 + seqNum);
     assert.ok(found !== undefined, `request ${seqNum} was not submitted`);
@@ -122,7 +122,7 @@ test('sequence number 0 starts a window without being marked', () => {
   assert.deepEqual(f.submittedCalls, [100]);
 });
 
-test('replies leave in order although requests finish in any', () => {
+test('replies are sent in order although requests finish in any order', () => {
   const f = new Fixture();
   f.receive(1, true);
   f.receive(2);
@@ -148,14 +148,14 @@ test('a reply that waits for others keeps its message', () => {
   );
 });
 
-test('a request that is held already is dropped', () => {
+test('a duplicate of a held request is dropped', () => {
   const f = new Fixture();
   f.receive(1, true);
   f.receive(1, true);
   assert.deepEqual(f.submittedCalls, [101]);
 });
 
-test('a retry of what is held starts the window when it is marked first', () => {
+test('a retry of a held request starts the window when it is flagged first', () => {
   const f = new Fixture();
   f.receive(5);
   f.receive(6);
@@ -163,7 +163,7 @@ test('a retry of what is held starts the window when it is marked first', () => 
   assert.deepEqual(f.submittedCalls, [105, 106]);
 });
 
-test('one that was answered is dropped, and holds up no other reply', () => {
+test('a duplicate of a replied request is dropped and blocks no other reply', () => {
   const f = new Fixture();
   f.receive(1, true);
   f.answer(1);
@@ -175,7 +175,7 @@ test('one that was answered is dropped, and holds up no other reply', () => {
   assert.equal(f.status?.code, StatusCode.OK);
 });
 
-test('requests behind gaps, in any order, cost no more than those in a row', () => {
+test('requests behind gaps, in any order, cost no more than consecutive ones', () => {
   const COUNT = 30_000;
   const costOf = (seqNumAt: (i: number) => number) => {
     const f = new Fixture();
@@ -208,7 +208,7 @@ test('an error of one request ends the stream, and nothing is sent after it', ()
   assert.equal(f.status?.message, 'full');
 });
 
-test('requests that wait for one before them are bounded in bytes, in all streams together', () => {
+test('requests that wait for a predecessor are bounded in bytes across all streams', () => {
   const all = { waitingBytes: 0 };
   const message = new Uint8Array(60 << 20);
   const streams = Array.from({ length: 5 }, () => new Fixture(all));
@@ -226,7 +226,7 @@ test('requests that wait for one before them are bounded in bytes, in all stream
   assert.equal(all.waitingBytes, 0);
 });
 
-test('a half-close answers requests beyond a gap at once, the rest as it completes', () => {
+test('a half-close rejects requests beyond a gap immediately and lets the rest complete', () => {
   const f = new Fixture();
   f.receive(1, true);
   f.receive(3);
@@ -249,7 +249,7 @@ test('a half-close with gap requests only completes the stream', () => {
   assert.equal(f.status?.code, StatusCode.OK);
 });
 
-test('after a request that is to be tried again, none that came later is carried out', () => {
+test('after a request is rejected for a retry, no later request is executed', () => {
   const f = new Fixture();
   f.receive(1, true);
   f.receive(2);
@@ -266,7 +266,7 @@ test('after a request that is to be tried again, none that came later is carried
   assert.deepEqual(f.ended, [f.stream]);
 });
 
-test('so it is after a write that was refused because leadership is handed over', () => {
+test('no later request is executed after a write was rejected during a leadership transfer', () => {
   const f = new Fixture();
   f.receive(1, true);
   f.answer(1, new LeaderSteppingDownException('n0 is stepping down'));
@@ -276,7 +276,7 @@ test('so it is after a write that was refused because leadership is handed over'
   assert.equal(f.status?.code, StatusCode.OK);
 });
 
-test('loss of the leadership completes the stream; late replies go nowhere', () => {
+test('loss of leadership completes the stream, and late replies are dropped', () => {
   const f = new Fixture();
   f.receive(1, true);
   f.stream.complete();
@@ -285,7 +285,7 @@ test('loss of the leadership completes the stream; late replies go nowhere', () 
   assert.deepEqual(f.sentCalls, []);
 });
 
-test('a message that is no request ends the stream without an exception type', () => {
+test('a message that is not a request ends the stream without an exception type', () => {
   const f = new Fixture();
   f.stream.onMessage(Uint8Array.of(0xff, 0xff, 0xff));
   assert.equal(f.status?.code, StatusCode.UNKNOWN);

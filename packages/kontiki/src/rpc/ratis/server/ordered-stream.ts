@@ -20,23 +20,23 @@ import type { ReplyEncoder } from './reply-encoder.js';
 import { statusOfError } from './status.js';
 
 /**
- * Requests that one stream may hold: beyond it the client does not keep the rules of the window.
+ * The maximum number of requests in one stream. A client that exceeds it violates the window rules.
  */
 const HELD_MAX = 65_536;
 /**
- * Bytes of requests that wait for one before them, in all streams of a server: room for a few of
- * the largest messages.
+ * The maximum bytes of requests that wait for a predecessor, across all streams of a server: enough
+ * for a few of the largest messages.
  */
 const WAITING_MAX_BYTES = 256 * 1024 * 1024;
 
-/** The client sends a request again after these, with all that came after it. */
-const SENT_BACK = [
+/** After these exceptions the client resends the request and all later ones. */
+const RETRIED_BY_CLIENT = [
   NotLeaderException,
   LeaderNotReadyException,
   LeaderSteppingDownException,
 ] as const;
 
-/** What the ordered streams of a server share. */
+/** State shared by the ordered streams of a server. */
 export interface OrderedStreams {
   /** Bytes of the requests that are held and were not submitted. */
   waitingBytes: number;
@@ -44,8 +44,8 @@ export interface OrderedStreams {
 }
 
 /**
- * The place of one submitted request, and later its reply. Does not keep the request: the reply may
- * be waited for after the stream.
+ * The position of one submitted request, and later its reply. Does not hold the request, because
+ * the slot may outlive the stream.
  */
 class Slot implements ReplySink {
   readonly isQuery: boolean;
@@ -76,8 +76,8 @@ class Slot implements ReplySink {
 }
 
 /**
- * The server side of an ordered client stream (spec: wire-grpc 5.3): requests are carried out in
- * the order of their sequence numbers, and their replies leave in that order, although they may
+ * The server side of an ordered client stream (spec: wire-grpc 5.3). Requests are submitted in
+ * sequence number order and their replies are sent in that order, although their execution may
  * overlap.
  */
 export class OrderedStream implements StreamListener {
@@ -85,19 +85,19 @@ export class OrderedStream implements StreamListener {
   readonly #handler: RaftServerHandler;
   readonly #encoder: ReplyEncoder;
   readonly #all: OrderedStreams;
-  /** Submitted requests, in order, without those whose replies have left. */
+  /** Submitted requests whose replies have not been sent, in order. */
   readonly #slots = new Deque<Slot>();
   /** Requests that were not submitted, by sequence number. They may come in any order. */
   readonly #waiting = new Map<number, RaftClientRequest>();
-  readonly #room = new ReadLimiter();
+  readonly #readLimiter = new ReadLimiter();
   #processing = false;
   #paused = false;
   #groupId: RaftGroupId | undefined;
   #next: number | undefined;
-  /** Of those of all streams. */
+  /** This stream's part of the shared `waitingBytes`. */
   #waitingBytes = 0;
   #halfClosed = false;
-  /** A request was sent back to be tried again: nothing behind it may be carried out. */
+  /** True after a request was rejected for a retry: no later request may be executed. */
   #isRefusing = false;
   #isOver = false;
 
@@ -113,7 +113,7 @@ export class OrderedStream implements StreamListener {
     this.#all = all;
   }
 
-  /** What was submitted and is not carried out yet must not be any more. */
+  /** True if submitted requests that have not been executed yet must no longer be. */
   get isRefusing(): boolean {
     return this.#isRefusing;
   }
@@ -122,7 +122,7 @@ export class OrderedStream implements StreamListener {
     return this.#isOver;
   }
 
-  /** Group of the first request; undefined before. */
+  /** The group of the first request; undefined until it arrives. */
   get groupId(): RaftGroupId | undefined {
     return this.#groupId;
   }
@@ -144,7 +144,7 @@ export class OrderedStream implements StreamListener {
   }
 
   onDrain(): void {
-    this.#room.isFull = false;
+    this.#readLimiter.isFull = false;
     if (!this.#isOver) this.#process();
   }
 
@@ -153,7 +153,7 @@ export class OrderedStream implements StreamListener {
     this.#over();
   }
 
-  /** The leader lost its office: the client goes on elsewhere. */
+  /** Completes the stream after the leader stepped down; the client continues elsewhere. */
   complete(): void {
     if (this.#isOver) return;
     this.#isRefusing = true;
@@ -161,9 +161,7 @@ export class OrderedStream implements StreamListener {
     this.#stream.end(OK_STATUS);
   }
 
-  /**
-   * A request failed in a way that no reply can tell: the stream ends, what is in the log goes on.
-   */
+  /** Ends the stream for a failure that no reply can carry. Requests already in the log proceed. */
   fail(error: Error): void {
     if (this.#isOver) return;
     this.#isRefusing = true;
@@ -171,7 +169,7 @@ export class OrderedStream implements StreamListener {
     this.#stream.end(statusOfError(error));
   }
 
-  /** All before it are answered. */
+  /** Whether the replies of all earlier slots have been sent. */
   isNext(slot: Slot): boolean {
     return this.#slots.at(0) === slot;
   }
@@ -180,7 +178,7 @@ export class OrderedStream implements StreamListener {
   replied(newest: RaftClientReply): void {
     if (this.#isOver) return;
     const { exception } = newest;
-    if (exception !== undefined && SENT_BACK.some((type) => exception instanceof type)) {
+    if (exception !== undefined && RETRIED_BY_CLIENT.some((type) => exception instanceof type)) {
       this.#refuseRest();
     }
     for (;;) {
@@ -188,7 +186,7 @@ export class OrderedStream implements StreamListener {
       if (slot?.reply === undefined) break;
       this.#slots.shift();
       this.#send(slot.reply);
-      if (slot.isQuery) this.#room.leave(slot.reply);
+      if (slot.isQuery) this.#readLimiter.leave(slot.reply);
     }
     this.#process();
     this.#finishIfDone();
@@ -209,7 +207,7 @@ export class OrderedStream implements StreamListener {
     }
     const { seqNum, isFirst } = window;
     if (this.#next === undefined && (isFirst || seqNum === 0)) this.#next = seqNum;
-    if (this.#hasNoWait(seqNum, request)) {
+    if (this.#canSubmitNow(seqNum, request)) {
       this.#processing = true;
       this.#submit(seqNum, request);
       this.#processing = false;
@@ -220,13 +218,13 @@ export class OrderedStream implements StreamListener {
     }
   }
 
-  /** Most requests come in their turn, and there is room for them. */
-  #hasNoWait(seqNum: number, request: RaftClientRequest): boolean {
+  /** The fast path: most requests arrive in order and there is capacity for them. */
+  #canSubmitNow(seqNum: number, request: RaftClientRequest): boolean {
     if (seqNum !== this.#next || this.#waiting.size > 0 || this.#processing) return false;
-    return !this.#isOver && !this.#isRefusing && this.#room.admits(request);
+    return !this.#isOver && !this.#isRefusing && this.#readLimiter.admits(request);
   }
 
-  /** One of a number that came before is a retry: it may only say where the window starts. */
+  /** A repeated sequence number is a retry, which can only mark where the window starts. */
   #insert(seqNum: number, request: RaftClientRequest): void {
     if (this.#next !== undefined && seqNum < this.#next) return;
     if (this.#waiting.has(seqNum)) return;
@@ -235,25 +233,25 @@ export class OrderedStream implements StreamListener {
   }
 
   #process(): void {
-    // A reply may come while its request is submitted.
+    // A reply may arrive synchronously while its request is being submitted.
     if (this.#processing) return;
     this.#processing = true;
     const hasCapacity = this.#submitHeld();
     this.#processing = false;
     if (this.#isOver) return;
-    if (!hasCapacity || this.#room.isFull) this.#pause();
+    if (!hasCapacity || this.#readLimiter.isFull) this.#pause();
     else if (this.#paused) {
       this.#paused = false;
       this.#stream.resume();
     }
   }
 
-  /** Submits what is due; false when the next one has to wait for room. */
+  /** Submits the requests that are due. Returns false if the next one has to wait for capacity. */
   #submitHeld(): boolean {
     while (this.#next !== undefined && !this.#isOver && !this.#isRefusing) {
       const request = this.#waiting.get(this.#next);
       if (request === undefined) return true;
-      if (!this.#room.admits(request)) return false;
+      if (!this.#readLimiter.admits(request)) return false;
       this.#waiting.delete(this.#next);
       this.#countWaiting(-request.message.length);
       this.#submit(this.#next, request);
@@ -263,7 +261,7 @@ export class OrderedStream implements StreamListener {
 
   #submit(seqNum: number, request: RaftClientRequest): void {
     this.#next = seqNum + 1;
-    const slot = new Slot(this, this.#room.enter(request));
+    const slot = new Slot(this, this.#readLimiter.enter(request));
     this.#slots.push(slot);
     this.#handler.submitClientRequest(request, slot);
   }
@@ -280,10 +278,10 @@ export class OrderedStream implements StreamListener {
   }
 
   /**
-   * The client tries the refused request again on another stream, and all that came after it. Were
-   * one of those carried out here, because this server became a ready leader meanwhile, it would
-   * overtake; so the stream takes nothing more, and is completed after the replies that are due, as
-   * at the loss of the leadership.
+   * The client retries the rejected request and all later ones on another stream. If one of the
+   * later ones were executed here, because this server has meanwhile become a ready leader, it
+   * would overtake. The stream therefore accepts nothing more and completes after the pending
+   * replies, as on a loss of leadership.
    */
   #refuseRest(): void {
     if (this.#isRefusing) return;
@@ -291,7 +289,10 @@ export class OrderedStream implements StreamListener {
     this.#waiting.clear();
   }
 
-  /** Takes out, in order, what waits for a request that has not come, and not only for room. */
+  /**
+   * Removes and returns, in order, the requests that wait for a missing predecessor and not just
+   * for capacity.
+   */
   #takeUnreachable(): RaftClientRequest[] {
     const due = new Set<number>();
     for (let seqNum = this.#next; seqNum !== undefined && this.#waiting.has(seqNum); seqNum++) {
@@ -304,7 +305,7 @@ export class OrderedStream implements StreamListener {
 
   #send(reply: RaftClientReply): void {
     if (this.#stream.send(this.#encoder.encode(reply))) return;
-    this.#room.isFull = true;
+    this.#readLimiter.isFull = true;
     this.#pause();
   }
 

@@ -35,7 +35,7 @@ const HEADER: Omit<AppendEntriesRequestHeader, 'raftGroupId' | 'callId'> = {
   spanContext: undefined,
 };
 
-/** Answers each append request. */
+/** Replies to each append request. */
 const ANSWERS: ServiceDefinition = {
   streams: {
     [Paths.appendEntries]: (stream) => ({
@@ -115,7 +115,7 @@ function openGroup(stubs: PeerStubs, groupId: RaftGroupId) {
   return { ask, ended, hasEnded: () => hasEnded };
 }
 
-test('a broken connection disturbs the groups on it only, and they get another one', async () => {
+test('a broken connection affects only its own groups, which get a new connection', async () => {
   const { stubs, relay, connections, stop } = await start();
   try {
     const groups = GROUPS.map((groupId) => openGroup(stubs, groupId));
@@ -143,13 +143,13 @@ test('a broken connection disturbs the groups on it only, and they get another o
   }
 });
 
-test('threads share the connections for entries, whatever others they have', async () => {
+test('connections for entries are spread over the threads regardless of other connections', async () => {
   const { transport, kill } = mortalTransport({ clientThreads: 2, serverThreads: 0 });
   const { stubs, stop } = await start({}, transport);
   try {
     const first = openGroup(stubs, GROUPS[0] as RaftGroupId);
     await first.ask(1);
-    // Each thread has one connection then, so that numbers alone would choose the first again.
+    // Each thread then has one connection, so counts alone would choose the first thread again.
     const quiet = { onReply: () => undefined, onDrain: () => undefined, onEnd: () => undefined };
     stubs.joinHeartbeats(GROUPS[0] as RaftGroupId, quiet);
     const second = openGroup(stubs, GROUPS[1] as RaftGroupId);
@@ -165,7 +165,7 @@ test('threads share the connections for entries, whatever others they have', asy
   }
 });
 
-test('the close of a peer closes all connections', async () => {
+test('closing a peer closes all its connections', async () => {
   const { stubs, relay, stop } = await start();
   try {
     const groups = GROUPS.map((groupId) => openGroup(stubs, groupId));

@@ -28,7 +28,7 @@ import { Paths } from './method-paths.js';
 import { ReplaceableChannel } from './replaceable-channel.js';
 import { errorOfStatus } from './status.js';
 
-/** Between which servers, in which group, a call is made. */
+/** The sender, addressee and group of a call. */
 export interface CallRoute {
   readonly from: RaftPeerId;
   readonly to: RaftPeerId;
@@ -37,7 +37,7 @@ export interface CallRoute {
 }
 
 export interface PeerStubsSettings {
-  /** Heartbeats have a connection of their own. */
+  /** Whether heartbeats use their own connection. */
   readonly heartbeatChannel: boolean;
   readonly requestTimeoutMs: number;
   readonly appendConnections: AppendConnectionsOptions;
@@ -48,9 +48,9 @@ export interface PeerStubsSettings {
 const RECONNECT_INTERVAL_MS = 1_000;
 
 /**
- * The connections to one peer's main listener, shared by all groups: one or more for entries, of
- * which the first carries snapshots too, one for heartbeats, and one for unary calls, because
- * cancelled calls can cost a connection its life.
+ * The connections to one peer's main listener, shared by all groups: one or more for entries (the
+ * first also carries snapshots), one for heartbeats, and one for unary calls, because many
+ * cancelled calls can get a connection closed.
  */
 export class PeerStubs {
   readonly address: string;
@@ -95,8 +95,8 @@ export class PeerStubs {
   }
 
   /**
-   * A stream of one group, for its entries, and for its heartbeats without a connection for these.
-   * All streams of a group use the same connection, until `releaseAppends`.
+   * Opens a group's stream for its entries, and for its heartbeats if there is no heartbeat
+   * connection. All streams of a group use the same connection until `releaseAppends`.
    */
   openAppendStream(groupId: RaftGroupId, listener: AppendStreamListener): AppendSender {
     this.resetBackoff();
@@ -108,12 +108,12 @@ export class PeerStubs {
     this.#appends.release(groupId);
   }
 
-  /** A group's part of the stream for heartbeats, which all groups share. */
+  /** Returns a group's share of the heartbeat stream that all groups use. */
   joinHeartbeats(groupId: RaftGroupId, listener: AppendStreamListener): AppendSender {
     return this.#heartbeatStream.join(groupId, listener);
   }
 
-  /** For one snapshot, or one notification; on the main connection. */
+  /** Opens a stream on the main connection for one snapshot or one notification. */
   openInstallStream(listener: InstallStreamListener, route: CallRoute): InstallStream {
     this.resetBackoff();
     return new InstallStream(
@@ -157,7 +157,7 @@ export class PeerStubs {
     });
   }
 
-  /** Asks the peer to campaign; false when it refuses. */
+  /** Asks the peer to start an election; the result is false if it refuses. */
   startLeaderElection(
     route: CallRoute,
     leaderLastEntry: TermIndex,
@@ -171,16 +171,16 @@ export class PeerStubs {
   }
 
   /**
-   * The next use of any connection tries at once. Whoever uses them pauses by itself after a
-   * failure.
+   * Makes the next use of any connection connect immediately. Callers have their own back-off after
+   * a failure.
    */
   resetBackoff(): void {
     for (const channel of this.#channels) channel.resetBackoff();
   }
 
   /**
-   * Takes the reason for which a call or stream failed. A connection to the wrong server is healthy
-   * and would stay for ever, also after the host name was corrected, so it is replaced.
+   * Takes the reason why a call or stream failed. A connection to the wrong server is healthy and
+   * would last forever, even after the host name was corrected, so it is replaced.
    */
   reconnectIfMisrouted(reason: string, groupId: RaftGroupId): void {
     if (!isMisrouted(reason) && !isOtherGroup(reason)) return;

@@ -30,9 +30,9 @@ export class RaftServerProtocolService {
   get definition(): ServiceDefinition {
     return {
       unary: {
-        [Paths.requestVote]: answering((call) => this.#requestVote(call)),
-        [Paths.readIndex]: answering((call) => this.#readIndex(call)),
-        [Paths.startLeaderElection]: answering((call) => this.#startLeaderElection(call)),
+        [Paths.requestVote]: failOnThrow((call) => this.#requestVote(call)),
+        [Paths.readIndex]: failOnThrow((call) => this.#readIndex(call)),
+        [Paths.startLeaderElection]: failOnThrow((call) => this.#startLeaderElection(call)),
       },
       streams: {
         [Paths.appendEntries]: (stream) => new AppendEntriesStream(stream, this.#handler),
@@ -105,7 +105,7 @@ export class RaftServerProtocolService {
 
   /**
    * Serves a request that is meant for this server and comes from its own group. A reply names the
-   * server that gives it, never the one that the request asked for.
+   * server that sends it, never the addressee in the request.
    */
   #admit(
     call: ServerCall,
@@ -129,8 +129,8 @@ export class RaftServerProtocolService {
   }
 }
 
-/** A handler whose throw fails the call. */
-function answering(handler: (call: ServerCall) => void): (call: ServerCall) => void {
+/** Wraps a handler so that an exception fails the call. */
+function failOnThrow(handler: (call: ServerCall) => void): (call: ServerCall) => void {
   return (call) => {
     try {
       handler(call);

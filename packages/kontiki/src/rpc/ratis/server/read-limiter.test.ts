@@ -19,7 +19,7 @@ const LIMIT = 128;
 const SMALL_LIMIT = 1_024;
 const LARGE = new Uint8Array(1_025);
 
-/** A stream whose client asks, and whose handler answers when the test says so. */
+/** A stream whose client sends queries, and whose handler replies when the test says so. */
 class Fixture {
   readonly submitted: { request: RaftClientRequest; sink: ReplySink }[] = [];
   readonly flow: string[] = [];
@@ -95,7 +95,7 @@ class Fixture {
 for (const ordered of [true, false]) {
   const name = ordered ? 'an ordered stream' : 'an unordered stream';
 
-  test(`${name} carries out so many queries at a time, and reads no more meanwhile`, () => {
+  test(`${name} limits concurrent queries, and stops reading at the limit`, () => {
     const f = new Fixture(ordered);
     f.ask(LIMIT + 2);
     assert.equal(f.submitted.length, LIMIT);
@@ -108,7 +108,7 @@ for (const ordered of [true, false]) {
     assert.deepEqual(f.flow, ['pause', 'resume']);
   });
 
-  test(`${name} carries out more queries at a time once their replies prove small`, () => {
+  test(`${name} executes more concurrent queries once their replies prove small`, () => {
     const f = new Fixture(ordered);
     f.ask(SMALL_LIMIT + 4);
     assert.equal(f.submitted.length, LIMIT);
@@ -119,7 +119,7 @@ for (const ordered of [true, false]) {
     assert.equal(f.submitted.length, SMALL_LIMIT + 1);
   });
 
-  test(`${name} carries out no query while its client takes no replies`, () => {
+  test(`${name} executes no query while its client reads no replies`, () => {
     const f = new Fixture(ordered);
     f.ask(LIMIT + 1);
     f.hasCapacity = false;
@@ -130,7 +130,7 @@ for (const ordered of [true, false]) {
     assert.deepEqual(f.flow, ['pause', 'resume']);
   });
 
-  test(`${name} answers what waits for room after a half-close, then ends`, () => {
+  test(`${name} replies to queued requests after a half-close, then ends`, () => {
     const f = new Fixture(ordered);
     f.ask(LIMIT + 1);
     f.stream.onHalfClose?.();

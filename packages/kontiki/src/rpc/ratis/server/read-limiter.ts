@@ -1,12 +1,14 @@
 import type { RaftClientReply, RaftClientRequest } from '../../../protocol/requests.js';
 
 /**
- * Queries of one client stream that are under way, or answered and not sent. A query is small and
- * its reply may be large, so the bytes that come in do not bound those that go out.
+ * The maximum number of queries per client stream that are in flight or have an unsent reply. A
+ * query is small but its reply may be large, so inbound bytes do not bound outbound bytes.
  */
 const READS_MAX = 128;
 
-/** The same while all replies on the stream were small: many reads share a round of heartbeats. */
+/**
+ * The limit while all replies on the stream have been small: many reads share a heartbeat round.
+ */
 const SMALL_READS_MAX = 1_024;
 const SMALL_REPLY_BYTES = 1_024;
 
@@ -15,14 +17,14 @@ function isQuery({ type }: RaftClientRequest): boolean {
 }
 
 /**
- * Says when a client stream has room for another query: a client that asks much and takes little
- * must not fill the memory. Writes have limits of their own.
+ * Decides whether a client stream has capacity for another query: a client that sends many queries
+ * but reads few replies must not exhaust the memory. Writes have their own limits.
  */
 export class ReadLimiter {
-  /** The client does not take its replies as fast as they come. */
+  /** True while the client reads its replies more slowly than they are produced. */
   isFull = false;
   #reads = 0;
-  /** Until the first reply nobody knows how large they are. */
+  /** The reply size is unknown until the first reply. */
   #readsMax = READS_MAX;
   #hasLargeReplies = false;
 
@@ -30,14 +32,16 @@ export class ReadLimiter {
     return !isQuery(request) || (!this.isFull && this.#reads < this.#readsMax);
   }
 
-  /** The request is carried out. True for a query, which has to leave. */
+  /**
+   * Records that the request is being executed. Returns true for a query, which must later `leave`.
+   */
   enter(request: RaftClientRequest): boolean {
     if (!isQuery(request)) return false;
     this.#reads++;
     return true;
   }
 
-  /** The reply to a query is sent. */
+  /** Records that the reply to a query was sent. */
   leave(reply: RaftClientReply): void {
     this.#reads--;
     if ((reply.message?.length ?? 0) > SMALL_REPLY_BYTES) this.#hasLargeReplies = true;

@@ -23,7 +23,7 @@ export class ReplaceableChannel implements RpcChannel {
     return this.#earlierConnects + (this.#channel.connects ?? 0);
   }
 
-  /** Cuts the open streams and calls. Does nothing after `close`. */
+  /** Replaces the connections, which aborts open streams and calls. Does nothing after `close`. */
   replace(): void {
     const old = this.#channel;
     if (old.state === 'closed') return;

@@ -5,13 +5,15 @@ import { RaftIOException, StateMachineException } from '../../../protocol/except
 import { memberIdText } from '../../../protocol/ids.js';
 import type { CommitInfo, RaftClientReply } from '../../../protocol/requests.js';
 
-/** Encodes client replies; the commit infos, which replies in a row share, once. */
+/** Encodes client replies. Commit infos that consecutive replies share are encoded once. */
 export class ReplyEncoder {
   readonly #maxBytes: number;
   #last: readonly CommitInfo[] = [];
   #encoded: readonly CommitInfoMessage[] = [];
 
-  /** A reply of more than `maxBytes` says so, and no more: the stream would not take it. */
+  /**
+   * A reply larger than `maxBytes`, which the stream would reject, is replaced by an error reply.
+   */
   constructor(maxBytes = Number.POSITIVE_INFINITY) {
     this.#maxBytes = maxBytes;
   }
@@ -28,8 +30,8 @@ export class ReplyEncoder {
 }
 
 /**
- * Sent as it is, the answer would end the stream, and the client would ask again and again, with
- * all that waits for this answer.
+ * The oversized reply would end the stream, and the client would retry forever, along with every
+ * request that waits behind it.
  */
 function tooLarge(reply: RaftClientReply, sizeBytes: number, maxBytes: number): RaftClientReply {
   const text = `the answer takes ${sizeBytes} bytes, above raft.grpc.message.size.max ${maxBytes}`;

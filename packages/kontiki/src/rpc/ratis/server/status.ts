@@ -8,9 +8,7 @@ import { RaftIOException, TimeoutIOException } from '../../../protocol/exception
 import { type RpcStatus, StatusCode } from '../../transport.js';
 import { isConnectionLoss } from '../client/status-error.js';
 
-/**
- * What a message that can't be read is answered with: no exception travels (spec: wire-grpc 4.5).
- */
+/** The status for an undecodable message; it carries no exception (spec: wire-grpc 4.5). */
 const UNREADABLE: RpcStatus = {
   code: StatusCode.UNKNOWN,
   message: 'Application error processing RPC',
@@ -24,7 +22,7 @@ export function statusOfError(error: Error, failed?: FailedCall): RpcStatus {
   return { code: StatusCode.INTERNAL, message, metadata };
 }
 
-/** The error that a status tells. */
+/** The error that a status represents. */
 export function errorOfStatus(status: RpcStatus): Error {
   if (status.code === StatusCode.DEADLINE_EXCEEDED) return new TimeoutIOException(status.message);
   return (

@@ -9,7 +9,7 @@ import { ReadLimiter } from './read-limiter.js';
 import type { ReplyEncoder } from './reply-encoder.js';
 import { statusOfError } from './status.js';
 
-/** Where one reply goes. It may wait for long after its stream, so it must not hold the request. */
+/** The sink for one reply. It may long outlive its stream, so it must not hold the request. */
 class Reply implements ReplySink {
   readonly #stream: UnorderedStream;
   readonly #isQuery: boolean;
@@ -32,13 +32,16 @@ class Reply implements ReplySink {
   }
 }
 
-/** Replies leave as they come; an error of one request ends the stream (spec: wire-grpc 5.5). */
+/**
+ * The server side of an unordered client stream. Replies are sent as they become ready; an error of
+ * one request ends the stream (spec: wire-grpc 5.5).
+ */
 export class UnorderedStream implements StreamListener {
   readonly #stream: ServerStream;
   readonly #handler: RaftServerHandler;
   readonly #encoder: ReplyEncoder;
-  readonly #room = new ReadLimiter();
-  /** Requests that wait for room, oldest first; the stream is paused meanwhile. */
+  readonly #readLimiter = new ReadLimiter();
+  /** Requests that wait for capacity, oldest first. The stream is paused meanwhile. */
   readonly #waiting = new Deque<RaftClientRequest>();
   #submitting = false;
   #paused = false;
@@ -73,7 +76,7 @@ export class UnorderedStream implements StreamListener {
   }
 
   onDrain(): void {
-    this.#room.isFull = false;
+    this.#readLimiter.isFull = false;
     this.#submitWaiting();
   }
 
@@ -83,12 +86,12 @@ export class UnorderedStream implements StreamListener {
   }
 
   #submitWaiting(): void {
-    // A reply may come while its request is submitted.
+    // A reply may arrive synchronously while its request is being submitted.
     if (this.#submitting) return;
     this.#submitting = true;
     while (!this.#isOver) {
       const request = this.#waiting.at(0);
-      if (request === undefined || !this.#room.admits(request)) break;
+      if (request === undefined || !this.#readLimiter.admits(request)) break;
       this.#waiting.shift();
       this.#submit(request);
     }
@@ -100,20 +103,20 @@ export class UnorderedStream implements StreamListener {
 
   #submit(request: RaftClientRequest): void {
     this.#outstanding++;
-    const isQuery = this.#room.enter(request);
+    const isQuery = this.#readLimiter.enter(request);
     this.#handler.submitClientRequest(request, new Reply(this, isQuery));
   }
 
-  /** Sends the reply to a request that was carried out. */
+  /** Sends the reply to an executed request. */
   replied(isQuery: boolean, reply: RaftClientReply): void {
     this.#outstanding--;
-    if (isQuery) this.#room.leave(reply);
+    if (isQuery) this.#readLimiter.leave(reply);
     if (this.#isOver) return;
-    if (!this.#stream.send(this.#encoder.encode(reply))) this.#room.isFull = true;
+    if (!this.#stream.send(this.#encoder.encode(reply))) this.#readLimiter.isFull = true;
     this.#submitWaiting();
   }
 
-  /** A request failed in a way that no reply can tell. */
+  /** Ends the stream for a failure that no reply can carry. */
   fail(error: Error): void {
     if (this.#isOver) return;
     this.onEnd();
@@ -121,7 +124,7 @@ export class UnorderedStream implements StreamListener {
   }
 
   #pauseOrResume(): void {
-    const pauses = this.#waiting.length > 0 || this.#room.isFull;
+    const pauses = this.#waiting.length > 0 || this.#readLimiter.isFull;
     if (pauses === this.#paused) return;
     this.#paused = pauses;
     if (pauses) this.#stream.pause();

@@ -15,7 +15,7 @@ import type { SocketStreams } from './socket-streams.js';
 interface Channel {
   readonly grpc: GrpcChannel;
   readonly limits: TransportLimits;
-  toldState: ChannelState;
+  reportedState: ChannelState;
 }
 
 /** The channels of the thread. */
@@ -43,7 +43,7 @@ export class ThreadChannels {
       case ToThread.CHANNEL: {
         const [, id, target, options] = record;
         const grpc = this.#transport.createChannel(target, options);
-        this.#channels.set(id, { grpc, limits: options.limits, toldState: 'idle' });
+        this.#channels.set(id, { grpc, limits: options.limits, reportedState: 'idle' });
         break;
       }
       case ToThread.OPEN:
@@ -62,11 +62,11 @@ export class ThreadChannels {
     }
   }
 
-  tellStates(): void {
+  reportStates(): void {
     for (const [id, channel] of this.#channels) {
       const { state } = channel.grpc;
-      if (state === channel.toldState) continue;
-      channel.toldState = state;
+      if (state === channel.reportedState) continue;
+      channel.reportedState = state;
       this.#outbox.add([FromThread.CHANNEL_STATE, id, state]);
     }
   }

@@ -22,7 +22,9 @@ import { StandIns } from './stand-ins.js';
 /** Smaller messages share a packet, so that keeping one pins little memory. */
 const PACKETS = { messageBytes: 1_024, packetBytes: 8_192, handOver: true };
 
-/** The channels, servers and streams of one event-loop thread: carries out what it is told. */
+/**
+ * The channels, servers and streams of one event-loop thread. Executes the main thread's records.
+ */
 export class EventLoopThread {
   readonly #timers: Timers;
   readonly #outbox: Outbox<FromThreadRecord>;
@@ -30,14 +32,14 @@ export class EventLoopThread {
   readonly #channels: ThreadChannels;
   readonly #servers: ThreadServers;
   readonly #port: BoundedPort;
-  readonly #isCut: Int32Array;
+  readonly #isAborted: Int32Array;
 
   constructor(port: BatchPort, runtime: Runtime, data: ThreadData) {
     const { timers } = runtime;
     this.#timers = timers;
-    this.#isCut = new Int32Array(data.isCut);
+    this.#isAborted = new Int32Array(data.isAborted);
     this.#port = new BoundedPort(port, data.received);
-    this.#outbox = new Outbox(this.#port, timers, PACKETS, () => this.#channels.tellStates());
+    this.#outbox = new Outbox(this.#port, timers, PACKETS, () => this.#channels.reportStates());
     const logger = threadLogger(this.#outbox, data.logLevels);
     const transport = new GrpcTransport({ runtime, logger });
     const standIns = new StandIns(data.presence, data.standInMs, runtime);
@@ -46,11 +48,11 @@ export class EventLoopThread {
     this.#servers = new ThreadServers(transport, this.#streams, this.#outbox);
   }
 
-  /** False when nothing more comes. */
+  /** Returns false when no more records follow. */
   receive([records, packets]: Batch<ToThreadRecord>): boolean {
     const messages = new PacketReader(packets);
     for (const record of records) {
-      if (record[0] === ToThread.CUT) this.#cut();
+      if (record[0] === ToThread.ABORT) this.#abort();
       if (record[0] === ToThread.STOP) {
         this.#outbox.flush();
         return false;
@@ -70,27 +72,27 @@ export class EventLoopThread {
   }
 
   /**
-   * Dies of `error`, in a turn of its own. Its connections must be gone by then, as before each
-   * other end: Node would read on from them, and no longer tell anybody; the next request would end
-   * the whole process (docs/platforms.md).
+   * Crashes the thread with `error` in a later tick. As before any exit, its connections must be
+   * closed first: Node would keep reading from them without emitting events, and the next request
+   * would abort the whole process (docs/platforms.md).
    */
   fail(error: unknown): void {
     this.#timers.defer(() => {
-      this.#servers.cut();
+      this.#servers.abort();
       process.removeAllListeners('uncaughtException');
       throw error;
     });
   }
 
-  #cut(): never {
-    this.#servers.cut();
-    Atomics.store(this.#isCut, 0, 1);
-    Atomics.notify(this.#isCut, 0);
+  #abort(): never {
+    this.#servers.abort();
+    Atomics.store(this.#isAborted, 0, 1);
+    Atomics.notify(this.#isAborted, 0);
     process.exit();
   }
 }
 
-/** Lets the main thread write the log lines. */
+/** A logger that forwards log lines to the main thread. */
 function threadLogger(outbox: Outbox<FromThreadRecord>, levels: readonly LogLevel[]): Logger {
   return {
     isEnabled: (level) => levels.includes(level),

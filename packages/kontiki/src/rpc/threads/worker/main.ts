@@ -1,4 +1,4 @@
-/** The program of an event-loop thread. */
+/** The entry point of an event-loop thread. */
 import { parentPort, workerData } from 'node:worker_threads';
 import { AssertionFailedError } from '../../../common/errors.js';
 import { nodeRuntime } from '../../../runtime/node-runtime.js';

@@ -65,8 +65,8 @@ export class ThreadServers {
     }
   }
 
-  cut(): void {
-    for (const { grpc } of this.#servers.values()) grpc.cut();
+  abort(): void {
+    for (const { grpc } of this.#servers.values()) grpc.abort();
   }
 
   #addMethods(id: number, paths: readonly string[], areCalls: boolean): void {
@@ -113,7 +113,7 @@ export class ThreadServers {
       const own = accepting === 'sharedSocket' ? grpc.descriptor : undefined;
       this.#outbox.add([FromThread.LISTENING, id, { ...grpc.address, descriptor: own }]);
     } catch (error) {
-      // The main thread words the failure; it needs what the system said.
+      // The main thread builds the error message and needs the system's error for it.
       const { cause } = toError(error);
       this.#outbox.add([FromThread.LISTEN_FAILED, id, packError(toError(cause ?? error))]);
     }

@@ -62,7 +62,7 @@ describe('the copy of a listening socket', { skip: !canShareSockets() && 'not he
     assert.equal(await port.ask(), 'original');
   });
 
-  it('is refused when the number is that of something else by now', async () => {
+  it('is refused when the descriptor now refers to something else', async () => {
     using port = await listen();
     await using file = await open(new URL(import.meta.url));
     await assert.rejects(copyListeningSocket(file.fd, port.port, port.take), ConnectionError);

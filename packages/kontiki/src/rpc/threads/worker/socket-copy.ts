@@ -4,20 +4,20 @@ import { Server } from 'node:net';
 import { ConnectionError } from '../../grpc/errors.js';
 
 /**
- * A process that has not ended by then is killed, milliseconds. Not by the option `timeout`: its
- * timer would keep the thread alive when no process could be started.
+ * The child process is killed after this many milliseconds. The `timeout` option is not used,
+ * because its timer would keep the thread alive if no process could be started.
  */
 const LIMIT_MS = 30_000;
 
 /**
- * Gets this thread a descriptor of its own for a socket that another thread listens with. One
- * descriptor for both would be closed by each, and by the second time its number may be that of a
- * file of the log. Node has no `dup`, but what comes from another process is a copy: so the socket
- * makes a round trip through one, which lives for some 50 ms.
+ * Gives this thread its own descriptor for a socket that another thread listens on. A shared
+ * descriptor would be closed twice, and by the second time its number may belong to a log file.
+ * Node has no `dup`, but a descriptor received from another process is a copy, so the socket makes
+ * a round trip through a child process that lives for about 50 ms.
  *
- * `take` gets the copy before it has accepted anything. Resolves when the process is gone. Rejects
- * with the system's error when none can be started, and with ConnectionError when `descriptor` does
- * not listen on `port`, as after its thread has died.
+ * `take` gets the copy before it has accepted anything. Resolves when the process has exited.
+ * Rejects with the system's error if no process can be started, and with ConnectionError if
+ * `descriptor` is not listening on `port`, for example after its thread has died.
  */
 export async function copyListeningSocket(
   descriptor: number,
@@ -33,7 +33,7 @@ export async function copyListeningSocket(
   child.once('message', (_message, copy) => {
     if (!(copy instanceof Server)) return;
     const taking = take(copy);
-    taking.catch(() => copy.close()); // it is told below
+    taking.catch(() => copy.close()); // the error is rethrown below
     taken.push(taking);
   });
   await once(child, 'close');

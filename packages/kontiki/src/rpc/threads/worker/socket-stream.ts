@@ -18,13 +18,15 @@ import {
   type LargePart,
 } from '../protocol.js';
 
-/** Slabs of a message, and how much of the stream is written when they are free. */
+/** The slabs of a message, and the stream offset at which they become free. */
 interface LentSlabs {
   readonly slabs: readonly number[];
   readonly endBytes: number;
 }
 
-/** A stream's half in the thread of its socket: passes on what comes, and counts. */
+/**
+ * A stream's half in the thread of its socket: forwards data and does the flow control accounting.
+ */
 export class SocketStream implements StreamListener, WriteListener {
   readonly #id: number;
   readonly #outbox: Outbox<FromThreadRecord>;
@@ -35,18 +37,18 @@ export class SocketStream implements StreamListener, WriteListener {
   #client: ClientStream | undefined;
   #server: ServerStream | undefined;
   #isCall = false;
-  /** Handed over, and not taken by the user. */
-  #untakenBytes = 0;
+  /** Bytes handed to the main thread and not yet consumed. */
+  #unconsumedBytes = 0;
   #isPaused = false;
   #sentBytes = 0;
   #writtenBytes = 0;
-  /** Of what is to be written next, so much came from `standIn`. */
+  /** How many of the next bytes to be written came from `standIn`. */
   #standInBytes = 0;
   #lent: LentSlabs[] = [];
-  /** The system may read what was lent. */
+  /** True once the system may read the lent slabs. */
   #isAttached = false;
   #written: [op: typeof FromThread.WRITTEN, stream: number, byteCount: number] | undefined;
-  #writtenTurn = -1;
+  #writtenBatchNumber = -1;
 
   constructor(
     id: number,
@@ -92,7 +94,10 @@ export class SocketStream implements StreamListener, WriteListener {
     this.#stream?.send(message);
   }
 
-  /** Sends for the main thread, unless something waits: a peer that stands still gets no more. */
+  /**
+   * Sends on behalf of the main thread, unless data is already buffered: a stalled peer gets no
+   * more.
+   */
   standIn(messages: Iterable<Uint8Array>): void {
     const stream = this.#stream;
     if (stream === undefined || stream.bufferedBytes > 0) return;
@@ -114,32 +119,32 @@ export class SocketStream implements StreamListener, WriteListener {
     this.#server?.end(unpackStatus(status));
   }
 
-  /** The user took so much. */
+  /** Records that the consumer has read `byteCount` bytes. */
   addCredit(byteCount: number): void {
-    this.#untakenBytes -= byteCount;
-    if (!this.#isCall) this.#countUntaken();
-    if (!this.#isPaused || this.#untakenBytes > this.#windowBytes / 2) return;
+    this.#unconsumedBytes -= byteCount;
+    if (!this.#isCall) this.#countUnconsumed();
+    if (!this.#isPaused || this.#unconsumedBytes > this.#windowBytes / 2) return;
     this.#isPaused = false;
     this.#stream?.resume();
   }
 
   onMessage(message: Uint8Array): void {
     this.#sender.send(message, message.length);
-    this.#untakenBytes += creditOf(message.length);
-    this.#countUntaken();
-    if (this.#isPaused || this.#untakenBytes <= this.#windowBytes) return;
+    this.#unconsumedBytes += creditOf(message.length);
+    this.#countUnconsumed();
+    if (this.#isPaused || this.#unconsumedBytes <= this.#windowBytes) return;
     this.#isPaused = true;
     this.#stream?.pause();
   }
 
   onHalfClose(): void {
     this.#isCall = false;
-    this.#countUntaken();
-    this.#tell([FromThread.HALF_CLOSED, this.#id]);
+    this.#countUnconsumed();
+    this.#post([FromThread.HALF_CLOSED, this.#id]);
   }
 
   onEnd(status: RpcStatus): void {
-    this.#tell([FromThread.ENDED, this.#id, packStatus(status)]);
+    this.#post([FromThread.ENDED, this.#id, packStatus(status)]);
     if (this.#server === undefined) this.#finish();
   }
 
@@ -152,20 +157,20 @@ export class SocketStream implements StreamListener, WriteListener {
     this.#standInBytes -= standInBytes;
     const byteCount = allBytes - standInBytes;
     if (byteCount === 0) return;
-    if (this.#written === undefined || this.#writtenTurn !== this.#outbox.turn) {
+    if (this.#written === undefined || this.#writtenBatchNumber !== this.#outbox.batchNumber) {
       this.#written = [FromThread.WRITTEN, this.#id, 0];
-      this.#writtenTurn = this.#outbox.turn;
-      this.#outbox.addPatiently(this.#written);
+      this.#writtenBatchNumber = this.#outbox.batchNumber;
+      this.#outbox.addLazily(this.#written);
     }
     this.#written[2] += byteCount;
     this.#writtenBytes += byteCount;
     while (this.#lent[0] !== undefined && this.#lent[0].endBytes <= this.#writtenBytes) {
-      this.#outbox.addPatiently([FromThread.SLABS_FREE, this.#lent[0].slabs]);
+      this.#outbox.addLazily([FromThread.SLABS_FREE, this.#lent[0].slabs]);
       this.#lent.shift();
     }
-    // Alone it would cost a hand-over for each small message; the sender waits only when much is
+    // Reporting each small message would cost a hand-over, and the sender only waits when much is
     // unwritten.
-    if (this.#written[2] >= this.#limits.sendBufferBytes / 4) this.#outbox.hurry();
+    if (this.#written[2] >= this.#limits.sendBufferBytes / 4) this.#outbox.scheduleFlush();
   }
 
   onGone(): void {
@@ -176,13 +181,13 @@ export class SocketStream implements StreamListener, WriteListener {
     return this.#client ?? this.#server;
   }
 
-  /** The main thread does not tell at once what was taken. */
-  #countUntaken(): void {
-    const untoldBytes = this.#isCall ? 0 : this.#windowBytes / 4;
-    this.#server?.keep?.(Math.max(0, this.#untakenBytes - untoldBytes));
+  /** Allows for the main thread reporting consumed bytes in batches. */
+  #countUnconsumed(): void {
+    const unreportedBytes = this.#isCall ? 0 : this.#windowBytes / 4;
+    this.#server?.keep?.(Math.max(0, this.#unconsumedBytes - unreportedBytes));
   }
 
-  #tell(record: FromThreadRecord): void {
+  #post(record: FromThreadRecord): void {
     this.#sender.separate();
     this.#outbox.add(record);
   }

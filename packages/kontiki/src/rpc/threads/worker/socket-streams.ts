@@ -43,7 +43,7 @@ export class SocketStreams {
     switch (record[0]) {
       case ToThread.MESSAGES: {
         const stream = this.#streams.get(record[1]);
-        // Those of a stream that has ended are taken all the same: others lie behind them.
+        // Messages of an ended stream are still taken, because other messages follow them.
         for (const size of record[2]) {
           const message = messages.take(size);
           stream?.send(message);

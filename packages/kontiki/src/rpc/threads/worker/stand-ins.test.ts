@@ -22,7 +22,7 @@ class Fixture {
     return { id, standIn } as unknown as SocketStream;
   }
 
-  /** Turns the clock by single milliseconds. */
+  /** Advances the clock one millisecond at a time. */
   runTo(untilMs: number): string[] {
     while (this.manual.now < untilMs) this.manual.advanceTo(this.manual.now + 1);
     return this.sent.splice(0);
@@ -42,7 +42,7 @@ test('a thread stands in for one that is late, and not longer than its limit', (
   assert.ok((times.at(-1) ?? 0) > 50 + LIMIT_MS / 2, 'not early');
 });
 
-test('nothing is sent for a thread that is there', () => {
+test('nothing is sent for a thread that is on time', () => {
   const f = new Fixture();
   f.standIns.add(f.stream(2), 1, A);
   for (let nowMs = 0; nowMs < 1000; nowMs += 75) {
@@ -53,7 +53,7 @@ test('nothing is sent for a thread that is there', () => {
   assert.equal(f.manual.timers.length, 1);
 });
 
-test('who shows up between two pieces of work is stood in for in each of them', () => {
+test('a thread that reports between two units of work is covered during each of them', () => {
   const f = new Fixture();
   f.standIns.add(f.stream(2), 1, A);
   for (let nowMs = 0; nowMs < 1000; nowMs += 100) {
@@ -62,7 +62,7 @@ test('who shows up between two pieces of work is stood in for in each of them', 
   }
 });
 
-test('what was not handed over counts for nothing: the thread is wanted at once', () => {
+test('an unsent batch overrides the planned time, so the thread is expected immediately', () => {
   const f = new Fixture();
   f.standIns.add(f.stream(2), 1, A);
   f.presence.plan(500, true);
@@ -71,7 +71,7 @@ test('what was not handed over counts for nothing: the thread is wanted at once'
   assert.deepEqual(f.runTo(500), []);
 });
 
-test('after the whole process stood still, nothing old is sent', () => {
+test('nothing stale is sent after a pause of the whole process', () => {
   const f = new Fixture();
   f.standIns.add(f.stream(2), 1, A);
   f.presence.plan(10, false);
@@ -79,7 +79,7 @@ test('after the whole process stood still, nothing old is sent', () => {
   assert.deepEqual(f.runTo(5200), []);
 });
 
-test('messages end by their keys, and all of a stream with it', () => {
+test('messages are removed by key, or all together with their stream', () => {
   const f = new Fixture();
   const [first, second] = [f.stream(2), f.stream(4)];
   f.standIns.add(first, 1, A);

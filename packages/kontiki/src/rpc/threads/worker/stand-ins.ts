@@ -7,9 +7,9 @@ interface Entry {
 }
 
 /**
- * Sends messages for the main thread while that is late: from a quarter of the limit on, twice
- * within the limit, and not longer, so that nobody takes a thread that hangs for a living one. Real
- * time counts: when the whole process stood still, the limit has passed.
+ * Sends messages on behalf of the main thread while it is late: starting at a quarter of the limit,
+ * twice within the limit, and never after it, so that a hung thread does not appear alive. Real
+ * time counts: after a pause of the whole process, the limit has passed.
  */
 export class StandIns {
   readonly #backAtMs: Float64Array;
@@ -30,7 +30,7 @@ export class StandIns {
     const entry = this.#byStream.get(stream.id) ?? { stream, messages: new Map() };
     entry.messages.set(key, message);
     this.#byStream.set(stream.id, entry);
-    if (this.#timer === undefined) this.#look();
+    if (this.#timer === undefined) this.#check();
   }
 
   remove(streamId: number, key: number): void {
@@ -46,7 +46,7 @@ export class StandIns {
     this.#timer = undefined;
   }
 
-  #look(): void {
+  #check(): void {
     const { clock, timers } = this.#runtime;
     const lateMs = clock.nowMs() - (this.#backAtMs[0] ?? 0);
     const isLate = lateMs >= this.#limitMs / 4;
@@ -54,6 +54,6 @@ export class StandIns {
       for (const { stream, messages } of this.#byStream.values()) stream.standIn(messages.values());
     }
     const waitMs = isLate ? this.#limitMs / 2 : Math.max(0, -lateMs) + this.#limitMs / 4;
-    this.#timer = timers.schedule(waitMs, () => this.#look(), true);
+    this.#timer = timers.schedule(waitMs, () => this.#check(), true);
   }
 }

@@ -1,6 +1,6 @@
 import { AccessDeniedException, GroupMismatchException } from '../protocol/exceptions.js';
 
-/** The servers have nothing for this caller: no other attempt helps. */
+/** Whether the servers reject this caller outright, so that a retry cannot help. */
 export function isRejected(error: Error): boolean {
   return error instanceof GroupMismatchException || error instanceof AccessDeniedException;
 }

@@ -1,21 +1,21 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { patiently } from './patience.js';
+import { retryOnExhaustion } from './retry-on-exhaustion.js';
 
 function lacking(code: string): Error {
   return Object.assign(new Error(code), { code });
 }
 
-test('waits while the process has no descriptors, and for nothing else', async () => {
+test('retries while the process has no descriptors, and for no other error', async () => {
   let tries = 0;
-  const result = patiently(() => {
+  const result = retryOnExhaustion(() => {
     if (++tries < 4) throw lacking('EMFILE');
     return 'open';
   });
   assert.equal(await result, 'open');
   assert.equal(tries, 4);
   tries = 0;
-  const refused = patiently(() => {
+  const refused = retryOnExhaustion(() => {
     tries++;
     throw lacking('ENOENT');
   });

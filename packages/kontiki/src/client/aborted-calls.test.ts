@@ -1,4 +1,4 @@
-/** Calls on the ordered path that their caller gives up (spec: client 9). */
+/** Ordered calls that their caller aborts (spec: client 9). */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { StatusCode } from '../rpc/transport.js';
@@ -12,7 +12,7 @@ function abortable() {
 const decoder = new TextDecoder();
 const textOf = (bytes: Uint8Array | undefined) => decoder.decode(bytes);
 
-describe('an ordered call that is given up', () => {
+describe('an aborted ordered call', () => {
   it('rejects an aborted request at once and keeps its place in the order', () =>
     withCluster({}, async ({ client, servers: [n0], runtime }) => {
       const controller = new AbortController();
@@ -28,7 +28,7 @@ describe('an ordered call that is given up', () => {
       assert.equal((await second).success, true);
     }));
 
-  it('drops an aborted request that no server answers, which would hold up all others', () =>
+  it('drops an aborted request that no server replies to, which would block all others', () =>
     withCluster({}, async ({ client, servers, runtime }) => {
       const written: string[] = [];
       let refused = 0;
@@ -60,7 +60,7 @@ describe('an ordered call that is given up', () => {
 
   it('drops aborted requests that were not sent yet, too', () =>
     withCluster({}, async ({ client, servers, runtime }) => {
-      // Of a new stream, only the first one is under way until it is answered.
+      // On a new stream, only the first request is in flight until its reply arrives.
       for (const server of servers) {
         server.onRequest = (stream, request) => {
           if (textOf(request.content) !== 'hard') stream.reply(request, success());
@@ -79,7 +79,7 @@ describe('an ordered call that is given up', () => {
       assert.ok(runtime.clock.nowMs() - fromMs <= 4_000, 'one time-out, not twenty');
     }));
 
-  it('never sends what had not left, whose buffer is used for something else by then', () =>
+  it('never sends an unsent request whose buffer has been reused', () =>
     withCluster({}, async ({ client, servers: [n0], runtime }) => {
       const { signal, abort } = abortable();
       const buffer = new TextEncoder().encode('pay bob');
@@ -115,7 +115,7 @@ describe('an ordered call that is given up', () => {
       },
     ));
 
-  it('listens once to a signal of many requests', async () => {
+  it('adds one listener to a signal that many requests share', async () => {
     const warnings: Error[] = [];
     const note = (warning: Error) => warnings.push(warning);
     process.on('warning', note);
