@@ -96,7 +96,7 @@ test('status says in one line a member that nobody listens there, and knows no g
   assert.equal(code, 1);
   assert.match(out, /^unknown group, no leader\n/);
   assert.ok(
-    out.includes(`  127.0.0.1:${port}: connect failed: nobody listens there (ECONNREFUSED)\n`),
+    out.includes(`  127.0.0.1:${port}: connect failed: connection refused (ECONNREFUSED)\n`),
   );
   const { group } = parseBySchema<GroupStatus>(
     'status',

@@ -50,7 +50,7 @@ describe('an aborted ordered call', () => {
       const bad = client.async().sendReadOnly('bad', { signal });
       const later = ['b', 'c'].map((message) => client.async().send(message));
       await runtime.advance(1_000);
-      assert.ok(refused > 1, 'others may be able to answer it');
+      assert.ok(refused > 1, 'others may be able to serve it');
       abort();
       await assert.rejects(bad, { name: 'AbortError' });
       await runtime.until(Promise.all(later));
@@ -70,10 +70,10 @@ describe('an aborted ordered call', () => {
       const reads = Array.from({ length: 20 }, () =>
         client.async().sendReadOnly('hard', { signal }),
       );
-      const outcomes = Promise.allSettled(reads);
+      const results = Promise.allSettled(reads);
       await runtime.settle();
       abort();
-      await outcomes;
+      await results;
       const fromMs = runtime.clock.nowMs();
       await runtime.until(client.async().send('write'));
       assert.ok(runtime.clock.nowMs() - fromMs <= 4_000, 'one time-out, not twenty');

@@ -47,19 +47,19 @@ class FakeConnections implements FailoverConnections {
 
 it('another server is tried when one has no leader to get a read index from', () => {
   const { tracker } = setUp([peerOf('a'), peerOf('b')], 'a');
-  tracker.onLeaderless(answerOf('b'));
+  tracker.onLeaderless(replyOf('b'));
   assert.equal(tracker.leaderId, 'a');
-  tracker.onLeaderless(answerOf('a'));
+  tracker.onLeaderless(replyOf('a'));
   assert.equal(tracker.leaderId, 'b');
   const alone = setUp([peerOf('a')], 'a').tracker;
-  alone.onLeaderless(answerOf('a'));
+  alone.onLeaderless(replyOf('a'));
   assert.equal(alone.leaderId, 'a');
-  alone.onLeaderless(answerOf('a', [peerOf('d')]));
+  alone.onLeaderless(replyOf('a', [peerOf('d')]));
   assert.equal(alone.leaderId, 'd');
 });
 
 /** The fields of a leader's reply that the tracker reads. */
-function answerOf(serverId: string, members: readonly RaftPeer[] = []): RaftClientReply {
+function replyOf(serverId: string, members: readonly RaftPeer[] = []): RaftClientReply {
   const commitInfos = members.map((server) => ({ server, commitIndex: 1 }));
   return { serverId, commitInfos } as unknown as RaftClientReply;
 }
@@ -101,7 +101,7 @@ describe('the first leader guess (spec: client 6)', () => {
 
   it('is the leader that another client of the group has seen within a minute', async () => {
     const { tracker, group, runtime, connections } = setUp(THREE, 'a');
-    tracker.onSuccess(answerOf('c'));
+    tracker.onSuccess(replyOf('c'));
     const next = () => new LeaderTracker(group, undefined, connections, runtime).leaderId;
     const guess = setUp(THREE).tracker.leaderId;
     assert.notEqual(guess, 'c');
@@ -140,7 +140,7 @@ describe('failover (spec: client 6)', () => {
 
   it('tries peers listed in replies when the configured ones are gone', () => {
     const { tracker, connections } = setUp(THREE, 'a');
-    tracker.onSuccess(answerOf('a', [peerOf('a'), peerOf('d'), createPeer({ id: 'bare' })]));
+    tracker.onSuccess(replyOf('a', [peerOf('a'), peerOf('d'), createPeer({ id: 'bare' })]));
     assert.ok(!connections.has('bare'));
     for (const gone of ['b', 'c']) connections.unreachable.add(gone);
     tracker.onFailure('a', new AlreadyClosedException('gone'));
@@ -149,7 +149,7 @@ describe('failover (spec: client 6)', () => {
 
   it('tries peers listed in replies when the configured ones are reachable but not ready', () => {
     const { tracker } = setUp([peerOf('a'), peerOf('b')], 'a');
-    tracker.onSuccess(answerOf('a', [peerOf('d')]));
+    tracker.onSuccess(replyOf('a', [peerOf('d')]));
     const asked = new Set<string>();
     for (let i = 0; i < 50; i++) {
       asked.add(tracker.leaderId);
@@ -160,7 +160,7 @@ describe('failover (spec: client 6)', () => {
 
   it('tries peers listed in replies when the configured ones time out', () => {
     const { tracker } = setUp(THREE, 'a');
-    tracker.onSuccess(answerOf('a', [peerOf('d')]));
+    tracker.onSuccess(replyOf('a', [peerOf('d')]));
     const asked: string[] = [];
     for (let i = 0; i < 4; i++) {
       asked.push(tracker.leaderId);
@@ -185,7 +185,7 @@ describe('failover (spec: client 6)', () => {
   it('widens the search when the responsive servers have no leader for a long time', async () => {
     // b failed to reply once; d was listed, but is not a peer of a and c.
     const { tracker, runtime } = setUp(THREE, 'b');
-    tracker.onSuccess(answerOf('b', [peerOf('d')]));
+    tracker.onSuccess(replyOf('b', [peerOf('d')]));
     await runtime.advance(60_000);
     tracker.onFailure('b', new TimeoutIOException('late'));
     const askedUntil = async (endMs: number) => {
@@ -194,7 +194,7 @@ describe('failover (spec: client 6)', () => {
         const { leaderId } = tracker;
         asked.add(leaderId);
         tracker.onFailure(leaderId, new NotLeaderException(leaderId, undefined, []));
-        tracker.onFailure('e', new TimeoutIOException('somebody asks it by its name'));
+        tracker.onFailure('e', new TimeoutIOException('a request to a named server'));
       }
       return [...asked].sort();
     };
@@ -204,11 +204,11 @@ describe('failover (spec: client 6)', () => {
 
   it('reads the peers listed in replies once per second', async () => {
     const { tracker, connections, runtime } = setUp(THREE, 'a');
-    tracker.onSuccess(answerOf('a'));
-    tracker.onSuccess(answerOf('a', [peerOf('d')]));
+    tracker.onSuccess(replyOf('a'));
+    tracker.onSuccess(replyOf('a', [peerOf('d')]));
     assert.ok(!connections.has('d'));
     await runtime.advance(1_000);
-    tracker.onSuccess(answerOf('a', [peerOf('d')]));
+    tracker.onSuccess(replyOf('a', [peerOf('d')]));
     assert.ok(connections.has('d'));
   });
 
@@ -223,7 +223,7 @@ describe('failover (spec: client 6)', () => {
     for (const address of ['', 'host', 'host:0', ':1']) {
       const bare = createPeer({ id: 'x', address });
       const { tracker, connections } = setUp([peerOf('a'), peerOf('b')], 'a');
-      tracker.onSuccess(answerOf('a', [bare]));
+      tracker.onSuccess(replyOf('a', [bare]));
       tracker.onFailure('a', new NotLeaderException('a', bare, [bare, peerOf('a'), peerOf('b')]));
       assert.equal(tracker.leaderId, 'b');
       assert.ok(!connections.has('x'), address);

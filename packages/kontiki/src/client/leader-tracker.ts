@@ -100,7 +100,8 @@ export class LeaderTracker {
    */
   onSuccess(reply: RaftClientReply): void {
     const { serverId } = reply;
-    if (this.#withoutGroup.size > 0) this.#withoutGroup.clear(); // `clear` allocates even when empty
+    // `clear` allocates even when empty
+    if (this.#withoutGroup.size > 0) this.#withoutGroup.clear();
     this.#unresponsive.delete(serverId);
     this.#seekingSinceMs = undefined;
     const nowMs = this.#clock.nowMs();

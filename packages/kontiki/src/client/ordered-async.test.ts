@@ -377,8 +377,8 @@ describe('permits, replied call ids, abort and close', () => {
         const streams = servers.flatMap((server) => server.streams);
         const requests = streams.flatMap((stream) => stream.requests);
         const b = requests.find(({ content }) => textOf(content) === 'b');
-        const told = requests.flatMap(({ repliedCallIds }) => repliedCallIds);
-        assert.deepEqual(told, [b?.callId], path);
+        const reported = requests.flatMap(({ repliedCallIds }) => repliedCallIds);
+        assert.deepEqual(reported, [b?.callId], path);
       });
     }
   });

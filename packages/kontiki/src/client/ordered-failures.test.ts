@@ -73,13 +73,13 @@ describe('final failures of a window (spec: client 9)', () => {
         client.async().sendReadOnlyUnordered(text),
       );
       const all = [...ordered, ...unordered, client.io().send('too large')];
-      const outcomes = await runtime.until(Promise.allSettled(all));
-      const failed = outcomes.map((outcome) => outcome.status === 'rejected');
+      const results = await runtime.until(Promise.allSettled(all));
+      const failed = results.map((result) => result.status === 'rejected');
       assert.deepEqual(failed, [false, false, true, false, false, true, false, true]);
-      for (const outcome of outcomes) {
-        if (outcome.status === 'fulfilled') continue;
-        assert.ok(outcome.reason instanceof IllegalArgumentException);
-        assert.match(outcome.reason.message, /message of 9 bytes is larger than the limit of 8/);
+      for (const result of results) {
+        if (result.status === 'fulfilled') continue;
+        assert.ok(result.reason instanceof IllegalArgumentException);
+        assert.match(result.reason.message, /message of 9 bytes is larger than the limit of 8/);
       }
     }));
 
@@ -99,9 +99,9 @@ describe('final failures of a window (spec: client 9)', () => {
         client.async().sendReadOnlyUnordered('bad'),
         client.async().sendReadOnlyUnordered('c'),
       ];
-      const outcomes = await runtime.until(Promise.allSettled(all));
+      const results = await runtime.until(Promise.allSettled(all));
       assert.deepEqual(
-        outcomes.map((outcome) => outcome.status === 'rejected' && outcome.reason.message),
+        results.map((result) => result.status === 'rejected' && result.reason.message),
         [false, 'Invalid Command', false, 'Invalid Command', false],
       );
     }));

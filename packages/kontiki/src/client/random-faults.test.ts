@@ -79,7 +79,7 @@ class Group {
         stream.end(OK_STATUS);
         return false;
       case 'fail':
-        this.#apply(request); // done, but the answer is lost
+        this.#apply(request); // done, but the reply is lost
         stream.end(failure('ServerNotReadyException', 'broken'));
         return false;
       case 'notLeader': {
@@ -93,10 +93,10 @@ class Group {
         return false; // a leader does not lose its readiness: what was sent after it meets the same
       case 'handOver':
         stream.reply(request, STEPPING_DOWN);
-        return false; // nothing behind it is carried out
+        return false; // nothing behind it is executed
       case 'ignore':
-        this.#apply(request); // done, but never answered
-        return false; // and so nothing after it is answered either
+        this.#apply(request); // done, but no reply is sent
+        return false; // and so no later request gets a reply either
       case 'none':
         stream.reply(request, success(this.#apply(request)));
         return true;

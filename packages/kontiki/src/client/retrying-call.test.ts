@@ -77,16 +77,16 @@ describe('the unordered path (spec: client 8)', () => {
     withCluster({ retryPolicy: NO_RETRY }, async ({ client, runtime }) => {
       const watch = client.async().watch(5, 1);
       const read = client.async().sendReadOnlyUnordered('a', { serverId: 'n1' });
-      const outcomes: string[] = [];
-      watch.catch(() => outcomes.push('watch'));
-      read.catch(() => outcomes.push('read'));
+      const results: string[] = [];
+      watch.catch(() => results.push('watch'));
+      read.catch(() => results.push('read'));
       await runtime.advance(3_000);
-      assert.deepEqual(outcomes, ['read']);
+      assert.deepEqual(results, ['read']);
       // The server's own reply comes after ten seconds.
       await runtime.advance(9_000);
-      assert.deepEqual(outcomes, ['read']);
+      assert.deepEqual(results, ['read']);
       await runtime.advance(1_000);
-      assert.deepEqual(outcomes, ['read', 'watch']);
+      assert.deepEqual(results, ['read', 'watch']);
       await assert.rejects(watch, TimeoutIOException);
     }));
 

@@ -417,6 +417,6 @@ function isLeaderException(error: RaftException | undefined): error is RaftExcep
 }
 
 function notSent(cause: Error): AlreadyClosedException {
-  const text = `an earlier ordered request failed for good: ${cause.message}`;
+  const text = `an earlier ordered request failed permanently: ${cause.message}`;
   return new AlreadyClosedException(text, { cause });
 }

@@ -104,7 +104,7 @@ describe('message streams (spec: client 11)', () => {
       await client.async().send('first');
       n0.onRequest = () => undefined;
       const { stream: server } = n0;
-      const answer = async (content: string) => {
+      const respond = async (content: string) => {
         const at = server.contents.lastIndexOf(content);
         server.reply(server.requests[at] as ClientRequestMessage, success());
         await runtime.settle();
@@ -112,14 +112,14 @@ describe('message streams (spec: client 11)', () => {
       const stream = client.messageStream().stream();
       const replies = [stream.sendAsync('a'), stream.sendAsync('b', { endOfRequest: true })];
       await runtime.settle();
-      await answer('a');
+      await respond('a');
       replies.push(stream.sendAsync('c'), stream.sendAsync('d', { endOfRequest: true }));
       await runtime.settle();
-      await answer('b');
+      await respond('b');
       replies.push(stream.sendAsync('e'));
       await runtime.settle();
       assert.deepEqual(server.contents, ['first', 'a', 'b', 'c']);
-      for (const content of ['c', 'd', 'e']) await answer(content);
+      for (const content of ['c', 'd', 'e']) await respond(content);
       assert.deepEqual(server.contents, ['first', 'a', 'b', 'c', 'd', 'e']);
       await Promise.all(replies);
     }));
@@ -136,7 +136,7 @@ describe('message streams (spec: client 11)', () => {
         for (let i = 0; i < turns; i++) await null;
         await stream.sendAsync('b2', { endOfRequest: true });
         await Promise.all(others);
-        const text = `after ${turns} turns`;
+        const text = `after ${turns} microtasks`;
         assert.deepEqual(n0.stream.contents, ['first', 'a1', 'a2', 'b1', 'b2'], text);
       });
     }
@@ -153,8 +153,8 @@ describe('message streams (spec: client 11)', () => {
       await stream.sendAsync('a');
       n0.stream.end(); // as servers do then; Java's takes what follows for the beginning
       const rest = [stream.sendAsync('b'), stream.sendAsync('c'), stream.closeAsync()];
-      const outcomes = await runtime.until(Promise.allSettled(rest));
-      const last = outcomes.at(-1);
+      const results = await runtime.until(Promise.allSettled(rest));
+      const last = results.at(-1);
       assert.ok(last?.status === 'rejected' && last.reason instanceof StreamException);
       const requests = n0.streams.flatMap((one) => one.requests);
       assert.ok(!requests.some(({ endOfRequest }) => endOfRequest));
@@ -250,10 +250,10 @@ describe('RaftOutputStream (spec: client 10)', () => {
       for (const request of n0.stream.requests) {
         n0.stream.reply(request, stateMachineFailure('full'));
       }
-      const outcomes = Promise.allSettled(flushes);
+      const results = Promise.allSettled(flushes);
       await runtime.advance(5_000);
       assert.deepEqual(
-        (await outcomes).map(({ status }) => status),
+        (await results).map(({ status }) => status),
         ['rejected', 'rejected', 'rejected'],
       );
     }));

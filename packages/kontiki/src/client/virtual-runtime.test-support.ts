@@ -21,7 +21,7 @@ export class VirtualRuntime implements Runtime {
 
   /** Runs all work that needs no time to pass. */
   async settle(): Promise<void> {
-    for (let turn = 0; turn < 12; turn++) await new Promise((resolve) => setImmediate(resolve));
+    for (let tick = 0; tick < 12; tick++) await new Promise((resolve) => setImmediate(resolve));
   }
 
   /** Moves the clock until `promise` is settled. Fails after a minute of virtual time. */

@@ -31,7 +31,7 @@ export class MethodTable {
       throw new InvalidArgumentError(`not a method path: ${JSON.stringify(path)}`);
     }
     if (this.#streams.has(path) || this.#unary.has(path)) {
-      throw new InvalidArgumentError(`method ${path} is served already`);
+      throw new InvalidArgumentError(`method ${path} is already served`);
     }
   }
 }

@@ -9,10 +9,10 @@ import { type RpcStatus, StatusCode } from './transport.js';
 
 /** A loopback certificate that trusts its own CA. */
 function slotOf(name: string) {
-  const authority = createCertificateAuthority(name);
-  const own = authority.issue({ commonName: name, ipAddresses: ['127.0.0.1'] });
+  const ca = createCertificateAuthority(name);
+  const own = ca.issue({ commonName: name, ipAddresses: ['127.0.0.1'] });
   return {
-    trustCertificates: authority.certificatePem,
+    trustCertificates: ca.certificatePem,
     certificateChain: own.certificatePem,
     privateKey: own.keyPem,
     mutual: false,

@@ -10,5 +10,5 @@ export function checkDefaultTransport(properties: RaftProperties): void {
   const type = properties.get('raft.rpc.type');
   if (type === 'GRPC') return;
   const text = `${key} = ${type}: the only transport that comes with Kontiki is GRPC`;
-  throw new ConfigurationError(key, `${text}; give one of that name as an option`);
+  throw new ConfigurationError(key, `${text}; pass another as the transport option`);
 }

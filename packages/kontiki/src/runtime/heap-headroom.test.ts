@@ -9,7 +9,7 @@ const MEGABYTE = 1 << 20;
 /** Makes 800 MB of garbage over some live data; prints how many full collections that took. */
 const LOAD = `
   import { constants, PerformanceObserver } from 'node:perf_hooks';
-  import { setImmediate as turn } from 'node:timers/promises';
+  import { setImmediate as tick } from 'node:timers/promises';
   let count = 0;
   const note = (list) => {
     for (const { detail } of list.getEntries()) {
@@ -22,9 +22,9 @@ const LOAD = `
   const kept = [];
   for (let number = 0; number < 1_000; number++) {
     kept[number % 16] = new Array(100_000).fill(number + 0.5);
-    await turn();
+    await tick();
   }
-  await turn();
+  await tick();
   note({ getEntries: () => observer.takeRecords() });
   console.log(live.length === 100_000 ? count : -1);
 `;

@@ -28,7 +28,7 @@ export function tracingOf(
     try {
       return action();
     } catch (thrown) {
-      logger.log('warn', `the tracing failed: ${messageOf(thrown)}`, { error: toError(thrown) });
+      logger.log('warn', `tracing failed: ${messageOf(thrown)}`, { error: toError(thrown) });
       return otherwise;
     }
   };

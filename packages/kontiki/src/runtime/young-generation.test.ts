@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 
 /** Objects that outlive a young collection; prints the capacities in megabytes. */
 const LOAD = `
-  import { setImmediate as nextTurn } from 'node:timers/promises';
+  import { setImmediate as nextTick } from 'node:timers/promises';
   import * as young from '${new URL('./young-generation.js', import.meta.url).href}';
   young.boundYoungGeneration();
   const kept = new Array(50_000);
@@ -13,7 +13,7 @@ const LOAD = `
   for (let number = 0; number < 10_000_000; number++) {
     kept[number % kept.length] = { number, list: [number] };
     if (number % 10_000 !== 0) continue;
-    await nextTurn();
+    await nextTick();
     seen.push(young.youngCapacityBytes());
   }
   // V8 adds to it for moments, whatever the flag says.

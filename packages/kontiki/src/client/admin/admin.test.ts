@@ -57,13 +57,13 @@ function replyTo(request: AdminRequest, exception?: RaftException): RaftClientRe
 function serve(
   server: FakeServer,
   seen: AdminRequest[],
-  answer: (request: AdminRequest) => RaftException | undefined,
+  respond: (request: AdminRequest) => RaftException | undefined,
 ) {
   server.onCall = (path: string, call: ServerCall) => {
     const request = decodeAdminRequest(path.slice(PREFIX.length) as Method, call.request);
     seen.push(request);
     try {
-      const reply = replyTo(request, answer(request));
+      const reply = replyTo(request, respond(request));
       call.reply(
         request.operation.kind === 'groupList'
           ? encodeGroupListReply({ ...reply, groupIds: [GROUP_ID] })

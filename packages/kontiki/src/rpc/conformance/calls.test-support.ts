@@ -74,15 +74,15 @@ export function describeCalls(harness: TransportHarness): void {
 
     it('pass the deadline to the handler, and notify both ends when it expires', async () => {
       let seen: number | undefined;
-      let told: () => void = () => undefined;
+      let notify: () => void = () => undefined;
       const cancelled = new Promise<void>((resolve) => {
-        told = resolve;
+        notify = resolve;
       });
       const service = {
         unary: {
           [UNARY]: (request: ServerCall) => {
             seen = request.timeoutMs;
-            request.onCancel(told);
+            request.onCancel(notify);
           },
         },
       };
@@ -105,14 +105,14 @@ export function describeCalls(harness: TransportHarness): void {
       const arrival = new Promise<void>((resolve) => {
         arrived = resolve;
       });
-      let told: () => void = () => undefined;
+      let notify: () => void = () => undefined;
       const cancelled = new Promise<void>((resolve) => {
-        told = resolve;
+        notify = resolve;
       });
       const handler = (request: ServerCall) => {
         request.onCancel(() => {
           cancels++;
-          told();
+          notify();
         });
         arrived();
       };

@@ -57,10 +57,10 @@ export function describeStreams(harness: TransportHarness): void {
         const server = await serverSide;
         await atServer.until(() => atServer.halfCloses === 1);
         assert.deepEqual(atServer.messages.map(text), ['question']);
-        server.send(bytes('late answer'));
+        server.send(bytes('late reply'));
         server.end(OK);
         assert.equal((await listener.ended()).code, StatusCode.OK);
-        assert.deepEqual(listener.messages.map(text), ['late answer']);
+        assert.deepEqual(listener.messages.map(text), ['late reply']);
         assert.equal(atServer.statuses.length, 0, 'no onEnd after own end');
       });
     });

@@ -164,7 +164,7 @@ describe('a channel', () => {
     for (let i = 0; i < 4; i++) await call(channel, '/test.Slow/unary', SMALL);
     relay.lose();
     const { status } = await call(channel, UNARY, SMALL);
-    assert.match(status.message, /no answer to a ping/);
+    assert.match(status.message, /no reply to a ping/);
     assert.equal((await call(channel, UNARY, SMALL)).status.code, StatusCode.OK);
     channel.close(0);
     relay.close();
@@ -287,7 +287,7 @@ describe('a channel', () => {
     const { listener } = open(channel, '/a.B/c');
     const status = await listener.ended();
     assert.equal(status.code, StatusCode.UNAVAILABLE);
-    assert.match(status.message, /no answer to a ping within 60 ms/);
+    assert.match(status.message, /no reply to a ping within 60 ms/);
     assert.ok(silent.frames.some((frame) => frame.type === FRAME.PING));
     channel.close(0);
     silent.close();
@@ -297,13 +297,13 @@ describe('a channel', () => {
     server.addService(service);
     // A process pause stops both ends at once, so the reply gets more time.
     const longTimeout = { ...limits, keepaliveTimeoutMs: 1_000 };
-    const answered = openChannel(server.address.port, longTimeout);
-    const { stream, listener: living } = open(answered, path);
+    const responsive = openChannel(server.address.port, longTimeout);
+    const { stream, listener: living } = open(responsive, path);
     await sleep(1_500);
     assert.equal(living.statuses.length, 0);
     stream.send(Buffer.from('x'));
     await atServer.until(() => atServer.messages.length === 1);
-    answered.close(0);
+    responsive.close(0);
     await server.close(0);
   });
 

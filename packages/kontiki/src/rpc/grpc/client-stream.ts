@@ -177,7 +177,8 @@ export class GrpcClientStream implements ClientStream {
   }
 
   #onReadEnd(truncated: boolean): void {
-    if (this.#session?.isLost === true && this.#trailers === undefined) return; // 'close' has the cause
+    // 'close' has the cause
+    if (this.#session?.isLost === true && this.#trailers === undefined) return;
     if (this.#http2 !== undefined && this.#trailers === undefined && this.#http2.rstCode !== 0)
       return;
     this.#abort(this.#endStatus(truncated));

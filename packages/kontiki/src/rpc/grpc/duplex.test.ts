@@ -33,7 +33,7 @@ function receiver(): StreamListener & { readonly received: Promise<number> } {
 test('both ends of a connection may send large messages at the same time', async () => {
   const atServer = receiver();
   const path = '/test.Duplex/both';
-  const answer = (stream: ServerStream) => {
+  const respond = (stream: ServerStream) => {
     stream.send(new Uint8Array(LARGE_BYTES));
     return atServer;
   };
@@ -44,7 +44,7 @@ test('both ends of a connection may send large messages at the same time', async
     const both = await Promise.all([atServer.received, atClient.received]);
     assert.deepEqual(both, [LARGE_BYTES, LARGE_BYTES]);
   };
-  await withServer(harness, { streams: { [path]: answer } }, exchange, LIMITS);
+  await withServer(harness, { streams: { [path]: respond } }, exchange, LIMITS);
 });
 
 test('a client that hangs in the middle of a message has its socket closed', async () => {

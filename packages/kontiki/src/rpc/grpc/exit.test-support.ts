@@ -3,10 +3,10 @@ import { createCertificateAuthority } from '../../runtime/certificates.js';
 import { call, ECHO, open, TEST_LIMITS } from '../conformance/harness.test-support.js';
 import { GrpcTransport } from './transport.js';
 
-const authority = createCertificateAuthority('exit');
-const issued = authority.issue({ commonName: 'x', ipAddresses: ['127.0.0.1'] });
+const ca = createCertificateAuthority('exit');
+const issued = ca.issue({ commonName: 'x', ipAddresses: ['127.0.0.1'] });
 const tls = {
-  trustCertificates: authority.certificatePem,
+  trustCertificates: ca.certificatePem,
   certificateChain: issued.certificatePem,
   privateKey: issued.keyPem,
   mutual: true,

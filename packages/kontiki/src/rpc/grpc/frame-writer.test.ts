@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { Writable } from 'node:stream';
 import { describe, it } from 'node:test';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextTick } from 'node:timers/promises';
 import { nodeRuntime } from '../../runtime/node-runtime.js';
 import { encodeFrames } from './frame-encoder.js';
 import { FrameWriter } from './frame-writer.js';
@@ -33,7 +33,7 @@ class ManualSink extends Writable {
   async finishAll(): Promise<void> {
     for (let i = 0; i < 50; i++) {
       this.pending.shift()?.();
-      await nextTurn();
+      await nextTick();
     }
   }
 }
@@ -54,7 +54,7 @@ describe('frame writer', () => {
     writer.attach(sink);
     for (let i = 0; i < 100; i++) writer.send(new Uint8Array(10));
     assert.deepEqual(sink.writes, [], 'not from inside send');
-    await nextTurn();
+    await nextTick();
     assert.deepEqual(sink.writes, [1_500]);
   });
 
@@ -62,7 +62,7 @@ describe('frame writer', () => {
     const { writer, sink } = makeWriter();
     writer.attach(sink);
     for (const size of [10, 100_000, 200_000, 10, 10]) writer.send(new Uint8Array(size));
-    await nextTurn();
+    await nextTick();
     await sink.finishAll();
     assert.deepEqual(sink.writes, [15, 100_005, 200_005, 30]);
   });
@@ -72,7 +72,7 @@ describe('frame writer', () => {
     writer.attach(sink);
     const parts = [new Uint8Array(10), new Uint8Array(100_000), new Uint8Array(3)];
     writer.send(parts);
-    await nextTurn();
+    await nextTick();
     await sink.finishAll();
     assert.deepEqual(sink.writes, [100_018]);
     const [head, ...written] = sink.chunks;
@@ -92,9 +92,9 @@ describe('frame writer', () => {
     const messages = [randomBytes(49_995), parts];
     for (const message of messages) writer.send(message);
     writer.end(() => sink.end());
-    await nextTurn();
+    await nextTick();
     sink.pending.shift()?.();
-    await nextTurn();
+    await nextTick();
     assert.deepEqual([writer.bufferedBytes, share.busyStreams], [150_000, 1]);
     await sink.finishAll();
     assert.deepEqual(sink.writes, [40_000, 10_000, 40_000, 40_000, 20_000]);
@@ -108,7 +108,7 @@ describe('frame writer', () => {
     const share = new WindowShare({ state: {} });
     writer.attach(sink, share);
     writer.send(new Uint8Array(1_000_000));
-    await nextTurn();
+    await nextTick();
     writer.stop();
     writer.stop();
     await sink.finishAll();
@@ -118,12 +118,12 @@ describe('frame writer', () => {
   it('holds messages until there is a sink, and announces the first write', async () => {
     const { writer, events, sink } = makeWriter();
     writer.send(new Uint8Array(1));
-    await nextTurn();
+    await nextTick();
     assert.equal(writer.bufferedBytes, 6);
     writer.attach(sink, undefined, () => events.push('headers'));
-    await nextTurn();
+    await nextTick();
     writer.send(new Uint8Array(1));
-    await nextTurn();
+    await nextTick();
     assert.deepEqual(events, ['headers']);
     await sink.finishAll();
     assert.deepEqual(sink.writes, [6, 6]);
@@ -136,7 +136,7 @@ describe('frame writer', () => {
     assert.equal(writer.send(new Uint8Array(95)), true);
     assert.equal(writer.send(new Uint8Array(95)), false);
     assert.equal(writer.send(new Uint8Array(95)), false);
-    await nextTurn();
+    await nextTick();
     assert.deepEqual(events, []);
     await sink.finishAll();
     assert.deepEqual(events, ['drain']);
@@ -150,7 +150,7 @@ describe('frame writer', () => {
     writer.send(new Uint8Array(5));
     writer.end((_sink, last) => finished.push(last?.length));
     assert.equal(writer.send(new Uint8Array(5)), true, 'ignored after the end');
-    await nextTurn();
+    await nextTick();
     assert.deepEqual(finished, [10]);
     assert.deepEqual(sink.writes, []);
   });
@@ -160,7 +160,7 @@ describe('frame writer', () => {
     writer.attach(sink);
     writer.send(new Uint8Array(5));
     writer.stop();
-    await nextTurn();
+    await nextTick();
     assert.equal(writer.bufferedBytes, 0);
     assert.deepEqual(sink.writes, []);
     assert.deepEqual(events, []);

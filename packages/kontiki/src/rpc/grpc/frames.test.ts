@@ -71,12 +71,12 @@ describe('frame decoder', () => {
       fc.property(
         fc.array(fc.uint8Array({ maxLength: 3_000 }), { maxLength: 8 }),
         fc.array(fc.integer({ min: 1, max: 2_000 }), { minLength: 1, maxLength: 20 }),
-        (messages, cuts) => {
+        (messages, chunkSizes) => {
           const bytes = frames(...messages);
           const decoder = new FrameDecoder(3_000);
           const received: Uint8Array[] = [];
-          for (let offset = 0, turn = 0; offset < bytes.length; turn++) {
-            const size = cuts[turn % cuts.length] ?? 1;
+          for (let offset = 0, step = 0; offset < bytes.length; step++) {
+            const size = chunkSizes[step % chunkSizes.length] ?? 1;
             decoder.push(bytes.subarray(offset, offset + size));
             offset += size;
             received.push(...drain(decoder));
@@ -186,11 +186,11 @@ describe('frame decoder', () => {
 
   it('knows when the bytes end inside a message', () => {
     const bytes = frames(Uint8Array.of(1, 2, 3));
-    for (let cut = 1; cut < bytes.length; cut++) {
+    for (let end = 1; end < bytes.length; end++) {
       const decoder = new FrameDecoder(10);
-      decoder.push(bytes.subarray(0, cut));
+      decoder.push(bytes.subarray(0, end));
       assert.equal(decoder.next(), undefined);
-      assert.equal(decoder.isPartial, true, `${cut} bytes`);
+      assert.equal(decoder.isPartial, true, `${end} bytes`);
     }
     assert.equal(new FrameDecoder(10).isPartial, false);
   });

@@ -76,14 +76,14 @@ describe('a grpc-js client at our server', () => {
   });
 
   it('exceeds its deadline, and the handler is notified', async () => {
-    let told: () => void = () => undefined;
+    let notify: () => void = () => undefined;
     const cancelled = new Promise<void>((resolve) => {
-      told = resolve;
+      notify = resolve;
     });
     let timeoutMs: number | undefined;
     const handler = (request: ServerCall) => {
       timeoutMs = request.timeoutMs;
-      request.onCancel(told);
+      request.onCancel(notify);
     };
     await withPeer({ unary: { [ECHO_UNARY]: handler } }, async (client) => {
       let longestMs = 0;

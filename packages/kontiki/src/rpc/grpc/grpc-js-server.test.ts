@@ -110,14 +110,14 @@ describe('our client at a grpc-js server', () => {
   });
 
   it('is cancelled at the server', async () => {
-    let told: () => void = () => undefined;
+    let notify: () => void = () => undefined;
     const cancelled = new Promise<void>((resolve) => {
-      told = resolve;
+      notify = resolve;
     });
     const stream: PeerStream = (peer) => {
       peer.on('data', (message: Buffer) => peer.write(message));
       peer.on('error', () => undefined);
-      peer.on('cancelled', told);
+      peer.on('cancelled', notify);
     };
     await withPeer({ stream }, async (channel) => {
       const ours = open(channel, STREAM_PATH);

@@ -68,9 +68,9 @@ describe('grpc-message', () => {
         fc.string({ unit: 'grapheme', maxLength: 30 }),
         fc.integer({ min: 0, max: 60 }),
         (text, length) => {
-          const cut = truncateMessage(encodeMessage(text), length);
-          assert.ok(cut.length <= length);
-          assert.ok(text.startsWith(decodeMessage(cut)), JSON.stringify([text, cut]));
+          const truncated = truncateMessage(encodeMessage(text), length);
+          assert.ok(truncated.length <= length);
+          assert.ok(text.startsWith(decodeMessage(truncated)), JSON.stringify([text, truncated]));
         },
       ),
     );

@@ -25,7 +25,7 @@ class Stream implements InboundStream {
   heard = '';
 
   onCapacity(): void {
-    this.heard += 'room';
+    this.heard += 'capacity';
   }
 
   onRefused(status: RpcStatus): void {
@@ -65,9 +65,9 @@ describe('memory for incoming messages', () => {
     assert.equal(b.memory.reserve(100), false);
     assert.equal(c.memory.reserve(10), false, 'nobody overtakes');
     const [other] = f.streams(1) as [Opened];
-    assert.equal(other.memory.reserve(200), true, 'other connections have room');
+    assert.equal(other.memory.reserve(200), true, 'other connections have capacity');
     a.memory.release();
-    assert.deepEqual(heard(b, c), ['room', 'room']);
+    assert.deepEqual(heard(b, c), ['capacity', 'capacity']);
     assert.equal(b.memory.reserve(100), true);
     for (const one of [a, b, c, other]) one.memory.end();
     assert.equal(f.memory.heldBytes, 0);
@@ -90,7 +90,7 @@ describe('memory for incoming messages', () => {
     b.memory.reserve(100);
     c.memory.reserve(50);
     b.memory.end();
-    assert.deepEqual(heard(b, c), ['', 'room']);
+    assert.deepEqual(heard(b, c), ['', 'capacity']);
   });
 
   it('refuses and logs what a connection holds beyond its share', () => {
@@ -126,7 +126,7 @@ describe('memory for incoming messages', () => {
     a.memory.hold(0, 150);
     assert.equal(b.memory.reserve(100), false);
     a.memory.hold(0, 100);
-    assert.deepEqual(heard(a, b), ['', 'room']);
+    assert.deepEqual(heard(a, b), ['', 'capacity']);
   });
 
   it('ends a stalled large message while others wait', () => {
@@ -139,7 +139,7 @@ describe('memory for incoming messages', () => {
     next.memory.reserve(100);
     slow.stream.receivedBytes = 1;
     f.manual.advanceTo(110_000);
-    assert.deepEqual(heard(slow, idle, next), ['', 'refused', 'room']);
+    assert.deepEqual(heard(slow, idle, next), ['', 'refused', 'capacity']);
     assert.equal(f.manual.timers.length, 0);
   });
 });

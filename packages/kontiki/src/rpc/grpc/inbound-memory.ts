@@ -78,7 +78,7 @@ export class InboundMemory {
       for (const one of this.#connections) {
         if (most === undefined || one.heldBytes > most.heldBytes) most = one;
       }
-      most?.refuseNewest('messages that are still arriving take too much memory of the server');
+      most?.refuseNewest('incoming messages exceed the memory limit of the server');
     }
   }
 
@@ -179,7 +179,7 @@ export class ConnectionMemory {
    */
   enforce(stream: StreamMemory): void {
     if (this.#heldBytes > this.#limitBytes && this.#streams.size > 1) {
-      stream.refuse('messages that are still arriving take too much memory of the connection');
+      stream.refuse('incoming messages exceed the memory limit of the connection');
     }
     this.#server.enforce();
   }
@@ -313,7 +313,7 @@ export class StreamMemory {
     this.#before = now;
     if (this.#largeBytes === 0 || now.keptBytes !== keptBytes) return;
     if (now.receivedBytes - receivedBytes >= this.#largeBytes * PROGRESS) return;
-    this.refuse('a large message does not come on, and others wait for its memory');
+    this.refuse('a large message has stalled while others wait for its memory');
   }
 
   get #largeBytes(): number {

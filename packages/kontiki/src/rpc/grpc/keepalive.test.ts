@@ -39,7 +39,7 @@ test('a silent peer is pinged, and dropped when it does not reply', () => {
   for (let i = 0; i < 4; i++) manual.turn();
   assert.equal(session.pings, 1);
   manual.turn();
-  assert.deepEqual(timeouts, ['no answer to a ping within 10 ms']);
+  assert.deepEqual(timeouts, ['no reply to a ping within 10 ms']);
 });
 
 test('a reply that arrived during a process pause is read before the ping times out', () => {

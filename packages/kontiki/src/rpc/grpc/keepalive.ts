@@ -111,7 +111,7 @@ export class Keepalive {
   #confirmTimeout(): void {
     if (!this.#isLate || this.#http2.destroyed) return;
     if (this.#sawInput()) this.start();
-    else this.#onTimeout(`no answer to a ping within ${this.#times.keepaliveTimeoutMs} ms`);
+    else this.#onTimeout(`no reply to a ping within ${this.#times.keepaliveTimeoutMs} ms`);
   }
 
   #sawInput(): boolean {

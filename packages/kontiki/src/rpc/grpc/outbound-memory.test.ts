@@ -54,7 +54,7 @@ describe('memory for unread replies', () => {
     const left = [a, b, c, other].map(({ bufferedBytes }) => bufferedBytes);
     assert.deepEqual(left, [200, 0, 150, 410]);
     assert.equal(memory.heldBytes, 760);
-    assert.match(lines.join(), /^warn: reply to 10\.0\.0\.1:5 given up/);
+    assert.match(lines.join(), /^warn: reply to 10\.0\.0\.1:5 dropped/);
   });
 
   it('is unlimited for a single stream', () => {

@@ -58,9 +58,9 @@ export class OutboundMemory {
   }
 
   #warn(remoteAddress: string): void {
-    const text = 'replies that are not taken use too much memory of the server';
+    const text = 'unread replies exceed the memory limit of the server';
     const host = remoteAddress.replace(/:\d+$/, '');
-    this.#warnings.warn(`reply to ${remoteAddress} given up: ${text}`, host);
+    this.#warnings.warn(`reply to ${remoteAddress} dropped: ${text}`, host);
   }
 }
 

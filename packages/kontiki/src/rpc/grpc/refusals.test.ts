@@ -214,7 +214,7 @@ describe('a server at its connection limit', () => {
     assert.equal((await callOnce(target, undefined)).code, StatusCode.UNAVAILABLE);
     assert.equal((await call(first, path, Buffer.from('x'))).status.code, StatusCode.OK);
     await new Promise<void>((resolve) => first.close(0, resolve));
-    await eventually('there is room', async () => {
+    await eventually('there is capacity', async () => {
       return (await callOnce(target, undefined)).code === StatusCode.OK;
     });
     await server.close(0);

@@ -156,7 +156,7 @@ export class ServerExchange implements OutboundStream {
   }
 
   refuse(): void {
-    const text = 'replies that are not taken use too much memory of the server';
+    const text = 'unread replies exceed the memory limit of the server';
     const status = localStatus(StatusCode.RESOURCE_EXHAUSTED, text);
     this.#abandon(constants.NGHTTP2_ENHANCE_YOUR_CALM, status);
   }

@@ -67,7 +67,7 @@ export class GrpcServer implements RpcServer {
   }
 
   get address(): { readonly host: string; readonly port: number } {
-    if (this.#address === undefined) throw new InvalidArgumentError('the server does not listen');
+    if (this.#address === undefined) throw new InvalidArgumentError('the server is not listening');
     return this.#address;
   }
 

@@ -338,12 +338,12 @@ export class ClientSession {
 }
 
 const REASONS: Readonly<Record<string, string>> = {
-  ECONNREFUSED: 'nobody listens there',
+  ECONNREFUSED: 'connection refused',
   ECONNRESET: 'reset by the peer',
-  EHOSTUNREACH: 'no way to the host',
-  ENETUNREACH: 'no way to the network',
+  EHOSTUNREACH: 'no route to host',
+  ENETUNREACH: 'network unreachable',
   ENOTFOUND: 'host name not found',
-  EAI_AGAIN: 'the name server does not answer',
+  EAI_AGAIN: 'temporary DNS failure',
 };
 
 /**

@@ -8,10 +8,10 @@ describeTransport({
   host: '127.0.0.1',
 });
 
-const authority = createCertificateAuthority('conformance');
-const issued = authority.issue({ commonName: 'n0', ipAddresses: ['127.0.0.1'] });
+const ca = createCertificateAuthority('conformance');
+const issued = ca.issue({ commonName: 'n0', ipAddresses: ['127.0.0.1'] });
 const tls = {
-  trustCertificates: authority.certificatePem,
+  trustCertificates: ca.certificatePem,
   certificateChain: issued.certificatePem,
   privateKey: issued.keyPem,
   mutual: true,

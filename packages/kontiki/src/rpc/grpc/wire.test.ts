@@ -122,11 +122,11 @@ describe('the wire format', () => {
       ]) {
         const stream = request('/test.Echo/stream');
         stream.resume();
-        const answered = new Promise((resolve) => {
+        const replied = new Promise((resolve) => {
           stream.on('response', (got) => resolve(got['grpc-status']));
         });
         stream.end(Buffer.from(bytes));
-        codes.push(await answered);
+        codes.push(await replied);
       }
       assert.deepEqual(codes, ['13', '13', '8', '13']);
     });

@@ -90,7 +90,7 @@ export class MemoryChannel implements RpcChannel {
 
   #connect(stream: MemoryStream, path: string, timeoutMs: number | undefined): void {
     const server = this.#network.find(this.target);
-    if (server === undefined) this.#refuse(stream, 'connect failed: nobody listens');
+    if (server === undefined) this.#refuse(stream, 'connect failed: connection refused');
     else server.take(stream, path, timeoutMs);
   }
 

@@ -34,7 +34,7 @@ export class MemoryServer implements RpcServer {
   }
 
   get address(): { readonly host: string; readonly port: number } {
-    if (this.#address === undefined) throw new InvalidArgumentError('the server does not listen');
+    if (this.#address === undefined) throw new InvalidArgumentError('the server is not listening');
     return this.#address;
   }
 
@@ -78,7 +78,7 @@ export class MemoryServer implements RpcServer {
     if (!/^\/[^/\s]+\/[^/\s]+$/.test(path)) {
       throw new InvalidArgumentError(`not a method path: ${JSON.stringify(path)}`);
     }
-    if (this.#methods.has(path)) throw new InvalidArgumentError(`method ${path} is served already`);
+    if (this.#methods.has(path)) throw new InvalidArgumentError(`method ${path} is already served`);
     this.#methods.set(path, method);
   }
 }

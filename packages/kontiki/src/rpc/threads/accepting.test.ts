@@ -156,7 +156,7 @@ describe('threads that share a socket', { skip: !WAYS.sharedSocket && 'not here'
     await server.close(0);
     await transport.close();
     assert.equal(status.code, StatusCode.OK);
-    assert.match(warnings.join(), /one thread less serves port/);
+    assert.match(warnings.join(), /one fewer thread serves port/);
   });
 });
 
@@ -194,7 +194,7 @@ describe('connections that are handed over', { skip: !WAYS.handOver && 'not on t
       throw new Error('EMFILE');
     });
     await once(connectSocket(served.port, HOST).resume(), 'close');
-    assert.match(served.warnings.join(), /no event-loop thread could take it: EMFILE/);
+    assert.match(served.warnings.join(), /no event-loop thread could accept it: EMFILE/);
     failing.mock.restore();
     await echoing(served.channel());
   });

@@ -74,7 +74,7 @@ export class Acceptor {
       listener.adopt(socket, address);
       return undefined;
     } catch (error) {
-      return `no event-loop thread could take it: ${messageOf(error)}`;
+      return `no event-loop thread could accept it: ${messageOf(error)}`;
     }
   }
 }

@@ -59,7 +59,7 @@ export class ThreadServer implements RpcServer {
   }
 
   get address(): { readonly host: string; readonly port: number } {
-    if (this.#address === undefined) throw new InvalidArgumentError('the server does not listen');
+    if (this.#address === undefined) throw new InvalidArgumentError('the server is not listening');
     return this.#address;
   }
 
@@ -95,7 +95,7 @@ export class ThreadServer implements RpcServer {
       await this.#listenIn(link, port);
     } catch (error) {
       if (this.#accepting !== 'sharedSocket') throw error;
-      this.#logger.log('warn', `one thread less serves port ${port}`, { error });
+      this.#logger.log('warn', `one fewer thread serves port ${port}`, { error });
     }
   }
 

@@ -14,7 +14,7 @@ describe('slabs for payloads on their way to threads', () => {
     assert.deepEqual(new Uint8Array(first.memory, 0, PAYLOAD_BYTES), payload);
     pool.release(first.id);
     const other = pool.lease(new Uint8Array(PAYLOAD_BYTES).fill(2));
-    assert.notEqual(other.id, first.id, 'somebody still reads the first');
+    assert.notEqual(other.id, first.id, 'the first still has a reader');
     assert.equal(new Uint8Array(first.memory)[0], 1);
     pool.release(first.id);
     const next = pool.lease(new Uint8Array(PAYLOAD_BYTES).fill(3));

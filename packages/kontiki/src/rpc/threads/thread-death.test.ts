@@ -120,11 +120,11 @@ describe('an event-loop thread that dies', () => {
       const channels = Array.from({ length: 20 }, () =>
         new GrpcTransport().createChannel(target, { tls: undefined, limits: TEST_LIMITS }),
       );
-      let answers = 0;
+      let replies = 0;
       const callAgain = async (channel: RpcChannel): Promise<void> => {
         while ((await call(channel, UNARY, bytes('x'))).status.code === StatusCode.OK) {
-          answers++;
-          if (answers === 1_000) child.send('exit');
+          replies++;
+          if (replies === 1_000) child.send('exit');
         }
       };
       await Promise.all(channels.map(callAgain));
@@ -152,10 +152,10 @@ describe('an event-loop thread that dies', () => {
       },
     });
     const channel = transport.createChannel(`${HOST}:1`, { tls: undefined, limits: TEST_LIMITS });
-    const answer = call(channel, UNARY, bytes('x'));
+    const pending = call(channel, UNARY, bytes('x'));
     await transport.close();
     await exit;
-    assert.equal((await answer).status.code, StatusCode.UNAVAILABLE);
+    assert.equal((await pending).status.code, StatusCode.UNAVAILABLE);
     assert.ok(limits.includes(5_000), `${limits}`);
   });
 

@@ -27,10 +27,10 @@ const HOST = '127.0.0.1';
 const UNARY = '/test.Echo/unary';
 const limits = TEST_LIMITS;
 
-function slot(authority: ReturnType<typeof createCertificateAuthority>): TlsOptions {
-  const { certificatePem, keyPem } = authority.issue({ commonName: 'n', ipAddresses: [HOST] });
+function slot(ca: ReturnType<typeof createCertificateAuthority>): TlsOptions {
+  const { certificatePem, keyPem } = ca.issue({ commonName: 'n', ipAddresses: [HOST] });
   return {
-    trustCertificates: authority.certificatePem,
+    trustCertificates: ca.certificatePem,
     certificateChain: certificatePem,
     privateKey: keyPem,
     mutual: true,

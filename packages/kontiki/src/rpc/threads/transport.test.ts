@@ -3,10 +3,10 @@ import { createCertificateAuthority } from '../../runtime/certificates.js';
 import { describeTransport } from '../conformance/transport-suite.test-support.js';
 import { ThreadedTransport } from './transport.js';
 
-const authority = createCertificateAuthority('conformance');
-const issued = authority.issue({ commonName: 'n0', ipAddresses: ['127.0.0.1'] });
+const ca = createCertificateAuthority('conformance');
+const issued = ca.issue({ commonName: 'n0', ipAddresses: ['127.0.0.1'] });
 const tls = {
-  trustCertificates: authority.certificatePem,
+  trustCertificates: ca.certificatePem,
   certificateChain: issued.certificatePem,
   privateKey: issued.keyPem,
   mutual: true,

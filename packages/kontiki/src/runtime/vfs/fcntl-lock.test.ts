@@ -48,15 +48,15 @@ async function start(
   t: TestContext,
   command: string,
   args: readonly string[],
-): Promise<{ child: ChildProcess; answer: string }> {
+): Promise<{ child: ChildProcess; firstLine: string }> {
   const child = spawn(command, args, { stdio: ['pipe', 'pipe', 'inherit'] });
   t.after(() => {
     child.kill('SIGKILL');
   });
   const { stdout } = child;
   assert.ok(stdout);
-  const [answer] = (await once(createInterface(stdout), 'line')) as [string];
-  return { child, answer };
+  const [firstLine] = (await once(createInterface(stdout), 'line')) as [string];
+  return { child, firstLine };
 }
 
 const startNode = (t: TestContext, path: string) =>
@@ -92,20 +92,20 @@ test('a lock is not lost when the process opens and closes the file elsewhere', 
   const path = join(await folderOf(t), 'in_use.lock');
   const lock = await tryLockFile(path, 'me');
   await readFile(path);
-  assert.equal((await startNode(t, path)).answer, 'refused');
+  assert.equal((await startNode(t, path)).firstLine, 'refused');
   await lock?.release();
 });
 
 test('another process is excluded, and killing the holder frees the lock', async (t) => {
   const path = join(await folderOf(t), 'in_use.lock');
-  const { child, answer } = await startNode(t, path);
-  assert.equal(answer, 'locked');
+  const { child, firstLine } = await startNode(t, path);
+  assert.equal(firstLine, 'locked');
   assert.equal(await tryLockFile(path, 'me'), undefined);
   child.kill('SIGKILL');
   await once(child, 'exit');
   const lock = await tryLockFile(path, 'me');
   assert.ok(lock !== undefined, 'the lock file that is left over means nothing');
-  assert.equal((await startNode(t, path)).answer, 'refused');
+  assert.equal((await startNode(t, path)).firstLine, 'refused');
   await lock.release();
 });
 
@@ -114,10 +114,10 @@ test('a Java process is excluded, and excludes us (spec: storage 1.6)', javaOpti
   const folder = await folderOf(t);
   const path = join(folder, 'in_use.lock');
   const lock = await tryLockFile(path, 'me');
-  assert.equal((await startJava(t, folder, path)).answer, 'refused');
+  assert.equal((await startJava(t, folder, path)).firstLine, 'refused');
   await lock?.release();
-  const { child, answer } = await startJava(t, folder, path);
-  assert.equal(answer, 'locked');
+  const { child, firstLine } = await startJava(t, folder, path);
+  assert.equal(firstLine, 'locked');
   assert.equal(await tryLockFile(path, 'me'), undefined);
   child.kill('SIGKILL');
   await once(child, 'exit');
@@ -137,7 +137,7 @@ test('locks exclude each other where the package looks for a musl build', {
 }, async (t) => {
   const path = join(await folderOf(t), 'in_use.lock');
   const onAlpine = () => start(t, process.execPath, ['--input-type=module', '-e', ON_ALPINE, path]);
-  assert.equal((await onAlpine()).answer, 'locked');
-  assert.equal((await onAlpine()).answer, 'refused');
+  assert.equal((await onAlpine()).firstLine, 'locked');
+  assert.equal((await onAlpine()).firstLine, 'refused');
   assert.equal(await tryLockFile(path, 'me'), undefined);
 });

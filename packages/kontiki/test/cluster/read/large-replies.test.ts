@@ -19,7 +19,7 @@ test('an answer beyond the size of messages fails its request, and no other', as
   ]) {
     const [failure, next] = await Promise.all([failureOf(read()), client.async().send('d')]);
     assert.ok(failure instanceof StateMachineException, String(failure));
-    assert.match(failure.causeMessage, /^the answer takes 27\d{5} bytes, above raft.grpc.message/);
+    assert.match(failure.causeMessage, /^the reply has 27\d{5} bytes, above raft.grpc.message/);
     assert.equal(next.success, true);
   }
 });

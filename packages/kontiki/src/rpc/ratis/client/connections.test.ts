@@ -91,7 +91,7 @@ const LOST: RpcStatus = {
   metadata: {},
   cause: new Error('ECONNREFUSED'),
 };
-const turn = () => new Promise((resolve) => setImmediate(resolve));
+const tick = () => new Promise((resolve) => setImmediate(resolve));
 
 describe('the connections of a client (spec: client 4.3)', () => {
   it('keep the first address of a peer', () => {
@@ -111,7 +111,7 @@ describe('the connections of a client (spec: client 4.3)', () => {
       open();
       transport.channels.at(-1)?.listeners[0]?.onEnd(LOST);
       connections.reset('n0');
-      await turn();
+      await tick();
     }
     open();
     connections.reset('n0');
@@ -166,7 +166,7 @@ describe('the connections of a client (spec: client 4.3)', () => {
     connections.reset('n0');
     assert.equal(failures.length, 0);
     open();
-    await turn();
+    await tick();
     assert.equal(failures.length, 1);
     assert.ok(failures[0] instanceof AlreadyClosedException);
     assert.deepEqual(
@@ -193,7 +193,7 @@ describe('the connections of a client (spec: client 4.3)', () => {
       pauses.push(connections.backoffMs('n0'));
       advance(pauses[attempt] ?? 0);
       assert.equal(connections.backoffMs('n0'), 0);
-      await turn();
+      await tick();
     }
     assert.deepEqual(pauses.map(Math.round), [100, 160, 256, 300, 300]);
   });
@@ -228,7 +228,7 @@ describe('the connections of a client (spec: client 4.3)', () => {
     open().abandon(true);
     let ends = 0;
     connections.close(0, () => ends++);
-    await turn();
+    await tick();
     assert.deepEqual(transport.channels[0]?.acts, ['halfClose', 'cancel']);
     assert.equal(ends, 1);
     assert.throws(() => connections.get('n0'), AlreadyClosedException);

@@ -20,31 +20,31 @@ function setUp(deadlines: number[]) {
   return {
     expired,
     fireAt: (atMs: number) => manual.advanceTo(atMs),
-    endTurn: () => manual.endTurn(),
+    endTick: () => manual.endTurn(),
   };
 }
 
 test('a deadline that passed during a process pause expires only after the input was read', () => {
   const deadlines = [10, 20, 90];
-  const { expired, fireAt, endTurn } = setUp(deadlines);
+  const { expired, fireAt, endTick } = setUp(deadlines);
   fireAt(50);
   assert.deepEqual(expired, []);
-  deadlines.shift(); // answered
-  endTurn();
+  deadlines.shift(); // replied
+  endTick();
   assert.deepEqual(expired, [20]);
   fireAt(90);
-  endTurn();
+  endTick();
   assert.deepEqual(expired, [20, 90]);
 });
 
 test('nothing expires when all due requests have their replies', () => {
   const deadlines = [10, 90];
-  const { expired, fireAt, endTurn } = setUp(deadlines);
+  const { expired, fireAt, endTick } = setUp(deadlines);
   fireAt(50);
   deadlines.shift();
-  endTurn();
+  endTick();
   assert.deepEqual(expired, []);
   fireAt(100);
-  endTurn();
+  endTick();
   assert.deepEqual(expired, [90]);
 });

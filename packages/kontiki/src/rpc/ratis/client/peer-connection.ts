@@ -159,7 +159,7 @@ export class PeerConnection implements StreamOwner {
       onResult(failureOf(status, channel.target), undefined);
       return;
     }
-    const text = `${channel.target} ended the call without an answer`;
+    const text = `${channel.target} ended the call without a reply`;
     onResult(new AlreadyClosedException(text), undefined);
   }
 

@@ -37,7 +37,7 @@ describe('a status as an exception (spec: wire-grpc 4.2)', () => {
   });
 
   it('names a refused address only once', () => {
-    const message = 'n0:1: connect failed: nobody listens there (ECONNREFUSED)';
+    const message = 'n0:1: connect failed: connection refused (ECONNREFUSED)';
     const lost = { ...status(StatusCode.UNAVAILABLE, message), cause: new Error('refused') };
     assert.equal(failureOf(lost, 'n0:1').message, message);
   });

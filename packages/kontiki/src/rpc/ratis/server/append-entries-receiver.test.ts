@@ -17,7 +17,7 @@ const bytesOf = (message: OutgoingMessage): Uint8Array =>
 
 /** A stream at a server whose division of group 2 is not ready. */
 class Fixture {
-  readonly answered: number[] = [];
+  readonly replied: number[] = [];
   ended: RpcStatus | undefined;
   /** The peer reads no replies. */
   isFull = false;
@@ -30,7 +30,7 @@ class Fixture {
         this.ended = status;
       },
       send: (message) => {
-        this.answered.push(decodeAppendEntriesReply(bytesOf(message)).raftGroupId[0] ?? 0);
+        this.replied.push(decodeAppendEntriesReply(bytesOf(message)).raftGroupId[0] ?? 0);
         return !this.isFull;
       },
       pause: () => {
@@ -95,7 +95,7 @@ test('a heartbeat that fails ends the stream of its group, and names the call', 
 test('on a stream that groups share, a failed heartbeat gets no reply', () => {
   const f = new Fixture();
   for (const group of [1, 2, 3, 2, 1]) f.heartbeat(group);
-  assert.deepEqual(f.answered, [1, 3, 1]);
+  assert.deepEqual(f.replied, [1, 3, 1]);
   assert.equal(f.ended, undefined);
   f.stream.onHalfClose();
   assert.deepEqual(f.ended, OK_STATUS);

@@ -16,7 +16,7 @@ const GROUPS = ['aaaaaaaaaaaaaaaa', 'bbbbbbbbbbbbbbbb', 'cccccccccccccccc'].map(
 class Fixture {
   opened = 0;
   halfClosed = 0;
-  room = true;
+  hasCapacity = true;
   readonly sent: AppendEntriesRequestHeader[] = [];
   /** The events that the groups received, each with the group's number. */
   readonly events: string[] = [];
@@ -27,11 +27,11 @@ class Fixture {
     return {
       send: (header) => {
         this.sent.push(header);
-        return this.room;
+        return this.hasCapacity;
       },
       standIn: ({ callId }) => ({ cancel: () => this.events.push(`over ${callId}`) }),
       halfClose: () => void this.halfClosed++,
-      cancel: () => assert.fail('the stream of the others was cut'),
+      cancel: () => assert.fail('the stream of the others was cancelled'),
     };
   });
 
@@ -90,7 +90,7 @@ test('only groups that hit a full stream are notified of the drain', () => {
   const f = new Fixture();
   const [a, b] = [f.join(0), f.join(1)];
   assert.ok(a.send(HEADER, []));
-  f.room = false;
+  f.hasCapacity = false;
   assert.ok(!b.send(HEADER, []));
   f.under?.onDrain();
   f.under?.onDrain();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextTick } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { clientRequestToWire } from '../../../proto/convert/index.js';
@@ -58,7 +58,7 @@ async function isKept(what: WeakRef<object> | undefined): Promise<boolean> {
   assert.ok(what !== undefined);
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as () => void;
-  await nextTurn();
+  await nextTick();
   collect();
   return what.deref() !== undefined;
 }

@@ -20,13 +20,13 @@ const bytesOf = (message: OutgoingMessage): Uint8Array =>
 
 /** A stream whose peer can leave replies unread, and whose server replies when the test says so. */
 class Fixture {
-  readonly answered: number[] = [];
+  readonly replied: number[] = [];
   readonly started: number[] = [];
   ended: RpcStatus | undefined;
   isFull = false;
   isPaused = false;
   readonly stream: InstallSnapshotStream;
-  #answer: () => void = () => undefined;
+  #respond: () => void = () => undefined;
 
   constructor() {
     const rpc: Partial<ServerStream> = {
@@ -34,7 +34,7 @@ class Fixture {
         this.ended = status;
       },
       send: (message) => {
-        this.answered.push(Number(decodeInstallSnapshotReply(bytesOf(message)).callId));
+        this.replied.push(Number(decodeInstallSnapshotReply(bytesOf(message)).callId));
         return !this.isFull;
       },
       pause: () => {
@@ -48,7 +48,7 @@ class Fixture {
       id: 'n1',
       installSnapshot: ({ callId }, done) => {
         this.started.push(Number(callId));
-        this.#answer = () => done(undefined, ANSWER);
+        this.#respond = () => done(undefined, REPLY);
       },
     };
     this.stream = new InstallSnapshotStream(rpc as ServerStream, handler as RaftServerHandler);
@@ -70,12 +70,12 @@ class Fixture {
     );
   }
 
-  answer(): void {
-    this.#answer();
+  respond(): void {
+    this.#respond();
   }
 }
 
-const ANSWER: InstallSnapshotAnswer = {
+const REPLY: InstallSnapshotAnswer = {
   success: true,
   term: 1,
   result: InstallSnapshotResult.SUCCESS,
@@ -88,12 +88,12 @@ test('snapshot chunks are processed one at a time', () => {
   for (const callId of [1, 2]) f.request(callId);
   assert.deepEqual(f.started, [1]);
   assert.equal(f.isPaused, true, 'no more is read meanwhile');
-  f.answer();
+  f.respond();
   assert.deepEqual(f.started, [1, 2]);
   f.stream.onHalfClose();
   assert.equal(f.ended, undefined);
-  f.answer();
-  assert.deepEqual(f.answered, [1, 2]);
+  f.respond();
+  assert.deepEqual(f.replied, [1, 2]);
   assert.deepEqual(f.ended, OK_STATUS);
 });
 
@@ -101,15 +101,15 @@ test('a leader that reads no replies is paused until it does', () => {
   const f = new Fixture();
   f.isFull = true;
   for (const callId of [1, 2]) f.request(callId);
-  f.answer();
+  f.respond();
   f.stream.onHalfClose();
   assert.deepEqual([f.started, f.isPaused, f.ended], [[1], true, undefined]);
   f.isFull = false;
   f.stream.onDrain();
   assert.deepEqual(f.started, [1, 2]);
-  f.stream.onDrain(); // of an answer that had room: the second piece is still being carried out
-  f.answer();
-  assert.deepEqual(f.answered, [1, 2]);
+  f.stream.onDrain(); // a stray drain: the second chunk is still being processed
+  f.respond();
+  assert.deepEqual(f.replied, [1, 2]);
   assert.deepEqual(f.ended, OK_STATUS);
 });
 
@@ -117,7 +117,7 @@ test('nothing is processed or sent after the stream has ended', () => {
   const f = new Fixture();
   for (const callId of [1, 2]) f.request(callId);
   f.stream.onEnd();
-  f.answer();
+  f.respond();
   f.stream.onDrain();
-  assert.deepEqual([f.started, f.answered], [[1], []]);
+  assert.deepEqual([f.started, f.replied], [[1], []]);
 });

@@ -77,7 +77,7 @@ class Fixture {
   }
 
   /** Replies to the request with this sequence number. */
-  answer(seqNum: number, exception?: RaftException, message?: Uint8Array): void {
+  respond(seqNum: number, exception?: RaftException, message?: Uint8Array): void {
     const found = this.submitted.find((one) => one.request.callId === 100 + seqNum);
     assert.ok(found !== undefined, `request ${seqNum} was not submitted`);
     const { clientId, serverId, groupId, callId } = found.request;
@@ -127,10 +127,10 @@ test('replies are sent in order although requests finish in any order', () => {
   f.receive(1, true);
   f.receive(2);
   f.receive(3);
-  f.answer(3);
-  f.answer(2);
+  f.respond(3);
+  f.respond(2);
   assert.deepEqual(f.sentCalls, []);
-  f.answer(1);
+  f.respond(1);
   assert.deepEqual(f.sentCalls, [101, 102, 103]);
 });
 
@@ -140,7 +140,7 @@ test('a reply that waits for others keeps its message', () => {
   const shared = new Uint8Array(1);
   for (const seqNum of [1, 2, 0]) {
     shared[0] = seqNum;
-    f.answer(seqNum, undefined, shared);
+    f.respond(seqNum, undefined, shared);
   }
   assert.deepEqual(
     f.sent.map(({ message }) => message?.[0]),
@@ -166,10 +166,10 @@ test('a retry of a held request starts the window when it is flagged first', () 
 test('a duplicate of a replied request is dropped and blocks no other reply', () => {
   const f = new Fixture();
   f.receive(1, true);
-  f.answer(1);
+  f.respond(1);
   f.receive(1, true);
   f.receive(2);
-  f.answer(2);
+  f.respond(2);
   assert.deepEqual(f.sentCalls, [101, 102]);
   f.stream.onHalfClose();
   assert.equal(f.status?.code, StatusCode.OK);
@@ -202,7 +202,7 @@ test('an error of one request ends the stream, and nothing is sent after it', ()
   f.receive(1, true);
   f.receive(2);
   f.submitted[0]?.sink.onFailure(new ResourceUnavailableException('full'));
-  f.answer(2);
+  f.respond(2);
   assert.deepEqual(f.sentCalls, []);
   assert.match(String(f.status?.metadata['exception-type']), /ResourceUnavailableException$/);
   assert.equal(f.status?.message, 'full');
@@ -221,7 +221,7 @@ test('requests that wait for a predecessor are bounded in bytes across all strea
   assert.match(String(last.status?.metadata['exception-type']), /ResourceUnavailableException$/);
   const next = new Fixture(all);
   next.receive(1, true, GROUP, message);
-  assert.deepEqual(next.submittedCalls, [101], 'what waits for nothing has room');
+  assert.deepEqual(next.submittedCalls, [101], 'a request that need not wait is admitted');
   for (const f of streams) f.stream.onEnd();
   assert.equal(all.waitingBytes, 0);
 });
@@ -235,7 +235,7 @@ test('a half-close rejects requests beyond a gap immediately and lets the rest c
   assert.deepEqual(f.sentCalls, [103, 104]);
   assert.ok(f.sent[0]?.exception instanceof AlreadyClosedException);
   assert.equal(f.ended.length, 0);
-  f.answer(1);
+  f.respond(1);
   assert.deepEqual(f.sentCalls, [103, 104, 101]);
   assert.equal(f.status?.code, StatusCode.OK);
   assert.deepEqual(f.ended, [f.stream]);
@@ -255,12 +255,12 @@ test('after a request is rejected for a retry, no later request is executed', ()
   f.receive(2);
   f.receive(4);
   assert.equal(f.submitted[0]?.sink.isAbandoned, false);
-  f.answer(2, new LeaderNotReadyException('n0', 'n0', GROUP.bytes));
+  f.respond(2, new LeaderNotReadyException('n0', 'n0', GROUP.bytes));
   f.receive(3);
   assert.deepEqual(f.submittedCalls, [101, 102]);
   assert.equal(f.submitted[0]?.sink.isAbandoned, true);
   assert.deepEqual(f.ended, []);
-  f.answer(1);
+  f.respond(1);
   assert.deepEqual(f.sentCalls, [101, 102]);
   assert.equal(f.status?.code, StatusCode.OK);
   assert.deepEqual(f.ended, [f.stream]);
@@ -269,7 +269,7 @@ test('after a request is rejected for a retry, no later request is executed', ()
 test('no later request is executed after a write was rejected during a leadership transfer', () => {
   const f = new Fixture();
   f.receive(1, true);
-  f.answer(1, new LeaderSteppingDownException('n0 is stepping down'));
+  f.respond(1, new LeaderSteppingDownException('n0 is stepping down'));
   f.receive(2);
   assert.deepEqual(f.submittedCalls, [101]);
   assert.deepEqual(f.sentCalls, [101]);
@@ -280,7 +280,7 @@ test('loss of leadership completes the stream, and late replies are dropped', ()
   const f = new Fixture();
   f.receive(1, true);
   f.stream.complete();
-  f.answer(1);
+  f.respond(1);
   assert.equal(f.status?.code, StatusCode.OK);
   assert.deepEqual(f.sentCalls, []);
 });

@@ -214,7 +214,7 @@ export class OrderedStream implements StreamListener {
     } else this.#insert(seqNum, request);
     this.#process();
     if (this.#waitingBytes > 0 && this.#all.waitingBytes > WAITING_MAX_BYTES) {
-      throw new ResourceUnavailableException('too much waits for requests that have not come');
+      throw new ResourceUnavailableException('too much data waits for missing requests');
     }
   }
 

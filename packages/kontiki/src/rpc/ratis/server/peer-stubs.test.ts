@@ -36,7 +36,7 @@ const HEADER: Omit<AppendEntriesRequestHeader, 'raftGroupId' | 'callId'> = {
 };
 
 /** Replies to each append request. */
-const ANSWERS: ServiceDefinition = {
+const REPLIES: ServiceDefinition = {
   streams: {
     [Paths.appendEntries]: (stream) => ({
       onMessage: (message) => {
@@ -62,7 +62,7 @@ async function start(
     limits: { ...TEST_LIMITS, ...own },
   };
   const server = transport.createServer(options);
-  server.addService(ANSWERS);
+  server.addService(REPLIES);
   await server.listen();
   const relay = await startRelay(server.address.port);
   const connections: AppendConnection[] = [];

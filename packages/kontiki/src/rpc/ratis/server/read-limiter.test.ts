@@ -81,7 +81,7 @@ class Fixture {
     }
   }
 
-  answer(position: number, message?: Uint8Array): void {
+  respond(position: number, message?: Uint8Array): void {
     const one = this.submitted[position];
     assert.ok(one !== undefined);
     const { clientId, serverId, groupId, callId } = one.request;
@@ -100,10 +100,10 @@ for (const ordered of [true, false]) {
     f.ask(LIMIT + 2);
     assert.equal(f.submitted.length, LIMIT);
     assert.deepEqual(f.flow, ['pause']);
-    f.answer(0, LARGE);
+    f.respond(0, LARGE);
     assert.equal(f.submitted.length, LIMIT + 1);
     assert.deepEqual(f.flow, ['pause']);
-    f.answer(1, LARGE);
+    f.respond(1, LARGE);
     assert.equal(f.submitted.length, LIMIT + 2);
     assert.deepEqual(f.flow, ['pause', 'resume']);
   });
@@ -112,10 +112,10 @@ for (const ordered of [true, false]) {
     const f = new Fixture(ordered);
     f.ask(SMALL_LIMIT + 4);
     assert.equal(f.submitted.length, LIMIT);
-    f.answer(0);
+    f.respond(0);
     assert.equal(f.submitted.length, SMALL_LIMIT + 1);
-    f.answer(1, LARGE);
-    f.answer(2);
+    f.respond(1, LARGE);
+    f.respond(2);
     assert.equal(f.submitted.length, SMALL_LIMIT + 1);
   });
 
@@ -123,7 +123,7 @@ for (const ordered of [true, false]) {
     const f = new Fixture(ordered);
     f.ask(LIMIT + 1);
     f.hasCapacity = false;
-    f.answer(0);
+    f.respond(0);
     assert.equal(f.submitted.length, LIMIT);
     f.stream.onDrain?.();
     assert.equal(f.submitted.length, LIMIT + 1);
@@ -134,7 +134,7 @@ for (const ordered of [true, false]) {
     const f = new Fixture(ordered);
     f.ask(LIMIT + 1);
     f.stream.onHalfClose?.();
-    for (let i = 0; i <= LIMIT; i++) f.answer(i);
+    for (let i = 0; i <= LIMIT; i++) f.respond(i);
     assert.equal(f.sent, LIMIT + 1);
     assert.equal(f.status?.code, 0);
   });

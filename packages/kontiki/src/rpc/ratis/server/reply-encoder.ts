@@ -34,7 +34,7 @@ export class ReplyEncoder {
  * request that waits behind it.
  */
 function tooLarge(reply: RaftClientReply, sizeBytes: number, maxBytes: number): RaftClientReply {
-  const text = `the answer takes ${sizeBytes} bytes, above raft.grpc.message.size.max ${maxBytes}`;
+  const text = `the reply has ${sizeBytes} bytes, above raft.grpc.message.size.max ${maxBytes}`;
   const cause = new RaftIOException(text);
   const memberId = memberIdText(reply.serverId, reply.groupId);
   const exception = new StateMachineException(memberId, cause.javaClass, text, { cause });

@@ -38,16 +38,16 @@ describe('the copy of a listening socket', { skip: !canShareSockets() && 'not he
 
   it('is made without losing a connection', async () => {
     using port = await listen();
-    const answers = new Set<string>();
+    const replies = new Set<string>();
     const ask = async () => {
-      while (port.copies.length < 3) answers.add(await port.ask());
+      while (port.copies.length < 3) replies.add(await port.ask());
     };
     const copy = async () => {
       while (port.copies.length < 3) await copyListeningSocket(port.fd, port.port, port.take);
     };
     await Promise.all([ask(), ask(), ask(), copy()]);
-    answers.delete('copy');
-    assert.deepEqual([...answers], ['original']);
+    replies.delete('copy');
+    assert.deepEqual([...replies], ['original']);
   });
 
   it('fails when no process can be started, and leaves no timer', async (t) => {
