@@ -222,7 +222,8 @@ export class LeaderTracker {
     const reachable = others.filter((peer) => this.#isReachable(peer));
     const known = this.#reachableExcept(serverId);
     const isResponsive = ({ id }: RaftPeer) => !this.#unresponsive.has(id);
-    const best = this.#pick(reachable.filter(isResponsive)) ?? this.#pick(known.filter(isResponsive));
+    const best =
+      this.#pick(reachable.filter(isResponsive)) ?? this.#pick(known.filter(isResponsive));
     if (best !== undefined) return best;
     this.#unresponsive.clear();
     return this.#pick(reachable) ?? this.#pick(known) ?? this.#pick(others);

@@ -269,7 +269,7 @@ describe('the effect of one request on others in its window', () => {
       assert.deepEqual(n1.streams.find((stream) => stream.kind === 'ordered')?.contents, ['d']);
     }));
 
-  it('gives a write that waits for all servers, and the requests behind it, their full timeouts', () =>
+  it('gives a write that waits for all servers, and later requests, their full timeouts', () =>
     withCluster({ retryPolicy: NO_RETRY }, async ({ client, servers: [n0], runtime }) => {
       echo(n0);
       await client.async().send('a');

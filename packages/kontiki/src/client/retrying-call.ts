@@ -20,8 +20,8 @@ import type { RaftClientReply, RequestType } from '../protocol/requests.js';
 import { isFaultOfRequest, RpcStatusError } from '../rpc/ratis/client/status-error.js';
 import { AbortableDeferred } from './abortable-deferred.js';
 import type { ClientCore, Outstanding } from './client-core.js';
-import { Attempts } from './retry.js';
 import { isRejected } from './rejection.js';
+import { Attempts } from './retry.js';
 
 /**
  * Exceptions that end a blocking call without a retry (spec: client 5). Ratis retries the first two

@@ -19,8 +19,8 @@ import type { RequestStream, RequestStreamListener } from '../rpc/ratis/client/r
 import { isFaultOfRequest } from '../rpc/ratis/client/status-error.js';
 import type { ClientCore } from './client-core.js';
 import type { OrderedCall } from './ordered-call.js';
-import { Attempts } from './retry.js';
 import { isRejected } from './rejection.js';
+import { Attempts } from './retry.js';
 
 /**
  * The ordered requests for one target: the leader, or one named server (spec: client 9, wire-grpc
@@ -381,7 +381,9 @@ export class SlidingWindow implements RequestStreamListener {
     // Nobody sees the dummy request's result, so the next request reports the error.
     const reportAt = failed[0]?.isDummy === true ? 1 : 0;
     for (const [i, call] of failed.entries()) {
-      call.reject(i <= reportAt || first instanceof AlreadyClosedException ? first : notSent(cause));
+      call.reject(
+        i <= reportAt || first instanceof AlreadyClosedException ? first : notSent(cause),
+      );
       this.#onDone(call);
     }
   }

@@ -181,7 +181,7 @@ export function describeCalls(harness: TransportHarness): void {
       });
     }
 
-    it('are RESOURCE_EXHAUSTED when the reply exceeds the inbound limit of the client', async () => {
+    it('are RESOURCE_EXHAUSTED when the reply exceeds the client limit', async () => {
       await withServer(harness, ECHO, async ({ openChannel }) => {
         const channel = openChannel({ maxInboundMessageBytes: 1_000 });
         const { status } = await call(channel, UNARY, new Uint8Array(1_001));
@@ -189,7 +189,7 @@ export function describeCalls(harness: TransportHarness): void {
       });
     });
 
-    it('are RESOURCE_EXHAUSTED when the reply exceeds the outbound limit of the server', async () => {
+    it('are RESOURCE_EXHAUSTED when the reply exceeds the server limit', async () => {
       const handler = (request: ServerCall) => request.reply(new Uint8Array(501));
       await withServer(
         harness,

@@ -85,7 +85,7 @@ describe('a channel', () => {
     }
   });
 
-  it('goes from idle through connecting to ready, and to backoff after a failed attempt', async () => {
+  it('goes from idle via connecting to ready, and to backoff after a failure', async () => {
     const server = await startServer();
     const channel = openChannel(server.address.port, {
       reconnectBackoffMinMs: 60_000,
@@ -171,7 +171,7 @@ describe('a channel', () => {
     await server.close(0);
   });
 
-  it('closes immediately when all calls that waited for its connection were cancelled', async () => {
+  it('closes immediately when all calls awaiting its connection were cancelled', async () => {
     const mute = new RawServer(false);
     const channel = openChannel(await mute.listen(), { connectTimeoutMs: 3_600_000 });
     const { stream, listener } = open(channel, '/a.B/c');

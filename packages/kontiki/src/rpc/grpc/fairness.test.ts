@@ -121,7 +121,7 @@ test('an unread stream blocks no other stream on the same connection', async () 
 
 for (const direction of ['requests', 'replies']) {
   for (const size of [LARGE_BYTES, LARGE_BYTES / 32]) {
-    test(`all busy streams of a connection make progress: ${direction} of ${size} bytes`, async () => {
+    test(`all busy streams make progress: ${direction} of ${size} bytes`, async () => {
       const streams = 32;
       const mean = (4 * LARGE_BYTES) / size;
       const counts = new Array<number>(streams).fill(0);

@@ -102,7 +102,7 @@ describe('memory for incoming messages', () => {
     b.memory.hold(50, 1);
     assert.deepEqual(heard(a, b), ['', 'refused']);
     assert.equal(f.memory.heldBytes, 350);
-    assert.match(f.lines.join(), /^warn: message from 10\.0\.0\.1:5 refused: .*memory of the conn/);
+    assert.match(f.lines.join(), /^warn: message from 10\.0\.0\.1:5 refused: .*limit of the conn/);
   });
 
   it('refuses the newest stream of the connection that holds most when the server is full', () => {

@@ -86,7 +86,7 @@ describe('the back-off after failed connection attempts', () => {
 });
 
 describe('a two-step GOAWAY, as Ratis sends it (spec: wire-grpc 3.1)', () => {
-  it('gets its PING acknowledged; open streams finish and new ones use a new connection', async () => {
+  it('gets its PING acknowledged; open streams finish and new ones reconnect', async () => {
     const server = new RawServer();
     const target = `127.0.0.1:${await server.listen()}`;
     const options = { tls: undefined, limits: TEST_LIMITS };

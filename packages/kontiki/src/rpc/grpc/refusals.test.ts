@@ -143,7 +143,7 @@ describe('a mismatched connection', () => {
       /TLS handshake failed: client certificate not accepted \(.+\)/,
     ));
 
-  it('is reported to a client when the name or validity period of the certificate is wrong', async () => {
+  it('is reported to a client when the certificate is misnamed or expired', async () => {
     await assertRefused(slot(true, elsewhere), slot(true), /127\.0\.0\.1.*cert/, undefined);
     await assertRefused(slot(true, expired), slot(true), /certificate has expired/, undefined);
   });
@@ -201,7 +201,7 @@ describe('a mismatched connection', () => {
 });
 
 describe('a server at its connection limit', () => {
-  it('closes and logs further connections, and accepts new ones when there is capacity', async () => {
+  it('closes and logs further connections until there is capacity again', async () => {
     const transport = new GrpcTransport();
     const options = { host: '127.0.0.1', port: 0, tls: undefined, limits: TEST_LIMITS };
     const server = transport.createServer({ ...options, connectionsMax: 1 });

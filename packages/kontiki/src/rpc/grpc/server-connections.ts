@@ -188,7 +188,9 @@ export class ServerConnections {
   destroyAfter(graceMs: number): void {
     this.#destroyTimer?.cancel();
     if (this.#sockets.size === 0) return;
-    this.#destroyTimer = this.#runtime.timers.schedule(Math.max(0, graceMs), () => this.destroyAll());
+    this.#destroyTimer = this.#runtime.timers.schedule(Math.max(0, graceMs), () =>
+      this.destroyAll(),
+    );
   }
 
   /** Destroys all sockets; nothing more is read or written. */

@@ -15,7 +15,8 @@ const threads = new Set<Guarded>();
 function abortAll(): void {
   const endMs = performance.now() + EXIT_TIMEOUT_MS;
   const flags = [...threads].map((thread) => thread.abort());
-  for (const isAborted of flags) Atomics.wait(isAborted, 0, 0, Math.max(0, endMs - performance.now()));
+  for (const isAborted of flags)
+    Atomics.wait(isAborted, 0, 0, Math.max(0, endMs - performance.now()));
 }
 
 /**

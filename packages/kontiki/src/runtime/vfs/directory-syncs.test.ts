@@ -51,7 +51,7 @@ test('callers that ask during an fsync share one that begins after it', async ()
   assert.equal(started.length, 4);
 });
 
-test('a failure reaches the callers that shared the fsync, and the next one still runs', async () => {
+test('a failure reaches the callers that shared the fsync, and the next one runs', async () => {
   const { syncs, started } = withStarted();
   const first = syncs.sync('/a');
   const second = syncs.sync('/a');

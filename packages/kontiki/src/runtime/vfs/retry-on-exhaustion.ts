@@ -15,7 +15,8 @@ export async function retryOnExhaustion<T>(action: () => Promise<T> | T): Promis
     try {
       return await action();
     } catch (error) {
-      if (attempt === ATTEMPTS || !EXHAUSTION_CODES.includes(systemCodeOf(error) ?? '')) throw error;
+      if (attempt === ATTEMPTS || !EXHAUSTION_CODES.includes(systemCodeOf(error) ?? ''))
+        throw error;
     }
     await sleep(pauseMs);
   }

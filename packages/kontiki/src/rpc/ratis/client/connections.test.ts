@@ -122,7 +122,7 @@ describe('the connections of a client (spec: client 4.3)', () => {
     );
   });
 
-  it('try the other address when packets are silently dropped, before any attempt has failed', () => {
+  it('try the other address when packets are dropped, before any attempt has failed', () => {
     const { connections, transport, open } = setUp();
     connections.addPeers([createPeer({ id: 'n0', address: 'other:2' })]);
     open();

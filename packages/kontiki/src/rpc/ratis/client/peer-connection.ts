@@ -25,7 +25,10 @@ export interface HealthListener {
 }
 
 /** Receives the result of one call: exactly one of the arguments is defined. */
-export type CallCallback = (error: RaftException | undefined, reply: Uint8Array | undefined) => void;
+export type CallCallback = (
+  error: RaftException | undefined,
+  reply: Uint8Array | undefined,
+) => void;
 
 /**
  * The client's connection to one server: a channel for requests and one for admin calls, which are

@@ -143,7 +143,7 @@ test('a broken connection affects only its own groups, which get a new connectio
   }
 });
 
-test('connections for entries are spread over the threads regardless of other connections', async () => {
+test('connections for entries are spread over the threads regardless of others', async () => {
   const { transport, kill } = mortalTransport({ clientThreads: 2, serverThreads: 0 });
   const { stubs, stop } = await start({}, transport);
   try {

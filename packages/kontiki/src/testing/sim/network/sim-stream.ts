@@ -212,14 +212,14 @@ export class SimStream {
           if (this.isClientOver) callback();
           else this.#onClientOver.push(callback);
         },
-        cut: (status) => this.leave(status),
+        terminate: (status) => this.leave(status),
       },
       server: {
         whenOver: (callback) => {
           if (this.#isServed) this.#onServerOver.push(callback);
           else callback();
         },
-        cut: (status) => {
+        terminate: (status) => {
           this.#endServer(status);
           this.#tellServerEnd(status);
         },
