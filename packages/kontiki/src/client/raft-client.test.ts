@@ -17,6 +17,7 @@ import {
   type ServerStream,
   type TlsOptions,
 } from '../rpc/transport.js';
+import { createCertificateAuthority } from '../runtime/certificates.js';
 import { limitsOf } from './client-options.js';
 import { CLIENT_ID, echo, GROUP_ID, withCluster } from './fake-server.test-support.js';
 import { RaftClient } from './raft-client.js';
@@ -104,7 +105,9 @@ describe('client options', () => {
     const channels: [string, TlsOptions | undefined][] = [];
     const transport: RpcTransport = {
       createChannel: (target: string, options: ChannelOptions) => {
-        channels.push([target, options.tls]);
+        // Validation adds fields to a slot, such as the names for error messages.
+        const { trustCertificates = '', mutual = true } = options.tls ?? {};
+        channels.push([target, { trustCertificates, mutual }]);
         return inner.createChannel(target, options);
       },
       createServer: (options) => inner.createServer(options),
@@ -112,7 +115,15 @@ describe('client options', () => {
     return { channels, transport };
   }
 
-  const slot = (name: string): TlsOptions => ({ trustCertificates: name, mutual: false });
+  const CAS = {
+    default: createCertificateAuthority('default').certificatePem,
+    client: createCertificateAuthority('client').certificatePem,
+    admin: createCertificateAuthority('admin').certificatePem,
+  };
+  const slot = (name: keyof typeof CAS): TlsOptions => ({
+    trustCertificates: CAS[name],
+    mutual: false,
+  });
 
   it('connects to the client and admin addresses with their TLS slots', () =>
     withCluster({}, async ({ transport: inner, runtime }) => {
@@ -152,7 +163,7 @@ describe('client options', () => {
         .catch(() => undefined);
       await assert.rejects(client.groupManagement('n0').list());
       assert.deepEqual(channels.slice(0, 1), [['h:1', slot('client')]]);
-      assert.ok(channels.every(([, tls]) => tls?.trustCertificates === 'client'));
+      assert.ok(channels.every(([, tls]) => tls?.trustCertificates === CAS.client));
       const closing = client.close();
       await runtime.advance(2_000);
       await closing;

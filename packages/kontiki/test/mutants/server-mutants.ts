@@ -34,8 +34,8 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     title: 'retry with a new call id',
     consequence: 'a retry that is applied twice',
     source: 'client/blocking.ts',
-    from: 'attemptAlone(core, body, target',
-    to: 'attemptAlone(core, { ...body, callId: core.callIds.next() }, target',
+    from: 'attemptOnOwnStream(core, body, target',
+    to: 'attemptOnOwnStream(core, { ...body, callId: core.callIds.next() }, target',
   },
   {
     title: 'append without fsync',
