@@ -2,7 +2,7 @@ import { ManualRuntime } from '../common/manual-runtime.test-support.js';
 import type { Runtime } from '../common/runtime.js';
 import { SeededRandom } from '../common/seeded-random.js';
 
-/** Drives the manual clock for asynchronous code: event-loop ticks and microtasks are Node's own. */
+/** Drives the manual clock for asynchronous code: ticks and microtasks are Node's own. */
 export class VirtualRuntime implements Runtime {
   readonly #manual = new ManualRuntime();
 

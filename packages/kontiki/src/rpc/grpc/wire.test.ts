@@ -111,7 +111,7 @@ describe('the wire format', () => {
     });
   });
 
-  it('rejects bad frames with a status: compressed, unknown flag, too long, truncated', async () => {
+  it('rejects bad frames: compressed, unknown flag, too long, truncated', async () => {
     await withHttp2Client(async (request) => {
       const codes: unknown[] = [];
       for (const bytes of [
