@@ -19,6 +19,7 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   'storage check': [`kontiki storage check /data/${GROUP}`],
   'storage dump': [`kontiki storage dump /data/${GROUP} --json`],
   'storage recover': [`kontiki storage recover /data/${GROUP} --peers n0:host0:6000`],
+  'storage move': [`kontiki storage move /data/${GROUP} --peers n1:new-host1:6000`],
   'storage backup': [`kontiki storage backup /data/${GROUP} /backup/${GROUP}`],
   'storage restore': [
     `kontiki storage restore /backup/${GROUP} --storage /data --peers n3:host3:6000`,
