@@ -313,8 +313,5 @@ test('a server that closes itself after a long pause ends with a line', async (t
   server.kill('SIGSTOP');
   setTimeout(() => server.kill('SIGCONT'), 1500);
   assert.deepEqual(await closed, [1, null]);
-  assert.match(
-    err,
-    /stood still for \d+ ms.*\nkontiki server: the server closed itself; [^\n]*\n$/,
-  );
+  assert.match(err, /was paused for \d+ ms.*\nkontiki server: the server closed itself; [^\n]*\n$/);
 });

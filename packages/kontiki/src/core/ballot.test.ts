@@ -34,13 +34,13 @@ test('in a new group votes of servers without any entry count', () => {
   assert.deepEqual(ballot({ emptyCommit: true }).onReply('n2', EMPTY), { kind: 'passed' });
 });
 
-test('a candidate with a commit is not elected by servers that lost their logs', () => {
+test('a candidate with committed entries is not elected by servers that lost their logs', () => {
   const votes = ballot();
   assert.equal(votes.onReply('n2', EMPTY), undefined);
   assert.deepEqual(votes.onReply('n3', EMPTY), { kind: 'rejected', term: TERM });
 });
 
-test('the vote of a server without entries counts where all vote and half have a log', () => {
+test('the vote of a server without entries counts when all vote and half have a log', () => {
   const voters = peersOf('n1,n2', new Map());
   const before = peersOf('n1,n2,n3', new Map());
   const conf = createConfiguration({ voters, listeners: [] }, { voters: before, listeners: [] }, 0);
@@ -49,7 +49,7 @@ test('the vote of a server without entries counts where all vote and half have a
   assert.deepEqual(votes.onReply('n3', granted({ term: 2, index: 7 })), { kind: 'passed' });
 });
 
-test('members without entries do not keep a change to them from having a leader', () => {
+test('members without entries do not prevent an election during a change to them', () => {
   const voters = peersOf('n3', new Map());
   const before = peersOf('n1,n2,n3', new Map());
   const conf = createConfiguration({ voters, listeners: [] }, { voters: before, listeners: [] }, 0);
@@ -61,19 +61,19 @@ test('members without entries do not keep a change to them from having a leader'
   assert.deepEqual(alone.onReply('n3', EMPTY), { kind: 'rejected', term: TERM });
 });
 
-test('one voter that has entries is enough beside one that lost its log', () => {
+test('one voter with entries is enough alongside one that lost its log', () => {
   const votes = ballot();
   assert.equal(votes.onReply('n2', EMPTY), undefined);
   assert.deepEqual(votes.onReply('n3', granted({ term: 2, index: 7 })), { kind: 'passed' });
 });
 
-test('a voter of an old version, which does not tell its last entry, counts', () => {
+test('a voter of an old version, which does not report its last entry, counts', () => {
   for (const lastEntry of [undefined, { term: 0, index: 0 }]) {
     assert.deepEqual(ballot().onReply('n2', granted(lastEntry)), { kind: 'passed' });
   }
 });
 
-test('a second answer of a voter, or one of a stranger, changes nothing', () => {
+test('a duplicate reply, or one from a non-member, changes nothing', () => {
   const votes = ballot();
   assert.equal(votes.onReply('n2', refused()), undefined);
   assert.equal(votes.onReply('n2', granted({ term: 2, index: 7 })), undefined);
@@ -81,13 +81,13 @@ test('a second answer of a voter, or one of a stranger, changes nothing', () => 
   assert.deepEqual(votes.onReply('n3', undefined), { kind: 'rejected', term: TERM });
 });
 
-test('a higher term, or the word that this server left, ends the round at once', () => {
+test('a higher term or a shutdown reply ends the round immediately', () => {
   assert.deepEqual(ballot().onReply('n2', refused(TERM + 4)), { kind: 'newTerm', term: TERM + 4 });
   const left = { ...refused(), shouldShutdown: true };
   assert.deepEqual(ballot().onReply('n2', left), { kind: 'shutdown' });
 });
 
-test('RATIS-1047: a majority waits for a voter of higher priority, until the time is over', () => {
+test('RATIS-1047: a majority waits for a voter of higher priority until the timeout', () => {
   const votes = ballot({ priorities: new Map([['n3', 1]]) });
   assert.equal(votes.onReply('n2', granted({ term: 2, index: 7 })), undefined);
   assert.deepEqual(votes.expired(), { kind: 'passed' });
@@ -100,7 +100,7 @@ function refusedAt(index: number): VoteReply {
   return { ...refused(), lastEntry: { term: 2, index } };
 }
 
-test('a server alone that grows to two is elected though the second refuses (single mode)', () => {
+test('a single server that grows to two is elected though the second refuses (single mode)', () => {
   const alone = { voters: peersOf('n1', new Map()), listeners: [] };
   const two = { voters: peersOf('n1,n2', new Map()), listeners: [] };
   const growing = new Ballot(createConfiguration(two, alone, 7), 'n1', OWN);
@@ -109,7 +109,7 @@ test('a server alone that grows to two is elected though the second refuses (sin
   assert.equal(grown.onReply('n2', refusedAt(2))?.kind, 'rejected');
 });
 
-test('a refusal by a voter of higher priority whose log is older is one among others', () => {
+test('a refusal by a voter of higher priority with an older log is no veto', () => {
   const votes = ballot({ priorities: new Map([['n2', 1]]) });
   assert.equal(votes.onReply('n2', refusedAt(6)), undefined);
   assert.deepEqual(votes.onReply('n3', granted({ term: 2, index: 7 })), { kind: 'passed' });

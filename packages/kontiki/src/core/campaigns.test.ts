@@ -4,12 +4,12 @@ import { RaftPeerRole } from '../protocol/peer.js';
 import { Campaigns, type Candidate } from './campaigns.js';
 import { freshState, SingleEngine } from './scenario/single.test-support.js';
 
-/** Has no use for room that comes later. */
+/** A candidate that declines capacity offered later. */
 function passing(): Candidate {
   return { onCapacity: () => false };
 }
 
-/** Has as many begin as may; each counts for 1,000 ms. */
+/** Starts as many campaigns as are allowed; each counts for 1,000 ms. */
 function fill(campaigns: Campaigns, nowMs: number): Candidate[] {
   const begun: Candidate[] = [];
   for (;;) {
@@ -19,7 +19,7 @@ function fill(campaigns: Campaigns, nowMs: number): Candidate[] {
   }
 }
 
-test('there are more at a time while elections are over soon, and fewer when they are not', () => {
+test('the campaign limit rises while elections end quickly, and falls when they do not', () => {
   const campaigns = new Campaigns();
   const first = fill(campaigns, 0);
   for (const candidate of first) campaigns.end(candidate, 499);
@@ -31,7 +31,7 @@ test('there are more at a time while elections are over soon, and fewer when the
   assert.equal(fill(campaigns, 2_000).length, second.length / 2);
 });
 
-test('room is told to those that wait, in their order, until one has use for it', () => {
+test('free capacity is offered to waiting candidates in order until one takes it', () => {
   const campaigns = new Campaigns();
   const [first, second] = fill(campaigns, 0);
   assert.ok(first !== undefined && second !== undefined);
@@ -43,14 +43,14 @@ test('room is told to those that wait, in their order, until one has use for it'
     };
     assert.equal(campaigns.begin({ onCapacity }, 1, 1_000), false);
   }
-  // In time: the next ones may be two more.
+  // It ended in time, so two more may start.
   campaigns.end(first, 2);
   assert.deepEqual(told, ['led', 'eager', 'next']);
   campaigns.end(second, 999);
   assert.deepEqual(told, ['led', 'eager', 'next', 'last']);
 });
 
-test('a follower campaigns when there is room, and makes room when it gives up', () => {
+test('a follower campaigns when there is capacity, and releases it when it gives up', () => {
   const campaigns = new Campaigns();
   const [other] = fill(campaigns, 0);
   assert.ok(other !== undefined);

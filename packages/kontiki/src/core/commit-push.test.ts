@@ -4,7 +4,7 @@ import type { EngineConfig } from './config.js';
 import type { AppendHeader } from './messages.js';
 import { freshState, SingleEngine } from './scenario/single.test-support.js';
 
-/** Heartbeats that are due by themselves are seconds away. */
+/** Regular heartbeats are seconds apart. */
 const QUIET: Partial<EngineConfig> = {
   rpcTimeoutMinMs: 60_000,
   rpcTimeoutMaxMs: 90_000,
@@ -21,7 +21,7 @@ function leader(config: Partial<EngineConfig> = QUIET): SingleEngine {
   return single;
 }
 
-/** Lets time pass until nothing more is to be told. */
+/** Advances time until nothing more is to be sent. */
 function settle(single: SingleEngine): void {
   for (let i = 0; i < 3; i++) {
     single.nowMs += 5;
@@ -37,10 +37,10 @@ function write(single: SingleEngine): void {
   single.flush();
 }
 
-/** Of the appender that sent the last heartbeat. */
+/** The epoch of the appender that sent the last heartbeat. */
 let lastEpoch = 0;
 
-/** The heartbeat that is offered for a peer, sent but not answered. */
+/** Sends the heartbeat offered for a peer, without a reply. */
 function heartbeat(single: SingleEngine, peerId: string): AppendHeader | undefined {
   const { engine, nowMs } = single;
   const offer = engine.nextFor(peerId, nowMs);
@@ -54,13 +54,13 @@ function tickAfter(single: SingleEngine, ms: number): void {
   single.engine.tick(single.nowMs);
 }
 
-test('when no write follows, who does not know of the commit is told by one heartbeat', () => {
+test('when no write follows, one heartbeat carries the commit to a follower that lacks it', () => {
   const single = leader();
   write(single);
   for (const peer of FOLLOWERS) single.replicate(peer);
   assert.equal(heartbeat(single, 'n2'), undefined);
   tickAfter(single, 4);
-  // The other one heard of it with the entry.
+  // The other follower received the commit index with the entry.
   assert.equal(heartbeat(single, 'n3'), undefined);
   assert.equal(heartbeat(single, 'n2')?.leaderCommit, single.engine.commitIndex);
   tickAfter(single, 10);
@@ -79,7 +79,7 @@ test('while writes follow one another no heartbeat is sent for commits', () => {
   }
 });
 
-test('at most one is unanswered: the commit after it is told when it was answered', () => {
+test('at most one commit heartbeat is in flight: the next waits for its reply', () => {
   const single = leader();
   write(single);
   for (const peer of FOLLOWERS) single.replicate(peer);
@@ -102,7 +102,7 @@ test('at most one is unanswered: the commit after it is told when it was answere
   assert.equal(heartbeat(single, 'n2')?.leaderCommit, engine.commitIndex);
 });
 
-test('what somebody waits for is told at once (RATIS-2392)', () => {
+test('a commit that a watch waits for is sent immediately (RATIS-2392)', () => {
   const single = leader();
   write(single);
   for (const peer of FOLLOWERS) single.replicate(peer);
@@ -117,7 +117,7 @@ test('what somebody waits for is told at once (RATIS-2392)', () => {
   assert.equal(heartbeat(watched, 'n2')?.leaderCommit, watched.engine.commitIndex);
 });
 
-test('H-28: followers are told no more than is visible, and of the rest when it is', () => {
+test('H-28: followers are sent the commit index only up to the visible index', () => {
   const single = leader();
   single.engine.setVisibleIndex(0, single.nowMs);
   write(single);

@@ -5,7 +5,7 @@ import { RaftPeerRole } from '../protocol/peer.js';
 import { peersOf } from './scenario/parse.test-support.js';
 import { freshState, GRANTED, SingleEngine } from './scenario/single.test-support.js';
 
-/** A candidate that has asked for votes, and the round that it asked in. */
+/** A candidate that has requested votes, and its election id. */
 function candidate(voters = 'n1,n2,n3'): { single: SingleEngine; electionId: number } {
   const single = new SingleEngine(freshState(voters), { preVote: false });
   single.nowMs = single.engine.deadlineMs();
@@ -16,7 +16,7 @@ function candidate(voters = 'n1,n2,n3'): { single: SingleEngine; electionId: num
   return { single, electionId: asked[0]?.electionId ?? -1 };
 }
 
-test('the first wait may be 0, but not the time for answers, or to look again', () => {
+test('the first election timeout may be 0, but not the reply timeout or the recheck delay', () => {
   const first = { firstElectionTimeoutMinMs: 0, firstElectionTimeoutMaxMs: 0 };
   for (const isPaused of [false, true]) {
     const single = new SingleEngine(freshState('n1,n2,n3'), first);
@@ -30,7 +30,7 @@ test('the first wait may be 0, but not the time for answers, or to look again', 
   }
 });
 
-test('who does not campaign forgets a leader that fell silent, too', () => {
+test('a server that does not campaign also forgets a silent leader', () => {
   const [self, ...others] = peersOf('n1,n2,n3', new Map());
   assert.ok(self !== undefined);
   const listening = createConfiguration({ voters: others, listeners: [self] }, undefined, -1);
@@ -50,7 +50,7 @@ test('who does not campaign forgets a leader that fell silent, too', () => {
   }
 });
 
-test('votes that come when another one leads already change nothing', () => {
+test('votes that arrive after another server became leader change nothing', () => {
   const { single, electionId } = candidate();
   const { engine, nowMs } = single;
   const request = { leaderId: 'n3', leaderTerm: 1, previous: undefined, entries: [] };
@@ -64,7 +64,7 @@ test('votes that come when another one leads already change nothing', () => {
   assert.deepEqual(single.commands(), []);
 });
 
-test('an election that a close overtakes ends, and its votes make no leader', () => {
+test('a close ends an election, and its late votes elect no leader', () => {
   const { single, electionId } = candidate();
   const { engine, nowMs } = single;
   engine.close(nowMs);
@@ -75,7 +75,7 @@ test('an election that a close overtakes ends, and its votes make no leader', ()
   assert.deepEqual(single.commands(), []);
 });
 
-test('the leader is heard when others refuse first: this server left the group (I-15)', () => {
+test("a removed server waits for the leader's reply when others refuse first (I-15)", () => {
   for (const isLed of [false, true]) {
     const { single, electionId } = candidate('n1,n2,n3,n4');
     const { engine, nowMs } = single;
@@ -90,12 +90,12 @@ test('the leader is heard when others refuse first: this server left the group (
     const late = { ...GRANTED, granted: false, shouldShutdown: true };
     engine.onVoteReply(electionId, 'n4', late, nowMs);
     const closes = single.persistAll().some(({ kind }) => kind === 'closeDivision');
-    // Not when somebody else leads it since.
+    // Unless another leader has contacted it since.
     assert.equal(closes, !isLed);
   }
 });
 
-test('calls of an election that was lost end with the next one', () => {
+test('the calls of a lost election end with the next election', () => {
   const { single, electionId } = candidate('n1,n2,n3,n4');
   const { engine, nowMs } = single;
   for (const id of ['n2', 'n3']) {
@@ -110,7 +110,7 @@ test('calls of an election that was lost end with the next one', () => {
   );
 });
 
-test('a candidate that nobody answers asks less often, until somebody does', () => {
+test('a candidate without replies backs off until it gets one', () => {
   const single = new SingleEngine(freshState('n1,n2,n3'));
   const { engine } = single;
   const round = (): number => {
@@ -133,7 +133,7 @@ for (const [who, priorities, candidateLastEntry] of [
   ['lacks entries', undefined, undefined],
   ['has a lower priority', new Map([['n1', 2]]), { term: 1, index: 0 }],
 ] as const) {
-  test(`who was patient with silent peers is so no longer when one asks that ${who}`, () => {
+  test(`the election back-off ends on a vote request from a peer that ${who}`, () => {
     const state = { ...freshState('n1,n2,n3', priorities), term: 1, lastIndex: 0 };
     const single = new SingleEngine({ ...state, termRuns: [{ term: 1, index: 0 }] });
     const { engine } = single;

@@ -18,7 +18,7 @@ function confEntry(term: number, index: number, ids: string): EntryHeader {
   return { term, index, kind: EntryKind.CONFIGURATION, configuration };
 }
 
-/** n1, which follows n2 and knows no entry yet. */
+/** n1, which follows n2 and has no entries yet. */
 class Follower extends SingleEngine {
   #nextRequestId = 1;
   #generation = 0;
@@ -49,7 +49,7 @@ class Follower extends SingleEngine {
     );
   }
 
-  /** Everything handed over so far is durable, and what is handed over then. */
+  /** Flushes everything appended so far, and whatever that causes to be appended. */
   settle(): void {
     for (let round = 0; round < 3; round++) {
       for (const command of this.persistAll()) {
@@ -61,7 +61,7 @@ class Follower extends SingleEngine {
   }
 }
 
-test('H-9: whatever becomes of an append, it is outstanding no longer when it is answered', () => {
+test('H-9: an append is no longer outstanding after its reply, whatever the result', () => {
   for (const composeEnabled of [false, true]) {
     const follower = new Follower({ composeEnabled });
     const isDone = (what: string) => assert.equal(follower.outstanding, 0, what);
@@ -91,7 +91,7 @@ test('H-9: whatever becomes of an append, it is outstanding no longer when it is
   }
 });
 
-test('H-9: a batch that contradicts what was committed while it waited counts no longer', () => {
+test('H-9: a waiting batch is dropped if it conflicts with entries committed meanwhile', () => {
   const follower = new Follower({ composeEnabled: true });
   const leader = { leaderTerm: 2 };
   follower.append(writes(2, 0, 5), { ...leader, leaderCommit: 5 });
@@ -102,7 +102,7 @@ test('H-9: a batch that contradicts what was committed while it waited counts no
   assert.equal(follower.outstanding, 0);
 });
 
-test('I-12: a heartbeat behind entries that wait proves nothing of those that they replace', () => {
+test('I-12: a heartbeat after waiting entries proves nothing about those they replace', () => {
   const follower = new Follower({ composeEnabled: true });
   const leader = { leaderId: 'n3', leaderTerm: 2 };
   follower.append(writes(1, 0, 5));
@@ -116,7 +116,7 @@ test('I-12: a heartbeat behind entries that wait proves nothing of those that th
   assert.equal(follower.engine.commitIndex, 5);
 });
 
-test('H-23: entries that are sent again leave the configurations behind them in force', () => {
+test('H-23: resent entries leave later configurations in force', () => {
   const follower = new Follower();
   follower.append([...writes(1, 0, 1), confEntry(1, 2, 'n1,n2,n3,n4'), ...writes(1, 3, 4)]);
   follower.append([confEntry(1, 5, 'n1,n2,n4')]);
@@ -127,7 +127,7 @@ test('H-23: entries that are sent again leave the configurations behind them in 
   follower.append([confEntry(1, 2, 'n1,n2,n3,n4'), ...writes(1, 3, 3)]);
   assert.equal(follower.engine.configuration.index, 5);
   assert.equal(follower.engine.configuration.cur.voters.length, 3);
-  // Only what is cut takes its configurations along (C-3).
+  // Only a truncation removes configurations (C-3).
   follower.append(writes(2, 4, 4), { leaderId: 'n3', leaderTerm: 2 });
   assert.equal(follower.engine.configuration.index, 2);
 });

@@ -6,7 +6,7 @@ import { freshState, GRANTED, SingleEngine } from './scenario/single.test-suppor
 
 const REFUSED = { ...GRANTED, granted: false };
 
-/** Follows n3; its members, n1 to n3, are those of entry 4. */
+/** Follows n3, with the configuration n1 to n3 from entry 4. */
 function follower(commitIndex = 5): SingleEngine {
   const fresh = freshState('n1,n2,n9');
   const cur = { voters: peersOf('n1,n2,n3', new Map()), listeners: [] };
@@ -33,7 +33,7 @@ function ask(single: SingleEngine, lastIndex: number, term = 1) {
   return single.commands();
 }
 
-test('who left the group and does not know its leader is told what the leader says (I-15)', () => {
+test('a removed server that does not know the leader gets its forwarded reply (I-15)', () => {
   for (const shouldShutdown of [true, false]) {
     const single = follower();
     const [asked, ...others] = ask(single, 3);
@@ -46,11 +46,11 @@ test('who left the group and does not know its leader is told what the leader sa
   }
 });
 
-test('so is who has a longer log, of entries that were never committed', () => {
+test('a removed server with a longer, uncommitted log gets the forwarded reply too', () => {
   assert.equal(ask(follower(), 60)[0]?.kind, 'requestVote');
 });
 
-test('the candidate is refused when the leader does not answer', () => {
+test('the candidate is refused when the leader does not reply', () => {
   const single = follower();
   const [asked] = ask(single, 3);
   assert.ok(asked?.kind === 'requestVote');
@@ -59,7 +59,7 @@ test('the candidate is refused when the leader does not answer', () => {
   assert.deepEqual([answer?.reply.granted, answer?.reply.shouldShutdown], [false, false]);
 });
 
-test('nobody is asked about a candidate that may be a member', () => {
+test('the request of a candidate that may be a member is not forwarded', () => {
   assert.equal(ask(follower(), 5, 2)[0]?.kind, 'replyVote');
   assert.equal(ask(follower(3), 3)[0]?.kind, 'replyVote');
 });

@@ -20,7 +20,7 @@ test('a leader whose disk hangs steps down, and leads again when it works', () =
   cluster.pass(SECOND_MS);
   hang(cluster.node('n1'));
   cluster.act('write', 'n1');
-  // It may only be busy.
+  // The disk may only be busy.
   cluster.pass(15 * SECOND_MS);
   assert.equal(cluster.leaderId(), 'n1');
   assert.equal(cluster.node('n1').engine.commitIndex, 0);
@@ -34,7 +34,7 @@ test('a leader whose disk hangs steps down, and leads again when it works', () =
   assert.equal(cluster.leaderId(), 'n1');
 });
 
-test('a leader whose log alone hangs does not take the office back before it works', () => {
+test('a leader whose log alone hangs does not regain leadership before it recovers', () => {
   const cluster = new LossyCluster({ seed: 10, size: 3, priorities: { n1: 1 } });
   cluster.pass(SECOND_MS);
   const node = cluster.node('n1');
@@ -47,7 +47,7 @@ test('a leader whose log alone hangs does not take the office back before it wor
   assert.notEqual(cluster.leaderId() ?? 'n1', 'n1');
 });
 
-test('no leader steps down for its disk where the others have stored no more', () => {
+test('a leader does not step down for its disk when the others have stored no more', () => {
   const cluster = new LossyCluster({ seed: 9, size: 3, priorities: { n1: 1 } });
   cluster.pass(SECOND_MS);
   for (const node of cluster.nodes.values()) hang(node);

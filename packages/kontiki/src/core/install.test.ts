@@ -46,7 +46,7 @@ function install(single: SingleEngine, term: number, index: number): number {
   return single.engine.onSnapshotInstalled({ term, index }, single.nowMs);
 }
 
-test('a snapshot behind the log starts it anew, and older flushes count no longer', () => {
+test('a snapshot beyond the log resets the log, and older flushes no longer count', () => {
   const single = follower();
   const generation = install(single, 2, 20);
   const { engine } = single;
@@ -62,7 +62,7 @@ test('a snapshot behind the log starts it anew, and older flushes count no longe
   assert.equal(single.take('appendEntries')[0]?.generation, generation);
 });
 
-test('a snapshot inside of the log keeps the entries behind it', () => {
+test('a snapshot within the log keeps the later entries', () => {
   const single = follower();
   assert.equal(single.engine.prepareInstall({ term: 1, index: 6 }, 0), undefined);
   install(single, 1, 6);
@@ -70,12 +70,12 @@ test('a snapshot inside of the log keeps the entries behind it', () => {
   assert.equal(single.engine.commitIndex, 6);
 });
 
-test('what contradicts a snapshot is cut before it takes its place', () => {
+test('entries that conflict with a snapshot are truncated before it is installed', () => {
   const single = follower();
   const cut = single.engine.prepareInstall({ term: 2, index: 6 }, 0);
   assert.equal(cut?.truncateFrom, 6);
   assert.equal(single.engine.lastIndex, 5);
-  // Once more, after a crash in between: nothing is left to cut.
+  // Repeated after a crash: nothing is left to truncate.
   assert.equal(single.engine.prepareInstall({ term: 2, index: 6 }, 0), undefined);
   install(single, 2, 6);
   assert.deepEqual(single.engine.lastEntry, { term: 2, index: 6 });
@@ -105,7 +105,7 @@ test('a request of another leader, or of an older term, is not accepted', () => 
   assert.equal(engine.leaderId, 'n3');
 });
 
-test('no election while a request is carried out, and one after it', () => {
+test('no election starts during an install request, and one starts after it', () => {
   const single = follower();
   const { engine } = single;
   const ticket = engine.beginInstall('n2', 1, 0);
@@ -122,7 +122,7 @@ test('no election while a request is carried out, and one after it', () => {
   assert.equal(engine.role, RaftPeerRole.CANDIDATE);
 });
 
-test('a voter only listens once the snapshot is there whose configuration says so', () => {
+test('a voter becomes a listener only once the snapshot that says so is installed', () => {
   const single = follower();
   const { engine } = single;
   const listeners = peersOf('n1', new Map());
@@ -158,20 +158,20 @@ test('a bundled configuration replaces later ones that this server has from anot
   assert.equal(engine.configuration.cur.voters.length, PEERS.length);
 });
 
-test('a bundled configuration that comes late changes nothing', () => {
+test('a late bundled configuration changes nothing', () => {
   const single = follower();
   const { engine } = single;
   const configuration = confAt(10, 'n1,n2,n3,n4');
   append(single, [{ term: 1, index: 10, kind: EntryKind.CONFIGURATION, configuration }], 1, 3);
   assert.equal(engine.adoptConfiguration(confAt(8), 0), false);
   assert.equal(engine.configuration.index, 10);
-  // Told ahead of the log by the same leader.
+  // The same leader sends one that is ahead of the log.
   assert.equal(engine.adoptConfiguration(confAt(30, 'n1,n2'), 0), true);
   assert.equal(engine.adoptConfiguration(confAt(20), 0), false);
   assert.equal(engine.configuration.index, 30);
 });
 
-test('no leader takes a committed configuration back', () => {
+test('no leader reverts a committed configuration', () => {
   const single = follower();
   const { engine } = single;
   append(single, [confEntry(1, 10)], 1, 10);
@@ -189,7 +189,7 @@ function confEntry(term: number, index: number): EntryHeader {
   return { term, index, kind: EntryKind.CONFIGURATION, configuration };
 }
 
-test('a bundled configuration that was lost gives way to what the next leader writes', () => {
+test('a lost bundled configuration is replaced by what the next leader writes', () => {
   const single = follower();
   const { engine } = single;
   engine.adoptConfiguration(confAt(12, 'n1,n2,n3,n4,n5'), 0);
@@ -198,7 +198,7 @@ test('a bundled configuration that was lost gives way to what the next leader wr
   assert.equal(engine.configuration.cur.voters.length, 2);
 });
 
-test('another configuration at the index of a bundled one takes its place', () => {
+test('another configuration at the index of a bundled one replaces it', () => {
   const single = follower();
   const { engine } = single;
   engine.adoptConfiguration(confAt(12, 'n1,n2,n3,n4,n5'), 0);
@@ -216,7 +216,7 @@ test('a write at the index of a bundled configuration proves that it was lost', 
   assert.equal(engine.configuration.cur.voters.length, 3);
 });
 
-test('a leader writes a bundled configuration where its own log goes on', () => {
+test('a leader writes a bundled configuration at the end of its own log', () => {
   const single = follower();
   const { engine } = single;
   engine.adoptConfiguration(confAt(30), 0);
@@ -224,14 +224,14 @@ test('a leader writes a bundled configuration where its own log goes on', () => 
   assert.equal(engine.configuration.index, 10);
 });
 
-test('after a restart, the log counts more than a configuration ahead of it', () => {
+test('after a restart, the log takes precedence over a configuration ahead of it', () => {
   const state = { ...freshState('n1,n2,n3'), configurations: [confAt(-1), confAt(20, 'n1,n4')] };
   const single = new SingleEngine(state);
   append(single, [confEntry(1, 0)], 1, -1);
   assert.equal(single.engine.configuration.index, 0);
 });
 
-test('a follower with the snapshot gets the entries behind it', () => {
+test('a follower with the snapshot gets the entries after it', () => {
   const single = new SingleEngine(freshState('n1,n2,n3'));
   single.lead(['n2', 'n3']);
   single.replicate('n2');
@@ -260,7 +260,7 @@ test('a follower with the snapshot gets the entries behind it', () => {
   assert.equal(next.kind === 'entries' && next.from, 4);
 });
 
-test('the members that come with a snapshot stay when it replaces a longer log', () => {
+test("a snapshot's configuration stays in force when the snapshot replaces a longer log", () => {
   const single = follower();
   const { engine } = single;
   engine.beginInstall('n2', 3, 0);
@@ -270,12 +270,12 @@ test('the members that come with a snapshot stay when it replaces a longer log',
   assert.equal(membersOf(), 'n1,n4,n5');
   install(single, 2, 6);
   assert.equal(membersOf(), 'n1,n4,n5');
-  // Unless the log says otherwise: they were never committed.
+  // Unless the log contradicts it, in which case it was never committed.
   append(single, writes(3, 7, 8), 3, 6);
   assert.notEqual(membersOf(), 'n1,n4,n5');
 });
 
-test('members that a leader told before a restart yield to what the log gets', () => {
+test('a snapshot configuration from before a restart yields to new log entries', () => {
   const single = new SingleEngine({
     ...freshState('n1,n2,n3'),
     ...{ term: 2, lastIndex: 9, termRuns: [{ term: 1, index: 0 }], commitIndex: 3 },
@@ -288,7 +288,7 @@ test('members that a leader told before a restart yield to what the log gets', (
   assert.deepEqual(single.engine.configuration, confAt(7));
 });
 
-test('who has fetched a snapshot says how far it knows the members', () => {
+test('a server that fetched a snapshot reports how far it knows the configuration', () => {
   const single = follower();
   const { engine } = single;
   install(single, 2, 20);

@@ -15,7 +15,7 @@ function leader(config: Partial<EngineConfig> = {}): SingleEngine {
   return single;
 }
 
-test('L-1, L-2: the office begins with a configuration entry, ready when it is applied', () => {
+test('L-1, L-2: a new leader appends a configuration, and is ready when it is applied', () => {
   const single = new SingleEngine(freshState('n1,n2,n3'));
   single.lead(['n2', 'n3']);
   assert.equal(single.engine.role, RaftPeerRole.LEADER);
@@ -27,7 +27,7 @@ test('L-1, L-2: the office begins with a configuration entry, ready when it is a
   assert.equal(single.engine.leaderCheck(false), 'ok');
 });
 
-test('the own vote for a commit counts only after the own flush (I-9)', () => {
+test('the leader counts toward a commit only after its own flush (I-9)', () => {
   const single = leader();
   single.engine.propose(single.nowMs);
   single.engine.proposed(single.nowMs);
@@ -38,7 +38,7 @@ test('the own vote for a commit counts only after the own flush (I-9)', () => {
   assert.equal(single.engine.commitIndex, 1);
 });
 
-test('proposals of a turn wake each appender once, and their commit is told once', () => {
+test('a batch of proposals wakes each appender once, and its commit is reported once', () => {
   const single = leader({ logMetadataEnabled: false });
   for (let i = 0; i < 100; i++) single.engine.propose(single.nowMs);
   single.engine.proposed(single.nowMs);
@@ -50,7 +50,7 @@ test('proposals of a turn wake each appender once, and their commit is told once
   assert.deepEqual(single.take('commit'), [{ kind: 'commit', commitIndex: 100 }]);
 });
 
-test('RATIS-2134: a metadata entry rides behind proposals, names the last other entry', () => {
+test('RATIS-2134: a metadata entry follows proposals, and names the last other entry', () => {
   const single = leader();
   const { engine } = single;
   engine.propose(single.nowMs);
@@ -58,7 +58,7 @@ test('RATIS-2134: a metadata entry rides behind proposals, names the last other 
   single.flush();
   single.replicate('n2');
   single.commands();
-  // One for each write would be as many entries again.
+  // One metadata entry per write would double the log.
   single.nowMs += 1;
   engine.propose(single.nowMs);
   engine.proposed(single.nowMs);
@@ -134,7 +134,7 @@ test('commits are held back for a slow follower, and not for one that is gone', 
   assert.equal(engine.commitIndex, 20);
 });
 
-test('H-5: a leader without answers steps down on its own timer, whatever else it does', () => {
+test('H-5: a leader without replies steps down on its own timer, whatever else it does', () => {
   const single = leader();
   const until = single.nowMs + 500;
   while (single.nowMs < until && single.engine.role === RaftPeerRole.LEADER) {
@@ -182,7 +182,7 @@ test('a slow follower is reported, and not in every tick', () => {
   assert.ok(reports >= 2 && reports <= 12, `${reports} reports`);
 });
 
-test('a failed log ends the office, and no other is sought', () => {
+test('a leader whose log fails steps down and does not campaign again', () => {
   const single = leader();
   single.engine.onLogFailed('no space', single.nowMs);
   assert.equal(single.engine.role, RaftPeerRole.FOLLOWER);
@@ -218,14 +218,14 @@ test('a closing leader fails its reads and stops its appenders', () => {
   assert.equal(single.engine.lifeCycle, 'closed');
 });
 
-test('writes are refused for good only during a transfer asked for (consensus 7.1)', () => {
+test('writes are refused permanently only during a requested transfer (consensus 7.1)', () => {
   const { engine, nowMs } = leader();
   engine.transferLeadership(1, 'n3', 5000, nowMs);
   assert.equal(engine.leaderCheck(false), 'steppingDown');
   assert.equal(engine.leaderCheck(true), 'ok');
 });
 
-test('a leader that the configuration leaves out sends writes elsewhere (consensus 4.4)', () => {
+test('a leader that is not in the configuration redirects writes (consensus 4.4)', () => {
   const single = leader();
   const { engine } = single;
   const others = engine.configuration.cur.voters.filter(({ id }) => id !== 'n1');
@@ -247,7 +247,7 @@ test('a leader that the configuration leaves out sends writes elsewhere (consens
   assert.equal(engine.leaderCheck(true), 'ok');
 });
 
-test('a new peer is not given up for the time in which the leader stood still', () => {
+test("a pause of the leader does not count toward a new peer's timeout", () => {
   const single = leader();
   const { engine } = single;
   const peers = ['n4', 'n5'].map((id) => createPeer({ id, address: `${id}:1` }));
@@ -255,7 +255,7 @@ test('a new peer is not given up for the time in which the leader stood still', 
   engine.setConfiguration(1, { ...change, peers }, single.nowMs);
   const refusals = () => single.take('configurationFailed').map(({ failure }) => failure.kind);
   single.nowMs += 5000;
-  // Its answer was there before the timer could tell of the stall.
+  // The reply arrived before the timer could detect the stall.
   single.replicate('n5');
   assert.deepEqual(refusals(), []);
   engine.tick(single.nowMs);
@@ -271,7 +271,7 @@ test('a new peer is not given up for the time in which the leader stood still', 
   assert.deepEqual(refusals(), ['timeout']);
 });
 
-test('a new peer is given up when snapshots do not arrive, though it answers heartbeats', () => {
+test('staging fails when snapshots do not arrive, though heartbeats get replies', () => {
   const single = leader();
   const { engine } = single;
   const change = { mode: 'ADD', listeners: [], currentPeers: [], currentListeners: [] } as const;
@@ -286,7 +286,7 @@ test('a new peer is given up when snapshots do not arrive, though it answers hea
   assert.equal(refused?.failure.kind, 'timeout');
 });
 
-test('new appenders, as after new addresses, have time to answer before the office is lost', () => {
+test('new appenders, as after an address change, get time before the quorum check', () => {
   const single = leader();
   const { engine } = single;
   for (let i = 0; i < 10; i++) {
@@ -306,7 +306,7 @@ test('new appenders, as after new addresses, have time to answer before the offi
   assert.ok(lastedMs > 300 && lastedMs < 400, `${lastedMs}`);
 });
 
-test('a new peer has caught up at a gap of 0 when it holds what is committed', () => {
+test('with a gap of 0, a new peer has caught up when it holds the committed entries', () => {
   const single = leader({ stagingCatchupGap: 0 });
   const { engine } = single;
   const change = { mode: 'ADD', listeners: [], currentPeers: [], currentListeners: [] } as const;
@@ -317,7 +317,7 @@ test('a new peer has caught up at a gap of 0 when it holds what is committed', (
   assert.notEqual(engine.configuration.old, undefined);
 });
 
-test('reads that wait for a member are answered when it is removed, and nobody is left', () => {
+test('reads waiting for a member complete when it is removed and only the leader is left', () => {
   const single = new SingleEngine(freshState('n1,n2'));
   single.lead(['n2']);
   single.replicate('n2');
@@ -329,7 +329,7 @@ test('reads that wait for a member are answered when it is removed, and nobody i
   single.replicate('n2');
   engine.readIndex(7, single.nowMs);
   assert.deepEqual(single.take('readReady'), []);
-  // The joint configuration is committed with the own flush, and the new one is in force.
+  // The leader's own flush commits the joint configuration, and the new one is in force.
   single.flush();
   assert.equal(single.take('readReady')[0]?.readId, 7);
 });

@@ -8,11 +8,11 @@ import { TEST_CONFIG } from './scenario/config.test-support.js';
 import { peersOf } from './scenario/parse.test-support.js';
 import { freshState, SingleEngine } from './scenario/single.test-support.js';
 
-/** Time-outs of 150 to 300 ms, so a lease of 0.99 * 0.9 * 150 ms. */
+/** Timeouts of 150 to 300 ms, so a lease of 0.99 * 0.9 * 150 ms. */
 const LEASES: Partial<EngineConfig> = { leaderLeaseEnabled: true };
 const LEASE_MS = 150 * 0.9 * 0.99;
 
-/** A leader that is ready, at whose present time all followers were heard. */
+/** A ready leader that has just heard from all followers. */
 function leader(config: Partial<EngineConfig> = LEASES, peers = ['n2', 'n3']): SingleEngine {
   const single = new SingleEngine(freshState(['n1', ...peers].join(',')), config);
   single.lead(peers);
@@ -24,14 +24,14 @@ function leader(config: Partial<EngineConfig> = LEASES, peers = ['n2', 'n3']): S
 
 let nextReadId = 1;
 
-/** True when a read is answered without a round of heartbeats. */
-function answersAtOnce(single: SingleEngine): boolean {
+/** True if a read is served without a round of heartbeats. */
+function servesImmediately(single: SingleEngine): boolean {
   const readId = nextReadId++;
   single.engine.readIndex(readId, single.nowMs);
   return single.take('readReady').some((ready) => ready.readId === readId);
 }
 
-/** Has the heartbeat that is due answered by the peer after `tripMs`. */
+/** Sends the due heartbeat, to which the peer replies after `tripMs`. */
 function heartbeat(single: SingleEngine, peerId: string, tripMs: number, result = 0): void {
   const { engine } = single;
   const offer = engine.nextFor(peerId, single.nowMs);
@@ -45,23 +45,23 @@ function heartbeat(single: SingleEngine, peerId: string, tripMs: number, result 
   engine.onAppendReply(peerId, offer.token.epoch, reply, single.nowMs);
 }
 
-test('a leader answers reads at once while its lease lasts, and not longer', () => {
+test('a leader serves reads immediately while its lease lasts, and no longer', () => {
   const single = leader();
-  assert.equal(answersAtOnce(single), true);
+  assert.equal(servesImmediately(single), true);
   single.nowMs += LEASE_MS - 0.1;
-  assert.equal(answersAtOnce(single), true);
+  assert.equal(servesImmediately(single), true);
   single.nowMs += 0.2;
-  assert.equal(answersAtOnce(single), false);
+  assert.equal(servesImmediately(single), false);
 });
 
-test('the lease counts from when the answered request was sent, not from the answer', () => {
+test('the lease starts when the acknowledged request was sent, not at the reply', () => {
   const single = leader();
   single.nowMs += 100;
   heartbeat(single, 'n2', 30);
   single.nowMs += LEASE_MS - 31;
-  assert.equal(answersAtOnce(single), true);
+  assert.equal(servesImmediately(single), true);
   single.nowMs += 2;
-  assert.equal(answersAtOnce(single), false);
+  assert.equal(servesImmediately(single), false);
 });
 
 test('the second of four followers and the third of five members decide (Appendix A)', () => {
@@ -69,11 +69,11 @@ test('the second of four followers and the third of five members decide (Appendi
   four.nowMs += 100;
   heartbeat(four, 'n2', 0);
   four.nowMs += 50;
-  assert.equal(answersAtOnce(four), false, 'one of four is no majority with the leader');
+  assert.equal(servesImmediately(four), false, 'one of four is no majority with the leader');
   heartbeat(four, 'n3', 0);
-  assert.equal(answersAtOnce(four), true);
+  assert.equal(servesImmediately(four), true);
   four.nowMs += LEASE_MS - 49;
-  assert.equal(answersAtOnce(four), false, 'the older of the two counts');
+  assert.equal(servesImmediately(four), false, 'the older of the two counts');
 });
 
 test('a refusal extends no lease', () => {
@@ -81,7 +81,7 @@ test('a refusal extends no lease', () => {
   single.nowMs += 100;
   heartbeat(single, 'n2', 0, AppendResult.NOT_LEADER);
   single.nowMs += 50;
-  assert.equal(answersAtOnce(single), false);
+  assert.equal(servesImmediately(single), false);
 });
 
 test('a joint configuration needs a majority of both sides', () => {
@@ -98,38 +98,38 @@ test('a joint configuration needs a majority of both sides', () => {
   single.apply();
   single.commands();
   const conf = single.engine.configuration;
-  if (conf.old !== undefined) assert.equal(answersAtOnce(single), true);
+  if (conf.old !== undefined) assert.equal(servesImmediately(single), true);
   single.nowMs += 100;
   heartbeat(single, 'n4', 0);
   single.nowMs += 50;
-  assert.equal(answersAtOnce(single), conf.old === undefined);
+  assert.equal(servesImmediately(single), conf.old === undefined);
 });
 
-test('no lease where it is off, without pre-votes, or before the leader is ready (H-25)', () => {
-  assert.equal(answersAtOnce(leader({ leaderLeaseEnabled: false })), false);
-  assert.equal(answersAtOnce(leader({ ...LEASES, preVote: false })), false);
+test('no lease when disabled, without pre-vote, or before the leader is ready (H-25)', () => {
+  assert.equal(servesImmediately(leader({ leaderLeaseEnabled: false })), false);
+  assert.equal(servesImmediately(leader({ ...LEASES, preVote: false })), false);
   const single = new SingleEngine(freshState('n1,n2,n3'), LEASES);
   single.lead(['n2', 'n3']);
   for (const peer of ['n2', 'n3']) single.replicate(peer);
-  assert.equal(answersAtOnce(single), false);
+  assert.equal(servesImmediately(single), false);
 });
 
-test('no lease while leadership is transferred, nor after somebody was asked to campaign', () => {
+test('no lease during a leadership transfer, nor after a TimeoutNow', () => {
   const single = leader();
   single.engine.transferLeadership(9, 'n2', 50, single.nowMs);
-  assert.equal(answersAtOnce(single), false);
+  assert.equal(servesImmediately(single), false);
   single.nowMs += 60;
   single.engine.tick(single.nowMs);
   assert.equal(single.take('transferFailed').length, 1);
   for (const peer of ['n2', 'n3']) single.replicate(peer);
-  // The target may take its time to campaign.
-  assert.equal(answersAtOnce(single), false);
+  // The target may campaign much later.
+  assert.equal(servesImmediately(single), false);
 });
 
-test('without the heartbeat check a ready leader answers whether or not it still is one', () => {
+test('without the heartbeat check a ready leader serves reads even if it was deposed', () => {
   const single = leader({ readHeartbeatCheckEnabled: false });
   single.nowMs += 290;
-  assert.equal(answersAtOnce(single), true);
+  assert.equal(servesImmediately(single), true);
 });
 
 /** A voter of term 2 that has just started. */
@@ -155,7 +155,7 @@ function hear(single: SingleEngine, leaderId: string, leaderTerm: number): void 
   single.persistAll();
 }
 
-test('H-25: a voter that has just started votes for nobody for the least time-out', () => {
+test('H-25: a voter that has just started grants no vote for the minimum timeout', () => {
   const single = voter();
   assert.equal(isGranted(single, { preVote: true }), false);
   single.nowMs = 149;
@@ -165,18 +165,18 @@ test('H-25: a voter that has just started votes for nobody for the least time-ou
   assert.equal(isGranted(single), true);
 });
 
-test('H-25: it does not campaign in that time either, whatever the first time-out is', () => {
+test('H-25: a just started voter does not campaign, whatever its first timeout', () => {
   const first = { firstElectionTimeoutMinMs: 10, firstElectionTimeoutMaxMs: 20 };
   assert.equal(voter(first).engine.deadlineMs(), 10);
   assert.equal(voter({ ...LEASES, ...first }).engine.deadlineMs(), 150);
 });
 
-test('a server that never was in a term is not bound, so that a new group elects at once', () => {
+test('a server in term 0 has no leader stickiness, so that a new group elects immediately', () => {
   const single = new SingleEngine(freshState('n1,n2,n3'), LEASES);
   assert.equal(isGranted(single, { candidateTerm: 1 }), true);
 });
 
-test('under leases a voter that heard its leader after a pre-vote votes for nobody else', () => {
+test('with leases, a voter that heard its leader after a pre-vote votes for nobody else', () => {
   const single = voter();
   single.nowMs = 200;
   assert.equal(isGranted(single, { preVote: true }), true);
@@ -185,7 +185,7 @@ test('under leases a voter that heard its leader after a pre-vote votes for nobo
   assert.equal(isGranted(single, { candidateId: 'n3' }), true, 'the leader itself may');
 });
 
-test('under leases a late request for the vote that its leader has won unbinds no voter', () => {
+test('with leases, a late vote request from the current leader does not end stickiness', () => {
   const single = voter();
   single.nowMs = 200;
   hear(single, 'n3', 3);
@@ -195,7 +195,7 @@ test('under leases a late request for the vote that its leader has won unbinds n
   assert.equal(isGranted(single, { candidateTerm: 4 }), false);
 });
 
-test('under leases who grants a pre-vote after its leader fell silent also votes', () => {
+test('with leases, a voter that grants a pre-vote after leader silence also votes', () => {
   const single = voter();
   single.nowMs = 200;
   hear(single, 'n3', 2);
@@ -207,19 +207,19 @@ test('under leases who grants a pre-vote after its leader fell silent also votes
   assert.equal(isGranted(single), true);
 });
 
-test('a candidate that the leader invited gets its vote', () => {
+test('a transfer target gets the vote despite the lease', () => {
   const single = voter();
   hear(single, 'n3', 2);
   assert.equal(isGranted(single, { isTransferTarget: true }), true);
 });
 
-test('without leases a voter keeps to the wire rules: a higher term is recognised', () => {
+test('without leases a voter follows the wire rules and accepts a higher term', () => {
   const single = voter({});
   hear(single, 'n3', 2);
   assert.equal(isGranted(single), true);
 });
 
-test('an invited candidate says so in its first round only', () => {
+test('a transfer target marks only its first round as a transfer', () => {
   const single = voter();
   hear(single, 'n3', 2);
   const leaderLastEntry = { term: 2, index: 5 };
@@ -233,7 +233,7 @@ test('an invited candidate says so in its first round only', () => {
   assert.equal(TEST_CONFIG.leaderLeaseEnabled, false);
 });
 
-test('what another thread says for a leader extends no lease and confirms no read', () => {
+test('a stand-in heartbeat extends no lease and confirms no read', () => {
   const single = leader();
   const { engine } = single;
   const standIns = ['n2', 'n3'].map((peerId, i) => {

@@ -24,7 +24,7 @@ function describe({ nodes, events }: LiveCluster): unknown {
   return { logs, events };
 }
 
-test('the write of a leader that is cut off gives way to those of its successor', () => {
+test('the write of a partitioned leader is replaced by those of its successor', () => {
   const cluster = new LiveCluster({ seed: 1, size: 3 });
   pass(cluster, SECOND_MS);
   const [first = ''] = leaders(cluster);
@@ -59,7 +59,7 @@ test('a server that was stopped catches up', () => {
   assert.equal(cluster.nodes.get(leader)?.disk.log.at(-1)?.payload, 'w1');
 });
 
-test('the address tells all: the same happens again, in steps of any length', () => {
+test("a story's URL determines the run, whatever the step length", () => {
   const acts = [
     ...['900.write.n1', '900.write.n2', '900.write.n3'],
     ...['1000.stop.n1', '1400.cut.n2-n3', '1900.start.n1'],
@@ -78,7 +78,7 @@ test('the address tells all: the same happens again, in steps of any length', ()
   assert.equal(formatStory({ seed: again.seed, size: 3, acts: again.acts }), address);
 });
 
-test('an address that makes no sense is refused', () => {
+test('an invalid story URL is refused', () => {
   for (const address of ['size=9', 'seed=x', 'acts=1.stop.n4', 'acts=1.cut.n1', 'acts=1.burn.n1']) {
     assert.throws(() => parseStory(address), /^Error: the address has/, address);
   }

@@ -37,7 +37,7 @@ test('an empty log has no last entry and begins at 0', () => {
   assert.equal(log.nextIndex, 0);
 });
 
-test('an empty log behind a snapshot goes on from it (0.2)', () => {
+test('an empty log after a snapshot continues from it (0.2)', () => {
   const log = view([], 0, -1, { term: 2, index: 7 });
   assert.deepEqual(log.lastEntry, { term: 2, index: 7 });
   assert.equal(log.nextIndex, 8);
@@ -51,7 +51,7 @@ test('a log that ends before the snapshot is superseded by it', () => {
   assert.equal(log.nextIndex, 8);
 });
 
-test('truncation removes whole runs and cuts one', () => {
+test('truncation removes whole runs and shortens one', () => {
   const log = sample();
   log.truncate(6);
   assert.deepEqual(log.lastEntry, { term: 3, index: 5 });
@@ -62,7 +62,7 @@ test('truncation removes whole runs and cuts one', () => {
   );
 });
 
-test('a gap, and a term that falls, are errors of our own', () => {
+test('a gap or a decreasing term is an internal error', () => {
   const log = sample();
   assert.throws(() => log.append(4, 14), AssertionFailedError);
   assert.throws(() => log.append(3, 13), AssertionFailedError);
@@ -82,7 +82,7 @@ test('purged entries are unknown, except the one of the snapshot', () => {
   assert.equal(log.startIndex, 7);
 });
 
-test('a snapshot beyond the log starts the log anew behind it', () => {
+test('a snapshot beyond the log restarts the log after it', () => {
   const log = sample();
   assert.equal(log.setSnapshot({ term: 9, index: 40 }), true);
   assert.equal(log.nextIndex, 41);

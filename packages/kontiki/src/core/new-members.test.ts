@@ -27,7 +27,7 @@ for (const [from, to, isMajority] of [
   });
 }
 
-test('COMPARE_AND_SET that comes again after it was carried out is no refusal', () => {
+test('a retried COMPARE_AND_SET that was already executed is not refused', () => {
   const request = {
     mode: 'COMPARE_AND_SET',
     peers: voters('n1,n2,n3').voters,

@@ -5,7 +5,7 @@ import { LossyCluster } from './scenario/lossy-cluster.test-support.js';
 const SECOND_MS = 1000;
 const MINUTE_MS = 60 * SECOND_MS;
 
-/** The part of a time during which somebody leads. */
+/** The fraction of the time during which there is a leader. */
 function ledPart(cluster: LossyCluster, ms: number): number {
   const stepMs = 10;
   let led = 0;
@@ -16,7 +16,7 @@ function ledPart(cluster: LossyCluster, ms: number): number {
   return led / ms;
 }
 
-test('whose requests reach nobody costs the group few leaders, and leads when it can', () => {
+test('a preferred voter whose requests are lost disrupts little, and leads once it can', () => {
   const cluster = new LossyCluster({ seed: 5, size: 3, priorities: { n1: 1 } });
   cluster.pass(SECOND_MS);
   assert.equal(cluster.leaderId(), 'n1');
@@ -31,7 +31,7 @@ test('whose requests reach nobody costs the group few leaders, and leads when it
   assert.equal(cluster.leaderId(), 'n1');
 });
 
-test('a paused voter of higher priority with a longer log does not refuse for ever', () => {
+test('a paused voter of higher priority with a longer log does not refuse forever', () => {
   const cluster = new LossyCluster({ seed: 6, size: 3, priorities: { n1: 1 } });
   cluster.pass(SECOND_MS);
   const { engine } = cluster.node('n1');
@@ -47,7 +47,7 @@ test('a paused voter of higher priority with a longer log does not refuse for ev
   assert.equal(cluster.leaderId(), 'n1');
 });
 
-test('a voter of the highest priority that reaches one other only leaves the rest a leader', () => {
+test('a top-priority voter that reaches only one peer leaves the rest with a leader', () => {
   const priorities = { n1: 3, n2: 2, n3: 1 };
   const cluster = new LossyCluster({ seed: 7, size: 4, priorities });
   cluster.pass(SECOND_MS);

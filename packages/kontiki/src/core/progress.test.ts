@@ -56,7 +56,7 @@ test('heartbeats are paced by the last response and the last heartbeat (3.3, App
   assert.ok(heartbeatWaitMs(150, 80, 40) <= 0);
 });
 
-test('a heartbeat is due when the last answer waited, because this process stood still', () => {
+test('a heartbeat is due when the last reply was delayed by a process pause', () => {
   const follower = record(5);
   follower.lastSendMs = 1000;
   follower.lastHeartbeatSendMs = 1000;
@@ -66,7 +66,7 @@ test('a heartbeat is due when the last answer waited, because this process stood
   assert.equal(follower.heartbeatWaitMs(150, 1010), 75, 'an answer that came at once');
 });
 
-test('H-19: pauses grow with the errors, and the last one stays (Appendix A)', () => {
+test('H-19: the back-off grows with the errors up to its last step (Appendix A)', () => {
   const random = new FixedRandom();
   random.point = 0.5;
   const pause = (errors: number): number =>
@@ -77,14 +77,14 @@ test('H-19: pauses grow with the errors, and the last one stays (Appendix A)', (
   );
 });
 
-test('a pause varies between half and one and a half', () => {
+test('the back-off is jittered between 0.5 and 1.5 times its value', () => {
   const random = new FixedRandom();
   assert.equal(retryPauseMs([[1000, 1]], 1, random), 500);
   random.point = 1;
   assert.ok(retryPauseMs([[1000, 1]], 1, random) > 1499);
 });
 
-test('what is not acknowledged is sent again after the stream broke, and nothing before it', () => {
+test('after a stream breaks, only the unacknowledged entries are sent again', () => {
   const follower = record(5);
   follower.sent(5, 3);
   follower.sent(8, 2);
@@ -125,7 +125,7 @@ test('requests expire in the order in which they were sent', () => {
   assert.equal(follower.takePending(2, true), undefined);
 });
 
-test('entries get their turn between two heartbeats, however short the time-outs', () => {
+test('entries are sent between two heartbeats, however short the timeouts', () => {
   for (const rpcTimeoutMinMs of [1, 2, 3, 4]) {
     const follower = record(5);
     follower.lastHeartbeatSendMs = 1000;

@@ -44,7 +44,7 @@ test('a joint configuration needs a majority of each side', () => {
   assert.equal(hasMajority(joint, oneOf('n2,n3,n4')), true);
 });
 
-test('listeners and strangers never count (I-14)', () => {
+test('listeners and non-members never count (I-14)', () => {
   assert.equal(hasMajority(conf('n1,n2,n3', undefined, 'n4,n5'), oneOf('n1,n4,n5,n9')), false);
 });
 
@@ -77,23 +77,23 @@ test('a singleton has one voter on each side', () => {
   assert.equal(isSingleton(conf('n1,n2', 'n1')), false);
 });
 
-test('the majority level of sorted values (Appendix A)', () => {
+test('the majority index of sorted values (Appendix A)', () => {
   assert.equal(majorityIndex([7, -1, 5]), 5);
   assert.equal(majorityIndex([9, 3, 8, 4]), 4);
   assert.equal(majorityIndex([6]), 6);
 });
 
-test('levels of two sides combine to the smaller one', () => {
+test('the quorum indices of two sides combine to the smaller one', () => {
   const into = { min: 3, majority: 9, max: 12 };
   combineQuorumIndices(into, { min: 4, majority: 5, max: 10 });
   assert.deepEqual(into, { min: 3, majority: 5, max: 10 });
 });
 
-test('no voters have no level', () => {
+test('an empty voter set has no quorum index', () => {
   assert.equal(quorumIndices([], 0, { min: 0, majority: 0, max: 0 }), false);
 });
 
-test('voters of both sides are asked once each, and not oneself', () => {
+test('the other voters of both sides are asked once each', () => {
   const joint = conf('n3,n4', 'n1,n2,n3');
   assert.deepEqual(
     allVoters(joint).map((peer) => peer.id),

@@ -44,7 +44,7 @@ test('random faults break no invariant, and agreement returns (I-1 to I-10, I-19
   assert.ok(totals.transfers > 0, 'leadership was transferred');
 });
 
-test('whoever has a lease knows all that is committed (I-19, I-21, H-25)', () => {
+test('a leader with a lease knows every committed entry (I-19, I-21, H-25)', () => {
   let answered = 0;
   for (let seed = first; seed < first + count / 10; seed++) {
     const cluster = new RandomCluster(seed, 'leases');

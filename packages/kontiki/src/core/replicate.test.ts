@@ -50,7 +50,7 @@ test('heartbeats and data share one counter of call ids', () => {
   assert.equal(second?.callId, (first?.callId ?? 0) + 1);
 });
 
-test('an offer goes stale when something else was sent, and after a change of office', () => {
+test('an offer goes stale when something else was sent, and after a leadership change', () => {
   const single = leader();
   propose(single, 2);
   const { token } = entriesFor(single);
@@ -62,7 +62,7 @@ test('an offer goes stale when something else was sent, and after a change of of
   assert.equal(single.engine.commitSend('n2', next.token, 1, single.nowMs), undefined);
 });
 
-test('a short send goes on where it ended', () => {
+test('a partial send continues where it ended', () => {
   const single = leader();
   propose(single, 5);
   const { token, from, to } = entriesFor(single);
@@ -85,7 +85,7 @@ test('a stream begins with one probe, and has at most the allowed number in flig
   assert.equal(single.engine.nextFor('n2', single.nowMs).kind, 'idle');
 });
 
-test('requests keep their distance when one is asked for', () => {
+test('requests keep the configured minimum interval', () => {
   const single = leader({ appenderWaitTimeMinMs: 5 });
   single.nowMs += 5;
   single.replicate('n2');
@@ -119,7 +119,7 @@ test('H-18: replies to an older appender change nothing', () => {
   assert.equal(single.engine.commitIndex, 0);
 });
 
-test('I-11: heartbeats raise no match index, and nobody can promise what was not sent', () => {
+test('I-11: heartbeats raise no match index, and unsent entries cannot be acknowledged', () => {
   const single = leader();
   propose(single, 3);
   single.flush();
@@ -136,7 +136,7 @@ test('an unknown result is ignored', () => {
   assert.equal(single.engine.currentTerm, 1);
 });
 
-test('entries that are gone from the log are a case for a snapshot, and heartbeats go on', () => {
+test('purged entries require a snapshot, and heartbeats continue', () => {
   const single = leader();
   propose(single, 5);
   single.flush();
@@ -152,7 +152,7 @@ test('entries that are gone from the log are a case for a snapshot, and heartbea
   assert.equal(single.engine.nextFor('n3', single.nowMs).kind, 'snapshot');
 });
 
-test('a follower whose next entry is there but not the one before needs a snapshot', () => {
+test('a follower needs a snapshot when the entry before its next one is purged', () => {
   const single = leader();
   single.replicate('n3');
   propose(single, 5);
@@ -172,12 +172,12 @@ test('a follower whose next entry is there but not the one before needs a snapsh
     offer = single.engine.nextFor('n3', single.nowMs);
   }
   assert.equal(offer.kind, 'snapshot');
-  // Nothing was moved on the way.
+  // The match index has not changed.
   assert.equal(single.engine.followers(single.nowMs)[1]?.matchIndex, 5);
   assert.equal(single.engine.nextFor('n3', single.nowMs).kind, 'snapshot');
 });
 
-test('a follower that refuses what comes behind its snapshot gets another one', () => {
+test('a follower that refuses the entries after its snapshot gets another snapshot', () => {
   const single = leader();
   const { engine } = single;
   propose(single, 8);
@@ -200,7 +200,7 @@ test('a follower that refuses what comes behind its snapshot gets another one', 
   assert.equal(engine.nextFor('n3', single.nowMs).kind, 'snapshot');
 });
 
-test('a success of entries raises the match index to what the follower says', () => {
+test('a successful append raises the match index to what the follower reports', () => {
   const single = leader();
   propose(single, 5);
   single.flush();
@@ -213,7 +213,7 @@ test('a success of entries raises the match index to what the follower says', ()
   assert.equal(single.engine.commitIndex, 3);
 });
 
-test('a follower that has committed what it is sent again is known to hold it', () => {
+test('a follower that has already committed resent entries is known to hold them', () => {
   const single = leader();
   propose(single, 5);
   single.flush();
@@ -231,7 +231,7 @@ test('a follower that has committed what it is sent again is known to hold it', 
   assert.equal(single.engine.followers(single.nowMs)[0]?.matchIndex, 5);
 });
 
-test('a commit index beyond the own one proves nothing more', () => {
+test("a follower's commit index beyond the leader's proves nothing more", () => {
   const single = leader();
   propose(single, 3);
   single.flush();
@@ -242,7 +242,7 @@ test('a commit index beyond the own one proves nothing more', () => {
   assert.equal(single.engine.commitIndex, 0);
 });
 
-test('who has the first entry only gets a snapshot when the second has no previous', () => {
+test('a follower with only the first entry gets a snapshot when the second has no previous', () => {
   const state = {
     ...freshState('n1,n2,n3'),
     term: 2,
@@ -264,7 +264,7 @@ test('who has the first entry only gets a snapshot when the second has no previo
   assert.equal(engine.nextFor('n2', single.nowMs + 5).kind, 'snapshot');
 });
 
-test('a heartbeat for another thread has a call id that no request has', () => {
+test('a stand-in heartbeat has a call id that no request has', () => {
   const single = leader();
   const header = single.engine.standInHeartbeat('n2');
   propose(single, 1);

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { runScript } from './scenario/script.test-support.js';
 
-/** Upward to the package, because the compiled tests may lie in any folder of it. */
+/** Searches upward, because the compiled tests may be in any folder of the package. */
 function packageRoot(from: string): string {
   try {
     const manifest = JSON.parse(readFileSync(join(from, 'package.json'), 'utf8')) as {
@@ -27,7 +27,7 @@ for (const name of files) {
   const title = text.split('\n')[0]?.replace(/^#\s*/, '') ?? name;
   test(`${name}: ${title}`, () => {
     const actual = runScript(text);
-    // KONTIKI_REWRITE=1 writes the traces anew, to be reviewed as a difference.
+    // KONTIKI_REWRITE=1 regenerates the traces, to be reviewed as a diff.
     if (process.env['KONTIKI_REWRITE'] === '1') writeFileSync(path, actual);
     else assert.equal(actual, text);
   });

@@ -31,7 +31,7 @@ class Staging {
     this.engine.onSnapshotTransfer('n4', this.epoch, { index: 0, stage }, this.single.nowMs);
   }
 
-  /** Lets time pass in which these peers answer; says what has become of the change. */
+  /** Advances time while these peers reply. Returns the state of the change. */
   run(ms: number, answering = ['n2', 'n3']): 'failed' | 'staging' | 'joined' {
     const { single, engine } = this;
     for (const untilMs = single.nowMs + ms; single.nowMs < untilMs; ) {
@@ -84,7 +84,7 @@ test('a new peer that has all entries is not caught up before it has loaded its 
   assert.equal(staging.run(100, ALL), 'joined');
 });
 
-test('a new peer that said that it fetches a snapshot gets the time to load it', () => {
+test('a new peer that reports fetching a snapshot gets the time to load it', () => {
   const staging = new Staging();
   staging.engine.onSnapshotReply('n4', staging.epoch, { kind: 'loading' }, staging.single.nowMs);
   assert.equal(staging.run(5000), 'staging');

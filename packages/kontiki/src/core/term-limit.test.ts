@@ -7,7 +7,7 @@ import { freshState, GRANTED, SingleEngine } from './scenario/single.test-suppor
 
 const HUGE = 2 ** 53 - 1;
 
-/** Appends to an engine that follows n2 in term 1, and says how that was refused. */
+/** Appends to an engine that follows n2 in term 1, and returns the refusal. */
 function refusalOf(single: SingleEngine, request: Partial<AppendRequest>): string | undefined {
   const base = {
     leaderId: 'n2',
@@ -37,7 +37,7 @@ test('a term beyond what elections can reach is refused from a candidate', () =>
   assert.equal(single.engine.currentTerm, 0);
 });
 
-test('such a term in a reply neither ends an election nor an office', () => {
+test('an unreachable term in a reply ends neither an election nor a leadership', () => {
   const single = new SingleEngine(freshState('n1,n2,n3'));
   single.nowMs = single.engine.deadlineMs();
   single.engine.tick(single.nowMs);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { freshState, SingleEngine } from './scenario/single.test-support.js';
 
-/** Time passes until this leader asks n2, of higher priority, to take over. */
+/** Advances time until this leader sends TimeoutNow to n2, which has a higher priority. */
 function nextTimeoutNowId(single: SingleEngine): { transferId: number; atMs: number } {
   const { engine } = single;
   for (;;) {
@@ -24,7 +24,7 @@ function leader(): SingleEngine {
   return single;
 }
 
-test('a transfer that meets a yield to the same target is not given up when that refuses', () => {
+test('a transfer continues when a concurrent yield to the same target is refused', () => {
   const single = leader();
   const { engine } = single;
   const { transferId, atMs } = nextTimeoutNowId(single);
@@ -34,7 +34,7 @@ test('a transfer that meets a yield to the same target is not given up when that
   assert.ok(nextTimeoutNowId(single).atMs <= atMs + 75);
 });
 
-test('who hands over waits for a voter that still gets the last entries', () => {
+test('a hand-over waits for a voter that is still receiving the last entries', () => {
   const single = new SingleEngine(freshState('n1,n2,n3'), { logMetadataEnabled: false });
   single.lead(['n2', 'n3']);
   single.replicate('n2');
@@ -53,9 +53,9 @@ test('who hands over waits for a voter that still gets the last entries', () => 
 
 for (const [does, declines, pausesMs] of [
   ['declines is asked again soon', true, [1500, 1500, 1500]],
-  ['campaigns in vain is asked again later each time', false, [1500, 3000, 6000]],
+  ['loses its election is asked again later each time', false, [1500, 3000, 6000]],
 ] as const) {
-  test(`who ${does}`, () => {
+  test(`a target that ${does}`, () => {
     const single = leader();
     let last = nextTimeoutNowId(single);
     for (const pauseMs of pausesMs) {

@@ -35,7 +35,7 @@ function follow(single: SingleEngine): void {
   single.persistAll();
 }
 
-test('positions compare with missing ones (Appendix A)', () => {
+test('log positions are compared with missing ones (Appendix A)', () => {
   assert.equal(compareLastEntries(undefined, undefined), 0);
   assert.equal(compareLastEntries(undefined, { term: 0, index: 0 }), 0);
   assert.ok(compareLastEntries(undefined, { term: 1, index: 0 }) < 0);
@@ -43,7 +43,7 @@ test('positions compare with missing ones (Appendix A)', () => {
   assert.ok(compareLastEntries({ term: 2, index: 5 }, { term: 1, index: 9 }) > 0);
 });
 
-test('A1: a candidate that is no voter is refused, and its term is not taken over', () => {
+test('A1: a candidate that is not a voter is refused, and its term is not adopted', () => {
   const single = new SingleEngine(state());
   assert.equal(ask(single, { candidateId: 'n9', candidateTerm: 50 })?.granted, false);
   assert.equal(single.engine.currentTerm, 2);
@@ -53,14 +53,14 @@ test('A2: an old term is refused', () => {
   assert.equal(ask(new SingleEngine(state()), { candidateTerm: 1 })?.granted, false);
 });
 
-test('A3: one vote a term', () => {
+test('A3: one vote per term', () => {
   const single = new SingleEngine(state());
   assert.equal(ask(single, { candidateId: 'n2' })?.granted, true);
   assert.equal(ask(single, { candidateId: 'n3' })?.granted, false);
   assert.equal(ask(single, { candidateId: 'n2' })?.granted, true);
 });
 
-test('A4: a higher term is recognised although a leader is alive', () => {
+test('A4: a higher term is accepted although a leader is alive', () => {
   const single = new SingleEngine(state());
   follow(single);
   assert.equal(ask(single, { candidateTerm: 4 })?.granted, true);
@@ -75,24 +75,24 @@ test('A6, RATIS-2008: while the leader is heard, only it gets a pre-vote', () =>
   assert.equal(ask(single, { preVote: true })?.granted, true);
 });
 
-test('who loads a snapshot votes when the leader is heard no longer', () => {
+test('a server that loads a snapshot votes once the leader is silent', () => {
   const single = new SingleEngine(state());
   follow(single);
-  // It is open as long as the state machine loads, which may take minutes.
+  // The request stays open while the state machine loads, which may take minutes.
   assert.ok(single.engine.beginInstall('n3', 3, single.nowMs).accepted);
   assert.equal(ask(single, { preVote: true })?.granted, false);
   single.nowMs += 150;
   assert.equal(ask(single, { preVote: true })?.granted, true);
 });
 
-test('A7: a pre-vote looks at no term and changes none', () => {
+test('A7: a pre-vote neither checks nor changes the term', () => {
   const single = new SingleEngine(state());
   assert.equal(ask(single, { preVote: true, candidateTerm: 1 })?.granted, true);
   assert.equal(single.engine.currentTerm, 2);
   assert.equal(single.engine.votedFor, undefined);
 });
 
-test('B3, B4: the longer log decides before priorities', () => {
+test('B3, B4: the longer log takes precedence over priorities', () => {
   const priorities = new Map([['n1', 9]]);
   const longer = { term: 2, index: 6 };
   const shorter = { term: 2, index: 4 };
@@ -103,14 +103,14 @@ test('B3, B4: the longer log decides before priorities', () => {
   assert.equal(ask(new SingleEngine(state()), { candidateLastEntry: shorter })?.granted, false);
 });
 
-test('B6, B7: equal logs go by priority (P-1)', () => {
+test('B6, B7: priority decides between equal logs (P-1)', () => {
   const higher = new Map([['n1', 9]]);
   const lower = new Map([['n2', 9]]);
   assert.equal(ask(new SingleEngine(state(higher)), {})?.granted, false);
   assert.equal(ask(new SingleEngine(state(lower)), {})?.granted, true);
 });
 
-test('step C: a recognised candidate raises the term and restarts the timer, also refused', () => {
+test('step C: an accepted candidate raises the term and resets the timer, if refused too', () => {
   const single = new SingleEngine(state());
   single.nowMs = 100;
   const reply = ask(single, { candidateLastEntry: { term: 1, index: 1 } });
@@ -120,7 +120,7 @@ test('step C: a recognised candidate raises the term and restarts the timer, als
   assert.ok(single.engine.deadlineMs() >= 250);
 });
 
-test('step C: a candidate steps back for a higher term', () => {
+test('step C: a candidate steps down for a higher term', () => {
   const single = new SingleEngine(state());
   single.nowMs = 150;
   single.engine.tick(150);
@@ -140,7 +140,7 @@ function campaign(voters: string): { single: SingleEngine; electionId: number } 
   return { single, electionId: asked.electionId };
 }
 
-test('of two candidates at once the first by name gives no pre-vote, for a while', () => {
+test('of two simultaneous candidates, the first by name refuses pre-votes for a while', () => {
   const { single } = campaign('n1,n2,n3');
   assert.equal(ask(single, { preVote: true })?.granted, false);
   const candidateLastEntry = { term: 2, index: 6 };
@@ -149,7 +149,7 @@ test('of two candidates at once the first by name gives no pre-vote, for a while
   assert.equal(ask(single, { preVote: true })?.granted, true);
 });
 
-test('of two candidates at once the one that got its pre-votes gives none', () => {
+test('of two simultaneous candidates, the one that won its pre-vote grants none', () => {
   const { single, electionId } = campaign('n0,n1,n3');
   const rival = { preVote: true, candidateId: 'n0' };
   assert.equal(ask(single, rival)?.granted, true);
@@ -157,7 +157,7 @@ test('of two candidates at once the one that got its pre-votes gives none', () =
   assert.equal(ask(single, rival)?.granted, false);
 });
 
-test('A-2, I-3: a vote leaves only when it is durable', () => {
+test('A-2, I-3: a vote is sent only when it is durable', () => {
   const single = new SingleEngine(state());
   const request = { candidateId: 'n2', candidateTerm: 3, preVote: false };
   const candidateLastEntry = { term: 2, index: 5 };
@@ -174,13 +174,13 @@ test('H-16: an empty vote is no vote', () => {
   assert.equal(ask(single, { candidateTerm: 2 })?.granted, true);
 });
 
-test('the last entry is told, (0, -1) when there is none', () => {
+test('a vote reply carries the last entry, or (0, -1) when there is none', () => {
   assert.deepEqual(ask(new SingleEngine(state()), {})?.lastEntry, { term: 2, index: 5 });
   const fresh = new SingleEngine(freshState('n1,n2'));
   assert.deepEqual(ask(fresh, { preVote: true })?.lastEntry, { term: 0, index: -1 });
 });
 
-test('who was removed is told, also when its log is longer by what was never committed', () => {
+test('a removed server is told to shut down, even with a longer uncommitted log', () => {
   const configurations = ['n1,n2', 'n1'].map((voters, index) =>
     createConfiguration({ voters: peersOf(voters, new Map()), listeners: [] }, undefined, index),
   );
@@ -193,11 +193,11 @@ test('who was removed is told, also when its log is longer by what was never com
     ask(single, { candidateTerm: 50, candidateLastEntry: { term, index } })?.shouldShutdown;
   assert.equal(lastOf(2, 5), true);
   assert.equal(lastOf(2, 9), true);
-  // It may be a member by an entry that has not come here.
+  // The candidate may be a member through an entry that has not arrived here.
   assert.equal(lastOf(3, 7), false);
 });
 
-test('a listener votes for who may hold the entry that promotes it, and for nobody else', () => {
+test('a listener votes only for a candidate that may hold the entry that promotes it', () => {
   const conf = createConfiguration(
     { voters: peersOf('n2,n3', new Map()), listeners: peersOf('n1', new Map()) },
     undefined,
@@ -211,7 +211,7 @@ test('a listener votes for who may hold the entry that promotes it, and for nobo
   assert.equal(ask(single, { ...longer, candidateId: 'n3' })?.granted, false);
   assert.equal(single.engine.role, RaftPeerRole.LISTENER);
   assert.equal(single.engine.currentTerm, 3);
-  // Perhaps a new voter, too, by that entry.
+  // That entry may also have added the candidate as a voter.
   assert.equal(ask(listener(), { ...longer, candidateId: 'n4' })?.granted, true);
   assert.equal(ask(listener(), { preVote: true })?.granted, false);
   assert.equal(ask(listener(), {}), undefined);
@@ -220,7 +220,7 @@ test('a listener votes for who may hold the entry that promotes it, and for nobo
   assert.equal(ask(led, { ...longer, candidateTerm: 4, preVote: true })?.granted, false);
 });
 
-test('a candidate that lacks a change of the members which its state covers is refused', () => {
+test('a candidate that lacks a configuration change covered by its snapshot is refused', () => {
   const voters = peersOf('n1,n2', new Map());
   const changed = createConfiguration({ voters, listeners: [] }, undefined, 4);
   const configurations = [...state().configurations, changed];

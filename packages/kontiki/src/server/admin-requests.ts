@@ -15,7 +15,7 @@ import type { AdminResults } from './admin-results.js';
 import type { Division } from './division/division.js';
 import type { Membership } from './replication/membership.js';
 
-/** What admin requests need of the server. */
+/** What `AdminRequests` uses of the server. */
 export interface AdminHost {
   readonly id: RaftPeerId;
   readonly groupIds: readonly RaftGroupId[];
@@ -32,21 +32,21 @@ export interface AdminHost {
 /** Serves admin requests (spec: consensus 1.5, 5.2, 7.8). */
 export class AdminRequests {
   readonly #host: AdminHost;
-  readonly #outcomes: AdminResults;
+  readonly #results: AdminResults;
   readonly #timers: Timers;
 
-  constructor(host: AdminHost, outcomes: AdminResults, timers: Timers) {
+  constructor(host: AdminHost, results: AdminResults, timers: Timers) {
     this.#host = host;
-    this.#outcomes = outcomes;
+    this.#results = results;
     this.#timers = timers;
   }
 
   submit(request: AdminRequest, sink: ReplySink): void {
     const { kind } = request.operation;
-    const isQuestion = kind === 'groupList' || kind === 'groupInfo';
+    const isQuery = kind === 'groupList' || kind === 'groupInfo';
     const serve = () => this.#serve(request);
-    const outcome = isQuestion ? serve() : this.#outcomes.once(request, serve);
-    (kind === 'snapshotCreate' ? this.#inTime(outcome, request.timeoutMs) : outcome).then(
+    const result = isQuery ? serve() : this.#results.once(request, serve);
+    (kind === 'snapshotCreate' ? this.#withTimeout(result, request.timeoutMs) : result).then(
       (reply) => sink.onReply(reply),
       (error) => sink.onFailure(toError(error)),
     );
@@ -76,7 +76,7 @@ export class AdminRequests {
       }
       case 'snapshotCreate': {
         const division = this.#host.getDivision(request.groupId);
-        // Whoever waits no longer may ask again, for the same one.
+        // No timeout here: a client that timed out can retry and get the same snapshot.
         const index = await division.takeSnapshot(operation.creationGap, 0);
         return { ...this.#success(request), logIndex: index, commitInfos: division.commitInfos };
       }
@@ -94,14 +94,14 @@ export class AdminRequests {
     }
   }
 
-  /** Without a limit when that is 0. */
-  #inTime(outcome: Promise<RaftClientReply>, limitMs: number): Promise<RaftClientReply> {
-    if (limitMs === 0) return outcome;
+  /** A limit of 0 means no timeout. */
+  #withTimeout(result: Promise<RaftClientReply>, limitMs: number): Promise<RaftClientReply> {
+    if (limitMs === 0) return result;
     return new Promise((resolve, reject) => {
       const timer = this.#timers.schedule(limitMs, () => {
         reject(new TimeoutIOException('the snapshot was not taken in time'));
       });
-      outcome.then(resolve, reject).finally(() => timer.cancel());
+      result.then(resolve, reject).finally(() => timer.cancel());
     });
   }
 

@@ -21,7 +21,7 @@ function reply(success: boolean): RaftClientReply {
   };
 }
 
-test('a change that is asked for again is carried out once, for a while', async () => {
+test('a retried admin change is executed once until its result expires', async () => {
   let nowMs = 0;
   let changes = 0;
   const outcomes = new AdminResults(() => nowMs, 60_000);
@@ -42,7 +42,7 @@ test('a change that is asked for again is carried out once, for a while', async 
   assert.equal(changes, 3);
 });
 
-test('a change that failed is tried again', async () => {
+test('a failed admin change is executed again on retry', async () => {
   const outcomes = new AdminResults(() => 0, 60_000);
   const fail = () => Promise.reject(new RangeError('no room'));
   await assert.rejects(outcomes.once(request(1), fail), RangeError);

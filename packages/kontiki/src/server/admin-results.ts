@@ -1,20 +1,19 @@
 import type { AdminRequest, RaftClientReply } from '../protocol/requests.js';
 
-interface Known {
-  readonly outcome: Promise<RaftClientReply>;
-  /** When it was carried out; undefined: it is under way. */
+interface CachedResult {
+  readonly result: Promise<RaftClientReply>;
+  /** When the change completed; undefined while it is pending. */
   doneMs: number | undefined;
 }
 
 /**
- * What became of changes that administrators asked for. One may take longer than its client waits
- * for the answer; the client then asks again with the same ids, and must not be refused because of
- * what it has changed itself.
+ * The retry cache for admin changes. A change may outlast its client's timeout. The client then
+ * retries with the same ids, and must not be refused because of its own earlier attempt.
  */
 export class AdminResults {
   readonly #nowMs: () => number;
   readonly #expiryMs: number;
-  readonly #known = new Map<string, Known>();
+  readonly #known = new Map<string, CachedResult>();
 
   /** `expiryMs`: how long a success is remembered. */
   constructor(nowMs: () => number, expiryMs: number) {
@@ -22,7 +21,7 @@ export class AdminResults {
     this.#expiryMs = expiryMs;
   }
 
-  /** Carries a change out, unless it is under way or done: then all get its outcome. */
+  /** Executes a change, or returns the result of its pending or completed earlier attempt. */
   async once(
     { clientId, callId }: AdminRequest,
     change: () => Promise<RaftClientReply>,
@@ -30,16 +29,16 @@ export class AdminResults {
     this.#expire();
     const key = `${clientId.uuid} ${callId}`;
     const found = this.#known.get(key);
-    if (found !== undefined) return found.outcome;
-    const known: Known = { outcome: change(), doneMs: undefined };
+    if (found !== undefined) return found.result;
+    const known: CachedResult = { result: change(), doneMs: undefined };
     this.#known.set(key, known);
     try {
-      const reply = await known.outcome;
+      const reply = await known.result;
       if (reply.success) known.doneMs = this.#nowMs();
       else this.#known.delete(key);
       return reply;
     } catch (error) {
-      // Another attempt may do better.
+      // Failures are not cached: a retry may succeed.
       this.#known.delete(key);
       throw error;
     }

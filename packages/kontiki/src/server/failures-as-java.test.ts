@@ -20,7 +20,7 @@ function start(): Promise<MiniCluster> {
   return MiniCluster.start({ servers: 1, stateMachine: () => new RefusingStateMachine() });
 }
 
-test('an exception that Java knows goes to the client by its Java class', async () => {
+test('an exception that exists in Ratis reaches the client under its Java class name', async () => {
   await using cluster = await start();
   const { exception } = await cluster.write(bytes('a'));
   assert.ok(exception instanceof StateMachineException);
@@ -28,7 +28,7 @@ test('an exception that Java knows goes to the client by its Java class', async 
   assert.equal(exception.causeMessage, 'refused');
 });
 
-test('a stale read that is too far ahead is refused in the words of Java', async () => {
+test('a stale read that is too far ahead is refused with the message of Ratis', async () => {
   await using cluster = await start();
   const leader = await cluster.waitForLeader();
   const { exception } = await leader.submitClientRequest(
@@ -42,7 +42,7 @@ test('a stale read that is too far ahead is refused in the words of Java', async
   );
 });
 
-test('the removal of an unknown group is refused in the words of Java', async () => {
+test('the removal of an unknown group is refused with the message of Ratis', async () => {
   await using cluster = await start();
   const groupId = RaftGroupId.parse('11111111-2222-4333-8444-555555555555');
   await assert.rejects(

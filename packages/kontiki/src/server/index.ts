@@ -1,15 +1,15 @@
 /**
  * The server: hosts any number of groups, one `Division` each.
  *
- * - A `Division` opens its storage (`division-open.ts`) and hands what it found to a
- *   `DivisionCore`, which wires the parts together. Its `Driver` gives the engine one input at a
- *   time, has the `CommandRunner` carry out what the engine says, then lets appenders and updater
- *   work, until nothing is left.
- * - A client's write goes through `ClientRequests` and `WriteRequests` into the log, by `Appender`s
- *   to the followers, and once it is committed through the `Updater` to the state machine; its
- *   `PendingWrite` brings the reply back.
- * - What comes over the network arrives through the services of `rpc/ratis/server`, which know this
- *   layer by `handler.ts` only.
+ * - A `Division` opens its storage (`division-open.ts`) and passes it to a `DivisionCore`, which
+ *   wires the components together. The `Driver` feeds the engine one input at a time, has the
+ *   `CommandRunner` execute the resulting commands, and then runs the appenders and the updater
+ *   until no work is left.
+ * - A client write passes through `ClientRequests` and `WriteRequests` into the log. `Appender`s
+ *   replicate it, the `Updater` applies it once committed, and its `PendingWrite` returns the
+ *   reply.
+ * - Network requests arrive through the services in `rpc/ratis/server`, which depend on this layer
+ *   only through `handler.ts`.
  */
 export type { Authorize } from './access/access-control.js';
 export { Division, type LifeCycleState } from './division/division.js';

@@ -6,7 +6,7 @@ import { readServerConfig } from './shared/server-config.js';
 
 const MB = 1024 * 1024;
 
-test('listeners and their threads share the memory for messages that are not taken yet', () => {
+test('listeners and their threads share the memory limit for inbound messages', () => {
   const properties = new RaftProperties();
   const bytes = (processMb: number) =>
     inboundMemoryOf(readServerConfig(properties), processMb * MB);

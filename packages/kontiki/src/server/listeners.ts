@@ -2,7 +2,7 @@ import type { RpcServer, RpcTransport, ServiceDefinition, TlsOptions } from '../
 import { memoryBytes, openFilesMax } from '../runtime/index.js';
 import type { ServerConfig } from './shared/server-config.js';
 
-/** TLS by purpose; an unset one falls back to `default`, and that to plain text. */
+/** TLS options per service. An unset slot falls back to `default`, and then to plaintext. */
 export interface TlsSlots {
   readonly default?: TlsOptions;
   readonly server?: TlsOptions;
@@ -22,13 +22,13 @@ export interface BoundAddress {
   readonly port: number;
 }
 
-/** Whether the service has a port of its own; else it shares that of the servers. */
+/** True if the service has its own port rather than sharing the server-to-server port. */
 function hasOwnPort({ listeners }: ServerConfig, name: 'client' | 'admin'): boolean {
   const { port } = listeners[name];
   return port > 0 && port !== listeners.server.port;
 }
 
-/** What the callers of a service meet; undefined: plain text. */
+/** Returns the TLS options in effect for a service; undefined means plaintext. */
 export function tlsOfService(
   config: ServerConfig,
   tls: TlsSlots,
@@ -39,9 +39,9 @@ export function tlsOfService(
 }
 
 /**
- * Connections that a listener may have in each of its threads. All of them together leave half of
- * what the process may have open: a log that cannot open its next file fails, and whoever reaches
- * the port could bring that about.
+ * The connection limit per listener and thread. Together, listeners use at most half of the open
+ * file limit. Otherwise anyone who can reach the port could keep the log from opening its next
+ * file, which is fatal.
  */
 export function connectionsMaxOf(config: ServerConfig, openFiles = openFilesMax()): number {
   const { connectionsMax } = config;
@@ -50,22 +50,22 @@ export function connectionsMaxOf(config: ServerConfig, openFiles = openFilesMax(
   return Math.min(connectionsMax, Math.max(1, share));
 }
 
-/** Memory for messages that are not taken yet, of a listener in each of its threads. */
+/** The memory limit for unprocessed inbound messages, per listener and thread. */
 export function inboundMemoryOf(config: ServerConfig, processBytes = memoryBytes()): number {
   const { inboundBytesMax, transport } = config;
   const share = Math.min(inboundBytesMax, processBytes / 4) / acceptorsOf(config);
   return Math.max(share, 4 * transport.maxInboundMessageBytes);
 }
 
-/** Listeners, each in each of the threads for them. */
+/** The number of listeners times the number of I/O threads. */
 function acceptorsOf(config: ServerConfig): number {
   const listeners = 1 + Number(hasOwnPort(config, 'client')) + Number(hasOwnPort(config, 'admin'));
   return listeners * Math.max(1, config.ioThreads);
 }
 
 /**
- * The listeners of a server: the main one, and own ones for clients and administration where these
- * have ports of their own (spec: wire-grpc 3.2).
+ * A server's listeners: the main one, plus separate client and admin listeners if those have their
+ * own ports (spec: wire-grpc 3.2).
  */
 export class Listeners {
   readonly #main: RpcServer;
@@ -105,7 +105,7 @@ export class Listeners {
     return this.#admin.address;
   }
 
-  /** Rejects when one can't be bound; none listens then. */
+  /** Binds all listeners. If one fails, closes them all and rejects. */
   async listen(): Promise<void> {
     try {
       for (const server of this.#all()) await server.listen();

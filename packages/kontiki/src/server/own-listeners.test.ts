@@ -16,17 +16,17 @@ function listeners(fields: object, options = {}): (string | number | undefined)[
 }
 
 describe('listenAtOwnAddresses', () => {
-  it('takes the ports of the own addresses, on every interface', () => {
+  it("uses the ports of the server's own addresses, on every interface", () => {
     const peer = { address: 'a.example:1', clientAddress: 'a.example:2', adminAddress: '[::1]:3' };
     assert.deepEqual(listeners(peer), [undefined, 1, 2, 3]);
   });
 
-  it('stays on the loopback interface when nobody looks for it elsewhere', () => {
+  it('binds only to loopback when its address is a loopback address', () => {
     assert.equal(listeners({ address: '127.0.0.1:6000' })[0], '127.0.0.1');
     assert.equal(listeners({ address: '[::1]:6000' })[0], '::1');
   });
 
-  it('binds every listener by its own address', () => {
+  it('binds each listener according to its own address', () => {
     const hostsOf = (fields: object, options = {}) => {
       const properties = RaftProperties.from(options);
       listenAtOwnAddresses(properties, createPeer({ id: 'n0', ...fields }));
@@ -47,12 +47,12 @@ describe('listenAtOwnAddresses', () => {
     assert.match(hostsOf(local, { 'kontiki.monitoring.host': '::' }), /^127\.0\.0\.2 .* ::$/);
   });
 
-  it('leaves a configured port alone, and stays on the loopback interface', () => {
+  it('keeps a configured port and still binds to loopback', () => {
     const given = { 'raft.grpc.server.port': 7 };
     assert.deepEqual(listeners({ address: '127.0.0.1:6000' }, given).slice(0, 2), ['127.0.0.1', 7]);
   });
 
-  it('knows nothing without an own address', () => {
+  it('sets nothing when the server has no address', () => {
     assert.equal(listeners({})[1], 0);
   });
 });

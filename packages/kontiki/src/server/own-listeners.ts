@@ -23,9 +23,9 @@ function portOf(address: string): string {
 }
 
 /**
- * Fills in where a server listens, as far as the settings leave it open: at the ports of its own
- * addresses in the group, on every interface. A listener that others reach at a loopback address
- * binds to that address alone. Ratis picks a free port here, at which nobody would look for it.
+ * Fills in unset listener settings: the ports of the server's own addresses in the group, on every
+ * interface. A listener with a loopback address binds to that address only. (Ratis picks a free
+ * port instead, where no peer would find it.)
  */
 export function listenAtOwnAddresses(properties: RaftProperties, self: RaftPeer): void {
   if (self.address === '') return;
@@ -58,7 +58,7 @@ function bindHosts(properties: RaftProperties, self: RaftPeer): void {
   for (const { name, host } of services.filter(({ hasOwnPort }) => hasOwnPort)) {
     const key = `raft.grpc.${name}.host` as const;
     if (isLoopback(host)) properties.setIfUnset(key, host);
-    // It would inherit the loopback address of the main listener, and be out of reach.
+    // Otherwise it would inherit the main listener's loopback address and be unreachable.
     else if (isLocal) properties.setIfUnset(key, isIP(host) === 6 ? '::' : '0.0.0.0');
   }
 }

@@ -7,7 +7,7 @@ import { PauseMonitor } from './pause-monitor.js';
 
 const stalls = new Timer();
 
-/** What a monitor does after pauses of these lengths. */
+/** Returns the monitor's actions after pauses of these lengths. */
 function actionsAfter(pausesMs: readonly number[]): string[] {
   const actions: string[] = [];
   const manual = new ManualRuntime();
@@ -28,7 +28,7 @@ function actionsAfter(pausesMs: readonly number[]): string[] {
   return actions;
 }
 
-test('stalls are counted with their lengths, also those that are not logged', () => {
+test('stall durations are recorded, including those too short to be logged', () => {
   const before = stalls.count;
   actionsAfter([0, 5, 40, 250]);
   assert.equal(stalls.count - before, 2);

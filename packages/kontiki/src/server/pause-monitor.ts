@@ -5,13 +5,13 @@ import type { Histogram } from '../metrics/histogram.js';
 export interface PauseMonitorOptions {
   readonly runtime: Runtime;
   readonly logger: Logger;
-  /** A sleep that overruns by more is a pause. */
+  /** A timer that is late by more than this indicates a pause. */
   readonly thresholdMs: number;
-  /** Beyond it, leaders give up their office. */
+  /** After a longer pause, leaders step down. */
   readonly stepDownMs: number;
-  /** Beyond it, the server closes. */
+  /** After a longer pause, the server closes. */
   readonly closeMs: number;
-  /** Counts stalls with their lengths in milliseconds, also those that are too short to be told. */
+  /** Records stall durations in milliseconds, including those too short to be logged. */
   readonly stalls: Histogram;
   stepDown(): void;
   close(): void;
@@ -19,10 +19,10 @@ export interface PauseMonitorOptions {
 
 /** Short, because the part of a stall before the timer was due is not seen (Ratis: 300 ms). */
 const INTERVAL_MAX_MS = 100;
-/** Timers are late by less when nothing is wrong. */
+/** Normal timer jitter is below this. */
 const STALL_MIN_MS = 20;
 
-/** Notices when the whole process stood still, or its thread was blocked (spec: consensus 1.7). */
+/** Detects process pauses and a blocked event loop (spec: consensus 1.7). */
 export class PauseMonitor {
   readonly #options: PauseMonitorOptions;
   readonly #intervalMs: number;
@@ -38,7 +38,7 @@ export class PauseMonitor {
     const dueMs = runtime.clock.nowMs() + this.#intervalMs;
     const wake = () => {
       this.start();
-      this.#judge(runtime.clock.nowMs() - dueMs);
+      this.#check(runtime.clock.nowMs() - dueMs);
     };
     this.#timer = runtime.timers.schedule(this.#intervalMs, wake, true);
   }
@@ -48,11 +48,11 @@ export class PauseMonitor {
     this.#timer = undefined;
   }
 
-  #judge(pauseMs: number): void {
+  #check(pauseMs: number): void {
     const { thresholdMs, stepDownMs, closeMs, logger, stalls } = this.#options;
     if (pauseMs >= STALL_MIN_MS) stalls.record(pauseMs);
     if (pauseMs <= thresholdMs) return;
-    logger.log('warn', `the process stood still for ${Math.round(pauseMs)} ms`, { pauseMs });
+    logger.log('warn', `the process was paused for ${Math.round(pauseMs)} ms`, { pauseMs });
     if (pauseMs > closeMs) this.#options.close();
     else if (pauseMs > stepDownMs) this.#options.stepDown();
   }

@@ -8,7 +8,7 @@ import { GrpcTransport } from '../rpc/grpc/index.js';
 import { PeerConnections } from './peer-connections.js';
 import { ConnectionMetrics } from './telemetry/connection-metrics.js';
 
-test('a member with an address that nothing can have is told of once, and borne', () => {
+test('a member with an invalid address is logged once and tolerated', () => {
   const lines: string[] = [];
   const logger: Logger = {
     isEnabled: () => true,
@@ -27,7 +27,7 @@ test('a member with an address that nothing can have is told of once, and borne'
     new ConnectionMetrics(new MetricRegistries(), 'n1'),
     logger,
   );
-  // A Java leader commits any text.
+  // A Ratis leader commits any text as an address.
   for (const address of ['newhost', 'newhost', 'n2:98720', '']) {
     assert.equal(connections.stubsOf(createPeer({ id: 'n2', address })), undefined);
   }

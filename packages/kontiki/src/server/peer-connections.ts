@@ -9,15 +9,15 @@ import type { ConnectionMetrics } from './telemetry/connection-metrics.js';
 export interface PeerConnectionSettings {
   readonly heartbeatChannel: boolean;
   readonly requestTimeoutMs: number;
-  /** Connections for entries to each peer. */
+  /** The number of connections to each peer for log entries. */
   readonly appendConnections: number;
   readonly connectionPolicy: ConnectionPolicy;
   nowMs(): number;
 }
 
 /**
- * Connections to other servers, shared by all divisions of a server. They are kept by id and
- * address, so that two ids with one address do not disturb each other.
+ * Connections to other servers, shared by all divisions. They are keyed by id and address, so that
+ * two ids with the same address do not interfere.
  */
 export class PeerConnections {
   readonly #transport: RpcTransport;
@@ -25,7 +25,7 @@ export class PeerConnections {
   readonly #settings: PeerConnectionSettings;
   readonly #metrics: ConnectionMetrics;
   readonly #logger: Logger;
-  /** Undefined: nothing can have this address. */
+  /** An undefined value marks an invalid address. */
   readonly #byPeer = new Map<string, PeerStubs | undefined>();
   #closed = false;
 
@@ -44,8 +44,8 @@ export class PeerConnections {
   }
 
   /**
-   * Undefined for a peer without an address, or with one that nothing can have, and after the
-   * close. Members may have been given such an address by others, and must bear it.
+   * Returns undefined if the peer's address is empty or invalid, or after `close`. An invalid
+   * address must not throw, since it may come from a replicated configuration.
    */
   stubsOf(peer: RaftPeer): PeerStubs | undefined {
     const { address } = peer;

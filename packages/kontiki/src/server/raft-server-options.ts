@@ -16,42 +16,43 @@ import { listenAtOwnAddresses } from './own-listeners.js';
 
 /** Options of `RaftServer.create`. */
 export interface RaftServerOptions {
-  /** Name of this server in its groups. */
+  /** This server's peer id in all of its groups. */
   readonly id: RaftPeerId;
-  /** The groups to serve; groups found on disk are served besides. */
+  /** The group to serve; use `groups` for several. Groups found on disk are served as well. */
   readonly group?: RaftGroup;
   readonly groups?: readonly RaftGroup[];
   /**
-   * The machine of the only group, or a machine for each group, also those found on disk: a new one
-   * each time, since a group that is removed may be added again.
+   * The state machine of the only group. For several groups, including those found on disk, use
+   * `stateMachineRegistry`, which must return a new state machine on each call, since a removed
+   * group may be added again.
    */
   readonly stateMachine?: StateMachine;
   readonly stateMachineRegistry?: StateMachineRegistry;
-  /** Configuration by key, as values or text. */
+  /** Settings by name, as typed values or text. */
   readonly options?: RaftOptions;
-  /** Configuration that exists already; `options` are set on a copy of it. */
+  /** Existing settings; `options` are applied to a copy of them. */
   readonly properties?: RaftProperties;
   /**
-   * For the given groups. FORMAT wants no directory, RECOVER wants one; AUTO,
-   * the default, recovers what is there and formats what is not.
+   * How to open the given groups. FORMAT requires that no directory exists, and RECOVER that one
+   * does. AUTO, the default, recovers an existing directory and formats a missing one.
    */
   readonly startupOption?: StartupOption | 'AUTO';
   readonly tls?: TlsSlots;
-  /** Refuses more than the keys `kontiki.access.*` do; default: they alone decide. */
+  /** An access check in addition to the `kontiki.access.*` settings. It can only refuse more. */
   readonly authorize?: Authorize;
-  /** Default: gRPC. */
+  /** The RPC transport. Default: gRPC. */
   readonly transport?: RpcTransport;
-  /** Where spans are recorded; default: as `raft.otel.tracing.enabled` says. */
+  /** Records spans. Default: determined by `raft.otel.tracing.enabled`. */
   readonly tracing?: Tracing;
   readonly runtime?: Runtime;
   readonly fileSystem?: VirtualFileSystem;
-  /** Default: nothing is logged. */
+  /** Receives the server's log messages. Default: nothing is logged. */
   readonly logger?: Logger;
 }
 
 /**
- * The groups of the options. Throws InvalidArgumentError when this server is not in one of them, or
- * one occurs twice.
+ * Returns the groups in the options. Throws InvalidArgumentError if this server is not a member of
+ * one of them, or a group occurs twice.
  */
 export function groupsOf(options: RaftServerOptions): RaftGroup[] {
   const groups = [
@@ -70,8 +71,8 @@ export function groupsOf(options: RaftServerOptions): RaftGroup[] {
 }
 
 /**
- * The configuration of the options, with the listeners at this server's own addresses unless it
- * says otherwise. Throws ConfigurationError on a value that is not acceptable.
+ * Returns the settings in the options. Listeners default to this server's own addresses. Throws
+ * ConfigurationError on an invalid value.
  */
 export function propertiesOf(options: RaftServerOptions): RaftProperties {
   const properties = givenProperties(options);
@@ -87,13 +88,13 @@ function givenProperties(options: RaftServerOptions): RaftProperties {
   const lookups = PROCESS_LOOKUPS;
   const context = logger === undefined ? { lookups } : { lookups, logger };
   const given = RaftProperties.ofBoth(options.properties, options.options, context);
-  // The listeners' addresses are set on it: the caller's own object stays as it is.
+  // Listener addresses are set on the result, so never return the caller's own object.
   return given === options.properties ? given.copy() : given;
 }
 
 /**
- * Gives each group its machine. Throws InvalidArgumentError when both or none of the two options
- * are set.
+ * Returns the registry that supplies each group's state machine. Throws InvalidArgumentError unless
+ * exactly one of `stateMachine` and `stateMachineRegistry` is set.
  */
 export function registryOf(options: RaftServerOptions): StateMachineRegistry {
   const { stateMachine, stateMachineRegistry } = options;
@@ -104,7 +105,7 @@ export function registryOf(options: RaftServerOptions): StateMachineRegistry {
   let first: RaftGroupId | undefined;
   return (groupId) => {
     first ??= groupId;
-    // One machine can't hold the state of two groups.
+    // One state machine cannot serve two groups.
     return first.equals(groupId) ? stateMachine : undefined;
   };
 }

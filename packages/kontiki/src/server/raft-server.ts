@@ -58,13 +58,13 @@ import { readServerConfig, type ServerConfig } from './shared/server-config.js';
 import { SnapshotTransfers } from './snapshot/send/snapshot-transfers.js';
 import { ConnectionMetrics } from './telemetry/connection-metrics.js';
 
-/** More would not be faster, and take more memory and files at a time. */
+/** Higher concurrency is no faster, and uses more memory and open files. */
 const GROUPS_AT_ONCE = 64;
 
-/** How long open calls may go on when the server closes. */
+/** How long in-flight calls may continue when the server closes. */
 const CLOSE_GRACE_MS = 1000;
 
-/** Resolves when some work has ended, to its error if it has failed, or after `limitMs`. */
+/** Resolves when `work` settles (to its error if it failed), or after `limitMs`. */
 function settledWithin(work: Promise<void>, limitMs: number, timers: Timers): Promise<unknown> {
   return new Promise((resolve) => {
     const timer = timers.schedule(limitMs, () => resolve(undefined));
@@ -76,27 +76,27 @@ function settledWithin(work: Promise<void>, limitMs: number, timers: Timers): Pr
   });
 }
 
-/** What was begun, to be waited for later: until then, nobody misses its error. */
+/** Lets started work be awaited later without causing an unhandled rejection in the meantime. */
 function settled(work: Promise<void> | undefined): () => Promise<void> {
-  const outcome = Promise.resolve(work).then(
+  const result = Promise.resolve(work).then(
     () => undefined,
     (error: unknown) => toError(error),
   );
   return async () => {
-    const error = await outcome;
+    const error = await result;
     if (error !== undefined) throw error;
   };
 }
 
-/** A server that takes part in any number of groups. */
+/** A Raft server. It can be a member of any number of groups. */
 export class RaftServer {
   readonly id: RaftPeerId;
   readonly properties: RaftProperties;
-  /** Changes the configuration while the server runs, as far as that can be done. */
+  /** Changes the reloadable settings while the server is running. */
   readonly reconfiguration: ServerReconfiguration;
-  /** What is measured in this server. */
+  /** This server's metrics. */
   readonly metrics = new MetricRegistries();
-  /** What is measured of the process. */
+  /** Metrics of the Node.js process. */
   readonly processMetrics: MetricRegistry;
   readonly #config: ServerConfig;
   readonly #logger: Logger;
@@ -124,10 +124,9 @@ export class RaftServer {
   #starting: Promise<void> | undefined;
   #opening: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
-  /** Additions of groups happen one after the other. */
-  /** Groups that are being added, by id. */
+  /** Pending additions by group id. Additions of the same group run one at a time. */
   readonly #additions = new Map<string, Promise<void>>();
-  /** Groups that are on their way out, by id: a new division must not find their directories. */
+  /** Pending removals by group id. A new division must not open a directory being removed. */
   readonly #removals = new Map<string, Promise<void>>();
 
   private constructor(options: RaftServerOptions) {
@@ -176,8 +175,8 @@ export class RaftServer {
       this.#monitoring = new MonitoringServer(this, monitoring, this.#runtime.clock, this.#logger);
     }
     const { clock, timers } = this.#runtime;
-    const outcomes = new AdminResults(() => clock.nowMs(), this.#config.retryCacheExpiryMs);
-    this.#admin = new AdminRequests(this, outcomes, timers);
+    const adminResults = new AdminResults(() => clock.nowMs(), this.#config.retryCacheExpiryMs);
+    this.#admin = new AdminRequests(this, adminResults, timers);
     const router = new RequestRouter(this, this.#admin, new SparseWarnings(this.#logger, clock));
     this.#clientService = new ClientProtocolService(
       router,
@@ -202,16 +201,16 @@ export class RaftServer {
   }
 
   /**
-   * A server that is not started. Throws InvalidArgumentError or ConfigurationError on options that
-   * are not acceptable, TlsConfigurationError on a TLS slot that can't be used.
+   * Creates a server without starting it. Throws InvalidArgumentError or ConfigurationError on
+   * invalid options, and TlsConfigurationError on an unusable TLS slot.
    */
   static create(options: RaftServerOptions): RaftServer {
     return new RaftServer(options);
   }
 
   /**
-   * Opens the groups, then accepts requests. Rejects when one can't be opened or a port is taken;
-   * everything is closed again then.
+   * Opens the groups, then accepts requests. Rejects if a group cannot be opened or a port is in
+   * use; nothing is left open.
    */
   start(): Promise<void> {
     this.#starting ??= this.#start();
@@ -219,15 +218,15 @@ export class RaftServer {
   }
 
   /**
-   * New connections, to and from this server, use other certificates; those that are open keep
-   * theirs. Slots that are not given stay. Throws InvalidArgumentError for a slot that the server
-   * was made without, TlsConfigurationError for an unusable one; all slots then stay as they were.
+   * Replaces the certificates for new inbound and outbound connections; open connections keep
+   * theirs. Omitted slots are unchanged. Throws InvalidArgumentError for a slot that the server was
+   * created without, and TlsConfigurationError for an unusable one; no slot is changed then.
    */
   updateTls(tls: TlsSlots): void {
     this.#tls.renew(tls, this.#transport.updateTls);
   }
 
-  /** Why new TLS connections fail by now, such as a certificate that expired while in use. */
+  /** The reason why new TLS connections fail, if any, such as an expired certificate. */
   get tlsFault(): string | undefined {
     return this.#tls.fault();
   }
@@ -243,9 +242,9 @@ export class RaftServer {
   }
 
   /**
-   * Before a close that is planned: this server asks for no votes any more, and another one takes
-   * over each group that it leads, so that writes need not wait until its loss is noticed. Resolves
-   * when that is done, or nobody can take over. Never rejects.
+   * Prepares for a planned shutdown: stops starting elections and transfers the leadership of every
+   * group that this server leads, so that writes need not wait for an election timeout. Resolves
+   * when the transfers are done or no peer can take over. Never rejects.
    */
   handOver(): Promise<void> {
     return inParallel(this.#divisions.values(), GROUPS_AT_ONCE, async (division) => {
@@ -253,7 +252,7 @@ export class RaftServer {
         if (await division.handOver()) return;
         this.#logger.log('info', `${division.memberId} still leads: no other voter keeps up`);
       } catch (error) {
-        // It closes already.
+        // The division is already closing.
         this.#logger.log('info', `${division.memberId} was not handed over: ${messageOf(error)}`);
       }
     });
@@ -261,7 +260,7 @@ export class RaftServer {
 
   /** Closes all groups, then the listeners. Idempotent; never rejects. */
   close(): Promise<void> {
-    // Not at once: a state machine that is told of it may close the server, too.
+    // Deferred, because a state machine notified of the shutdown may call `close` again.
     this.#closing ??= Promise.resolve().then(() => this.#close());
     return this.#closing;
   }
@@ -270,12 +269,12 @@ export class RaftServer {
     return this.close();
   }
 
-  /** It was closed, or closes, by whoever it was: it does so itself after a very long pause. */
+  /** True once closing has begun. The server also closes itself after a very long process pause. */
   get isClosed(): boolean {
     return this.#closing !== undefined;
   }
 
-  /** All groups are open, and requests are accepted; `start` has resolved. */
+  /** True once `start` has resolved: all groups are open and requests are accepted. */
   get isStarted(): boolean {
     return this.#isStarted;
   }
@@ -297,7 +296,7 @@ export class RaftServer {
     return this.#listeners.adminAddress;
   }
 
-  /** Where metrics and health are served; undefined when they are not. */
+  /** The address of the metrics and health endpoint; undefined if it is disabled. */
   get monitoringAddress(): BoundAddress | undefined {
     return this.#monitoring?.address;
   }
@@ -306,21 +305,19 @@ export class RaftServer {
     return this.#divisions.get(groupId.uuid);
   }
 
-  /** Throws GroupMismatchException when the group is not hosted here. */
+  /** Returns a group's division. Throws GroupMismatchException if the group is not hosted here. */
   getDivision(groupId: RaftGroupId): Division {
     const division = this.findDivision(groupId);
     if (division !== undefined) return division;
     throw new GroupMismatchException(`${this.id}: ${groupId} not found.`);
   }
 
-  /**
-   * Carries a client's request out, without a socket. Rejects with errors that no reply can tell.
-   */
+  /** Executes a client request in process. Rejects with errors that a reply cannot carry. */
   async submit(request: RaftClientRequest): Promise<RaftClientReply> {
     return this.getDivision(request.groupId).submitClientRequest(request);
   }
 
-  /** Carries an admin request out, without a socket. */
+  /** Executes an admin request in process. */
   submitAdmin(request: AdminRequest): Promise<RaftClientReply> {
     return new Promise((resolve, reject) => {
       this.#admin.submit(request, { onReply: resolve, onFailure: reject });
@@ -328,14 +325,14 @@ export class RaftServer {
   }
 
   /**
-   * Hosts another group from now on. Rejects with AlreadyExistsException,
-   * AlreadyClosedException, or what its start fails with.
+   * Starts hosting another group. Rejects with AlreadyExistsException, AlreadyClosedException, or
+   * the error that prevented the group from starting.
    */
   async addGroup(group: RaftGroup, format: boolean): Promise<void> {
     const { uuid } = group.groupId;
     const before = this.#additions.get(uuid) ?? Promise.resolve();
     const addition = before.then(() => this.#add(group, format ? 'FORMAT' : 'RECOVER'));
-    const end = addition.catch(() => undefined); // told to who asked for it
+    const end = addition.catch(() => undefined); // reported to the caller below
     this.#additions.set(uuid, end);
     try {
       await addition;
@@ -345,9 +342,9 @@ export class RaftServer {
   }
 
   /**
-   * Hosts a group no longer, and disposes of its directory if asked. Rejects
-   * with GroupMismatchException, or with StorageUnavailableError when the directory stays: the
-   * group is closed then, and another attempt goes on from there.
+   * Stops hosting a group, and deletes or renames its directory if requested. Rejects with
+   * GroupMismatchException, or with StorageUnavailableError if the directory cannot be removed; the
+   * group is then closed, and calling again resumes the removal.
    */
   async removeGroup(
     groupId: RaftGroupId,
@@ -360,13 +357,13 @@ export class RaftServer {
     const { uuid } = groupId;
     this.#divisions.delete(uuid);
     const removal = this.#remove(division, options).catch((error: unknown) => {
-      // The group would be back at the next start: until then, its removal can be tried again.
+      // The group would reappear at the next start, so keep it listed to allow a retry.
       if (division.storageDirectory !== undefined) this.#divisions.set(uuid, division);
       throw error;
     });
     this.#removals.set(
       uuid,
-      removal.catch(() => undefined), // told to who asked for it
+      removal.catch(() => undefined), // reported to the caller below
     );
     try {
       await removal;
@@ -379,7 +376,7 @@ export class RaftServer {
     division: Division,
     options: { readonly deleteDirectory: boolean; readonly renameDirectory: boolean },
   ): Promise<void> {
-    // The server may have yet to open it, or be at it. A start that hangs is given up.
+    // The division may not be open yet. Wait for its start, unless that hangs.
     const { closeTimeoutMs } = this.#config;
     const failure = await settledWithin(division.start(), closeTimeoutMs, this.#runtime.timers);
     await division.close(true);
@@ -387,12 +384,15 @@ export class RaftServer {
     const { storageDirectory: rootDirectory } = division;
     const { deleteDirectory, renameDirectory } = options;
     if (rootDirectory === undefined) {
-      // It was never this server's: another one has it, or the disk fails. It would come back.
+      // The directory was never locked (another process holds it, or the disk failed), so it cannot
+      // be removed and the group would reappear.
       if (failure !== undefined && (deleteDirectory || renameDirectory)) throw failure;
       return;
     }
     if (division.isStorageOpen && (deleteDirectory || renameDirectory)) {
-      throw new StorageUnavailableError(`${rootDirectory} stays: its disk does not answer`);
+      throw new StorageUnavailableError(
+        `${rootDirectory} was not removed: its disk is unresponsive`,
+      );
     }
     await removeGroupStorage({
       ...this.#removal(),
@@ -425,7 +425,7 @@ export class RaftServer {
     this.#logger.log('info', `serves ${count} ${count === 1 ? 'group' : 'groups'} at ${address}`);
   }
 
-  /** Stops where it is when the server is closed meanwhile. */
+  /** Stops early if the server is closed in the meantime. */
   async #open(): Promise<void> {
     await finishRemovals(this.#config.storageDirs, this.#removal());
     const onDisk = await discoverGroups(this.#config.storageDirs, this.#fileSystem);
@@ -437,14 +437,14 @@ export class RaftServer {
     }
     for (const uuid of onDisk) this.#registerFound(RaftGroupId.parse(uuid));
     const [first, ...others] = this.#divisions.values();
-    // Health is told while a long log is read.
+    // Serve health checks while a long log is being loaded.
     const monitoring = settled(this.#monitoring?.listen());
-    // A directory that is in use is found before a port that is, and tells more.
+    // Open one group first: a locked directory is a more useful error than a port in use.
     if (first !== undefined) await this.#startFound(first);
     await monitoring();
     this.#checkOpen();
-    // Those that start early need answers from elsewhere meanwhile; one that has not started says
-    // so.
+    // Listen now, because groups that start early need to communicate. A group that has not started
+    // replies that it is not ready.
     await this.#listeners.listen();
     await inParallel(others, GROUPS_AT_ONCE, (division) => {
       this.#checkOpen();
@@ -453,7 +453,7 @@ export class RaftServer {
     this.#checkOpen();
   }
 
-  /** One that is removed while it starts takes nobody along. */
+  /** A group that is removed while starting does not fail the server's start. */
   async #startFound(division: Division): Promise<void> {
     try {
       await division.start();
@@ -464,7 +464,7 @@ export class RaftServer {
     }
   }
 
-  /** A group that is on disk but was not given: its configuration comes from there (spec: M-2). */
+  /** Hosts a group found only on disk, using its stored configuration (spec: M-2). */
   #registerFound(groupId: RaftGroupId): void {
     if (this.#divisions.has(groupId.uuid)) return;
     const stateMachine = this.#newMachine(groupId);
@@ -484,7 +484,7 @@ export class RaftServer {
     throw new IllegalArgumentException(`there is no state machine for ${groupId}`);
   }
 
-  /** Refuses one that may hold the state of another group, or of this one before its removal. */
+  /** Refuses a used state machine, which may hold the state of another or a removed group. */
   #newMachine(groupId: RaftGroupId): StateMachine | undefined {
     const stateMachine = this.#registry(groupId);
     if (stateMachine === undefined || !this.#usedMachines.has(stateMachine)) return stateMachine;
@@ -536,7 +536,8 @@ export class RaftServer {
     if (existing !== undefined && !existing.isHalfMade) {
       throw new AlreadyExistsException(`${this.id}: ${groupId} already exists.`);
     }
-    // Without one, what exists stays: it may wait for its first leader.
+    // Get the state machine first: if there is none, keep the existing division, which may be
+    // waiting for its first leader.
     const stateMachine = this.#machineFor(groupId);
     if (existing !== undefined) {
       await this.removeGroup(groupId, { deleteDirectory: true, renameDirectory: false });
@@ -547,7 +548,7 @@ export class RaftServer {
       await division.start();
     } catch (error) {
       this.#divisions.delete(groupId.uuid);
-      // It was not told of anything yet.
+      // The state machine was never initialized, so it can be reused.
       if (division.storageDirectory === undefined) this.#usedMachines.delete(stateMachine);
       throw error;
     }
@@ -555,12 +556,12 @@ export class RaftServer {
 
   async #close(): Promise<void> {
     this.#pauses.stop();
-    // A group that is being added is closed like the others, and its addition rejects.
+    // A group being added is closed like the others, and `addGroup` rejects.
     const divisions = [...this.#divisions.values()];
     for (const division of divisions) division.serverCloses();
     await Promise.all(divisions.map((division) => division.close()));
-    // What is being opened can only be closed once it is open, unless its disk hangs; whoever
-    // started it hears of a failure.
+    // Wait for pending starts, additions and removals, unless the disk hangs. Their errors are
+    // reported to their callers.
     const open = [this.#opening, ...this.#additions.values(), ...this.#removals.values()];
     const settled = Promise.allSettled(open).then(() => undefined);
     await settledWithin(settled, this.#config.closeTimeoutMs, this.#runtime.timers);

@@ -3,14 +3,14 @@ import type { RaftProperties } from '../config/raft-properties.js';
 import { type ChangeResult, type Reconfigurable, reconfigure } from '../config/reconfiguration.js';
 import { IllegalStateException } from '../protocol/exceptions.js';
 
-/** How far the last reconfiguration got. */
+/** The status of the latest reconfiguration. */
 export interface ReconfigurationStatus {
-  /** Milliseconds since the epoch; undefined before the first one. */
+  /** The start time in milliseconds since the epoch; undefined before the first reconfiguration. */
   readonly startTimeMs: number | undefined;
-  /** Undefined while one runs. */
+  /** The end time; undefined while the reconfiguration is running. */
   readonly endTimeMs: number | undefined;
   readonly results: readonly ChangeResult[];
-  /** Why the new configuration could not be had at all. */
+  /** The error, if the new settings could not be loaded. */
   readonly error: Error | undefined;
 }
 
@@ -22,8 +22,8 @@ const NEVER: ReconfigurationStatus = {
 };
 
 /**
- * Applies a new configuration in the background, one at a time. `load` gets it,
- * such as from a file.
+ * Applies new settings in the background, one run at a time. `load` supplies the settings, for
+ * example from a file.
  */
 export class ReconfigurationTask {
   readonly #target: Reconfigurable;
@@ -41,7 +41,7 @@ export class ReconfigurationTask {
     return this.#status;
   }
 
-  /** Throws IllegalStateException while one runs, and after the shutdown. */
+  /** Starts a run. Throws IllegalStateException if one is in progress, or after `shutdown`. */
   start(): void {
     if (this.#isShutDown) throw new IllegalStateException('The server is stopped.');
     if (this.#running !== undefined) {
@@ -55,13 +55,13 @@ export class ReconfigurationTask {
     });
   }
 
-  /** Resolves when the one that runs, if any, has ended. */
+  /** Resolves when the current run, if any, has finished. */
   async settled(): Promise<ReconfigurationStatus> {
     await this.#running;
     return this.#status;
   }
 
-  /** No more can be started; one that runs comes to its end. */
+  /** Prevents new runs and waits for the current one to finish. */
   async shutdown(): Promise<void> {
     this.#isShutDown = true;
     await this.#running;

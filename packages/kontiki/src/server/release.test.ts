@@ -47,7 +47,7 @@ test('a server that cannot lock its storage fails to start and leaves its port f
   assert.equal(next.address.port, second);
 });
 
-test('a server belongs to the group that it is given; without a group it needs none', () => {
+test('a server must be a member of its given group, but may have no group', () => {
   const create = (id: string, isInGroup: boolean) =>
     RaftServer.create({
       id,
@@ -62,7 +62,7 @@ test('a server belongs to the group that it is given; without a group it needs n
 });
 
 for (const when of ['looks for groups', 'opens its group']) {
-  test(`a server that is closed while it ${when} does not start, and frees all`, async (t) => {
+  test(`a server closed while it ${when} does not start, and releases everything`, async (t) => {
     const directory = await temporaryDirectory(t);
     const [port = 0] = await findFreePorts(1);
     const server = serverAt(port, directory);

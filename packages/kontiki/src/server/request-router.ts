@@ -25,7 +25,7 @@ export interface DivisionFinder {
   getDivision(groupId: RaftGroupId): Division;
 }
 
-/** Routes what comes in over the services by group (spec: M-1). */
+/** Routes incoming requests to their group's division (spec: M-1). */
 export class RequestRouter implements RaftServerHandler {
   readonly #finder: DivisionFinder;
   readonly #admin: AdminRequests;

@@ -6,7 +6,7 @@ import { readServerConfig, type ServerConfig } from './shared/server-config.js';
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
-/** Puts the new value where it is read whenever it is needed. */
+/** Copies a new value into the live configuration. */
 type Apply = (to: Mutable<ServerConfig>, from: ServerConfig) => void;
 
 const snapshot: Apply = (to, from) => {
@@ -27,8 +27,8 @@ function own(field: keyof ServerConfig): Apply {
 }
 
 /**
- * Keys that a server takes while it runs (spec: config 11). Time-outs of elections are not among
- * them: leases rest on their being the same on all members.
+ * The settings that can change at run time (spec: config 11). Election timeouts are excluded,
+ * because leases rely on their being the same on all members.
  */
 const KEYS: Readonly<Record<ReconfigurableKey, Apply>> = {
   'raft.server.snapshot.auto.trigger.enabled': snapshot,
@@ -62,13 +62,13 @@ function isReconfigurable(name: string): name is ReconfigurableKey {
   return Object.hasOwn(KEYS, name);
 }
 
-/** Changes the configuration of a server that runs, key by key. */
+/** Changes the settings of a running server, one at a time. */
 export class ServerReconfiguration implements Reconfigurable {
   readonly properties: RaftProperties;
   readonly #config: ServerConfig;
   readonly #check: (next: ServerConfig) => void;
 
-  /** `check` throws for a configuration that does not fit the server otherwise. */
+  /** `check` throws if the new configuration does not suit this server. */
   constructor(
     properties: RaftProperties,
     config: ServerConfig,
@@ -87,7 +87,10 @@ export class ServerReconfiguration implements Reconfigurable {
     return isReconfigurable(name);
   }
 
-  /** Throws ConfigurationError when the value is not acceptable, by itself or with the others. */
+  /**
+   * Sets one setting, or unsets it if `newValue` is undefined. Throws ConfigurationError if the
+   * value is invalid, alone or in combination with the other settings.
+   */
   reconfigureProperty(name: string, newValue: string | undefined): string | undefined {
     const next = this.properties.copy();
     if (newValue === undefined) next.unset(name);

@@ -33,7 +33,7 @@ function identityOf(commonName: string): TlsOptions {
   };
 }
 
-test('servers and clients of one authority work together, and time out in time', async (t) => {
+test('servers and clients of one CA work together, and timeouts are honored', async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'kontiki-tls-'));
   const ports = await findFreePorts(3);
   const group = createGroup(

@@ -23,8 +23,8 @@ export const CAUSE_MUTANTS: readonly Mutant[] = [
     title: 'reply to a snapshot request before the term is durable',
     consequence: 'a term that was announced is forgotten in a power failure',
     source: 'server/snapshot/receive/snapshot-installs.ts',
-    from: 'this.#termDurable().then(() => answer)',
-    to: 'answer',
+    from: 'this.#termDurable().then(() => response)',
+    to: 'response',
   },
   {
     title: 'report a flush while its fsync runs',

@@ -17,25 +17,25 @@ import { breakStream, loseMessage } from './loss.test-support.js';
 import type { Message } from './messages.test-support.js';
 import { type NodeHost, SimNode } from './node.test-support.js';
 
-/** Clocks are off by this part, to either side: two of them by what leases allow for. */
+/** The clock drift in either direction; two clocks differ by at most what leases allow. */
 const CLOCK_DRIFT = 0.0049;
 
-/** How long messages take at most on a slow way, ms: longer than a leader is waited for. */
+/** The maximum delay on a slow link, in ms: longer than the election timeout. */
 const SLOW_MS = 300;
-/** How long ways are cut or slow at most where leases are tried, ms. */
-const TROUBLE_MS = 1000;
-/** How long servers are away at most that come back at once, ms. */
+/** The maximum duration of a cut or slow link in lease runs, in ms. */
+const LINK_FAULT_MS = 1000;
+/** The maximum downtime of a quick restart, in ms. */
 const BACK_MS = 30;
-/** How long disks stand still at most, ms. */
+/** The maximum duration of a disk stall, in ms. */
 const STUCK_MS = 1200;
 
-/** A message, and when it may arrive. */
-interface OnItsWay {
+/** A message and its earliest arrival time. */
+interface InFlight {
   readonly message: Message;
   readonly atMs: number;
 }
 
-/** Of 1000 events up to which one is of a kind; the rest are faults. */
+/** Cumulative shares of each event kind, out of 1000; the rest are faults. */
 interface EventShares {
   readonly deliver: number;
   readonly time: number;
@@ -45,37 +45,37 @@ interface EventShares {
 }
 
 const MIXED: EventShares = { deliver: 560, time: 680, disk: 800, apply: 860, request: 940 };
-/** Elections take less time than a lease, and many reads ask leaders that may be deposed. */
+/** Elections take less time than a lease, and many reads go to leaders that may be deposed. */
 const LEASES: EventShares = { deliver: 450, time: 470, disk: 680, apply: 780, request: 998 };
 
-/** A cluster under random faults: everything that happens follows from the seed. */
+/** A cluster under random faults, fully determined by the seed. */
 export class RandomCluster implements NodeHost {
   nowMs = 0;
   readonly nodes = new Map<string, SimNode>();
   readonly invariants = new Invariants(this.nodes);
   readonly events: string[] = [];
   private readonly random: SeededRandom;
-  private readonly channels = new Map<string, OnItsWay[]>();
-  /** Until when nothing arrives, by the way from one server to another. */
+  private readonly channels = new Map<string, InFlight[]>();
+  /** When each cut link (one direction) heals. */
   private readonly cut = new Map<string, number>();
-  /** How long messages take at least, and until when. */
+  /** The minimum delay of each slow link, and when that ends. */
   private readonly slow = new Map<string, { readonly byMs: number; readonly untilMs: number }>();
-  /** Servers that come back by themselves. */
+  /** Servers that restart automatically. */
   private readonly backAtMs = new Map<SimNode, number>();
-  /** Servers that stand still: nothing reaches them, and no timer fires. */
-  private readonly asleepUntilMs = new Map<string, number>();
-  /** Disks that stand still. */
+  /** Paused servers: they receive nothing, and no timer fires. */
+  private readonly pausedUntilMs = new Map<string, number>();
+  /** Stalled disks. */
   private readonly stuckUntilMs = new Map<string, number>();
   private proposed = 0;
   private voteNumber = 0;
   private calm = false;
   /**
-   * Leaders tell what they have committed, and leave it to followers what of it a request proves,
-   * as leaders of other makes may.
+   * Leaders send their full commit index and leave it to followers to limit it to what the request
+   * proves, as other implementations may.
    */
-  private readonly tellsWholeCommit: boolean;
+  private readonly sendsFullCommit: boolean;
   readsConfirmed = 0;
-  /** Reads that were answered at once: under a lease, or by a leader that is alone. */
+  /** Reads served immediately: under a lease, or by a sole voter. */
   readsWithoutRound = 0;
   private readUnderWay = -1;
   leadersSeen = 0;
@@ -84,9 +84,9 @@ export class RandomCluster implements NodeHost {
 
   private readonly shares: EventShares;
   private readonly ofLeases: boolean;
-  /** Of all messages, those that come late although their way is not slow. */
+  /** The share of messages that are delayed although their link is not slow. */
   private readonly lateShare: number;
-  /** Of all requests, those that read. Who is behind is elected only where little is written. */
+  /** The share of requests that are reads. A lagging server is elected only if writes are rare. */
   private readonly readShare: number;
 
   constructor(seed: number, about: 'everything' | 'leases' = 'everything') {
@@ -97,13 +97,13 @@ export class RandomCluster implements NodeHost {
     this.lateShare = this.ofLeases ? (random.pick([0, 0.01, 0.05]) as number) : 0;
     this.readShare = this.ofLeases ? (random.pick([0.9, 0.9995]) as number) : 0.2;
     const config = this.drawConfig();
-    this.tellsWholeCommit = random.chance(30);
+    this.sendsFullCommit = random.chance(30);
     const joint = !this.ofLeases && random.chance(30);
     const peers = this.drawPeers(joint || this.ofLeases ? 3 : 1, random.chance(30));
     const initial = initialOf(joint ? withoutLastVoter(peers) : peers);
     const batchMax = 1 + random.below(4);
     for (const { id } of peers) this.addNode(id, initial, config, batchMax);
-    this.addStrangers(config, batchMax);
+    this.addNonMembers(config, batchMax);
     if (joint) this.preload(initial, peers);
     for (const node of this.nodes.values()) {
       node.holdFlush = true;
@@ -113,8 +113,8 @@ export class RandomCluster implements NodeHost {
     }
   }
 
-  /** Servers that know of no group: they wait until a leader adds them. */
-  private addStrangers(config: EngineConfig, batchMax: number): void {
+  /** Adds servers without a configuration, which wait until a leader adds them. */
+  private addNonMembers(config: EngineConfig, batchMax: number): void {
     const { random } = this;
     const initial = createConfiguration({ voters: [], listeners: [] }, undefined, -1);
     for (let i = random.below(3); i > 0; i--) this.addNode(`s${i}`, initial, config, batchMax);
@@ -133,7 +133,7 @@ export class RandomCluster implements NodeHost {
     this.nodes.set(id, new SimNode(options));
   }
 
-  /** Many faults keep a group from its work, and then few rules are put to the test. */
+  /** Too many faults keep a group from making progress, and then few rules are exercised. */
   private drawShares(): EventShares {
     const { random } = this;
     const request = random.pick([940, 980, 995]) as number;
@@ -152,7 +152,7 @@ export class RandomCluster implements NodeHost {
       rpcRequestTimeoutMs: 500,
       stagingCatchupGap: random.chance(50) ? 2 : 1000,
       memberMajorityAdd: random.chance(30),
-      // Leaders that nobody hears hold on for long, while others elect their successor.
+      // Isolated leaders stay in power for long while others elect a successor.
       ...(this.ofLeases ? { rpcTimeoutMaxMs: random.pick([300, 600]) as number } : {}),
       leaderLeaseEnabled: this.ofLeases || random.chance(50),
       leaderLeaseTimeoutRatio: 1,
@@ -178,12 +178,11 @@ export class RandomCluster implements NodeHost {
   }
 
   /**
-   * A change of the members that an earlier leader left behind, appended on some servers (spec:
-   * H-1).
+   * Preloads a configuration change that an earlier leader appended on some servers (spec: H-1).
    */
   private preload(initial: RaftConfiguration, peers: readonly RaftPeer[]): void {
     const { voters } = initial.cur;
-    // Either everybody knows of the change, and it may be large, or it is small.
+    // Either every server has the change, which may then be large, or the change is small.
     const known = this.random.chance(60);
     const next = peers.filter(isVoter).slice(this.random.below(known ? 3 : 2));
     const listeners = peers.filter((peer) => !isVoter(peer));
@@ -198,7 +197,7 @@ export class RandomCluster implements NodeHost {
     ];
     [...this.nodes.values()].forEach((node, i) => {
       node.disk.term = 1;
-      // A peer that was added had been caught up before.
+      // An added peer had caught up beforehand.
       const member = allPeers(initial).some((peer) => peer.id === node.id);
       const held = known || i === 0 || !member ? 3 : this.random.below(4);
       for (const entry of log.slice(0, held)) node.disk.append(entry, 0);
@@ -206,14 +205,14 @@ export class RandomCluster implements NodeHost {
     });
   }
 
-  /** A message for a link that is cut is lost, and with it the stream. */
+  /** A message on a cut link is lost, and its stream breaks. */
   send(sent: Message): void {
     this.invariants.onSend(sent);
-    const message = this.tellsWholeCommit ? this.withWholeCommit(sent) : sent;
+    const message = this.sendsFullCommit ? this.withWholeCommit(sent) : sent;
     const key = this.channelOf(message);
     const slow = this.slow.get(`${message.from} ${message.to}`);
     let slowMs = slow !== undefined && slow.untilMs > this.nowMs ? slow.byMs : 0;
-    // Any message may be on its way for longer than a lease lasts, votes above all.
+    // Any message, especially a vote, may be in flight for longer than a lease lasts.
     const lateShare = message.kind === 'vote' ? 0.3 : this.lateShare;
     if (this.ofLeases && this.random.fraction() < lateShare) {
       slowMs += this.random.below(SLOW_MS);
@@ -299,12 +298,12 @@ export class RandomCluster implements NodeHost {
   }
 
   private isAsleep(id: string): boolean {
-    return (this.asleepUntilMs.get(id) ?? 0) > this.nowMs;
+    return (this.pausedUntilMs.get(id) ?? 0) > this.nowMs;
   }
 
   private awake(): SimNode[] {
     const nodes = [...this.nodes.values()];
-    return this.asleepUntilMs.size === 0 ? nodes : nodes.filter(({ id }) => !this.isAsleep(id));
+    return this.pausedUntilMs.size === 0 ? nodes : nodes.filter(({ id }) => !this.isAsleep(id));
   }
 
   private passTime(): void {
@@ -316,7 +315,7 @@ export class RandomCluster implements NodeHost {
     for (const node of nodes) if (this.random.chance(80)) node.wake();
   }
 
-  /** Nothing can arrive now, but soon. */
+  /** Advances time when no message can arrive yet. */
   private wait(): void {
     this.nowMs += this.random.below(2);
     for (const node of this.awake()) node.wake();
@@ -358,7 +357,7 @@ export class RandomCluster implements NodeHost {
     node.propose(Array.from({ length: count }, () => `p${this.proposed++}`));
   }
 
-  /** One of those who take themselves for leaders. */
+  /** Picks a server that believes it is the leader, or else `node`. */
   private leaderOr(node: SimNode): SimNode {
     const leaders = this.awake().filter(
       ({ up, engine }) => up && engine.role === RaftPeerRole.LEADER,
@@ -366,7 +365,7 @@ export class RandomCluster implements NodeHost {
     return this.random.pick(leaders) ?? node;
   }
 
-  /** Other members, another leader, or elections paused for a while. */
+  /** Changes the configuration, transfers leadership, or pauses elections for a while. */
   private administer(node: SimNode): void {
     const { random } = this;
     const requestId = this.proposed++;
@@ -385,7 +384,7 @@ export class RandomCluster implements NodeHost {
     }
   }
 
-  /** One peer comes, goes or changes its role, or everything changes at once. */
+  /** One peer is added, removed or changes its role, or everything changes at once. */
   private drawChange(cur: PeerSet): SetConfigurationRequest {
     const { random } = this;
     const open = [...this.nodes.values()].filter((node) => !node.closed).map((node) => node.id);
@@ -414,7 +413,7 @@ export class RandomCluster implements NodeHost {
 
   private fault(node: SimNode): void {
     const { random } = this;
-    if (this.ofLeases && this.disturbLease(node)) return;
+    if (this.ofLeases && this.injectLeaseFault(node)) return;
     const dice = 940 + random.below(60);
     if (dice < 965) {
       const key = random.pick([...this.channels.keys()]);
@@ -430,7 +429,7 @@ export class RandomCluster implements NodeHost {
     } else if (dice < 985) {
       random.pick([...this.nodes.values()].filter(({ up }) => !up))?.restart();
     } else if (dice < 990 && random.chance(50)) {
-      // Who leads goes on for a while, with entries that nobody else will have.
+      // The leader continues for a while, with entries that no other server will have.
       this.cutOff(this.leaderOr(node));
     } else if (dice < 990) {
       const other = random.pick([...this.nodes.keys()]) as string;
@@ -447,8 +446,8 @@ export class RandomCluster implements NodeHost {
     }
   }
 
-  /** What leases have to stand, most of all. False: it is to be any other fault. */
-  private disturbLease(node: SimNode): boolean {
+  /** Injects a fault aimed at leases. Returns false if another kind of fault should be drawn. */
+  private injectLeaseFault(node: SimNode): boolean {
     const { random } = this;
     if (random.chance(50)) {
       if (!node.up) return true;
@@ -463,7 +462,7 @@ export class RandomCluster implements NodeHost {
       this.cutWay(leader.id, node.id);
     } else if (dice < 6) this.cutOff(leader);
     else if (dice < 8) this.slowDown(leader);
-    else if (dice < 9) this.asleepUntilMs.set(leader.id, this.drawEndMs());
+    else if (dice < 9) this.pausedUntilMs.set(leader.id, this.drawEndMs());
     return dice < 9;
   }
 
@@ -475,10 +474,10 @@ export class RandomCluster implements NodeHost {
     }
   }
 
-  /** Nothing goes from this node, to it, or both, until the links are mended. */
+  /** Cuts this node's outbound links, inbound links or both, until they heal. */
   private cutOff(node: SimNode): void {
     const ways = 1 + this.random.below(3);
-    // Some reach it still, or are reached.
+    // In a partial partition, some links stay up.
     const isPartial = this.ofLeases && this.random.chance(50);
     if (!this.ofLeases) this.cut.clear();
     for (const id of this.nodes.keys()) {
@@ -493,20 +492,20 @@ export class RandomCluster implements NodeHost {
   }
 
   /**
-   * Of a trouble on one way. Leases come into being between troubles only, and are in danger when
-   * some hear each other again, and others do not.
+   * Draws the end time of a link fault. Leases are acquired only between faults, and are at risk
+   * when some links heal and others do not.
    */
   private drawEndMs(): number {
-    return this.ofLeases ? this.nowMs + this.random.below(TROUBLE_MS) : Number.POSITIVE_INFINITY;
+    return this.ofLeases ? this.nowMs + this.random.below(LINK_FAULT_MS) : Number.POSITIVE_INFINITY;
   }
 
   private mend(): void {
     this.cut.clear();
     this.slow.clear();
-    this.asleepUntilMs.clear();
+    this.pausedUntilMs.clear();
   }
 
-  /** What is sent from this node, to it, or both, is not lost, but comes late. */
+  /** Delays this node's outbound messages, inbound messages or both, without losing them. */
   private slowDown({ id }: SimNode): void {
     const ways = 1 + this.random.below(3);
     const slow = { byMs: this.random.below(SLOW_MS), untilMs: this.drawEndMs() };
@@ -516,7 +515,7 @@ export class RandomCluster implements NodeHost {
     }
   }
 
-  /** No more faults: within this virtual time the members must agree (spec: I-22). */
+  /** Stops all faults; the members must converge within this virtual time (spec: I-22). */
   recover(limitMs: number): void {
     this.calm = true;
     this.mend();

@@ -37,7 +37,7 @@ export const TEST_CONFIG: EngineConfig = {
   memberMajorityAdd: false,
 };
 
-/** Always draws the same point of a range, so that a script can say when a timer fires. */
+/** Always draws the same point of a range, so that a script controls when a timer fires. */
 export class FixedRandom implements Random {
   /** 0 draws the least value of a range, just below 1 the greatest. */
   point = 0;

@@ -5,7 +5,7 @@ import type { TermIndex } from '../../protocol/term-index.js';
 import type { EngineState } from '../config.js';
 import type { EntryHeader } from '../messages.js';
 
-/** An entry as a test sees it: `payload` tells state machine entries apart. */
+/** An entry in a test; `payload` distinguishes state machine entries. */
 export interface SimEntry extends EntryHeader {
   readonly payload: string;
 }
@@ -24,9 +24,9 @@ export interface MetadataWrite {
 export class SimDisk {
   term = 0;
   votedFor: RaftPeerId | undefined;
-  /** Survives. */
+  /** The entries that survive a crash. */
   durable: SimEntry[] = [];
-  /** With what is still to be flushed. */
+  /** All entries, including unflushed ones. */
   log: SimEntry[] = [];
   writes: LogWrite[] = [];
   metadataWrites: MetadataWrite[] = [];
@@ -43,8 +43,7 @@ export class SimDisk {
   }
 
   /**
-   * Makes the first `count` writes durable; the last entry among them with its generation, if there
-   * is one.
+   * Makes the first `count` writes durable. Returns their last entry and its generation, if any.
    */
   flush(count: number): { readonly flushed: TermIndex; readonly generation: number } | undefined {
     let last: { flushed: TermIndex; generation: number } | undefined;
@@ -76,7 +75,7 @@ export class SimDisk {
     this.log = [...this.durable];
   }
 
-  /** What a server finds at start. */
+  /** The state that a server loads at startup. */
   state(initial: RaftConfiguration): EngineState {
     const runs: TermIndex[] = [];
     const configurations: RaftConfiguration[] = [initial];

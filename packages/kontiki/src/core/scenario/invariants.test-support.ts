@@ -8,7 +8,7 @@ import type { MetadataWrite, SimEntry } from './disk.test-support.js';
 import type { Message } from './messages.test-support.js';
 import type { SimNode } from './node.test-support.js';
 
-/** How long a lease lasts at most, as clocks may differ. */
+/** The maximum lease duration, allowing for clock drift. */
 const LEASE_MS = leaseLengthMs({ ...TEST_CONFIG, leaderLeaseTimeoutRatio: 1 });
 
 function check(holds: boolean, message: string): void {
@@ -26,8 +26,8 @@ export class Invariants {
   readonly #votes = new Map<string, string>();
   readonly #persistedTerms = new Map<string, number>();
   readonly #commits = new Map<string, number>();
-  /** Term in which a server led after its last input. */
-  readonly #offices = new Map<string, number>();
+  /** The term in which each server was leader after its last input. */
+  readonly #leaderTerms = new Map<string, number>();
   readonly #configurations = new Map<string, RaftConfiguration>();
   /** The leader that each server heard last, and when. */
   readonly #heard = new Map<string, { readonly leader: SimNode; readonly atMs: number }>();
@@ -35,14 +35,14 @@ export class Invariants {
   readonly #reads = new Map<number, number>();
   /** What is committed anywhere, by index. */
   readonly committed: SimEntry[] = [];
-  /** In which term each of them was. */
+  /** The term in which each entry was committed. */
   readonly #committedIn: number[] = [];
 
   constructor(nodes: ReadonlyMap<string, SimNode>) {
     this.#nodes = nodes;
   }
 
-  /** Before the command is carried out. */
+  /** Called before the command is executed. */
   onCommand(node: SimNode, command: EngineCommand): void {
     const { engine, id } = node;
     if (command.kind === 'roleChanged' && command.role === RaftPeerRole.LEADER) {
@@ -75,15 +75,15 @@ export class Invariants {
     this.#reads.set(readId, this.committed.length - 1);
   }
 
-  /** A server has taken a message. */
+  /** Called when a server has received a message. */
   onReceived(node: SimNode, message: Message, atMs: number): void {
     if (message.kind !== 'append' || node.engine.leaderId !== message.from) return;
     const leader = this.#nodes.get(message.from);
     if (leader !== undefined) this.#heard.set(node.id, { leader, atMs });
   }
 
-  /** Whoever a lease counts on helps nobody else to a later office (spec: I-21, H-25). */
-  #checkPromise(id: string, { term, votedFor }: MetadataWrite, nowMs: number): void {
+  /** A voter that a lease relies on must not help elect another leader (spec: I-21, H-25). */
+  #checkStickiness(id: string, { term, votedFor }: MetadataWrite, nowMs: number): void {
     const { leader, atMs = 0 } = this.#heard.get(id) ?? {};
     if (leader === undefined || nowMs - atMs >= LEASE_MS || votedFor === leader.id) return;
     check(
@@ -102,10 +102,10 @@ export class Invariants {
     check(vote === votedFor, `I-2: ${key} voted for ${vote} and ${votedFor}`);
     if (vote === undefined) return;
     this.#votes.set(key, vote);
-    if (vote !== id) this.#checkPromise(id, write, nowMs);
+    if (vote !== id) this.#checkStickiness(id, write, nowMs);
   }
 
-  /** A message leaves (spec: I-3). */
+  /** Called when a message is sent (spec: I-3). */
   onSend(message: Message): void {
     const sender = this.#nodes.get(message.from) as SimNode;
     const { disk } = sender;
@@ -127,7 +127,7 @@ export class Invariants {
   /** After each input of a node. */
   afterInput(node: SimNode): void {
     if (!node.up || node.closed) {
-      this.#offices.delete(node.id);
+      this.#leaderTerms.delete(node.id);
       return;
     }
     const { engine, id, disk } = node;
@@ -143,12 +143,12 @@ export class Invariants {
     const leads = engine.role === RaftPeerRole.LEADER;
     if (leads) this.#checkRecords(node);
     this.#configurations.set(id, engine.configuration);
-    this.#offices.set(id, leads ? engine.currentTerm : -1);
+    this.#leaderTerms.set(id, leads ? engine.currentTerm : -1);
   }
 
   /**
-   * At any moment: who has a lease knows of everything that is committed anywhere, and nobody else
-   * was elected, who could commit more.
+   * At all times, a leader with a lease knows every committed entry, and no other leader has been
+   * elected that could commit more.
    */
   checkLeases(): void {
     const holders = [...this.#nodes.values()].filter((node) => node.hasLease());
@@ -176,7 +176,7 @@ export class Invariants {
       const same = known.term === entry.term && known.payload === entry.payload;
       check(same, `I-7: ${id} commits another entry ${i}`);
     }
-    if (this.#offices.get(id) === engine.currentTerm) this.#checkCommitRule(node);
+    if (this.#leaderTerms.get(id) === engine.currentTerm) this.#checkCommitRule(node);
   }
 
   /**
@@ -186,8 +186,8 @@ export class Invariants {
     const { engine, disk, id } = node;
     const last = disk.log[engine.commitIndex] as SimEntry;
     check(last.term === engine.currentTerm, `I-9: ${id} commits an entry of an older term`);
-    // The one in force when the input came: a joint one that is committed now has been completed
-    // meanwhile.
+    // Use the configuration from before the input: a joint one that it commits has already been
+    // replaced.
     const { cur, old } = this.#configurations.get(id) ?? engine.configuration;
     const holds = (side: PeerSet): boolean => {
       const having = side.voters.filter(({ id: voter }) => {
@@ -215,7 +215,7 @@ export class Invariants {
       node.engine.roleSinceMs,
     )) {
       check(nextIndex >= 0 && nextIndex <= node.disk.log.length, `next index of ${peerId}`);
-      // A server that follows a later leader may have cut what it promised to this one.
+      // A server that follows a later leader may have truncated what it acknowledged to this one.
       const peer = this.#nodes.get(peerId);
       if (matchIndex < 0 || (peer?.engine.currentTerm ?? 0) > node.engine.currentTerm) continue;
       check(nextIndex > matchIndex, `I-10: next index of ${peerId} is behind its match index`);

@@ -20,13 +20,13 @@ const TOLD = new Set<EngineCommand['kind']>(['roleChanged', 'appendEntries', 'fa
 
 const CONFIG: EngineConfig = {
   ...TEST_CONFIG,
-  // Entries that only note the commit index would hide those that somebody wrote.
+  // Metadata entries would obscure the user's writes.
   logMetadataEnabled: false,
-  // A server that comes back is noticed soon.
+  // A restarted server is noticed quickly.
   appenderRetryPauses: [[100, 1000]],
 };
 
-/** A message under way. */
+/** A message in flight. */
 export interface Flight {
   readonly message: Message;
   readonly sentMs: number;
@@ -39,15 +39,15 @@ export interface LiveEvent {
 }
 
 export interface LiveOptions extends Pick<Story, 'seed' | 'size'> {
-  /** Of those that have one above 0. */
+  /** The priorities above 0. */
   readonly priorities?: Readonly<Record<string, number>>;
   readonly config?: Partial<EngineConfig>;
 }
 
 /**
- * A cluster to look at and to disturb: engines over disks that are instant, and links that take
- * their time. Everything follows from the seed and from what is done to it, and when; not from how
- * its time is cut into pieces. Throws when an invariant of the consensus breaks.
+ * A cluster for observation and fault injection: engines with instant disks and links with latency.
+ * A run is determined by the seed and the timed actions, not by the step size. Throws if a
+ * consensus invariant breaks.
  */
 export class LiveCluster implements NodeHost {
   nowMs = 0;
@@ -56,13 +56,13 @@ export class LiveCluster implements NodeHost {
   readonly cut = new Set<string>();
   /** In the order in which they were sent. */
   flights: Flight[] = [];
-  /** The newest come last. */
+  /** Oldest first. */
   readonly events: LiveEvent[] = [];
   readonly acts: Act[] = [];
   readonly seed: number;
   readonly #random: SeededRandom;
   readonly #invariants = new Invariants(this.nodes);
-  /** When the last message of each direction arrives: none overtakes another. */
+  /** The arrival time of the last message in each direction, to keep links FIFO. */
   readonly #lastDueMs = new Map<string, number>();
   #writes = 0;
 
@@ -82,7 +82,7 @@ export class LiveCluster implements NodeHost {
     for (const node of this.nodes.values()) node.start();
   }
 
-  /** Time passes up to this moment, with all that happens until then. */
+  /** Runs the cluster up to this time. */
   runTo(untilMs: number): void {
     for (;;) {
       const wakeMs = Math.min(...[...this.nodes.values()].map((node) => node.deadlineMs()));
@@ -97,7 +97,7 @@ export class LiveCluster implements NodeHost {
     this.nowMs = Math.max(this.nowMs, untilMs);
   }
 
-  /** Does something to it now. */
+  /** Performs an action now. */
   act(kind: ActKind, target: string): void {
     this.acts.push({ atMs: this.nowMs, kind, target });
     const node = this.nodes.get(target);
@@ -133,7 +133,7 @@ export class LiveCluster implements NodeHost {
     else loseMessage(this.nodes, message);
   }
 
-  /** Whether a message would arrive, as things are now. */
+  /** True if a message would arrive in the current state of the network. */
   arrives({ from, to }: Message): boolean {
     const link = [from, to].sort().join('-');
     return !this.cut.has(link) && this.nodes.get(to)?.up === true;
@@ -168,7 +168,7 @@ export class LiveCluster implements NodeHost {
   }
 }
 
-/** The cluster of a story, just after the last thing that was done to it. */
+/** Replays a story up to and including its last action. */
 export function replay(story: Story): LiveCluster {
   const cluster = new LiveCluster(story);
   for (const { atMs, kind, target } of story.acts) {

@@ -1,7 +1,7 @@
 import type { Message } from './messages.test-support.js';
 import type { SimNode } from './node.test-support.js';
 
-/** What the senders notice when a message is lost: a call fails, or a stream breaks. */
+/** Loses a message: its call fails or its stream breaks. */
 export function loseMessage(nodes: ReadonlyMap<string, SimNode>, message: Message): void {
   const { from, to } = message;
   if (message.kind === 'vote') {

@@ -14,7 +14,7 @@ import type {
 interface Addressed {
   readonly from: RaftPeerId;
   readonly to: RaftPeerId;
-  /** Which life of the asking server the exchange belongs to. */
+  /** The incarnation of the requesting server. */
   readonly incarnation: number;
 }
 
@@ -30,7 +30,7 @@ export interface VoteReplyMessage extends Addressed {
   readonly reply: VoteReply | undefined;
 }
 
-/** Names the appender's stream that carries a request and its reply. */
+/** Identifies the appender stream that carries a request and its reply. */
 export interface StreamId {
   readonly epoch: number;
   readonly stream: number;
@@ -46,7 +46,7 @@ export interface AppendMessage extends Addressed, StreamId {
 export interface AppendReplyMessage extends Addressed, StreamId {
   readonly kind: 'appendReply';
   readonly callId: number;
-  /** A text when the request failed. */
+  /** The reply, or an error message. */
   readonly reply: AppendReply | string;
 }
 

@@ -14,7 +14,7 @@ function formatFailure(failure: { readonly kind: string; readonly message?: stri
   return failure.message === undefined ? failure.kind : `${failure.kind}, ${failure.message}`;
 }
 
-/** A line of a trace, or undefined for what none tells of. */
+/** Formats a trace line; undefined for commands that are not traced. */
 export function formatCommand(command: EngineCommand): string | undefined {
   switch (command.kind) {
     case 'roleChanged': {
@@ -55,7 +55,7 @@ export function formatCommand(command: EngineCommand): string | undefined {
   }
 }
 
-/** Messages under way between the nodes of a script, and the trace of what happens. */
+/** The messages in flight between a script's nodes, and the trace. */
 export class ScriptNetwork implements NodeHost {
   nowMs = 0;
   showHeartbeats = false;
@@ -93,8 +93,8 @@ export class ScriptNetwork implements NodeHost {
   }
 
   /**
-   * Delivers what is under way on a path like `n1->n2`, `n1->*`, or everything, and what follows
-   * from it; at most `limit` messages.
+   * Delivers the messages in flight on a path such as `n1->n2` or `n1->*`, or all, and those that
+   * they cause; at most `limit` messages.
    */
   deliver(path: string, limit: number): void {
     for (let delivered = 0; delivered < limit; delivered++) {
@@ -105,7 +105,7 @@ export class ScriptNetwork implements NodeHost {
     }
   }
 
-  /** Loses what is under way: calls fail, streams break. */
+  /** Loses the messages in flight: calls fail and streams break. */
   drop(path: string): void {
     const lost: Message[] = [];
     for (let m = this.#take(path); m !== undefined; m = this.#take(path)) lost.push(m);
@@ -131,7 +131,7 @@ export class ScriptNetwork implements NodeHost {
     return at < 0 ? undefined : this.#pending.splice(at, 1)[0];
   }
 
-  /** Time passes up to the next deadline; false when there is none before the limit. */
+  /** Advances to the next deadline; false if there is none before the limit. */
   #advanceTo(limitMs: number): boolean {
     const next = Math.min(...[...this.nodes.values()].map((node) => node.deadlineMs()));
     if (next > limitMs) {
@@ -143,7 +143,7 @@ export class ScriptNetwork implements NodeHost {
     return true;
   }
 
-  /** Time passes; messages stay under way unless they are delivered at once. */
+  /** Advances time. Messages stay in flight unless `delivers` is set. */
   advance(ms: number, delivers: boolean): void {
     const limitMs = this.nowMs + ms;
     do {
@@ -152,7 +152,7 @@ export class ScriptNetwork implements NodeHost {
     if (delivers) this.deliver('all', Number.POSITIVE_INFINITY);
   }
 
-  /** Nothing runs for a while: everything that was due comes late. */
+  /** Pauses every node, so that all timers fire late. */
   stall(ms: number): void {
     this.nowMs += ms;
   }

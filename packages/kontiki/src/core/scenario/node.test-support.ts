@@ -15,7 +15,7 @@ import {
   type VoteMessage,
 } from './messages.test-support.js';
 
-/** What the driver of a test learns and decides. */
+/** The hooks through which a test observes and controls a node. */
 export interface NodeHost {
   readonly nowMs: number;
   send(message: Message): void;
@@ -35,9 +35,9 @@ export interface NodeOptions {
   readonly config: EngineConfig;
   readonly random: Random;
   readonly host: NodeHost;
-  /** Entries per request at most. */
+  /** The maximum number of entries per request. */
   readonly batchMax: number;
-  /** How fast its clock runs; 1 when absent. */
+  /** The speed of the node's clock. Default: 1. */
   readonly clockRate?: number;
 }
 
@@ -59,7 +59,7 @@ export class SimNode {
   private readonly options: NodeOptions;
   private readonly requests = new Map<number, VoteMessage | AppendMessage | TimeoutNowMessage>();
   private nextRequestId = 1;
-  /** Of the newest truncation. */
+  /** The generation of the latest truncation. */
   private generation = 0;
 
   constructor(options: NodeOptions) {
@@ -74,7 +74,7 @@ export class SimNode {
     return createEngine({ selfId: id, config, random, state, nowMs: this.nowMs });
   }
 
-  /** The time by its own clock. */
+  /** The time on the node's own clock. */
   private get nowMs(): number {
     return this.options.host.nowMs * this.clockRate;
   }
@@ -90,7 +90,7 @@ export class SimNode {
     this.call((engine, now) => engine.start(now));
   }
 
-  /** Loses memory and all writes that are not durable but the first `kept`. */
+  /** Loses memory and all unflushed writes except the first `kept`. */
   crash(kept: number): void {
     this.disk.crash(kept);
     this.appenders.clear();
@@ -104,14 +104,14 @@ export class SimNode {
     this.start();
   }
 
-  /** One input, and everything that follows from it at once. */
+  /** Executes one input and all its immediate effects. */
   call(input: (engine: RaftEngine, nowMs: number) => void): void {
     input(this.engine, this.nowMs);
     this.execute();
     this.settle();
   }
 
-  /** It would answer a read now without asking anybody. */
+  /** True if the node would serve a read now without a heartbeat round. */
   hasLease(): boolean {
     return this.up && !this.closed && this.engine.hasLease(this.nowMs);
   }
@@ -204,7 +204,7 @@ export class SimNode {
     return next / this.clockRate;
   }
 
-  /** Carries out what is due. */
+  /** Executes whatever is due. */
   wake(): void {
     const { nowMs } = this;
     if (!this.up || this.closed) return;
@@ -219,7 +219,7 @@ export class SimNode {
     }
   }
 
-  /** Does the work that nothing holds back, until there is none. */
+  /** Runs all work that is not held, until none is left. */
   private settle(): void {
     const { disk } = this;
     if (!this.holdMetadata && disk.metadataWrites.length > 0) this.persist();

@@ -22,7 +22,7 @@ export class Script {
   private config: EngineConfig = TEST_CONFIG;
   private batchMax = 100;
 
-  /** Carries out one line and returns its trace. */
+  /** Executes one line and returns its trace. */
   execute(text: string): string[] {
     const line = parseLine(text);
     const command = this.commands[line.name];
@@ -37,7 +37,7 @@ export class Script {
       for (const [id, value] of pairs) this.priorities.set(id, Number(value));
     },
     'add-nodes': ({ words, pairs }) => this.addNodes(words, pairs),
-    /** `timeouts n1=150`: every election time-out that n1 draws. */
+    /** `timeouts n1=150`: fixes every election timeout that n1 draws. */
     timeouts: ({ pairs }) => {
       for (const [id, ms] of pairs) this.random(id).point = (Number(ms) - 150) / 151;
     },
@@ -168,7 +168,7 @@ export class Script {
     if (!held) node.call(() => undefined);
   }
 
-  /** A request for a vote, written by hand. */
+  /** Sends a handwritten vote request. */
   private vote([to = '', phase]: readonly string[], pairs: ReadonlyMap<string, string>): void {
     const from = pairs.get('from') ?? '';
     const request = {
@@ -181,7 +181,7 @@ export class Script {
     this.deliverReplies(to, from);
   }
 
-  /** A leader's request, written by hand. */
+  /** Sends a handwritten append request. */
   private append([to = '', phase]: readonly string[], pairs: ReadonlyMap<string, string>): void {
     const from = pairs.get('from') ?? '';
     const previous = parsePosition(pairs.get('prev'));
@@ -201,7 +201,7 @@ export class Script {
     this.deliverReplies(to, from);
   }
 
-  /** Replies to what was written by hand are always shown. */
+  /** Replies to handwritten requests are always shown. */
   private deliverReplies(from: string, to: string): void {
     const { network } = this;
     const shown = network.showHeartbeats;
@@ -212,8 +212,8 @@ export class Script {
 }
 
 /**
- * Runs a scenario: lines that begin with `>` are commands, `#` comments; all others are the trace,
- * which is written anew.
+ * Runs a scenario. Lines that begin with `>` are commands and `#` comments; all others are the
+ * trace, which is regenerated.
  */
 export function runScript(text: string): string {
   const script = new Script();

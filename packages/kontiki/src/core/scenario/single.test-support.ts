@@ -36,7 +36,7 @@ export function freshState(voters: string, priorities = new Map<string, number>(
   };
 }
 
-/** One engine named n1, started at time 0, without anybody around it. */
+/** A lone engine named n1, started at time 0. */
 export class SingleEngine {
   readonly engine: RaftEngine;
   nowMs = 0;
@@ -64,7 +64,7 @@ export class SingleEngine {
     return this.engine.takeCommands();
   }
 
-  /** The commands of one kind since the last look. */
+  /** Takes the commands of one kind issued since the last call. */
   take<K extends EngineCommand['kind']>(kind: K): Extract<EngineCommand, { kind: K }>[] {
     return this.commands().filter(
       (command): command is Extract<EngineCommand, { kind: K }> => command.kind === kind,
@@ -81,7 +81,7 @@ export class SingleEngine {
     return [...commands, ...this.commands()];
   }
 
-  /** Campaigns, and gets every vote: leader with a durable start-up entry. */
+  /** Wins an election with every vote, and flushes the leader's no-op entry. */
   lead(voters: readonly string[]): void {
     const { engine } = this;
     this.nowMs = engine.deadlineMs();
@@ -95,7 +95,7 @@ export class SingleEngine {
     this.commands();
   }
 
-  /** Campaigns until it leads: whomever it asks grants the vote, and holds this last entry. */
+  /** Campaigns until it leads. Every voter grants its vote and reports this last entry. */
   win(lastEntry: TermIndex): void {
     const { engine } = this;
     for (let round = 0; engine.role !== RaftPeerRole.LEADER; round++) {
@@ -116,7 +116,7 @@ export class SingleEngine {
     if (last !== undefined) this.engine.onLogFlushed(last, 0, this.nowMs);
   }
 
-  /** Sends what the peer needs, and has it answered with success. */
+  /** Sends what the peer needs, and acknowledges it. */
   replicate(peerId: string): void {
     const { engine, nowMs } = this;
     for (;;) {

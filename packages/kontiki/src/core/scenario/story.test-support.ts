@@ -1,7 +1,7 @@
 const ACTS = ['write', 'stop', 'start', 'cut', 'mend'] as const;
 export type ActKind = (typeof ACTS)[number];
 
-/** One thing that somebody does to a cluster, at a moment of its own time. */
+/** An action on a cluster, at a point in its virtual time. */
 export interface Act {
   readonly atMs: number;
   readonly kind: ActKind;
@@ -9,7 +9,7 @@ export interface Act {
   readonly target: string;
 }
 
-/** All that decides what happens in a `LiveCluster`. */
+/** Everything that determines a `LiveCluster` run. */
 export interface Story {
   readonly seed: number;
   /** Number of servers. */
@@ -38,7 +38,7 @@ function parseAct(text: string, size: number): Act {
   return { atMs: Number(atMs), kind: kind as ActKind, target };
 }
 
-/** Reads `seed=7&size=3&acts=1200.stop.n1,1500.cut.n2-n3`; throws on what it does not know. */
+/** Parses `seed=7&size=3&acts=1200.stop.n1,1500.cut.n2-n3`. Throws on invalid input. */
 export function parseStory(address: string): Story {
   const fields = new URLSearchParams(address);
   const seed = Number(fields.get('seed') ?? 1);

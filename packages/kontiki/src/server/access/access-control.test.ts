@@ -15,9 +15,9 @@ import { AccessControl, type Authorize } from './access-control.js';
 
 const ANY = new NamePatterns(['*']);
 
-/** What becomes of a call: a status code, or that it was served. */
-function outcomeOf(authorize: Authorize): StatusCode | 'served' | undefined {
-  let outcome: StatusCode | 'served' | undefined;
+/** Returns the call's status code, or 'served'. */
+function resultOf(authorize: Authorize): StatusCode | 'served' | undefined {
+  let result: StatusCode | 'served' | undefined;
   const access = new AccessControl({
     serverId: 'n0',
     config: { access: { peer: ANY, client: ANY, administrator: ANY } },
@@ -27,20 +27,20 @@ function outcomeOf(authorize: Authorize): StatusCode | 'served' | undefined {
     clock: nodeRuntime().clock,
   });
   const serve = () => {
-    outcome = 'served';
+    result = 'served';
   };
   const { unary } = access.guard('client', { unary: { '/a/b': serve } });
   const call = {
     peer: { remoteAddress: 'test:1', ...NO_CERTIFICATE },
     fail: ({ code }: { code: StatusCode }) => {
-      outcome = code;
+      result = code;
     },
   };
   unary?.['/a/b']?.(call as unknown as ServerCall);
-  return outcome;
+  return result;
 }
 
-test('a stream that is open goes on, or not, by the rules of the day', () => {
+test('an open stream is rechecked when the access rules change', () => {
   const config = { access: { peer: ANY, client: ANY, administrator: ANY } };
   const access = new AccessControl({
     serverId: 'n0',
@@ -72,17 +72,17 @@ test('a stream that is open goes on, or not, by the rules of the day', () => {
   assert.deepEqual(heard, ['1', '2', `end ${denied}`, `ended ${denied}`]);
 });
 
-test('only a clear yes of the program lets a caller in', () => {
+test('authorize admits a caller only by returning true', () => {
   assert.equal(
-    outcomeOf(() => true),
+    resultOf(() => true),
     'served',
   );
-  // What programs without types may answer: a promise is no answer yet.
-  for (const answer of [false, undefined, 1, Promise.resolve(false)]) {
-    assert.equal(outcomeOf((() => answer) as unknown as Authorize), StatusCode.PERMISSION_DENIED);
+  // Values that untyped programs may return. A promise does not count as approval.
+  for (const returned of [false, undefined, 1, Promise.resolve(false)]) {
+    assert.equal(resultOf((() => returned) as unknown as Authorize), StatusCode.PERMISSION_DENIED);
   }
   const thrower = () => {
     throw new Error('the directory of users is away');
   };
-  assert.equal(outcomeOf(thrower), StatusCode.PERMISSION_DENIED);
+  assert.equal(resultOf(thrower), StatusCode.PERMISSION_DENIED);
 });

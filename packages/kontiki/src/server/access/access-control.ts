@@ -22,13 +22,13 @@ import type { AccessRole, AccessRules } from '../shared/access-rules.js';
 import type { ServerConfig } from '../shared/server-config.js';
 
 /**
- * Decides of each call and stream whether its caller may have the role; what it throws refuses,
- * too. It can only refuse: it is asked about those whom the keys `kontiki.access.*` let in, or what
- * holds when they are not set.
+ * Decides for each call and stream whether the caller may act in the role; throwing also refuses.
+ * It is consulted only for callers that the `kontiki.access.*` settings (or their defaults) admit,
+ * so it can restrict access but never grant it.
  */
 export type Authorize = (role: AccessRole, caller: PeerIdentity) => boolean;
 
-/** The key of each role, and the service that it calls. */
+/** The setting and the service of each role. */
 const ROLES = {
   peer: { key: 'kontiki.access.peers', service: 'server' },
   client: { key: 'kontiki.access.clients', service: 'client' },
@@ -37,7 +37,7 @@ const ROLES = {
 
 const ALL_ROLES = Object.keys(ROLES) as readonly AccessRole[];
 
-/** The roles whose callers have to show a certificate. */
+/** Returns the roles whose callers must present a certificate. */
 export function certifiedRoles(config: ServerConfig, tls: TlsSlots): ReadonlySet<AccessRole> {
   const isCertified = (role: AccessRole) =>
     tlsOfService(config, tls, ROLES[role].service)?.mutual === true;
@@ -45,19 +45,22 @@ export function certifiedRoles(config: ServerConfig, tls: TlsSlots): ReadonlySet
 }
 
 /**
- * Throws ConfigurationError when names are asked for where nobody has to show any: everybody would
- * be refused.
+ * Throws ConfigurationError if a role is restricted by name without mutual TLS, which would refuse
+ * every caller.
  */
 export function checkAccess(rules: AccessRules, certified: ReadonlySet<AccessRole>): void {
   for (const role of ALL_ROLES) {
     if (certified.has(role) || (rules[role]?.isAny ?? true)) continue;
     const { key } = ROLES[role];
-    throw new ConfigurationError(key, `${key} needs mutual TLS: only certificates tell who calls`);
+    throw new ConfigurationError(
+      key,
+      `${key} needs mutual TLS: only certificates identify callers`,
+    );
   }
 }
 
-/** Of a stream that was refused. */
-const DEAF: StreamListener = {
+/** The listener of a refused stream. */
+const IGNORING_LISTENER: StreamListener = {
   onMessage: () => undefined,
   onEnd: () => undefined,
 };
@@ -71,7 +74,7 @@ export interface AccessOptions {
   readonly clock: Clock;
 }
 
-/** Looks again at who sends on a stream when the rules have changed since. */
+/** Rechecks a stream's caller on the next message after the rules change. */
 class GuardedListener implements StreamListener {
   readonly #stream: ServerStream;
   readonly #config: AccessOptions['config'];
@@ -93,7 +96,7 @@ class GuardedListener implements StreamListener {
   }
 
   onMessage(message: Uint8Array): void {
-    if (this.#rules !== this.#config.access) this.#lookAgain();
+    if (this.#rules !== this.#config.access) this.#recheck();
     this.#listener.onMessage(message);
   }
 
@@ -109,17 +112,17 @@ class GuardedListener implements StreamListener {
     this.#listener.onDrain?.();
   }
 
-  #lookAgain(): void {
+  #recheck(): void {
     this.#rules = this.#config.access;
     const refusal = this.#refusal();
     if (refusal === undefined) return;
     this.#listener.onEnd(refusal);
-    this.#listener = DEAF;
+    this.#listener = IGNORING_LISTENER;
     this.#stream.end(refusal);
   }
 }
 
-/** Keeps callers from services that are not for them, by their certificates. */
+/** Restricts access to services by the caller's certificate. */
 export class AccessControl {
   readonly #options: AccessOptions;
   readonly #warnings: SparseWarnings;
@@ -129,7 +132,7 @@ export class AccessControl {
     this.#warnings = new SparseWarnings(options.logger, options.clock);
   }
 
-  /** The service, for those only who may have the role. */
+  /** Wraps a service so that it admits only callers allowed to act in the role. */
   guard(role: AccessRole, service: ServiceDefinition): ServiceDefinition {
     const streams: Record<string, StreamHandler> = {};
     for (const [path, handler] of Object.entries(service.streams ?? {})) {
@@ -140,7 +143,7 @@ export class AccessControl {
           return new GuardedListener(stream, handler(stream), this.#options.config, check);
         }
         stream.end(refusal);
-        return DEAF;
+        return IGNORING_LISTENER;
       };
     }
     const unary: Record<string, UnaryHandler> = {};
@@ -161,7 +164,7 @@ export class AccessControl {
     const name = certificateNames[0] ?? 'a caller without certificate';
     const host = remoteAddress.replace(/:\d+$/, '');
     this.#warnings.warn(`refused ${name} at ${host} as ${role}: ${reason}`);
-    // Ratis has no exception for it. This one a Java client takes for final: it does not try again.
+    // Ratis has no access-denied exception. Its clients treat this one as final and do not retry.
     const denied = new GroupMismatchException(
       `${this.#options.serverId}: ${name} may not act as ${role}: ${reason}`,
     );
@@ -178,9 +181,9 @@ export class AccessControl {
       }
     } else if (!patterns.matches(caller.certificateNames)) return `${key} does not name it`;
     try {
-      const answer: unknown = authorize === undefined || authorize(role, caller);
-      logRejection(answer, 'authorize, which has to answer at once,', this.#options.logger);
-      return answer === true ? undefined : 'the program does not allow it';
+      const result: unknown = authorize === undefined || authorize(role, caller);
+      logRejection(result, 'authorize, which must return synchronously,', this.#options.logger);
+      return result === true ? undefined : 'the program does not allow it';
     } catch (error) {
       this.#options.logger.log('error', `authorize failed: ${messageOf(error)}`, {
         error: toError(error),

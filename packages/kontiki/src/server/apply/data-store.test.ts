@@ -6,7 +6,7 @@ import type { StateMachineDataApi } from '../../statemachine/types.js';
 import { DataStore } from './data-store.js';
 import { StateMachineCalls } from './state-machine-calls.js';
 
-test('a state machine that is paused is asked for no data', async () => {
+test('no data is read from a paused state machine', async () => {
   const calls: string[] = [];
   let answer = (): void => undefined;
   const api: StateMachineDataApi = {

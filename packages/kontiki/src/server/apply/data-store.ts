@@ -5,21 +5,21 @@ import type { LogDataStore } from '../../storage/types.js';
 import type { StateMachineCalls } from './state-machine-calls.js';
 import type { Transaction } from './transaction-context.js';
 
-/** Finds or makes the context of an entry with state machine data. */
+/** Finds or creates the transaction context of an entry with state machine data. */
 export interface DataTransactions {
   forWrite(entry: LogEntry): Transaction;
   forRead(entry: LogEntry): Transaction;
 }
 
 /**
- * The user's data API, as the log calls it (spec: consensus 6.4). Contexts come from the division,
- * once it stands.
+ * Adapts the state machine's data API to the log (spec: consensus 6.4). The division supplies the
+ * transaction contexts once it is running.
  */
 export class DataStore implements LogDataStore {
   readonly #api: StateMachineDataApi;
   readonly #calls: StateMachineCalls;
   #transactions: DataTransactions | undefined;
-  /** Reads that came while the state machine is paused. */
+  /** Reads that arrived while the state machine is paused. */
   #held: (() => void)[] | undefined;
 
   constructor(api: StateMachineDataApi, calls: StateMachineCalls) {
@@ -27,21 +27,21 @@ export class DataStore implements LogDataStore {
     this.#calls = calls;
   }
 
-  /** Where contexts come from. */
+  /** Sets the source of transaction contexts. */
   bind(transactions: DataTransactions): void {
     this.#transactions = transactions;
   }
 
   /**
-   * The state machine is about to be paused, and the log has no data for it: reads wait for
-   * `release`. Resolves when no call is under way.
+   * Holds reads until `release`. Call it before pausing the state machine, when the log has no more
+   * data to write. Resolves when no call is in flight.
    */
   hold(): Promise<void> {
     this.#held ??= [];
     return this.#calls.settled('dataApi.');
   }
 
-  /** The state machine runs again. */
+  /** Resumes the held reads. */
   release(): void {
     const held = this.#held ?? [];
     this.#held = undefined;
@@ -50,7 +50,8 @@ export class DataStore implements LogDataStore {
 
   write(entry: LogEntry): Promise<void> {
     const transaction = this.#transactions?.forWrite(entry);
-    if (transaction === undefined) throw new Error('data is written before the division stands');
+    if (transaction === undefined)
+      throw new Error('data is written before the division has started');
     return this.#calls.wait('dataApi.write', this.#api.write(entry, transaction));
   }
 
@@ -71,7 +72,7 @@ export class DataStore implements LogDataStore {
   }
 
   flush(index: number): Promise<void> {
-    // A leader goes on with entries of its own, which have no data.
+    // While paused, a leader still appends its own entries, which have no data to flush.
     if (this.#held !== undefined) return Promise.resolve();
     return this.#calls.wait('dataApi.flush', this.#api.flush(index));
   }

@@ -6,7 +6,7 @@ import { StateMachineCalls } from './state-machine-calls.js';
 
 const never = () => new Promise<void>(() => undefined);
 
-test('a call that is begun after the others were given up holds up nobody either', async () => {
+test('a call made after earlier calls were abandoned times out too', async () => {
   const manual = new ManualRuntime();
   const calls = new StateMachineCalls(manual.runtime);
   const early = assert.rejects(calls.run('takeSnapshot', never), StateMachineUnresponsiveError);

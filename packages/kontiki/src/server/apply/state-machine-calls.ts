@@ -6,13 +6,13 @@ interface OpenCall {
   giveUp(error: Error): void;
 }
 
-/** How long an answer is waited for that is asked after the others were given up. */
+/** The timeout of a call made after earlier calls were abandoned. */
 const LAST_WAIT_MS = 1000;
 
 /**
- * The answers of a state machine that its division waits for. One that never comes must not keep
- * the division from closing: those that are open can be given up. Whoever waits goes on with a
- * StateMachineUnresponsiveError then, and an answer that comes after all changes nothing any more.
+ * Tracks a division's pending state machine calls, so that a call that never returns cannot block
+ * the close. An abandoned call rejects with StateMachineUnresponsiveError, and its late result is
+ * ignored.
  */
 export class StateMachineCalls {
   readonly #runtime: Runtime;
@@ -24,24 +24,24 @@ export class StateMachineCalls {
     this.#runtime = runtime;
   }
 
-  /** Answers were given up: the state machine is asked for no more than to close. */
-  get isGivenUp(): boolean {
+  /** True once calls were abandoned. After that, only `close` is called on the state machine. */
+  get isAbandoned(): boolean {
     return this.#failure !== undefined;
   }
 
-  /** Rejects with what the state machine throws, or when it is given up. */
+  /** Makes a call. Rejects if the state machine throws or the call is abandoned. */
   async run<T>(what: string, call: () => Promise<T> | T): Promise<T> {
     return this.wait(what, Promise.resolve(call()));
   }
 
-  /** The same for an answer that is under way. */
-  wait<T>(what: string, answer: Promise<T>): Promise<T> {
+  /** Like `run`, for a call that is already in flight. */
+  wait<T>(what: string, result: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const call: OpenCall = { what, giveUp: reject };
       this.#open.add(call);
       const settle = (): void => {
         timer?.cancel();
-        if (this.#open.delete(call)) this.#tellIdle();
+        if (this.#open.delete(call)) this.#notifyIdle();
       };
       const failure = this.#failure;
       const timer =
@@ -51,9 +51,9 @@ export class StateMachineCalls {
               reject(failure);
               settle();
             });
-      Promise.resolve(answer).then(
+      Promise.resolve(result).then(
         (value) => {
-          // Who waits for this one comes before who waits for all.
+          // Resolve this call before waking those waiting in `settled`.
           resolve(value);
           settle();
         },
@@ -65,15 +65,15 @@ export class StateMachineCalls {
     });
   }
 
-  /** Resolves when every call whose name begins with `prefix` is answered or given up. */
+  /** Resolves when every call whose name starts with `prefix` has completed or been abandoned. */
   settled(prefix = ''): Promise<void> {
     return new Promise((resolve) => {
       this.#waiting.push({ prefix, resolve });
-      this.#tellIdle();
+      this.#notifyIdle();
     });
   }
 
-  /** Gives up what is open, and `applies` that are: the error says what it was. */
+  /** Abandons the pending calls. The returned error lists them and the `applies` in flight. */
   giveUp(afterMs: number, applies: number): StateMachineUnresponsiveError {
     const counts = new Map<string, number>();
     if (applies > 0) counts.set('applyTransaction', applies);
@@ -82,11 +82,11 @@ export class StateMachineCalls {
     this.#failure = error;
     for (const call of this.#open) call.giveUp(error);
     this.#open.clear();
-    this.#tellIdle();
+    this.#notifyIdle();
     return error;
   }
 
-  #tellIdle(): void {
+  #notifyIdle(): void {
     if (this.#waiting.length === 0) return;
     const open = [...this.#open];
     this.#waiting = this.#waiting.filter(({ prefix, resolve }) => {

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { StateMachine } from '../../statemachine/types.js';
 import { notifyStateMachine } from './state-machine-events.js';
 
-test('a listener that fails, at once or later, is logged and ends nothing', async () => {
+test('an event listener that throws or rejects is only logged', async () => {
   const lines: string[] = [];
   const logger = {
     isEnabled: () => true,

@@ -3,30 +3,30 @@ import type { Logger } from '../../common/logger.js';
 import type { StateMachine, StateMachineEvents } from '../../statemachine/types.js';
 
 /**
- * Tells a state machine of an event (spec: consensus 6.2). What it throws is its own affair: it is
- * logged, and nothing stops for it. (The two events that belong to applying an entry are not told
- * by this: there a throw loses the division, as one of `applyTransaction` does.)
+ * Notifies a state machine of an event (spec: consensus 6.2). Errors are logged and otherwise
+ * ignored. The two events that are part of applying an entry do not go through here: an error in
+ * them fails the division, as one in `applyTransaction` does.
  */
 export function notifyStateMachine(
   to: { readonly stateMachine: StateMachine; readonly logger: Logger },
-  tell: (events: StateMachineEvents) => unknown,
+  callback: (events: StateMachineEvents) => unknown,
 ): void {
   const { events } = to.stateMachine;
   if (events === undefined) return;
   try {
-    logRejection(tell(events), 'an event', to.logger);
+    logRejection(callback(events), 'an event', to.logger);
   } catch (error) {
     to.logger.log('error', `an event failed: ${messageOf(error)}`, { error: toError(error) });
   }
 }
 
 /**
- * For what answers with nothing. TypeScript takes an async function for it, too; if that rejected
- * and nobody listened, the process would end.
+ * Logs the rejection of a void callback. TypeScript accepts an async function there, and its
+ * unhandled rejection would terminate the process.
  */
-export function logRejection(answer: unknown, what: string, logger: Logger): void {
-  if (typeof (answer as PromiseLike<unknown> | undefined)?.then !== 'function') return;
-  Promise.resolve(answer).catch((error: unknown) => {
+export function logRejection(result: unknown, what: string, logger: Logger): void {
+  if (typeof (result as PromiseLike<unknown> | undefined)?.then !== 'function') return;
+  Promise.resolve(result).catch((error: unknown) => {
     logger.log('error', `${what} failed: ${messageOf(error)}`, { error: toError(error) });
   });
 }

@@ -5,10 +5,10 @@ import type { RaftPeerRole } from '../../protocol/peer.js';
 import type { RaftClientRequest } from '../../protocol/requests.js';
 import type { TransactionContext } from '../../statemachine/types.js';
 
-/** Names a call of a client. */
+/** Identifies a client call. */
 export type CallIdentity = Pick<StateMachineBody, 'clientId' | 'callId'>;
 
-/** A write on its way through the state machine. */
+/** The context of a write as it passes through the state machine. */
 export class Transaction implements TransactionContext {
   readonly serverRole: RaftPeerRole;
   readonly clientRequest: RaftClientRequest | undefined;
@@ -32,19 +32,19 @@ export class Transaction implements TransactionContext {
     this.stateMachineData = entry?.data;
   }
 
-  /** On the leader that took the request; `logData` starts as the request's message. */
+  /** For the leader that accepted the request; `logData` starts as the request's message. */
   static ofRequest(role: RaftPeerRole, request: RaftClientRequest): Transaction {
     return new Transaction(role, request, request.message, undefined);
   }
 
-  /** Everywhere else, from an entry of the log. */
+  /** For all other cases: creates the context from a log entry. */
   static ofEntry(role: RaftPeerRole, entry: LogEntry): Transaction {
     return new Transaction(role, undefined, undefined, entry);
   }
 
   /**
-   * Once the entry is in the log, state machines keep values of it: they must not keep the whole
-   * message alive that it came with. Before that, it is copied into the entry anyway.
+   * Once the entry is logged, state machines may retain this data, so it must not pin the whole
+   * network message that it arrived in. Before that, it is copied into the entry anyway.
    */
   get logData(): Uint8Array {
     const data = this.#logData ?? this.body?.logData ?? new Uint8Array(0);
@@ -61,12 +61,12 @@ export class Transaction implements TransactionContext {
     return this.#logEntry;
   }
 
-  /** The entry has its place in the log. */
+  /** Called when the entry has been assigned its index. */
   setLogEntry(entry: LogEntry): void {
     this.#logEntry = entry;
   }
 
-  /** Whose write this is; undefined before a transaction that came from the log has its entry. */
+  /** The client call of this write; undefined if there is neither a request nor an entry. */
   get call(): CallIdentity | undefined {
     const request = this.clientRequest;
     if (request === undefined) return this.body;

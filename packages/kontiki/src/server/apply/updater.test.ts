@@ -12,7 +12,7 @@ import { type ApplyResult, Updater } from './updater.js';
 
 type Applied = Promise<Uint8Array | undefined> | Uint8Array | undefined;
 
-/** An updater over entries in memory; `apply` answers for the state machine. */
+/** An updater over in-memory entries; `apply` stands in for the state machine. */
 class Fixture {
   readonly calls: string[] = [];
   readonly completed: [number, ApplyResult][] = [];
@@ -65,7 +65,7 @@ class Fixture {
       wake: () => {
         this.wakes++;
       },
-      nextTurn: (callback) => void this.turns.push(callback),
+      nextTick: (callback) => void this.turns.push(callback),
       readFailed: (error) => this.readFailures.push(error),
       failed: (error) => this.failures.push(error),
     });
@@ -93,7 +93,7 @@ test('S-2: entries are applied in order up to the commit index, each after its s
   assert.equal(f.updater.step(), false);
 });
 
-test('H-4: what is reported as applied is the contiguous prefix', async () => {
+test('H-4: the applied index is the end of the contiguous applied prefix', async () => {
   const f = new Fixture('www');
   let finish: (value: undefined) => void = () => undefined;
   f.apply = (index) =>
@@ -140,7 +140,7 @@ test('a StateMachineException of another copy of the package counts as one', () 
   assert.equal(f.updater.appliedIndex, 1);
 });
 
-test('applies that take long let others go first', () => {
+test('slow applies yield to other work', () => {
   const f = new Fixture('wwwwww');
   f.apply = () => {
     f.nowMs += 5;
@@ -154,7 +154,7 @@ test('applies that take long let others go first', () => {
   assert.equal(f.updater.appliedIndex, 3);
 });
 
-test('nothing is applied after those who waited for the end were told', async () => {
+test('nothing is applied after finish has called back', async () => {
   const f = new Fixture('www');
   f.updater.setCommitIndex(1);
   const finished = new Promise<void>((resolve) => f.updater.finish(resolve));
@@ -165,7 +165,7 @@ test('nothing is applied after those who waited for the end were told', async ()
   assert.equal(f.updater.appliedIndex, 1);
 });
 
-test('an answer that is no message is an error of the application', async () => {
+test('a result that is not bytes is an application error', async () => {
   const f = new Fixture('wwww');
   const answers = ['text', null, Promise.resolve(7), Promise.resolve(null)];
   f.apply = (index) => answers[index] as never;
@@ -191,7 +191,7 @@ test('any other throw is fatal, and nothing more is applied', () => {
   assert.equal(f.calls.includes('apply 2'), false);
 });
 
-test('entries that left the cache are read, and applied once they are there', async () => {
+test('entries evicted from the cache are read from the log and then applied', async () => {
   const f = new Fixture('wwww');
   f.evicted.add(1).add(2);
   f.updater.setCommitIndex(3);
@@ -203,7 +203,7 @@ test('entries that left the cache are read, and applied once they are there', as
   assert.equal(f.updater.appliedIndex, 3);
 });
 
-test('S-4: a job waits for applies under way, and nothing starts meanwhile', async () => {
+test('S-4: a job waits for applies in flight, and none starts while it runs', async () => {
   const f = new Fixture('ww');
   let finish: (value: undefined) => void = () => undefined;
   f.apply = () => new Promise((resolve) => (finish = resolve));
@@ -230,7 +230,7 @@ test('S-4: a job waits for applies under way, and nothing starts meanwhile', asy
   assert.equal(f.calls.includes('apply 1'), true);
 });
 
-test('applies go on behind a snapshot that an exclusive job loads', async () => {
+test('applies continue after a snapshot that an exclusive job loads', async () => {
   const f = new Fixture('wwww');
   f.updater.setCommitIndex(0);
   f.updater.step();
@@ -248,7 +248,7 @@ test('applies go on behind a snapshot that an exclusive job loads', async () => 
   assert.throws(() => f.updater.reload(9), { message: /while entries are applied/ });
 });
 
-test('what reads may have shown before a pause counts while it is applied again', async () => {
+test('the called index does not decrease while entries are reapplied after a pause', async () => {
   const f = new Fixture('wwwww');
   f.updater.setCommitIndex(4);
   f.updater.step();
@@ -289,7 +289,7 @@ test('an exclusive job of an updater that failed is dropped', async () => {
   assert.equal(dropped, true);
 });
 
-test('a paused updater that finishes drops its jobs, those that come later, too', async () => {
+test('a paused updater that finishes drops its queued and later jobs', async () => {
   const f = new Fixture('w');
   let dropped = 0;
   const never = (): Promise<void> => Promise.reject(new Error('it ran'));
@@ -310,7 +310,7 @@ test('a paused updater that finishes drops its jobs, those that come later, too'
   assert.equal(dropped, 2);
 });
 
-test('a slow machine does not keep the thread, a quick one goes on', () => {
+test('the updater yields early for a slow state machine, but not for a fast one', () => {
   const slow = new Fixture('w'.repeat(100));
   slow.apply = () => {
     slow.nowMs += 100;
@@ -326,16 +326,16 @@ test('a slow machine does not keep the thread, a quick one goes on', () => {
   assert.equal(slow.completed.length, 100);
 });
 
-/** As the log tells of what the system said. */
-function lacking(code: string): Error {
+/** A system error, wrapped as the log reports it. */
+function systemError(code: string): Error {
   const cause = Object.assign(new Error(code), { code });
   return new RaftLogIOException(`read: ${code}`, { cause });
 }
 
-test('an updater whose failed read is needed no longer waits for nothing', async () => {
+test('the updater has no deadline once a failed read is no longer needed', async () => {
   const f = new Fixture('w');
   f.evicted.add(0);
-  f.readError = lacking('EMFILE');
+  f.readError = systemError('EMFILE');
   f.updater.setCommitIndex(0);
   f.updater.step();
   await new Promise(setImmediate);
@@ -352,10 +352,10 @@ test('an updater whose failed read is needed no longer waits for nothing', async
   assert.deepEqual([isPaused, f.updater.deadlineMs], [true, Number.POSITIVE_INFINITY]);
 });
 
-test('a read is tried again when the process lacks something, not when a disk fails', async () => {
+test('a read is retried after resource exhaustion, but not after a disk failure', async () => {
   const f = new Fixture('ww');
   f.evicted.add(0).add(1);
-  f.readError = lacking('EMFILE');
+  f.readError = systemError('EMFILE');
   f.updater.setCommitIndex(0);
   const turn = async () => {
     f.updater.step();
@@ -370,7 +370,7 @@ test('a read is tried again when the process lacks something, not when a disk fa
   f.readError = undefined;
   await turn();
   assert.deepEqual([f.completed.length, f.updater.deadlineMs], [1, Number.POSITIVE_INFINITY]);
-  f.readError = lacking('EIO');
+  f.readError = systemError('EIO');
   f.updater.setCommitIndex(1);
   await turn();
   assert.deepEqual([f.readFailures.length, f.failures], [1, [f.readError]]);
@@ -379,7 +379,7 @@ test('a read is tried again when the process lacks something, not when a disk fa
 test('a close does not wait for a disk that may recover', async () => {
   const f = new Fixture('w');
   f.evicted.add(0);
-  f.readError = lacking('EMFILE');
+  f.readError = systemError('EMFILE');
   f.updater.setCommitIndex(0);
   f.updater.step();
   await new Promise(setImmediate);

@@ -6,82 +6,82 @@ import { StateMachineFailedError } from '../../statemachine/errors.js';
 import type { StateMachine } from '../../statemachine/types.js';
 import { isOfProcess } from '../../storage/errors.js';
 import type { RaftLog } from '../../storage/types.js';
-import { answerOf, stateMachineExceptionOf } from '../shared/state-machine-results.js';
+import { resultBytesOf, stateMachineExceptionOf } from '../shared/state-machine-results.js';
 import type { Transaction } from './transaction-context.js';
 
-/** How the apply of a write ended: a result, or the application's error. */
+/** The result of applying a write: a message, or the application's error. */
 export interface ApplyResult {
   readonly message: Uint8Array | undefined;
   readonly failure: Error | undefined;
 }
 
-/** What the updater needs of its division. */
+/** What `Updater` uses of its division. */
 export interface UpdaterHooks {
   nowMs(): number;
-  /** The context of a state machine entry: the leader's own, or one made when it was appended. */
+  /** Returns a state machine entry's context: the leader's own, or one created on append. */
   transactionOf(entry: LogEntry): Transaction;
-  /** A state machine entry was applied: told in order of completion. */
+  /** Called when a state machine entry has been applied, in order of completion. */
   completed(entry: LogEntry, transaction: Transaction, result: ApplyResult): void;
-  /** An entry is committed, and is applied next. */
+  /** Called for each committed entry just before it is applied. */
   committed(kind: EntryKind): void;
-  /** A configuration entry is applied. */
+  /** Called when a configuration entry is applied. */
   configurationApplied(entry: LogEntry, configuration: RaftConfiguration): void;
-  /** Call `step` soon, from a fresh turn. */
+  /** Schedules a call of `step`. */
   wake(): void;
-  /** Calls back in a turn of its own, after whatever else waits for one, and then `step`. */
-  nextTurn(callback: () => void): void;
-  /** Committed entries could not be read: they are tried again. */
+  /** Calls back in a later event-loop tick, after other queued work, and then calls `step`. */
+  nextTick(callback: () => void): void;
+  /** Called when reading committed entries failed and will be retried. */
   readFailed(error: Error): void;
-  /** The updater can't go on: the division is to be closed. */
+  /** Called when the updater cannot continue and the division must close. */
   failed(error: Error): void;
 }
 
-/** Entries applied without looking at the clock, once the first ones were quick. */
+/** Number of applies between clock checks, once the first few were fast. */
 const STRIDE = 32;
 /**
- * Applies in one step take about this long at most: elections and heartbeats go ahead of bulk work
- * (spec: consensus 9).
+ * Approximate time budget of one step, so that applies do not delay elections and heartbeats (spec:
+ * consensus 9).
  */
 const STEP_MS = 8;
-/** Applies under way at once; above it, the updater waits. */
+/** Maximum number of applies in flight. */
 const OUTSTANDING_MAX = 4096;
-/** After a failed read; the next one may fail, too. */
+/** Delay before a failed read is retried. */
 const READ_PAUSE_MS = 1000;
 const READ_LIMITS = { maxBytes: 4 * 1024 * 1024, maxCount: 1024, withData: false };
 
 /**
- * Applies committed entries in order (spec: consensus 6.3). Calls are made in log order; the
- * futures may finish in any order, and what readers are told is the contiguous prefix (spec: S-2,
- * H-4). Machines that answer synchronously cost no promise.
+ * The state machine updater: applies committed entries in order (spec: consensus 6.3). Calls are
+ * made in log order but may complete in any order; readers see only the contiguous applied prefix
+ * (spec: S-2, H-4). Synchronous results do not allocate a promise.
  */
 export class Updater {
   readonly #log: RaftLog;
   readonly #machine: StateMachine;
   readonly #hooks: UpdaterHooks;
-  /** Last index that was given to the state machine. */
+  /** The last index passed to the state machine. */
   #called: number;
-  /** What it was given before it was resumed last. */
+  /** The highest index passed to the state machine before the last resume. */
   #calledBefore = -1;
-  /** Everything up to here is applied. */
+  /** The end of the contiguous applied prefix. */
   #applied: number;
-  /** The applied prefix that `step` announced last. */
-  #told: number;
+  /** The applied index that `step` last reported. */
+  #reported: number;
   #commitIndex: number;
-  /** Applied above `#applied`, because an earlier one is still under way. */
+  /** Indices above `#applied` that completed while an earlier apply is still in flight. */
   readonly #ahead = new Set<number>();
   #outstanding = 0;
   #read: LogEntry[] = [];
   #reading = false;
   #readAfterMs = Number.NEGATIVE_INFINITY;
   readonly #jobs: { readonly job: () => Promise<void>; readonly dropped: () => void }[] = [];
-  #jobRuns = false;
+  #jobRunning = false;
   #failed = false;
-  #givenUp = false;
+  #abandoned = false;
   #paused = false;
-  /** Others go first, until the next turn. */
-  #rests = false;
-  #finishes = false;
-  /** Those who waited for the end were told that all is applied: it stays so. */
+  /** True while yielding to other work until the next tick. */
+  #yielding = false;
+  #finishing = false;
+  /** True once `finish` has called back; nothing is applied after that. */
   #ended = false;
   readonly #finished: (() => void)[] = [];
 
@@ -91,49 +91,49 @@ export class Updater {
     this.#hooks = hooks;
     this.#called = snapshotIndex;
     this.#applied = snapshotIndex;
-    this.#told = snapshotIndex;
+    this.#reported = snapshotIndex;
     this.#commitIndex = snapshotIndex;
   }
 
-  /** Contiguous prefix that is applied. */
+  /** The end of the contiguous applied prefix. */
   get appliedIndex(): number {
     return this.#applied;
   }
 
   /**
-   * The last entry that the state machine was given: it may show, applied or not. It never falls,
-   * since reads may have shown the entry before a pause.
+   * The last index passed to the state machine. Its effects may be visible before the apply
+   * completes. Never decreases, since reads may have observed the entry before a pause.
    */
   get calledIndex(): number {
     return Math.max(this.#called, this.#calledBefore);
   }
 
-  /** When `step` must be called at the latest; Infinity when it waits for others. */
+  /** The deadline for the next `step`; Infinity if there is none. */
   get deadlineMs(): number {
     const isWaiting = !this.#failed && this.#readAfterMs > 0;
     return isWaiting ? this.#readAfterMs : Number.POSITIVE_INFINITY;
   }
 
   #isHeld(): boolean {
-    return this.#jobRuns || this.#jobs.length > 0;
+    return this.#jobRunning || this.#jobs.length > 0;
   }
 
-  /** Applies that the state machine has not answered. */
+  /** The number of applies in flight. */
   get outstanding(): number {
     return this.#outstanding;
   }
 
-  /** The state is not that of any index: no snapshot may be taken of it. */
+  /** If true, the state corresponds to no index and must not be snapshotted. */
   get hasFailed(): boolean {
     return this.#failed;
   }
 
-  /** `finish` was called: it waits for no job that comes later. */
+  /** True once `finish` was called; it does not wait for jobs added later. */
   get isFinishing(): boolean {
-    return this.#finishes;
+    return this.#finishing;
   }
 
-  /** The state machine is paused: nothing is applied (spec: consensus 1.6). */
+  /** True while the state machine is paused and nothing is applied (spec: consensus 1.6). */
   get isPaused(): boolean {
     return this.#paused;
   }
@@ -143,9 +143,9 @@ export class Updater {
   }
 
   /**
-   * Runs `job` while no apply is under way (spec: S-4), one job at a time; applies go on when it
-   * has settled. A job that rejects loses the division. `dropped` is called instead when the
-   * updater has failed.
+   * Runs `job` while no apply is in flight (spec: S-4), one job at a time. Applies resume when it
+   * settles. A rejected job fails the division. If the updater has failed, `dropped` is called
+   * instead.
    */
   exclusive(job: () => Promise<void>, dropped: () => void): void {
     this.#jobs.push({ job, dropped });
@@ -153,25 +153,25 @@ export class Updater {
   }
 
   /**
-   * The state machine was loaded from a snapshot at `index`: applies go on behind it. Only while an
-   * exclusive job runs, or in a pause (spec: consensus 5.5).
+   * Continues after `index`, once the state machine has loaded a snapshot there. Allowed only
+   * during an exclusive job or a pause (spec: consensus 5.5).
    */
   reload(index: number): void {
-    if (!(this.#jobRuns || this.#paused) || this.#outstanding > 0) {
+    if (!(this.#jobRunning || this.#paused) || this.#outstanding > 0) {
       throw new AssertionFailedError('a snapshot is loaded while entries are applied');
     }
     this.#restartAt(index);
-    this.#told = index;
+    this.#reported = index;
     this.setCommitIndex(index);
   }
 
-  /** Nothing is applied, and no job runs, from the end of the present job on. */
+  /** Suspends applies and jobs from the end of the current job. */
   pause(): void {
-    if (!this.#jobRuns) throw new AssertionFailedError('applies are paused by a job only');
+    if (!this.#jobRunning) throw new AssertionFailedError('applies are paused by a job only');
     this.#paused = true;
   }
 
-  /** The state machine runs again, after the entry at `index`: applies go on behind it. */
+  /** Resumes applying with the entry after `index`. */
   resume(index: number): void {
     if (!this.#paused || index > this.#called) {
       throw new AssertionFailedError(
@@ -184,24 +184,26 @@ export class Updater {
     this.#hooks.wake();
   }
 
-  /** What the state machine has not answered by now is not waited for any more. */
+  /** Abandons the applies in flight. */
   giveUp(): void {
     this.#failed = true;
-    this.#givenUp = true;
+    this.#abandoned = true;
     this.#hooks.wake();
   }
 
   /**
-   * Applies everything up to the commit index of now, then calls back; at once when the updater
-   * failed or is paused. Jobs of a paused one are dropped from then on: nothing would start them.
+   * Applies all entries up to the current commit index, then calls back; immediately if the updater
+   * has failed or is paused. A paused updater then drops its jobs, which could never start.
    */
   finish(done: () => void): void {
-    this.#finishes = true;
+    this.#finishing = true;
     this.#finished.push(done);
     this.#hooks.wake();
   }
 
-  /** Applies what it can. True when the applied prefix grew since the last step. */
+  /**
+   * Applies as much as possible. Returns true if the applied index advanced since the last step.
+   */
   step(): boolean {
     if (this.#hooks.nowMs() >= this.#readAfterMs) this.#readAfterMs = Number.NEGATIVE_INFINITY;
     if (!this.#failed) {
@@ -212,9 +214,9 @@ export class Updater {
         this.#hooks.failed(toError(error));
       }
     }
-    this.#tellIdle();
-    if (this.#applied === this.#told) return false;
-    this.#told = this.#applied;
+    this.#checkIdle();
+    if (this.#applied === this.#reported) return false;
+    this.#reported = this.#applied;
     return true;
   }
 
@@ -226,15 +228,15 @@ export class Updater {
   }
 
   #applyAll(): void {
-    if (this.#paused || this.#rests || this.#ended) return;
+    if (this.#paused || this.#yielding || this.#ended) return;
     const untilMs = this.#hooks.nowMs() + STEP_MS;
     let count = 0;
     while (this.#called < this.#commitIndex && !this.#isHeld()) {
       if (this.#outstanding >= OUTSTANDING_MAX) return;
-      if (looksAtClock(count++) && this.#hooks.nowMs() >= untilMs) {
-        this.#rests = true;
-        this.#hooks.nextTurn(() => {
-          this.#rests = false;
+      if (shouldCheckClock(count++) && this.#hooks.nowMs() >= untilMs) {
+        this.#yielding = true;
+        this.#hooks.nextTick(() => {
+          this.#yielding = false;
         });
         return;
       }
@@ -255,7 +257,7 @@ export class Updater {
       if (entry?.index === index) return entry;
     }
     if (this.#reading) return undefined;
-    if (!this.#finishes && this.#readAfterMs > 0) return undefined;
+    if (!this.#finishing && this.#readAfterMs > 0) return undefined;
     const entries = this.#log.read(index, this.#commitIndex, READ_LIMITS);
     if (Array.isArray(entries)) {
       this.#read = entries;
@@ -282,11 +284,11 @@ export class Updater {
   }
 
   /**
-   * What the process lacks for a moment is waited for, unless everything ends. A server that cannot
-   * read what is committed is of no use otherwise: others must lead.
+   * Retries after temporary resource exhaustion, unless closing. Any other error is fatal: a server
+   * that cannot read committed entries is useless, and another must lead.
    */
   #readFailed(error: Error): void {
-    if (!isOfProcess(error) || this.#finishes) {
+    if (!isOfProcess(error) || this.#finishing) {
       this.#failed = true;
       this.#hooks.failed(error);
       return;
@@ -303,17 +305,17 @@ export class Updater {
     if (entry.kind === EntryKind.CONFIGURATION) {
       const configuration = configurationOf(entry);
       this.#hooks.configurationApplied(entry, configuration);
-      this.#hear(
+      this.#failOnRejection(
         this.#machine.events?.notifyConfigurationChanged?.(entry.term, entry.index, configuration),
       );
     }
-    this.#hear(this.#machine.events?.notifyTermIndexUpdated?.(entry.term, entry.index));
+    this.#failOnRejection(this.#machine.events?.notifyTermIndexUpdated?.(entry.term, entry.index));
     this.#done(entry.index);
   }
 
   #applyWrite(entry: LogEntry): void {
     const transaction = this.#hooks.transactionOf(entry);
-    this.#hear(this.#machine.applyTransactionSerial(transaction));
+    this.#failOnRejection(this.#machine.applyTransactionSerial(transaction));
     let result: Promise<Uint8Array | undefined> | Uint8Array | undefined;
     try {
       result = this.#machine.applyTransaction(transaction);
@@ -335,10 +337,10 @@ export class Updater {
     );
   }
 
-  /** For what answers with nothing: an async function may stand there, and fail like any other. */
-  #hear(answer: unknown): void {
-    if (answer === undefined || !isPromise(answer)) return;
-    answer.then(undefined, (error: unknown) => {
+  /** Fails the updater if a void callback turns out to be async and rejects. */
+  #failOnRejection(result: unknown): void {
+    if (result === undefined || !isPromise(result)) return;
+    result.then(undefined, (error: unknown) => {
       this.#failed = true;
       this.#hooks.failed(toError(error));
       this.#hooks.wake();
@@ -347,7 +349,7 @@ export class Updater {
 
   #completeLater(entry: LogEntry, transaction: Transaction, result: ApplyResult): void {
     this.#outstanding--;
-    if (this.#givenUp) return;
+    if (this.#abandoned) return;
     try {
       this.#complete(entry, transaction, result);
     } catch (error) {
@@ -374,23 +376,23 @@ export class Updater {
     while (this.#ahead.size > 0 && this.#ahead.delete(this.#applied + 1)) this.#applied++;
   }
 
-  #tellIdle(): void {
+  #checkIdle(): void {
     if (this.#failed) {
       for (const { dropped } of this.#jobs.splice(0)) dropped();
-      this.#tellFinished();
+      this.#notifyFinished();
       return;
     }
-    if (this.#paused && !this.#jobRuns && this.#finishes) {
+    if (this.#paused && !this.#jobRunning && this.#finishing) {
       for (const { dropped } of this.#jobs.splice(0)) dropped();
-      this.#tellFinished();
+      this.#notifyFinished();
     }
     if (this.#outstanding > 0 || this.#paused) return;
-    if (!this.#jobRuns && !this.#reading) this.#startJob();
+    if (!this.#jobRunning && !this.#reading) this.#startJob();
     if (this.#finished.length === 0 || this.#isHeld() || this.#applied < this.#commitIndex) return;
-    this.#tellFinished();
+    this.#notifyFinished();
   }
 
-  #tellFinished(): void {
+  #notifyFinished(): void {
     if (this.#finished.length === 0) return;
     this.#ended = true;
     for (const done of this.#finished.splice(0)) done();
@@ -399,7 +401,7 @@ export class Updater {
   #startJob(): void {
     const next = this.#jobs.shift();
     if (next === undefined) return;
-    this.#jobRuns = true;
+    this.#jobRunning = true;
     next.job().then(
       () => this.#jobDone(undefined),
       (error) => this.#jobDone(toError(error)),
@@ -407,7 +409,7 @@ export class Updater {
   }
 
   #jobDone(error: Error | undefined): void {
-    this.#jobRuns = false;
+    this.#jobRunning = false;
     if (error !== undefined) {
       this.#failed = true;
       this.#hooks.failed(error);
@@ -416,19 +418,19 @@ export class Updater {
   }
 }
 
-/** After 1, 2, 4 ... applies: a slow machine must not keep the thread for a whole stride. */
-function looksAtClock(count: number): boolean {
+/** Checks after 1, 2, 4 ... applies, so that a slow state machine cannot block a whole stride. */
+function shouldCheckClock(count: number): boolean {
   return count % STRIDE === 0 ? count > 0 : (count & (count - 1)) === 0;
 }
 
-function isPromise<T>(answer: Promise<T> | T): answer is Promise<T> {
-  return typeof (answer as { then?: unknown } | null | undefined)?.then === 'function';
+function isPromise<T>(result: Promise<T> | T): result is Promise<T> {
+  return typeof (result as { then?: unknown } | null | undefined)?.then === 'function';
 }
 
-/** What can't be sent is refused like an error of the application: by all servers alike. */
-function resultOf(answer: unknown): ApplyResult {
+/** A result that cannot be sent is treated as an application error, identically on all servers. */
+function resultOf(result: unknown): ApplyResult {
   try {
-    return { message: answerOf(answer, 'applyTransaction'), failure: undefined };
+    return { message: resultBytesOf(result, 'applyTransaction'), failure: undefined };
   } catch (error) {
     return { message: undefined, failure: toError(error) };
   }

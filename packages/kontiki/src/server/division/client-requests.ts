@@ -42,7 +42,7 @@ export interface ClientRequestsDependencies {
   fail(error: Error): void;
 }
 
-/** Sends the requests of clients to what serves them (spec: consensus 7.1, wire-grpc 5.2). */
+/** Dispatches client requests to their handlers (spec: consensus 7.1, wire-grpc 5.2). */
 export class ClientRequests {
   readonly #deps: ClientRequestsDependencies;
   readonly #writes: WriteRequests;
@@ -74,14 +74,14 @@ export class ClientRequests {
     else this.#submitNow(request, sink);
   }
 
-  /** One before it may have been sent back meanwhile, which it must not overtake. */
+  /** An earlier request may have been rejected in the meantime; this one must not overtake it. */
   #submitLater(request: RaftClientRequest, sink: ReplySink): void {
     if (sink.isAbandoned === true) {
       sink.onFailure(new AlreadyClosedException('an earlier request was sent back'));
     } else this.#submitNow(request, sink);
   }
 
-  /** The office is lost (spec: consensus 3.12). */
+  /** Drops incomplete message streams when the leader steps down (spec: consensus 3.12). */
   leadershipLost(): void {
     this.#messageStreams.clear();
   }
@@ -89,8 +89,9 @@ export class ClientRequests {
   #submitNow(request: RaftClientRequest, origin: ReplySink): void {
     const deps = this.#deps;
     const { tracing, memberId, meter } = deps;
-    const told = tracing === undefined ? origin : tracedRequest(tracing, memberId, request, origin);
-    const sink = new MeasuredSink(told, meter.requestMeter(request.type), deps.nowMs);
+    const traced =
+      tracing === undefined ? origin : tracedRequest(tracing, memberId, request, origin);
+    const sink = new MeasuredSink(traced, meter.requestMeter(request.type), deps.nowMs);
     if (!deps.isRunning()) {
       sink.onFailure(new ServerNotReadyException(`${deps.memberId} is not in RUNNING state`));
       return;
@@ -129,14 +130,15 @@ export class ClientRequests {
         }
         return;
       case 'messageStream':
-        // A last part that comes again gets the outcome of its write, also from a leader that hands
-        // over: the other parts are gone by now.
+        // A retried last part gets the result of its write, even during a leadership transfer: the
+        // other parts have already been discarded.
         if (this.#isWritten(request)) {
           this.#messageStreams.written(request);
           this.#writes.submit(asWrite(request), sink);
           return;
         }
-        // Only the last part is written: a leader that may stay after all keeps the others.
+        // Only the last part is written, so the others are accepted during a transfer, which may
+        // fail.
         if (checkLeader(this.#deps, request, !type.endOfRequest, sink))
           this.#messagePart(request, sink);
         return;
@@ -151,7 +153,7 @@ export class ClientRequests {
       whole = this.#messageStreams.add(request);
     } catch (error) {
       const { replies } = this.#deps;
-      // Java clients repeat what fails without a reply, and all behind it waits.
+      // Ratis clients retry a request that fails without a reply, which blocks all later ones.
       if (error instanceof StreamException) {
         sink.onReply(replies.exception(request, replies.stateMachineException(error)));
       } else sink.onFailure(toError(error));

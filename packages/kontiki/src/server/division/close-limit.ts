@@ -5,7 +5,7 @@ import type { Updater } from '../apply/updater.js';
 import type { Semaphore } from '../shared/in-parallel.js';
 import type { ServerConfig } from '../shared/server-config.js';
 
-/** What the limit of a close needs of its division. */
+/** What `CloseLimit` uses of its division. */
 export interface CloseLimitHooks {
   readonly runtime: Runtime;
   readonly config: ServerConfig;
@@ -13,67 +13,69 @@ export interface CloseLimitHooks {
   readonly calls: StateMachineCalls;
   updater(): Updater | undefined;
   storageDirectory(): string | undefined;
-  /** Something that does not answer is waited for no longer. */
-  goesOnWithout(error: Error): void;
+  /** Called when the close stops waiting for an unresponsive state machine or disk. */
+  onTimeout(error: Error): void;
 }
 
-/** What is left to do when calls were given up takes no longer, unless the disk hangs. */
+/** Time allowed for the rest of the close after state machine calls were abandoned. */
 const DISK_LIMIT_MS = 5000;
 
-/** Ends the waiting of a close for a state machine, then for a disk, that does not answer. */
+/** Limits how long a close waits for an unresponsive state machine, and then for the disk. */
 export class CloseLimit {
   readonly #hooks: CloseLimitHooks;
   #timer: Timer | undefined;
-  #diskGivenUp: () => void = () => undefined;
-  readonly #withoutDisk = new Promise<void>((resolve) => {
-    this.#diskGivenUp = resolve;
+  #onDiskTimeout: () => void = () => undefined;
+  readonly #diskTimeout = new Promise<void>((resolve) => {
+    this.#onDiskTimeout = resolve;
   });
 
   constructor(hooks: CloseLimitHooks) {
     this.#hooks = hooks;
   }
 
-  /** Resolves when the close has ended, or goes on by itself, because the disk hangs. */
+  /**
+   * Resolves when the close finishes, or when the disk hangs and it continues in the background.
+   */
   async keep(closed: Promise<void>): Promise<void> {
     this.#begin();
-    await Promise.race([closed, this.#withoutDisk]);
+    await Promise.race([closed, this.#diskTimeout]);
     this.#timer?.cancel();
   }
 
-  /** Takes the last snapshot when it is its turn; what others take is not counted. */
-  async inTurn(take: () => Promise<void>): Promise<void> {
-    if (this.#hooks.calls.isGivenUp) return take();
+  /** Takes the final snapshot under the server's semaphore. Queueing time is not counted. */
+  async withSnapshotPermit(take: () => Promise<void>): Promise<void> {
+    if (this.#hooks.calls.isAbandoned) return take();
     this.#timer?.cancel();
     let taken: Promise<void> | undefined;
     await this.#hooks.lastSnapshots.take(() => {
       this.#begin();
       taken = take();
-      // Those behind it may have another disk.
-      return Promise.race([taken, this.#withoutDisk]);
+      // Release the permit if the disk hangs: queued divisions may use another disk.
+      return Promise.race([taken, this.#diskTimeout]);
     });
     await taken;
   }
 
-  /** The time of this division runs anew from here. */
+  /** Restarts this division's close timeout. */
   #begin(): void {
     const { runtime, config } = this.#hooks;
     this.#timer?.cancel();
-    this.#timer = runtime.timers.schedule(config.closeTimeoutMs, () => this.#giveUpCalls());
+    this.#timer = runtime.timers.schedule(config.closeTimeoutMs, () => this.#abandonCalls());
   }
 
-  #giveUpCalls(): void {
-    const { runtime, config, calls, goesOnWithout } = this.#hooks;
+  #abandonCalls(): void {
+    const { runtime, config, calls, onTimeout } = this.#hooks;
     const updater = this.#hooks.updater();
     const error = calls.giveUp(config.closeTimeoutMs, updater?.outstanding ?? 0);
     updater?.giveUp();
-    if (error.openCalls.size > 0) goesOnWithout(error);
-    this.#timer = runtime.timers.schedule(DISK_LIMIT_MS, () => this.#giveUpDisk());
+    if (error.openCalls.size > 0) onTimeout(error);
+    this.#timer = runtime.timers.schedule(DISK_LIMIT_MS, () => this.#abandonDisk());
   }
 
-  #giveUpDisk(): void {
+  #abandonDisk(): void {
     const where = this.#hooks.storageDirectory() ?? 'the storage';
-    const text = `${where} cannot be closed, and stays locked: its disk does not answer`;
-    this.#hooks.goesOnWithout(new StorageUnavailableError(text));
-    this.#diskGivenUp();
+    const text = `${where} cannot be closed, and stays locked: its disk is unresponsive`;
+    this.#hooks.onTimeout(new StorageUnavailableError(text));
+    this.#onDiskTimeout();
   }
 }

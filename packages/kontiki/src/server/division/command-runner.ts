@@ -16,7 +16,7 @@ import type { Votes } from '../replication/votes.js';
 import type { CommitInfos } from '../shared/commit-infos.js';
 import type { DivisionMeter } from '../telemetry/division-meter.js';
 
-/** What carries the commands out. */
+/** The components that execute engine commands. */
 export interface CommandTargets {
   readonly appends: AppendRequests;
   readonly appenders: Appenders;
@@ -24,7 +24,6 @@ export interface CommandTargets {
   readonly membership: Membership;
   readonly reads: ReadRequests;
   readonly updater: Updater;
-  /** Things of the division as a whole. */
   readonly events: CommandEvents;
 }
 
@@ -38,7 +37,7 @@ export interface CommandEvents {
   configurationInForce(configuration: RaftConfiguration): void;
   becameRunning(): void;
   extendedNoLeader(): void;
-  /** Entries of a leader went to the log. */
+  /** Entries from a leader were appended to the log. */
   entriesTaken(): void;
   followerSlow(peerId: string): void;
   closeDivision(reason: string): void;
@@ -57,7 +56,7 @@ export interface CommandRunnerDependencies {
   fail(error: Error): void;
 }
 
-/** Carries the engine's commands out, in order (core/types.ts). */
+/** Executes the engine's commands in order (see core/commands.ts). */
 export class CommandRunner {
   readonly #deps: CommandRunnerDependencies;
   readonly #to: CommandTargets;
@@ -153,7 +152,7 @@ export class CommandRunner {
         membership.transferFailed(command.requestId, command.failure);
         return;
       case 'startLeaderElection':
-        membership.invite(command);
+        membership.sendTimeoutNow(command);
         return;
       case 'replyStartLeaderElection':
         membership.replyToTimeoutNow(command.requestId, command.accepted);
@@ -204,7 +203,10 @@ export class CommandRunner {
   }
 }
 
-/** The start-up entry, or a metadata entry (spec: consensus 3.9, 3.10). */
+/**
+ * Builds the leader's no-op entry (a configuration entry) or a metadata entry (spec: consensus 3.9,
+ * 3.10).
+ */
 function ownEntry(header: EntryHeader): LogEntry {
   const { term, index, kind, configuration, metadataCommitIndex } = header;
   if (kind === EntryKind.CONFIGURATION && configuration !== undefined) {

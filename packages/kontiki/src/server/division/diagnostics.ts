@@ -21,7 +21,7 @@ export interface DiagnosticsDependencies {
   nowMs(): number;
 }
 
-/** What tools ask for when something is slow or broken; Java servers tell nothing of it. */
+/** Collects diagnostics for troubleshooting tools. Ratis servers do not provide these. */
 export async function diagnosticsOf(
   deps: DiagnosticsDependencies,
   failure: Error | undefined,
@@ -43,7 +43,7 @@ export async function diagnosticsOf(
   addTimer(values, 'committed', meter.group.writeCommitTime.snapshot());
   addTimer(values, 'applied', meter.group.writeApplyTime.snapshot());
   try {
-    // Nothing more is asked of a disk that hangs: each call keeps a thread.
+    // Make no more calls to a hung disk: each one blocks a thread.
     if (await storage.isHealthy()) {
       values['freeBytes'] = await fileSystem.freeBytes(storage.rootDirectory);
     } else notes['disk'] = 'it does not answer, or has no raft-meta';
@@ -53,7 +53,7 @@ export async function diagnosticsOf(
   return { values, notes };
 }
 
-/** Count and sum tell rates and means between two looks. */
+/** Count and sum let a reader compute rates and means between two samples. */
 function addTimer(values: Record<string, number>, name: string, timer: HistogramSnapshot): void {
   values[`${name}.count`] = timer.count;
   values[`${name}.ms`] = timer.sum;

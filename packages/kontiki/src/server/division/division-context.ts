@@ -35,10 +35,10 @@ export interface DivisionContext {
   readonly logger: Logger;
   readonly operatorLog: OperatorLog;
   readonly meter: DivisionMeter;
-  /** Where spans are recorded, if anywhere. */
+  /** Records spans; undefined when tracing is off. */
   readonly tracing: Tracing | undefined;
   readonly stateMachine: StateMachine;
-  /** Its answers that the close of the division has to wait for. */
+  /** Tracks the pending state machine calls that a close must wait for. */
   readonly calls: StateMachineCalls;
   readonly storage: RaftStorage;
   readonly log: RaftLog;
@@ -48,22 +48,22 @@ export interface DivisionContext {
   readonly retryCacheStore: RetryCacheStore<PendingWrite>;
   readonly replies: Replies;
   readonly identity: IdentityGuard;
-  /** Turns of all groups at their followers. */
+  /** Schedules the snapshot transfers of all groups to each follower. */
   readonly snapshotTransfers: SnapshotTransfers;
-  /** Connections to a peer; undefined without an address. */
+  /** Returns the connections to a peer, or undefined if the peer has no address. */
   stubsOf(peer: RaftPeer): PeerStubs | undefined;
   nowMs(): number;
   /**
-   * Carries an input to the engine out in its turn; at once unless one is under way. False: the
-   * division is closed.
+   * Executes an engine input immediately, or queues it if another is executing. Returns false if
+   * the division is closed.
    */
   submit(input: () => void): boolean;
-  /** True while an input is carried out. */
+  /** True while an input is executing. */
   isBusy(): boolean;
-  /** Has commands and work looked after at the end of this turn. */
+  /** Schedules a driver step (commands and pending work) for the end of this event-loop tick. */
   settleLater(): void;
-  /** The division serves: its life cycle is RUNNING. */
+  /** True while the division's life cycle state is RUNNING. */
   isRunning(): boolean;
-  /** This division is lost: logged, closed, clients get errors. */
+  /** Fails the division: logs the error, closes the division and fails client requests. */
   fail(error: Error): void;
 }

@@ -37,7 +37,7 @@ import type { DivisionContext } from './division-context.js';
 import type { OpenedDivision } from './division-open.js';
 import { Driver, type DriverHooks } from './driver.js';
 
-/** What the core gets from outside of the division. */
+/** The dependencies that `Division` passes to its core. */
 export type CoreEnvironment = Pick<
   DivisionContext,
   | 'selfId'
@@ -56,17 +56,20 @@ export type CoreEnvironment = Pick<
   | 'fail'
 > & {
   readonly scheduler: Scheduler;
-  /** The leader lost its office: ordered client streams of the group end (spec: consensus 3.12). */
+  /**
+   * Called when the leader steps down, to end the group's ordered client streams (spec: consensus
+   * 3.12).
+   */
   leadershipLost(): void;
-  /** The division is to close itself: it left the group. */
+  /** Closes the division because this server left the group. */
   closeDivision(reason: string): void;
   isServing(): boolean;
 };
 
-/** How often the log hears which entries are still needed. */
+/** How often the log cache is updated with the entries that are still needed. */
 const POSITIONS_INTERVAL_MS = 25;
 
-/** A division at work: wires the parts together, and is what the driver drives. */
+/** A running division: wires the components together and implements the driver's hooks. */
 export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
   readonly parts: DivisionContext;
   readonly requests: ClientRequests;
@@ -89,8 +92,8 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
   readonly #readBase: ReadBase;
   #wasLeader = false;
   #closing = false;
-  /** Where the state machine was when it was paused last. */
-  #restingAt: { readonly index: number; readonly isPaused: boolean } | undefined;
+  /** The state machine's index at its most recent pause. */
+  #pausedAt: { readonly index: number; readonly isPaused: boolean } | undefined;
   #positionsAtMs = 0;
 
   constructor(environment: CoreEnvironment, opened: OpenedDivision) {
@@ -114,7 +117,7 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
     );
     this.#writes = new WriteRequests(parts, this.#watches, {
       onAppended: (request, index) => this.reads.writeAppended(request, index),
-      onReplied: (index) => this.#readBase.told(index),
+      onReplied: (index) => this.#readBase.onReplied(index),
     });
     this.#transactions = new Transactions(this.#writes.pending);
     opened.dataStore?.bind(this.#transactions);
@@ -123,10 +126,10 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
     this.reads = new ReadRequests(parts, {
       base: this.#readBase,
       appliedIndex: () => this.updater.appliedIndex,
-      whenPlaced: (client, next) => this.#writes.whenPlaced(client, next),
+      whenIndexed: (client, next) => this.#writes.whenIndexed(client, next),
       isFetching: () => this.installs.isFetching,
       isReplacing: () => this.installs.isReplacing,
-      restingAt: () => this.#restingAt,
+      pausedAt: () => this.#pausedAt,
     });
     this.requests = new ClientRequests(parts, {
       writes: this.#writes,
@@ -165,7 +168,7 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
     });
   }
 
-  /** What is waited for here, by kind; all 0 when nobody asks anything (spec: I-23). */
+  /** Counts of pending operations by kind; all 0 when the division is idle (spec: I-23). */
   get outstanding(): Readonly<Record<string, number>> {
     return {
       writes: this.#writes.size,
@@ -190,8 +193,8 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
   }
 
   /**
-   * Pauses the state machine once no apply is under way; nothing is applied from then on (spec:
-   * consensus 1.6). Rejects with what the state machine throws, and when the division fails first.
+   * Pauses the state machine once no apply is in flight, and stops applying entries (spec:
+   * consensus 1.6). Rejects if the state machine throws or the division fails first.
    */
   pause(): Promise<void> {
     const { engine, stateMachine, calls, submit, nowMs, memberId } = this.parts;
@@ -201,7 +204,7 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
         try {
           await this.snapshots.settled();
           await this.#holdData();
-          this.#restingAt = { index: this.updater.calledIndex, isPaused: true };
+          this.#pausedAt = { index: this.updater.calledIndex, isPaused: true };
           await calls.run('pause', () => stateMachine.pause());
           this.updater.pause();
           resolve();
@@ -215,19 +218,19 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
     });
   }
 
-  /** Data beside the log may be out of reach while the state machine is paused. */
+  /** State machine data may be unavailable while the state machine is paused. */
   async #holdData(): Promise<void> {
     const { log } = this.parts;
     if (this.#dataStore === undefined) return;
-    // Requests that are composed go to the log one after the other.
+    // Composed requests reach the log one at a time, so wait until none is left.
     do await log.settled();
     while (log.pendingEntries > 0);
     await this.#dataStore.hold();
   }
 
   /**
-   * Has a paused state machine load what is on disk; entries behind that are applied again (spec:
-   * consensus 1.6). Rejects with what the state machine throws.
+   * Reinitializes a paused state machine from disk and reapplies the later entries (spec: consensus
+   * 1.6). Rejects if the state machine throws.
    */
   async resume(): Promise<void> {
     const { engine, stateMachine, calls, log, nowMs } = this.parts;
@@ -243,17 +246,17 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
       throw new AssertionFailedError(text);
     }
     this.updater.resume(index);
-    if (this.#restingAt !== undefined) this.#restingAt = { ...this.#restingAt, isPaused: false };
+    if (this.#pausedAt !== undefined) this.#pausedAt = { ...this.#pausedAt, isPaused: false };
     this.#driver.submit(() => engine.setPaused(false, nowMs()));
   }
 
   /**
-   * Ends all work: whoever waits is told, and what is committed is applied (spec: consensus 1.4). A
-   * last snapshot is taken in its turn.
+   * Stops all work: fails pending requests and applies the committed entries (spec: consensus 1.4).
+   * The final snapshot is taken through `withSnapshotPermit`.
    */
   async stop(
     isRemoval: boolean,
-    inTurn: (take: () => Promise<void>) => Promise<void>,
+    withSnapshotPermit: (take: () => Promise<void>) => Promise<void>,
   ): Promise<void> {
     const { engine, nowMs } = this.parts;
     this.#closing = true;
@@ -267,7 +270,7 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
     this.votes.failAll();
     this.membership.failAll();
     this.reads.failAll();
-    // Before what a leader sends is waited for: a paused state machine will not take it.
+    // Do this before waiting for snapshot installs: a paused state machine would block them.
     const applied = new Promise<void>((resolve) => {
       this.snapshots.whenQueued(() => this.updater.finish(resolve));
     });
@@ -279,13 +282,15 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
     this.reads.failQueries();
     this.#driver.close();
     try {
-      await inTurn(() => this.snapshots.atStop(isRemoval));
+      await withSnapshotPermit(() => this.snapshots.atStop(isRemoval));
     } catch (error) {
-      this.parts.logger.log('error', `no snapshot at the stop: ${messageOf(error)}`, { error });
+      this.parts.logger.log('error', `no snapshot was taken on close: ${messageOf(error)}`, {
+        error,
+      });
     }
   }
 
-  // What the driver asks.
+  // DriverHooks
 
   flushProposals(): void {
     this.#writes.flushToLog();
@@ -300,8 +305,8 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
     let did = false;
     this.parts.identity.update();
     if (this.#writes.hasProposals) {
-      // The engine may append an entry of its own then: appenders must not ask for it before its
-      // command is carried out.
+      // The engine may append its own entry here. Return, so that its command is executed before an
+      // appender asks for that entry.
       this.#writes.announce(nowMs);
       return true;
     }
@@ -330,7 +335,7 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
     return did;
   }
 
-  /** The engine is due, though nothing happened here. */
+  /** Wakes the driver because the engine's deadline changed without an input. */
   wakeNow(): void {
     this.#driver.wakeNow();
   }
@@ -351,7 +356,7 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
     this.#environment.fail(error);
   }
 
-  // What the updater asks.
+  // UpdaterHooks
 
   nowMs(): number {
     return this.parts.nowMs();
@@ -361,12 +366,12 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
     this.#driver.settleLater();
   }
 
-  nextTurn(callback: () => void): void {
+  nextTick(callback: () => void): void {
     this.parts.runtime.timers.defer(() => this.parts.submit(callback));
   }
 
   readFailed(error: Error): void {
-    const text = `committed entries cannot be read, again in a second: ${messageOf(error)}`;
+    const text = `cannot read committed entries, retrying in 1 s: ${messageOf(error)}`;
     this.parts.logger.log('warn', text, { error });
   }
 
@@ -378,29 +383,29 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
     const { retryCache, replies } = this.parts;
     const { call } = transaction;
     if (call === undefined) return;
-    const outcome: WriteResult = {
+    const writeResult: WriteResult = {
       logIndex: entry.index,
       message: result.message,
       failure: result.failure === undefined ? undefined : failureOf(replies, result.failure),
     };
     const nowMs = this.parts.nowMs();
-    const waiting = retryCache.complete(call.clientId, call.callId, outcome, nowMs);
+    const waiting = retryCache.complete(call.clientId, call.callId, writeResult, nowMs);
     const own = this.#writes.pending.get(entry.term, entry.index);
     if (own !== undefined) {
       this.parts.meter.probe.applied(entry.index);
       this.#writes.applied(own);
-      this.#answer(own, outcome, nowMs);
+      this.#reply(own, writeResult, nowMs);
     }
-    if (waiting !== undefined && waiting !== own) this.#answer(waiting, outcome, nowMs);
+    if (waiting !== undefined && waiting !== own) this.#reply(waiting, writeResult, nowMs);
   }
 
-  #answer(write: PendingWrite, outcome: WriteResult, nowMs: number): void {
+  #reply(write: PendingWrite, writeResult: WriteResult, nowMs: number): void {
     if (write.request !== write.logged) {
       const { clientId, callId } = write.request;
-      this.parts.retryCache.complete(clientId.bytes, callId, outcome, nowMs);
+      this.parts.retryCache.complete(clientId.bytes, callId, writeResult, nowMs);
     }
     if (!write.isAwaited) return;
-    this.#readBase.reply(write, this.parts.replies.ofResult(write.request, outcome), nowMs);
+    this.#readBase.reply(write, this.parts.replies.ofResult(write.request, writeResult), nowMs);
   }
 
   committed(kind: EntryKind): void {
@@ -411,15 +416,15 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
     const { engine, storage, fail } = this.parts;
     const failed = (error: unknown): void => fail(toError(error));
     storage.persistConfiguration(configuration).catch(failed);
-    // The next snapshot may be on the disk already, and cover other changes.
+    // The next snapshot may already be on disk and cover further configuration changes.
     if (!engine.isConfigurationStale || this.installs.isFetching) return;
     engine.markConfigurationCurrent();
     storage.persistFetching(false).catch(failed);
   }
 
-  // What commands tell.
+  // CommandEvents
 
-  /** What a leader told is lost with it when members of before are in force again. */
+  /** Discards the stored snapshot configuration when an older one comes back into force. */
   configurationInForce(configuration: RaftConfiguration): void {
     const { storage, fail } = this.parts;
     if (configuration.index >= storage.toldIndex) return;
@@ -431,7 +436,7 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
     this.#transactions.truncate(index);
   }
 
-  /** A snapshot covers entries that are not applied here (spec: H-26). */
+  /** Handles an installed snapshot that covers entries never applied here (spec: H-26). */
   #skipped(index: number): void {
     this.#writes.skip(index);
     this.#transactions.skip(index);
@@ -443,7 +448,7 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
   }
 
   roleChanged(command: EngineCommand & { kind: 'roleChanged' }): void {
-    // The end of everything has a line of its own.
+    // Closing is logged separately.
     if (!this.#closing) {
       this.parts.operatorLog.roleChanged(command.role, command.term, command.stepDownReason);
     }
@@ -490,7 +495,7 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
     this.#environment.closeDivision(reason);
   }
 
-  /** Everybody who waits on this leader is told, once (spec: consensus 3.12). */
+  /** Fails all requests pending on this leader, once per leadership (spec: consensus 3.12). */
   #releaseLeadership(): void {
     if (!this.#wasLeader) return;
     this.#wasLeader = false;
@@ -503,7 +508,7 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
     this.#environment.leadershipLost();
   }
 
-  /** What the gauges read. */
+  /** The values that the gauges read. */
   #view(): DivisionView {
     const { engine, commitInfos, retryCache, stateMachine, meter, nowMs } = this.parts;
     const core = this;
@@ -534,8 +539,8 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
     };
   }
 
-  #notify(tell: (events: StateMachineEvents) => void): void {
-    notifyStateMachine(this.parts, tell);
+  #notify(callback: (events: StateMachineEvents) => void): void {
+    notifyStateMachine(this.parts, callback);
   }
 
   #createParts(environment: CoreEnvironment, opened: OpenedDivision): DivisionContext {

@@ -40,13 +40,13 @@ import type { PendingWrite } from '../write/pending-write.js';
 import { knownConfigurations } from './known-configurations.js';
 import { compareStartArguments } from './start-arguments.js';
 
-/** What a division is opened with. */
+/** Options of `openDivision`. */
 export interface DivisionOpenOptions {
   readonly selfId: RaftPeerId;
-  /** Peers to start with; none for a group found on disk (spec: M-2). */
+  /** The initial peers; empty for a group found on disk (spec: M-2). */
   readonly group: RaftGroup;
   readonly startupOption: StartupOption;
-  /** Nobody gives the peers again at the next start, so they are kept. */
+  /** Persist the initial peers, because they will not be passed again at the next start. */
   readonly keepsPeers?: boolean;
   readonly stateMachine: StateMachine;
   readonly calls: StateMachineCalls;
@@ -55,18 +55,18 @@ export interface DivisionOpenOptions {
   readonly runtime: Runtime;
   readonly logger: Logger;
   readonly logListener: RaftLogListener;
-  /** Of the state machine itself. */
+  /** Submits a write on behalf of the state machine. */
   write(message: Uint8Array): Promise<Uint8Array | undefined>;
   readonly meter: DivisionMeter;
-  /** Of all groups of the server. */
+  /** Shared by all groups of the server. */
   readonly campaigns: Campaigns;
-  /** The directory is locked: it belongs to this division. */
+  /** Called once this division has locked its storage directory. */
   onStorage(rootDirectory: string): void;
-  /** Of the engine, which is to be looked at again. */
+  /** Called when the engine's deadline changes. */
   onDeadline(): void;
 }
 
-/** A division's parts on disk, and the engine made from them. */
+/** A division's opened storage, and the engine built from it. */
 export interface OpenedDivision {
   readonly storage: RaftStorage;
   readonly log: RaftLog;
@@ -79,8 +79,8 @@ export interface OpenedDivision {
 }
 
 /**
- * Opens storage, state machine and log in the order of the specification (spec: storage 9).
- * Whatever fails, what was opened is closed again.
+ * Opens storage, state machine and log in the specified order (spec: storage 9). On failure, closes
+ * whatever was opened.
  */
 export async function openDivision(options: DivisionOpenOptions): Promise<OpenedDivision> {
   const { config, fileSystem, runtime, logger, group, stateMachine, calls } = options;
@@ -89,11 +89,11 @@ export async function openDivision(options: DivisionOpenOptions): Promise<Opened
   let log: RaftLog | undefined;
   let isInitialized = false;
   try {
-    // A stored group opens whatever its addresses are: it can be repaired only while it runs.
+    // A stored group opens even with duplicate addresses: it can only be repaired while running.
     const shared = isNewStorage(storage) ? sharedAddressOf(group.peers) : undefined;
     if (shared !== undefined) throw new InvalidArgumentError(shared);
     const fromFile = await storage.readConfiguration();
-    const told = await storage.readTold();
+    const snapshotConfiguration = await storage.readTold();
     const identity = config.useMemoryLog
       ? undefined
       : await readIdentityFile(fileSystem, storage.currentDirectory);
@@ -119,16 +119,17 @@ export async function openDivision(options: DivisionOpenOptions): Promise<Opened
     const configurations = knownConfigurations({
       peers: group.peers,
       fromFile,
-      told,
+      snapshotConfiguration,
       fromLog: opened.configurations,
       startIndex: log.startIndex,
       lastIndex: log.lastIndex,
       snapshotIndex: snapshot?.index ?? INVALID_INDEX,
       termAt: (index) => opened.log.termAt(index),
     });
-    // The log has refuted it. Once that is purged, nobody could tell any more.
+    // The log contradicts the snapshot configuration. Delete it before a purge hides that.
     const newest = configurations.at(-1)?.index ?? INVALID_INDEX;
-    if (told !== undefined && told.index > newest) await storage.persistTold(undefined);
+    if (snapshotConfiguration !== undefined && snapshotConfiguration.index > newest)
+      await storage.persistTold(undefined);
     const state = engineState(storage, opened, snapshot, configurations);
     const engine = createEngine({
       selfId: options.selfId,
@@ -140,7 +141,7 @@ export async function openDivision(options: DivisionOpenOptions): Promise<Opened
       onDeadline: () => options.onDeadline(),
     });
     const snapshotIndex = snapshot?.index ?? INVALID_INDEX;
-    await doubtFetched(storage, log, engine, snapshotIndex);
+    await checkFetchedSnapshot(storage, log, engine, snapshotIndex);
     reportStartArguments(options, engine.configuration);
     return {
       storage,
@@ -180,34 +181,34 @@ function reportStartArguments(options: DivisionOpenOptions, stored: RaftConfigur
   for (const { level, text } of compareStartArguments(start)) logger.log(level, text);
 }
 
-/** A snapshot that the state machine has fetched tells nothing of the members. */
-async function doubtFetched(
+/** Marks the configuration stale if a snapshot fetched by the state machine may hide a change. */
+async function checkFetchedSnapshot(
   storage: RaftStorage,
   log: RaftLog,
   engine: RaftEngine,
   snapshotIndex: number,
 ): Promise<void> {
   if (!(await storage.readFetching())) return;
-  // Without a snapshot, or with one inside of the log, the log tells of all changes.
-  const isBehind = snapshotIndex !== INVALID_INDEX && log.startIndex > snapshotIndex;
-  if (isBehind) engine.markConfigurationStale();
+  // With no snapshot, or one within the log, the log contains every configuration change.
+  const hasGap = snapshotIndex !== INVALID_INDEX && log.startIndex > snapshotIndex;
+  if (hasGap) engine.markConfigurationStale();
   else await storage.persistFetching(false);
 }
 
 /**
- * A group that could not be opened when it was made leaves nothing: it can be added again, and no
- * start finds a group without members.
+ * Removes the directory of a new group that failed to open, so that the group can be added again
+ * and a restart does not find a group without members.
  */
 async function removeNew(options: DivisionOpenOptions, rootDirectory: string): Promise<void> {
   const { fileSystem: fs, logger } = options;
   try {
     await removeHalfMadeGroup({ fs, logger }, rootDirectory);
   } catch (error) {
-    logger.log('warn', `the new ${rootDirectory} stays: ${messageOf(error)}`, { error });
+    logger.log('warn', `failed to remove ${rootDirectory}: ${messageOf(error)}`, { error });
   }
 }
 
-/** After a failed start: what it throws must not hide why. */
+/** Closes the state machine after a failed start, without masking the original error. */
 async function closeMachine({ stateMachine, calls, logger }: DivisionOpenOptions): Promise<void> {
   try {
     await calls.run('close', () => stateMachine.close());
@@ -217,8 +218,8 @@ async function closeMachine({ stateMachine, calls, logger }: DivisionOpenOptions
 }
 
 /**
- * The log on disk, or in memory (spec: storage 12). Throws ConfigurationError when the state
- * machine keeps data beside a log in memory, which would never be written.
+ * Opens the on-disk or in-memory log (spec: storage 12). Throws ConfigurationError if state machine
+ * data is combined with an in-memory log, since that data would never be written.
  */
 async function openLogOf(
   options: DivisionOpenOptions,
@@ -228,7 +229,7 @@ async function openLogOf(
   const { config, fileSystem, logListener, logger, runtime, meter } = options;
   const snapshotIndex = snapshot?.index ?? INVALID_INDEX;
   if (!config.useMemoryLog) {
-    return openFitting(snapshot, {
+    return openLogMatchingSnapshot(snapshot, {
       ...found,
       snapshotIndex,
       config: config.log,
@@ -241,18 +242,18 @@ async function openLogOf(
   }
   if (found.dataStore !== undefined) {
     const key = 'raft.server.log.use.memory';
-    const text = `${key} = true: the state machine of ${options.group.groupId} keeps data beside`;
-    throw new ConfigurationError(key, `${text} the log, which needs one on disk`);
+    const text = `${key} = true: the state machine of ${options.group.groupId} stores state`;
+    throw new ConfigurationError(key, `${text} machine data, which needs a log on disk`);
   }
   return openMemoryLog({ listener: logListener, runtime, snapshotIndex });
 }
 
 /**
- * A snapshot that the state machine fetched by itself is on the disk before the log knows of it
- * (spec: consensus 5.4). What contradicts it was never committed, and goes, as when it is put in
- * place.
+ * Opens the log and truncates entries that conflict with the snapshot, as an install would; they
+ * were never committed. This is needed because a snapshot fetched by the state machine reaches the
+ * disk before the log is updated (spec: consensus 5.4).
  */
-async function openFitting(
+async function openLogMatchingSnapshot(
   snapshot: TermIndex | undefined,
   options: OpenLogOptions,
 ): Promise<OpenedLog> {
@@ -261,7 +262,7 @@ async function openFitting(
   const term = snapshot === undefined ? undefined : log.termAt(snapshot.index);
   if (snapshot === undefined || term === undefined || term === snapshot.term) return opened;
   const { index } = snapshot;
-  options.logger.log('warn', `the log contradicts the snapshot at ${index}: it is cut there`);
+  options.logger.log('warn', `the log contradicts the snapshot at ${index}: truncating it`);
   try {
     log.truncate(index, 0);
     await log.settled();

@@ -51,7 +51,7 @@ import { DivisionCore } from './division-core.js';
 import { type OpenedDivision, openDivision } from './division-open.js';
 import { readLog } from './read-log.js';
 
-/** States of a division. */
+/** The life cycle states of a division. */
 export type LifeCycleState =
   | 'NEW'
   | 'STARTING'
@@ -62,7 +62,7 @@ export type LifeCycleState =
   | 'CLOSING'
   | 'CLOSED';
 
-/** The parts of a division that checkers look at. */
+/** The internals of a division that invariant checkers read. */
 export type DivisionInspection = Pick<
   DivisionContext,
   'engine' | 'log' | 'storage' | 'config' | 'retryCache'
@@ -73,7 +73,7 @@ export interface DivisionOptions {
   readonly selfId: RaftPeerId;
   readonly group: RaftGroup;
   readonly startupOption: StartupOption;
-  /** The group was added to a running server. */
+  /** True if the group was added to a running server, so its initial peers must be persisted. */
   readonly keepsPeers: boolean;
   readonly stateMachine: StateMachine;
   readonly config: ServerConfig;
@@ -82,20 +82,20 @@ export interface DivisionOptions {
   readonly logger: Logger;
   readonly scheduler: Scheduler;
   readonly campaigns: Campaigns;
-  /** Those of all groups that take a snapshot at their stop, which needs files. */
+  /** Limits how many groups take their final snapshot at once, since each needs open files. */
   readonly lastSnapshots: Semaphore;
   readonly snapshotTransfers: SnapshotTransfers;
   readonly metrics: MetricRegistries;
   readonly tracing: Tracing | undefined;
   stubsOf(peer: RaftPeer): PeerStubs | undefined;
-  /** The leader lost its office. */
+  /** Called when the leader steps down. */
   leadershipLost(groupId: RaftGroupId): void;
 }
 
-/** One server in one group. */
+/** One server's membership in one Raft group: its log, state machine and consensus state. */
 export class Division {
   readonly groupId: RaftGroupId;
-  /** `peer@group`. */
+  /** The member id, as `peer@group`. */
   readonly memberId: string;
   readonly stateMachine: StateMachine;
   readonly #options: DivisionOptions;
@@ -110,7 +110,7 @@ export class Division {
   #storageDirectory: string | undefined;
   #failure: Error | undefined;
   #hasLeft = false;
-  #isRemovalTold = false;
+  #isRemovalNotified = false;
   readonly #closeLimit: CloseLimit;
   #isStorageOpen = false;
 
@@ -126,7 +126,7 @@ export class Division {
       calls: this.#calls,
       updater: () => this.#core?.updater,
       storageDirectory: () => this.#storageDirectory,
-      goesOnWithout: (error) => this.#goesOnWithout(error),
+      onTimeout: (error) => this.#onCloseTimeout(error),
     });
     const { metrics, selfId, runtime } = options;
     this.#meter = new DivisionMeter(metrics, selfId, this.groupId, () => runtime.clock.nowMs());
@@ -137,12 +137,12 @@ export class Division {
     return this.#state === 'RUNNING' && isStarting ? 'STARTING' : this.#state;
   }
 
-  /** Why the division closed itself, or could not close orderly, if so it was. */
+  /** The error that made the division close itself or prevented a clean close, if any. */
   get failure(): Error | undefined {
     return this.#failure;
   }
 
-  /** It is closed for good, as it was asked to: its server left the group, or removes it. */
+  /** True if the division was closed permanently: its server left the group or removed it. */
   get hasLeft(): boolean {
     return this.#hasLeft;
   }
@@ -155,7 +155,7 @@ export class Division {
     return this.role === RaftPeerRole.LEADER;
   }
 
-  /** Leader that has applied the first entry of its term. */
+  /** True if this server is the leader and has applied the first entry of its term. */
   get isLeaderReady(): boolean {
     return this.#core?.parts.engine.leaderCheck(true) === 'ok';
   }
@@ -172,7 +172,7 @@ export class Division {
     return this.#core?.parts.engine.commitIndex ?? -1;
   }
 
-  /** Everything up to here is applied. */
+  /** The index up to which all entries have been applied. */
   get appliedIndex(): number {
     return this.#core?.updater.appliedIndex ?? -1;
   }
@@ -182,8 +182,8 @@ export class Division {
   }
 
   /**
-   * What tells this group from others with the same group id, as 32 hexadecimal digits; undefined
-   * until its members have agreed on it.
+   * The group identity, which distinguishes this group from others with the same group id, as 32
+   * hexadecimal digits. Undefined until the members have agreed on it.
    */
   get identity(): string | undefined {
     return this.#core?.parts.identity.established;
@@ -194,14 +194,14 @@ export class Division {
     return this.#state === 'RUNNING' ? this.#core?.parts.identity : undefined;
   }
 
-  /** It never had members, as when a process was killed while the group was added. */
+  /** True if the group never had members, as when the process was killed while adding it. */
   get isHalfMade(): boolean {
     const engine = this.#core?.parts.engine;
     if (engine === undefined || engine.lastIndex >= 0 || engine.currentTerm > 0) return false;
     return allPeers(engine.configuration).length === 0;
   }
 
-  /** All voters and listeners, current and old. */
+  /** The group with all voters and listeners of the current and the old configuration. */
   get group(): RaftGroup {
     const { configuration } = this;
     const peers = configuration === undefined ? this.#options.group.peers : allPeers(configuration);
@@ -212,60 +212,64 @@ export class Division {
     return this.#core?.parts.commitInfos.list ?? [];
   }
 
-  /** Commit index of the group when it was first heard of since the start; undefined before. */
+  /** The first group commit index received since the start; undefined until one is received. */
   get firstCommitHeard(): number | undefined {
-    return this.#core?.parts.commitInfos.firstTold;
+    return this.#core?.parts.commitInfos.firstReceived;
   }
 
   get retryCacheStatistics() {
     return this.#core?.parts.retryCache.statistics ?? { size: 0, hits: 0, misses: 0 };
   }
 
-  /** Throws ServerNotReadyException before the start. */
+  /** The positions of the log. Throws ServerNotReadyException before the start. */
   get roleInfo(): RoleInfo {
     return roleInfoOf(this.#running().parts);
   }
 
-  /** Throws ServerNotReadyException before the start. */
+  /** The positions of the log. Throws ServerNotReadyException before the start. */
   get logInfo(): LogInfo {
     return logInfoOf(this.#running().parts);
   }
 
   /**
-   * What this server decides by, to look at and not to touch: for the checkers of the test kit.
-   * Undefined before the start.
+   * Read-only access to internal state, for the test kit's invariant checkers. Undefined before the
+   * start.
    */
   get inspection(): DivisionInspection | undefined {
     return this.#core?.parts;
   }
 
-  /** What is waited for here, by kind: for the checkers of the test kit, as `inspection`. */
+  /** Counts of pending operations by kind, for the test kit's invariant checkers. */
   get outstanding(): Readonly<Record<string, number>> {
     return this.#core?.outstanding ?? {};
   }
 
   /**
-   * What was measured and noticed lately. Rejects with ServerNotReadyException before the start.
+   * Returns recent measurements and problems. Rejects with ServerNotReadyException before the
+   * start.
    */
   async diagnostics(): Promise<MemberDiagnostics> {
     return diagnosticsOf(this.#running().parts, this.#failure);
   }
 
   /**
-   * Entries of the log from index to index, all that it has when these are absent, without state
-   * machine data. Rejects with RaftLogIOException when one is unreadable; throws
-   * ServerNotReadyException before the start.
+   * Reads the log entries from `from` to `to` inclusive (by default all), without state machine
+   * data. Rejects with RaftLogIOException if an entry is unreadable. Throws ServerNotReadyException
+   * before the start.
    */
   readLog(from = 0, to = Number.POSITIVE_INFINITY): Promise<LogEntry[]> {
     return readLog(this.#running().parts.log, from, to);
   }
 
-  /** `<volume>/<group uuid>`, once it is open. */
+  /** The storage directory, `<volume>/<group uuid>`; undefined until it is opened. */
   get storageDirectory(): string | undefined {
     return this.#storageDirectory;
   }
 
-  /** It is closed but for its files, whose disk hangs: they are closed when that answers. */
+  /**
+   * True if the division is closed but its files remain open because the disk hangs. They are
+   * closed when the disk responds.
+   */
   get isStorageOpen(): boolean {
     return this.#isStorageOpen;
   }
@@ -275,8 +279,8 @@ export class Division {
   }
 
   /**
-   * Opens what is on disk and takes part in the group. Rejects when that fails, or when it is
-   * closed meanwhile (AlreadyClosedException); everything is closed again then.
+   * Opens the storage and starts participating in the group. Rejects if that fails, or with
+   * AlreadyClosedException if the division is closed in the meantime; nothing is left open.
    */
   start(): Promise<void> {
     this.#starting ??= this.#start();
@@ -289,7 +293,7 @@ export class Division {
     try {
       this.#opened = await openDivision({ ...this.#options, ...this.#openHooks() });
     } catch (error) {
-      // A close that came meanwhile ends by itself.
+      // A concurrent close does its own cleanup.
       if (this.#closing === undefined) {
         this.#state = 'CLOSED';
         this.#meter.release();
@@ -303,9 +307,9 @@ export class Division {
   }
 
   /**
-   * Stops serving, and pauses the state machine; role and time-outs stay as they are. False when
-   * the division does not run. Rejects with what the state machine throws: the division is closed
-   * then.
+   * Stops serving requests and pauses the state machine; the role and timeouts are unchanged.
+   * Resolves to false if the division is not running. If the state machine throws, rejects with
+   * that error and closes the division.
    */
   async pause(): Promise<boolean> {
     const core = this.#core;
@@ -315,9 +319,9 @@ export class Division {
   }
 
   /**
-   * Serves again, after the state machine has loaded what is on disk; what it lacks is applied
-   * again. False when the division is not paused. Rejects with what the state machine throws: the
-   * division is closed then.
+   * Reinitializes the state machine from disk, reapplies the entries it lacks, and resumes serving.
+   * Resolves to false if the division is not paused. If the state machine throws, rejects with that
+   * error and closes the division.
    */
   async resume(): Promise<boolean> {
     const core = this.#core;
@@ -326,7 +330,7 @@ export class Division {
     return this.#transition('STARTING', 'RUNNING', () => core.resume());
   }
 
-  /** False when the division closes meanwhile. */
+  /** Resolves to false if the division closes during the transition. */
   async #transition(
     from: LifeCycleState,
     to: LifeCycleState,
@@ -344,9 +348,7 @@ export class Division {
     return true;
   }
 
-  /**
-   * Carries a client's request out, without a socket. Rejects with errors that no reply can tell.
-   */
+  /** Executes a client request in process. Rejects with errors that a reply cannot carry. */
   submitClientRequest(request: RaftClientRequest): Promise<RaftClientReply> {
     return new Promise((resolve, reject) => {
       const onReply = (reply: RaftClientReply): void => resolve(lastingReply(reply));
@@ -389,24 +391,26 @@ export class Division {
     else this.#core.membership.onTimeoutNow(leaderId, leaderLastEntry, done);
   }
 
-  /** Changes of members and leader. Throws ServerNotReadyException before the start. */
+  /**
+   * Membership changes and leadership transfer. Throws ServerNotReadyException before the start.
+   */
   get membership(): Membership {
     return this.#running().membership;
   }
 
-  /** See `RaftServer.handOver`; false when no other voter keeps up. */
+  /** See `RaftServer.handOver`. Resolves to false if no other voter is caught up. */
   async handOver(): Promise<boolean> {
     const core = this.#core;
     return core === undefined || !core.parts.isRunning() || core.membership.handOver();
   }
 
-  /** A leader gives up its office, because its process stood still. */
+  /** Makes a leader step down after a process pause. */
   stepDownAfterPause(): void {
     const parts = this.#core?.parts;
     if (this.isLeader) parts?.submit(() => parts.engine.stepDown('JVM_PAUSE', parts.nowMs()));
   }
 
-  /** Takes a snapshot now, or names the one that is new enough. */
+  /** Takes a snapshot, unless the latest is recent enough. Resolves to the snapshot's index. */
   takeSnapshot(creationGap: number, timeoutMs: number): Promise<number> {
     return new Promise((resolve, reject) => {
       const core = this.#core;
@@ -424,8 +428,8 @@ export class Division {
   }
 
   /**
-   * Applies what is committed, then closes state machine, log and storage.
-   * Idempotent; never rejects. `isRemoval` when the server is to host the group no longer.
+   * Applies the committed entries, then closes the state machine, log and storage. Idempotent;
+   * never rejects. Pass `isRemoval` if the server will no longer host the group.
    */
   close(isRemoval = false): Promise<void> {
     if (isRemoval) this.#hasLeft = true;
@@ -434,19 +438,20 @@ export class Division {
   }
 
   /**
-   * The server hosts the group no longer. What is left of it may take several attempts to remove.
+   * Notifies the state machine that the group is removed: only once, although removing the
+   * directory may take several attempts.
    */
   tellRemoval(): void {
-    if (this.#isRemovalTold) return;
-    this.#isRemovalTold = true;
-    this.#tell((events) => events.notifyGroupRemove?.());
+    if (this.#isRemovalNotified) return;
+    this.#isRemovalNotified = true;
+    this.#notify((events) => events.notifyGroupRemove?.());
   }
 
-  /** The whole server closes. */
+  /** Notifies the state machine that the whole server is shutting down. */
   serverCloses(): void {
     const parts = this.#core?.parts;
     if (parts === undefined || this.#closing !== undefined) return;
-    this.#tell((events) => events.notifyServerShutdown?.(roleInfoOf(parts), true));
+    this.#notify((events) => events.notifyServerShutdown?.(roleInfoOf(parts), true));
   }
 
   async #close(isRemoval: boolean): Promise<void> {
@@ -464,13 +469,14 @@ export class Division {
   }
 
   async #closeAll(isRemoval: boolean, wasFailed: boolean): Promise<void> {
-    // What is being opened can only be closed once it is open; whoever started it hears of a
-    // failure.
+    // Wait for a pending start first. Its error is reported to the caller of `start`.
     await this.#starting?.catch(() => undefined);
     const opened = this.#opened;
     const core = this.#core;
     if (core !== undefined)
-      await this.#step('stop', () => core.stop(isRemoval, (take) => this.#closeLimit.inTurn(take)));
+      await this.#step('stop', () =>
+        core.stop(isRemoval, (take) => this.#closeLimit.withSnapshotPermit(take)),
+      );
     if (opened !== undefined) {
       await this.#step('close the state machine', () =>
         this.#calls.run('close', () => this.stateMachine.close()),
@@ -481,9 +487,9 @@ export class Division {
     }
   }
 
-  #goesOnWithout(error: Error): void {
+  #onCloseTimeout(error: Error): void {
     this.#failure ??= error;
-    this.#logger.log('error', `the close goes on without: ${error.message}`, { error });
+    this.#logger.log('error', `closing without waiting any longer: ${error.message}`, { error });
   }
 
   /** A failed step is logged and does not stop the rest (spec: consensus 1.4). */
@@ -497,12 +503,12 @@ export class Division {
   }
 
   /**
-   * A broken invariant, a failed log, a throwing state machine: the division is lost, others live
-   * on.
+   * Closes this division after a broken invariant, a log failure or a state machine error. Other
+   * divisions keep running.
    */
   #fail(error: Error): void {
     if (this.#failure !== undefined || this.#closing !== undefined) return;
-    this.#failure = namedError(error, `${this.memberId} cannot go on`);
+    this.#failure = namedError(error, `${this.memberId} cannot continue`);
     this.#state = 'EXCEPTION';
     this.#logger.log('error', `closing after a failure: ${messageOf(error)}`, { error });
     this.#closeSoon();
@@ -539,7 +545,7 @@ export class Division {
       onFailed: (error, entry) => {
         const parts = this.#core?.parts;
         parts?.submit(() => parts.engine.onLogFailed(error.message, parts.nowMs()));
-        this.#tell((events) => events.notifyLogFailed?.(error, entry));
+        this.#notify((events) => events.notifyLogFailed?.(error, entry));
         this.#fail(error instanceof RaftLogIOException ? error : toError(error));
       },
     };
@@ -570,19 +576,19 @@ export class Division {
     };
   }
 
-  /** This server left the group. */
+  /** Closes the division because this server left the group. */
   #leave(reason: string): void {
     this.#hasLeft = true;
     this.#logger.log('warn', `this server left the group: ${reason}`);
     const parts = this.#core?.parts;
     if (parts !== undefined) {
-      this.#tell((events) => events.notifyServerShutdown?.(roleInfoOf(parts), false));
+      this.#notify((events) => events.notifyServerShutdown?.(roleInfoOf(parts), false));
     }
     this.#closeSoon();
   }
 
-  #tell(tell: (events: StateMachineEvents) => void): void {
-    notifyStateMachine({ stateMachine: this.stateMachine, logger: this.#logger }, tell);
+  #notify(callback: (events: StateMachineEvents) => void): void {
+    notifyStateMachine({ stateMachine: this.stateMachine, logger: this.#logger }, callback);
   }
 
   #checkOpen(): void {

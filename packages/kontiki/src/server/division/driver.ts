@@ -6,21 +6,20 @@ import type { Scheduler, Wakeup } from '../shared/scheduler.js';
 
 /** What the driver needs of its division. */
 export interface DriverHooks {
-  /** Gives proposals that have their positions to the log. */
+  /** Appends the proposals that have been assigned an index to the log. */
   flushProposals(): void;
   run(command: EngineCommand): void;
-  /** Work that may call the engine: appenders, applies, reads. True when it did some. */
+  /** Runs work that may call the engine: appenders, applies, reads. Returns true if any ran. */
   work(nowMs: number): boolean;
-  /** When `work` is to be called at the latest. */
+  /** The deadline for the next call of `work`. */
   workAtMs(): number;
-  /** A throw: this division is lost. */
+  /** Fails the division after an exception. */
   failed(error: Error): void;
 }
 
 /**
- * Drives the engine (core/types.ts, duties 1 and 2): one input at a time, then the commands, then
- * the work that they led to, until nothing is left. Inputs that arise meanwhile wait for their
- * turn.
+ * Drives the engine (core/types.ts, duties 1 and 2). Each step executes one input, then the
+ * resulting commands and work until none is left. Inputs that arrive during a step are queued.
  */
 export class Driver implements Wakeup {
   wakeAtMs = 0;
@@ -29,7 +28,7 @@ export class Driver implements Wakeup {
   readonly #runtime: Runtime;
   readonly #scheduler: Scheduler;
   readonly #hooks: DriverHooks;
-  /** Those that came while another one was carried out. */
+  /** Inputs submitted while another was executing. */
   readonly #inputs: (() => void)[] = [];
   #busy = false;
   #closed = false;
@@ -46,7 +45,7 @@ export class Driver implements Wakeup {
     return this.#runtime.clock.nowMs();
   }
 
-  /** True while an input is carried out: the engine must not be called. */
+  /** True while an input is executing: the engine must not be called. */
   get isBusy(): boolean {
     return this.#busy;
   }
@@ -55,10 +54,7 @@ export class Driver implements Wakeup {
     return this.#closed;
   }
 
-  /**
-   * Carries out `input`, now or after those that are under way. False after the close: it is
-   * dropped.
-   */
+  /** Executes `input` now or after the queued inputs. Once closed, drops it and returns false. */
   submit(input: () => void): boolean {
     if (this.#closed) return false;
     if (this.#busy) this.#inputs.push(input);
@@ -66,7 +62,7 @@ export class Driver implements Wakeup {
     return true;
   }
 
-  /** Has commands and work looked after at the end of this turn, after all input that is there. */
+  /** Schedules a step for the end of this event-loop tick, after all available input. */
   settleLater(): void {
     if (this.#settleQueued || this.#closed) return;
     this.#settleQueued = true;
@@ -76,7 +72,7 @@ export class Driver implements Wakeup {
     });
   }
 
-  /** Looks at the engine's deadline soon, in a turn of its own. */
+  /** Checks the engine's deadline soon, in a separate step. */
   wakeNow(): void {
     if (!this.#closed) this.#scheduler.set(this, this.nowMs());
   }
@@ -87,7 +83,7 @@ export class Driver implements Wakeup {
     });
   }
 
-  /** Nothing is carried out from now on. */
+  /** Drops queued inputs and refuses new ones. */
   close(): void {
     this.#closed = true;
     this.#scheduler.clear(this);
@@ -114,7 +110,7 @@ export class Driver implements Wakeup {
       input?.();
       this.#settle();
     } catch (error) {
-      // What waits is carried out nevertheless: it finds the division failed, and says so.
+      // Queued inputs still run, so that they can report the failure to their callers.
       this.#hooks.failed(toError(error));
     }
   }

@@ -28,7 +28,7 @@ test('configurations come from the group, the file and the log, by ascending ind
   assert.deepEqual(indices(7, [0, 7, 8], 9), [-1, 7, 8]);
 });
 
-test('peers that are given count more than those that a group was added with', () => {
+test('peers passed at startup override those that a group was added with', () => {
   const others = createConfiguration({ voters: PEERS.slice(1), listeners: [] }, undefined, -1);
   const fromFile = { configuration: others, recoveredInTerm: undefined };
   const log = {
@@ -43,13 +43,13 @@ test('peers that are given count more than those that a group was added with', (
   assert.equal(knownConfigurations({ ...sources, peers: [] })[0]?.cur.voters.length, 2);
 });
 
-test('a file ahead of the log counts until the log has a configuration behind the snapshot', () => {
+test('a file ahead of the log applies until the log has a configuration after the snapshot', () => {
   assert.deepEqual(indices(30, [], 20, 20), [-1, 30]);
   assert.deepEqual(indices(30, [12], 25, 20), [-1, 30]);
   assert.deepEqual(indices(30, [12, 22], 25, 20), [-1, 12, 22]);
 });
 
-test('members that an operator gave count until a later leader has written some', () => {
+test('a forced configuration applies until a later leader has logged one', () => {
   assert.deepEqual(indices(26, [0, 25], 25, -1, 2), [26]);
   assert.deepEqual(indices(20, [0, 25], 29, -1, 2), [30], 'whatever index they have');
   assert.deepEqual(indices(26, [0, 25, 30], 31, -1, 2), [-1, 26, 30]);
@@ -57,16 +57,22 @@ test('members that an operator gave count until a later leader has written some'
   assert.deepEqual(indices(12, [0, 9], 9, -1, 0), [12]);
 });
 
-test('what a leader told counts while the log is not that far', () => {
+test('a snapshot configuration applies while the log has not reached its index', () => {
   const known = (
-    told: number,
+    snapshotConfiguration: number,
     log: readonly number[],
     lastIndex: number,
     snapshotIndex = -1,
     startIndex = 0,
   ) => {
     const found = { fromFile: undefined, fromLog: log.map(at), startIndex, lastIndex };
-    const sources = { peers: PEERS, ...found, snapshotIndex, told: at(told), termAt: () => 1 };
+    const sources = {
+      peers: PEERS,
+      ...found,
+      snapshotIndex,
+      snapshotConfiguration: at(snapshotConfiguration),
+      termAt: () => 1,
+    };
     return knownConfigurations(sources).map(({ index }) => index);
   };
   assert.deepEqual(known(30, [12], 25, 20), [-1, 12, 30]);

@@ -3,30 +3,32 @@ import type { RaftPeer } from '../../protocol/peer.js';
 import { INVALID_INDEX } from '../../protocol/term-index.js';
 import type { StoredConfiguration } from '../../storage/types.js';
 
-/** Where a server that starts finds configurations. */
+/** The sources of configurations at startup. */
 export interface ConfigurationSources {
-  /** Those of the group that it was started with. */
+  /** The peers passed at startup. */
   readonly peers: readonly RaftPeer[];
-  /** Of `raft-meta.conf`. */
+  /** The contents of `raft-meta.conf`. */
   readonly fromFile: StoredConfiguration | undefined;
-  /** What a leader told with a snapshot that was on its way. */
-  readonly told?: RaftConfiguration | undefined;
-  /** By ascending index. */
+  /** The configuration that a leader sent with a snapshot being installed. */
+  readonly snapshotConfiguration?: RaftConfiguration | undefined;
+  /** The log's configurations, by ascending index. */
   readonly fromLog: readonly RaftConfiguration[];
-  /** Term of an entry of the log. */
+  /** Returns the term of a log entry. */
   termAt(index: number): number | undefined;
-  /** Of the log; behind the snapshot when it is empty. */
+  /** The log's start index; just after the snapshot if the log is empty. */
   readonly startIndex: number;
   readonly lastIndex: number;
   readonly snapshotIndex: number;
 }
 
 /**
- * The group's own, then the file's, then the log's, by ascending index (spec: C-4). What a leader
- * told with a snapshot comes last, where the log does not say what is there: it is not that far, or
- * begins behind it, as after a snapshot that the state machine has fetched. It may have been lost
- * with the leader, so what the log has behind the snapshot counts more. Java servers write it to
- * the file.
+ * Returns the initial configuration, then the file's, then the log's, by ascending index (spec:
+ * C-4).
+ *
+ * The snapshot configuration comes last, and only if the log does not cover its index: the log ends
+ * before it, or starts after it, as after a snapshot fetched by the state machine. It may have been
+ * lost with its leader, so configurations logged after the snapshot take precedence. Ratis writes
+ * the snapshot configuration to the file.
  */
 export function knownConfigurations(sources: ConfigurationSources): RaftConfiguration[] {
   const { peers, fromLog, startIndex, lastIndex, snapshotIndex } = sources;
@@ -35,28 +37,35 @@ export function knownConfigurations(sources: ConfigurationSources): RaftConfigur
   if (recovered !== undefined) return [recovered];
   const found: RaftConfiguration[] = [];
   if (peers.length > 0) found.push(initialConfiguration(peers));
-  // The peers of a group that was added, before it had an entry: newer ones may be given now.
+  // The file has only the initial peers of an added group; peers passed now take precedence.
   const isInitial = fromFile?.index === INVALID_INDEX && peers.length > 0;
   const isAhead = fromFile !== undefined && fromFile.index > lastIndex;
   const isSuperseded = isAhead && fromLog.some(({ index }) => index > snapshotIndex);
-  const isPassed = fromFile === undefined || isInitial || isSuperseded;
-  const known = isPassed ? fromLog : [fromFile, ...fromLog];
+  const ignoresFile = fromFile === undefined || isInitial || isSuperseded;
+  const known = ignoresFile ? fromLog : [fromFile, ...fromLog];
   for (const configuration of known) {
     const last = found.at(-1);
     if (last !== undefined && configuration.index === last.index) found.pop();
     else if (last !== undefined && configuration.index < last.index) continue;
     found.push(configuration);
   }
-  const { told } = sources;
-  if (told === undefined || told.index <= (found.at(-1)?.index ?? -1)) return found;
-  const isOpen = told.index > lastIndex || told.index < startIndex;
-  if (isOpen && !fromLog.some(({ index }) => index > snapshotIndex)) found.push(told);
+  const { snapshotConfiguration } = sources;
+  if (
+    snapshotConfiguration === undefined ||
+    snapshotConfiguration.index <= (found.at(-1)?.index ?? -1)
+  )
+    return found;
+  const isOutsideLog =
+    snapshotConfiguration.index > lastIndex || snapshotConfiguration.index < startIndex;
+  if (isOutsideLog && !fromLog.some(({ index }) => index > snapshotIndex))
+    found.push(snapshotConfiguration);
   return found;
 }
 
 /**
- * Members that an operator gave a group that had lost its majority: they count until the log has
- * those of a later leader. Ahead of the log, so that nothing of before takes their place.
+ * Returns the configuration that an operator forced after the loss of a quorum. It applies until
+ * the log has a configuration from a later term. Its index is placed past the end of the log, so
+ * that no older configuration replaces it.
  */
 function recoveredOf(sources: ConfigurationSources): RaftConfiguration | undefined {
   const { fromFile, fromLog, lastIndex, termAt } = sources;
@@ -64,7 +73,7 @@ function recoveredOf(sources: ConfigurationSources): RaftConfiguration | undefin
   if (fromFile === undefined || term === undefined) return undefined;
   if (fromLog.some(({ index }) => (termAt(index) ?? 0) > term)) return undefined;
   const { configuration } = fromFile;
-  // A later leader has written there: it may be the very entry that names these members.
+  // If a later leader wrote at that index, the entry may be this very configuration.
   const isReached = configuration.index <= lastIndex;
   if (isReached && (termAt(configuration.index) ?? Number.POSITIVE_INFINITY) > term) {
     return undefined;

@@ -1,12 +1,12 @@
 import type { LogEntry } from '../../proto/wire/types.js';
 import type { RaftLog } from '../../storage/types.js';
 
-/** How much is read at once. */
+/** Limits of a single read. */
 const LIMITS = { maxBytes: 4 << 20, maxCount: 1000, withData: false };
 
 /**
- * The entries of a log from index to index, as far as it has them, without their state machine
- * data. Rejects with RaftLogIOException when one is unreadable, or purged meanwhile.
+ * Reads the available entries from `from` to `to` inclusive, without state machine data. Rejects
+ * with RaftLogIOException if an entry is unreadable or is purged during the read.
  */
 export async function readLog(log: RaftLog, from: number, to: number): Promise<LogEntry[]> {
   const entries: LogEntry[] = [];

@@ -12,18 +12,18 @@ function notesOf(peers: string, { selfId = 'a', port = 1, index = 5 } = {}): str
   return notes.map(({ level, text }) => `${level}: ${text}`).join('\n');
 }
 
-test('nothing is said when the arguments fit the disk, or no entry names the members', () => {
+test('nothing is logged when the arguments match the disk or no configuration is stored', () => {
   assert.equal(notesOf('b:h:2,a:h:1'), '');
   assert.equal(notesOf(''), '');
   assert.equal(notesOf('', { selfId: 'joining', port: 9 }), '');
   assert.equal(notesOf('a:h:9', { index: -1 }), '');
 });
 
-test('a list with other members is only noted', () => {
+test('a peer list with different members is logged at info level', () => {
   assert.match(notesOf('a:h:1,c:h:3'), /^info: .* are a, c, but .* on disk are a, b.*$/);
 });
 
-test('other addresses, another id and another port are named with the next step', () => {
+test('a different address, id or port is reported with the next step', () => {
   assert.match(
     notesOf('a:h:1,b:new:2'),
     /^warn: .*b is given as new:2, stored as h:2.*storage move/,

@@ -2,12 +2,12 @@ import { allPeers, type RaftConfiguration } from '../../protocol/configuration.j
 import type { RaftPeerId } from '../../protocol/ids.js';
 import type { RaftPeer } from '../../protocol/peer.js';
 
-/** What a server is started with, beside what its disk says. */
+/** A server's start arguments and its stored configuration. */
 export interface StartArguments {
   readonly selfId: RaftPeerId;
   /** Empty for a server that joins, and for a group that was found on disk. */
   readonly peers: readonly RaftPeer[];
-  /** Where it listens for other servers; 0 is any free port. */
+  /** The port for server-to-server calls; 0 means any free port. */
   readonly port: number;
   /** The configuration in force after the start. */
   readonly stored: RaftConfiguration;
@@ -24,11 +24,11 @@ const HOW_TO_MOVE =
   '(docs/membership.md)';
 
 /**
- * Names the arguments that the stored configuration overrides. None of them is refused: the disk
- * wins, which is safe, and an outdated list looks the same as one that is meant as a move.
+ * Reports the arguments that the stored configuration overrides. None is refused: using the stored
+ * one is safe, and an outdated peer list cannot be distinguished from an intended move.
  */
 export function compareStartArguments(start: StartArguments): StartNote[] {
-  // No entry has named the members yet, so the given ones count.
+  // No configuration entry exists yet, so the given peers apply.
   if (start.stored.index < 0) return [];
   const members = allPeers(start.stored);
   const warnings = [idWarning(start, members), addressWarning(start, members)];
@@ -78,7 +78,7 @@ function addressWarning(start: StartArguments, members: readonly RaftPeer[]): st
   );
 }
 
-/** Without a list of peers, the port is all that says where this server is meant to be. */
+/** Without a peer list, only the port indicates this server's intended address. */
 function portWarning(start: StartArguments, members: readonly RaftPeer[]): string | undefined {
   const { selfId, peers, port } = start;
   const address = members.find(({ id }) => id === selfId)?.address ?? '';

@@ -1,20 +1,20 @@
 import type { RaftServer } from '../raft-server.js';
 
-/** Entries that a member which has caught up once may be behind its leader, and still be ready. */
+/** How many entries a member may lag behind its leader, after catching up once, and stay ready. */
 const LAG_MAX = 10_000;
 
-/** One group, as the health endpoints tell of it. */
+/** The health of one group, as reported by the health endpoints. */
 export interface GroupHealth {
   readonly group: string;
   readonly isReady: boolean;
-  /** What it waits for, or why it failed. */
+  /** Why the group is not ready. */
   readonly reason?: string;
 }
 
 export interface Health {
   /**
-   * False when only a restart can help: the server closed, or every group has failed. Groups that
-   * it was removed from do not count, since a restart would not bring it back.
+   * False if only a restart can help: the server has closed, or every group has failed. Groups that
+   * the server was removed from are ignored, since a restart would not restore its membership.
    */
   readonly isLive: boolean;
   /**
@@ -27,7 +27,7 @@ export interface Health {
   readonly groups: readonly GroupHealth[];
 }
 
-/** Whether a server is to be restarted, and whether requests are to be sent to it. */
+/** Reports liveness (should the server be restarted?) and readiness (should it get requests?). */
 export function healthOf(server: RaftServer): Health {
   const divisions = server.groupIds.flatMap((groupId) => server.findDivision(groupId) ?? []);
   const hosted = divisions.filter(({ hasLeft }) => !hasLeft);
@@ -58,7 +58,7 @@ function unreadyReason(division: Division, selfId: string): string | undefined {
   if (!division.group.peers.some(({ id }) => id === selfId)) return 'this server is not a member';
   if (isLeader) return isLeaderReady ? undefined : 'the leader is not ready yet';
   if (leaderId === undefined) return 'knows no leader';
-  // However few they are: the next server may be stopped as soon as this one is ready.
+  // No lag is allowed here: a rolling restart stops the next server once this one is ready.
   const missed = (division.firstCommitHeard ?? appliedIndex) - appliedIndex;
   if (missed > 0) return `lacks ${missed} entries that it missed before its start`;
   const leader = division.commitInfos.find(({ server }) => server.id === leaderId);

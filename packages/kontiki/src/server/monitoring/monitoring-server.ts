@@ -7,20 +7,20 @@ import { ListenError } from '../../rpc/listen-error.js';
 import type { BoundAddress } from '../listeners.js';
 import type { RaftServer } from '../raft-server.js';
 import { healthOf } from './health.js';
-import { type ProbeAnswer, type ProbeRequest, ProbeServer } from './probe-server.js';
+import { type ProbeRequest, type ProbeResponse, ProbeServer } from './probe-server.js';
 import { ProcessMeter } from './process-meter.js';
 import { Scraper } from './scraper.js';
 
-/** Scrapers and probes are few, and each that does not read keeps a scrape in memory. */
+/** Scrapers and probes are few, and each stalled reader pins a scrape in memory. */
 const LIMITS = { connectionsMax: 16, requestTimeoutMs: 5_000, lifetimeMs: 30_000 };
 
-function json(status: number, value: unknown): ProbeAnswer {
+function json(status: number, value: unknown): ProbeResponse {
   return { status, type: 'application/json', body: `${JSON.stringify(value)}\n` };
 }
 
 /**
- * Metrics and health of a server over HTTP: `/metrics` for Prometheus, `/livez` and `/readyz` for
- * Kubernetes and load balancers. It tells, and takes no orders.
+ * Serves a server's metrics and health over HTTP, read-only: `/metrics` for Prometheus, `/livez`
+ * and `/readyz` for Kubernetes and load balancers.
  */
 export class MonitoringServer {
   readonly #server: RaftServer;
@@ -41,10 +41,10 @@ export class MonitoringServer {
     this.#address = address;
     this.#process = new ProcessMeter(server.processMetrics, clock);
     this.#scraper = new Scraper(server.metrics, clock);
-    this.#http = new ProbeServer((request) => this.#answerAnyway(request), LIMITS);
+    this.#http = new ProbeServer((request) => this.#handleSafely(request), LIMITS);
   }
 
-  /** Where it listens; undefined before it does. */
+  /** The bound address; undefined until `listen` has resolved. */
   get address(): BoundAddress | undefined {
     const bound = this.#http.net.address() as AddressInfo | null;
     return bound === null ? undefined : { host: bound.address, port: bound.port };
@@ -69,19 +69,19 @@ export class MonitoringServer {
     return this.#http.close();
   }
 
-  /** State machines and programs have gauges of their own, which may fail. */
-  async #answerAnyway(request: ProbeRequest): Promise<ProbeAnswer> {
+  /** Gauges registered by state machines and applications may throw. */
+  async #handleSafely(request: ProbeRequest): Promise<ProbeResponse> {
     try {
-      return await this.#answer(request);
+      return await this.#handle(request);
     } catch (error) {
-      this.#logger.log('error', `${request.path} cannot be answered: ${messageOf(error)}`, {
+      this.#logger.log('error', `failed to serve ${request.path}: ${messageOf(error)}`, {
         error,
       });
       return json(500, { error: messageOf(error) });
     }
   }
 
-  async #answer({ method, path }: ProbeRequest): Promise<ProbeAnswer> {
+  async #handle({ method, path }: ProbeRequest): Promise<ProbeResponse> {
     if (method !== 'GET' && method !== 'HEAD') {
       return json(405, { error: 'only GET and HEAD' });
     }

@@ -3,20 +3,20 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import {
-  type ProbeAnswer,
   type ProbeLimits,
   type ProbeRequest,
+  type ProbeResponse,
   ProbeServer,
 } from './probe-server.js';
 
 const LIMITS = { connectionsMax: 2, requestTimeoutMs: 60_000, lifetimeMs: 60_000 };
 const REQUEST = 'GET /x?y HTTP/1.1\r\nHost: a\r\n\r\n';
 
-type Answer = (request: ProbeRequest) => Promise<ProbeAnswer>;
+type Answer = (request: ProbeRequest) => Promise<ProbeResponse>;
 
 const here = async ({ path }: ProbeRequest) => ({ status: 200, type: 'text/plain', body: path });
 
-/** A server that is limited so; gives what opens a connection to it and writes a text there. */
+/** Starts a server with these limits. Returns a function that connects and sends a text. */
 async function serve(t: TestContext, limits: Partial<ProbeLimits>, answer: Answer = here) {
   const server = new ProbeServer(answer, { ...LIMITS, ...limits });
   server.net.listen(0, '127.0.0.1');
@@ -32,14 +32,14 @@ async function serve(t: TestContext, limits: Partial<ProbeLimits>, answer: Answe
   };
 }
 
-/** Settles when a connection is gone, also after an error. */
+/** Resolves when the connection closes, even after an error. */
 function closed(socket: Socket): Promise<void> {
   return new Promise((resolve) => {
     socket.once('close', () => resolve());
   });
 }
 
-/** Everything that comes until the connection ends. */
+/** Reads until the connection ends. */
 async function textOf(socket: Socket): Promise<string> {
   let text = '';
   socket.on('data', (data: Buffer) => {
@@ -49,7 +49,7 @@ async function textOf(socket: Socket): Promise<string> {
   return text;
 }
 
-test('a request is answered, in whatever pieces it comes', async (t) => {
+test('a request is served however it is fragmented', async (t) => {
   const open = await serve(t, {});
   const socket = await open(REQUEST.slice(0, 9));
   socket.end(REQUEST.slice(9));
@@ -59,7 +59,7 @@ test('a request is answered, in whatever pieces it comes', async (t) => {
   assert.match(await textOf(await open('hello\r\n\r\n')), /^HTTP\/1\.1 400 Bad Request\r\n/);
 });
 
-test('one request of a connection is answered, and what follows is not', async (t) => {
+test('only the first request of a connection is served', async (t) => {
   let requests = 0;
   const open = await serve(t, {}, (request) => {
     requests++;
@@ -69,7 +69,7 @@ test('one request of a connection is answered, and what follows is not', async (
   assert.equal(requests, 1);
 });
 
-test('the oldest connection that asks for nothing gives way to a new one', async (t) => {
+test('a new connection evicts the oldest idle one', async (t) => {
   const open = await serve(t, {}, (request) =>
     request.path === '/slow' ? new Promise(() => undefined) : here(request),
   );
@@ -81,17 +81,17 @@ test('the oldest connection that asks for nothing gives way to a new one', async
   assert.equal(slow.destroyed, false);
 });
 
-test('a connection that asks for nothing is closed in time', async (t) => {
+test('an idle connection is closed after the request timeout', async (t) => {
   const open = await serve(t, { requestTimeoutMs: 50 });
   assert.equal(await textOf(await open('GET')), '');
 });
 
-test('somebody who does not read the answer is cut off in time', async (t) => {
+test('a client that does not read the response is disconnected after the lifetime', async (t) => {
   const body = Buffer.alloc(50_000_000);
   const answer = async () => ({ status: 200, type: 'text/plain', body });
   const open = await serve(t, { lifetimeMs: 200 }, answer);
   const deaf = await open(REQUEST);
-  // Nothing is read as long as nobody listens for data.
+  // The socket is not read until it has a data listener.
   await new Promise((resolve) => setTimeout(resolve, 1000));
   assert.ok((await textOf(deaf)).length < body.length);
 });

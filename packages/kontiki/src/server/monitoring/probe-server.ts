@@ -7,7 +7,7 @@ export interface ProbeRequest {
   readonly path: string;
 }
 
-export interface ProbeAnswer {
+export interface ProbeResponse {
   readonly status: number;
   readonly type: string;
   readonly body: string | Buffer;
@@ -15,36 +15,35 @@ export interface ProbeAnswer {
 
 export interface ProbeLimits {
   readonly connectionsMax: number;
-  /** For the whole head of a request to arrive. */
+  /** Time allowed for the request headers to arrive. */
   readonly requestTimeoutMs: number;
-  /** From the first to the last byte, however slowly somebody reads. */
+  /** Maximum duration of a connection, however slowly the client reads. */
   readonly lifetimeMs: number;
 }
 
 const HEAD_MAX_BYTES = 16_384;
 const FIRST_LINE = /^([A-Z]+) ([^ ?]+)\S* HTTP\/1\.[01]\r\n/;
-const BAD_REQUEST: ProbeAnswer = { status: 400, type: 'text/plain', body: 'no HTTP request\n' };
+const BAD_REQUEST: ProbeResponse = { status: 400, type: 'text/plain', body: 'no HTTP request\n' };
 
 /**
- * The little of HTTP that scrapers and probes need: one request without a body a connection. Node's
- * own server takes apart all requests that come in one piece, thousands of them, while heartbeats
- * wait.
+ * A minimal HTTP server for scrapers and probes: one bodiless request per connection. Node's own
+ * server parses all pipelined requests in a chunk, possibly thousands, which delays heartbeats.
  *
- * When there are enough connections, a new one takes the place of the oldest that asks for nothing,
- * or of the oldest: a probe has to get through whoever else holds connections.
+ * At the connection limit, a new connection evicts the oldest idle one, or else the oldest, so that
+ * a probe always gets through.
  */
 export class ProbeServer {
   readonly net: Server;
-  readonly #answer: (request: ProbeRequest) => Promise<ProbeAnswer>;
+  readonly #handler: (request: ProbeRequest) => Promise<ProbeResponse>;
   readonly #limits: ProbeLimits;
   readonly #open = new Set<Socket>();
-  readonly #asking = new WeakSet<Socket>();
+  readonly #active = new WeakSet<Socket>();
 
-  /** `answer` never rejects. */
-  constructor(answer: (request: ProbeRequest) => Promise<ProbeAnswer>, limits: ProbeLimits) {
-    this.#answer = answer;
+  /** `handler` must never reject. */
+  constructor(handler: (request: ProbeRequest) => Promise<ProbeResponse>, limits: ProbeLimits) {
+    this.#handler = handler;
     this.#limits = limits;
-    // Some end their side once they have asked.
+    // Some clients half-close after sending the request.
     this.net = createServer({ allowHalfOpen: true }, (socket) => this.#onConnection(socket));
   }
 
@@ -60,14 +59,14 @@ export class ProbeServer {
     const { connectionsMax, requestTimeoutMs, lifetimeMs } = this.#limits;
     if (this.#open.size >= connectionsMax) {
       const all = [...this.#open];
-      const oldest = all.find((one) => !this.#asking.has(one)) ?? all[0];
+      const oldest = all.find((one) => !this.#active.has(one)) ?? all[0];
       oldest?.destroy();
     }
     this.#open.add(socket);
-    const cut = () => socket.destroy();
-    const waiting = setTimeout(cut, requestTimeoutMs).unref();
-    const living = setTimeout(cut, lifetimeMs).unref();
-    socket.on('error', cut);
+    const destroy = () => socket.destroy();
+    const waiting = setTimeout(destroy, requestTimeoutMs).unref();
+    const living = setTimeout(destroy, lifetimeMs).unref();
+    socket.on('error', destroy);
     socket.once('close', () => {
       clearTimeout(waiting);
       clearTimeout(living);
@@ -78,10 +77,10 @@ export class ProbeServer {
       head += data.toString('latin1');
       const end = head.indexOf('\r\n\r\n');
       if (end < 0 && head.length <= HEAD_MAX_BYTES) return;
-      // Whatever follows is thrown away unread.
+      // Discard any further input.
       socket.off('data', onData);
       clearTimeout(waiting);
-      this.#asking.add(socket);
+      this.#active.add(socket);
       void this.#respond(socket, head);
     };
     socket.on('data', onData);
@@ -89,9 +88,9 @@ export class ProbeServer {
 
   async #respond(socket: Socket, head: string): Promise<void> {
     const [, method = '', path = ''] = FIRST_LINE.exec(head) ?? [];
-    const answer = method === '' ? BAD_REQUEST : await this.#answer({ method, path });
-    const { status, type, body } = answer;
-    // Not imported: from Node 22 on, that also loads its HTTP client.
+    const response = method === '' ? BAD_REQUEST : await this.#handler({ method, path });
+    const { status, type, body } = response;
+    // Loaded lazily: from Node 22 on, importing it also loads the HTTP client.
     const { STATUS_CODES } = requirePackage('node:http') as typeof Http;
     socket.write(
       `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nContent-Type: ${type}\r\n` +

@@ -4,7 +4,7 @@ import type { Clock } from '../../common/runtime.js';
 import type { MetricRegistry, Readers } from '../../metrics/metric-registry.js';
 import { PROCESS_METRICS, type ProcessMetrics } from '../../metrics/sets/server-metrics.js';
 
-/** Between samples of the event loop's delay, in milliseconds. */
+/** The sampling interval of the event loop delay, in milliseconds. */
 const SAMPLE_MS = 20;
 
 const MICROSECONDS_PER_MS = 1000;
@@ -23,8 +23,8 @@ const PROCESS_GAUGES: Readers<undefined> = {
 };
 
 /**
- * Measures the process. Its timer fires 50 times a second, so only somebody who has the metrics
- * read starts it.
+ * Measures the process. Its timer fires 50 times a second, so it is started only when metrics are
+ * served.
  */
 export class ProcessMeter {
   readonly #registry: MetricRegistry;

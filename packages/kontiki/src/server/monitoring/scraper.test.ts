@@ -4,7 +4,7 @@ import { MetricRegistries } from '../../metrics/metric-registries.js';
 import { prometheusText } from '../../metrics/prometheus.js';
 import { Scraper } from './scraper.js';
 
-/** Registries whose gauges take `costMs` each, on a clock that only they move. */
+/** Registries whose gauges each advance a fake clock by `costMs`. */
 function slowMetrics(groups: number, costMs: number) {
   const metrics = new MetricRegistries();
   let nowMs = 0;
@@ -21,7 +21,7 @@ function slowMetrics(groups: number, costMs: number) {
   return { metrics, clock, reads: () => reads };
 }
 
-test('a scrape of many groups lets other work go in between', async () => {
+test('a scrape of many groups yields to other work', async () => {
   const { metrics, clock, reads } = slowMetrics(100, 1);
   const scrape = new Scraper(metrics, clock).scrape();
   let isDone = false;
@@ -37,7 +37,7 @@ test('a scrape of many groups lets other work go in between', async () => {
   assert.equal(String(await scrape), prometheusText(metrics.list()));
 });
 
-test('those who scrape at the same time share one result', async () => {
+test('concurrent scrapes share one result', async () => {
   const { metrics, clock, reads } = slowMetrics(10, 1);
   const scraper = new Scraper(metrics, clock);
   const [first, second] = await Promise.all([scraper.scrape(), scraper.scrape()]);

@@ -3,12 +3,12 @@ import type { Clock } from '../../common/runtime.js';
 import type { MetricRegistries } from '../../metrics/metric-registries.js';
 import { PrometheusText } from '../../metrics/prometheus.js';
 
-/** Heartbeats and votes wait for as long as this at most, however many groups there are. */
-const STRETCH_MS = 5;
-/** Other servers on the machine may need the processor, too: without a real pause they starve. */
+/** The longest a scrape delays heartbeats and votes, regardless of the number of groups. */
+const SLICE_MS = 5;
+/** A real sleep between slices, so that other servers on the machine are not starved of CPU. */
 const PAUSE_MS = 5;
 
-/** Writes the metrics for those who ask at the same time once, and lets other work go between. */
+/** Renders the metrics in time slices. Concurrent scrapes share one result. */
 export class Scraper {
   readonly #metrics: MetricRegistries;
   readonly #clock: Clock;
@@ -19,7 +19,7 @@ export class Scraper {
     this.#clock = clock;
   }
 
-  /** The text format of Prometheus. Rejects when a gauge fails. */
+  /** Returns the metrics in the Prometheus text format. Rejects if a gauge throws. */
   scrape(): Promise<Buffer> {
     this.#current ??= this.#write().finally(() => {
       this.#current = undefined;
@@ -29,20 +29,20 @@ export class Scraper {
 
   async #write(): Promise<Buffer> {
     const text = new PrometheusText();
-    await this.#inStretches(this.#metrics.list(), (registry) => {
+    await this.#inSlices(this.#metrics.list(), (registry) => {
       // Its group may have been removed meanwhile.
       if (this.#metrics.get(registry.info) === registry) text.add(registry);
     });
     const parts: Buffer[] = [];
-    await this.#inStretches(text.parts(), (part) => parts.push(Buffer.from(part)));
+    await this.#inSlices(text.parts(), (part) => parts.push(Buffer.from(part)));
     return Buffer.concat(parts);
   }
 
-  async #inStretches<T>(items: Iterable<T>, work: (item: T) => void): Promise<void> {
+  async #inSlices<T>(items: Iterable<T>, work: (item: T) => void): Promise<void> {
     let sinceMs = this.#clock.nowMs();
     for (const item of items) {
       work(item);
-      if (this.#clock.nowMs() - sinceMs < STRETCH_MS) continue;
+      if (this.#clock.nowMs() - sinceMs < SLICE_MS) continue;
       await sleep(PAUSE_MS);
       sinceMs = this.#clock.nowMs();
     }

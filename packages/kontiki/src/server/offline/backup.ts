@@ -7,9 +7,9 @@ import { type InspectOptions, inspectStorage, type StorageReport } from './inspe
 import { LOCK_FILE, whileLocked } from './locked.js';
 
 export interface CopyOptions extends InspectOptions {
-  /** It is a backup, which may be read-only, or be read by several at once. Default: false. */
+  /** The source is a backup, which may be read-only or have several readers. Default: false. */
   readonly isFromBackup?: boolean;
-  /** Changes the copy, which is whole, before it is in its place. When it rejects, none is. */
+  /** Modifies the complete copy before it is renamed into place. If it rejects, no copy is left. */
   readonly finish?: (copy: string, report: StorageReport) => Promise<unknown>;
 }
 
@@ -17,19 +17,19 @@ export interface CopiedStorage {
   readonly bytes: number;
 }
 
-/** What the name of a copy ends in that is being made. */
+/** The name suffix of a copy in progress. */
 const PARTIAL = '.partial';
 
-/** Belongs to the server that runs, or to a transfer that was cut off. */
-function isPassing(path: string): boolean {
+/** True for files of a running server or an interrupted transfer. */
+function isTransient(path: string): boolean {
   return path === LOCK_FILE || path === 'tmp';
 }
 
 /**
- * Copies the storage root of a group, whose server does not run, to a new directory, and checks the
- * copy. Works both ways: a backup is a storage root. Rejects with StorageLockedError,
- * StorageExistsError, and StorageCorruptedError when no server could start with the copy; that is
- * removed then.
+ * Copies a stopped server's storage root for one group to a new directory, and verifies the copy. A
+ * backup is itself a storage root, so this also restores. Rejects with StorageLockedError or
+ * StorageExistsError, or with StorageCorruptedError if a server could not start from the copy,
+ * which is then removed.
  */
 export async function copyStorage(
   from: string,
@@ -43,11 +43,11 @@ export async function copyStorage(
   }
   const copy = async (): Promise<CopiedStorage> => {
     if (await fs.exists(to)) throw new StorageExistsError(`${to} exists already`);
-    // A part of a copy must not pass for a whole one, whenever the process ends.
+    // A partial copy must never look complete, even if the process is killed.
     const partial = to + PARTIAL;
     try {
       await fs.removeTree(partial);
-      const bytes = await copyTree(fs, from, partial, isPassing);
+      const bytes = await copyTree(fs, from, partial, isTransient);
       const report = await inspectStorage(partial, options);
       if (!report.canStart || report.problems.length > 0) {
         throw new StorageCorruptedError(from, undefined, report.problems.join('; '));
@@ -61,7 +61,7 @@ export async function copyStorage(
       throw error;
     }
   };
-  // A server's own directory may be meant all the same.
-  const isInNoUse = options.isFromBackup === true && !(await fs.exists(joinPath(from, LOCK_FILE)));
-  return isInNoUse ? await copy() : await whileLocked(fs, from, 'kontiki storage', copy);
+  // A supposed backup may still be a server's own directory, so honor its lock file.
+  const skipsLock = options.isFromBackup === true && !(await fs.exists(joinPath(from, LOCK_FILE)));
+  return skipsLock ? await copy() : await whileLocked(fs, from, 'kontiki storage', copy);
 }

@@ -1,6 +1,6 @@
 import type { FileLock, VirtualFile, VirtualFileSystem } from '../../runtime/vfs/types.js';
 
-/** A file that is only read; what would be written to it is noted. */
+/** A read-only file that records writes instead of performing them. */
 class DryRunFile implements VirtualFile {
   readonly #path: string;
   readonly #file: VirtualFile;
@@ -26,7 +26,7 @@ class DryRunFile implements VirtualFile {
   async sync(): Promise<void> {}
 
   async truncate(sizeBytes: number): Promise<void> {
-    this.#changes.push(`cut ${this.#path} to ${sizeBytes} bytes`);
+    this.#changes.push(`truncate ${this.#path} to ${sizeBytes} bytes`);
   }
 
   async allocate(_sizeBytes: number): Promise<void> {}
@@ -41,8 +41,8 @@ class DryRunFile implements VirtualFile {
 }
 
 /**
- * Shows what code that repairs would do, without doing it: reads go through, changes are noted in
- * `changes`. Works for code that does not read back what it has changed.
+ * Shows what repair code would do: reads pass through, and modifications are only recorded in
+ * `changes`. Suitable only for code that does not read back its own changes.
  */
 export class DryRunFileSystem implements VirtualFileSystem {
   readonly changes: string[] = [];
@@ -71,7 +71,7 @@ export class DryRunFileSystem implements VirtualFileSystem {
   async mkdir(_path: string, _options: { readonly recursive: boolean }): Promise<void> {}
 
   async removeTree(path: string): Promise<void> {
-    if (await this.#fs.exists(path)) this.changes.push(`delete ${path} with all that is in it`);
+    if (await this.#fs.exists(path)) this.changes.push(`delete ${path} recursively`);
   }
 
   list(path: string) {

@@ -12,9 +12,9 @@ import { votersOf } from '../identity/group-identity.js';
 import { digestOf } from '../identity/verdict.js';
 
 /**
- * A forced configuration forks the history, so the group gets another identity, and the members
- * that were left behind are refused. It is derived, not random: the copies of one backup that are
- * restored with the same peers must agree on it.
+ * Gives the group a new identity, because a forced configuration forks its history and the members
+ * left behind must be refused. The identity is derived, not random, so that copies of one backup
+ * restored with the same peers agree on it.
  */
 export async function forkIdentity(
   currentDirectory: string,
@@ -24,11 +24,11 @@ export async function forkIdentity(
 ): Promise<void> {
   const old = await readIdentityFile(fs, currentDirectory);
   if (old === undefined || (!old.isEstablished && old.foundedTerm === 0)) {
-    // The new members agree on a random one.
+    // The new members will agree on a random identity.
     await removeFileDurably(fs, currentDirectory, IDENTITY_FILE);
     return;
   }
-  // A recovery that is repeated before a server has run gives what a single one would.
+  // Repeating a recovery before the server has run is idempotent.
   const from = old.recovery?.term === term ? old.recovery.from : old.id;
   const identity = {
     id: digestOf(allPeers(configuration), from).slice(0, 2 * IDENTITY_BYTES),

@@ -1,4 +1,4 @@
-/** What operators do with the directories of servers that do not run. */
+/** Operator tools for the storage directories of stopped servers. */
 export { type CopiedStorage, type CopyOptions, copyStorage } from './backup.js';
 export { inspectSnapshot, type SnapshotReport } from './inspect-snapshots.js';
 export {

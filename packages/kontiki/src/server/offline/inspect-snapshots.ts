@@ -10,7 +10,7 @@ export interface SnapshotReport {
   readonly name: string;
   readonly termIndex: TermIndex;
   readonly sizeBytes: number;
-  /** What its MD5 file says of it; a damaged one is like a missing one. */
+  /** The result of the MD5 check. A corrupt MD5 file counts as missing. */
   readonly digest: 'matches' | 'differs' | 'missing';
 }
 
@@ -27,7 +27,7 @@ async function digestState(
   return found.every((byte, i) => byte === expected[i]) ? 'matches' : 'differs';
 }
 
-/** A snapshot's file. Rejects with what the file system throws. */
+/** Inspects one snapshot file. Rejects with the file system's error. */
 export async function inspectSnapshot(
   fs: VirtualFileSystem,
   directory: string,
@@ -39,7 +39,7 @@ export async function inspectSnapshot(
   return { name, termIndex, sizeBytes, digest: await digestState(fs, path, name) };
 }
 
-/** All snapshots of a directory, oldest first. Problems are told to `onProblem`. */
+/** Inspects all snapshots in a directory, oldest first, and reports problems to `onProblem`. */
 export async function inspectSnapshots(
   fs: VirtualFileSystem,
   directory: string,
@@ -55,7 +55,7 @@ export async function inspectSnapshots(
       const report = await inspectSnapshot(fs, directory, name, termIndex);
       if (report.digest === 'differs') onProblem(`${path} does not match its MD5 file`);
       if (report.digest === 'missing' && (await fs.exists(path + MD5_SUFFIX))) {
-        onProblem(`${path + MD5_SUFFIX} is damaged: a start takes the snapshot unchecked`);
+        onProblem(`${path + MD5_SUFFIX} is corrupt: the snapshot will be loaded unverified`);
       }
       reports.push(report);
     } catch (error) {

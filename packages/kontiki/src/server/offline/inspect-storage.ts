@@ -21,7 +21,7 @@ import { DryRunFileSystem } from './dry-run.js';
 import { inspectSnapshots, type SnapshotReport } from './inspect-snapshots.js';
 import { readSegment } from './read-segment.js';
 
-/** Nobody reads what a try measures. */
+/** The dry run's metrics are never read. */
 const NO_CLOCK = { nowMs: () => 0, wallTimeMs: () => 0 };
 
 /** One segment file. */
@@ -33,19 +33,19 @@ export interface SegmentReport {
   readonly fileBytes: number;
 }
 
-/** What the storage root of a group holds, and what a start would make of it. */
+/** The contents of a group's storage root, and what a server would do with it at startup. */
 export interface StorageReport {
   readonly rootDirectory: string;
   readonly metadata: RaftMetadata | undefined;
-  /** Of the latest configuration, in raft-meta.conf or in the log. */
+  /** The latest configuration in raft-meta.conf or the log. */
   readonly configuration: RaftConfiguration | undefined;
   readonly segments: readonly SegmentReport[];
   readonly snapshots: readonly SnapshotReport[];
-  /** What is damaged or missing. */
+  /** Corrupt or missing data. */
   readonly problems: readonly string[];
-  /** What a start would repair, and what it would say. */
+  /** The repairs that a server would make at startup, and the warnings it would log. */
   readonly repairs: readonly string[];
-  /** A start would succeed, with the default policy on damage. */
+  /** True if a server would start under the default corruption policy. */
   readonly canStart: boolean;
 }
 
@@ -54,8 +54,8 @@ export interface InspectOptions {
 }
 
 /**
- * Checks everything that has a checksum or an order, and tries a start on it, without changing
- * anything. Rejects with StorageUnavailableError when the directory is no storage root.
+ * Verifies all checksums and ordering, and does a dry run of a startup. Changes nothing. Rejects
+ * with StorageUnavailableError if the directory is not a storage root.
  */
 export function inspectStorage(root: string, options: InspectOptions): Promise<StorageReport> {
   return new Inspection(root, options).run();
@@ -82,10 +82,10 @@ class Inspection {
       );
     }
     const problem = (text: string) => void this.#problems.add(text);
-    const metadata = await this.#tried(() => readMetadata(fs, this.#current));
+    const metadata = await this.#attempt(() => readMetadata(fs, this.#current));
     const stored = await readConfigurationFile(fs, this.#current, warningsTo(problem));
     if (stored !== undefined) this.#configurations.push(stored.configuration);
-    const identity = await this.#tried(async () => [await readIdentityFile(fs, this.#current)]);
+    const identity = await this.#attempt(async () => [await readIdentityFile(fs, this.#current)]);
     const segments = await this.#segments();
     const snapshots = await inspectSnapshots(fs, await this.#machineDirectory(), problem);
     const repairs: string[] = [];
@@ -102,14 +102,14 @@ class Inspection {
     };
   }
 
-  /** Where a start would find the snapshots: a swap may have been broken off. */
+  /** The directory where a startup would find snapshots, allowing for an interrupted swap. */
   async #machineDirectory(): Promise<string> {
     const { fs } = this.#options;
     const names = (await fs.list(this.#root)).map(({ name }) => name);
     return joinPath(this.#root, directoryAfterSwap(names) ?? 'sm');
   }
 
-  async #tried<T>(action: () => Promise<T>): Promise<T | undefined> {
+  async #attempt<T>(action: () => Promise<T>): Promise<T | undefined> {
     try {
       return await action();
     } catch (error) {
@@ -135,7 +135,7 @@ class Inspection {
     let entries = 0;
     let first: TermIndex | undefined;
     let last: TermIndex | undefined;
-    const read = await this.#tried(() =>
+    const read = await this.#attempt(() =>
       readSegment(path, {
         ...this.#options,
         onEntry: (entry) => {
@@ -152,7 +152,7 @@ class Inspection {
     return { name, entries, first, last, fileBytes: read?.fileBytes ?? 0 };
   }
 
-  /** Has the production code load the directory, with writes that go nowhere. */
+  /** Loads the directory with the production code, discarding all writes. */
   async #tryStart(
     snapshots: readonly SnapshotReport[],
     startIndex: number,
@@ -161,12 +161,12 @@ class Inspection {
     const fs = new DryRunFileSystem(this.#options.fs);
     const logger = warningsTo((text) => repairs.push(text));
     const directory = await this.#machineDirectory();
-    const latest = await this.#tried(() =>
+    const latest = await this.#attempt(() =>
       new SimpleSnapshotStorage(directory, { fs }).loadLatest(),
     );
     const known = latest?.termIndex.index;
     if (known === undefined && snapshots.length === 0 && startIndex > 0) {
-      // Only the state machine knows: its files may have any name.
+      // A snapshot may still exist: a state machine can give its files any name.
       repairs.push(`the log begins at ${startIndex}: the state machine has to have a snapshot`);
     }
     const snapshotIndex = known ?? (snapshots.length === 0 ? startIndex - 1 : undefined);
@@ -175,7 +175,7 @@ class Inspection {
       stateMachineDirectory: joinPath(this.#root, 'sm'),
       temporaryDirectory: joinPath(this.#root, 'tmp'),
     };
-    const loaded = await this.#tried(async () => {
+    const loaded = await this.#attempt(async () => {
       if (await fs.exists(joinPath(this.#current, `${META_FILE}.tmp`))) {
         await fs.unlink(joinPath(this.#current, `${META_FILE}.tmp`));
       }
@@ -195,11 +195,11 @@ class Inspection {
       });
     });
     repairs.push(...fs.changes);
-    // The state machine would not take it; that it differs is among the problems.
-    const isDamaged = snapshots.some(
+    // The state machine would refuse this snapshot. The mismatch is already listed in `problems`.
+    const isCorrupt = snapshots.some(
       ({ termIndex, digest }) => termIndex.index === known && digest === 'differs',
     );
-    return loaded !== undefined && !isDamaged;
+    return loaded !== undefined && !isCorrupt;
   }
 }
 

@@ -6,8 +6,8 @@ import { joinPath } from '../../storage/paths.js';
 export const LOCK_FILE = 'in_use.lock';
 
 /**
- * Does something with a storage root that no server has open. Rejects with StorageLockedError when
- * one has, Java's too.
+ * Runs an action while holding a storage root's lock. Rejects with StorageLockedError if a Kontiki
+ * or Ratis server has it open.
  */
 export async function whileLocked<T>(
   fs: VirtualFileSystem,

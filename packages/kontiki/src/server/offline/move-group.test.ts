@@ -69,7 +69,7 @@ test('a move changes the addresses in log and raft-meta.conf, and nothing else',
   assert.deepEqual((await moveGroup(root, peers, OPTIONS)).files, []);
 });
 
-test('a move reaches the configuration of a snapshot behind a purged log', async (t) => {
+test('a move updates the configuration of a snapshot after the log was purged', async (t) => {
   const { root, peers } = await ratisDirectory(t, 'closed-cleanly');
   await moveGroup(root, peers, OPTIONS);
   const { configuration, problems } = await inspectStorage(root, OPTIONS);
@@ -97,7 +97,7 @@ test('a move keeps both sides of a joint configuration, and unknown fields', asy
   assert.deepEqual((await readFile(join(current, 'raft-meta.told'))).subarray(-3), unknownField);
 });
 
-test('a crash at any step leaves a whole log, and a second run completes the move', async (t) => {
+test('a crash at any step leaves an intact log, and a second run completes the move', async (t) => {
   const whole = await ratisDirectory(t);
   const expected = await entriesOf(whole.root, ADDRESS);
   await moveGroup(whole.root, whole.peers, OPTIONS);

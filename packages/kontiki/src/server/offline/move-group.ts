@@ -43,7 +43,7 @@ type Addresses = ReadonlyMap<string, RaftPeer>;
 /** Does not look like a segment, as `log_inprogress_7.tmp` would. */
 const TEMPORARY_FILE = 'move.tmp';
 
-/** What `moveGroup` would do. Changes nothing, and rejects as that does. */
+/** Returns what `moveGroup` would do, without changing anything. Rejects as `moveGroup` does. */
 export async function planMove(
   rootDirectory: string,
   peers: readonly RaftPeer[],
@@ -53,16 +53,16 @@ export async function planMove(
 }
 
 /**
- * Gives members other addresses in the directory of a stopped server: in every configuration entry
- * of the log, and in the files that keep the configuration of a snapshot.
+ * Changes members' addresses in the directory of a stopped server: in every configuration entry of
+ * the log, and in the files that hold a snapshot's configuration.
  *
- * Ids, roles, priorities, terms and indices stay, so every quorum is what it was, whichever files
- * or directories have been moved so far. Each file is replaced atomically, and a second run
- * completes an interrupted one. The configuration in force changes last: until then a server that
- * starts says that its addresses differ.
+ * Ids, roles, priorities, terms and indices are preserved, so quorums are unchanged however many
+ * files or directories have been moved so far. Each file is replaced atomically, and a second run
+ * completes an interrupted one. The configuration in force changes last; until then, a starting
+ * server warns that its addresses differ.
  *
- * Rejects with StorageLockedError when a server runs, StorageCorruptedError when the directory has
- * problems, and InvalidArgumentError when `peers` names no member or gives two the same address.
+ * Rejects with StorageLockedError if a server is running, StorageCorruptedError if the directory
+ * has problems, and InvalidArgumentError if `peers` names no member or gives two the same address.
  */
 export function moveGroup(
   rootDirectory: string,
@@ -106,7 +106,7 @@ async function prepare(
   for (const { name } of report.segments) {
     found.push(await patchOfSegment(fs, current, name, addresses));
   }
-  // Stable: of two copies of one configuration, the log's counts, and changes last.
+  // The sort is stable, so the log's copy of a configuration, which takes precedence, changes last.
   const patches = found.filter((patch) => patch !== undefined).sort((a, b) => a.index - b.index);
   const unknownIds = [...addresses.keys()].filter((id) => !members.some((m) => m.before.id === id));
   return { plan: { members, unknownIds, files: patches.map(({ name }) => name) }, patches };
@@ -145,7 +145,7 @@ function movedMembers(report: StorageReport, addresses: Addresses): MovedMember[
   return members;
 }
 
-/** A configuration entry with the new addresses, and all its other fields; undefined: no change. */
+/** Returns a configuration entry with only its addresses replaced, or undefined if none changes. */
 function movedEntry(stored: Uint8Array, addresses: Addresses): Uint8Array | undefined {
   const entry = fromBinary(LogEntryProtoSchema, stored);
   if (entry.LogEntryBody.case !== 'configurationEntry') return undefined;
@@ -159,7 +159,7 @@ function movedEntry(stored: Uint8Array, addresses: Addresses): Uint8Array | unde
   return Buffer.compare(before, after) === 0 ? undefined : after;
 }
 
-/** For a file that holds one configuration entry, if it is there. */
+/** Builds the patch for a file that holds one configuration entry, if the file exists. */
 async function patchOfFile(
   fs: VirtualFileSystem,
   directory: string,
@@ -176,7 +176,7 @@ async function patchOfFile(
   return { name, index, sizeBytes, replacements: [{ position: 0, sizeBytes, content }] };
 }
 
-/** What follows the last whole record is left out, as a start would truncate it. */
+/** Drops any bytes after the last complete record, which a startup would truncate anyway. */
 async function patchOfSegment(
   fs: VirtualFileSystem,
   directory: string,

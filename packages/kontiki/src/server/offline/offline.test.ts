@@ -1,4 +1,4 @@
-/** Directories as stops and kills at bad moments leave them. */
+/** Tests of storage directories left by stops and by crashes at awkward moments. */
 import assert from 'node:assert/strict';
 import { cp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -32,7 +32,7 @@ async function purged(): Promise<[MiniCluster, directory: string]> {
   return [cluster, directory];
 }
 
-test('a directory whose snapshot was being replaced is whole, and can be copied', async (t) => {
+test('a directory with an interrupted snapshot swap is intact and can be copied', async (t) => {
   const [cluster, directory] = await purged();
   await using _ = cluster;
   const machine = join(directory, 'sm');
@@ -48,7 +48,7 @@ test('a directory whose snapshot was being replaced is whole, and can be copied'
   await writeTexts(cluster, 100, 101);
 });
 
-test('a start fails on a newest snapshot that is damaged, though the log goes back', async () => {
+test('a start fails on a corrupt newest snapshot, even if the log covers it', async () => {
   const stateMachine = () => new OneFileStateMachine();
   await using cluster = await MiniCluster.start({ servers: 1, stateMachine });
   await writeTexts(cluster, 0, 3);
@@ -65,7 +65,7 @@ test('a start fails on a newest snapshot that is damaged, though the log goes ba
   await assert.rejects(cluster.startServer('n0'), /MD5|corrupt/);
 });
 
-test('a snapshot with a damaged MD5 file is reported, and a start takes it', async () => {
+test('a snapshot with a corrupt MD5 file is reported, and a start loads it', async () => {
   const [cluster, directory] = await purged();
   await using _ = cluster;
   const machine = join(directory, 'sm');
@@ -73,13 +73,13 @@ test('a snapshot with a damaged MD5 file is reported, and a start takes it', asy
   await writeFile(join(machine, name), 'no digest');
   const report = await inspectStorage(directory, OPTIONS);
   assert.deepEqual(report.problems, [
-    `${join(machine, name)} is damaged: a start takes the snapshot unchecked`,
+    `${join(machine, name)} is corrupt: the snapshot will be loaded unverified`,
   ]);
   assert.ok(report.canStart);
   await cluster.startServer('n0');
 });
 
-test('what was never acknowledged behind a failed write is no damage', async () => {
+test('unacknowledged bytes after a failed write are not corruption', async () => {
   const stateMachine = () => new OneFileStateMachine();
   await using cluster = await MiniCluster.start({ servers: 1, stateMachine });
   await writeTexts(cluster, 0, 3);
@@ -98,7 +98,7 @@ test('what was never acknowledged behind a failed write is no damage', async () 
   assert.deepEqual([canStart, problems], [true, []]);
 });
 
-test('a backup is read without a lock of its own', async (t) => {
+test('a backup is read without locking it', async (t) => {
   const [cluster, directory] = await purged();
   await using _ = cluster;
   const folder = await temporaryFolder(t);
@@ -114,7 +114,7 @@ test('a backup is read without a lock of its own', async (t) => {
   assert.deepEqual(during, names);
 });
 
-test('a state machine may name its snapshots as it likes', async () => {
+test('a state machine may use any file names for its snapshots', async () => {
   const [cluster, directory] = await purged();
   await using _ = cluster;
   const machine = join(directory, 'sm');
@@ -126,7 +126,7 @@ test('a state machine may name its snapshots as it likes', async () => {
   assert.match(repairs.join(), /log begins at \d+: the state machine has to have a snapshot/);
 });
 
-test('a start makes the directory of the state machine when a copy left it out', async () => {
+test('a start creates the state machine directory if a copy omitted it', async () => {
   const stateMachine = () => new OneFileStateMachine();
   await using cluster = await MiniCluster.start({ servers: 1, stateMachine });
   await writeTexts(cluster, 0, 3);
@@ -138,14 +138,14 @@ test('a start makes the directory of the state machine when a copy left it out',
   assert.ok((await cluster.division('n0').takeSnapshot(1, 10_000)) > 0);
 });
 
-test('the members of a recovery count more than the last entry, over restarts, too', async () => {
+test('a forced configuration overrides the last entry, across restarts too', async () => {
   const stateMachine = () => new OneFileStateMachine();
   await using cluster = await MiniCluster.start({ stateMachine });
   await writeTexts(cluster, 0, 3);
   await cluster.waitForAgreement();
   const directory = cluster.division('n0').storageDirectory ?? '';
   for (const { id } of cluster.peers) await cluster.stopServer(id);
-  // What a leader wrote as it was elected, when the others were lost.
+  // The entry that a new leader wrote just before the others were lost.
   const { log } = await openLog({
     storage: { currentDirectory: join(directory, 'current') },
     config: CONFIG,

@@ -5,7 +5,7 @@ import { joinPath } from '../../storage/paths.js';
 
 const BLOCK_BYTES = 1 << 20;
 
-/** Ranges of a file that get other content, of any length. */
+/** Ranges of a file to replace with new content of any length. */
 export interface FilePatch {
   readonly name: string;
   /** How much of the file is kept. */

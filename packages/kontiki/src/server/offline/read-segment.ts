@@ -13,19 +13,19 @@ import { joinPath } from '../../storage/paths.js';
 
 export interface ReadSegmentOptions {
   readonly fs: VirtualFileSystem;
-  /** Each entry in order; its bytes are valid during the call only. */
+  /** Called for each entry in order. The entry's bytes are valid only during the call. */
   readonly onEntry: (entry: LogEntry, recordBytes: number) => void;
 }
 
-/** What a segment file holds. */
+/** The result of reading a segment file. */
 export interface ReadSegment extends ScanEnd {
   readonly name: SegmentName;
   readonly fileBytes: number;
 }
 
 /**
- * Reads one segment file, and changes nothing. Rejects with StorageCorruptedError when its name is
- * no segment's, and for damage that no policy covers.
+ * Reads one segment file without modifying it. Rejects with StorageCorruptedError if the name is
+ * not a segment name, or on corruption that no policy tolerates.
  */
 export async function readSegment(path: string, options: ReadSegmentOptions): Promise<ReadSegment> {
   const { fs, onEntry } = options;
@@ -34,16 +34,16 @@ export async function readSegment(path: string, options: ReadSegmentOptions): Pr
   if (name === undefined) throw new StorageCorruptedError(path, undefined, 'no segment file');
   const directory = path.slice(0, nameAt) || '.';
   const isMarked = await fs.exists(joinPath(directory, SYNC_FAILURE_MARKER));
-  const givenUp = isMarked ? await readSyncFailureMarker(fs, directory) : undefined;
+  const marker = isMarked ? await readSyncFailureMarker(fs, directory) : undefined;
   const file = await fs.open(path, 'r');
   try {
     const fileBytes = await file.size();
     const scanner = new SegmentScanner(new FileWindow(file, fileBytes), {
       path,
       name,
-      acknowledgedBytes: acknowledgedBytesOf(name.name, givenUp),
+      acknowledgedBytes: acknowledgedBytesOf(name.name, marker),
       onEntry,
-      // Whatever looks torn may be: nothing is decided here.
+      // The commit index is unknown here, so any tail that looks torn is treated as torn.
       knownCommitIndex: () => -1,
     });
     return { ...(await scanner.scan()), name, fileBytes };

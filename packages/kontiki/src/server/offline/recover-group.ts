@@ -18,26 +18,26 @@ import { whileLocked } from './locked.js';
 
 export interface RecoverOptions extends InspectOptions {
   readonly logger: Logger;
-  /** Goes into the name of the copy of the old configuration. */
+  /** A timestamp for the file name of the old configuration's backup. */
   readonly nowText: string;
 }
 
 export interface RecoveredGroup {
   readonly configuration: RaftConfiguration;
   readonly before: StorageReport;
-  /** The old configuration; undefined when there was no file. */
+  /** The path of the old configuration's backup; undefined if there was no file. */
   readonly copy: string | undefined;
 }
 
 /**
- * Gives a group that has lost its majority other members, in the directory of one that is left.
- * Do it at the one that has the latest entry, as the only member: others could outvote it, unless
- * they have copies of the same directory. What only others had is gone, and the group gets
- * another identity, so that members with their old directories are refused.
+ * Forces a new configuration on a group that has lost its quorum, in the directory of a surviving
+ * member. Run it on the member with the latest entry and make that the only member: others could
+ * outvote it, unless they have copies of the same directory. Entries that only other members had
+ * are lost. The group gets a new identity, so that members with their old directories are refused.
  *
- * The configuration is marked as one that counts more than those of the log, until a leader of a
- * later term has written one there (spec: storage 3). Rejects with StorageLockedError when a server
- * runs, StorageCorruptedError when it could not start with what is there.
+ * The forced configuration overrides those in the log until a leader of a later term has logged one
+ * (spec: storage 3). Rejects with StorageLockedError if a server is running, and
+ * StorageCorruptedError if a server could not start from the directory.
  */
 export function recoverGroup(
   rootDirectory: string,
@@ -48,7 +48,7 @@ export function recoverGroup(
   return whileLocked(fs, rootDirectory, 'kontiki storage recover', async () => {
     const before = await inspectStorage(rootDirectory, options);
     if (!before.canStart) {
-      const [why = 'it is damaged'] = before.problems;
+      const [why = 'it is corrupt'] = before.problems;
       throw new StorageCorruptedError(rootDirectory, undefined, why);
     }
     const isListener = (peer: RaftPeer) => peer.startupRole === RaftPeerRole.LISTENER;
@@ -57,7 +57,7 @@ export function recoverGroup(
     const ends = before.segments.map(({ last }) => last?.index ?? -1);
     const index = Math.max(before.configuration?.index ?? -1, ...ends) + 1;
     const configuration = createConfiguration(sides, undefined, index);
-    // Their entries may be of a term that a server has written, but not come to know as its own.
+    // The log may contain entries of a term that the server has not yet persisted in its metadata.
     const terms = before.segments.map(({ last }) => last?.term ?? 0);
     const term = Math.max(1, before.metadata?.term ?? 0, ...terms);
     const current = joinPath(rootDirectory, 'current');

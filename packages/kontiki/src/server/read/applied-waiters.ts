@@ -1,10 +1,10 @@
-/** Someone who waits until an index is applied. */
+/** A request that waits until an index is applied. */
 export interface AppliedWaiter {
   readonly index: number;
   readonly deadlineMs: number;
   onApplied(): void;
   onTimeout(): void;
-  /** It can't be waited for any more. */
+  /** Called when the wait is aborted. */
   onFailure(reason: string): void;
 }
 
@@ -20,7 +20,7 @@ export class AppliedWaiters {
     return this.#waiters.length;
   }
 
-  /** When `update` must be called at the latest. */
+  /** The deadline for the next `update`. */
   get deadlineMs(): number {
     return this.#deadlineMs;
   }

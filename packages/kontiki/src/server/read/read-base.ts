@@ -5,9 +5,10 @@ import type { PendingWrite } from '../write/pending-write.js';
 import { RepliedIndex } from './replied-index.js';
 
 /**
- * The index that linearizable reads must see at least, by `read-index.type` (spec: consensus 7.4).
- * Followers must not show more than the leader answers for: with a type below the commit index they
- * are told that index instead, and what a read at the leader showed counts from then on.
+ * The minimum index that linearizable reads must observe, according to `read-index.type` (spec:
+ * consensus 7.4). Followers must not expose more than the leader guarantees. So with a type that
+ * trails the commit index, followers are sent that index instead, and anything that a read on the
+ * leader has observed raises it.
  */
 export class ReadBase {
   readonly #updater: Updater;
@@ -23,20 +24,20 @@ export class ReadBase {
         : undefined;
   }
 
-  /** Undefined: the commit index. */
+  /** The minimum read index; undefined means the commit index. */
   get index(): number | undefined {
     if (this.#replied !== undefined) return this.#replied.index;
-    // Whatever the state machine was given may show.
+    // Any entry passed to the state machine may already be visible.
     return this.#usesApplied ? this.#updater.calledIndex : undefined;
   }
 
-  /** What followers may be told to be committed; undefined: all that is. */
+  /** The highest commit index that followers may be sent; undefined means no limit. */
   get visibleIndex(): number | undefined {
     if (this.#replied !== undefined) return this.#replied.index;
     return this.#usesApplied ? this.#updater.appliedIndex : undefined;
   }
 
-  /** When `update` must be called at the latest. */
+  /** The deadline for the next `update`. */
   get deadlineMs(): number {
     return this.#replied?.deadlineMs ?? Number.POSITIVE_INFINITY;
   }
@@ -45,23 +46,23 @@ export class ReadBase {
     this.#replied?.update(this.#updater.appliedIndex, nowMs);
   }
 
-  /** A linearizable read shows the state machine as it is now. */
-  shown(): void {
+  /** Records that a linearizable read observes the current state. */
+  onRead(): void {
     this.#replied?.raise(this.#updater.calledIndex);
   }
 
-  /** Somebody is told that the write at `index` is done. */
-  told(index: number): void {
+  /** Records that a client learns that the write at `index` has completed. */
+  onReplied(index: number): void {
     this.#replied?.raise(index);
   }
 
-  /** A write was applied: its client is told now, or with a batch. */
+  /** Replies to an applied write, immediately or with the next batch. */
   reply(write: PendingWrite, reply: RaftClientReply, nowMs: number): void {
     if (this.#replied === undefined) write.reply(reply);
     else this.#replied.hold(write, reply, nowMs);
   }
 
-  /** The office ends, or the division stops: nothing is held any more. */
+  /** Sends all held replies, when the leader steps down or the division stops. */
   flush(): void {
     this.#replied?.flush();
   }

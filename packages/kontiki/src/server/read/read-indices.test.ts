@@ -4,7 +4,7 @@ import { ManualRuntime } from '../../common/manual-runtime.test-support.js';
 import type { ReadIndicesDependencies } from './read-indices.js';
 import { ReadIndices } from './read-indices.js';
 
-test('reads that answers make room for share a round', () => {
+test('reads that replies free capacity for share one round', () => {
   const manual = new ManualRuntime();
   const asked: number[] = [];
   const parts = {

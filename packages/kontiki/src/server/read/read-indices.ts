@@ -7,7 +7,7 @@ import {
 } from '../../protocol/exceptions.js';
 import type { Replies } from '../shared/replies.js';
 
-/** Gets a read index, or the reason why there is none. */
+/** Receives a read index, or the error that prevented one. */
 export type ReadIndexCallback = (
   readIndex: number | undefined,
   error: RaftException | undefined,
@@ -24,16 +24,16 @@ export interface ReadIndicesDependencies {
 }
 
 /**
- * Read indices at the leader: reads of one turn share one confirmation of the leadership, which
- * always starts after they arrived (spec: consensus 7.4, H-3).
+ * Obtains read indices on the leader. Reads of one event-loop tick share one leadership
+ * confirmation, which always starts after they arrived (spec: consensus 7.4, H-3).
  */
 export class ReadIndices {
   readonly #deps: ReadIndicesDependencies;
-  /** What reads must see at least; undefined: what is committed. */
+  /** The minimum read index; undefined means the commit index. */
   readonly #baseIndex: () => number | undefined;
   #gathered: ReadIndexCallback[] = [];
   readonly #rounds = new Map<number, ReadIndexCallback[]>();
-  /** The turn in which reads were gathered is over. */
+  /** True once the tick in which the reads were gathered has ended. */
   #isDue = false;
   #nextId = 1;
   #closed = false;
@@ -43,7 +43,7 @@ export class ReadIndices {
     this.#baseIndex = baseIndex;
   }
 
-  /** Reads without an index yet, and rounds that confirm the leadership for them. */
+  /** The number of gathered reads plus pending confirmation rounds. */
   get size(): number {
     return this.#gathered.length + this.#rounds.size;
   }
@@ -64,9 +64,9 @@ export class ReadIndices {
   }
 
   /**
-   * Starts a round for what was gathered, once the turn is over: answers make room for more reads,
-   * and the first of these must not go alone. True when the engine was asked. `nowMs` was read from
-   * the clock after the input of this turn, and is what a lease is judged by.
+   * Starts a round for the gathered reads once the tick has ended: replies free capacity for more
+   * reads, and the first of those should not get a round to itself. Returns true if the engine was
+   * called. `nowMs` decides the lease check, so it must be read after this tick's input.
    */
   start(nowMs: number): boolean {
     if (!this.#isDue) return false;
@@ -91,7 +91,7 @@ export class ReadIndices {
     for (const callback of this.#take(readId)) callback(undefined, error);
   }
 
-  /** The division closes. */
+  /** Fails all pending reads when the division closes. */
   failAll(): void {
     this.#closed = true;
     const waiting = [...this.#gathered, ...[...this.#rounds.values()].flat()];

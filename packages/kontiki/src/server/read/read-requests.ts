@@ -18,7 +18,7 @@ import type { CommitInfos } from '../shared/commit-infos.js';
 import { OpenReplies } from '../shared/open-replies.js';
 import type { Replies } from '../shared/replies.js';
 import type { ServerConfig } from '../shared/server-config.js';
-import { answerOf, isServerFault } from '../shared/state-machine-results.js';
+import { isServerFault, resultBytesOf } from '../shared/state-machine-results.js';
 import { AppliedWaiters } from './applied-waiters.js';
 import type { ReadBase } from './read-base.js';
 import type { ReadIndicesDependencies } from './read-indices.js';
@@ -29,21 +29,25 @@ import { WriteIndices } from './write-indices.js';
 
 const FETCHING = 'a snapshot is being installed';
 
-/** What reads need of their division. */
+/** What reads use of the division's other components. */
 export interface ReadHooks {
   readonly base: ReadBase;
   appliedIndex(): number;
-  /** Calls back when all earlier writes of the client have their place in the log, or failed. */
-  whenPlaced(clientId: string, next: () => void): void;
-  /** The state machine fetches a snapshot, so nothing is applied (spec: consensus 5.4). */
+  /**
+   * Calls back when all earlier writes of the client have been assigned an index or have failed.
+   */
+  whenIndexed(clientId: string, next: () => void): void;
+  /**
+   * True while the state machine fetches a snapshot and nothing is applied (spec: consensus 5.4).
+   */
   isFetching(): boolean;
-  /** The state machine is paused until a snapshot is in place, and cannot be queried. */
+  /** True while the state machine is paused for a snapshot install and cannot be queried. */
   isReplacing(): boolean;
   /**
    * Where the state machine was when it was last paused. It cannot be queried until it runs again
    * and has reached that index, because it may have loaded an older snapshot.
    */
-  restingAt(): { readonly index: number; readonly isPaused: boolean } | undefined;
+  pausedAt(): { readonly index: number; readonly isPaused: boolean } | undefined;
 }
 
 /** What `ReadRequests` uses of its division. */
@@ -77,9 +81,9 @@ export class ReadRequests {
   readonly #deps: ReadRequestsDependencies;
   readonly #hooks: ReadHooks;
   readonly #writeIndices: WriteIndices;
-  /** Reads that wait for an index of the leader, elsewhere. */
-  readonly #elsewhere = new OpenReplies();
-  /** Reads that the state machine has not answered. */
+  /** Follower reads that are waiting for the leader's read index. */
+  readonly #followerReads = new OpenReplies();
+  /** Reads whose state machine query is pending. */
   readonly #queries = new OpenReplies();
 
   constructor(deps: ReadRequestsDependencies, hooks: ReadHooks) {
@@ -90,12 +94,12 @@ export class ReadRequests {
     this.#writeIndices = new WriteIndices(deps.config.writeIndexExpiryMs);
   }
 
-  /** Reads without an answer, as far as they are known here. */
+  /** The number of pending reads. */
   get size(): number {
-    return this.indices.size + this.waiters.size + this.#elsewhere.size + this.#queries.size;
+    return this.indices.size + this.waiters.size + this.#followerReads.size + this.#queries.size;
   }
 
-  /** A client's write got a place in the log. */
+  /** Records the index assigned to a client's write. */
   writeAppended(request: RaftClientRequest, index: number): void {
     this.#writeIndices.update(request.clientId.uuid, index, this.#deps.nowMs());
   }
@@ -109,7 +113,7 @@ export class ReadRequests {
     } else if (engine.role === RaftPeerRole.LEADER) {
       this.#leaderIndex(request, (index, error) => this.#proceed(request, sink, index, error));
     } else {
-      this.#readElsewhere(request, sink);
+      this.#readOnFollower(request, sink);
     }
   }
 
@@ -123,14 +127,14 @@ export class ReadRequests {
       sink.onReply(replies.exception(request, error));
       return;
     }
-    // The machine's own last applied index is no proof: it advances when an apply begins.
+    // The state machine's last applied index cannot be used: it advances when an apply begins.
     const query = () => stateMachine.queryStale(request.message, minIndex);
-    this.#answerWhole(request, sink, query, minIndex);
+    this.#queryWhenUsable(request, sink, query, minIndex);
   }
 
   /**
-   * The read index for the read of a follower, which then is to learn soon that it is committed
-   * (spec: consensus 7.4).
+   * Serves a follower's read index request, and then sends it the commit index promptly (spec:
+   * consensus 7.4).
    */
   serveReadIndex(from: RaftPeerId, request: RaftClientRequest, done: Outcome<number>): void {
     const { engine, memberId } = this.#deps;
@@ -149,20 +153,20 @@ export class ReadRequests {
     submit(() => engine.pushCommit(peerId, nowMs()));
   }
 
-  /** The division closes: everybody who waits is told, but those whom the state machine answers. */
+  /** Fails all waiting reads when the division closes. Running queries are left to finish. */
   failAll(): void {
     this.indices.failAll();
     this.remote.close();
     this.waiters.failAll('the division closes');
-    this.#elsewhere.failAll(this.#closing());
+    this.#followerReads.failAll(this.#closing());
   }
 
-  /** The state machine closes: what it has not answered by now it need not answer. */
+  /** Fails the queries that are still running when the state machine closes. */
   failQueries(): void {
     this.#queries.failAll(this.#closing());
   }
 
-  /** The state machine begins to fetch a snapshot: those who wait are told. */
+  /** Fails the waiting reads when the state machine starts fetching a snapshot. */
   fetchBegins(): void {
     this.waiters.failAll(FETCHING);
   }
@@ -178,9 +182,9 @@ export class ReadRequests {
       return;
     }
     const client = request.clientId.uuid;
-    this.#hooks.whenPlaced(client, () => {
+    this.#hooks.whenIndexed(client, () => {
       const { engine, nowMs } = this.#deps;
-      // A write may have been cut off the log since.
+      // The write may have been truncated since.
       const writeIndex = Math.min(this.#writeIndices.of(client, nowMs()), engine.lastIndex);
       this.indices.ask((index, error) => {
         done(index === undefined ? undefined : Math.max(index, writeIndex), error);
@@ -192,12 +196,12 @@ export class ReadRequests {
     return new ServerNotReadyException(`${this.#deps.memberId} closes`);
   }
 
-  #readElsewhere(request: RaftClientRequest, sink: ReplySink): void {
+  #readOnFollower(request: RaftClientRequest, sink: ReplySink): void {
     if (this.#hooks.isFetching()) {
       sink.onReply(this.#deps.replies.exception(request, this.#readFailure(FETCHING)));
       return;
     }
-    const open = this.#elsewhere.add(sink);
+    const open = this.#followerReads.add(sink);
     this.remote.ask(request, (index, error) => this.#proceed(request, open, index, error));
   }
 
@@ -210,11 +214,11 @@ export class ReadRequests {
     if (index === undefined) {
       const { replies, commitInfos, memberId } = this.#deps;
       const failure = error ?? new ReadIndexException(`${memberId}: no read index`);
-      // A server that left the group may be all that the client knows of it.
+      // The client may know no other server than this one, which may have left the group.
       const reply = replies.exception(request, failure);
       sink.onReply({ ...reply, commitInfos: commitInfos.listOfAll });
     } else if (index <= this.#hooks.appliedIndex()) {
-      this.#show(request, sink);
+      this.#queryLinearizable(request, sink);
     } else {
       this.#waitApplied(request, sink, index);
     }
@@ -226,7 +230,7 @@ export class ReadRequests {
       return;
     }
     this.#whenApplied(request, sink, index, () => {
-      this.#show(request, sink);
+      this.#queryLinearizable(request, sink);
     });
   }
 
@@ -252,9 +256,9 @@ export class ReadRequests {
     return new ReadException(`${this.#deps.memberId}: ${reason}`);
   }
 
-  /** A later read must not show less. */
-  #show(request: RaftClientRequest, sink: ReplySink): void {
-    this.#hooks.base.shown();
+  /** Serves a linearizable read. Later reads must not observe an older state. */
+  #queryLinearizable(request: RaftClientRequest, sink: ReplySink): void {
+    this.#hooks.base.onRead();
     this.#query(request, sink);
   }
 
@@ -265,35 +269,34 @@ export class ReadRequests {
       sink.onReply(replies.success(request, undefined));
       return;
     }
-    this.#answerWhole(request, sink, () => stateMachine.query(request.message));
+    this.#queryWhenUsable(request, sink, () => stateMachine.query(request.message));
   }
 
-  /** Once the state machine has a state. What is put in place lies ahead of what is applied. */
-  #answerWhole(
+  /** Queries once the state is usable. A snapshot being installed is ahead of the applied index. */
+  #queryWhenUsable(
     request: RaftClientRequest,
     sink: ReplySink,
     query: () => Promise<Uint8Array> | Uint8Array,
     minIndex = -1,
   ): void {
-    const rest = this.#hooks.restingAt();
-    if (rest?.isPaused === true) {
+    const pause = this.#hooks.pausedAt();
+    if (pause?.isPaused === true) {
       const { memberId } = this.#deps;
       sink.onFailure(new ServerNotReadyException(`${memberId}: the state machine is paused`));
       return;
     }
     const applied = this.#hooks.appliedIndex();
-    const wholeAt = this.#hooks.isReplacing() ? applied + 1 : (rest?.index ?? applied);
-    const index = Math.max(wholeAt, minIndex);
-    if (index <= applied) this.#answer(request, sink, query);
-    else this.#whenApplied(request, sink, index, () => this.#answer(request, sink, query));
+    const usableAt = this.#hooks.isReplacing() ? applied + 1 : (pause?.index ?? applied);
+    const index = Math.max(usableAt, minIndex);
+    if (index <= applied) this.#runQuery(request, sink, query);
+    else this.#whenApplied(request, sink, index, () => this.#runQuery(request, sink, query));
   }
 
   /**
-   * What the state machine throws becomes a reply, unless it blames the server. If it ended the
-   * RPC, as with Ratis, the client would ask again for ever, and hold up all that comes after
-   * (spec: wire-grpc 4.5).
+   * Turns a state machine error into a reply, unless it is a server fault. If it failed the RPC, as
+   * in Ratis, the client would retry forever and block its later requests (spec: wire-grpc 4.5).
    */
-  #answer(
+  #runQuery(
     request: RaftClientRequest,
     sink: ReplySink,
     query: () => Promise<Uint8Array> | Uint8Array,
@@ -317,7 +320,7 @@ export class ReadRequests {
     }
     const open = this.#queries.add(sink);
     Promise.resolve(result)
-      .then((answer) => answerOf(answer, 'query'))
+      .then((value) => resultBytesOf(value, 'query'))
       .then(
         (message) => open.onReply(replies.success(request, message)),
         (thrown) => fail(open, thrown),

@@ -9,7 +9,7 @@ import { RemoteReadIndices } from './remote-read-indices.js';
 
 type Done = (index: number | undefined, error: Error | undefined) => void;
 
-/** A follower n0 of n1 or n2; calls and turns end when the test says. */
+/** Follower n0 of leader n1 or n2. The test controls when calls and ticks end. */
 class Fixture {
   leaderId = 'n1';
   readonly calls: { readonly to: string; readonly done: Done; cancelled: boolean }[] = [];
@@ -69,7 +69,7 @@ class Fixture {
   }
 }
 
-test('reads share a call that is sent after they arrived, and no other', () => {
+test('reads share only a call that is sent after they arrived', () => {
   const f = new Fixture();
   f.read('a');
   f.read('b');
@@ -88,7 +88,7 @@ test('reads share a call that is sent after they arrived, and no other', () => {
   assert.equal(f.calls.length, 3);
 });
 
-test('a read after writes shares the call of its client only', () => {
+test('a read-after-write read shares a call only with its own client', () => {
   const f = new Fixture();
   for (const name of ['a', 'b', 'a']) f.read(name, true);
   f.read('a');
@@ -98,7 +98,7 @@ test('a read after writes shares the call of its client only', () => {
   assert.deepEqual(f.answers, ['a: 9', 'a: 9']);
 });
 
-test('a call that fails is the end of its own reads only', () => {
+test('a failed call fails only its own reads', () => {
   const f = new Fixture();
   f.read('a');
   f.endTurn();
@@ -108,7 +108,7 @@ test('a call that fails is the end of its own reads only', () => {
   assert.deepEqual(f.answers, ['a: ReadIndexException', 'b: 5']);
 });
 
-test('the next leader is asked at once for what waits', () => {
+test('pending reads are sent to a new leader immediately', () => {
   const f = new Fixture();
   f.read('a');
   f.endTurn();
@@ -123,7 +123,7 @@ test('the next leader is asked at once for what waits', () => {
   assert.deepEqual(f.answers, ['a: 7', 'b: 7']);
 });
 
-test('a server that comes to lead answers by itself', () => {
+test('a server that becomes leader serves the pending reads itself', () => {
   const f = new Fixture();
   f.read('a');
   f.endTurn();
@@ -132,7 +132,7 @@ test('a server that comes to lead answers by itself', () => {
   assert.deepEqual(f.here, ['a', 'b']);
 });
 
-test('nobody is called back after the close', () => {
+test('no callback runs after the close', () => {
   const f = new Fixture();
   f.read('a');
   f.endTurn();

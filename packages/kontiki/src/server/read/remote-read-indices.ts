@@ -10,28 +10,28 @@ import type { PeerStubs } from '../../rpc/ratis/server/peer-stubs.js';
 import type { PendingCall } from '../../rpc/transport.js';
 import type { ReadIndexCallback } from './read-indices.js';
 
-/** Reads for which one call after the other can speak. */
+/** Reads that can share read index calls, one call at a time. */
 interface ReadBatch {
   readonly key: string;
-  /** They arrived after the call was sent, or there is none. */
-  waiting: Asking[];
+  /** Reads for the next call: they arrived after the current one, if any, was sent. */
+  waiting: PendingRead[];
   call: Call | undefined;
 }
 
-interface Asking {
+interface PendingRead {
   readonly request: RaftClientRequest;
   readonly callback: ReadIndexCallback;
 }
 
 interface Call {
   readonly leaderId: RaftPeerId;
-  readonly reads: readonly Asking[];
+  readonly reads: readonly PendingRead[];
   pending: PendingCall | undefined;
 }
 
 type Ask = (request: RaftClientRequest, callback: ReadIndexCallback) => void;
 
-/** All reads but those that must show the own writes of their client. */
+/** The batch key of all reads except read-after-write ones. */
 const PLAIN = '';
 
 /** What `RemoteReadIndices` uses of its division. */
@@ -48,22 +48,22 @@ export interface RemoteReadIndicesDependencies {
 }
 
 /**
- * Read indices of the leader, for reads at another server. What the leader says to a request that
- * was sent after a read had arrived holds for that read, too (spec: consensus 7.4). So there is one
- * call at a time, and reads that arrive meanwhile share the next.
+ * Fetches read indices from the leader for follower reads. A read index is valid for every read
+ * that arrived before its request was sent (spec: consensus 7.4). So one call is in flight at a
+ * time, and reads that arrive meanwhile share the next.
  */
 export class RemoteReadIndices {
   readonly #deps: RemoteReadIndicesDependencies;
   readonly #askHere: Ask;
   readonly #batches = new Map<string, ReadBatch>();
 
-  /** `askHere` gives what waits its index when this server itself comes to lead. */
+  /** `askHere` serves the waiting reads if this server becomes the leader. */
   constructor(deps: RemoteReadIndicesDependencies, askHere: Ask) {
     this.#deps = deps;
     this.#askHere = askHere;
   }
 
-  /** The callback is called in a turn of the engine, unless the division closes before. */
+  /** The callback runs in a driver step, unless the division closes first. */
   ask(request: RaftClientRequest, callback: ReadIndexCallback): void {
     const key = keyOf(request);
     let readBatch = this.#batches.get(key);
@@ -75,7 +75,7 @@ export class RemoteReadIndices {
     if (readBatch.call === undefined && readBatch.waiting.length === 1) this.#askLater(readBatch);
   }
 
-  /** Who leads now can answer what another one was asked. */
+  /** Resends the calls in flight to the new leader. */
   leaderChanged(leaderId: RaftPeerId | undefined): void {
     if (leaderId === undefined) return;
     for (const readBatch of this.#batches.values()) {
@@ -88,7 +88,7 @@ export class RemoteReadIndices {
     }
   }
 
-  /** The division closes: nobody is called back any more. */
+  /** Cancels all calls without calling back. */
   close(): void {
     for (const readBatch of this.#batches.values()) {
       const { call } = readBatch;
@@ -99,7 +99,7 @@ export class RemoteReadIndices {
     this.#batches.clear();
   }
 
-  /** At the end of this turn, when all reads that are there have been taken. */
+  /** Defers the call to the end of this tick, to batch all reads that have arrived. */
   #askLater(readBatch: ReadBatch): void {
     this.#deps.runtime.timers.defer(() => {
       if (this.#batches.get(readBatch.key) === readBatch && readBatch.call === undefined)
@@ -126,7 +126,11 @@ export class RemoteReadIndices {
     const stubs = leader === undefined ? undefined : this.#deps.stubsOf(leader);
     if (leaderId === undefined || stubs === undefined) {
       this.#batches.delete(readBatch.key);
-      this.#tell(reads, undefined, new ReadIndexException(`${memberId}: the leader is unknown`));
+      this.#complete(
+        reads,
+        undefined,
+        new ReadIndexException(`${memberId}: the leader is unknown`),
+      );
       return;
     }
     const call: Call = { leaderId, reads, pending: undefined };
@@ -135,23 +139,23 @@ export class RemoteReadIndices {
     call.pending = stubs.readIndex(route, first.request, (index, error) => {
       if (readBatch.call !== call) return;
       readBatch.call = undefined;
-      this.#answered(call, index, error);
+      this.#onReply(call, index, error);
       this.#ask(readBatch);
     });
   }
 
-  #answered(call: Call, index: number | undefined, error: Error | undefined): void {
+  #onReply(call: Call, index: number | undefined, error: Error | undefined): void {
     if (index !== undefined && this.#deps.isRunning()) {
-      this.#tell(call.reads, index, undefined);
+      this.#complete(call.reads, index, undefined);
       return;
     }
     const text = `no read index from ${call.leaderId}: ${error?.message ?? 'refused'}`;
     const failure = new ReadIndexException(`${this.#deps.memberId}: ${text}`);
-    this.#tell(call.reads, undefined, failure);
+    this.#complete(call.reads, undefined, failure);
   }
 
-  #tell(
-    reads: readonly Asking[],
+  #complete(
+    reads: readonly PendingRead[],
     index: number | undefined,
     error: RaftException | undefined,
   ): void {
@@ -161,7 +165,7 @@ export class RemoteReadIndices {
   }
 }
 
-/** What a client wrote is told only to a call in its name. */
+/** Read-after-write reads are batched per client: the index depends on that client's writes. */
 function keyOf({ type, clientId }: RaftClientRequest): string {
   return type.kind === 'read' && type.readAfterWriteConsistent ? clientId.uuid : PLAIN;
 }

@@ -24,7 +24,7 @@ test('the index is raised before the replies go out (RATIS-2547)', () => {
   assert.deepEqual([seen, replied.index], [[7, 7], 8]);
 });
 
-test('H-28: entries that are no writes advance it while nothing is held', () => {
+test('H-28: entries other than writes advance the index while no reply is held', () => {
   const replied = new RepliedIndex(10, -1);
   replied.update(3, 0);
   assert.equal(replied.index, 3);

@@ -3,12 +3,12 @@ import { lastingReply } from '../../rpc/ratis/server/handler.js';
 import type { PendingWrite } from '../write/pending-write.js';
 
 /**
- * Holds the replies of writes for a while, and keeps the index up to which they are out (spec:
- * consensus 7.4, `read-index.type` REPLIED_INDEX). What has not been replied need not be seen by a
- * read, so reads at followers need not wait for the newest writes.
+ * Batches write replies and tracks the index up to which they have been sent (spec: consensus 7.4,
+ * `read-index.type` REPLIED_INDEX). A read need not observe a write that has not been replied to,
+ * so follower reads need not wait for the newest writes.
  *
- * The index may rise early, never late: it is raised before a reply goes out (RATIS-2547), and
- * before anything else that tells of a write.
+ * The index may rise early but never late: it is raised before a reply is sent (RATIS-2547), and
+ * before anything else reveals a write.
  */
 export class RepliedIndex {
   readonly #intervalMs: number;
@@ -17,7 +17,7 @@ export class RepliedIndex {
   #replies: RaftClientReply[] = [];
   #flushAtMs = Number.POSITIVE_INFINITY;
 
-  /** `appliedIndex`: where it starts. */
+  /** The index starts at `appliedIndex`. */
   constructor(intervalMs: number, appliedIndex: number) {
     this.#intervalMs = intervalMs;
     this.#index = appliedIndex;
@@ -27,7 +27,7 @@ export class RepliedIndex {
     return this.#index;
   }
 
-  /** When `update` must be called at the latest. */
+  /** The deadline for the next `update`. */
   get deadlineMs(): number {
     return this.#flushAtMs;
   }
@@ -36,14 +36,17 @@ export class RepliedIndex {
     if (index > this.#index) this.#index = index;
   }
 
-  /** The reply goes out with the next batch. */
+  /** Holds the reply until the next batch. */
   hold(write: PendingWrite, reply: RaftClientReply, nowMs: number): void {
     if (this.#writes.length === 0) this.#flushAtMs = nowMs + this.#intervalMs;
     this.#writes.push(write);
     this.#replies.push(lastingReply(reply));
   }
 
-  /** Lets a batch out when its time has come; entries that are no writes need none (spec: H-28). */
+  /**
+   * Sends the batch when it is due. Entries other than writes raise the index without one (spec:
+   * H-28).
+   */
   update(appliedIndex: number, nowMs: number): void {
     if (nowMs >= this.#flushAtMs) this.flush();
     if (this.#writes.length === 0) this.raise(appliedIndex);

@@ -1,7 +1,7 @@
 /**
- * The largest log index of each client's writes, for reads that must see them (spec: consensus
- * 7.4). Told after the append, so a failed one leaves nothing behind (spec: H-13). An index lives
- * for one to two expiry times after its last use.
+ * The highest log index of each client's writes, for read-after-write reads (spec: consensus 7.4).
+ * Updated after the append, so a failed write leaves no trace (spec: H-13). An index expires one to
+ * two expiry periods after its last use.
  */
 export class WriteIndices {
   readonly #expiryMs: number;
@@ -18,7 +18,7 @@ export class WriteIndices {
     this.#current.set(client, Math.max(index, this.#current.get(client) ?? -1));
   }
 
-  /** -1 when nothing is known. */
+  /** Returns the client's highest write index, or -1 if unknown. */
   of(client: string, nowMs: number): number {
     this.#rotate(nowMs);
     const index = Math.max(this.#current.get(client) ?? -1, this.#previous.get(client) ?? -1);

@@ -35,7 +35,7 @@ const REPLY: AppendReply = {
   isHeartbeat: true,
 };
 
-/** What the engine was given, what the leader was answered, and how its stream was held. */
+/** Records the engine's inputs, the replies to the leader, and the stream's pauses. */
 class Fixture {
   readonly given: [number, AppendRequest][] = [];
   readonly replies: AppendEntriesReplyMessage[] = [];
@@ -74,7 +74,7 @@ class Fixture {
   }
 }
 
-test('a reply repeats the ids of its request', () => {
+test('a reply echoes the ids of its request', () => {
   const f = new Fixture();
   f.requests.submit(REQUEST, f.sink);
   const [id, request] = f.given[0] ?? [0];
@@ -86,7 +86,7 @@ test('a reply repeats the ids of its request', () => {
   assert.equal(f.replies[0]?.success, true);
 });
 
-test('what a peer sends and cannot be read is refused, and does not reach the engine', () => {
+test('a malformed request is refused and does not reach the engine', () => {
   const f = new Fixture();
   const commitInfos = [{ server: Uint8Array.of(0xff), commitIndex: 1 }];
   f.requests.submit({ ...REQUEST, commitInfos }, f.sink);
@@ -103,13 +103,13 @@ function withEntry(logDataBytes: number): AppendEntriesRequestMessage {
   };
 }
 
-test('entries that are with the log are not kept until its disk has them', () => {
+test('entries passed to the log are not retained while they await the flush', () => {
   const f = new Fixture();
   f.requests.submit(withEntry(1), f.sink);
   assert.equal(f.requests.entriesOf(1, 0).length, 1);
   const areGone = (id: number) => assert.throws(() => f.requests.entriesOf(id, 0), /are gone/);
   areGone(1);
-  // The log has those of the next ones already, and does not ask for them.
+  // The log already has the entries of the next requests, so it does not take them.
   for (let i = 0; i < 3; i++) f.requests.submit(withEntry(1), f.sink);
   for (const id of [2, 3]) areGone(id);
   assert.equal(f.requests.entriesOf(4, 0).length, 1);
@@ -117,13 +117,13 @@ test('entries that are with the log are not kept until its disk has them', () =>
   assert.deepEqual(f.flow, ['pause']);
 });
 
-test('composed requests keep their entries until it is their turn', () => {
+test('composed requests keep their entries until they are processed', () => {
   const f = new Fixture(true);
   for (let i = 0; i < 3; i++) f.requests.submit(withEntry(1), f.sink);
   for (const id of [1, 2, 3]) assert.equal(f.requests.entriesOf(id, 0).length, 1);
 });
 
-test('a full log pauses the leaders that are read, until it has drained', () => {
+test("a full log pauses the leaders' streams until it has drained", () => {
   const f = new Fixture();
   f.requests.submit(withEntry(1), f.sink);
   f.requests.logFull();
@@ -132,7 +132,7 @@ test('a full log pauses the leaders that are read, until it has drained', () => 
   assert.deepEqual(f.flow, ['pause', 'resume']);
 });
 
-test('a full log holds up no heartbeats, whose stream is that of other groups, too', () => {
+test('a full log does not pause heartbeats, whose stream other groups share', () => {
   const f = new Fixture();
   f.requests.submit(REQUEST, f.sink);
   f.requests.logFull();
@@ -141,7 +141,7 @@ test('a full log holds up no heartbeats, whose stream is that of other groups, t
   assert.equal(f.given.length, 2);
 });
 
-test('a division that closes fails what it holds', () => {
+test('a closing division fails its pending append requests', () => {
   const f = new Fixture();
   f.requests.submit(REQUEST, f.sink);
   f.requests.failAll();

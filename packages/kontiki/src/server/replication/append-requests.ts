@@ -19,13 +19,13 @@ import type { ServerConfig } from '../shared/server-config.js';
 import type { DivisionMeter } from '../telemetry/division-meter.js';
 import { tracedAppend } from '../telemetry/traced-sinks.js';
 
-/** What the reply repeats of its request. */
+/** The request fields that the reply echoes. */
 type RequestIds = Pick<AppendEntriesRequestMessage, 'requestorId' | 'raftGroupId' | 'callId'>;
 
 interface Held {
   readonly ids: RequestIds;
   readonly isHeartbeat: boolean;
-  /** Until the log has them: their disk may hang, and the leader sends them again and again. */
+  /** Dropped once passed to the log: if the disk hangs, the leader's retries would fill memory. */
   entries: readonly LogEntry[];
   readonly sink: AppendSink;
   readonly arrivedMs: number;
@@ -58,12 +58,12 @@ export interface AppendRequestsDependencies {
   submit(input: () => void): boolean;
 }
 
-/** Append requests of a leader, from their arrival to their replies (spec: consensus 3.5). */
+/** Tracks a leader's append requests from arrival to reply (spec: consensus 3.5). */
 export class AppendRequests {
   readonly #deps: AppendRequestsDependencies;
   readonly #held = new Map<number, Held>();
   readonly #paused = new Set<AppendSink>();
-  /** The last one that came. */
+  /** The most recent request. */
   #newest: Held | undefined;
   #logFull = false;
   #nextId = 1;
@@ -75,13 +75,13 @@ export class AppendRequests {
   submit(request: AppendEntriesRequestMessage, sink: AppendSink): void {
     const { tracing, memberId } = this.#deps;
     const isTraced = tracing !== undefined && request.entries.length > 0;
-    const told = isTraced ? tracedAppend(tracing, memberId, request, sink) : sink;
-    this.#deps.submit(() => this.#take(request, told));
+    const traced = isTraced ? tracedAppend(tracing, memberId, request, sink) : sink;
+    this.#deps.submit(() => this.#take(request, traced));
   }
 
   /**
-   * The entries of a request from position `skip` on, for the log. Given once: the engine counts on
-   * them from now on, so that a log without them would differ from it.
+   * Hands over a request's entries from position `skip` on. Call it only once per request. The
+   * engine already counts on these entries, so a log without them would diverge from it.
    */
   entriesOf(requestId: number, skip: number): readonly LogEntry[] {
     const held = this.#held.get(requestId);
@@ -108,7 +108,7 @@ export class AppendRequests {
     this.#release(requestId)?.sink.onFailure(this.#errorOf(failure));
   }
 
-  /** The log's queue is full: leaders are read no further until it has drained. */
+  /** Applies back-pressure: pauses the leaders' streams until the log's queue has drained. */
   logFull(): void {
     if (this.#logFull) return;
     this.#logFull = true;
@@ -120,7 +120,7 @@ export class AppendRequests {
     for (const held of this.#held.values()) this.#pause(held);
   }
 
-  /** The division closes: what is held gets an error. */
+  /** Fails all pending requests when the division closes. */
   failAll(): void {
     for (const id of [...this.#held.keys()]) this.fail(id, { kind: 'notRunning' });
   }
@@ -133,7 +133,7 @@ export class AppendRequests {
       commitInfos.merge(request.commitInfos);
       entries = request.entries.map(headerOf);
     } catch (error) {
-      // A peer that sends what can't be read is refused; it can't close this division.
+      // Refuse a malformed request; a peer must not be able to fail this division.
       sink.onFailure(toError(error));
       return;
     }
@@ -165,8 +165,8 @@ export class AppendRequests {
   ): void {
     const ids = { requestorId, raftGroupId, callId };
     const held: Held = { ids, isHeartbeat: entries.length === 0, entries, sink, arrivedMs };
-    // Those of the request before are with the log now, or were there already. Only composed ones
-    // may have to wait for their turn.
+    // The previous request's entries are in the log by now. Only composed requests may still be
+    // queued.
     const { composeEnabled } = this.#deps.config.engine;
     if (this.#newest !== undefined && !composeEnabled) this.#newest.entries = NO_ENTRIES;
     this.#newest = held;
@@ -174,7 +174,7 @@ export class AppendRequests {
     if (this.#logFull) this.#pause(held);
   }
 
-  /** Heartbeats need no room, and may share their stream with those of other groups. */
+  /** Heartbeats need no log capacity, and may share their stream with other groups. */
   #pause({ isHeartbeat, sink }: Held): void {
     if (isHeartbeat || this.#paused.has(sink)) return;
     this.#paused.add(sink);

@@ -24,7 +24,7 @@ const ROUTE = {
 };
 const TOKEN = { term: 1, epoch: 1, from: 5 };
 
-/** An appender whose engine, log and stream do what the test says. */
+/** An appender whose engine, log and stream are controlled by the test. */
 class Fixture {
   offer: AppendOffer = { kind: 'entries', token: TOKEN, from: 5, to: 9 };
   startIndex = 0;
@@ -120,7 +120,7 @@ class Fixture {
 
 const settled = () => new Promise((resolve) => setImmediate(resolve));
 
-test('entries that were purged while they were read are asked for anew', async () => {
+test('the appender asks for a new offer when entries are purged during a read', async () => {
   const f = new Fixture();
   f.read = Promise.reject(new Error('the segment is gone'));
   f.appender.pump();
@@ -131,7 +131,7 @@ test('entries that were purged while they were read are asked for anew', async (
   assert.equal(f.appender.pumpAtMs, 0);
 });
 
-test('entries that cannot be read are tried again after a pause', async () => {
+test('a failed read of entries is retried after a delay', async () => {
   const f = new Fixture();
   f.read = Promise.reject(new Error('EIO'));
   for (const nowMs of [0, 999, 1_000]) {
@@ -142,7 +142,7 @@ test('entries that cannot be read are tried again after a pause', async () => {
   assert.deepEqual([f.readFailures.length, f.damages], [2, []]);
 });
 
-test('entries that are damaged on the disk are no matter of one follower', async () => {
+test('entries that are corrupt on disk fail the whole division', async () => {
   const f = new Fixture();
   f.read = Promise.reject(new StorageCorruptedError('log_0-7', 0, 'checksum'));
   f.appender.pump();
@@ -150,7 +150,7 @@ test('entries that are damaged on the disk are no matter of one follower', async
   assert.deepEqual([f.readFailures.length, f.damages.length], [0, 1]);
 });
 
-test('no more heartbeats are sent to a peer that takes none', () => {
+test('heartbeats stop while the peer applies back-pressure', () => {
   const f = new Fixture();
   f.offer = { kind: 'heartbeat', token: TOKEN };
   f.room = false;
@@ -163,7 +163,7 @@ test('no more heartbeats are sent to a peer that takes none', () => {
 });
 
 for (const where of ['open', 'send'] as const) {
-  test(`a throw of the transport at ${where} breaks the stream, and the next one goes on`, () => {
+  test(`a transport exception at ${where} breaks the stream, and a new one continues`, () => {
     const f = new Fixture();
     f.offer = { kind: 'heartbeat', token: TOKEN };
     f.room = false;
@@ -188,12 +188,12 @@ function sentOnce(): Fixture {
   return f;
 }
 
-test('a stream for entries is given up when it is not used, and opened again for more', () => {
+test('an idle entries stream is closed, and reopened for more entries', () => {
   const f = sentOnce();
   f.offer = { kind: 'idle', untilMs: 1000 };
   f.nowMs = 200;
   f.appender.pump();
-  assert.equal(f.halfClosed, 0, 'a request is not answered');
+  assert.equal(f.halfClosed, 0, 'a request is in flight');
   f.listener?.onReply({ replyId: ROUTE.to, isHeartbeat: false } as AppendEntriesReplyMessage);
   f.nowMs = 99;
   f.appender.pump();
@@ -208,7 +208,7 @@ test('a stream for entries is given up when it is not used, and opened again for
   assert.ok(f.sends > sends);
 });
 
-test('times of heartbeats are moved to common ones, never into the past', () => {
+test('heartbeat times are aligned to a common grid, never into the past', () => {
   const f = new Fixture();
   f.nowMs = 41;
   for (const [untilMs, expected] of [
@@ -223,7 +223,7 @@ test('times of heartbeats are moved to common ones, never into the past', () => 
   }
 });
 
-test('another thread has a heartbeat of its own on each stream, until the appender stops', () => {
+test('each stream has a stand-in heartbeat until the appender stops', () => {
   const f = new Fixture();
   f.isBroughtUp = true;
   f.offer = { kind: 'heartbeat', token: TOKEN };

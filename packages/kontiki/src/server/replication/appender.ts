@@ -20,53 +20,53 @@ import { isDamage } from '../../storage/errors.js';
 import type { RaftLog } from '../../storage/types.js';
 import type { PeerMeter } from '../telemetry/peer-meter.js';
 
-/** What an appender needs of its division. */
+/** What `Appender` uses of its division. */
 export interface AppenderHooks {
   readonly engine: RaftEngine;
   readonly log: RaftLog;
   readonly logger: Logger;
-  /** Of what one request takes from the log. */
+  /** Limits on the entries of one request. */
   readonly limits: Parameters<RaftLog['read']>[2];
-  /** How often an appender that can't send entries asks for heartbeats. */
+  /** How often an appender that cannot send entries checks whether a heartbeat is due. */
   readonly heartbeatPollMs: number;
-  /** How much earlier than due heartbeats may leave, in milliseconds. */
+  /** How early a heartbeat may be sent, in milliseconds. */
   readonly heartbeatSlackMs: number;
-  /** A stream for entries is closed after so long without any, in milliseconds. */
+  /** How long an entries stream may be idle before it is closed, in milliseconds. */
   readonly idleStreamMs: number;
   commitInfos(): readonly CommitInfoMessage[];
   /** The trace that an entry belongs to, if any is recorded. */
   spanContextOf(entry: LogEntry): Uint8Array | undefined;
   nowMs(): number;
-  /** An input to the engine, carried out in its turn. */
+  /** Submits an engine input to the driver. */
   submit(input: () => void): void;
-  /** The follower answered. */
+  /** Called on each reply from the follower. */
   peerReplied(peerId: RaftPeerId): void;
-  /** A stream to the follower broke. */
+  /** Called when a stream to the follower fails. */
   peerFailed(peerId: RaftPeerId, reason: string): void;
-  /** Commit index that a follower told. */
+  /** Called with the commit index that a follower reported. */
   followerCommit(peerId: RaftPeerId, commitIndex: number): void;
-  /** The log no longer has what the follower needs: it is to be brought up by snapshot. */
+  /** Called when the follower needs purged entries, and therefore a snapshot. */
   needsSnapshot(peerId: RaftPeerId): void;
-  /** Entries could not be read: they are tried again. */
+  /** Called when reading entries failed and will be retried. */
   readFailed(peerId: RaftPeerId, error: Error): void;
-  /** Entries are damaged on the disk. */
+  /** Called when entries are corrupt on disk. */
   logCorrupted(error: Error): void;
 }
 
-/** After a failed read; the next one may fail, too. */
+/** Delay before a failed read is retried. */
 const READ_PAUSE_MS = 1_000;
 
 type Channel = 'entries' | 'heartbeats';
 
 /**
- * Replicates to one follower or listener: asks the engine what the follower needs, reads it, and
- * writes it to the stream while that has room (spec: consensus 3.3). Heartbeats
- * go on a stream and connection of their own, so bulk data never delays them.
+ * Replicates to one follower or listener: asks the engine what the follower needs, reads it from
+ * the log, and writes it to the stream until back-pressure applies (spec: consensus 3.3).
+ * Heartbeats use a separate stream and connection, so bulk data never delays them.
  */
 export class Appender {
   readonly peerId: RaftPeerId;
   readonly epoch: number;
-  /** When `pump` must be called at the latest. */
+  /** The deadline for the next `pump`. */
   pumpAtMs = 0;
   readonly #stubs: PeerStubs;
   readonly #route: CallRoute;
@@ -74,20 +74,20 @@ export class Appender {
   readonly #meter: PeerMeter;
   #entriesStream: AppendSender | undefined;
   #heartbeatStream: AppendSender | undefined;
-  /** What keeps the follower from campaigning while this thread stands still. */
+  /** The stand-in heartbeat, which keeps the follower from campaigning while this thread stalls. */
   #standIn: { readonly stream: AppendSender; readonly message: StandIn | undefined } | undefined;
   /** The identity claim in that message. */
   #standInClaim: Uint8Array | undefined;
   #full = false;
-  /** The stream of the heartbeats is full: a peer that stands still must not fill the memory. */
+  /** Back-pressure on the heartbeat stream, so that a stalled peer cannot exhaust memory. */
   #heartbeatsFull = false;
   #reading = false;
   #readAfterMs = Number.NEGATIVE_INFINITY;
   /** Entries that were read asynchronously, for the offer that starts there. */
   #prefetched: LogEntry[] | undefined;
   #stopped = false;
-  /** Requests with entries that were sent on the stream, and not answered. */
-  #unanswered = 0;
+  /** The number of requests with entries in flight on the current stream. */
+  #inflight = 0;
   #lastEntriesMs = 0;
 
   constructor(
@@ -105,15 +105,15 @@ export class Appender {
     this.#meter = meter;
   }
 
-  /** Requests with entries that are not answered. */
+  /** The number of requests with entries in flight. */
   get pending(): number {
     return this.#meter.pending;
   }
 
-  /** Sends what is to be sent. True when the engine was told of something. */
+  /** Sends whatever is due. Returns true if the engine received an input. */
   pump(): boolean {
     let sent = false;
-    // A stale offer is asked for again at once, but not for ever.
+    // Retry a stale offer immediately, a limited number of times.
     for (let stale = 0; !this.#stopped && stale < 3; ) {
       const nowMs = this.#hooks.nowMs();
       const offer = this.#hooks.engine.nextFor(this.peerId, nowMs);
@@ -132,9 +132,9 @@ export class Appender {
         this.pumpAtMs = nowMs + this.#hooks.heartbeatPollMs;
         return sent;
       }
-      const outcome = this.#send(offer, entries);
-      if (outcome !== 'stale') sent = true;
-      if (outcome !== 'sent') stale++;
+      const result = this.#send(offer, entries);
+      if (result !== 'stale') sent = true;
+      if (result !== 'sent') stale++;
     }
     this.pumpAtMs = this.#stopped
       ? Number.POSITIVE_INFINITY
@@ -143,8 +143,8 @@ export class Appender {
   }
 
   /**
-   * Heartbeats of all groups are due at common times, so that they leave together: a little early,
-   * as the engine has it (spec: consensus 3.3).
+   * Aligns the heartbeats of all groups to a common grid so that they are sent together, slightly
+   * early, as the engine allows (spec: consensus 3.3).
    */
   #aligned(atMs: number, nowMs: number): number {
     const gridMs = this.#hooks.heartbeatSlackMs;
@@ -153,17 +153,17 @@ export class Appender {
     return earlier > nowMs ? earlier : atMs;
   }
 
-  /** A stream without work costs both ends memory, and a new one costs little. */
+  /** An idle stream costs memory on both ends, and reopening one is cheap. */
   #closeIdleStream(nowMs: number): void {
     const stream = this.#entriesStream;
-    // Without a stream for heartbeats it is in use all the time.
-    if (stream === undefined || !this.#stubs.hasHeartbeatChannel || this.#unanswered > 0) return;
+    // Without a heartbeat channel, the entries stream is never idle.
+    if (stream === undefined || !this.#stubs.hasHeartbeatChannel || this.#inflight > 0) return;
     if (this.#full || nowMs - this.#lastEntriesMs < this.#hooks.idleStreamMs) return;
     stream.halfClose();
     this.#entriesStream = undefined;
   }
 
-  /** Ends the streams; nothing more is told to the engine. */
+  /** Ends the streams. The engine receives no further input from this appender. */
   stop(): void {
     this.#stopped = true;
     this.pumpAtMs = Number.POSITIVE_INFINITY;
@@ -175,7 +175,7 @@ export class Appender {
     this.#stubs.releaseAppends(this.#route.groupId);
   }
 
-  /** No entries, or undefined when no heartbeat can be sent now. */
+  /** Returns an empty entry list, or undefined if no heartbeat can be sent now. */
   #heartbeat(): LogEntry[] | undefined {
     return this.#heartbeatsFull ? undefined : [];
   }
@@ -196,7 +196,7 @@ export class Appender {
     return undefined;
   }
 
-  /** Read entries are for this offer, and nothing was cut and written anew since. */
+  /** True if the prefetched entries match the offer and were not truncated and replaced since. */
   #fits(entries: LogEntry[], offer: AppendOffer & { kind: 'entries' }): boolean {
     const last = entries.at(-1);
     return (
@@ -216,11 +216,11 @@ export class Appender {
   #readError(from: number, error: Error): void {
     this.#reading = false;
     if (this.#stopped) return;
-    // Purged meanwhile: the next offer says what the follower needs now.
+    // The entries were purged meanwhile; the next offer says what the follower needs now.
     if (from < this.#hooks.log.startIndex) this.#pumpSoon();
     else if (isDamage(error)) this.#hooks.logCorrupted(error);
     else {
-      // The disk, or the state machine that has the data, may recover; heartbeats go on meanwhile.
+      // The disk or the state machine holding the data may recover. Heartbeats continue.
       this.#readAfterMs = this.#hooks.nowMs() + READ_PAUSE_MS;
       this.#hooks.readFailed(this.peerId, error);
     }
@@ -233,14 +233,14 @@ export class Appender {
     });
   }
 
-  /** A throw of the transport is a broken stream: the next one begins after a pause. */
+  /** A transport exception counts as a broken stream, which is reopened after a delay. */
   #send(
     offer: AppendOffer & { kind: 'entries' | 'heartbeat' },
     entries: LogEntry[],
   ): 'sent' | 'stale' | 'failed' {
     const { engine } = this.#hooks;
     const count = entries.length;
-    // Opened first: what `commitSend` decides must be about a request that really leaves.
+    // Open the stream first: `commitSend` must only record a request that is really sent.
     let stream: AppendSender;
     try {
       stream = this.#streamFor(count === 0 ? 'heartbeats' : 'entries');
@@ -250,25 +250,25 @@ export class Appender {
     const header = engine.commitSend(this.peerId, offer.token, count, this.#hooks.nowMs());
     if (header === undefined) return 'stale';
     const message = this.#headerOf(header, entries.at(-1));
-    let room: boolean;
+    let hasCapacity: boolean;
     try {
-      room = stream.send(message, entries);
+      hasCapacity = stream.send(message, entries);
     } catch (error) {
       return this.#sendFailed(error);
     }
     const nowMs = this.#hooks.nowMs();
     this.#meter.sent(header.callId, count === 0, nowMs);
     if (count > 0) {
-      this.#unanswered++;
+      this.#inflight++;
       this.#lastEntriesMs = nowMs;
     }
-    if (!room && stream === this.#entriesStream) this.#full = true;
-    if (!room && count === 0) this.#heartbeatsFull = true;
+    if (!hasCapacity && stream === this.#entriesStream) this.#full = true;
+    if (!hasCapacity && count === 0) this.#heartbeatsFull = true;
     if (count === 0) this.#arrangeStandIn(stream);
     return 'sent';
   }
 
-  /** Once for a stream and an identity claim: the rest stays true until this appender stops. */
+  /** Set once per stream and identity claim; the other fields hold until this appender stops. */
   #arrangeStandIn(stream: AppendSender): void {
     const claim = this.#route.identity?.claim;
     if (this.#standIn?.stream === stream && this.#standInClaim === claim) return;
@@ -276,7 +276,7 @@ export class Appender {
     if (header === undefined) return;
     this.#endStandIn();
     this.#standInClaim = claim;
-    // Commit indices would grow old.
+    // Omit commit infos, which would become stale.
     const request = { ...this.#headerOf(header, undefined), commitInfos: [] };
     this.#standIn = { stream, message: stream.standIn(request) };
   }
@@ -347,7 +347,7 @@ export class Appender {
 
   #onReply(reply: AppendEntriesReplyMessage): void {
     if (this.#stopped) return;
-    // Ratis answers whatever reaches it, under its own id, and must not count twice.
+    // Ratis replies to misrouted requests under its own id; it must not be counted twice.
     if (reply.replyId !== this.peerId) {
       this.#rejectReply(misroutedError(this.peerId, reply.replyId));
       return;
@@ -360,23 +360,23 @@ export class Appender {
     }
     this.#stubs.served(this.#route.groupId);
     const { engine } = this.#hooks;
-    if (!reply.isHeartbeat && this.#unanswered > 0) this.#unanswered--;
+    if (!reply.isHeartbeat && this.#inflight > 0) this.#inflight--;
     this.#hooks.peerReplied(this.peerId);
     if (reply.result === AppendResult.SUCCESS) {
       this.#hooks.followerCommit(this.peerId, reply.followerCommit);
     }
     const nowMs = this.#hooks.nowMs();
-    this.#meter.answered(reply.callId, reply.result, nowMs);
+    this.#meter.replied(reply.callId, reply.result, nowMs);
     engine.onAppendReply(this.peerId, this.epoch, reply, nowMs);
     this.pumpAtMs = 0;
   }
 
-  /** The reply counts for nothing; the follower is tried again after the usual pause. */
+  /** Discards the reply and retries the follower after the usual delay. */
   #rejectReply({ message }: Error): void {
     this.#onEnd(undefined, false, { code: StatusCode.INTERNAL, message, metadata: {} });
   }
 
-  /** Both streams are forgotten when one ends (spec: wire-grpc 7.3.4). */
+  /** When either stream ends, both are discarded (spec: wire-grpc 7.3.4). */
   #onEnd(
     failed: { readonly callId: CallId; readonly isHeartbeat: boolean } | undefined,
     clean: boolean,
@@ -390,7 +390,7 @@ export class Appender {
     this.#entriesStream = undefined;
     this.#heartbeatStream = undefined;
     this.#full = false;
-    this.#unanswered = 0;
+    this.#inflight = 0;
     this.#heartbeatsFull = false;
     this.#prefetched = undefined;
     const { engine } = this.#hooks;

@@ -16,7 +16,7 @@ import type { OperatorLog } from '../telemetry/operator-log.js';
 import type { PendingWrites } from '../write/pending-write.js';
 import { Appender, type AppenderHooks } from './appender.js';
 
-/** So long without entries, a group gives its stream to a follower up. */
+/** A group closes its stream to a follower after this long without entries. */
 const IDLE_STREAM_MS = 10_000;
 
 /** What `Appenders` uses of its division. */
@@ -48,8 +48,8 @@ export class Appenders {
   readonly #snapshotCorrupted: (index: number) => void;
 
   /**
-   * `writes` tell the traces that entries belong to; `snapshotCorrupted` is called in a turn, with
-   * the index of a snapshot that no follower can be given.
+   * `writes` supplies the entries' trace contexts. `snapshotCorrupted` is called in a driver step
+   * with the index of a snapshot that cannot be sent.
    */
   constructor(
     deps: AppendersDependencies,
@@ -82,7 +82,7 @@ export class Appenders {
       needsSnapshot: (peerId) => this.#installs.get(peerId)?.start(),
       logCorrupted: (error) => deps.fail(error),
       readFailed: (peerId, error) =>
-        logger.log('error', `no entries for ${peerId}, tried again soon: ${messageOf(error)}`, {
+        logger.log('error', `cannot read entries for ${peerId}, retrying: ${messageOf(error)}`, {
           error,
         }),
     };
@@ -115,7 +115,7 @@ export class Appenders {
     if (appender !== undefined) appender.pumpAtMs = 0;
   }
 
-  /** Requests with entries that a follower has not answered. */
+  /** The number of requests with entries in flight to a follower. */
   pendingOf(peerId: RaftPeerId): number {
     return this.#byPeer.get(peerId)?.pending ?? 0;
   }
@@ -131,7 +131,7 @@ export class Appenders {
     this.#installs.delete(peerId);
   }
 
-  /** Pumps those whose time has come. True when the engine was told of something. */
+  /** Pumps the appenders that are due. Returns true if the engine received an input. */
   pump(nowMs: number): boolean {
     let sent = false;
     for (const appender of this.#byPeer.values()) {

@@ -28,8 +28,8 @@ import type { Replies, ReplyIds } from '../shared/replies.js';
 import type { DivisionMeter } from '../telemetry/division-meter.js';
 import type { OperatorLog } from '../telemetry/operator-log.js';
 
-/** Of requests that the server makes by itself. */
-const NOBODY: ReplyIds = { clientId: ClientId.of(new Uint8Array(16)), callId: 0 };
+/** The ids of requests that the server makes itself. */
+const INTERNAL_IDS: ReplyIds = { clientId: ClientId.of(new Uint8Array(16)), callId: 0 };
 
 interface Waiting {
   readonly ids: ReplyIds;
@@ -65,11 +65,11 @@ export interface MembershipDependencies {
   isRunning(): boolean;
 }
 
-/** Requests that change members or leader, and what servers ask each other for that. */
+/** Handles membership changes and leadership transfers, including TimeoutNow between servers. */
 export class Membership {
   readonly #deps: MembershipDependencies;
   readonly #waiting = new Map<number, Waiting>();
-  readonly #invitations = new Map<number, Outcome<boolean>>();
+  readonly #timeoutNowRequests = new Map<number, Outcome<boolean>>();
   #nextId = 1;
 
   constructor(deps: MembershipDependencies) {
@@ -77,8 +77,8 @@ export class Membership {
   }
 
   /**
-   * Resolves when the new configuration is committed, or with an exception that replies carry.
-   * Rejects with what ends the RPC.
+   * Changes the membership. Resolves when the new configuration is committed, or with a reply that
+   * carries an exception. Rejects with errors that fail the RPC.
    */
   setConfiguration(ids: ReplyIds, request: SetConfigurationRequest): Promise<RaftClientReply> {
     const { engine, nowMs } = this.#deps;
@@ -86,7 +86,7 @@ export class Membership {
     return this.#submit(ids, (requestId) => engine.setConfiguration(requestId, request, nowMs()));
   }
 
-  /** Nobody could correct an address later that keeps a majority from each other. */
+  /** Refuses invalid addresses: one that prevents a quorum could never be corrected. */
   #checkAddresses({ peers, listeners }: SetConfigurationRequest): void {
     const { engine, isRunning, stubsOf } = this.#deps;
     if (engine.role !== RaftPeerRole.LEADER || !isRunning()) return;
@@ -98,7 +98,7 @@ export class Membership {
     throw new IllegalArgumentException(text);
   }
 
-  /** `target` undefined: this leader steps down. */
+  /** Transfers leadership to `target`. Without a target, this leader just steps down. */
   transferLeadership(
     ids: ReplyIds,
     target: RaftPeerId | undefined,
@@ -111,15 +111,17 @@ export class Membership {
   }
 
   /**
-   * Campaigns no more, and has another voter take over if this server leads. False when it goes on
-   * leading, because no other voter keeps up. Rejects with ServerNotReadyException when the
-   * division closes meanwhile.
+   * Stops starting elections and, if this server leads, transfers leadership to another voter.
+   * Resolves to false if it remains leader because no other voter is caught up. Rejects with
+   * ServerNotReadyException if the division closes in the meantime.
    */
   async handOver(): Promise<boolean> {
     const { engine, nowMs } = this.#deps;
-    await this.setElectionsPaused(NOBODY, true);
+    await this.setElectionsPaused(INTERNAL_IDS, true);
     for (;;) {
-      const reply = await this.#submit(NOBODY, (requestId) => engine.handOver(requestId, nowMs()));
+      const reply = await this.#submit(INTERNAL_IDS, (requestId) =>
+        engine.handOver(requestId, nowMs()),
+      );
       if (reply.success) return true;
       if (reply.exception instanceof LeaderNotReadyException) return false;
     }
@@ -133,7 +135,7 @@ export class Membership {
     });
   }
 
-  /** A leader asks this server to campaign. */
+  /** Handles a leader's TimeoutNow request to start an election. */
   onTimeoutNow(
     leaderId: RaftPeerId,
     leaderLastEntry: TermIndex | undefined,
@@ -146,37 +148,37 @@ export class Membership {
         return;
       }
       const id = this.#nextId++;
-      this.#invitations.set(id, done);
+      this.#timeoutNowRequests.set(id, done);
       engine.onStartLeaderElection(id, { leaderId, leaderLastEntry }, nowMs());
     });
     if (!isOpen) done(this.#notReady(), undefined);
   }
 
   replyToTimeoutNow(requestId: number, accepted: boolean | undefined): void {
-    const done = this.#invitations.get(requestId);
-    this.#invitations.delete(requestId);
+    const done = this.#timeoutNowRequests.get(requestId);
+    this.#timeoutNowRequests.delete(requestId);
     done?.(accepted === undefined ? this.#notReady() : undefined, accepted);
   }
 
-  /** Asks a peer to campaign. */
-  invite(command: EngineCommand & { kind: 'startLeaderElection' }): void {
+  /** Sends TimeoutNow to the transfer target. */
+  sendTimeoutNow(command: EngineCommand & { kind: 'startLeaderElection' }): void {
     const { engine, selfId, groupId, submit, nowMs, logger } = this.#deps;
     const { to, transferId, leaderLastEntry } = command;
     this.#deps.meter.election.transferLeadershipCount.increment();
     const peer = allPeers(engine.configuration).find((one) => one.id === to);
     const stubs = peer === undefined ? undefined : this.#deps.stubsOf(peer);
-    const told = (accepted: boolean | undefined): void => {
+    const report = (accepted: boolean | undefined): void => {
       submit(() => engine.onStartLeaderElectionReply(transferId, accepted, nowMs()));
     };
     if (stubs === undefined) {
-      told(undefined);
+      report(undefined);
       return;
     }
     const route = { from: selfId, to, groupId, identity: this.#deps.identity };
     stubs.startLeaderElection(route, leaderLastEntry, (accepted, error) => {
-      const outcome = error === undefined ? (accepted === true ? 'campaigns' : 'refuses') : error;
-      logger.log('info', `asked ${to} to take over: ${String(outcome)}`);
-      told(accepted);
+      const result = error === undefined ? (accepted === true ? 'campaigns' : 'refuses') : error;
+      logger.log('info', `asked ${to} to take over: ${String(result)}`);
+      report(accepted);
     });
   }
 
@@ -200,24 +202,24 @@ export class Membership {
           waiting.reject(new ReconfigurationTimeoutException(this.#withRefusals(failure.message)));
           return;
         default:
-          this.#notTaken(waiting, failure.kind);
+          this.#failLeaderCheck(waiting, failure.kind);
       }
     });
   }
 
   transferFailed(requestId: number, failure: TransferFailure): void {
     this.#take(requestId, (waiting) => {
-      if (failure.kind !== 'refused') this.#notTaken(waiting, failure.kind);
-      else this.#except(waiting, new TransferLeadershipException(failure.message));
+      if (failure.kind !== 'refused') this.#failLeaderCheck(waiting, failure.kind);
+      else this.#replyWithException(waiting, new TransferLeadershipException(failure.message));
     });
   }
 
-  /** The division closes. */
+  /** Fails all pending requests when the division closes. */
   failAll(): void {
     for (const id of [...this.#waiting.keys()]) {
       this.#take(id, (waiting) => waiting.reject(this.#notReady()));
     }
-    for (const id of [...this.#invitations.keys()]) this.replyToTimeoutNow(id, undefined);
+    for (const id of [...this.#timeoutNowRequests.keys()]) this.replyToTimeoutNow(id, undefined);
   }
 
   #submit(ids: ReplyIds, input: (requestId: number) => void): Promise<RaftClientReply> {
@@ -246,23 +248,28 @@ export class Membership {
     resolve(this.#deps.replies.success(ids, undefined));
   }
 
-  #except({ ids, resolve }: Waiting, exception: RaftException): void {
+  #replyWithException({ ids, resolve }: Waiting, exception: RaftException): void {
     resolve(this.#deps.replies.exception(ids, exception));
   }
 
-  /** A leader check failed (spec: consensus 7.1). */
-  #notTaken(waiting: Waiting, kind: 'notLeader' | 'notReady' | 'steppingDown'): void {
+  /** Replies to a request that failed the leader check (spec: consensus 7.1). */
+  #failLeaderCheck(waiting: Waiting, kind: 'notLeader' | 'notReady' | 'steppingDown'): void {
     const { replies, engine, isRunning, memberId } = this.#deps;
-    if (kind === 'notReady') this.#except(waiting, replies.notReady());
+    if (kind === 'notReady') this.#replyWithException(waiting, replies.notReady());
     else if (kind === 'steppingDown') {
-      this.#except(waiting, new LeaderSteppingDownException(`${memberId} is stepping down`));
+      this.#replyWithException(
+        waiting,
+        new LeaderSteppingDownException(`${memberId} is stepping down`),
+      );
     } else {
       const { leaderId, configuration } = engine;
-      this.#except(waiting, replies.notLeader(isRunning(), leaderId, configuration));
+      this.#replyWithException(waiting, replies.notLeader(isRunning(), leaderId, configuration));
     }
   }
 
-  /** The engine takes a new peer for silent when it is the wrong server, or in another group. */
+  /**
+   * Adds the real cause when a new peer seems silent but is the wrong server or in another group.
+   */
   #withRefusals(message: string): string {
     const words = message.split(/[\s,]+/);
     const reasons = [...this.#deps.operatorLog.failures]

@@ -9,7 +9,7 @@ import { Votes } from './votes.js';
 
 type Done = (reply: VoteReply | undefined, error: Error | undefined) => void;
 
-/** A division that asks n1 for its vote; its calls end when the test says. */
+/** A division that requests n1's vote. The test controls when its calls end. */
 class Fixture {
   readonly calls: { readonly done: Done; cancelled: boolean }[] = [];
   readonly replies: number[] = [];
@@ -42,7 +42,7 @@ class Fixture {
       },
       submit: (input: () => void) => input(),
       nowMs: () => 0,
-      // It waits for the first request of a leader.
+      // The division is waiting for a leader's first request.
       isRunning: () => false,
     };
     this.votes = new Votes(parts as unknown as VotesDependencies);
@@ -52,7 +52,7 @@ class Fixture {
 const REQUEST = {} as VoteRequest;
 const REPLY = {} as VoteReply;
 
-test('a decided election leaves its calls to end by themselves, and says nothing of them', () => {
+test('a decided election neither cancels its calls nor logs their failures', () => {
   const f = new Fixture();
   f.votes.ask('n1', 1, REQUEST);
   f.votes.ended(1);
@@ -64,7 +64,7 @@ test('a decided election leaves its calls to end by themselves, and says nothing
   assert.deepEqual(f.failures, ['not there']);
 });
 
-test('the close cancels all calls, those of decided elections, too', () => {
+test('closing cancels all calls, including those of decided elections', () => {
   const f = new Fixture();
   for (const electionId of [1, 2, 3]) f.votes.ask('n1', electionId, REQUEST);
   f.votes.ended(1);
@@ -76,7 +76,7 @@ test('the close cancels all calls, those of decided elections, too', () => {
   );
 });
 
-test('whether a server has a vote that still waits for its leader is for the engine to say', () => {
+test('the engine decides whether a server waiting for its first leader may vote', () => {
   const f = new Fixture();
   const answers: unknown[] = [];
   f.votes.onRequest(REQUEST, (error, reply) => answers.push(error ?? reply));

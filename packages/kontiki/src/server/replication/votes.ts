@@ -22,14 +22,11 @@ export interface VotesDependencies {
   submit(input: () => void): boolean;
 }
 
-/**
- * Vote requests, both ways: those of candidates to this server, and its own (spec: consensus 2.4,
- * 2.5).
- */
+/** Handles incoming and outgoing vote requests (spec: consensus 2.4, 2.5). */
 export class Votes {
   readonly #deps: VotesDependencies;
-  readonly #asked = new Map<number, Outcome<VoteReply>>();
-  /** Elections that are not decided. */
+  readonly #pending = new Map<number, Outcome<VoteReply>>();
+  /** The ids of undecided elections. */
   readonly #elections = new Set<number>();
   readonly #calls = new Set<PendingCall>();
   #nextId = 1;
@@ -38,12 +35,12 @@ export class Votes {
     this.#deps = deps;
   }
 
-  /** A candidate asks. Servers that wait for their first leader may have a vote, too. */
+  /** Handles a candidate's request. A server still waiting for its first leader may vote too. */
   onRequest(request: VoteRequest, done: Outcome<VoteReply>): void {
     const { submit, engine, nowMs } = this.#deps;
     submit(() => {
       const id = this.#nextId++;
-      this.#asked.set(id, done);
+      this.#pending.set(id, done);
       engine.onVoteRequest(id, request, nowMs());
     });
   }
@@ -57,7 +54,7 @@ export class Votes {
     this.#take(requestId)?.(error, undefined);
   }
 
-  /** Asks a peer for its vote, or a leader what it says to another candidate. */
+  /** Requests a peer's vote, or asks a leader how it would reply to another candidate. */
   ask(to: RaftPeerId, electionId: number, request: VoteRequest): void {
     const { engine, groupId, submit, nowMs } = this.#deps;
     const peer = allPeers(engine.configuration).find((one) => one.id === to);
@@ -72,7 +69,7 @@ export class Votes {
       request,
       (reply, error) => {
         this.#calls.delete(call);
-        // Nobody waits for the answer when the election is decided.
+        // A failure is irrelevant once the election is decided.
         const isOpen = this.#elections.has(electionId);
         if (error === undefined) this.#deps.operatorLog.peerReplied(to);
         else if (isOpen) this.#deps.operatorLog.peerFailed(to, error.message);
@@ -83,24 +80,24 @@ export class Votes {
   }
 
   /**
-   * The election is decided. Open calls come to their end by themselves: servers take many resets
-   * for an attack, and end the connection.
+   * Marks an election as decided. Pending calls are not cancelled: servers treat many stream resets
+   * as an attack and close the connection.
    */
   ended(electionId: number): void {
     this.#elections.delete(electionId);
   }
 
-  /** The division closes. */
+  /** Cancels all calls and fails all pending requests when the division closes. */
   failAll(): void {
     this.#elections.clear();
     for (const call of this.#calls) call.cancel();
     this.#calls.clear();
-    for (const id of [...this.#asked.keys()]) this.fail(id);
+    for (const id of [...this.#pending.keys()]) this.fail(id);
   }
 
   #take(requestId: number): Outcome<VoteReply> | undefined {
-    const done = this.#asked.get(requestId);
-    this.#asked.delete(requestId);
+    const done = this.#pending.get(requestId);
+    this.#pending.delete(requestId);
     return done;
   }
 

@@ -14,7 +14,7 @@ function mix(hash: number, word: number): number {
   return mixed ^ (mixed >>> 15);
 }
 
-/** Of a call and its client, whose id stands at `from`: 32 bits, not negative. */
+/** Returns an unsigned 32-bit hash of a call id and the client id at offset `from` of `bytes`. */
 export function hashOfCall(bytes: Uint8Array, callId: CallId, from = 0): number {
   let hash = 0x9e3779b9;
   for (let at = from; at < from + 16; at += 4) hash = mix(hash, wordAt(bytes, at));

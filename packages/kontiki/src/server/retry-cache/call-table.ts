@@ -1,12 +1,12 @@
 const SMALLEST = 16;
 
 /**
- * Numbers by hash, in two arrays and without an object for each. Many values
- * may have one hash: `first` and `next` go through them.
+ * An open-addressing hash table of numbers, held in two typed arrays to avoid an object per entry.
+ * Several values may share a hash; `first` and `next` iterate over them.
  */
 export class CallTable {
   #hashes = new Uint32Array(SMALLEST);
-  /** 0: the slot is free. */
+  /** 0 marks a free slot. */
   #values = new Float64Array(SMALLEST);
   #size = 0;
 
@@ -14,7 +14,7 @@ export class CallTable {
     return this.#size;
   }
 
-  /** Bytes that the table takes. */
+  /** The table's memory use in bytes. */
   get sizeBytes(): number {
     return this.#hashes.byteLength + this.#values.byteLength;
   }
@@ -24,7 +24,7 @@ export class CallTable {
     return this.#from(hash & (this.#values.length - 1), hash);
   }
 
-  /** The slot of the next value with this hash behind `slot`, -1 if there is none. */
+  /** The slot of the next value with this hash after `slot`, -1 if there is none. */
   next(slot: number, hash: number): number {
     return this.#from((slot + 1) & (this.#values.length - 1), hash);
   }
@@ -33,7 +33,7 @@ export class CallTable {
     return this.#values[slot] ?? 0;
   }
 
-  /** `value` is not 0. Slots that were found before are void. */
+  /** `value` must not be 0. Invalidates previously returned slots. */
   insert(hash: number, value: number): void {
     if ((this.#size + 1) * 10 > this.#values.length * 7) this.#resize(this.#values.length * 2);
     this.#put(hash >>> 0, value);
@@ -44,11 +44,11 @@ export class CallTable {
     this.#values[slot] = value;
   }
 
-  /** Slots that were found before are void. */
+  /** Invalidates previously returned slots. */
   removeAt(slot: number): void {
     const mask = this.#values.length - 1;
     let free = slot;
-    // What was pushed along by others moves up, so that nothing is lost behind the gap.
+    // Shift displaced entries back, so that the gap does not break their probe sequence.
     for (let at = (slot + 1) & mask; this.#values[at] !== 0; at = (at + 1) & mask) {
       const home = (this.#hashes[at] ?? 0) & mask;
       if (((at - home) & mask) < ((at - free) & mask)) continue;

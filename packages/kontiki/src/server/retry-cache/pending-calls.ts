@@ -9,12 +9,12 @@ interface Call<P> {
   readonly pending: P;
 }
 
-/** What stands for each write that has no outcome yet, by client id and call id. */
+/** The writes that have no result yet, by client id and call id. */
 export class PendingCalls<P extends object> {
-  /** By hash of the call: its place plus one. */
+  /** Maps a call's hash to its position in `#calls` plus one. */
   readonly #table = new CallTable();
   readonly #calls: (Call<P> | undefined)[] = [];
-  readonly #freePlaces: number[] = [];
+  readonly #freePositions: number[] = [];
 
   get size(): number {
     return this.#table.size;
@@ -25,22 +25,22 @@ export class PendingCalls<P extends object> {
     return slot < 0 ? undefined : this.#callIn(slot)?.pending;
   }
 
-  /** In place of what stands for the call now. */
+  /** Replaces any existing value for the call. */
   set(clientId: Uint8Array, callId: CallId, pending: P): void {
     this.remove(clientId, callId);
-    const place = this.#freePlaces.pop() ?? this.#calls.length;
-    this.#calls[place] = { clientId, callId, pending };
-    this.#table.insert(hashOfCall(clientId, callId), place + 1);
+    const position = this.#freePositions.pop() ?? this.#calls.length;
+    this.#calls[position] = { clientId, callId, pending };
+    this.#table.insert(hashOfCall(clientId, callId), position + 1);
   }
 
-  /** Returns what stood for the call. */
+  /** Returns the removed value. */
   remove(clientId: Uint8Array, callId: CallId): P | undefined {
     const slot = this.#find(clientId, callId);
     if (slot < 0) return undefined;
-    const place = this.#table.valueAt(slot) - 1;
-    const call = this.#calls[place];
-    this.#calls[place] = undefined;
-    this.#freePlaces.push(place);
+    const position = this.#table.valueAt(slot) - 1;
+    const call = this.#calls[position];
+    this.#calls[position] = undefined;
+    this.#freePositions.push(position);
     this.#table.removeAt(slot);
     return call?.pending;
   }

@@ -40,14 +40,14 @@ function fill(cache: RetryCache<object>, from: number, to: number, size = 1): vo
   }
 }
 
-/** Log indices up to `last` whose outcomes are known. */
+/** The log indices up to `last` whose results are known. */
 function known(cache: RetryCache<object>, last: number): number[] {
   const found: number[] = [];
   for (let i = 1; i <= last; i++) if (cache.query(CLIENT, i).kind === 'done') found.push(i);
   return found;
 }
 
-test('outcomes up to the snapshot come back, of any size, and no later ones', async (t) => {
+test('results of any size are restored up to the snapshot, and no later ones', async (t) => {
   const folder = await folderOf(t);
   const before = open(folder);
   fill(before.cache, 1, 5);
@@ -63,7 +63,7 @@ test('outcomes up to the snapshot come back, of any size, and no later ones', as
   assert.deepEqual(message, new Uint8Array(300_000).fill(7));
 });
 
-test('a snapshot that failed leaves what an older snapshot needs', async (t) => {
+test('a failed snapshot keeps the file that an older snapshot needs', async (t) => {
   const folder = await folderOf(t);
   const before = open(folder);
   for (let index = 10; index <= 40; index += 10) {
@@ -77,7 +77,7 @@ test('a snapshot that failed leaves what an older snapshot needs', async (t) => 
   assert.equal(known(after.cache, 40).length, 10);
 });
 
-test('a damaged file is made up for by the other ones, and told when they know less', async (t) => {
+test('other files substitute for a corrupt one, with a warning if they cover less', async (t) => {
   const folder = await folderOf(t);
   const before = open(folder);
   fill(before.cache, 1, 10);
@@ -96,11 +96,11 @@ test('a damaged file is made up for by the other ones, and told when they know l
   assert.match(atTwenty.warnings[0] ?? '', /up to the snapshot at 20 .*retry-cache\.1_20/);
 });
 
-test('who sends a snapshot waits for its outcomes, which come after it', async (t) => {
+test('a snapshot sender waits for a retry cache file that is still being written', async (t) => {
   const { cache, store } = open(await folderOf(t));
   fill(cache, 1, 20);
   await store.save({ term: 1, index: 10 });
-  // An older one needs no more than what is written first.
+  // An older snapshot needs only the first file written.
   assert.match((await store.fileFor(7)) ?? '', /retry-cache\.1_10$/);
   const asked = store.fileFor(20);
   await store.save({ term: 1, index: 20 });
@@ -109,7 +109,7 @@ test('who sends a snapshot waits for its outcomes, which come after it', async (
   assert.equal(await store.fileFor(21), undefined);
 });
 
-test('after an installation without outcomes the ones that are known are kept', async (t) => {
+test('an install without a retry cache file persists the known results', async (t) => {
   const folder = await folderOf(t);
   const before = open(folder);
   fill(before.cache, 1, 10);
@@ -121,7 +121,7 @@ test('after an installation without outcomes the ones that are known are kept', 
   assert.equal(known(after.cache, 50).length, 10);
 });
 
-test('outcomes that the disk does not give are not taken for unknown', async (t) => {
+test('a disk error while loading is not treated as missing results', async (t) => {
   const folder = await folderOf(t);
   const before = open(folder);
   fill(before.cache, 1, 10);
@@ -138,7 +138,7 @@ test('outcomes that the disk does not give are not taken for unknown', async (t)
   }
 });
 
-test('old files that cannot be removed are told, and do not end the server', async (t) => {
+test('a failure to delete old files is logged and is not fatal', async (t) => {
   const folder = await folderOf(t);
   const { store, warnings } = open(join(folder, 'gone'));
   await store.saved();
@@ -146,9 +146,7 @@ test('old files that cannot be removed are told, and do not end the server', asy
   await assert.rejects(store.save({ term: 1, index: 5 }), { code: 'ENOENT' });
 });
 
-/**
- * What a server knows that starts from the snapshot at `index`; it must have nothing to warn of.
- */
+/** The results known after a start from the snapshot at `index`, which must log no warning. */
 async function knownAfterStart(folder: string, index: number): Promise<number> {
   const { store, cache, warnings } = open(folder);
   assert.equal(await store.load(index), true);
@@ -156,12 +154,12 @@ async function knownAfterStart(folder: string, index: number): Promise<number> {
   return known(cache, index).length;
 }
 
-test('after a draft only later outcomes are written, and all come back', async (t) => {
+test('after a prewrite only later results are written, and all are restored', async (t) => {
   const folder = await folderOf(t);
   const disk = new Disk();
   const { store, cache } = open(folder, disk.mount());
   fill(cache, 1, 70_000);
-  await store.draft(69_990);
+  await store.prewrite(69_990);
   fill(cache, 70_001, 70_010);
   let writtenBytes = 0;
   disk.intercept({ operation: 'write' }, ({ sizeBytes }) => {
@@ -173,27 +171,27 @@ test('after a draft only later outcomes are written, and all come back', async (
   assert.equal(await knownAfterStart(folder, 70_005), 70_005);
 });
 
-test('a draft that fails is told, and the file has all outcomes', async (t) => {
+test('a failed prewrite is logged, and the file still has all results', async (t) => {
   const folder = await folderOf(t);
   const disk = new Disk();
   const { store, cache, warnings } = open(folder, disk.mount());
   fill(cache, 1, 10);
   disk.fail({ operation: 'sync', path: 'draft' });
-  await store.draft(8);
+  await store.prewrite(8);
   assert.equal(warnings.length, 1);
   await store.save({ term: 1, index: 10 });
   assert.deepEqual(await readdir(folder), ['retry-cache.1_10']);
   assert.equal(await knownAfterStart(folder, 10), 10);
 });
 
-test('a draft from before an install is not used: it lacks what came with that', async (t) => {
+test('a file prewritten before an install is not used: it lacks those results', async (t) => {
   const folder = await folderOf(t);
   const leader = open(folder);
   fill(leader.cache, 1, 20);
   await leader.store.save({ term: 1, index: 20 });
   const { store, cache } = open(folder);
   fill(cache, 5, 10);
-  await store.draft(10);
+  await store.prewrite(10);
   await store.installed({ term: 1, index: 20 });
   assert.deepEqual(await readdir(folder), ['retry-cache.1_20']);
   fill(cache, 21, 22);
@@ -201,7 +199,7 @@ test('a draft from before an install is not used: it lacks what came with that',
   assert.equal(await knownAfterStart(folder, 22), 22);
 });
 
-test('a file of an unknown version is refused by name, and left as it is', async (t) => {
+test('a file of an unknown version is refused by name and left untouched', async (t) => {
   const folder = await folderOf(t);
   const before = open(folder);
   fill(before.cache, 1, 5);

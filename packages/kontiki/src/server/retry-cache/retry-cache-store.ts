@@ -12,33 +12,33 @@ import {
 import type { RaftLog } from '../../storage/types.js';
 import type { RetryCache } from './retry-cache.js';
 
-/** Where writes are found whose outcomes no file has. */
+/** The log, as the source of writes whose results are in no file. */
 type WrittenLog = Pick<RaftLog, 'startIndex' | 'termAt' | 'read'>;
 
 const READ_LIMITS = { maxBytes: 4 * 1024 * 1024, maxCount: 1024, withData: false };
 
-/** Has the outcomes up to `index`, once there is a file. */
-interface Draft {
+/** A file prewritten with the results up to `index`; `file` is set once it is written. */
+interface Prewritten {
   readonly index: number;
   file?: PrewrittenRetryCache;
 }
 
-/** Fewer outcomes are written in some ten milliseconds. */
-const DRAFT_FROM_OUTCOMES = 16_384;
+/** Fewer results than this take only tens of milliseconds to write. */
+const PREWRITE_MIN_RESULTS = 16_384;
 
 /**
- * Keeps the outcomes of writes with the snapshots that cover them. Their file
- * is durable before the snapshot is there: whichever a crash leaves, outcomes are never missing.
+ * Persists write results alongside the snapshots that cover them. The file is durable before its
+ * snapshot exists, so no snapshot left by a crash lacks its results.
  */
 export class RetryCacheStore<P extends object> {
   readonly #cache: RetryCache<P>;
   readonly #files: RetryCacheFiles;
   readonly #logger: Logger;
   readonly #nowMs: () => number;
-  /** From the first file for a snapshot to the last: the snapshot may be there before its file. */
+  /** True from a snapshot's first save to its last: the snapshot may exist before its file. */
   #isSaving = false;
   readonly #whenWritten: (() => void)[] = [];
-  #draft: Draft | undefined;
+  #prewritten: Prewritten | undefined;
 
   constructor(options: RetryCacheFilesOptions, cache: RetryCache<P>, nowMs: () => number) {
     this.#files = new RetryCacheFiles(options);
@@ -47,63 +47,67 @@ export class RetryCacheStore<P extends object> {
     this.#nowMs = nowMs;
   }
 
-  /** Whether there are so many outcomes that applies should not wait for all of them. */
-  get needsDraft(): boolean {
-    return this.#cache.statistics.size >= DRAFT_FROM_OUTCOMES;
+  /** True if there are so many results that applies should not wait for all to be written. */
+  get needsPrewrite(): boolean {
+    return this.#cache.statistics.size >= PREWRITE_MIN_RESULTS;
   }
 
   /**
-   * Writes the outcomes up to `appliedIndex` while applies go on, so that the next `save` has only
-   * the later ones left. One at a time. Never rejects: without it `save` writes all of them.
+   * Prewrites the results up to `appliedIndex` while applies continue, so that the next `save`
+   * writes only the later ones. Call one at a time. Never rejects: on failure, `save` writes all.
    */
-  async draft(appliedIndex: number): Promise<void> {
-    const draft: Draft = { index: appliedIndex };
-    this.#draft = draft;
+  async prewrite(appliedIndex: number): Promise<void> {
+    const prewritten: Prewritten = { index: appliedIndex };
+    this.#prewritten = prewritten;
     try {
-      draft.file = await this.#files.prewrite(this.#cache.outcomes(appliedIndex));
+      prewritten.file = await this.#files.prewrite(this.#cache.outcomes(appliedIndex));
     } catch (error) {
-      const text = `outcomes cannot be written ahead of a snapshot: ${messageOf(error)}`;
+      const text = `failed to prewrite the retry cache: ${messageOf(error)}`;
       this.#logger.log('warn', text, { error });
     }
   }
 
   /**
-   * Before a snapshot is taken of what is applied up to `applied`, while nothing else is. Rejects
-   * with the file system's error.
+   * Saves the results up to `applied`. Call it before taking a snapshot, with applies suspended.
+   * Rejects with the file system's error.
    */
   async save(applied: TermIndex): Promise<void> {
     if (applied.index < 0) return;
     this.#isSaving = true;
     this.#cache.update(this.#nowMs());
-    const draft = this.#draft;
-    this.#draft = undefined;
-    if (draft?.file !== undefined && draft.index <= applied.index) {
-      const rest = this.#cache.outcomesBetween(draft.index + 1, applied.index);
-      await this.#files.write(applied, rest, draft.file);
+    const prewritten = this.#prewritten;
+    this.#prewritten = undefined;
+    if (prewritten?.file !== undefined && prewritten.index <= applied.index) {
+      const rest = this.#cache.outcomesBetween(prewritten.index + 1, applied.index);
+      await this.#files.write(applied, rest, prewritten.file);
     } else await this.#files.write(applied, this.#cache.outcomes(applied.index));
-    this.#tellWritten();
+    this.#notifyWritten();
   }
 
   /**
-   * After a snapshot was taken, or was not: some of it may be there all the same, so that its file
-   * stays, too.
+   * Cleans up after a snapshot attempt. The new file is kept even if the attempt failed, since part
+   * of the snapshot may exist.
    */
   async saved(): Promise<void> {
     try {
       await this.#files.cleanup();
     } catch (error) {
-      this.#logger.log('warn', `old files of outcomes stay: ${messageOf(error)}`, { error });
+      this.#logger.log('warn', `failed to delete old retry cache files: ${messageOf(error)}`, {
+        error,
+      });
     }
-    this.#draft = undefined; // its file may be gone, and it lacks what an install has brought
+    this.#prewritten = undefined; // its file may be gone, and it lacks what an install has brought
     this.#isSaving = false;
-    this.#tellWritten();
+    this.#notifyWritten();
   }
 
-  #tellWritten(): void {
+  #notifyWritten(): void {
     for (const done of this.#whenWritten.splice(0)) done();
   }
 
-  /** Path of the file to send with the snapshot at `index`; waits for one that is on its way. */
+  /**
+   * Returns the path of the file to send with the snapshot at `index`, waiting for a pending save.
+   */
   async fileFor(index: number): Promise<string | undefined> {
     for (;;) {
       const wasSaving = this.#isSaving;
@@ -113,18 +117,18 @@ export class RetryCacheStore<P extends object> {
     }
   }
 
-  /** Where a file received with a snapshot belongs. */
+  /** Returns the destination of a file received with a snapshot. */
   pathOf(snapshot: TermIndex): string {
     return this.#files.pathOf(snapshot);
   }
 
   /**
-   * Takes in what is known of writes up to the snapshot. Without a whole file the server runs all
-   * the same, with what other files know, and says so: a late retry would be applied again. False
-   * then. Rejects with UnsupportedFormatError or the file system's error: the files may be whole.
+   * Loads the results of writes up to the snapshot. If no intact file covers it, loads what other
+   * files hold, warns that a late retry would be applied again, and returns false. Rejects with
+   * UnsupportedFormatError or the file system's error, since the files may then be intact.
    *
-   * A crash may have come between a snapshot and its file. Then `log` still has the writes behind
-   * the file before it: they were carried out, whatever they were answered.
+   * After a crash between a snapshot and its file, `log` still has the writes since the previous
+   * file. They are recorded as executed, although their replies are unknown.
    */
   async load(index: number, log?: WrittenLog): Promise<boolean> {
     if (index < 0) return true;
@@ -153,8 +157,8 @@ export class RetryCacheStore<P extends object> {
   }
 
   /**
-   * A snapshot was installed. Whatever is known of it then is kept for the next start, since the
-   * log that told it goes. Rejects when what came with it cannot be read.
+   * Loads the results for an installed snapshot and persists whatever is known, since the log that
+   * held them is discarded. Rejects if the received file cannot be read.
    */
   async installed(snapshot: TermIndex): Promise<void> {
     if (await this.load(snapshot.index)) await this.saved();
@@ -165,13 +169,13 @@ export class RetryCacheStore<P extends object> {
     try {
       await this.save(snapshot);
     } catch (error) {
-      const text = `outcomes up to ${snapshot.index} cannot be kept: ${messageOf(error)}`;
+      const text = `failed to save the retry cache up to ${snapshot.index}: ${messageOf(error)}`;
       this.#logger.log('warn', text, { error });
     }
     await this.saved();
   }
 
-  /** Notes that the writes from..to were carried out; false when the log has not all of them. */
+  /** Records the writes in from..to as executed. Returns false if the log lacks some of them. */
   async #readLogged(log: WrittenLog, from: number, to: number): Promise<boolean> {
     const term = log.termAt(to);
     if (term === undefined || log.startIndex > from) return false;
@@ -188,18 +192,14 @@ export class RetryCacheStore<P extends object> {
     return true;
   }
 
-  /** Says why the file cannot be read; what comes before the damage is taken in. */
+  /** Loads a file up to any corruption. Returns the reason if it could not be read completely. */
   async #read(path: string, index: number): Promise<string | undefined> {
     let count = 0;
     try {
       for await (const block of this.#files.read(path)) {
         const found = this.#cache.restore(block, index, this.#nowMs());
         if (found === undefined) {
-          throw new StorageCorruptedError(
-            path,
-            undefined,
-            'it holds what is no outcome of a write',
-          );
+          throw new StorageCorruptedError(path, undefined, 'it contains an invalid write result');
         }
         count += found;
       }
@@ -207,14 +207,14 @@ export class RetryCacheStore<P extends object> {
       if (error instanceof StorageCorruptedError) return error.message;
       throw error;
     }
-    this.#logger.log('debug', `${path} knows ${count} outcomes of writes`);
+    this.#logger.log('debug', `${path} holds ${count} write results`);
     return undefined;
   }
 }
 
 function unknownText(index: number, why: string): string {
   return (
-    `outcomes of writes up to the snapshot at ${index} are not known, a late retry of one would ` +
+    `results of writes up to the snapshot at ${index} are not known, a late retry of one would ` +
     `be applied again: ${why}`
   );
 }

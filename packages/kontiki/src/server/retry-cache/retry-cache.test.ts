@@ -7,7 +7,7 @@ import { RetryRecords } from './retry-records.js';
 const CLIENT = Uint8Array.from({ length: 16 }, (_, i) => i);
 const OTHER = Uint8Array.from({ length: 16 }, (_, i) => 255 - i);
 
-function outcome(logIndex: number, message?: Uint8Array): WriteResult {
+function resultAt(logIndex: number, message?: Uint8Array): WriteResult {
   return { logIndex, message, failure: undefined };
 }
 
@@ -18,13 +18,13 @@ test('R-2: an unknown call is absent, a started one pending, an applied one done
   cache.setPending(CLIENT, 1, pending);
   assert.deepEqual(cache.query(CLIENT, 1), { kind: 'pending', pending });
   assert.equal(cache.query(OTHER, 1).kind, 'absent');
-  assert.equal(cache.complete(CLIENT, 1, outcome(7, Uint8Array.of(1, 2)), 0), pending);
+  assert.equal(cache.complete(CLIENT, 1, resultAt(7, Uint8Array.of(1, 2)), 0), pending);
   const found = cache.query(CLIENT, 1);
   assert.equal(found.kind, 'done');
-  assert.deepEqual(found.kind === 'done' && found.outcome, outcome(7, Uint8Array.of(1, 2)));
+  assert.deepEqual(found.kind === 'done' && found.outcome, resultAt(7, Uint8Array.of(1, 2)));
 });
 
-test('R-3: a failed write is forgotten, but not one that took its place', () => {
+test('R-3: a failed write is forgotten, but not one that has replaced it', () => {
   const cache = new RetryCache<object>(60_000);
   const first = {};
   const second = {};
@@ -36,15 +36,15 @@ test('R-3: a failed write is forgotten, but not one that took its place', () => 
   assert.equal(cache.query(CLIENT, 1).kind, 'pending');
 });
 
-test('R-4, R-5: completing twice keeps the first outcome', () => {
+test('R-4, R-5: completing twice keeps the first result', () => {
   const cache = new RetryCache<object>(60_000);
-  cache.complete(CLIENT, 5, outcome(3), 0);
-  assert.equal(cache.complete(CLIENT, 5, outcome(9), 0), undefined);
+  cache.complete(CLIENT, 5, resultAt(3), 0);
+  assert.equal(cache.complete(CLIENT, 5, resultAt(9), 0), undefined);
   const found = cache.query(CLIENT, 5);
   assert.equal(found.kind === 'done' && found.outcome.logIndex, 3);
 });
 
-test('an application error comes back as it was', () => {
+test('an application error is returned unchanged', () => {
   const cache = new RetryCache<object>(60_000);
   const failed: WriteResult = {
     logIndex: 4,
@@ -56,9 +56,9 @@ test('an application error comes back as it was', () => {
   assert.deepEqual(found.kind === 'done' && found.outcome, failed);
 });
 
-test('R-1: outcomes are kept for the expiry time, and dropped soon after it', () => {
+test('R-1: results are kept for the expiry time, and dropped soon after it', () => {
   const cache = new RetryCache<object>(1000);
-  for (let i = 0; i < 500; i++) cache.complete(CLIENT, i, outcome(i), i);
+  for (let i = 0; i < 500; i++) cache.complete(CLIENT, i, resultAt(i), i);
   cache.update(1000);
   assert.equal(cache.query(CLIENT, 0).kind, 'done');
   cache.update(1200);
@@ -68,11 +68,11 @@ test('R-1: outcomes are kept for the expiry time, and dropped soon after it', ()
   assert.equal(cache.statistics.size, 0);
 });
 
-test('R-1: what is dropped by time has a deadline, and leaves nothing', () => {
+test('R-1: expiry has a deadline and leaves nothing behind', () => {
   const cache = new RetryCache<object>(1000);
   assert.equal(cache.deadlineMs, Number.POSITIVE_INFINITY);
   const emptyBytes = cache.sizeBytes;
-  for (let i = 0; i < 5000; i++) cache.complete(CLIENT, i, outcome(i), 50);
+  for (let i = 0; i < 5000; i++) cache.complete(CLIENT, i, resultAt(i), 50);
   cache.setPending(CLIENT, 9999, {});
   assert.ok(cache.sizeBytes > 5000 * 8);
   let sweeps = 0;
@@ -82,17 +82,17 @@ test('R-1: what is dropped by time has a deadline, and leaves nothing', () => {
   assert.equal(cache.query(CLIENT, 9999).kind, 'pending', 'a write under way is not dropped');
 });
 
-test('R-1: a clock that stands still drops nothing', () => {
+test('R-1: nothing expires while the clock does not advance', () => {
   const cache = new RetryCache<object>(1000);
-  for (let i = 0; i < 100_000; i++) cache.complete(CLIENT, i, outcome(i), 7);
+  for (let i = 0; i < 100_000; i++) cache.complete(CLIENT, i, resultAt(i), 7);
   cache.update(7);
   assert.equal(cache.statistics.size, 100_000);
 });
 
-test('few writes over a long time take little', () => {
+test('few writes over a long time use little memory', () => {
   const cache = new RetryCache<object>(60_000);
   for (let i = 0; i < 1000; i++) {
-    cache.complete(CLIENT, i, outcome(i), i * 8000);
+    cache.complete(CLIENT, i, resultAt(i), i * 8000);
     cache.update(i * 8000);
   }
   assert.ok(cache.statistics.size < 12, `${cache.statistics.size} outcomes`);
@@ -103,12 +103,12 @@ for (const [clients, bytes] of [
   [1, 8],
   [100_000, 80],
 ] as const) {
-  test(`100,000 outcomes of ${clients} clients take at most ${bytes} bytes each`, () => {
+  test(`100,000 results of ${clients} clients take at most ${bytes} bytes each`, () => {
     const cache = new RetryCache<object>(60_000);
     const id = new Uint8Array(16);
     for (let i = 0; i < 100_000; i++) {
       new DataView(id.buffer).setUint32(4, i % clients);
-      cache.complete(id, i, outcome(i), i / 2);
+      cache.complete(id, i, resultAt(i), i / 2);
     }
     assert.ok(cache.sizeBytes < 100_000 * bytes, `${cache.sizeBytes} bytes`);
     const found = cache.query(id, 99_999);
@@ -116,7 +116,7 @@ for (const [clients, bytes] of [
   });
 }
 
-test('it agrees with a plain map over random calls', () => {
+test('the cache agrees with a plain map over random calls', () => {
   const random = randomOf(7);
   const cache = new RetryCache<{ n: number }>(1000);
   type Known = { pending?: { n: number }; logIndex?: number; atMs: number };
@@ -133,7 +133,7 @@ test('it agrees with a plain map over random calls', () => {
     const found = cache.query(id, callId);
     const expected =
       known === undefined ? 'absent' : known.pending === undefined ? 'done' : 'pending';
-    // What is old may be there still.
+    // Expired results may still be present.
     const isOld = known?.pending === undefined && nowMs - (known?.atMs ?? 0) > 1000;
     if (!isOld) assert.equal(found.kind, expected, `step ${n}`);
     if (found.kind === 'pending') assert.equal(found.pending, known?.pending);
@@ -145,7 +145,7 @@ test('it agrees with a plain map over random calls', () => {
       cache.setPending(id, callId, pending);
       model.set(key, { pending, atMs: nowMs });
     } else if (what < 6) {
-      const was = cache.complete(id, callId, outcome(n, new Uint8Array(random(50))), nowMs);
+      const was = cache.complete(id, callId, resultAt(n, new Uint8Array(random(50))), nowMs);
       assert.equal(was, found.kind === 'pending' ? found.pending : undefined);
       if (found.kind !== 'done') model.set(key, { logIndex: n, atMs: nowMs });
     } else if (what === 6 && found.kind === 'pending') {
@@ -163,23 +163,23 @@ test('it agrees with a plain map over random calls', () => {
   assert.ok(live > 100 && cache.statistics.size >= live);
 });
 
-test('log indices come back as they were, however far they are apart', () => {
+test('log indices are preserved however far apart they are', () => {
   const distances = [1, 2 ** 15 - 1, 2 ** 15, 2 ** 15 + 1, 2 ** 31, 2 ** 40];
   for (const distance of distances.flatMap((one) => [one, -one])) {
     const cache = new RetryCache<object>(60_000);
     const indices = [2 ** 41, 2 ** 41 + distance, 2 ** 41 + 2];
-    for (const [call, index] of indices.entries()) cache.complete(CLIENT, call, outcome(index), 0);
+    for (const [call, index] of indices.entries()) cache.complete(CLIENT, call, resultAt(index), 0);
     for (const [call, index] of indices.entries()) {
-      assert.deepEqual(cache.query(CLIENT, call), { kind: 'done', outcome: outcome(index) });
+      assert.deepEqual(cache.query(CLIENT, call), { kind: 'done', outcome: resultAt(index) });
     }
   }
 });
 
-test('clients that take turns are told apart', () => {
+test('interleaved clients are kept apart', () => {
   const cache = new RetryCache<object>(60_000);
   for (const callId of [1, 2]) {
-    cache.complete(CLIENT, callId, outcome(callId), 0);
-    cache.complete(OTHER, callId, outcome(10 + callId), 0);
+    cache.complete(CLIENT, callId, resultAt(callId), 0);
+    cache.complete(OTHER, callId, resultAt(10 + callId), 0);
   }
   const found = cache.query(CLIENT, 1);
   assert.equal(found.kind === 'done' && found.outcome.logIndex, 1);
@@ -187,15 +187,15 @@ test('clients that take turns are told apart', () => {
   assert.equal(other.kind === 'done' && other.outcome.logIndex, 11);
 });
 
-test('another cache takes outcomes in, up to an index, and keeps what it knows', () => {
+test('another cache restores results up to an index and keeps its own', () => {
   const from = new RetryCache<object>(60_000);
   const to = new RetryCache<object>(60_000);
   const failed = { causeClass: 'RangeError', causeMessage: 'too large' };
-  from.complete(CLIENT, 1, outcome(10, Uint8Array.of(1)), 0);
-  from.complete(OTHER, 2n ** 60n, { ...outcome(11), failure: failed }, 0);
-  from.complete(CLIENT, 3, outcome(13), 0);
-  from.complete(CLIENT, 4, outcome(14), 0);
-  to.complete(CLIENT, 3, outcome(99), 0);
+  from.complete(CLIENT, 1, resultAt(10, Uint8Array.of(1)), 0);
+  from.complete(OTHER, 2n ** 60n, { ...resultAt(11), failure: failed }, 0);
+  from.complete(CLIENT, 3, resultAt(13), 0);
+  from.complete(CLIENT, 4, resultAt(14), 0);
+  to.complete(CLIENT, 3, resultAt(99), 0);
   const pending = {};
   to.setPending(CLIENT, 1, pending);
   for (const record of from.outcomes(13, 1)) assert.equal(to.restore(record, 13, 0), 1);
@@ -213,10 +213,10 @@ test('another cache takes outcomes in, up to an index, and keeps what it knows',
   assert.equal(to.statistics.size, 4);
 });
 
-test('an outcome taken in lives as long as a new one', () => {
+test('a restored result lives as long as a new one', () => {
   const from = new RetryCache<object>(8000);
   const to = new RetryCache<object>(8000);
-  from.complete(CLIENT, 1, outcome(10), 0);
+  from.complete(CLIENT, 1, resultAt(10), 0);
   for (const record of from.outcomes(10)) to.restore(record, 10, 100_000);
   to.update(107_000);
   assert.equal(to.query(CLIENT, 1).kind, 'done');
@@ -224,10 +224,10 @@ test('an outcome taken in lives as long as a new one', () => {
   assert.equal(to.query(CLIENT, 1).kind, 'absent');
 });
 
-test('bytes that are no outcome are refused', () => {
+test('malformed records are refused', () => {
   const from = new RetryCache<object>(8000);
-  from.complete(CLIENT, 1, outcome(1, Uint8Array.of(1, 2)), 0);
-  from.complete(CLIENT, 2, { ...outcome(2), failure: { causeClass: 'A', causeMessage: 'b' } }, 0);
+  from.complete(CLIENT, 1, resultAt(1, Uint8Array.of(1, 2)), 0);
+  from.complete(CLIENT, 2, { ...resultAt(2), failure: { causeClass: 'A', causeMessage: 'b' } }, 0);
   const [first, second] = [...from.outcomes(2, 1)];
   assert.ok(first !== undefined && second !== undefined);
   const badFailure = second.slice();
@@ -243,7 +243,7 @@ test('bytes that are no outcome are refused', () => {
   assert.equal(cache.statistics.size, 2);
 });
 
-/** Small numbers in an order that repeats. */
+/** A deterministic sequence of small numbers. */
 function randomOf(seed: number): (below: number) => number {
   let state = seed;
   return (below) => {
@@ -252,7 +252,7 @@ function randomOf(seed: number): (below: number) => number {
   };
 }
 
-test('outcomes are found again however long a server has run', () => {
+test('results are found however long a server has run', () => {
   // So many chunks take a busy server a hundred years.
   const records = new RetryRecords(60_000, 2 ** 36);
   const body = new Uint8Array(100);
@@ -267,32 +267,32 @@ test('outcomes are found again however long a server has run', () => {
   assert.equal(records.has(OTHER, 4_999), false);
 });
 
-test('beyond 64 MB the oldest answers go, but not that their writes were carried out', () => {
+test('above 64 MB the oldest replies are dropped, but their writes stay recorded', () => {
   const cache = new RetryCache<object>(60_000);
   const large = new Uint8Array(1 << 20).fill(7);
   const small = Uint8Array.of(1, 2);
-  cache.complete(OTHER, 1, outcome(1, small), 0);
+  cache.complete(OTHER, 1, resultAt(1, small), 0);
   for (let callId = 1; callId <= 200; callId++) {
-    cache.complete(CLIENT, callId, outcome(callId + 1, large), 0);
-    cache.complete(OTHER, 1000 * callId, outcome(callId + 1, new Uint8Array(100)), 0);
+    cache.complete(CLIENT, callId, resultAt(callId + 1, large), 0);
+    cache.complete(OTHER, 1000 * callId, resultAt(callId + 1, new Uint8Array(100)), 0);
   }
   assert.ok(cache.sizeBytes < 72 * 2 ** 20, `${cache.sizeBytes} bytes`);
   const restored = new RetryCache<object>(60_000);
   for (const block of cache.outcomes(1000)) restored.restore(block, 1000, 0);
   for (const known of [cache, restored]) {
     assert.equal(known.statistics.size, 401);
-    const answerTo = (id: Uint8Array, callId: number) => {
+    const replyTo = (id: Uint8Array, callId: number) => {
       const found = known.query(id, callId);
       assert.ok(found.kind === 'done', `${callId} is ${found.kind}`);
       return found.outcome;
     };
     for (let callId = 1; callId <= 200; callId++) {
-      assert.equal(answerTo(CLIENT, callId).logIndex, callId + 1);
-      assert.equal(answerTo(OTHER, 1000 * callId).logIndex, callId + 1);
+      assert.equal(replyTo(CLIENT, callId).logIndex, callId + 1);
+      assert.equal(replyTo(OTHER, 1000 * callId).logIndex, callId + 1);
     }
-    assert.match(answerTo(CLIENT, 1).failure?.causeMessage ?? '', /carried out as entry 2, but/);
-    assert.deepEqual(answerTo(CLIENT, 200), outcome(201, large));
-    assert.deepEqual(answerTo(OTHER, 1), outcome(1, small), 'no note is smaller');
+    assert.match(replyTo(CLIENT, 1).failure?.causeMessage ?? '', /applied as entry 2, but/);
+    assert.deepEqual(replyTo(CLIENT, 200), resultAt(201, large));
+    assert.deepEqual(replyTo(OTHER, 1), resultAt(1, small), 'no note is smaller');
     known.update(80_000);
     assert.equal(known.statistics.size, 0);
   }

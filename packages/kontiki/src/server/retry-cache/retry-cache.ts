@@ -2,44 +2,43 @@ import type { CallId } from '../../protocol/ids.js';
 import type { WriteResult } from '../shared/write-result.js';
 import { PendingCalls } from './pending-calls.js';
 import {
-  ANSWER_GONE,
   packResult,
+  REPLY_GONE,
   ResultKind,
   readRecord,
   unpackResult,
 } from './retry-record-format.js';
 import { RetryRecords } from './retry-records.js';
 
-/** Numbers for metrics. */
+/** The retry cache's size and lookup counts, for metrics. */
 export interface RetryCacheStatistics {
   readonly size: number;
   readonly hits: number;
   readonly misses: number;
 }
 
-/** What the cache knows of a call: an outcome, a write under way, or nothing. */
+/** The result of a lookup: completed, pending or unknown. */
 export type RetryLookup<P> =
   | { readonly kind: 'absent' }
   | { readonly kind: 'pending'; readonly pending: P }
   | { readonly kind: 'done'; readonly outcome: WriteResult };
 
 const ABSENT = { kind: 'absent' } as const;
-/** Old outcomes are looked for so many times in an expiry time at most. */
+/** The maximum number of expiry sweeps per expiry period. */
 const SWEEPS = 64;
 
 /**
- * Outcomes of writes by client id and call id, so that a retry is answered and not applied again. A
- * call whose write was not appended, or was cut from the log, is simply forgotten: the next try
- * makes a new entry. An outcome stays for its time, also when its client says that it has the
- * reply: an earlier attempt may still be on its way over another connection. `P` is what stands for
- * a write under way.
+ * Write results by client id and call id, so that a retry gets the same reply and is not applied
+ * again. A call whose write was not appended, or was truncated, is forgotten, and its retry creates
+ * a new entry. A result is kept until it expires even if the client acknowledges the reply, since
+ * an earlier attempt may still be in flight on another connection. `P` represents a pending write.
  */
 export class RetryCache<P extends object> {
   readonly #expiryMs: number;
   readonly #records: RetryRecords;
   readonly #pending = new PendingCalls<P>();
   #nextSweepMs = 0;
-  /** Never too late. Looked at with each input of a division, so that it is not made then. */
+  /** May be early but never late. Cached because it is checked on every input of the division. */
   #deadlineMs = Number.POSITIVE_INFINITY;
   #hits = 0;
   #misses = 0;
@@ -54,12 +53,12 @@ export class RetryCache<P extends object> {
     return { size, hits: this.#hits, misses: this.#misses };
   }
 
-  /** Bytes that the outcomes take. */
+  /** The memory used by the results, in bytes. */
   get sizeBytes(): number {
     return this.#records.sizeBytes;
   }
 
-  /** When `update` must be called at the latest; Infinity when nothing is there. */
+  /** The deadline for the next `update`; Infinity if nothing can expire. */
   get deadlineMs(): number {
     return this.#deadlineMs;
   }
@@ -74,52 +73,46 @@ export class RetryCache<P extends object> {
   #lookUp(clientId: Uint8Array, callId: CallId): RetryLookup<P> {
     const pending = this.#pending.get(clientId, callId);
     if (pending !== undefined) return { kind: 'pending', pending };
-    const outcome = this.#records.read(clientId, callId);
-    return outcome === undefined ? ABSENT : { kind: 'done', outcome: unpackResult(outcome) };
+    const result = this.#records.read(clientId, callId);
+    return result === undefined ? ABSENT : { kind: 'done', outcome: unpackResult(result) };
   }
 
-  /** A write starts whose call has no outcome. */
+  /** Registers a write whose call has no result yet. */
   setPending(clientId: Uint8Array, callId: CallId, pending: P): void {
     this.#pending.set(clientId, callId, pending);
   }
 
   /**
-   * The write was not appended, or was cut: a retry makes a new entry. Nothing happens when another
-   * one took its place.
+   * Forgets a write that was not appended or was truncated, so that a retry creates a new entry.
+   * Does nothing if another write has replaced it.
    */
   fail(clientId: Uint8Array, callId: CallId, pending: P): void {
     if (this.#pending.get(clientId, callId) === pending) this.#pending.remove(clientId, callId);
   }
 
-  /**
-   * The entry was applied; returns the write under way that stood for it. Done already: nothing
-   * changes.
-   */
+  /** Records an applied entry's result, unless it is known. Returns the pending write, if any. */
   complete(
     clientId: Uint8Array,
     callId: CallId,
-    outcome: WriteResult,
+    result: WriteResult,
     nowMs: number,
   ): P | undefined {
     const found = this.#pending.remove(clientId, callId);
     if (found === undefined && this.#records.has(clientId, callId)) return undefined;
-    this.#records.write(clientId, callId, packResult(outcome), nowMs);
+    this.#records.write(clientId, callId, packResult(result), nowMs);
     this.#added(nowMs);
     return found;
   }
 
-  /** The entry was applied before this server started, and nobody knows what it was answered. */
+  /** Records an entry that was applied before this server started and whose reply is unknown. */
   completeUnanswered(clientId: Uint8Array, callId: CallId, logIndex: number, nowMs: number): void {
     if (this.#records.has(clientId, callId)) return;
-    const outcome = { logIndex, kind: ResultKind.FAILURE, body: ANSWER_GONE };
-    this.#records.write(clientId, callId, outcome, nowMs);
+    const result = { logIndex, kind: ResultKind.FAILURE, body: REPLY_GONE };
+    this.#records.write(clientId, callId, result, nowMs);
     this.#added(nowMs);
   }
 
-  /**
-   * Drops what was completed longer than the expiry time ago, when it is time; outcomes live at
-   * most a quarter of it longer.
-   */
+  /** Drops expired results when a sweep is due. Results live at most 1.25 expiry periods. */
   update(nowMs: number): void {
     if (nowMs < this.#deadlineMs) return;
     this.#deadlineMs = this.#sweepAtMs();
@@ -140,23 +133,21 @@ export class RetryCache<P extends object> {
   }
 
   /**
-   * Outcomes of entries up to `lastIndex` that are known now, the oldest first, one behind the
-   * other in blocks of about so many bytes.
+   * Serializes the known results up to `lastIndex`, oldest first, in blocks of about `blockBytes`.
    */
   outcomes(lastIndex: number, blockBytes?: number): Iterable<Uint8Array> {
     return this.#records.blocks(0, lastIndex, blockBytes);
   }
 
-  /** The same from `firstIndex` on; those before it cost next to nothing. */
+  /** The same from `firstIndex` on. Skipping earlier results is nearly free. */
   outcomesBetween(firstIndex: number, lastIndex: number): Iterable<Uint8Array> {
     return this.#records.blocks(firstIndex, lastIndex);
   }
 
   /**
-   * Takes in outcomes up to `lastIndex` that another cache gave, one behind the other; they count
-   * as completed now. An outcome that is known here already stays; a write under way gives way,
-   * since its entry is never applied here. Returns their number, or undefined: these bytes are no
-   * outcomes.
+   * Loads another cache's serialized results up to `lastIndex`, as if completed now. Known results
+   * are kept; a pending write is replaced, since its entry will never be applied here. Returns the
+   * number of records, or undefined if the bytes are malformed.
    */
   restore(bytes: Uint8Array, lastIndex: number, nowMs: number): number | undefined {
     let count = 0;

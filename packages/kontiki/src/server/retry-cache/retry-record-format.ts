@@ -1,7 +1,7 @@
 import type { CallId } from '../../protocol/ids.js';
 import type { WriteResult } from '../shared/write-result.js';
 
-/** An outcome as it is kept. */
+/** A write result in its stored form. */
 export interface PackedResult {
   readonly logIndex: number;
   readonly kind: ResultKind;
@@ -12,7 +12,7 @@ export interface PackedResult {
 export const ResultKind = { NOTHING: 0, MESSAGE: 1, FAILURE: 2 } as const;
 export type ResultKind = (typeof ResultKind)[keyof typeof ResultKind];
 
-/** An outcome in a file, and whose it is. */
+/** A result in a file, with the call that it belongs to. */
 export interface RetryRecord extends PackedResult {
   readonly clientId: Uint8Array;
   readonly callId: CallId;
@@ -31,8 +31,8 @@ const NO_BYTES = new Uint8Array(0);
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** The body of a failure without class and message: what the write was answered is not known. */
-export const ANSWER_GONE = encoder.encode('["",""]');
+/** A failure body with an empty class and message, which means that the reply is unknown. */
+export const REPLY_GONE = encoder.encode('["",""]');
 
 export function packResult({ logIndex, message, failure }: WriteResult): PackedResult {
   if (failure !== undefined) {
@@ -43,7 +43,7 @@ export function packResult({ logIndex, message, failure }: WriteResult): PackedR
   return { logIndex, kind: ResultKind.MESSAGE, body: message };
 }
 
-/** The message is a copy. When the answer is gone, a failure says so. */
+/** Copies the message. If the reply is gone, returns a failure that says so. */
 export function unpackResult({ logIndex, kind, body }: PackedResult): WriteResult {
   if (kind !== ResultKind.FAILURE) {
     const message = kind === ResultKind.MESSAGE ? body.slice() : undefined;
@@ -51,22 +51,22 @@ export function unpackResult({ logIndex, kind, body }: PackedResult): WriteResul
   }
   const failure = failureOf(body);
   const isGone = failure.causeClass === '' && failure.causeMessage === '';
-  return { logIndex, message: undefined, failure: isGone ? answerGone(logIndex) : failure };
+  return { logIndex, message: undefined, failure: isGone ? replyGone(logIndex) : failure };
 }
 
-function answerGone(logIndex: number): { causeClass: string; causeMessage: string } {
+function replyGone(logIndex: number): { causeClass: string; causeMessage: string } {
   const causeMessage =
-    `the write was carried out as entry ${logIndex}, but its answer is gone: servers keep only ` +
-    'the newest 64 MB of answers for repeated requests, and a crash may take the last ones';
+    `the write was applied as entry ${logIndex}, but its reply is gone: servers keep only ` +
+    'the newest 64 MB of replies for retries, and a crash may lose the most recent ones';
   return { causeClass: 'java.io.IOException', causeMessage };
 }
 
-/** Bytes of a record with such a body. */
+/** The size of a record with this body. */
 export function recordBytes(body: Uint8Array): number {
   return HEAD_BYTES + body.length;
 }
 
-/** Records that are written one behind the other. */
+/** A buffer of consecutive records. */
 export class RecordBlock {
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
@@ -77,7 +77,7 @@ export class RecordBlock {
     this.#view = new DataView(this.#bytes.buffer);
   }
 
-  /** What was written. */
+  /** The bytes written so far. */
   get content(): Uint8Array {
     return this.#bytes.subarray(0, this.#end);
   }
@@ -87,8 +87,8 @@ export class RecordBlock {
   }
 
   /**
-   * Client id (16 bytes), call id (f64 or i64), log index (f64), length of the rest (u32), flags
-   * (u8), and the rest: the body.
+   * Appends a record: client id (16 bytes), call id (f64 or i64), log index (f64), body length
+   * (u32), flags (u8), body.
    */
   add(clientId: Uint8Array, callId: CallId, { logIndex, kind, body }: PackedResult): void {
     const at = this.#end;
@@ -104,7 +104,7 @@ export class RecordBlock {
   }
 }
 
-/** The record that begins at `at`, with views of the bytes; undefined when there is none. */
+/** Parses the record at `at` without copying; undefined if there is no valid record. */
 export function readRecord(bytes: Uint8Array, at: number): RetryRecord | undefined {
   if (at + HEAD_BYTES > bytes.length) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

@@ -13,61 +13,60 @@ import {
   IS_HEAD,
   isHeadOf,
   LONG,
-  OUTCOME_BYTES,
-  OUTCOME_HEAD,
-  OUTCOME_LENGTH,
-  OUTCOME_LOG_INDEX,
-  outcomesFrom,
-  placeOf,
-  withoutAnswers,
+  positionOf,
+  RESULT_BYTES,
+  RESULT_HEAD,
+  RESULT_LENGTH,
+  RESULT_LOG_INDEX,
+  resultsFrom,
+  withoutReplies,
 } from './retry-chunk.js';
 import { type PackedResult, RecordBlock, recordBytes } from './retry-record-format.js';
 
 /**
- * Chunk ids and places of heads in a chunk make one number, which must stay exact for as long as a
- * server runs: more than 2^36 chunks, at least a hundred years.
+ * A chunk id and a head offset combine into one address, which must stay an exact integer for the
+ * life of a server. That allows more than 2^36 chunks, or at least a hundred years.
  */
 const ADDRESS_BASE = 2 ** 16;
 const FIRST_CHUNK_BYTES = 1024;
-/** Places are two bytes. Only a chunk with a single large outcome is longer. */
+/** Offsets are 16 bits. Only a chunk with a single large result is longer. */
 const LARGEST_CHUNK_BYTES = 64 * 1024;
 const FILE_BLOCK_BYTES = 256 * 1024;
-/** All of it is written before each snapshot. */
-const ANSWERS_MAX_BYTES = 64 * 1024 * 1024;
-/** Between log indices in a chunk, which has room for a third as many outcomes. */
+/** Bounded because all of it is written before each snapshot. */
+const REPLIES_MAX_BYTES = 64 * 1024 * 1024;
+/** The maximum log index delta within a chunk, which can hold a third as many results. */
 const MAX_DISTANCE = 2 ** 15 - 1;
 
 /**
- * Outcomes of writes, packed into chunks of bytes, because each server keeps one for each entry of
- * the last minute. Chunks are dropped whole when all that is in them is old.
- * When the answers in them take too much, the oldest go before their time: what stays says that the
- * write was carried out.
+ * Write results packed into byte chunks, because each server keeps one for every entry of the last
+ * minute. A chunk is dropped once everything in it has expired. If the reply bodies exceed the
+ * limit, the oldest are dropped early, leaving only a record that the write was applied.
  */
 export class RetryRecords {
   readonly #chunks = new Map<number, Chunk>();
-  /** By hash of the first call and the client: address of a head plus one. */
+  /** Maps the hash of a head's client and first call to the head's address plus one. */
   readonly #heads = new CallTable();
   readonly #generationMs: number;
   #current: Chunk | undefined;
   #nextId: number;
-  /** Of all chunks together. */
-  #answerBytes = 0;
-  /** No chunk before this one has answers. */
-  #firstWithAnswers: number;
+  /** The total over all chunks. */
+  #replyBytes = 0;
+  /** The id of the first chunk that may still have reply bodies. */
+  #firstWithReplies: number;
   #size = 0;
 
-  /** `firstId`: as if it had had so many chunks already. */
+  /** `firstId` is the id of the first chunk. */
   constructor(expiryMs: number, firstId = 0) {
     this.#generationMs = Math.max(1, expiryMs / 8);
     this.#nextId = firstId;
-    this.#firstWithAnswers = firstId;
+    this.#firstWithReplies = firstId;
   }
 
   get size(): number {
     return this.#size;
   }
 
-  /** Bytes that all of it takes. */
+  /** The total memory use in bytes. */
   get sizeBytes(): number {
     let sum = this.#heads.sizeBytes;
     for (const chunk of this.#chunks.values()) sum += chunk.bytes.length;
@@ -84,48 +83,48 @@ export class RetryRecords {
     return this.#chunkWith(clientId, callId) !== undefined;
   }
 
-  /** The body is a view. */
+  /** Returns a call's result. The body is a view. */
   read(clientId: Uint8Array, callId: CallId): PackedResult | undefined {
     const address = this.#chunkWith(clientId, callId);
     if (address === undefined) return undefined;
     const chunk = this.#chunks.get(Math.floor(address / ADDRESS_BASE)) as Chunk;
     const head = address % ADDRESS_BASE;
-    const place = placeOf(callId);
-    for (const outcome of outcomesFrom(chunk, head)) {
-      if (outcome.head === head && outcome.place === place) return outcome;
+    const position = positionOf(callId);
+    for (const result of resultsFrom(chunk, head)) {
+      if (result.head === head && result.position === position) return result;
     }
     return undefined;
   }
 
-  /** Keeps the outcome of a call that has none here. */
-  write(clientId: Uint8Array, callId: CallId, outcome: PackedResult, nowMs: number): void {
-    const { logIndex, kind, body } = outcome;
+  /** Stores the result of a call that has none yet. */
+  write(clientId: Uint8Array, callId: CallId, result: PackedResult, nowMs: number): void {
+    const { logIndex, kind, body } = result;
     const lengthBytes = body.length < LONG ? 0 : 4;
-    const sizeBytes = OUTCOME_BYTES + lengthBytes + body.length;
+    const sizeBytes = RESULT_BYTES + lengthBytes + body.length;
     const chunk = this.#chunkFor(HEAD_BYTES + sizeBytes, logIndex, nowMs);
     const head = this.#headIn(chunk, clientId, callId);
-    const place = placeOf(callId);
+    const position = positionOf(callId);
     const { bytes, view, used } = chunk;
-    const bits = head + HEAD_CALLS + (place >> 3);
-    bytes[bits] = (bytes[bits] ?? 0) | (1 << (place & 7));
-    bytes[used] = (kind << 6) | place;
-    view.setUint16(used + OUTCOME_HEAD, head);
-    view.setInt16(used + OUTCOME_LOG_INDEX, logIndex - chunk.firstLogIndex);
-    bytes[used + OUTCOME_LENGTH] = lengthBytes === 0 ? body.length : LONG;
-    if (lengthBytes > 0) view.setUint32(used + OUTCOME_BYTES, body.length);
-    bytes.set(body, used + OUTCOME_BYTES + lengthBytes);
+    const bits = head + HEAD_CALLS + (position >> 3);
+    bytes[bits] = (bytes[bits] ?? 0) | (1 << (position & 7));
+    bytes[used] = (kind << 6) | position;
+    view.setUint16(used + RESULT_HEAD, head);
+    view.setInt16(used + RESULT_LOG_INDEX, logIndex - chunk.firstLogIndex);
+    bytes[used + RESULT_LENGTH] = lengthBytes === 0 ? body.length : LONG;
+    if (lengthBytes > 0) view.setUint32(used + RESULT_BYTES, body.length);
+    bytes.set(body, used + RESULT_BYTES + lengthBytes);
     chunk.used += sizeBytes;
-    chunk.outcomes++;
+    chunk.results++;
     chunk.lastWriteMs = nowMs;
-    chunk.answerBytes += body.length;
-    this.#answerBytes += body.length;
+    chunk.replyBytes += body.length;
+    this.#replyBytes += body.length;
     this.#size++;
-    if (this.#answerBytes > ANSWERS_MAX_BYTES) this.#dropAnswers();
+    if (this.#replyBytes > REPLIES_MAX_BYTES) this.#dropReplies();
   }
 
   /**
-   * Outcomes of entries `firstIndex` to `lastIndex` in the form that files have, from the oldest
-   * on, about so many bytes at a time and at least one; what is written meanwhile may be left out.
+   * Yields the results from `firstIndex` to `lastIndex` in file format, oldest first, in blocks of
+   * about `blockBytes` and at least one record. Results added meanwhile may be omitted.
    */
   *blocks(
     firstIndex: number,
@@ -135,15 +134,15 @@ export class RetryRecords {
     let block = new RecordBlock(blockBytes);
     for (const chunk of this.#chunks.values()) {
       if (chunk.firstLogIndex + MAX_DISTANCE < firstIndex) continue;
-      for (const outcome of outcomesFrom(chunk, 0)) {
-        if (outcome.logIndex < firstIndex || outcome.logIndex > lastIndex) continue;
-        const { head, place, body } = outcome;
+      for (const result of resultsFrom(chunk, 0)) {
+        if (result.logIndex < firstIndex || result.logIndex > lastIndex) continue;
+        const { head, position, body } = result;
         if (!block.hasCapacityFor(body)) {
           if (block.content.length > 0) yield block.content;
           block = new RecordBlock(Math.max(blockBytes, recordBytes(body)));
         }
         const clientId = chunk.bytes.subarray(head + 1, head + HEAD_BASE);
-        block.add(clientId, callIdAt(chunk, head, place), outcome);
+        block.add(clientId, callIdAt(chunk, head, position), result);
       }
     }
     if (block.content.length > 0) yield block.content;
@@ -155,23 +154,25 @@ export class RetryRecords {
       if (chunk.lastWriteMs >= beforeMs) break;
       for (const head of headsIn(chunk)) this.#removeHead(chunk, head);
       this.#chunks.delete(chunk.id);
-      this.#answerBytes -= chunk.answerBytes;
-      this.#firstWithAnswers = Math.max(this.#firstWithAnswers, chunk.id + 1);
-      this.#size -= chunk.outcomes;
+      this.#replyBytes -= chunk.replyBytes;
+      this.#firstWithReplies = Math.max(this.#firstWithReplies, chunk.id + 1);
+      this.#size -= chunk.results;
       if (chunk === this.#current) this.#current = undefined;
     }
   }
 
-  /** The oldest first; the newest is the one that is asked for again, if any, and stays. */
-  #dropAnswers(): void {
-    while (this.#answerBytes > ANSWERS_MAX_BYTES && this.#firstWithAnswers + 1 < this.#nextId) {
-      const chunk = this.#chunks.get(this.#firstWithAnswers++);
+  /**
+   * Drops reply bodies, oldest first. The newest chunk is kept: it is the likeliest to be retried.
+   */
+  #dropReplies(): void {
+    while (this.#replyBytes > REPLIES_MAX_BYTES && this.#firstWithReplies + 1 < this.#nextId) {
+      const chunk = this.#chunks.get(this.#firstWithReplies++);
       if (chunk === undefined) continue;
-      this.#answerBytes -= chunk.answerBytes;
+      this.#replyBytes -= chunk.replyBytes;
       const start = chunk.id * ADDRESS_BASE;
-      // All are looked up first: a new place may be the old one of another head.
+      // Look up all slots first: one head's new offset may be another's old one.
       const moves: [slot: number, value: number][] = [];
-      const smaller = withoutAnswers(chunk, (from, to) => {
+      const smaller = withoutReplies(chunk, (from, to) => {
         moves.push([this.#slotOf(chunk, from), start + to + 1]);
       });
       for (const [slot, value] of moves) this.#heads.replaceAt(slot, value);
@@ -184,7 +185,7 @@ export class RetryRecords {
     if (slot >= 0) this.#heads.removeAt(slot);
   }
 
-  /** Where the address of a head is; -1 when it is nowhere. */
+  /** The table slot that holds a head's address, or -1. */
   #slotOf(chunk: Chunk, head: number): number {
     const hash = hashOfCall(chunk.bytes, callIdAt(chunk, head, 0), head + 1);
     const value = chunk.id * ADDRESS_BASE + head + 1;
@@ -193,22 +194,22 @@ export class RetryRecords {
     return slot;
   }
 
-  /** Address of the head whose chunk holds the outcome of the call. */
+  /** The address of the head whose chunk holds the call's result. */
   #chunkWith(clientId: Uint8Array, callId: CallId): number | undefined {
-    const place = placeOf(callId);
+    const position = positionOf(callId);
     const hash = hashOfCall(clientId, firstOf(callId));
     for (let slot = this.#heads.first(hash); slot >= 0; slot = this.#heads.next(slot, hash)) {
       const address = this.#heads.valueAt(slot) - 1;
       const chunk = this.#chunks.get(Math.floor(address / ADDRESS_BASE));
       const head = address % ADDRESS_BASE;
       if (chunk === undefined || !isHeadOf(chunk, head, clientId, callId)) continue;
-      const bits = chunk.bytes[head + HEAD_CALLS + (place >> 3)] ?? 0;
-      if ((bits & (1 << (place & 7))) !== 0) return address;
+      const bits = chunk.bytes[head + HEAD_CALLS + (position >> 3)] ?? 0;
+      if ((bits & (1 << (position & 7))) !== 0) return address;
     }
     return undefined;
   }
 
-  /** The head for the call in this chunk, which has room for one. */
+  /** Finds or adds the call's head in a chunk, which must have space for one. */
   #headIn(chunk: Chunk, clientId: Uint8Array, callId: CallId): number {
     const first = firstOf(callId);
     const hash = hashOfCall(clientId, first);
@@ -238,7 +239,7 @@ export class RetryRecords {
     ) {
       return current;
     }
-    // As large as the last one got, and twice that: few writes take little, many few chunks.
+    // Twice the previous chunk's use: small chunks under light load, few under heavy load.
     const wanted = Math.max(FIRST_CHUNK_BYTES, (current?.used ?? 0) * 2);
     const bytes = new Uint8Array(Math.max(sizeBytes, Math.min(LARGEST_CHUNK_BYTES, wanted)));
     const chunk: Chunk = {
@@ -246,8 +247,8 @@ export class RetryRecords {
       bytes,
       view: new DataView(bytes.buffer),
       used: 0,
-      outcomes: 0,
-      answerBytes: 0,
+      results: 0,
+      replyBytes: 0,
       startedMs: nowMs,
       lastWriteMs: nowMs,
       firstLogIndex: logIndex,

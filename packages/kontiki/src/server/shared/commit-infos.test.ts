@@ -45,17 +45,17 @@ test('merging keeps the maximum, and decodes a repeated peer once', () => {
   assert.equal(decoded, 1);
 });
 
-test('what the first message tells stays known', () => {
+test('the commit index of the first message is remembered', () => {
   const infos = create('n0');
   infos.merge([]);
-  assert.equal(infos.firstTold, undefined);
+  assert.equal(infos.firstReceived, undefined);
   const server = codec.encode(peers[2] as RaftPeer);
   infos.merge([{ server, commitIndex: 9 }]);
   infos.merge([{ server, commitIndex: 10 }]);
-  assert.equal(infos.firstTold, 9);
+  assert.equal(infos.firstReceived, 9);
 });
 
-test('a list is made anew only after a change', () => {
+test('a list is rebuilt only after a change', () => {
   const infos = create('n0');
   infos.update('n0', 1);
   const before = infos.list;

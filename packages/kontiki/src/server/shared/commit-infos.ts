@@ -5,26 +5,26 @@ import type { RaftPeerId } from '../../protocol/ids.js';
 import type { RaftPeer } from '../../protocol/peer.js';
 import type { CommitInfo } from '../../protocol/requests.js';
 
-/** Between peers and their serialized form. */
+/** Serializes and parses peers. */
 export interface PeerCodec {
   encode(peer: RaftPeer): Uint8Array;
   decode(bytes: Uint8Array): RaftPeer;
 }
 
 /**
- * The greatest commit index that was heard of each server. The lists that
- * ride in messages are made anew only when a number changed, and are never changed once given out.
+ * The highest known commit index of each server. The lists sent in messages are rebuilt only when
+ * an index changes, and are immutable once returned.
  */
 export class CommitInfos {
   readonly #self: RaftPeerId;
   readonly #codec: PeerCodec;
   readonly #known = new Map<RaftPeerId, number>();
-  #firstTold: number | undefined;
+  #firstReceived: number | undefined;
   #peers: readonly RaftPeer[] = [];
   #encoded: readonly Uint8Array[] = [];
   #list: readonly CommitInfo[] | undefined;
   #messages: readonly CommitInfoMessage[] | undefined;
-  /** Serialized peers that were seen, by place in the message: they repeat in every one. */
+  /** Decoded peers by position in the message, cached because every message repeats them. */
   readonly #seen: { readonly bytes: Uint8Array; readonly id: RaftPeerId }[] = [];
 
   constructor(self: RaftPeerId, codec: PeerCodec) {
@@ -32,7 +32,7 @@ export class CommitInfos {
     this.#codec = codec;
   }
 
-  /** The members of the group, self first. */
+  /** Sets the group's members. This server is listed first. */
   setConfiguration(configuration: RaftConfiguration): void {
     const all = allPeers(configuration);
     const self = all.filter((peer) => peer.id === this.#self);
@@ -41,16 +41,16 @@ export class CommitInfos {
     this.#changed();
   }
 
-  /** Keeps the maximum. */
+  /** Raises a server's commit index; lower values are ignored. */
   update(id: RaftPeerId, commitIndex: number): void {
     if (commitIndex <= (this.#known.get(id) ?? -1)) return;
     this.#known.set(id, commitIndex);
     this.#changed();
   }
 
-  /** How far the group was when a leader was first heard since the start; undefined before. */
-  get firstTold(): number | undefined {
-    return this.#firstTold;
+  /** The group's commit index in the first message from a leader since the start, if any. */
+  get firstReceived(): number | undefined {
+    return this.#firstReceived;
   }
 
   /** Merges the list of a message. Throws what the decoder throws on a malformed peer. */
@@ -65,8 +65,8 @@ export class CommitInfos {
       }
       this.update(seen.id, message.commitIndex);
     }
-    if (this.#firstTold !== undefined || messages.length === 0) return;
-    this.#firstTold = Math.max(...messages.map(({ commitIndex }) => commitIndex));
+    if (this.#firstReceived !== undefined || messages.length === 0) return;
+    this.#firstReceived = Math.max(...messages.map(({ commitIndex }) => commitIndex));
   }
 
   /** Commit index known of a server, -1 if none. */
@@ -81,12 +81,12 @@ export class CommitInfos {
 
   get list(): readonly CommitInfo[] {
     this.#list ??= this.#peers
-      .filter((peer) => this.#isTold(peer))
+      .filter((peer) => this.#isListed(peer))
       .map((server) => ({ server, commitIndex: this.of(server.id) }));
     return this.#list;
   }
 
-  /** The same with all members; those of whom nothing was heard have -1. */
+  /** Like `list`, but includes members with an unknown commit index, as -1. */
   get listOfAll(): readonly CommitInfo[] {
     return this.#peers.map((server) => ({ server, commitIndex: this.of(server.id) }));
   }
@@ -96,7 +96,7 @@ export class CommitInfos {
       const messages: CommitInfoMessage[] = [];
       this.#peers.forEach((peer, i) => {
         const server = this.#encoded[i];
-        if (server === undefined || !this.#isTold(peer)) return;
+        if (server === undefined || !this.#isListed(peer)) return;
         messages.push({ server, commitIndex: this.of(peer.id) });
       });
       this.#messages = messages;
@@ -104,7 +104,7 @@ export class CommitInfos {
     return this.#messages;
   }
 
-  #isTold(peer: RaftPeer): boolean {
+  #isListed(peer: RaftPeer): boolean {
     return peer.id === this.#self || this.#known.has(peer.id);
   }
 

@@ -18,7 +18,7 @@ test('all items are seen, no more than the limit at a time', async () => {
   assert.equal(most, 3);
 });
 
-test('after a failure nothing is begun, and what is under way goes on', async () => {
+test('after a failure no action is started, and those in flight continue', async () => {
   const begun: number[] = [];
   const run = inParallel([1, 2, 3, 4, 5], 2, async (item) => {
     begun.push(item);
@@ -32,7 +32,7 @@ test('after a failure nothing is begun, and what is under way goes on', async ()
   assert.deepEqual(begun, [1, 2]);
 });
 
-test('jobs take turns, and a failed one gives its turn on', async () => {
+test('jobs queue for permits, and a failed job releases its permit', async () => {
   const turns = new Semaphore(2);
   let running = 0;
   let most = 0;

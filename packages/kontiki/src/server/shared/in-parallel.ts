@@ -1,4 +1,4 @@
-/** Has at most `limit` jobs at work at once; others wait for their turn. */
+/** Runs at most `limit` jobs at once and queues the rest. */
 export class Semaphore {
   readonly #limit: number;
   readonly #waiting: (() => void)[] = [];
@@ -8,7 +8,7 @@ export class Semaphore {
     this.#limit = limit;
   }
 
-  /** Settles as the job does. */
+  /** Runs `job` once a permit is free, and returns its result. */
   async take<T>(job: () => Promise<T>): Promise<T> {
     if (this.#running >= this.#limit) {
       await new Promise<void>((resolve) => this.#waiting.push(resolve));
@@ -24,8 +24,8 @@ export class Semaphore {
 }
 
 /**
- * Carries out `action` for each item, at most `limit` at a time, in their order. Rejects at the
- * first failure: no further one is begun, those under way go on.
+ * Runs `action` on each item in order, at most `limit` at a time. Rejects on the first failure: no
+ * further action is started, and those in flight continue.
  */
 export async function inParallel<T>(
   items: Iterable<T>,

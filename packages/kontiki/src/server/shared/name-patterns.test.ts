@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NamePatterns } from './name-patterns.js';
 
-test('patterns are whole names, in any case', () => {
+test('patterns match whole names, case-insensitively', () => {
   const patterns = new NamePatterns(['*.raft.example', 'Alice', 'a+b']);
   assert.equal(patterns.matches(['x', 'n1.RAFT.example']), true);
   assert.equal(patterns.matches(['alice']), true);

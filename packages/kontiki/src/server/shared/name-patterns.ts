@@ -1,6 +1,6 @@
-/** Names of certificates, as `kontiki.access.*` gives them: `*` stands for any characters. */
+/** The certificate name patterns of `kontiki.access.*`. `*` matches any characters. */
 export class NamePatterns {
-  /** Everybody is meant, also who has no certificate. */
+  /** True if every caller matches, even one without a certificate. */
   readonly isAny: boolean;
   readonly #patterns: readonly RegExp[];
 
@@ -12,7 +12,7 @@ export class NamePatterns {
     });
   }
 
-  /** True when one of the names fits one of the patterns. */
+  /** True if any of the names matches any pattern. */
   matches(names: readonly string[]): boolean {
     return this.isAny || names.some((name) => this.#patterns.some((one) => one.test(name)));
   }

@@ -2,8 +2,8 @@ import type { RaftClientReply } from '../../protocol/requests.js';
 import type { ReplySink } from '../../rpc/ratis/server/handler.js';
 
 /**
- * Replies that wait for somebody who may never answer: the state machine, or another server. When
- * the division closes they are given without (spec: consensus 1.4).
+ * Requests waiting on the state machine or another server, which may never respond. They are failed
+ * when the division closes (spec: consensus 1.4).
  */
 export class OpenReplies {
   readonly #open = new Set<ReplySink>();
@@ -12,7 +12,7 @@ export class OpenReplies {
     return this.#open.size;
   }
 
-  /** A sink that takes one answer, from whoever comes first. */
+  /** Wraps a sink so that only the first reply or failure reaches it. */
   add(sink: ReplySink): ReplySink {
     const open: ReplySink = {
       onReply: (reply: RaftClientReply) => {

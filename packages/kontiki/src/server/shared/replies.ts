@@ -12,7 +12,7 @@ import type { CommitInfo, RaftClientReply, RaftClientRequest } from '../../proto
 import { stateMachineExceptionOf } from './state-machine-results.js';
 import type { WriteResult } from './write-result.js';
 
-/** Ids that a reply repeats. */
+/** The ids that a reply echoes. */
 export type ReplyIds = Pick<RaftClientRequest, 'clientId' | 'callId'>;
 
 /** Builds the replies of one division. */
@@ -37,17 +37,14 @@ export class Replies {
     return this.#reply(ids, false, undefined, exception, logIndex, this.#commitInfos());
   }
 
-  /** Success false without an exception: the answer to a DUMMY watch. */
+  /** The reply to a DUMMY watch: unsuccessful, but without an exception. */
   empty(ids: ReplyIds): RaftClientReply {
     return this.#reply(ids, false, undefined, undefined, 0, []);
   }
 
-  /**
-   * The reply to a write that was applied, the same whenever it is asked for, but for
-   * the commit infos, which are those of now.
-   */
-  ofResult(ids: ReplyIds, outcome: WriteResult): RaftClientReply {
-    const { failure } = outcome;
+  /** The reply to an applied write. It is identical on every retry, except for the commit infos. */
+  ofResult(ids: ReplyIds, result: WriteResult): RaftClientReply {
+    const { failure } = result;
     const exception =
       failure === undefined
         ? undefined
@@ -55,14 +52,14 @@ export class Replies {
     return this.#reply(
       ids,
       exception === undefined,
-      outcome.message,
+      result.message,
       exception,
-      outcome.logIndex,
+      result.logIndex,
       this.#commitInfos(),
     );
   }
 
-  /** A write that was applied, but not replicated as far as the client asked. */
+  /** Combines an applied write's reply with the result of waiting for its replication level. */
   withWatch(write: RaftClientReply, watch: RaftClientReply): RaftClientReply {
     return {
       ...write,
@@ -76,7 +73,7 @@ export class Replies {
     return new LeaderNotReadyException(this.#memberId, this.#selfId, this.#groupId.bytes);
   }
 
-  /** Names leader and voters, unless the division does not run. */
+  /** Includes the leader and the voters, unless the division is not running. */
   notLeader(
     isRunning: boolean,
     leaderId: RaftPeerId | undefined,
@@ -96,8 +93,8 @@ export class Replies {
   }
 
   /**
-   * An error of the state machine as the client gets it. A Java client makes an object of the class
-   * again, so one that Java knows goes by Java's name.
+   * Converts a state machine error for the client. A Ratis client instantiates the named class, so
+   * exceptions that exist in Ratis are sent under their Java names.
    */
   stateMachineException(error: Error): StateMachineException {
     const own = stateMachineExceptionOf(error);

@@ -32,7 +32,7 @@ function peerOf(deps: RoleInfoDependencies, id: string): RaftPeer | undefined {
   return allPeers(deps.engine.configuration).find((peer) => peer.id === id);
 }
 
-/** What a division says of its role (spec: consensus 1.5). */
+/** Describes a division's role (spec: consensus 1.5). */
 export function roleInfoOf(deps: RoleInfoDependencies): RoleInfo {
   const { engine, selfId } = deps;
   const nowMs = deps.nowMs();
@@ -64,7 +64,7 @@ export function roleInfoOf(deps: RoleInfoDependencies): RoleInfo {
   };
 }
 
-/** How far the division's log got. */
+/** Describes the positions of a division's log. */
 export function logInfoOf(deps: RoleInfoDependencies): LogInfo {
   const { engine, log, stateMachine } = deps;
   const at = (index: number) => {

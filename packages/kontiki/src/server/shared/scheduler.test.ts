@@ -10,7 +10,7 @@ function wakeup(name: string, calls: string[]): Wakeup {
   return { wakeAtMs: 0, heapIndex: -1, onWakeup: (nowMs) => void calls.push(`${name}@${nowMs}`) };
 }
 
-test('wake-ups come in the order of their times, with one timer set', () => {
+test('wakeups fire in time order from a single timer', () => {
   const manual = new ManualRuntime();
   const scheduler = new Scheduler(manual.runtime);
   const calls: string[] = [];
@@ -22,7 +22,7 @@ test('wake-ups come in the order of their times, with one timer set', () => {
   assert.equal(manual.timers.length, 0);
 });
 
-test('a wake-up can be moved and taken away', () => {
+test('a wakeup can be rescheduled and cancelled', () => {
   const manual = new ManualRuntime();
   const scheduler = new Scheduler(manual.runtime);
   const calls: string[] = [];
@@ -49,7 +49,7 @@ test('E-2: a timer that fires late lets waiting input be read first', () => {
   assert.deepEqual(calls, ['a@500']);
 });
 
-test('other threads are told when this one means to be back, and that it is there', () => {
+test('I/O threads learn that this thread is alive and when it will run next', () => {
   const manual = new ManualRuntime();
   const told: number[] = [];
   const afterInput: (() => void)[] = [];

@@ -1,29 +1,31 @@
 import type { Runtime, Timer } from '../../common/runtime.js';
 
-/** Something that is to be woken at a time; lives in one scheduler. */
+/** A timed callback that belongs to one scheduler. */
 export interface Wakeup {
-  /** Called once the time is reached; it has no time set then. */
+  /** Called when the time is reached; the wakeup is then no longer scheduled. */
   onWakeup(nowMs: number): void;
-  /** For the scheduler only: the time, and the place in its heap (-1: none). */
+  /** For the scheduler only: the due time, and the heap position (-1 if not scheduled). */
   wakeAtMs: number;
   heapIndex: number;
 }
 
-/** What the scheduler needs of the threads that have the sockets. */
+/** What the scheduler uses of the I/O threads. */
 export interface SchedulerThreads {
-  /** Calls `callback` once the input that waits was read. */
+  /** Calls `callback` once pending input has been read. */
   afterInput(callback: () => void): void;
-  /** This thread is there, and means to be so again at `atMs`, or at once when that is past. */
+  /**
+   * Reports that this thread is alive and expects to run again at `atMs`, or now if that is past.
+   */
   backAt(atMs: number): void;
 }
 
-/** A timer that is late by more than this lets input that waited be read first (spec: E-2, 1.7). */
+/** If a timer is later than this, pending input is read first (spec: E-2, 1.7). */
 const LATE_MS = 10;
 
 /**
- * One timer for all divisions of a server: a heap of wake-ups, and a single timer of the runtime
- * for the earliest. A wake-up that comes late, because something blocked the thread, is put off
- * until the input that waited has been read.
+ * One timer for all divisions of a server: a heap of wakeups and a single runtime timer for the
+ * earliest. A wakeup that is late because the thread was blocked is deferred until pending input
+ * has been read.
  */
 export class Scheduler {
   readonly #runtime: Runtime;
@@ -34,7 +36,7 @@ export class Scheduler {
   #deferred = false;
   #closed = false;
 
-  /** Without `threads` the sockets are in this one. */
+  /** Without `threads`, the sockets are served by this thread. */
   constructor(
     runtime: Runtime,
     threads: SchedulerThreads = {
@@ -50,7 +52,7 @@ export class Scheduler {
     return this.#runtime.clock.nowMs();
   }
 
-  /** Sets, moves, or (Infinity) takes away the time of `wakeup`. */
+  /** Schedules or reschedules `wakeup`; Infinity cancels it. */
   set(wakeup: Wakeup, atMs: number): void {
     if (this.#closed || (wakeup.heapIndex >= 0 && wakeup.wakeAtMs === atMs)) return;
     if (atMs === Number.POSITIVE_INFINITY) {
@@ -89,7 +91,7 @@ export class Scheduler {
 
   #arm(): void {
     this.#setTimer();
-    // Without a timer there is something to do now.
+    // No timer means that there is work to do now.
     this.#threads.backAt(this.#timer === undefined ? 0 : this.#timerAtMs);
   }
 

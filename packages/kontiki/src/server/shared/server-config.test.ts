@@ -8,7 +8,7 @@ function pieceBytes(options: RaftOptions): number {
   return readServerConfig(RaftProperties.from(options)).snapshot.install.chunkSizeMaxBytes;
 }
 
-test('pieces of snapshots fit into messages', () => {
+test('snapshot chunks fit into messages', () => {
   assert.equal(pieceBytes({}), 16 << 20);
   assert.equal(pieceBytes({ 'raft.grpc.message.size.max': '8MB' }), (8 << 20) - (64 << 10));
   const key = 'raft.server.log.appender.snapshot.chunk.size.max';

@@ -9,37 +9,34 @@ import type { RaftLogConfig } from '../../storage/types.js';
 import type { AccessRules } from './access-rules.js';
 import { NamePatterns } from './name-patterns.js';
 
-/**
- * Everything that a server reads from its configuration, with types; milliseconds, bytes and
- * counts.
- */
+/** A server's settings in typed form. Units are milliseconds, bytes and counts. */
 export interface ServerConfig {
   readonly engine: EngineConfig;
   readonly log: RaftLogConfig;
   readonly transport: TransportLimits;
   readonly snapshot: SnapshotConfig;
   readonly listeners: ListenerConfig;
-  /** Of each listener. */
+  /** Per listener. */
   readonly connectionsMax: number;
   readonly inboundBytesMax: number;
-  /** Threads that serve connections; 0 is the calling one. */
+  /** The number of I/O threads; 0 serves connections on the calling thread. */
   readonly ioThreads: number;
-  /** Who may have which role; read for each call. */
+  /** The access rules of each role, read on every call. */
   readonly access: AccessRules;
-  /** Metrics and health over HTTP; a port of -1 is none. */
+  /** The HTTP endpoint for metrics and health; port -1 disables it. */
   readonly monitoring: { readonly host: string | undefined; readonly port: number };
   readonly storageDirs: readonly string[];
   readonly freeSpaceMinBytes: number;
-  /** Undefined: beside the groups of the same volume. */
+  /** If undefined, removed groups stay on their own volume, next to the other groups. */
   readonly removedGroupsDir: string | undefined;
-  /** A pause of the process beyond it closes the server. */
+  /** A process pause longer than this closes the server. */
   readonly closeThresholdMs: number;
   /** How long a closing group waits for its state machine. */
   readonly closeTimeoutMs: number;
   readonly readOption: 'DEFAULT' | 'LINEARIZABLE';
   readonly readTimeoutMs: number;
   readonly readIndexType: 'COMMIT_INDEX' | 'APPLIED_INDEX' | 'REPLIED_INDEX';
-  /** How often held replies go out, with REPLIED_INDEX. */
+  /** How often batched replies are sent with REPLIED_INDEX. */
   readonly repliedIndexBatchIntervalMs: number;
   readonly writeIndexExpiryMs: number;
   readonly writeElementLimit: number;
@@ -50,24 +47,24 @@ export interface ServerConfig {
   readonly retryCacheExpiryMs: number;
   readonly rpcRequestTimeoutMs: number;
   readonly appendByteLimit: number;
-  /** 0 is no limit. */
+  /** 0 means no limit. */
   readonly appendElementLimit: number;
   readonly heartbeatChannel: boolean;
-  /** Connections for entries to each peer, and how groups are spread over them. */
+  /** The number of connections to each peer for entries, and how groups are spread over them. */
   readonly appendConnections: number;
   readonly connectionPolicy: ConnectionPolicy;
-  /** The log is in memory only. */
+  /** True if the log is kept in memory only. */
   readonly useMemoryLog: boolean;
 }
 
-/** Heartbeats may leave this part of the time-out early, to meet those of other groups. */
+/** Heartbeats may be sent early by the timeout divided by this, to align with other groups'. */
 const HEARTBEAT_SLACK_PARTS = 16;
-/** What a message with a piece of a snapshot has beside its data: names, above all. */
-const PIECE_HEAD_MAX_BYTES = 64 * 1024;
-/** Smaller pieces are for those who ask for them. */
-const PIECE_MIN_BYTES = 64 * 1024;
+/** Space reserved in a snapshot chunk message for everything but the data, mainly names. */
+const CHUNK_HEAD_MAX_BYTES = 64 * 1024;
+/** Chunks are smaller than this only if explicitly configured. */
+const CHUNK_MIN_BYTES = 64 * 1024;
 
-/** When snapshots are taken, and what is purged after. */
+/** When snapshots are taken, and how much of the log is purged afterwards. */
 export interface SnapshotConfig {
   readonly autoTrigger: boolean;
   readonly autoTriggerThreshold: number;
@@ -79,25 +76,27 @@ export interface SnapshotConfig {
   readonly install: SnapshotInstallConfig;
 }
 
-/** How snapshots get to followers. */
+/** How snapshots reach followers. */
 export interface SnapshotInstallConfig {
-  /** Files are sent in chunks; false: followers are told, and fetch them by themselves. */
+  /**
+   * True to send files in chunks; false to notify followers, which fetch the snapshot themselves.
+   */
   readonly chunksEnabled: boolean;
   readonly chunkSizeMaxBytes: number;
-  /** Unanswered requests at once. */
+  /** The maximum number of requests in flight. */
   readonly requestElementLimit: number;
-  /** A request must be answered within `requestElementLimit` times this. */
+  /** A reply must arrive within `requestElementLimit` times this. */
   readonly requestTimeoutMs: number;
 }
 
-/** Addresses of the three services; a port of -1 is the server's. */
+/** The addresses of the three services. Port -1 means the server port is shared. */
 export interface ListenerConfig {
   readonly server: { readonly host: string | undefined; readonly port: number };
   readonly client: { readonly host: string | undefined; readonly port: number };
   readonly admin: { readonly host: string | undefined; readonly port: number };
 }
 
-/** Reads the configuration. Throws ConfigurationError on a value that is not acceptable. */
+/** Reads the settings. Throws ConfigurationError on an invalid value. */
 export function readServerConfig(properties: RaftProperties): ServerConfig {
   checkServerProperties(properties);
   const get = properties.get.bind(properties) as RaftProperties['get'];
@@ -213,11 +212,11 @@ function logConfig(properties: RaftProperties): RaftLogConfig {
   };
 }
 
-/** A follower would never get a snapshot whose pieces no message can carry. */
+/** Caps the chunk size: chunks that exceed the message size limit could never be delivered. */
 function chunkSizeMax(properties: RaftProperties): number {
-  const room = properties.get('raft.grpc.message.size.max') - PIECE_HEAD_MAX_BYTES;
+  const available = properties.get('raft.grpc.message.size.max') - CHUNK_HEAD_MAX_BYTES;
   const wanted = properties.get('raft.server.log.appender.snapshot.chunk.size.max');
-  return Math.min(wanted, Math.max(room, PIECE_MIN_BYTES));
+  return Math.min(wanted, Math.max(available, CHUNK_MIN_BYTES));
 }
 
 function snapshotConfig(properties: RaftProperties): SnapshotConfig {
@@ -240,7 +239,7 @@ function snapshotConfig(properties: RaftProperties): SnapshotConfig {
   };
 }
 
-/** Limits of connections (spec: wire-grpc 3.1); what Ratis has no key for is fixed. */
+/** Connection limits (spec: wire-grpc 3.1). Those without a Ratis setting are fixed. */
 export function transportLimits(properties: RaftProperties): TransportLimits {
   const messageBytes = properties.get('raft.grpc.message.size.max');
   return {

@@ -2,19 +2,18 @@ import { StateMachineException } from '../../protocol/exceptions.js';
 import { StateMachineUnresponsiveError } from '../../statemachine/errors.js';
 
 /**
- * What a state machine means by an answer: bytes, or nothing. Machines in plain JavaScript may
- * answer anything. Throws TypeError on what can't be sent.
+ * Normalizes a state machine's return value to bytes or undefined. Plain JavaScript may return
+ * anything, so this throws TypeError on any other value.
  */
-export function answerOf(answer: unknown, method: string): Uint8Array | undefined {
-  if (answer === undefined || answer === null) return undefined;
-  if (answer instanceof Uint8Array) return answer;
-  throw new TypeError(`${method} answered with a ${typeof answer}: bytes are wanted`);
+export function resultBytesOf(value: unknown, method: string): Uint8Array | undefined {
+  if (value === undefined || value === null) return undefined;
+  if (value instanceof Uint8Array) return value;
+  throw new TypeError(`${method} returned a ${typeof value}: expected a Uint8Array`);
 }
 
 /**
- * The exception by which a state machine refuses something; undefined for any other error. The
- * class may come from another copy of this package: a module that the command loads has the one of
- * its own `node_modules`.
+ * Returns the error as a StateMachineException if it is one, else undefined. Its class may come
+ * from another copy of this package: a module loaded by the CLI uses its own `node_modules`.
  */
 export function stateMachineExceptionOf(thrown: unknown): StateMachineException | undefined {
   if (thrown instanceof StateMachineException) return thrown;
@@ -29,9 +28,9 @@ export function stateMachineExceptionOf(thrown: unknown): StateMachineException 
 }
 
 /**
- * Whether a state machine says by an exception of this library, as by an IOException in Java, that
- * its server is at fault and not the request: the call ends, and clients try again. Anything else
- * that it throws is told to the client.
+ * True if the error blames the server rather than the request, which a state machine signals with
+ * an exception of this library (in Ratis, an IOException). The RPC then fails and the client
+ * retries. Any other error is returned to the client.
  */
 export function isServerFault(error: Error): boolean {
   if (error instanceof StateMachineUnresponsiveError) return true;

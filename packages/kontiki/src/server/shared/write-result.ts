@@ -1,4 +1,4 @@
-/** What became of a write: enough to answer a retry with the same reply. */
+/** The result of a write: enough to give a retry the same reply. */
 export interface WriteResult {
   readonly logIndex: number;
   /** Result of the state machine; undefined when it returned nothing or failed. */

@@ -4,17 +4,17 @@ import type { Updater } from '../apply/updater.js';
 import type { SnapshotsDependencies } from './take.js';
 import { Snapshots } from './take.js';
 
-/** A division that takes snapshots by trigger, of a state machine that may have none to give. */
+/** A division with automatic snapshots, whose state machine may produce none. */
 class Fixture {
   applied = 0;
   taken = 0;
-  /** How often the log was to be purged. */
+  /** The number of purge calls. */
   purges = 0;
   /** Index of the newest snapshot. */
   latest = -1;
   takeSnapshot: () => unknown = () => -1;
   cleanup: () => void = () => undefined;
-  /** Where the members that were kept in a file of their own come from. */
+  /** The indices of the persisted configurations. */
   kept: number[] = [];
   persist: (index: number) => Promise<void> = async (index) => void this.kept.push(index);
   readonly snapshots: Snapshots;
@@ -60,7 +60,7 @@ class Fixture {
     );
   }
 
-  /** From now on there is a snapshot whenever one is asked for. */
+  /** Makes every later snapshot attempt succeed. */
   takeAll(): void {
     this.takeSnapshot = () => {
       this.latest = this.applied;
@@ -68,7 +68,7 @@ class Fixture {
     };
   }
 
-  /** Applies entries one by one; how many snapshots were asked for. */
+  /** Applies entries one by one. Returns the number of snapshot attempts. */
   async applyTo(index: number): Promise<number> {
     const before = this.taken;
     while (this.applied < index) {
@@ -78,7 +78,7 @@ class Fixture {
     return this.taken - before;
   }
 
-  /** Some turns, in each of which a snapshot may be begun. */
+  /** Runs a few steps, each of which may start a snapshot. */
   async look(): Promise<void> {
     for (let turn = 0; turn < 3; turn++) {
       this.snapshots.update(0);
@@ -87,7 +87,7 @@ class Fixture {
   }
 }
 
-test('without a snapshot, the state machine is not asked again all the time', async () => {
+test('a state machine that produces no snapshot is not asked constantly', async () => {
   const f = new Fixture(800);
   assert.equal(await f.applyTo(798), 0);
   assert.equal(await f.applyTo(799), 1);
@@ -102,7 +102,7 @@ test('without a snapshot, the state machine is not asked again all the time', as
   assert.equal(await f.applyTo(1_899), 1);
 });
 
-test('old snapshots that cannot be removed keep nobody from purging the log', async () => {
+test('a failure to delete old snapshots does not prevent the purge', async () => {
   const f = new Fixture(10);
   f.takeAll();
   f.cleanup = () => {
@@ -112,7 +112,7 @@ test('old snapshots that cannot be removed keep nobody from purging the log', as
   assert.equal(f.purges, 1);
 });
 
-test('the log lets go of entries only when the members among them are kept', async () => {
+test('the log is purged only after the covered configuration is persisted', async () => {
   const f = new Fixture(10);
   f.takeAll();
   f.persist = () => Promise.reject(new Error('no space left'));
@@ -123,7 +123,7 @@ test('the log lets go of entries only when the members among them are kept', asy
   assert.deepEqual([f.kept, f.purges], [[7], 1]);
 });
 
-test('an index that no snapshot has leaves the log as it is', async () => {
+test('an index without a snapshot does not purge the log', async () => {
   const f = new Fixture(10);
   for (const answer of [undefined, Number.NaN, 9.5, 9]) {
     f.takeSnapshot = () => answer;

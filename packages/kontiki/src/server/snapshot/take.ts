@@ -19,15 +19,15 @@ import type { DivisionMeter } from '../telemetry/division-meter.js';
 import { persistCoveredConfiguration } from './covered-configuration.js';
 
 /**
- * After a try that brought no snapshot, this part of the threshold is applied before the next: a
- * state machine that can't write one, or has none, is not asked all the time.
+ * After an attempt that produced no snapshot, this fraction of the threshold must be applied before
+ * the next, so that a state machine that cannot take one is not asked constantly.
  */
 const RETRY_PART = 1 / 8;
 
 interface Waiter {
   readonly done: (index: number | undefined, error: Error | undefined) => void;
   readonly deadlineMs: number;
-  /** Snapshots that had begun before: none of them answers it. */
+  /** The first round that can satisfy the request; snapshots begun earlier cannot. */
   readonly round: number;
 }
 
@@ -47,7 +47,7 @@ export interface SnapshotsDependencies {
   readonly commitInfos: Pick<CommitInfos, 'minimum'>;
   readonly retryCacheStore: Pick<
     RetryCacheStore<object>,
-    'draft' | 'needsDraft' | 'save' | 'saved'
+    'prewrite' | 'needsPrewrite' | 'save' | 'saved'
   >;
   nowMs(): number;
   submit(input: () => void): boolean;
@@ -61,18 +61,18 @@ export class Snapshots {
   readonly #deps: SnapshotsDependencies;
   readonly #updater: Updater;
   #lastIndex: number;
-  /** What was applied when the last one was begun by trigger. */
+  /** The applied index at the last automatic attempt. */
   #triedIndex = INVALID_INDEX;
   #running = false;
   #round = 0;
-  /** Settles when nothing is written any more. */
+  /** Settles when no snapshot is being written. */
   #writing: Promise<void> = Promise.resolve();
-  /** Set while outcomes are written ahead of a snapshot: what must not overtake it. */
-  #behindDraft: (() => void)[] | undefined;
+  /** Set while the retry cache is being prewritten: the actions that must not overtake it. */
+  #afterPrewrite: (() => void)[] | undefined;
   #waiters: Waiter[] = [];
-  /** A snapshot is there that covers entries whose applies are under way. */
-  #unanswered: { readonly index: number; readonly done: () => void } | undefined;
-  /** No snapshot can be taken at the moment. */
+  /** A snapshot that covers entries whose applies are still in flight. */
+  #awaitedApplies: { readonly index: number; readonly done: () => void } | undefined;
+  /** True while snapshots cannot be taken. */
   readonly #isRefused: () => boolean;
 
   constructor(
@@ -91,7 +91,7 @@ export class Snapshots {
     return this.#waiters.reduce((min, one) => Math.min(min, one.deadlineMs), Infinity);
   }
 
-  /** On request. `done` gets the index of the snapshot that covers it. */
+  /** Takes a snapshot on request. `done` receives the index of a snapshot that satisfies it. */
   request(creationGap: number, timeoutMs: number, done: Waiter['done']): void {
     const { config, stateMachine, nowMs } = this.#deps;
     const last = stateMachine.getLatestSnapshot()?.termIndex.index ?? 0;
@@ -110,22 +110,22 @@ export class Snapshots {
   }
 
   /**
-   * The snapshot at this index can't be read. If it is the newest one, another takes its place,
-   * even with the same state: the log may have let go of what only it has, and followers need it.
+   * Replaces a corrupt snapshot if it is the newest, even if the state is unchanged: the entries it
+   * covers may have been purged, and followers need them.
    */
   replaceCorrupted(index: number): void {
     const { stateMachine, logger } = this.#deps;
     const isNewest = stateMachine.getLatestSnapshot()?.termIndex.index === index;
     if (!isNewest || this.#running || this.#isRefused()) return;
-    logger.log('error', `the snapshot at ${index} is damaged: another one is taken`);
+    logger.log('error', `the snapshot at ${index} is corrupt: taking a new one`);
     this.#start();
   }
 
-  /** Looks whether a snapshot is due, and whom it comes too late for. */
+  /** Starts a snapshot if one is due, and times out waiting requests. */
   update(nowMs: number): void {
     const { autoTrigger, autoTriggerThreshold } = this.#deps.config.snapshot;
     if (this.#waiters.length > 0) this.#expire(nowMs);
-    if (this.#unanswered !== undefined) this.#lookForAnswers(this.#unanswered);
+    if (this.#awaitedApplies !== undefined) this.#checkApplied(this.#awaitedApplies);
     if (!autoTrigger || this.#running) return;
     const applied = this.#deps.stateMachine.lastAppliedTermIndex.index;
     if (applied - this.#lastIndex < autoTriggerThreshold) return;
@@ -142,15 +142,17 @@ export class Snapshots {
     }
   }
 
-  /** At the close, when no apply is under way; `isRemoval` when the group is removed. */
+  /**
+   * Takes the final snapshot on close, with no apply in flight. `isRemoval`: the group is removed.
+   */
   async atStop(isRemoval: boolean): Promise<void> {
     const { autoTrigger, triggerWhenStop, triggerWhenRemove } = this.#deps.config.snapshot;
     const isWanted = autoTrigger && (isRemoval ? triggerWhenRemove : triggerWhenStop);
     const applied = this.#deps.stateMachine.lastAppliedTermIndex.index;
-    // A state that is not that of any index must not pass for one after the next start.
-    const isWhole = !this.#updater.hasFailed && !this.#updater.isPaused;
+    // Never snapshot a state that corresponds to no index: the next start would trust it.
+    const isConsistent = !this.#updater.hasFailed && !this.#updater.isPaused;
     try {
-      if (isWanted && isWhole && applied > this.#lastIndex) await this.#take();
+      if (isWanted && isConsistent && applied > this.#lastIndex) await this.#take();
     } finally {
       for (const waiter of this.#waiters.splice(0)) {
         waiter.done(undefined, new ServerNotReadyException('the server stops'));
@@ -158,41 +160,41 @@ export class Snapshots {
     }
   }
 
-  /** Resolves when the snapshot that is being written, if any, is there or has failed. */
+  /** Resolves when the snapshot being written, if any, has completed or failed. */
   settled(): Promise<void> {
     return this.#writing;
   }
 
-  /** Calls `action` when a snapshot that was begun has its place among the updater's jobs. */
+  /** Calls `action` once any started snapshot has been queued as an updater job. */
   whenQueued(action: () => void): void {
-    if (this.#behindDraft === undefined) action();
-    else this.#behindDraft.push(action);
+    if (this.#afterPrewrite === undefined) action();
+    else this.#afterPrewrite.push(action);
   }
 
   #start(): void {
     if (this.#running) return;
     this.#running = true;
     const { retryCacheStore } = this.#deps;
-    if (!retryCacheStore.needsDraft || this.#updater.isFinishing) {
-      this.#takeInTurn();
+    if (!retryCacheStore.needsPrewrite || this.#updater.isFinishing) {
+      this.#queueSnapshot();
       return;
     }
-    // A minute of outcomes takes a busy group a second to write: no apply waits for that.
-    this.#behindDraft = [];
-    this.#writing = retryCacheStore.draft(this.#updater.appliedIndex).then(() => {
-      const behind = this.#behindDraft ?? [];
-      this.#behindDraft = undefined;
-      this.#takeInTurn();
+    // A busy group needs a second to write a minute of results; applies must not wait for that.
+    this.#afterPrewrite = [];
+    this.#writing = retryCacheStore.prewrite(this.#updater.appliedIndex).then(() => {
+      const behind = this.#afterPrewrite ?? [];
+      this.#afterPrewrite = undefined;
+      this.#queueSnapshot();
       for (const action of behind) action();
     });
   }
 
-  #takeInTurn(): void {
+  #queueSnapshot(): void {
     const dropped = (): void => {
       this.#running = false;
       this.#failWaiters(this.#round, new RaftIOException('the state machine failed'));
     };
-    // Applies go on when the state machine needs them held no longer.
+    // Applies resume as soon as the state machine has captured its state.
     this.#updater.exclusive(
       () =>
         new Promise((captured) => {
@@ -202,12 +204,15 @@ export class Snapshots {
     );
   }
 
-  /** A leader's snapshot was installed. */
+  /** Records that a leader's snapshot was installed. */
   installed(index: number): void {
     if (index > this.#lastIndex) this.#lastIndex = index;
   }
 
-  /** The state machine goes on without; whoever waits for it is told (spec: consensus 5.1). */
+  /**
+   * A failed snapshot is logged and reported to waiting requests; the division continues (spec:
+   * consensus 5.1).
+   */
   async #takeLogged(captured: () => void): Promise<void> {
     const round = this.#round;
     try {
@@ -217,7 +222,7 @@ export class Snapshots {
       this.#failWaiters(round, toError(error));
     }
     this.#running = false;
-    // Those who asked while it was written want what was applied since.
+    // Requests that arrived during the write need a snapshot of the later entries.
     if (this.#waiters.length > 0) this.#start();
   }
 
@@ -226,7 +231,7 @@ export class Snapshots {
     for (const waiter of this.#takeWaiters(round)) waiter.done(undefined, error);
   }
 
-  /** Those who asked before the snapshot of `round` began. */
+  /** Removes and returns the requests made before the snapshot of `round` began. */
   #takeWaiters(round: number): Waiter[] {
     const taken = this.#waiters.filter((waiter) => waiter.round <= round);
     this.#waiters = this.#waiters.filter((waiter) => waiter.round > round);
@@ -236,7 +241,7 @@ export class Snapshots {
   async #take(captured: () => void = () => undefined): Promise<void> {
     const { stateMachine, calls, logger, config, submit } = this.#deps;
     const round = this.#round++;
-    const index = await this.#takeWithRetries(captured);
+    const index = await this.#takeWithRetryCache(captured);
     for (const waiter of this.#takeWaiters(round)) waiter.done(index, undefined);
     const { retentionFileNum } = config.snapshot;
     try {
@@ -244,7 +249,7 @@ export class Snapshots {
         stateMachine.cleanupOldSnapshots(retentionFileNum),
       );
     } catch (error) {
-      logger.log('warn', `old snapshots stay for now: ${messageOf(error)}`, { error });
+      logger.log('warn', `failed to delete old snapshots: ${messageOf(error)}`, { error });
     }
     if (index <= INVALID_INDEX) return;
     this.#lastIndex = index;
@@ -261,8 +266,8 @@ export class Snapshots {
     submit(() => this.#purge(index));
   }
 
-  /** First the outcomes of what is applied, then the snapshot: the log may be purged then. */
-  async #takeWithRetries(captured: () => void): Promise<number> {
+  /** Saves the retry cache, then takes the snapshot. After that the log may be purged. */
+  async #takeWithRetryCache(captured: () => void): Promise<number> {
     const { stateMachine, calls, engine, retryCacheStore, meter, nowMs } = this.#deps;
     const index = this.#updater.appliedIndex;
     const fromMs = nowMs();
@@ -271,9 +276,9 @@ export class Snapshots {
       await retryCacheStore.save({ term, index });
       const taken = await calls.run('takeSnapshot', () => takeSnapshotOf(stateMachine, captured));
       this.#check(taken);
-      // It may have gone on after it called `captured`.
+      // The snapshot may include entries applied after `captured` was called.
       if (taken > index) {
-        await this.#answered(taken);
+        await this.#waitForApplied(taken);
         await retryCacheStore.save({ term: engine.termAt(taken) ?? term, index: taken });
       }
       meter.stateMachine.takeSnapshot.record(nowMs() - fromMs);
@@ -283,13 +288,13 @@ export class Snapshots {
     }
   }
 
-  /** Outcomes are known once the state machine has answered, which may be after its snapshot. */
-  async #answered(index: number): Promise<void> {
+  /** Waits for the applies up to `index`, whose results may arrive after the snapshot is taken. */
+  async #waitForApplied(index: number): Promise<void> {
     const { calledIndex } = this.#updater;
     if (index <= calledIndex) {
       await new Promise<void>((done) => {
-        this.#unanswered = { index, done };
-        this.#lookForAnswers(this.#unanswered);
+        this.#awaitedApplies = { index, done };
+        this.#checkApplied(this.#awaitedApplies);
       });
     }
     const { appliedIndex } = this.#updater;
@@ -299,21 +304,21 @@ export class Snapshots {
     );
   }
 
-  #lookForAnswers({ index, done }: { readonly index: number; readonly done: () => void }): void {
+  #checkApplied({ index, done }: { readonly index: number; readonly done: () => void }): void {
     if (this.#updater.appliedIndex < index && !this.#updater.hasFailed) return;
-    this.#unanswered = undefined;
+    this.#awaitedApplies = undefined;
     done();
   }
 
-  /** The log is purged by what a state machine says: one that errs would lose its group. */
+  /** Validates the returned index: the log is purged up to it, so a wrong one would lose data. */
   #check(taken: unknown): void {
     if (!Number.isSafeInteger(taken)) {
-      throw new TypeError(`takeSnapshot answered ${taken}: the snapshot's index or -1 is wanted`);
+      throw new TypeError(`takeSnapshot returned ${taken}: expected the snapshot's index or -1`);
     }
     const known = this.#deps.stateMachine.getLatestSnapshot()?.termIndex.index ?? INVALID_INDEX;
     if ((taken as number) <= known) return;
     throw new AssertionFailedError(
-      `takeSnapshot answered ${taken}, but the newest that getLatestSnapshot knows is ${known}`,
+      `takeSnapshot returned ${taken}, but the newest that getLatestSnapshot knows is ${known}`,
     );
   }
 

@@ -5,7 +5,7 @@ import type { PeerConnectionMetrics } from '../../rpc/ratis/server/append-connec
 
 type Name = keyof (typeof CONNECTION_METRICS)['metrics'];
 
-/** Measures the connections for entries, by the address of the peer and their number. */
+/** Metrics of the connections that carry entries, by peer address and connection number. */
 export class ConnectionMetrics {
   readonly #registries: MetricRegistries;
   readonly #prefix: RaftPeerId;
@@ -15,7 +15,7 @@ export class ConnectionMetrics {
     this.#prefix = prefix;
   }
 
-  /** Those of the connections to one peer. */
+  /** Returns the metrics of the connections to one peer. */
   of(peer: string): PeerConnectionMetrics {
     const registry = this.#registries.acquireSet(CONNECTION_METRICS, this.#prefix);
     const labelsOf = (index: number) => ({ peer, connection: String(index) });

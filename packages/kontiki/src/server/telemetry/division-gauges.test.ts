@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { RaftPeerRole } from '../../protocol/peer.js';
 import { type DivisionView, ELECTION_GAUGES } from './division-gauges.js';
 
-test('the time without a leader goes on over elections', () => {
+test('the time without a leader accumulates across elections', () => {
   const read = (leaderId: string | undefined) => {
     const engine = {
       role: RaftPeerRole.FOLLOWER,

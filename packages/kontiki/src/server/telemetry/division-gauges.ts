@@ -9,9 +9,9 @@ import type { CommitInfos } from '../shared/commit-infos.js';
 export interface DivisionView {
   readonly engine: RaftEngine;
   readonly commitInfos: CommitInfos;
-  /** Up to here entries were given to the state machine. */
+  /** The last index passed to the state machine. */
   readonly calledIndex: number;
-  /** What the state machine says that it applied. */
+  /** The applied index that the state machine reports. */
   readonly reportedIndex: number;
   readonly snapshotIndex: number;
   readonly retryCache: RetryCacheStatistics;
@@ -20,7 +20,7 @@ export interface DivisionView {
   readonly lastElectionMs: number;
   nowMs(): number;
   pendingWatches(level: ReplicationLevel): number;
-  /** Requests with entries that a follower has not answered. */
+  /** The number of requests with entries in flight to a follower. */
   pendingAppends(peerId: string): number;
 }
 
@@ -38,12 +38,12 @@ function leaderElapsedMs(view: DivisionView): number {
   if (isLeader(view)) return 0;
   const { engine } = view;
   const nowMs = view.nowMs();
-  // The timer begins anew with each election.
+  // The timer restarts with each election.
   const timer = engine.leaderId === undefined ? undefined : engine.followerTimer(nowMs);
   return timer?.elapsedMs ?? nowMs - engine.noLeaderSinceMs;
 }
 
-/** A part of the look-ups; when there were none, all found something (spec: metrics 6). */
+/** A fraction of all lookups. With no lookups, the hit rate is 1 (spec: metrics 6). */
 function rateOf(count: number, { hits, misses }: RetryCacheStatistics, ofNone: number): number {
   return hits + misses === 0 ? ofNone : count / (hits + misses);
 }

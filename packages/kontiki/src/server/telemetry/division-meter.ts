@@ -31,7 +31,7 @@ import type { RequestMeter } from './measured-sink.js';
 import { PeerMeter } from './peer-meter.js';
 import { WriteProbe } from './write-probe.js';
 
-/** The levels of watches as metrics name them. */
+/** The names of the replication levels in metrics. */
 const LEVEL_NAMES = Object.entries(ReplicationLevel)
   .sort(([, a], [, b]) => a - b)
   .map(([name]) => name);
@@ -44,14 +44,14 @@ export class DivisionMeter {
   readonly group: GroupMetrics;
   readonly stateMachine: StateMachineMetrics;
   readonly probe: WriteProbe;
-  /** The log registers its own sizes there. */
+  /** The registry in which the log registers its size gauges. */
   readonly logRegistry: MetricRegistry;
   /** When the last election of this member ended; -1 if none did. */
   lastElectionMs = -1;
-  /** When the division was made. */
+  /** When the division was created. */
   readonly sinceMs: number;
   readonly #registries: MetricRegistries;
-  /** Each with the gauges that are read from the division. */
+  /** The acquired registries, each with its division gauges. */
   readonly #acquired: (readonly [MetricRegistry, Readers<DivisionView> | undefined])[] = [];
   readonly #nowMs: () => number;
   readonly #server: MetricRegistry;
@@ -95,14 +95,14 @@ export class DivisionMeter {
     this.#requests = requestMeters(this.server);
   }
 
-  /** Has the state of the division read when the metrics are. */
+  /** Connects the gauges to the division's state. */
   observe(view: DivisionView): void {
     for (const [registry, gauges] of this.#acquired) {
       if (gauges !== undefined) registry.observe(gauges, view);
     }
   }
 
-  /** Gives the registries back: whoever reads metrics sees this division no more. */
+  /** Releases the registries, which removes this division from the metrics. */
   release(): void {
     for (const [{ info }] of this.#acquired.splice(0)) this.#registries.release(info);
   }
@@ -130,7 +130,7 @@ export class DivisionMeter {
     else this.server.numRequestsByteSizeLimitHits.increment();
   }
 
-  /** An entry is committed, and applied next. */
+  /** Counts a committed entry that is about to be applied. */
   committed(kind: EntryKind): void {
     if (kind === EntryKind.STATE_MACHINE) this.#machineEntries.increment();
     else if (kind === EntryKind.CONFIGURATION) this.log.configLogEntryCount.increment();
@@ -152,15 +152,15 @@ export class DivisionMeter {
     }
   }
 
-  /** For the requests to a follower; an answer after `timeoutMs` is late. */
+  /** Creates the meter for a follower. A reply after `timeoutMs` counts as timed out. */
   follower(peerId: RaftPeerId, timeoutMs: number): PeerMeter {
     return new PeerMeter(this.#grpc, peerId, timeoutMs);
   }
 
-  /** A snapshot begins to be sent to a follower, in pieces or by notice. */
-  snapshotSent(inPieces: boolean): void {
+  /** Counts the start of a snapshot transfer, in chunks or by notification. */
+  snapshotSent(inChunks: boolean): void {
     this.#grpc.counter('num_install_snapshot').increment();
-    if (inPieces) this.server.numInstallSnapshot.increment();
+    if (inChunks) this.server.numInstallSnapshot.increment();
   }
 }
 

@@ -10,7 +10,7 @@ export interface RequestMeter {
   readonly failures: Counter;
 }
 
-/** Notes how long a request took, and whether it failed. One small object a request. */
+/** Records a request's duration and failure. Allocates one small object per request. */
 export class MeasuredSink implements ReplySink {
   readonly #sink: ReplySink;
   readonly #meter: RequestMeter;

@@ -17,7 +17,7 @@ function recorded(): { log: OperatorLog; lines: string[] } {
   return { log, lines };
 }
 
-test('tells what was found on disk', () => {
+test('logs the state found on disk', () => {
   const { log, lines } = recorded();
   log.opened({ term: 0, startIndex: 0, lastIndex: -1, snapshotIndex: -1 });
   log.opened({ term: 7, startIndex: 5, lastIndex: 9, snapshotIndex: 8 });
@@ -27,7 +27,7 @@ test('tells what was found on disk', () => {
   ]);
 });
 
-test('tells of an election once, until there is a leader', () => {
+test('logs an election once until there is a leader', () => {
   const { log, lines } = recorded();
   log.roleChanged(FOLLOWER, 1, undefined);
   for (let i = 0; i < 5; i++) {
@@ -48,7 +48,7 @@ test('tells of an election once, until there is a leader', () => {
   ]);
 });
 
-test('tells that a peer fails once, and that it answers again', () => {
+test('logs a peer failure once, and its recovery', () => {
   const { log, lines } = recorded();
   log.peerReplied('n2');
   log.peerFailed('n2', 'connection refused');
@@ -64,7 +64,7 @@ test('tells that a peer fails once, and that it answers again', () => {
   ]);
 });
 
-test('who follows a leader asks nobody, and holds no failure against anybody', () => {
+test('following a leader clears the recorded peer failures', () => {
   const { log } = recorded();
   log.peerFailed('n2', 'connection refused');
   assert.deepEqual([...log.failures], [['n2', 'connection refused']]);

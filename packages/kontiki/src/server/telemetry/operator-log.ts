@@ -3,7 +3,7 @@ import { isMisrouted, isOtherGroup } from '../../protocol/misrouting.js';
 import { RaftPeerRole, roleName } from '../../protocol/peer.js';
 import { INVALID_INDEX } from '../../protocol/term-index.js';
 
-/** What a division has when it opens. */
+/** A division's state when it opens. */
 export interface OpenedState {
   readonly term: number;
   readonly startIndex: number;
@@ -14,24 +14,23 @@ export interface OpenedState {
 }
 
 /**
- * Tells operators what a division goes through. What repeats while nothing gets better, such as
- * elections without a majority and calls to a peer that is down, is told once, and then at level
- * debug.
+ * Logs a division's events for operators. Repeating problems, such as elections without a quorum or
+ * calls to a peer that is down, are logged once and then at debug level.
  */
 export class OperatorLog {
   readonly #logger: Logger;
-  /** Why each peer that did not answer was not reached; forgotten when nobody asks it any more. */
+  /** The last failure of each unresponsive peer; cleared when this server stops calling peers. */
   readonly #silentPeers = new Map<string, string>();
-  /** Silent peers whose address led to another server; logged once until they answer. */
+  /** Unresponsive peers whose address led to another server; logged once until they reply. */
   readonly #misrouted = new Set<string>();
-  /** An election since the last leader was told. */
+  /** True if an election has been logged since the last known leader. */
   #isElecting = false;
 
   constructor(logger: Logger) {
     this.#logger = logger;
   }
 
-  /** Peers that did not answer last, with the reason. */
+  /** The peers whose last call failed, with the reason. */
   get failures(): ReadonlyMap<string, string> {
     return this.#silentPeers;
   }
@@ -53,7 +52,7 @@ export class OperatorLog {
 
   follows(leaderId: string, term: number): void {
     this.#isElecting = false;
-    // A follower asks nobody, so it would never hear that they answer again.
+    // A follower calls no peers, so it would never see them recover.
     this.#silentPeers.clear();
     this.#misrouted.clear();
     this.#logger.log('info', `follows ${leaderId}, the leader of term ${term}`);
@@ -66,7 +65,7 @@ export class OperatorLog {
     );
   }
 
-  /** A peer did not take what it was sent. */
+  /** Records a failed call to a peer. */
   peerFailed(peerId: string, reason: string): void {
     // The identity check has logged its own refusals.
     const isKnown = this.#silentPeers.has(peerId) || isOtherGroup(reason);

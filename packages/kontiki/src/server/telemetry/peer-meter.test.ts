@@ -13,7 +13,7 @@ function valuesOf(registry: MetricRegistry): Record<string, number> {
   return Object.fromEntries(read.filter(([, value]) => value !== 0));
 }
 
-test('tells entries from heartbeats, late answers from others, and forgets none', () => {
+test('counts entries, heartbeats and late replies separately, and misses none', () => {
   const registry = new MetricRegistry(INFO);
   const meter = new PeerMeter(registry, 'n1', 100);
   meter.sent(1, false, 0);
@@ -21,10 +21,10 @@ test('tells entries from heartbeats, late answers from others, and forgets none'
   meter.sent(3, false, 0);
   meter.sent(4, false, 0);
   assert.equal(meter.pending, 3);
-  meter.answered(1, AppendResult.SUCCESS, 10);
-  meter.answered(2, AppendResult.SUCCESS, 5);
-  meter.answered(3, AppendResult.INCONSISTENCY, 150);
-  meter.answered(77, AppendResult.SUCCESS, 150); // of a heartbeat that another thread sent
+  meter.replied(1, AppendResult.SUCCESS, 10);
+  meter.replied(2, AppendResult.SUCCESS, 5);
+  meter.replied(3, AppendResult.INCONSISTENCY, 150);
+  meter.replied(77, AppendResult.SUCCESS, 150); // of a heartbeat that another thread sent
   assert.equal(meter.pending, 1);
   meter.ended(true, 200);
   assert.equal(meter.pending, 0);
@@ -41,7 +41,7 @@ test('tells entries from heartbeats, late answers from others, and forgets none'
   });
 });
 
-test('heartbeats that are never answered take no memory for ever', () => {
+test('heartbeats that never get a reply use bounded memory', () => {
   const registry = new MetricRegistry(INFO);
   const meter = new PeerMeter(registry, 'n1', 100);
   for (let call = 0; call < 10_000; call++) meter.sent(call, true, call);

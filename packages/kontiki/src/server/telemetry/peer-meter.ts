@@ -5,14 +5,14 @@ import { AppendResult } from '../../proto/wire/types.js';
 import type { CallId, RaftPeerId } from '../../protocol/ids.js';
 
 /**
- * More are not open at a time, unless some are never answered: heartbeats to a group that the peer
- * does not serve, on a stream that lives on for others.
+ * Exceeded only if some requests never get a reply, such as heartbeats for a group that the peer
+ * does not serve, on a stream that other groups keep open.
  */
 const OPEN_MAX = 1_024;
 
 /** One kind of request to one follower: with entries, or heartbeats. */
 class Requests {
-  /** When those that are not answered were sent, by call. */
+  /** The send time of each request in flight, by call id. */
   readonly open = new Map<CallId, number>();
   readonly #sent: Counter;
   readonly #timeoutMs: number;
@@ -40,7 +40,7 @@ class Requests {
     if (this.open.size > OPEN_MAX) this.#forgetOldest(nowMs);
   }
 
-  answered(callId: CallId, result: number, nowMs: number): void {
+  replied(callId: CallId, result: number, nowMs: number): void {
     if (result === AppendResult.SUCCESS) this.#success.increment();
     const sentMs = this.open.get(callId);
     if (sentMs === undefined) return;
@@ -49,21 +49,21 @@ class Requests {
     if (nowMs - sentMs > this.#timeoutMs) this.#late().increment();
   }
 
-  /** Those that are open are not answered any more. */
+  /** Discards the requests in flight, which will get no reply. */
   ended(nowMs: number): void {
-    for (const sentMs of this.open.values()) this.#unanswered(sentMs, nowMs);
+    for (const sentMs of this.open.values()) this.#recordNoReply(sentMs, nowMs);
     this.open.clear();
   }
 
   #forgetOldest(nowMs: number): void {
     for (const [callId, sentMs] of this.open) {
       this.open.delete(callId);
-      this.#unanswered(sentMs, nowMs);
+      this.#recordNoReply(sentMs, nowMs);
       return;
     }
   }
 
-  #unanswered(sentMs: number, nowMs: number): void {
+  #recordNoReply(sentMs: number, nowMs: number): void {
     if (nowMs - sentMs > this.#timeoutMs) this.#late().increment();
   }
 }
@@ -75,7 +75,7 @@ export class PeerMeter {
   readonly #entries: Requests;
   readonly #heartbeats: Requests;
 
-  /** An answer after `timeoutMs` is late. */
+  /** A reply after `timeoutMs` counts as timed out. */
   constructor(registry: MetricRegistry, peer: RaftPeerId, timeoutMs: number) {
     this.#registry = registry;
     this.#peer = peer;
@@ -83,7 +83,7 @@ export class PeerMeter {
     this.#heartbeats = new Requests(registry, peer, '_heartbeat', timeoutMs);
   }
 
-  /** Requests with entries that are not answered. */
+  /** The number of requests with entries in flight. */
   get pending(): number {
     return this.#entries.open.size;
   }
@@ -92,10 +92,10 @@ export class PeerMeter {
     (isHeartbeat ? this.#heartbeats : this.#entries).sent(callId, nowMs);
   }
 
-  /** A call that is not known is a heartbeat that another thread sent. */
-  answered(callId: CallId, result: number, nowMs: number): void {
+  /** Records a reply. An unknown call id belongs to a heartbeat that another thread sent. */
+  replied(callId: CallId, result: number, nowMs: number): void {
     const isOfEntries = this.#entries.open.has(callId);
-    (isOfEntries ? this.#entries : this.#heartbeats).answered(callId, result, nowMs);
+    (isOfEntries ? this.#entries : this.#heartbeats).replied(callId, result, nowMs);
     const labels = { peer: this.#peer };
     if (result === AppendResult.NOT_LEADER) {
       this.#registry.counter('<peer>_not_leader_reply_count', labels).increment();
@@ -104,7 +104,7 @@ export class PeerMeter {
     }
   }
 
-  /** The streams to the follower ended. */
+  /** Records that the streams to the follower ended. */
   ended(isBroken: boolean, nowMs: number): void {
     this.#entries.ended(nowMs);
     this.#heartbeats.ended(nowMs);

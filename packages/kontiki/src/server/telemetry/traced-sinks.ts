@@ -52,7 +52,7 @@ export function tracedRequest(
   return new TracedReplySink(sink, tracing.start(name, 'server', attributes, parent));
 }
 
-/** The same for a leader's request. */
+/** Ends the span of an append request with its reply. */
 class TracedAppendSink implements AppendSink {
   readonly #sink: AppendSink;
   readonly #span: TraceSpan;

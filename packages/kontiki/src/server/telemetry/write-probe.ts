@@ -1,8 +1,8 @@
 import type { GroupMetrics } from '../../metrics/sets/division-metrics.js';
 
 /**
- * Follows one write of the leader at a time through its stages: which of them takes how long is
- * known without a clock reading for every write.
+ * Samples one write at a time through its stages on the leader, which measures each stage without
+ * reading the clock for every write.
  */
 export class WriteProbe {
   readonly #metrics: GroupMetrics;
@@ -17,7 +17,7 @@ export class WriteProbe {
     this.#nowMs = nowMs;
   }
 
-  /** A write got its place in the log; it is followed unless another one is. */
+  /** Starts sampling the write at `index`, unless another is being sampled. */
   proposed(index: number): void {
     if (this.#index >= 0) return;
     this.#index = index;
@@ -26,7 +26,7 @@ export class WriteProbe {
     this.#isCommitted = false;
   }
 
-  /** The log is on this server's disk up to `index`. */
+  /** Records that the local log is durable up to `index`. */
   flushed(index: number): void {
     if (this.#index < 0 || index < this.#index || this.#isFlushed) return;
     this.#isFlushed = true;
@@ -45,7 +45,7 @@ export class WriteProbe {
     this.#index = -1;
   }
 
-  /** The write may never be applied here: the leader lost its office. */
+  /** Drops the sample on a role change, since the write may never be applied here. */
   forget(): void {
     this.#index = -1;
   }

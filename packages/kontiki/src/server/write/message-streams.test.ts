@@ -19,7 +19,7 @@ function part(streamId: number, messageId: number, size: number, endOfRequest = 
   } as unknown as RaftClientRequest;
 }
 
-test('parts become one write with the last of them', () => {
+test('the parts become one write when the last arrives', () => {
   const streams = new MessageStreams({ byteLimit: 1000, idleMs: 100 }, () => 0);
   assert.equal(streams.add(part(1, 0, 2)), undefined);
   assert.equal(streams.add(part(1, 1, 1)), undefined);
@@ -29,7 +29,7 @@ test('parts become one write with the last of them', () => {
   assert.equal(whole?.type.kind, 'write');
 });
 
-test('streams that nobody goes on with make room for others', () => {
+test('idle streams are dropped to free capacity for others', () => {
   let nowMs = 0;
   const streams = new MessageStreams({ byteLimit: 1000, idleMs: 100 }, () => nowMs);
   streams.add(part(1, 0, 700));
@@ -37,7 +37,7 @@ test('streams that nobody goes on with make room for others', () => {
   assert.throws(() => streams.add(part(2, 0, 700)), ResourceUnavailableException);
   nowMs = 100;
   assert.equal(streams.add(part(2, 0, 700)), undefined);
-  // Nor does what is left of it become a message of its own.
+  // The remaining parts do not become a message either.
   assert.throws(() => streams.add(part(1, 1, 1)), StreamException);
   assert.throws(() => streams.add(part(1, 2, 1, true)), StreamException);
 });
@@ -49,20 +49,20 @@ test('empty parts are bounded, too', () => {
   }, ResourceUnavailableException);
 });
 
-test('what follows a lost office does not become a message without its beginning', () => {
+test('parts that follow a leadership loss do not become a message without their beginning', () => {
   const limits = { byteLimit: 1000, idleMs: 100 };
   const streams = new MessageStreams(limits, () => 0);
   streams.add(part(1, 0, 1));
   streams.clear();
   assert.throws(() => streams.add(part(1, 1, 1)), StreamException);
   assert.equal(streams.add(part(2, 0, 1)), undefined);
-  // Nor what follows a restart: this one never heard of it.
+  // The same after a restart, where the stream is unknown.
   const later = new MessageStreams(limits, () => 0);
   assert.throws(() => later.add(part(1, 1, 1)), StreamException);
   assert.throws(() => later.add(part(1, 2, 1, true)), StreamException);
 });
 
-test('the next message of a Java stream goes on with the ids', () => {
+test('the next message of a Ratis stream continues its ids', () => {
   const streams = new MessageStreams({ byteLimit: 1000, idleMs: 100 }, () => 0);
   streams.add(part(1, 0, 1));
   assert.equal(streams.add(part(1, 1, 1, true))?.message.length, 2);
@@ -73,21 +73,21 @@ test('the next message of a Java stream goes on with the ids', () => {
   assert.throws(() => streams.add(part(1, 4, 1)), StreamException);
 });
 
-test('parts that come again, since their answers were lost, change nothing', () => {
+test('parts that are retried after lost replies change nothing', () => {
   const streams = new MessageStreams({ byteLimit: 1000, idleMs: 100 }, () => 0);
   const [first, second, last] = [part(1, 0, 1), part(1, 1, 1), part(1, 2, 1, true)];
   streams.add(first);
   streams.add(second);
   assert.equal(streams.add(second), undefined);
   assert.deepEqual(streams.add(last)?.message, Uint8Array.of(0, 1, 2));
-  // All of it again: the last part is answered by what is known of the write.
+  // Everything is retried; the last part gets its reply from the retry cache.
   for (const one of [first, second]) assert.equal(streams.add(one), undefined);
   streams.written(last);
   streams.add(part(1, 3, 1));
   assert.deepEqual(streams.add(part(1, 4, 1, true))?.message, Uint8Array.of(3, 4));
 });
 
-test('a message that was written under another leader leaves nothing, and can be followed', () => {
+test('a message written under another leader is discarded, and the next one is accepted', () => {
   const streams = new MessageStreams({ byteLimit: 600, idleMs: 100 }, () => 0);
   for (let i = 0; i < 10; i++) {
     streams.add(part(1, 2 * i, 200));
@@ -95,7 +95,7 @@ test('a message that was written under another leader leaves nothing, and can be
   }
 });
 
-test('the last part of a message that was refused for the moment finds the others again', () => {
+test('the retried last part of a temporarily refused message finds the earlier parts', () => {
   const streams = new MessageStreams({ byteLimit: 1000, idleMs: 100 }, () => 0);
   const [first, second, last] = [part(1, 0, 2), part(1, 1, 1), part(1, 2, 1, true)];
   streams.add(first);
@@ -103,7 +103,7 @@ test('the last part of a message that was refused for the moment finds the other
   for (let i = 0; i < 10; i++) {
     const whole = streams.add(last);
     assert.deepEqual(whole?.message, Uint8Array.of(0, 0, 1, 2));
-    // The last part may come while the write waits for its place.
+    // The last part may be retried while the write waits for its index.
     streams.written(last);
     streams.refused(last, whole.message);
     assert.equal(streams.add(second), undefined);
@@ -117,7 +117,7 @@ test('the last part of a message that was refused for the moment finds the other
   assert.throws(() => streams.add(last), StreamException, 'the office was lost meanwhile');
 });
 
-test('what was refused takes room until it is written, and no more than before', () => {
+test('a refused message holds the same capacity as before until it is written', () => {
   const streams = new MessageStreams({ byteLimit: 1000, idleMs: 100 }, () => 0);
   const last = part(1, 1, 1, true);
   streams.add({ ...part(1, 0, 600), callId: 0 } as RaftClientRequest);
@@ -137,7 +137,7 @@ test('limits may change', () => {
   assert.equal(streams.add(part(1, 0, 2000)), undefined);
 });
 
-test('a message beyond the limit is refused for good, and takes no room', () => {
+test('a message above the limit is refused permanently and holds no capacity', () => {
   const streams = new MessageStreams({ byteLimit: 1000, idleMs: 100 }, () => 0);
   streams.add(part(1, 0, 600));
   assert.throws(() => streams.add(part(1, 1, 600)), StreamException);
@@ -145,7 +145,7 @@ test('a message beyond the limit is refused for good, and takes no room', () => 
   assert.equal(streams.add(part(2, 0, 700)), undefined);
 });
 
-test('the end of a message that comes late leaves the next message alone', () => {
+test('a late retry of the last part does not affect the next message', () => {
   const streams = new MessageStreams({ byteLimit: 1000, idleMs: 100 }, () => 0);
   const last = part(1, 1, 1, true);
   streams.add({ ...part(1, 0, 1), callId: 0 } as RaftClientRequest);

@@ -2,25 +2,25 @@ import { ResourceUnavailableException, StreamException } from '../../protocol/ex
 import type { CallId, ClientId } from '../../protocol/ids.js';
 import { type RaftClientRequest, ReplicationLevel } from '../../protocol/requests.js';
 
-/** What a part costs beside its bytes, so that empty ones are bounded, too. */
+/** The accounted overhead per part, so that empty parts are bounded too. */
 const PART_OVERHEAD_BYTES = 128;
-/** Streams that are remembered after a message, so that the next one can go on with its ids. */
+/** How many streams are remembered after a message ends, so that the next can continue its ids. */
 const ENDED_MAX = 10_000;
 
 export interface MessageStreamLimits {
-  /** Bounds what all unfinished streams hold, bytes. */
+  /** The limit on the bytes held by all unfinished streams. */
   readonly byteLimit: number;
-  /** A stream that got no part for so long may be dropped when room is needed, milliseconds. */
+  /** A stream idle for this many milliseconds may be dropped when the byte limit is reached. */
   readonly idleMs: number;
 }
 
-/** Names a part. */
+/** Identifies a part. */
 type PartIds = Pick<RaftClientRequest, 'type' | 'clientId' | 'callId'>;
 
-/** How far a message has come. */
+/** The progress of a message. */
 interface Progress {
   nextId: number;
-  /** Of the last part: later parts have higher ones. */
+  /** The call id of the latest part; later parts have higher ones. */
   callId: CallId;
   bytes: number;
 }
@@ -32,38 +32,39 @@ interface Parts extends Progress {
 
 /** The end of the last message of a stream. */
 interface Ended {
-  /** What the next message begins with. */
+  /** The id with which the next message starts. */
   readonly nextId: number;
   readonly callId: CallId;
-  /** What was here of it when its last part came; undefined when that had been written before. */
+  /** The progress before the last part arrived; undefined if the message was already written. */
   readonly before: (Progress & { readonly messageBytes: number }) | undefined;
 }
 
 /**
- * A client's large write that comes in parts (spec: consensus 7.6). Lost with the office.
+ * Assembles large client writes that are sent in parts (spec: consensus 7.6). Incomplete ones are
+ * lost when the leader steps down.
  *
- * A message begins with id 0, or with the id after the end of the last one of its stream, as those
- * of Java clients do. Any other part belongs to a message whose beginning is gone, with an office
- * or a process: it must not become a message of its own.
+ * A message starts with id 0 or, as in Ratis clients, with the id after its stream's previous
+ * message. Any other part belongs to a message whose beginning was lost in a leader change or a
+ * restart, and must not become a message of its own.
  */
 export class MessageStreams {
   readonly #streams = new Map<string, Parts>();
   readonly #limits: MessageStreamLimits;
   readonly #nowMs: () => number;
-  /** By stream, those whose messages ended last. */
+  /** The most recently ended messages, by stream. */
   readonly #ended = new Map<string, Ended>();
   #bytes = 0;
 
-  /** The limits are read for each part: they may change. */
+  /** The limits are read for each part, since they may change. */
   constructor(limits: MessageStreamLimits, nowMs: () => number) {
     this.#limits = limits;
     this.#nowMs = nowMs;
   }
 
   /**
-   * Takes a part. Returns the whole write after the last one, else undefined. One that comes again,
-   * because its answer was lost, changes nothing. Throws StreamException when the part is not the
-   * next one, and ResourceUnavailableException above the limit.
+   * Adds a part. Returns the complete write after the last part, else undefined. A part that is
+   * retried after a lost reply is ignored. Throws StreamException if the part is out of order, and
+   * ResourceUnavailableException above the limit.
    */
   add(request: RaftClientRequest): RaftClientRequest | undefined {
     const { type } = request;
@@ -113,11 +114,11 @@ export class MessageStreams {
     return undefined;
   }
 
-  /** The message of this last part is written: what is here of it is needed no longer. */
+  /** Discards the buffered parts of a message that has already been written. */
   written({ type, clientId, callId }: PartIds): void {
     if (type.kind !== 'messageStream') return;
     const key = keyOf(clientId, type.streamId);
-    // It may come once more when the next message has begun, or while it is written.
+    // The last part may be retried after the next message has begun, or while it is being written.
     const stream = this.#streams.get(key);
     const ended = this.#ended.get(key);
     if (stream !== undefined && callId < stream.callId) return;
@@ -126,8 +127,8 @@ export class MessageStreams {
   }
 
   /**
-   * The server could not take the write for the moment. The client sends the last part again, which
-   * has to find the others: `message` is all of them and the last one.
+   * Restores the earlier parts after the write was temporarily refused, since the client retries
+   * only the last part. `message` is the complete message.
    */
   refused({ type, clientId, callId }: PartIds, message: Uint8Array): void {
     if (type.kind !== 'messageStream') return;
@@ -154,7 +155,7 @@ export class MessageStreams {
     this.#streams.delete(key);
   }
 
-  /** A client that died in the middle must not take the room of others for ever. */
+  /** A client that died mid-message must not hold capacity forever. */
   #dropIdle(): void {
     const beforeMs = this.#nowMs() - this.#limits.idleMs;
     for (const [key, stream] of this.#streams) {
@@ -163,7 +164,7 @@ export class MessageStreams {
     }
   }
 
-  /** The office is lost, and with it what is not complete. */
+  /** Drops all incomplete messages when the leader steps down. */
   clear(): void {
     this.#streams.clear();
     this.#ended.clear();
@@ -185,7 +186,7 @@ function wholeWrite(last: RaftClientRequest, parts: readonly Uint8Array[]): Raft
   return asWrite({ ...last, message });
 }
 
-/** The write that the last part of a message stands for. */
+/** Converts the last part of a message into a write request. */
 export function asWrite(last: RaftClientRequest): RaftClientRequest {
   return { ...last, type: { kind: 'write', replication: ReplicationLevel.MAJORITY } };
 }

@@ -7,7 +7,7 @@ import {
   ReplicationLevel,
 } from '../../protocol/requests.js';
 
-/** Whose writes they are, and who carries them out. */
+/** What `OwnWrites` uses of its division. */
 export interface OwnWritesOptions {
   readonly runtime: Runtime;
   readonly selfId: RaftPeerId;
@@ -15,7 +15,7 @@ export interface OwnWritesOptions {
   submit(request: RaftClientRequest): Promise<RaftClientReply>;
 }
 
-/** Writes that a state machine makes by itself: it is a client of its own server. */
+/** Submits a state machine's own writes, as a client of its own server. */
 export class OwnWrites {
   readonly #options: OwnWritesOptions;
   #clientId: ClientId | undefined;
@@ -25,12 +25,14 @@ export class OwnWrites {
     this.#options = options;
   }
 
-  /** The machine's answer. Rejects with the exception of the reply, and with what `submit` does. */
+  /**
+   * Resolves to the state machine's result. Rejects with the reply's exception or `submit`'s error.
+   */
   async write(message: Uint8Array): Promise<Uint8Array | undefined> {
     const { runtime, selfId, groupId, submit } = this.#options;
     const given: unknown = message;
     if (!(given instanceof Uint8Array)) {
-      throw new InvalidArgumentError(`a ${typeof given} can't be written: bytes are wanted`);
+      throw new InvalidArgumentError(`a ${typeof given} can't be written: expected a Uint8Array`);
     }
     this.#clientId ??= ClientId.of(runtime.random.bytes(16));
     const reply = await submit({

@@ -4,7 +4,7 @@ import { PendingLimits } from './pending-limits.js';
 
 const MB = 1024 * 1024;
 
-test('counts whole megabytes as the worked values say', () => {
+test('counts whole megabytes as in the worked examples', () => {
   const cases: [number, number, number, number][] = [
     [0, 0, 1, 0],
     [1.5, 0, 2, 1],
@@ -30,7 +30,7 @@ test('counts whole megabytes as the worked values say', () => {
   }
 });
 
-/** Megabytes that `megabytes` of earlier requests keep. */
+/** The megabytes held for `megabytes` of earlier requests. */
 function occupied(megabytes: number): number {
   const limits = new PendingLimits({ writeElementLimit: 10, writeByteLimit: 64 * MB });
   if (megabytes > 0) limits.acquire(megabytes * MB);
@@ -57,7 +57,7 @@ test('refuses by bytes, all or nothing, with the limit rounded down', () => {
   assert.equal(limits.bytes, 0);
 });
 
-test('a request above the limit is taken when it is alone, and others wait for it', () => {
+test('a request above the limit is admitted when it is alone, and others wait for it', () => {
   const limits = new PendingLimits({ writeElementLimit: 100, writeByteLimit: MB });
   assert.equal(limits.acquire(1), undefined);
   assert.equal(limits.acquire(3 * MB), 'bytes');

@@ -8,15 +8,12 @@ export interface WriteLimits {
 /** Why a permit was refused. */
 export type PermitRefusal = 'elements' | 'bytes' | 'closed';
 
-/** Bytes as whole megabytes, rounded up; none count as one (spec: consensus 7.3). */
+/** Rounds bytes up to whole megabytes; zero bytes count as one (spec: consensus 7.3). */
 function megabytesOf(bytes: number): number {
   return bytes === 0 ? 1 : Math.ceil(bytes / MEGABYTE);
 }
 
-/**
- * Limits of the writes that a leader has pending: a number of
- * elements, and a size that is counted in whole megabytes as Ratis counts it.
- */
+/** Limits a leader's pending writes by count and by size, in whole megabytes as in Ratis. */
 export class PendingLimits {
   readonly #limits: WriteLimits;
   #elements = 0;
@@ -27,7 +24,7 @@ export class PendingLimits {
   elementRefusals = 0;
   byteRefusals = 0;
 
-  /** The limits are read for each permit: they may change. */
+  /** The limits are read for each permit, since they may change. */
   constructor(limits: WriteLimits) {
     this.#limits = limits;
   }
@@ -40,12 +37,12 @@ export class PendingLimits {
     return this.#bytes;
   }
 
-  /** Megabytes that are held now. */
+  /** The megabytes currently held. */
   get megabytes(): number {
     return this.#megabytes;
   }
 
-  /** Takes a permit for a request of `sizeBytes`, or says what was short. */
+  /** Acquires a permit for a request of `sizeBytes`, or returns the reason for refusal. */
   acquire(sizeBytes: number): PermitRefusal | undefined {
     if (this.#closed) return 'closed';
     if (this.#elements >= this.#limits.writeElementLimit) {
@@ -54,7 +51,7 @@ export class PendingLimits {
     }
     const needed = megabytesOf(sizeBytes);
     const limit = Math.floor(this.#limits.writeByteLimit / MEGABYTE);
-    // One that is larger than the limit would be refused for ever: it is taken when it is alone.
+    // A request above the limit would be refused forever, so admit it when it is alone.
     if (this.#elements > 0 && this.#megabytes + needed > limit) {
       this.byteRefusals++;
       return 'bytes';
@@ -66,7 +63,7 @@ export class PendingLimits {
     return undefined;
   }
 
-  /** Gives the permit of a request of `sizeBytes` back. */
+  /** Releases the permit of a request of `sizeBytes`. */
   release(sizeBytes: number): void {
     const shrunk = megabytesOf(this.#bytes) - megabytesOf(this.#bytes - sizeBytes);
     this.#elements--;
@@ -74,7 +71,7 @@ export class PendingLimits {
     this.#megabytes -= shrunk;
   }
 
-  /** From now on nothing can be acquired: the leader stops. */
+  /** Refuses all further permits, when the leader steps down. */
   close(): void {
     this.#closed = true;
   }

@@ -6,7 +6,7 @@ import type { RaftClientReply, RaftClientRequest } from '../../protocol/requests
 import type { Transaction } from '../apply/transaction-context.js';
 import { PendingWrite, PendingWrites } from './pending-write.js';
 
-/** Somebody who waits on a stream of his own. */
+/** A waiter on its own stream. */
 class Waiter {
   isOver = false;
   readonly heard: string[] = [];
@@ -20,7 +20,7 @@ class Waiter {
   }
 }
 
-test('retries whose streams are over are not kept, and the others hear the outcome', () => {
+test('retries on ended streams are dropped, and the others get the result', () => {
   const request = {} as RaftClientRequest;
   const first = new Waiter();
   const write = new PendingWrite(request, request, {} as Transaction, first);
@@ -49,7 +49,7 @@ function writeAt(index: number, stateMachineContext?: unknown): PendingWrite {
   return write;
 }
 
-test('writes are found by term and index until they are applied, cut or skipped', () => {
+test('writes are found by term and index until they are applied, truncated or skipped', () => {
   const pending = new PendingWrites();
   const indicesOf = (writes: readonly PendingWrite[]) => writes.map(({ index }) => index);
   const write = writeAt(4);
@@ -63,7 +63,7 @@ test('writes are found by term and index until they are applied, cut or skipped'
   assert.deepEqual(indicesOf(pending.all()), [5]);
 });
 
-test('applied writes go with the next young collection, also when their table is old', () => {
+test('applied writes are freed by the next young collection, even when their table is old', () => {
   setFlagsFromString('--expose-gc');
   const collect: (options?: { type: 'minor' }) => void = runInNewContext('gc');
   const pending = new PendingWrites();

@@ -4,24 +4,24 @@ import type { ReplySink } from '../../rpc/ratis/server/handler.js';
 import type { Transaction } from '../apply/transaction-context.js';
 import type { PendingLimits } from './pending-limits.js';
 
-/** So many retries wait before those are looked for that nobody waits for. */
+/** The number of waiting retries at which those on ended streams are first pruned. */
 const WAITERS_MIN = 8;
 
 /**
- * A write of this leader: from its first check until its entry was applied or cut. It stands in the
- * retry cache meanwhile, so that retries wait for the same outcome.
+ * A write on this leader, from its first check until its entry is applied or truncated. It is
+ * registered in the retry cache, so that retries wait for the same result.
  */
 export class PendingWrite {
-  /** As the client sent it: names the entry of the retry cache and the ids of the reply. */
+  /** The request as the client sent it. Its ids key the retry cache and are echoed in the reply. */
   readonly request: RaftClientRequest;
   /** What is logged: the inner request of a FORWARD, else `request`. */
   readonly logged: RaftClientRequest;
   readonly transaction: Transaction;
   /** Where the request came from. */
   readonly origin: ReplySink;
-  /** Of which its permit is, if it has one. */
+  /** The limiter from which it holds a permit, if any. */
   limits: PendingLimits | undefined;
-  /** Place in the log, -1 before it has one. */
+  /** The position in the log; -1 until it is assigned. */
   term = -1;
   index = -1;
   #sink: ReplySink | undefined;
@@ -41,28 +41,27 @@ export class PendingWrite {
     this.#sink = sink;
   }
 
-  /** What its permit is for. */
+  /** The size of its permit. */
   get sizeBytes(): number {
     return this.logged.message.length;
   }
 
-  /** Gives its permit back. */
   releasePermit(): void {
     this.limits?.release(this.sizeBytes);
     this.limits = undefined;
   }
 
-  /** The calls that it answers: its own, and that of the request inside of a FORWARD. */
+  /** The calls that it completes: its own, and that of the inner request of a FORWARD. */
   get calls(): readonly RaftClientRequest[] {
     return this.request === this.logged ? [this.request] : [this.request, this.logged];
   }
 
-  /** Somebody waits for the outcome. */
+  /** True if a client is waiting for the result. */
   get isAwaited(): boolean {
     return this.#sink !== undefined;
   }
 
-  /** A retry of the same call waits, too. */
+  /** Adds a retry of the same call as a waiter. */
   addWaiter(sink: ReplySink): void {
     if (this.#sink === undefined) {
       this.#sink = sink;
@@ -70,20 +69,20 @@ export class PendingWrite {
     }
     this.#others ??= [];
     const { length } = this.#others;
-    // After 8, 16, 32 ...: most may wait on one stream, which is not over.
-    if (length >= WAITERS_MIN && (length & (length - 1)) === 0) this.#dropOver(this.#others);
+    // Prune only at 8, 16, 32 ...: most waiters may share one stream that is still open.
+    if (length >= WAITERS_MIN && (length & (length - 1)) === 0) this.#dropEnded(this.#others);
     this.#others.push(sink);
   }
 
-  /** A client that asks again and again leaves a stream behind each time. */
-  #dropOver(others: readonly ReplySink[]): void {
+  /** Drops the waiters whose streams have ended; each retry by a client leaves one behind. */
+  #dropEnded(others: readonly ReplySink[]): void {
     this.#others = others.filter(({ isOver }) => isOver !== true);
     if (this.#others.length === others.length) return;
     const error = new AlreadyClosedException('the client has sent it again');
     for (const other of others) if (other.isOver === true) other.onFailure(error);
   }
 
-  /** Tells everybody who waits; they wait no longer. */
+  /** Replies to all waiters and removes them. */
   reply(reply: RaftClientReply): void {
     const sink = this.#sink;
     const others = this.#others;
@@ -104,13 +103,14 @@ export class PendingWrite {
 }
 
 /**
- * The writes of this leader that have a place in the log and are not applied, by index (spec:
+ * This leader's writes that have a log index but are not yet applied, by index and term (spec:
  * consensus 7.2; RATIS-2001: by term, too).
  */
 export class PendingWrites {
   /**
-   * In cells that are emptied. Each table that a `Map` has outgrown keeps its values and points to
-   * the next: after one has grown old, every write would outlive the young collections.
+   * Values are wrapped in cells that are cleared on removal. Each table that a `Map` outgrows keeps
+   * its values and points to the next, so once one is promoted to the old generation, every write
+   * would survive young-generation collections.
    */
   readonly #byIndex = new Map<number, { write: PendingWrite | undefined }>();
 
@@ -135,7 +135,7 @@ export class PendingWrites {
     this.#byIndex.delete(write.index);
   }
 
-  /** Removes the writes from `index` on: their entries are cut from the log. */
+  /** Removes the writes from `index` on, whose entries are truncated. */
   truncate(index: number): PendingWrite[] {
     return this.#take((write) => write.index >= index);
   }
@@ -145,7 +145,7 @@ export class PendingWrites {
     return this.#take((write) => write.index <= index);
   }
 
-  /** All of them, in log order. */
+  /** Returns all writes in log order. */
   all(): PendingWrite[] {
     return [...this.#byIndex.values()].flatMap(({ write }) => write ?? []);
   }

@@ -4,8 +4,8 @@ import type { Replies, ReplyIds } from '../shared/replies.js';
 import type { Watches } from './watches.js';
 
 /**
- * Holds the reply of a write until it is replicated as far as the client asked (spec: consensus 7.2
- * step 8).
+ * Holds a write's reply until it reaches the requested replication level (spec: consensus 7.2 step
+ * 8).
  */
 export class ReplicationWait implements ReplySink {
   readonly #ids: ReplyIds;

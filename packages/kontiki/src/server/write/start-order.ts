@@ -7,20 +7,18 @@ interface Waiting {
 }
 
 /**
- * Keeps the writes of one client in order when its state machine starts transactions
- * asynchronously: starts overlap, what comes after them happens in the order of submission.
+ * Keeps each client's writes in order when `startTransaction` is asynchronous: starts may overlap,
+ * but the subsequent steps run in submission order.
  */
 export class StartOrder {
   readonly #queues = new Map<string, Waiting[]>();
 
-  /** Nothing of this client is waiting. */
+  /** True if the client has no waiting write. */
   isFree(client: string): boolean {
     return !this.#queues.has(client);
   }
 
-  /**
-   * Calls `next` once `started` is settled and everything that was added before has had its turn.
-   */
+  /** Calls `next` once `started` has settled and the client's earlier callbacks have run. */
   add(client: string, started: Promise<void>, next: (error: Error | undefined) => void): void {
     const waiting: Waiting = { ready: false, error: undefined, next };
     const queue = this.#queues.get(client);

@@ -65,7 +65,7 @@ test('H-26: contexts of entries that a snapshot covers are released, later ones 
   assert.equal(pending.size, 1);
 });
 
-test('nothing is kept for data that is read, of entries that are applied long ago', () => {
+test('no context is kept for data reads of entries that were already applied', () => {
   const transactions = new Transactions(new PendingWrites());
   assert.equal(transactions.forRead(entryAt(5)).logEntry?.index, 5);
   assert.equal(transactions.size, 0);
@@ -73,7 +73,7 @@ test('nothing is kept for data that is read, of entries that are applied long ag
   assert.equal(transactions.forRead(entryAt(6)), made);
 });
 
-test('what a state machine keeps of an entry does not keep the message that brought it', () => {
+test('data that a state machine retains does not pin the message that carried it', () => {
   const { stored } = entryAt(5);
   const message = new Uint8Array(100_000);
   message.set(stored, 500);

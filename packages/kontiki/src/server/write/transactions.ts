@@ -4,9 +4,9 @@ import { Transaction } from '../apply/transaction-context.js';
 import type { PendingWrites } from './pending-write.js';
 
 /**
- * Contexts of entries between append and apply (spec: consensus 6.1, S-5): the leader's own stand
- * with its pending writes, those of entries with state machine data are made when they are
- * appended, all others when they are applied.
+ * Transaction contexts between append and apply (spec: consensus 6.1, S-5). The leader's own are
+ * held by its pending writes. Those of entries with state machine data are created on append, and
+ * all others on apply.
  */
 export class Transactions {
   readonly #pending: PendingWrites;
@@ -16,12 +16,12 @@ export class Transactions {
     this.#pending = pending;
   }
 
-  /** Contexts that are kept here. */
+  /** The number of contexts held here. */
   get size(): number {
     return this.#withData.size;
   }
 
-  /** For data that is written; kept until the entry is applied. */
+  /** The context for a data write; it is kept until the entry is applied. */
   forWrite(entry: LogEntry): Transaction {
     const known = this.#find(entry);
     if (known !== undefined) return known;
@@ -30,12 +30,12 @@ export class Transactions {
     return transaction;
   }
 
-  /** For data that is read; the entry may be applied already, and nobody would take it away. */
+  /** The context for a data read. A new one is not kept: the entry may already be applied. */
   forRead(entry: LogEntry): Transaction {
     return this.#find(entry) ?? Transaction.ofEntry(RaftPeerRole.FOLLOWER, entry);
   }
 
-  /** For the apply. */
+  /** The context for the apply; it is no longer kept afterwards. */
   forApply(entry: LogEntry): Transaction {
     const known = this.#find(entry);
     if (known === undefined) return Transaction.ofEntry(RaftPeerRole.FOLLOWER, entry);
@@ -43,12 +43,15 @@ export class Transactions {
     return known;
   }
 
-  /** Entries from `index` on are cut from the log. */
+  /** Drops the contexts of the truncated entries from `index` on. */
   truncate(index: number): void {
     for (const known of this.#withData.keys()) if (known >= index) this.#withData.delete(known);
   }
 
-  /** Entries up to `index` are never applied: a snapshot covers them (spec: H-26). */
+  /**
+   * Drops the contexts up to `index`, which a snapshot covers and which are never applied (spec:
+   * H-26).
+   */
   skip(index: number): void {
     for (const known of this.#withData.keys()) if (known <= index) this.#withData.delete(known);
   }

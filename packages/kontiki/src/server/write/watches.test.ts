@@ -41,7 +41,7 @@ class Leader {
     );
   }
 
-  /** The call id of the watch. */
+  /** Returns the call id of the watch. */
   watch(index: number, level: ReplicationLevel = MAJORITY): number {
     const callId = this.#nextCallId++;
     const request = { clientId: CLIENT, groupId: GROUP, callId } as RaftClientRequest;
@@ -59,8 +59,8 @@ class Leader {
     this.watches.update(nowMs);
   }
 
-  /** Log index of a success, class of an exception, undefined while it waits. */
-  outcomeOf(callId: number): number | string | undefined {
+  /** The log index on success, the exception class on failure, or undefined while pending. */
+  resultOf(callId: number): number | string | undefined {
     const outcome = this.outcomes.get(callId);
     if (outcome === undefined) return undefined;
     if (outcome instanceof Error) return outcome.name;
@@ -68,12 +68,12 @@ class Leader {
   }
 }
 
-test('index 0 is reached from the first, with the level as its index (spec: client 13)', () => {
+test('index 0 is reached from the start, with the level as its index (spec: client 13)', () => {
   const leader = new Leader();
-  assert.equal(leader.outcomeOf(leader.watch(0)), 0);
+  assert.equal(leader.resultOf(leader.watch(0)), 0);
   leader.at(0, { majority: 7 });
-  assert.equal(leader.outcomeOf(leader.watch(0)), 7);
-  assert.equal(leader.outcomeOf(leader.watch(7)), 7);
+  assert.equal(leader.resultOf(leader.watch(0)), 7);
+  assert.equal(leader.resultOf(leader.watch(7)), 7);
 });
 
 test('each level has its own index', () => {
@@ -83,31 +83,31 @@ test('each level has its own index', () => {
   );
   const rises = [{ majority: 5 }, { all: 6 }, { majorityCommitted: 7 }, { allCommitted: 8 }];
   rises.forEach((rise, i) => {
-    assert.equal(leader.outcomeOf(ids[i] ?? 0), undefined);
+    assert.equal(leader.resultOf(ids[i] ?? 0), undefined);
     leader.at(i, rise);
-    assert.equal(leader.outcomeOf(ids[i] ?? 0), 5 + i);
+    assert.equal(leader.resultOf(ids[i] ?? 0), 5 + i);
   });
 });
 
-test('a level only rises: new members do not take back what was reached', () => {
+test('a level only rises, even when new members join', () => {
   const leader = new Leader();
   leader.at(0, { all: 9 });
   leader.watch(9, ALL);
   leader.at(1, { all: -1 });
-  assert.equal(leader.outcomeOf(leader.watch(9, ALL)), 9);
+  assert.equal(leader.resultOf(leader.watch(9, ALL)), 9);
 });
 
-test('watches end in the order of their indices, whatever the order they came in', () => {
+test('watches complete in index order, regardless of arrival order', () => {
   const leader = new Leader();
   const [nine, three, six] = [leader.watch(9), leader.watch(3), leader.watch(6)];
   leader.at(1, { majority: 6 });
   assert.deepEqual([...leader.outcomes.keys()], [three, six]);
   leader.at(2, { majority: 20 });
-  assert.equal(leader.outcomeOf(nine), 20);
+  assert.equal(leader.resultOf(nine), 20);
   assert.equal(leader.watches.size, 0);
 });
 
-test('nobody has to be called for watches that were answered', () => {
+test('completed watches leave no deadline', () => {
   const leader = new Leader();
   leader.watch(5);
   assert.equal(leader.watches.deadlineMs, 10_000);
@@ -115,7 +115,7 @@ test('nobody has to be called for watches that were answered', () => {
   assert.equal(leader.watches.deadlineMs, Number.POSITIVE_INFINITY);
 });
 
-test('the time begins at the next multiple of the denomination', () => {
+test('the timeout starts at the next multiple of the denomination', () => {
   const leader = new Leader();
   leader.nowMs = 1000;
   const onTime = leader.watch(5);
@@ -123,17 +123,17 @@ test('the time begins at the next multiple of the denomination', () => {
   const later = leader.watch(6);
   assert.equal(leader.watches.deadlineMs, 11_000);
   leader.at(10_999);
-  assert.equal(leader.outcomeOf(onTime), undefined);
+  assert.equal(leader.resultOf(onTime), undefined);
   leader.at(11_000);
-  assert.equal(leader.outcomeOf(onTime), 'NotReplicatedException');
-  assert.equal(leader.outcomeOf(later), undefined);
+  assert.equal(leader.resultOf(onTime), 'NotReplicatedException');
+  assert.equal(leader.resultOf(later), undefined);
   assert.equal(leader.watches.deadlineMs, 12_000);
   leader.at(12_000);
-  assert.equal(leader.outcomeOf(later), 'NotReplicatedException');
+  assert.equal(leader.resultOf(later), 'NotReplicatedException');
   assert.equal(leader.watches.deadlineMs, Number.POSITIVE_INFINITY);
 });
 
-test('a watch that ran out of time tells call, level and index', () => {
+test('a timed-out watch reports its call, level and index', () => {
   const leader = new Leader();
   const callId = leader.watch(5, ALL_COMMITTED);
   leader.at(10_000);
@@ -156,37 +156,37 @@ test('watches of one index and one deadline share an element of the limit', () =
   const refused = leader.watch(7);
   assert.ok(leader.outcomes.get(refused) instanceof ResourceUnavailableException);
   leader.nowMs = 1001; // another deadline: another element
-  assert.equal(leader.outcomeOf(leader.watch(5)), 'ResourceUnavailableException');
+  assert.equal(leader.resultOf(leader.watch(5)), 'ResourceUnavailableException');
   leader.at(1002, { majority: 5 });
-  for (const id of shared) assert.equal(leader.outcomeOf(id), 5);
-  assert.equal(leader.outcomeOf(leader.watch(7)), undefined);
-  assert.equal(leader.outcomeOf(second), undefined);
+  for (const id of shared) assert.equal(leader.resultOf(id), 5);
+  assert.equal(leader.resultOf(leader.watch(7)), undefined);
+  assert.equal(leader.resultOf(second), undefined);
   assert.equal(leader.watches.size, 2);
 });
 
 test('each level has a limit of its own', () => {
   const leader = new Leader({ elementLimit: 1 });
   leader.watch(5, MAJORITY);
-  assert.equal(leader.outcomeOf(leader.watch(5, ALL)), undefined);
-  assert.equal(leader.outcomeOf(leader.watch(6, ALL)), 'ResourceUnavailableException');
+  assert.equal(leader.resultOf(leader.watch(5, ALL)), undefined);
+  assert.equal(leader.resultOf(leader.watch(6, ALL)), 'ResourceUnavailableException');
 });
 
 test('requests that share elements are bounded, too', () => {
   const leader = new Leader({ elementLimit: 1 });
-  for (let i = 0; i < 16; i++) assert.equal(leader.outcomeOf(leader.watch(5)), undefined);
-  assert.equal(leader.outcomeOf(leader.watch(5)), 'ResourceUnavailableException');
+  for (let i = 0; i < 16; i++) assert.equal(leader.resultOf(leader.watch(5)), undefined);
+  assert.equal(leader.resultOf(leader.watch(5)), 'ResourceUnavailableException');
   leader.at(1, { majority: 5 });
   assert.equal(leader.watches.size, 0);
 });
 
-test('when the leader stops all are told, and the next office begins at 0', () => {
+test('all watches fail when the leader steps down, and the next leadership starts at 0', () => {
   const leader = new Leader();
   leader.at(0, { majority: 3 });
   const waiting = [leader.watch(5), leader.watch(5), leader.watch(9, ALL)];
   leader.watches.failAll(new NotLeaderException('n0', undefined, []));
-  for (const id of waiting) assert.equal(leader.outcomeOf(id), 'NotLeaderException');
+  for (const id of waiting) assert.equal(leader.resultOf(id), 'NotLeaderException');
   assert.equal(leader.watches.size, 0);
   assert.equal(leader.watches.deadlineMs, Number.POSITIVE_INFINITY);
   leader.levels = NONE;
-  assert.equal(leader.outcomeOf(leader.watch(3)), undefined);
+  assert.equal(leader.resultOf(leader.watch(3)), undefined);
 });

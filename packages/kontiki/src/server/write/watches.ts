@@ -13,9 +13,7 @@ interface Waiter {
   readonly sink: ReplySink;
 }
 
-/**
- * Watches of one index whose time ends together: one element of the limit (spec: consensus 7.5).
- */
+/** Watches with the same index and deadline, which count as one element (spec: consensus 7.5). */
 interface Watch {
   readonly index: number;
   readonly deadlineMs: number;
@@ -23,16 +21,16 @@ interface Watch {
 }
 
 export interface WatchLimits {
-  /** For each level; those that share index and deadline count once. */
+  /** Per level. Watches with the same index and deadline count once. */
   readonly elementLimit: number;
   readonly timeoutMs: number;
-  /** Arrival times are rounded up to a multiple of it. */
+  /** Arrival times are rounded up to a multiple of this. */
   readonly denominationMs: number;
 }
 
 /**
- * One level: watches sorted by index and deadline, so that a rise of the level looks at those it
- * answers only.
+ * The watches of one level, sorted by index and deadline, so that an advance visits only those that
+ * it completes.
  */
 class WatchQueue {
   readonly level: ReplicationLevel;
@@ -43,8 +41,8 @@ class WatchQueue {
     this.level = level;
   }
 
-  /** Place of the first watch that is not before (index, deadlineMs). */
-  placeOf(index: number, deadlineMs: number): number {
+  /** The position of the first watch at or after (index, deadlineMs). */
+  positionOf(index: number, deadlineMs: number): number {
     let low = 0;
     let high = this.watches.length;
     while (low < high) {
@@ -59,16 +57,16 @@ class WatchQueue {
   }
 }
 
-/** Its level is what followers know to be committed, and somebody waits for it. */
-function isOfCommits({ level, watches }: WatchQueue): boolean {
+/** True if the queue has watches that wait for followers' commit indices. */
+function waitsForCommits({ level, watches }: WatchQueue): boolean {
   const { MAJORITY_COMMITTED, ALL_COMMITTED } = ReplicationLevel;
   return watches.length > 0 && (level === MAJORITY_COMMITTED || level === ALL_COMMITTED);
 }
 
-/** Bounds the requests that share elements: so many to each on the average. */
+/** Bounds the requests that share elements, as an average per element. */
 const REQUESTS_PER_ELEMENT = 16;
 
-/** Told of watches that were not answered as they wish. */
+/** Counts refused and timed-out watches. */
 export interface WatchMeter {
   watchRefused(level: ReplicationLevel): void;
   watchesTimedOut(level: ReplicationLevel, count: number): void;
@@ -99,9 +97,9 @@ export class Watches {
     this.#meter = meter;
   }
 
-  /** Somebody waits until followers know that something is committed. */
+  /** True if a watch is waiting for followers' commit indices. */
   get waitForCommit(): boolean {
-    return this.#size > 0 && this.#queues.some(isOfCommits);
+    return this.#size > 0 && this.#queues.some(waitsForCommits);
   }
 
   get size(): number {
@@ -113,7 +111,7 @@ export class Watches {
     return watches.reduce((sum, { waiters }) => sum + waiters.length, 0);
   }
 
-  /** When `update` must be called at the latest. */
+  /** The deadline for the next `update`. */
   get deadlineMs(): number {
     return this.#size === 0 ? Number.POSITIVE_INFINITY : this.#nextDeadlineMs;
   }
@@ -132,8 +130,8 @@ export class Watches {
     const { denominationMs, timeoutMs, elementLimit } = this.#limits;
     const arrivalMs = Math.ceil(this.#nowMs() / denominationMs) * denominationMs;
     const deadlineMs = arrivalMs + timeoutMs;
-    const place = queue.placeOf(index, deadlineMs);
-    const next = queue.watches[place];
+    const position = queue.positionOf(index, deadlineMs);
+    const next = queue.watches[position];
     const isShared = next?.index === index && next.deadlineMs === deadlineMs;
     const isFull = isShared
       ? this.#size >= elementLimit * REQUESTS_PER_ELEMENT
@@ -145,21 +143,21 @@ export class Watches {
     }
     if (isShared) next.waiters.push({ ids, sink });
     else {
-      queue.watches.splice(place, 0, { index, deadlineMs, waiters: [{ ids, sink }] });
+      queue.watches.splice(position, 0, { index, deadlineMs, waiters: [{ ids, sink }] });
     }
     this.#size++;
     this.#nextDeadlineMs = Math.min(this.#nextDeadlineMs, deadlineMs);
   }
 
-  /** Answers what the levels have reached, and what has timed out. */
+  /** Completes the watches whose level has been reached, and expires those that timed out. */
   update(nowMs: number): void {
     if (this.#size === 0) return;
     this.#raise(this.#levels());
-    for (const queue of this.#queues) this.#answer(queue);
+    for (const queue of this.#queues) this.#completeReached(queue);
     if (nowMs >= this.#nextDeadlineMs) this.#expire(nowMs);
   }
 
-  /** The leader stops (spec: consensus 3.12). */
+  /** Fails all watches when the leader steps down (spec: consensus 3.12). */
   failAll(exception: RaftException): void {
     for (const queue of this.#queues) {
       queue.reached = 0;
@@ -181,9 +179,9 @@ export class Watches {
     });
   }
 
-  #answer(queue: WatchQueue): void {
+  #completeReached(queue: WatchQueue): void {
     const { reached } = queue;
-    const count = queue.placeOf(reached + 1, Number.NEGATIVE_INFINITY);
+    const count = queue.positionOf(reached + 1, Number.NEGATIVE_INFINITY);
     if (count === 0) return;
     for (const { waiters } of queue.watches.splice(0, count)) {
       this.#size -= waiters.length;

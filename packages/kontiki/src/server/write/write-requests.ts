@@ -31,7 +31,7 @@ import { ReplicationWait } from './replication-wait.js';
 import { StartOrder } from './start-order.js';
 import type { Watches } from './watches.js';
 
-/** More than an entry's head, ids and lengths take. */
+/** An upper bound on the size of an entry's header, ids and lengths. */
 const ENTRY_HEAD_MAX_BYTES = 128;
 
 /** What the read path has to know about writes. */
@@ -72,8 +72,8 @@ export interface WriteRequestsDependencies {
 }
 
 /**
- * Writes at the leader (spec: consensus 7.2): checks, retry cache, state machine, permit, log.
- * Proposals of one turn are gathered and go to the log in one call.
+ * Handles writes on the leader (spec: consensus 7.2): checks, retry cache, state machine, permit,
+ * log. The proposals of one event-loop tick are appended to the log in one batch.
  */
 export class WriteRequests {
   readonly #deps: WriteRequestsDependencies;
@@ -82,12 +82,12 @@ export class WriteRequests {
   readonly pending = new PendingWrites();
   limits: PendingLimits;
   readonly #order = new StartOrder();
-  /** Writes whose transactions are still starting, or wait for those of their client that are. */
+  /** Writes whose transaction is still starting, or that are queued behind such a write. */
   readonly #starting = new Set<PendingWrite>();
   #batch: LogEntry[] = [];
-  /** Proposals that the engine has not been told are in the log. */
+  /** True if there are proposals that the engine has not been notified of. */
   #proposed = false;
-  /** Truncation generation that is in force. */
+  /** The current truncation generation. */
   generation = 0;
 
   constructor(deps: WriteRequestsDependencies, watches: Watches, hooks: WriteHooks) {
@@ -97,12 +97,12 @@ export class WriteRequests {
     this.limits = this.#newLimits();
   }
 
-  /** Writes without an outcome. */
+  /** The number of writes without a result. */
   get size(): number {
     return this.pending.size + this.#starting.size;
   }
 
-  /** This server became leader. */
+  /** Resets the limits when this server becomes the leader. */
   leadershipGained(): void {
     this.limits = this.#newLimits();
   }
@@ -122,10 +122,10 @@ export class WriteRequests {
       sink.onFailure(toError(error));
       return;
     }
-    // The log knows the inner request only: after a change of the leader its ids tell a retry.
+    // Only the inner request is logged, so after a leader change its ids identify a retry.
     if (logged !== request && this.#isKnown(logged, request, sink)) return;
     if (check === 'steppingDown') {
-      // Clients take this for final. So it must not answer a retry, whose write may be in the log.
+      // Clients treat this as final, so never send it to a retry, whose write may be in the log.
       const error = new LeaderSteppingDownException(`${this.#deps.memberId} is stepping down`);
       sink.onReply(this.#deps.replies.exception(request, error));
       return;
@@ -139,13 +139,15 @@ export class WriteRequests {
     this.#start(write);
   }
 
-  /** True when the write of `ids` is done or under way: `request` gets its outcome (spec: R-2). */
+  /**
+   * True if the write of `ids` is completed or pending; `request` then gets its result (spec: R-2).
+   */
   #isKnown(ids: RaftClientRequest, request: RaftClientRequest, sink: ReplySink): boolean {
     const { replies, retryCache } = this.#deps;
     const found = retryCache.query(ids.clientId.bytes, ids.callId);
     if (found.kind === 'absent') return false;
     if (found.kind === 'done') {
-      // Its replication may not have come as far as the client asks (RATIS-270).
+      // The write may not have reached the requested replication level yet (RATIS-270).
       this.#hooks.onReplied(found.outcome.logIndex);
       this.#waitFor(request, sink).onReply(replies.ofResult(request, found.outcome));
     } else if (ids === request) found.pending.addWaiter(this.#waitFor(request, sink));
@@ -153,13 +155,15 @@ export class WriteRequests {
     return true;
   }
 
-  /** Calls back when all earlier writes of the client have their place in the log, or failed. */
-  whenPlaced(client: string, next: () => void): void {
+  /**
+   * Calls back when all earlier writes of the client have been assigned an index or have failed.
+   */
+  whenIndexed(client: string, next: () => void): void {
     if (this.#order.isFree(client)) next();
     else this.#order.add(client, Promise.resolve(), next);
   }
 
-  /** Gives gathered proposals to the log, without telling the engine. */
+  /** Appends the batched proposals to the log, without notifying the engine. */
   flushToLog(): void {
     if (this.#batch.length === 0) return;
     const batch = this.#batch;
@@ -167,7 +171,7 @@ export class WriteRequests {
     this.#deps.log.append(batch, this.generation);
   }
 
-  /** Tells the engine once of all proposals of a turn. */
+  /** Notifies the engine once of all batched proposals. */
   announce(nowMs: number): void {
     if (!this.#proposed) return;
     this.#proposed = false;
@@ -179,8 +183,7 @@ export class WriteRequests {
   }
 
   /**
-   * Entries from `index` on are cut from the log: their clients have to try again (spec: consensus
-   * 3.7).
+   * Fails the writes truncated from `index` on, so that their clients retry (spec: consensus 3.7).
    */
   truncate(index: number): void {
     this.#forget(this.pending.truncate(index));
@@ -200,8 +203,8 @@ export class WriteRequests {
   }
 
   /**
-   * The office is lost: everybody who waits is told; the entries may still be applied or cut (spec:
-   * consensus 3.12).
+   * Replies NotLeaderException to all pending writes. Their entries may still be applied or
+   * truncated (spec: consensus 3.12).
    */
   leadershipLost(): Transaction[] {
     this.limits.close();
@@ -215,7 +218,7 @@ export class WriteRequests {
     return transactions;
   }
 
-  /** The division closes: nobody waits for transactions that are still starting. */
+  /** Fails the writes whose transactions are still starting, when the division closes. */
   close(): void {
     const { replies } = this.#deps;
     for (const write of this.#starting) {
@@ -223,7 +226,7 @@ export class WriteRequests {
     }
   }
 
-  /** A pending write was applied. */
+  /** Releases a pending write that has been applied. */
   applied(write: PendingWrite): void {
     this.pending.remove(write);
     write.releasePermit();
@@ -238,7 +241,7 @@ export class WriteRequests {
     return replies.notLeader(isRunning(), engine.leaderId, engine.configuration);
   }
 
-  /** This is no leader, or not yet (spec: consensus 7.1). */
+  /** Replies when this server is not the leader, or not ready yet (spec: consensus 7.1). */
   #refuseHere(request: RaftClientRequest, sink: ReplySink, check: 'notLeader' | 'notReady'): void {
     const { replies, retryCache } = this.#deps;
     if (check === 'notLeader') {
@@ -252,7 +255,7 @@ export class WriteRequests {
     } else sink.onReply(replies.exception(request, replies.notReady()));
   }
 
-  /** For a level above MAJORITY the reply waits for the replication, too (spec: consensus 7.2). */
+  /** For a level above MAJORITY, the reply also waits for replication (spec: consensus 7.2). */
   #waitFor(request: RaftClientRequest, sink: ReplySink): ReplySink {
     const { type } = request;
     if (type.kind !== 'write' || type.replication === ReplicationLevel.MAJORITY) return sink;
@@ -288,7 +291,7 @@ export class WriteRequests {
     else this.#replyRefused(write, error);
   }
 
-  /** Goes on with a write that had to wait for its turn. */
+  /** Returns the continuation of a queued write. */
   #afterWait(write: PendingWrite): (error: Error | undefined) => void {
     this.#starting.add(write);
     return (error) => {
@@ -300,9 +303,7 @@ export class WriteRequests {
     };
   }
 
-  /**
-   * The leader checks again, because the state machine took its time (spec: consensus 7.2 step 6).
-   */
+  /** Repeats the leader checks after an asynchronous start (spec: consensus 7.2 step 6). */
   #appendAfterWait(write: PendingWrite): void {
     const { engine, replies, retryCache } = this.#deps;
     if (write.origin.isAbandoned === true) {
@@ -312,7 +313,7 @@ export class WriteRequests {
     const { clientId, callId } = write.logged;
     const found = retryCache.query(clientId.bytes, callId);
     if (found.kind === 'done') {
-      // Another leader had it meanwhile: appended once more, it would be applied twice.
+      // Another leader committed it in the meantime; appending it again would apply it twice.
       this.#cancel(write, new AlreadyExistsException(`${clientId}: call ${callId} is done`));
       this.#hooks.onReplied(found.outcome.logIndex);
       write.reply(replies.ofResult(write.request, found.outcome));
@@ -343,8 +344,8 @@ export class WriteRequests {
     if (unusable === undefined) {
       const { stateMachine, logger } = this.#deps;
       try {
-        const answer: unknown = stateMachine.preAppendTransaction(transaction);
-        logRejection(answer, 'preAppendTransaction', logger);
+        const returned: unknown = stateMachine.preAppendTransaction(transaction);
+        logRejection(returned, 'preAppendTransaction', logger);
       } catch (error) {
         this.#refusedByMachine(write, toError(error));
         return;
@@ -355,7 +356,7 @@ export class WriteRequests {
     else this.#replyRefused(write, unusable);
   }
 
-  /** Has a permit of this leadership for a write, or says why there is none. */
+  /** Acquires a permit of the current leadership for a write, or returns the refusal. */
   #takePermit(write: PendingWrite): ResourceUnavailableException | undefined {
     if (write.limits === this.limits) return undefined;
     const refusal = this.limits.acquire(write.sizeBytes);
@@ -403,20 +404,20 @@ export class WriteRequests {
   }
 
   /**
-   * What the state machine has made of the request may not fit into the log: told before the entry
-   * is made, and without a change of leader (spec: H-29).
+   * Checks that the transaction's data fits in a log entry. This is done before the append, so that
+   * an oversized write does not cause a leader change (spec: H-29).
    */
   #dataRefusal(write: PendingWrite): Error | undefined {
     const { memberId, config, engine } = this.#deps;
     const { logData, stateMachineData } = write.transaction;
     for (const data of [logData, stateMachineData] as readonly unknown[]) {
       if (data === undefined || data instanceof Uint8Array) continue;
-      return new TypeError(`the state machine made a ${typeof data} of it: bytes are wanted`);
+      return new TypeError(`the transaction's data is a ${typeof data}: expected a Uint8Array`);
     }
     const limit = config.log.entrySizeMaxBytes;
     const bytes = logData.length + (stateMachineData?.length ?? 0);
     if (bytes + ENTRY_HEAD_MAX_BYTES <= limit) return undefined;
-    // The log's own measure: what it does not take fails it, and closes the division.
+    // Measure exactly as the log does: an entry that it rejects would fail the division.
     const entry = this.#entryAt(write, engine.currentTerm, engine.lastIndex + 1);
     const exact = recordSize(Math.max(entry.fullSizeBytes, entry.stored.length));
     if (exact <= limit) return undefined;
@@ -427,7 +428,7 @@ export class WriteRequests {
     );
   }
 
-  /** By its `preAppendTransaction`, which has taken back itself what it did (spec: W-2). */
+  /** Handles an error from `preAppendTransaction`, which must undo its own work (spec: W-2). */
   #refusedByMachine(write: PendingWrite, error: Error): void {
     const { replies } = this.#deps;
     this.#forgetStarted(write);
@@ -443,15 +444,13 @@ export class WriteRequests {
     write.reply(replies.exception(write.request, replies.stateMachineException(error)));
   }
 
-  /** Ends the RPC of everybody who waits. */
+  /** Fails the RPC of every waiter. */
   #refuse(write: PendingWrite, error: Error): void {
     this.#cancel(write, error);
     write.fail(error);
   }
 
-  /**
-   * The permit of a write that is not appended, and its entry of the retry cache, go (H-8, H-30).
-   */
+  /** Releases the permit and the retry cache entry of a write that is not appended (H-8, H-30). */
   #forgetStarted(write: PendingWrite): void {
     write.releasePermit();
     this.#failCalls(write);
@@ -462,21 +461,21 @@ export class WriteRequests {
     for (const { clientId, callId } of write.calls) retryCache.fail(clientId.bytes, callId, write);
   }
 
-  /** A started transaction is not appended: what the machine prepared goes, too. */
+  /** Cancels a started transaction that is not appended, so that the state machine can clean up. */
   #cancel(write: PendingWrite, error: Error): void {
     const { stateMachine, logger } = this.#deps;
     this.#forgetStarted(write);
     write.transaction.exception ??= error;
     try {
-      const answer: unknown = stateMachine.cancelTransaction(write.transaction);
-      logRejection(answer, 'cancelTransaction', logger);
+      const returned: unknown = stateMachine.cancelTransaction(write.transaction);
+      logRejection(returned, 'cancelTransaction', logger);
     } catch (thrown) {
       logger.log('warn', `cancelTransaction failed: ${messageOf(thrown)}`);
     }
   }
 }
 
-/** Replies of another request become those of `request`. */
+/** Rewrites another request's replies with the ids of `request`. */
 function withIdsOf({ clientId, callId }: RaftClientRequest, sink: ReplySink): ReplySink {
   return {
     get isOver() {
@@ -487,7 +486,7 @@ function withIdsOf({ clientId, callId }: RaftClientRequest, sink: ReplySink): Re
   };
 }
 
-/** The request inside of a FORWARD (spec: consensus 7.2). */
+/** Decodes the inner request of a FORWARD (spec: consensus 7.2). */
 function forwardedRequest(request: RaftClientRequest): RaftClientRequest {
   return clientRequestFromWire(decodeClientRequest(request.message));
 }

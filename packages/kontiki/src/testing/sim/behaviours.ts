@@ -27,7 +27,7 @@ const BEHAVIOURS: readonly (readonly [string, RegExp])[] = [
   ['no snapshot for a failure', /no snapshot/],
   ['peer silent', /no answer from/],
   ['peer back', /answers again/],
-  ['process stood still', /the process stood still/],
+  ['process stood still', /the process was paused/],
   ['no leader for long', /there is no leader/],
   ['server left the group', /this server left the group/],
 ];

@@ -104,7 +104,7 @@ test('what a state machine in plain JavaScript makes of a write hurts nobody els
   await using cluster = await start();
   assert.equal((await cluster.write(bytes('null'))).success, true);
   const { exception } = await cluster.write(bytes('text'));
-  const text = 'the state machine made a string of it: bytes are wanted';
+  const text = "the transaction's data is a string: expected a Uint8Array";
   assert.deepEqual(causeOf(exception), ['TypeError', text]);
   assert.equal((await cluster.write(bytes('a'))).success, true);
   assert.deepEqual(machineOf(cluster).applied, ['null', 'a']);

@@ -69,7 +69,7 @@ async function block(cluster: ProcessCluster, client: RaftClient) {
   const { serverId } = await client.io().send(WRITE);
   delays.disable();
   const logs = logsOf(cluster, marks);
-  const stops = logs.flatMap((log) => [...log.matchAll(/stood still for (\d+) ms/g)]);
+  const stops = logs.flatMap((log) => [...log.matchAll(/was paused for (\d+) ms/g)]);
   return {
     campaigned: serverId !== leader || logs.some((log) => log.includes('CANDIDATE at')),
     wasBusy:

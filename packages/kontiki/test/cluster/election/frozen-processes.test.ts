@@ -123,7 +123,7 @@ describe('stalls', () => {
       const logs = logsSince(before);
       if (serverId === leader && !logs.some(([, log]) => log.includes('CANDIDATE at'))) return;
       const wasBusy = logs.some(([id, log]) =>
-        [...log.matchAll(/stood still for (\d+) ms/g)].some(
+        [...log.matchAll(/was paused for (\d+) ms/g)].some(
           ([, ms]) => id !== frozen && Number(ms) > 0.85 * TIMEOUT_MIN_MS,
         ),
       );
@@ -154,7 +154,7 @@ describe('stalls', () => {
       });
     }
     await eventually('the stall was told, with its length', () =>
-      /stood still for \d{3,} ms/.test(cluster.server(blocked).log),
+      /was paused for \d{3,} ms/.test(cluster.server(blocked).log),
     );
   });
 

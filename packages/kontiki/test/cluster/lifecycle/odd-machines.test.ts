@@ -129,7 +129,7 @@ test('a query that answers anything but bytes costs its caller only', async () =
   for (const message of ['number', 'object']) {
     const { exception } = await ask(message);
     assert.ok(exception instanceof StateMachineException);
-    assert.match(exception.causeMessage, /bytes are wanted/);
+    assert.match(exception.causeMessage, /expected a Uint8Array/);
   }
   assert.equal(division.lifeCycleState, 'RUNNING');
 });

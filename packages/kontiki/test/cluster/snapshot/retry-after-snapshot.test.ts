@@ -247,7 +247,7 @@ test('a write whose snapshot was there before its outcome is not applied again',
   for (const what of ['a restart', 'another one']) {
     await cluster.restartServer('n0');
     const again = await cluster.write(bytes('once'), { callId: CALL });
-    assert.match(again.exception?.message ?? '', /was carried out as entry/, what);
+    assert.match(again.exception?.message ?? '', /was applied as entry/, what);
     assert.equal(again.logIndex, first.logIndex);
     assert.equal(machineOf(cluster, 'n0').applied.filter((one) => one === 'once').length, 1);
   }

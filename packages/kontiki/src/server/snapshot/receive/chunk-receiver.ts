@@ -19,7 +19,7 @@ interface Transfer {
   expected: number;
 }
 
-/** Request ids become names of directories. */
+/** Request ids are used as directory names. */
 const SAFE_ID = /^[A-Za-z0-9_-]{1,100}$/;
 
 /** What `ChunkReceiver` uses of its division. */
@@ -36,9 +36,9 @@ export interface ChunkReceiverDependencies {
 }
 
 /**
- * The pieces of a snapshot, in strict order (spec: consensus 5.3). A transfer is known by its
- * request id and the leader's term (spec: H-24); piece 0 starts a new one, and what the last one
- * left is removed.
+ * Receives the chunks of a snapshot in strict order (spec: consensus 5.3). A transfer is identified
+ * by its request id and the leader's term (spec: H-24). Chunk 0 starts a new transfer and removes
+ * the previous one's files.
  */
 export class ChunkReceiver {
   readonly #deps: ChunkReceiverDependencies;
@@ -50,7 +50,7 @@ export class ChunkReceiver {
     this.#reload = reload;
   }
 
-  /** Rejects when the piece is not acceptable: the transfer is lost then. */
+  /** Handles a chunk. Rejects and aborts the transfer if the chunk is invalid. */
   async take(leaderTerm: number, chunk: SnapshotChunk): Promise<InstallSnapshotResult> {
     const { requestIndex, requestId } = chunk;
     if (requestIndex === 0) await this.#start(leaderTerm, chunk);
@@ -60,14 +60,14 @@ export class ChunkReceiver {
     }
     if (requestIndex !== transfer.expected) {
       await this.abandon();
-      throw new RaftIOException(`piece ${requestIndex} came where ${transfer.expected} belongs`);
+      throw new RaftIOException(`expected chunk ${transfer.expected}, got ${requestIndex}`);
     }
     transfer.expected++;
     if (transfer.incoming === undefined || this.#isCovered(chunk)) {
       return InstallSnapshotResult.ALREADY_INSTALLED;
     }
     try {
-      for (const piece of chunk.fileChunks) await transfer.incoming.write(piece);
+      for (const fileChunk of chunk.fileChunks) await transfer.incoming.write(fileChunk);
       if (!chunk.done) return InstallSnapshotResult.SUCCESS;
       await transfer.incoming.complete();
     } catch (error) {
@@ -77,13 +77,13 @@ export class ChunkReceiver {
     return this.#install(transfer.incoming, chunk);
   }
 
-  /** The log has brought what was on its way, or another leader did. */
+  /** True if the log or another leader has already delivered what this transfer covers. */
   get isSuperseded(): boolean {
     const transfer = this.#transfer;
     return transfer?.incoming !== undefined && transfer.index <= this.#deps.engine.commitIndex;
   }
 
-  /** Removes what has arrived in vain; the pieces that still come are told that all is there. */
+  /** Removes a superseded transfer's files. Its remaining chunks get ALREADY_INSTALLED. */
   async dropSuperseded(): Promise<void> {
     const transfer = this.#transfer;
     if (transfer === undefined || !this.isSuperseded) return;
@@ -91,7 +91,7 @@ export class ChunkReceiver {
     await this.#remove(transfer.incoming);
   }
 
-  /** Removes what has arrived of a transfer that is not complete. */
+  /** Removes the files of an incomplete transfer. */
   async abandon(): Promise<void> {
     const transfer = this.#transfer;
     this.#transfer = undefined;
@@ -102,7 +102,7 @@ export class ChunkReceiver {
     try {
       await incoming?.abandon();
     } catch (error) {
-      const text = `files of a broken transfer stay: ${messageOf(error)}`;
+      const text = `failed to remove the files of an aborted transfer: ${messageOf(error)}`;
       this.#deps.logger.log('warn', text, { error });
     }
   }

@@ -13,7 +13,7 @@ import { roleInfoOf } from '../../shared/role-info.js';
 import type { ServerConfig } from '../../shared/server-config.js';
 import type { SnapshotReload } from './snapshot-reload.js';
 
-type Answer = readonly [result: InstallSnapshotResult, snapshotIndex: number];
+type Reply = readonly [result: InstallSnapshotResult, snapshotIndex: number];
 
 const { ALREADY_INSTALLED, IN_PROGRESS, SNAPSHOT_INSTALLED, SNAPSHOT_UNAVAILABLE } =
   InstallSnapshotResult;
@@ -30,27 +30,27 @@ export type NotifiedInstallsDependencies = RoleInfoDependencies & {
 };
 
 /**
- * Snapshots that the state machine fetches by itself, told to by the leader (spec: consensus 5.4).
- * The leader asks again until it is done.
+ * Handles snapshots that the state machine fetches itself when notified by the leader (spec:
+ * consensus 5.4). The leader repeats the notification until the install is done.
  */
 export class NotifiedInstalls {
   readonly #deps: NotifiedInstallsDependencies;
   readonly #reload: SnapshotReload;
   readonly #failReads: () => void;
   readonly #inOrder: (task: () => Promise<void>) => void;
-  /** First index that the leader had when the state machine was told; -1: it is not at work. */
+  /** The leader's first index when the state machine was notified; -1 if no fetch is running. */
   #firstIndex = INVALID_INDEX;
-  /** What the state machine has come to, until it is dealt with. */
-  #outcome: { readonly installed: TermIndex | undefined } | undefined;
-  /** Deals with it when no leader asks. */
-  #unasked: Timer | undefined;
-  /** What a leader is told that asks next. */
-  #answer: Answer | undefined;
-  /** The snapshot that is in place, until entries follow it. */
+  /** The result of the fetch, until it is processed. */
+  #fetchResult: { readonly installed: TermIndex | undefined } | undefined;
+  /** Processes the result if no leader asks for it. */
+  #installTimer: Timer | undefined;
+  /** The reply to the next notification. */
+  #reply: Reply | undefined;
+  /** The index of the snapshot just installed, until entries follow it. */
   #justInstalled = INVALID_INDEX;
   #isClosed = false;
 
-  /** `inOrder` does something after the requests that are there. */
+  /** `inOrder` runs a task after the queued requests. */
   constructor(
     deps: NotifiedInstallsDependencies,
     reload: SnapshotReload,
@@ -67,11 +67,11 @@ export class NotifiedInstalls {
     return this.#firstIndex !== INVALID_INDEX;
   }
 
-  async take(request: InstallSnapshotRequest, first: TermIndex): Promise<Answer> {
-    if (this.#answer === undefined && !this.inProgress) {
+  async take(request: InstallSnapshotRequest, first: TermIndex): Promise<Reply> {
+    if (this.#reply === undefined && !this.inProgress) {
       const own = this.#deps.stateMachine.getLatestSnapshot()?.termIndex.index ?? INVALID_INDEX;
       if (own >= 0 && first.index >= 0 && own + 1 >= first.index) return [ALREADY_INSTALLED, own];
-      await this.#tell(request, first);
+      await this.#startFetch(request, first);
     }
     try {
       await this.#conclude();
@@ -79,41 +79,42 @@ export class NotifiedInstalls {
       this.#failed(error);
       throw error;
     }
-    const answer = this.#answer ?? [IN_PROGRESS, 0];
-    this.#answer = undefined;
-    return answer;
+    const reply = this.#reply ?? [IN_PROGRESS, 0];
+    this.#reply = undefined;
+    return reply;
   }
 
-  /** Nothing is put in place any more without a leader that asks. */
+  /** Cancels the timer that installs a fetched snapshot without a leader's request. */
   close(): void {
     this.#isClosed = true;
-    this.#unasked?.cancel();
+    this.#installTimer?.cancel();
   }
 
   /**
-   * A leader asks for it soon. But the one that had it fetched may be gone, and the next one have
-   * more of the log: it would never ask, and be refused its entries for ever (spec: H-14).
+   * Records the fetch result. A leader usually asks for it soon. But a new leader with a longer log
+   * would never ask, and its entries would be refused forever, so a timer also installs it (spec:
+   * H-14).
    */
   #fetched(installed: TermIndex | undefined): void {
     const { runtime, config } = this.#deps;
-    this.#outcome = { installed };
+    this.#fetchResult = { installed };
     if (this.#isClosed) return;
-    this.#unasked = runtime.timers.schedule(config.engine.rpcTimeoutMaxMs, () => {
+    this.#installTimer = runtime.timers.schedule(config.engine.rpcTimeoutMaxMs, () => {
       this.#inOrder(() => this.#conclude().catch((error) => this.#failed(error)));
     });
   }
 
-  /** Puts in place what was fetched, if that is done. */
+  /** Installs the fetched snapshot, if the fetch has finished. */
   async #conclude(): Promise<void> {
-    const outcome = this.#outcome;
-    if (outcome === undefined) return;
-    this.#outcome = undefined;
-    this.#unasked?.cancel();
-    const { installed } = outcome;
+    const fetchResult = this.#fetchResult;
+    if (fetchResult === undefined) return;
+    this.#fetchResult = undefined;
+    this.#installTimer?.cancel();
+    const { installed } = fetchResult;
     if (installed === undefined) {
       await this.#finish();
       this.#event('SNAPSHOT_UNAVAILABLE', INVALID_INDEX);
-      this.#answer = [SNAPSHOT_UNAVAILABLE, 0];
+      this.#reply = [SNAPSHOT_UNAVAILABLE, 0];
       return;
     }
     const { index } = installed;
@@ -121,14 +122,15 @@ export class NotifiedInstalls {
     await this.#finish();
     this.#event('SNAPSHOT_INSTALLED', index);
     this.#justInstalled = index;
-    this.#answer = [SNAPSHOT_INSTALLED, index];
+    this.#reply = [SNAPSHOT_INSTALLED, index];
   }
 
   /**
-   * The leader sends entries: the first ones after a snapshot conclude it (spec: consensus 3.5).
+   * Called when entries arrive. The first ones after a snapshot complete its install (spec:
+   * consensus 3.5).
    */
   entriesTaken(): void {
-    this.#answer = undefined;
+    this.#reply = undefined;
     const { engine, storage, fail } = this.#deps;
     if (storage.isFetching && !engine.isConfigurationStale && !this.inProgress) {
       storage.persistFetching(false).catch((error) => fail(toError(error)));
@@ -138,11 +140,11 @@ export class NotifiedInstalls {
     this.#justInstalled = INVALID_INDEX;
   }
 
-  async #tell(request: InstallSnapshotRequest, first: TermIndex): Promise<void> {
+  async #startFetch(request: InstallSnapshotRequest, first: TermIndex): Promise<void> {
     const { engine, stateMachine, logger } = this.#deps;
     const failed = (error: unknown): void => this.#failed(error);
     this.#firstIndex = first.index;
-    await this.#reload.inTurn(() => engine.setInstalling(true));
+    await this.#reload.withEngine(() => engine.setInstalling(true));
     this.#failReads();
     logger.log('info', `${request.requestorId} has the log from ${first.index} on only`);
     try {
@@ -151,16 +153,18 @@ export class NotifiedInstalls {
         roleInfoOf(this.#deps),
         first,
       );
-      if (isNothing(fetching)) this.#fetched(undefined);
-      else fetching.then((installed) => this.#fetched(placeOf(installed))).catch(failed);
+      if (isNullish(fetching)) this.#fetched(undefined);
+      else fetching.then((installed) => this.#fetched(checkedTermIndex(installed))).catch(failed);
     } catch (error) {
       failed(error);
     }
   }
 
-  /** The leader tells again, and the state machine tries anew (spec: H-14). */
+  /**
+   * Resets after a failure, so that the leader's next notification retries the fetch (spec: H-14).
+   */
   #failed(error: unknown): void {
-    const text = `a snapshot was not fetched, or not put in place: ${messageOf(error)}`;
+    const text = `failed to fetch or install a snapshot: ${messageOf(error)}`;
     this.#deps.logger.log('error', text, { error });
     void this.#finish().catch(() => undefined);
   }
@@ -168,10 +172,10 @@ export class NotifiedInstalls {
   async #finish(): Promise<void> {
     this.#firstIndex = INVALID_INDEX;
     const { engine } = this.#deps;
-    await this.#reload.inTurn(() => engine.setInstalling(false));
+    await this.#reload.withEngine(() => engine.setInstalling(false));
   }
 
-  /** This server may not know yet that it is to be a member. */
+  /** Notifies the state machine. This server may not be in its own configuration yet. */
   #event(result: string, index: number): void {
     notifyStateMachine(this.#deps, (events) => {
       const { self } = roleInfoOf(this.#deps);
@@ -180,16 +184,16 @@ export class NotifiedInstalls {
   }
 }
 
-/** Machines in plain JavaScript may say it as those in Java do. */
-function isNothing(answer: unknown): answer is undefined {
-  return answer === undefined || answer === null;
+/** Plain JavaScript state machines may return null, as Java ones do. */
+function isNullish(value: unknown): value is undefined {
+  return value === undefined || value === null;
 }
 
-/** What the state machine says that it has fetched. The log lets go of all before it. */
-function placeOf(answer: TermIndex | undefined): TermIndex | undefined {
-  if (isNothing(answer)) return undefined;
-  if (Number.isSafeInteger(answer.term) && Number.isSafeInteger(answer.index)) return answer;
+/** Validates the position of the fetched snapshot, since the log is discarded up to it. */
+function checkedTermIndex(fetched: TermIndex | undefined): TermIndex | undefined {
+  if (isNullish(fetched)) return undefined;
+  if (Number.isSafeInteger(fetched.term) && Number.isSafeInteger(fetched.index)) return fetched;
   throw new TypeError(
-    'notifyInstallSnapshotFromLeader answered without term and index of a snapshot',
+    'notifyInstallSnapshotFromLeader did not return the term and index of a snapshot',
   );
 }

@@ -24,11 +24,11 @@ type Done = Outcome<InstallSnapshotAnswer>;
 
 interface Begun {
   readonly ticket: InstallTicket;
-  /** Set when another configuration is in force by this request. */
+  /** The configuration that this request put in force, if any. */
   readonly adopted: RaftConfiguration | undefined;
 }
 
-/** Whether the result counts as success on the wire (spec: consensus 5.4). */
+/** The results that count as success on the wire (spec: consensus 5.4). */
 const SUCCESSES: readonly number[] = [
   InstallSnapshotResult.SUCCESS,
   InstallSnapshotResult.ALREADY_INSTALLED,
@@ -52,7 +52,7 @@ export type SnapshotInstallsDependencies = SnapshotReloadDependencies &
     submit(input: () => void): boolean;
   };
 
-/** A leader's snapshot requests, one after the other (spec: consensus 5.3, 5.4). */
+/** Serves a leader's snapshot requests one at a time (spec: consensus 5.3, 5.4). */
 export class SnapshotInstalls {
   readonly #deps: SnapshotInstallsDependencies;
   readonly #reload: SnapshotReload;
@@ -61,12 +61,12 @@ export class SnapshotInstalls {
   readonly #open = new Set<Done>();
   #last: Promise<void> = Promise.resolve();
   #closed = false;
-  #abandons = false;
+  #isDropQueued = false;
 
   constructor(
     deps: SnapshotInstallsDependencies,
     hooks: SnapshotReloadHooks & {
-      /** Linearizable reads that wait here can't be served while the state is fetched. */
+      /** Fails the waiting linearizable reads, which cannot be served during a fetch. */
       failReads(): void;
     },
   ) {
@@ -79,69 +79,74 @@ export class SnapshotInstalls {
     this.#notified = new NotifiedInstalls(deps, this.#reload, () => hooks.failReads(), inOrder);
   }
 
-  /** A snapshot is being fetched or put in place: none is taken meanwhile (spec: consensus 5.2). */
+  /**
+   * True while a snapshot is being fetched or installed; none is taken meanwhile (spec: consensus
+   * 5.2).
+   */
   get inProgress(): boolean {
     return this.#notified.inProgress || this.#reload.isActive;
   }
 
-  /** The state machine is paused until a snapshot is in place. */
+  /** True while the state machine is paused for an install. */
   get isReplacing(): boolean {
     return this.#reload.isReplacing;
   }
 
-  /** The state machine fetches a snapshot by itself. */
+  /** True while the state machine fetches a snapshot itself. */
   get isFetching(): boolean {
     return this.#notified.inProgress;
   }
 
   submit(request: InstallSnapshotRequest, done: Done): void {
     this.#open.add(done);
-    const settle = (error: Error | undefined, answer: InstallSnapshotAnswer | undefined): void => {
-      if (this.#open.delete(done)) done(error, answer);
+    const settle = (
+      error: Error | undefined,
+      response: InstallSnapshotAnswer | undefined,
+    ): void => {
+      if (this.#open.delete(done)) done(error, response);
     };
     const reply = (served: Promise<InstallSnapshotAnswer>): Promise<void> =>
       served
-        .then((answer) => this.#termDurable().then(() => answer))
+        .then((response) => this.#termDurable().then(() => response))
         .then(
-          (answer) => settle(undefined, answer),
+          (response) => settle(undefined, response),
           (error) => settle(toError(error), undefined),
         );
     if (this.#closed) {
       settle(this.#notReady(), undefined);
       return;
     }
-    // The question before a transfer, or whether one was fetched: a state machine may need minutes
-    // to load the last one.
+    // Reply to a probe or notification immediately: loading the previous snapshot may take minutes.
     if (request.body?.kind !== 'chunk' && this.#reload.isActive) {
       const none = { kind: 'snapshotIndex', snapshotIndex: 0 } as const;
       const { currentTerm } = this.#deps.engine;
-      void reply(Promise.resolve(answerOf(currentTerm, InstallSnapshotResult.IN_PROGRESS, none)));
+      void reply(Promise.resolve(replyOf(currentTerm, InstallSnapshotResult.IN_PROGRESS, none)));
       return;
     }
     this.#last = reply(this.#last.then(() => this.#serve(request)));
   }
 
-  /** No reply leaves before its term is durable. This only waits for the engine's own write. */
+  /** No reply is sent before its term is durable. This only waits for the engine's own write. */
   #termDurable(): Promise<void> {
     const { engine, storage } = this.#deps;
     return storage.persistMetadata({ term: engine.currentTerm, votedFor: engine.votedFor });
   }
 
-  /** Entries of the leader go to the log. */
+  /** Called when a leader's entries are appended to the log. */
   entriesTaken(): void {
     this.#notified.entriesTaken();
-    // Nobody goes on with it: its files are as large as the state.
-    if (!this.#chunks.isSuperseded || this.#reload.isActive || this.#abandons) return;
-    this.#abandons = true;
+    // Remove a superseded transfer's files, which are as large as the state.
+    if (!this.#chunks.isSuperseded || this.#reload.isActive || this.#isDropQueued) return;
+    this.#isDropQueued = true;
     this.#last = this.#last.then(async () => {
-      this.#abandons = false;
+      this.#isDropQueued = false;
       await this.#chunks.dropSuperseded();
     });
   }
 
   /**
-   * A paused state machine has loaded a snapshot that it has fetched by itself. Requests may wait
-   * for the end of the pause: it does not wait for them.
+   * Handles a snapshot that a paused state machine fetched and loaded itself. Does not wait for
+   * queued requests, since they may be waiting for the pause to end.
    */
   fetchedInPause(loaded: TermIndex): Promise<void> {
     const before = this.#last;
@@ -150,7 +155,7 @@ export class SnapshotInstalls {
     return done;
   }
 
-  /** The division closes: whoever waits is told; resolves when nothing is written any more. */
+  /** Fails all pending requests, and resolves when nothing more is being written. */
   async close(): Promise<void> {
     this.#closed = true;
     this.#notified.close();
@@ -168,9 +173,9 @@ export class SnapshotInstalls {
     if (body === undefined || body.kind !== wanted) {
       const result = InstallSnapshotResult.CONF_MISMATCH;
       const none = { kind: 'snapshotIndex', snapshotIndex: 0 } as const;
-      // Without a body: the question what is taken here.
+      // A request without a body is a probe for what this server accepts.
       return {
-        ...answerOf(engine.currentTerm, result, none),
+        ...replyOf(engine.currentTerm, result, none),
         acceptsRetryCache: body === undefined,
       };
     }
@@ -180,28 +185,28 @@ export class SnapshotInstalls {
         ? ({ kind: 'requestIndex', requestIndex: body.requestIndex } as const)
         : ({ kind: 'snapshotIndex', snapshotIndex: Math.max(0, index) } as const);
     if (!ticket.accepted) {
-      return answerOf(ticket.term, InstallSnapshotResult.NOT_LEADER, indexBody(0));
+      return replyOf(ticket.term, InstallSnapshotResult.NOT_LEADER, indexBody(0));
     }
     try {
-      if (adopted !== undefined) await this.#keep(adopted);
+      if (adopted !== undefined) await this.#persistConfiguration(adopted);
       const [result, index] =
         body.kind === 'chunk'
           ? [await this.#chunks.take(request.leaderTerm, body), 0]
           : await this.#notified.take(request, body.firstAvailable);
-      return answerOf(ticket.term, result, indexBody(index));
+      return replyOf(ticket.term, result, indexBody(index));
     } finally {
       this.#deps.submit(() => engine.endInstall(ticket, this.#deps.nowMs()));
     }
   }
 
   /**
-   * The configuration that comes with an accepted request (spec: H-10) is taken in the same turn:
-   * later, another leader may have a say.
+   * Begins an install and adopts the request's configuration (spec: H-10) in the same driver step,
+   * before another leader can intervene.
    */
   #begin(request: InstallSnapshotRequest): Promise<Begun> {
     const { engine, nowMs } = this.#deps;
     const { requestorId, leaderTerm, lastConfiguration } = request;
-    return this.#reload.inTurn(() => {
+    return this.#reload.withEngine(() => {
       const ticket = engine.beginInstall(requestorId, leaderTerm, nowMs());
       const isNew =
         ticket.accepted &&
@@ -212,10 +217,10 @@ export class SnapshotInstalls {
   }
 
   /**
-   * Durable before the snapshot is in place: with that, and members of long ago, this server could
-   * win an election that it must not win.
+   * Persists the configuration before the snapshot is installed. With the snapshot and an outdated
+   * configuration, this server could win an election that it must not win.
    */
-  async #keep(configuration: RaftConfiguration): Promise<void> {
+  async #persistConfiguration(configuration: RaftConfiguration): Promise<void> {
     await this.#deps.storage.persistTold(configuration);
     notifyStateMachine(this.#deps, (events) => {
       return events.notifyConfigurationChanged?.(0, configuration.index, configuration);
@@ -227,7 +232,7 @@ export class SnapshotInstalls {
   }
 }
 
-function answerOf(
+function replyOf(
   term: number,
   result: InstallSnapshotResult,
   body: InstallSnapshotAnswer['body'],

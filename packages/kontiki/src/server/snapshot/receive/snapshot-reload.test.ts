@@ -17,7 +17,7 @@ function follower(): SingleEngine {
   return single;
 }
 
-test('a fetched snapshot that is newer than was said cuts what contradicts it', async () => {
+test('a fetched snapshot that is newer than announced truncates conflicting entries', async () => {
   const { engine } = follower();
   const cuts: number[] = [];
   const nothing = async (): Promise<void> => undefined;

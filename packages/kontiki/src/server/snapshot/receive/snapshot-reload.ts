@@ -13,15 +13,15 @@ import type { Updater } from '../../apply/updater.js';
 import type { RetryCacheStore } from '../../retry-cache/retry-cache-store.js';
 import { persistCoveredConfiguration } from '../covered-configuration.js';
 
-/** What putting a snapshot in place touches beside log, engine and state machine. */
+/** What an install affects besides the log, the engine and the state machine. */
 export interface SnapshotReloadHooks {
   readonly updater: Pick<Updater, 'exclusive' | 'reload'>;
-  /** Resolves when no snapshot is being written: the directory is swapped then. */
+  /** Resolves when no snapshot is being written, so that the directory can be swapped. */
   snapshotsSettled(): Promise<void>;
-  /** Entries from `index` on are cut from the log. */
+  /** Called when entries from `index` on are truncated. */
   truncated(index: number): void;
   generationChanged(generation: number): void;
-  /** Entries up to `index` are never applied here (spec: H-26). */
+  /** Called when entries up to `index` will never be applied here (spec: H-26). */
   skipped(index: number): void;
 }
 
@@ -54,10 +54,10 @@ export interface SnapshotReloadDependencies {
 }
 
 /**
- * Puts a snapshot of the leader in place of the state machine's state (spec: consensus 5.5). The
- * order is such that a crash at any point leaves a log and a snapshot that fit: first goes what
- * contradicts the snapshot, then the directory is swapped, then the log lets go of what is covered.
- * A failure on the way loses the division: its state is not known any more; the next start repairs.
+ * Replaces the state machine's state with a leader's snapshot (spec: consensus 5.5). The order
+ * ensures that a crash at any point leaves a consistent log and snapshot: truncate conflicting
+ * entries, swap the directory, then purge the covered entries. A failure fails the division, since
+ * its state is then unknown; the next start repairs it.
  */
 export class SnapshotReload {
   readonly #deps: SnapshotReloadDependencies;
@@ -74,15 +74,15 @@ export class SnapshotReload {
     return this.#active;
   }
 
-  /** The state machine is paused: it has no state that could be asked for. */
+  /** True while the state machine is paused and cannot be queried. */
   get isReplacing(): boolean {
     return this.#replacing;
   }
 
   /**
-   * Installs the snapshot at `termIndex`: the one in the directory `received`, or one that the
-   * state machine has fetched by itself. False when everything it covers is committed here already,
-   * or this server leads by now.
+   * Installs the snapshot at `termIndex`, from the directory `received` or as fetched by the state
+   * machine. Resolves to false if everything it covers is already committed here, or this server
+   * has become the leader.
    */
   install(termIndex: TermIndex, received: string | undefined): Promise<boolean> {
     this.#active = true;
@@ -104,8 +104,8 @@ export class SnapshotReload {
     });
   }
 
-  /** Does something with the engine in its turn. Rejects when the division is closed. */
-  inTurn<T>(action: () => T): Promise<T> {
+  /** Runs an action on the engine in a driver step. Rejects if the division is closed. */
+  withEngine<T>(action: () => T): Promise<T> {
     return new Promise((resolve, reject) => {
       const accepted = this.#deps.submit(() => {
         try {
@@ -122,11 +122,11 @@ export class SnapshotReload {
   async #run(termIndex: TermIndex, received: string | undefined): Promise<boolean> {
     const { stateMachine, calls, storage, fileSystem, log, logger, engine } = this.#deps;
     const { index } = termIndex;
-    if (!(await this.inTurn(() => this.#prepare(termIndex)))) return false;
+    if (!(await this.withEngine(() => this.#prepare(termIndex)))) return false;
     try {
       await this.#hooks.snapshotsSettled();
       await log.settled();
-      const covered = await this.inTurn(() => this.#deps.engine.configurationUpTo(index));
+      const covered = await this.withEngine(() => this.#deps.engine.configurationUpTo(index));
       await persistCoveredConfiguration(this.#deps.storage, covered);
       this.#replacing = true;
       await calls.run('pause', () => stateMachine.pause());
@@ -140,40 +140,39 @@ export class SnapshotReload {
           `the state machine loaded the snapshot at ${loaded?.index}, not that at ${index}`,
         );
       }
-      await this.#goOnBehind(loaded, received !== undefined);
+      await this.#continueAfter(loaded, received !== undefined);
       return true;
     } finally {
       this.#replacing = false;
-      await this.inTurn(() => engine.setInstalling(false)).catch(() => undefined);
+      await this.withEngine(() => engine.setInstalling(false)).catch(() => undefined);
     }
   }
 
   /**
-   * A paused state machine has loaded a snapshot that it has fetched by itself, and is not resumed
-   * yet.
+   * Handles a snapshot that the state machine fetched and loaded while paused, before it resumes.
    */
   async fetchedInPause(loaded: TermIndex): Promise<void> {
-    const covered = await this.inTurn(() => this.#deps.engine.configurationUpTo(loaded.index));
+    const covered = await this.withEngine(() => this.#deps.engine.configurationUpTo(loaded.index));
     await persistCoveredConfiguration(this.#deps.storage, covered);
-    await this.#goOnBehind(loaded, false);
+    await this.#continueAfter(loaded, false);
   }
 
-  /** `hasMembers`: the members were told with the snapshot. */
-  async #goOnBehind(loaded: TermIndex, hasMembers: boolean): Promise<void> {
+  /** `hasConfiguration` is true if the leader sent the configuration with the snapshot. */
+  async #continueAfter(loaded: TermIndex, hasConfiguration: boolean): Promise<void> {
     const { log, logger, engine, retryCacheStore } = this.#deps;
     await retryCacheStore.installed(loaded);
-    await this.inTurn(() => {
+    await this.withEngine(() => {
       this.#loaded(loaded);
-      if (!hasMembers) engine.markConfigurationStale();
+      if (!hasConfiguration) engine.markConfigurationStale();
     });
     await log.settled();
     logger.log('info', `installed the snapshot at ${loaded.index}`);
   }
 
-  /** From here on no entries are taken, so that the commit index stays below the snapshot. */
+  /** From here on no entries are accepted, so that the commit index stays below the snapshot. */
   #prepare(termIndex: TermIndex): boolean {
     const { engine } = this.#deps;
-    // A leader has all that is committed in its log.
+    // A leader's log already contains every committed entry.
     const isLeader = engine.role === RaftPeerRole.LEADER;
     const isCovered = isLeader || engine.commitIndex >= termIndex.index;
     if (isCovered) {
@@ -181,25 +180,25 @@ export class SnapshotReload {
       return false;
     }
     engine.setInstalling(true);
-    this.#cutFor(termIndex);
+    this.#truncateConflicts(termIndex);
     return true;
   }
 
-  /** What contradicts the snapshot was never committed. */
-  #cutFor(snapshot: TermIndex): void {
+  /** Truncates the entries that conflict with the snapshot; they were never committed. */
+  #truncateConflicts(snapshot: TermIndex): void {
     const { engine, log, nowMs } = this.#deps;
-    const cut = engine.prepareInstall(snapshot, nowMs());
-    if (cut === undefined) return;
-    this.#hooks.truncated(cut.truncateFrom);
-    log.truncate(cut.truncateFrom, cut.generation);
-    this.#hooks.generationChanged(cut.generation);
+    const truncation = engine.prepareInstall(snapshot, nowMs());
+    if (truncation === undefined) return;
+    this.#hooks.truncated(truncation.truncateFrom);
+    log.truncate(truncation.truncateFrom, truncation.generation);
+    this.#hooks.generationChanged(truncation.generation);
   }
 
   #loaded(snapshot: TermIndex): void {
     const { engine, log, nowMs } = this.#deps;
     this.#replacing = false;
-    // A state machine that fetches by itself may have a newer one by now.
-    this.#cutFor(snapshot);
+    // A state machine that fetches its own snapshots may have loaded a newer one.
+    this.#truncateConflicts(snapshot);
     const generation = engine.onSnapshotInstalled(snapshot, nowMs());
     this.#hooks.generationChanged(generation);
     log.installSnapshot(snapshot.index);

@@ -16,8 +16,8 @@ import { SnapshotTransfers } from './snapshot-transfers.js';
 
 /** A leader whose follower fetches snapshots by itself. */
 class Fixture {
-  /** Indices of the members that requests told. */
-  readonly told: (number | undefined)[] = [];
+  /** The indices of the configurations sent in requests. */
+  readonly sentIndices: (number | undefined)[] = [];
   readonly installed: number[] = [];
   #nowMs = 0;
   #listener: InstallStreamListener | undefined;
@@ -54,7 +54,7 @@ class Fixture {
     };
     const stream = {
       send: ({ lastConfiguration }: InstallSnapshotRequest) => {
-        this.told.push(lastConfiguration?.index);
+        this.sentIndices.push(lastConfiguration?.index);
         return true;
       },
       halfClose: () => undefined,
@@ -99,7 +99,7 @@ class Fixture {
   }
 }
 
-test('who fetches a snapshot hears of the members that it may cover', () => {
+test('a follower that fetches a snapshot receives the configuration that it may cover', () => {
   const f = new Fixture();
   f.ask();
   f.changeMembers(6);
@@ -108,10 +108,10 @@ test('who fetches a snapshot hears of the members that it may cover', () => {
   f.ask();
   f.answer(InstallSnapshotResult.ALREADY_INSTALLED);
   assert.deepEqual(f.installed, [7]);
-  assert.deepEqual(f.told, [3, 6]);
+  assert.deepEqual(f.sentIndices, [3, 6]);
 });
 
-test('the groups of a server send their snapshots to a follower in turn', async () => {
+test('the groups of a server queue to send their snapshots to a follower', async () => {
   const runtime = nodeRuntime();
   const snapshotTransfers = new SnapshotTransfers(runtime);
   const peer = createPeer({ id: 'n2', address: 'n2:1' });

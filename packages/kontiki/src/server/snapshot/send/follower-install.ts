@@ -22,12 +22,14 @@ import type { ServerConfig } from '../../shared/server-config.js';
 import type { DivisionMeter } from '../../telemetry/division-meter.js';
 import { InstallCall, type InstallCallOptions } from './install-call.js';
 import { SnapshotSender } from './snapshot-sender.js';
-import type { SnapshotTransfers, TransferPlace } from './snapshot-transfers.js';
+import type { SnapshotTransfers, TransferTicket } from './snapshot-transfers.js';
 
-/** Pauses after failed transfers, doubled each time. */
+/** Back-off after a failed transfer; it doubles each time. */
 const PAUSE_MIN_MS = 50;
 const PAUSE_MAX_MS = 5000;
-/** For a follower that still loads the last one: that is no failure. */
+/**
+ * The retry delay while a follower is still loading the previous snapshot, which is not a failure.
+ */
 const BUSY_PAUSE_MS = 500;
 
 /** What `FollowerInstall` uses of its division. */
@@ -59,9 +61,9 @@ export interface FollowerInstallDependencies {
 }
 
 /**
- * Brings one follower up by snapshot, in chunks or by notification as the configuration says, when
- * its appender finds that entries won't do (spec: consensus 3.8.4, 5.3, 5.4). Entries and
- * heartbeats go their own way meanwhile.
+ * Catches up one follower with a snapshot, in chunks or by notification as configured, when its
+ * appender finds that entries are not enough (spec: consensus 3.8.4, 5.3, 5.4). Entries and
+ * heartbeats continue independently.
  */
 export class FollowerInstall {
   readonly #deps: FollowerInstallDependencies;
@@ -71,7 +73,7 @@ export class FollowerInstall {
   readonly #route: CallRoute;
   readonly #snapshotCorrupted: (index: number) => void;
   #active: { stop(): void } | undefined;
-  #place: TransferPlace | undefined;
+  #ticket: TransferTicket | undefined;
   #failures = 0;
   #notBeforeMs = 0;
   #stopped = false;
@@ -93,11 +95,11 @@ export class FollowerInstall {
     this.#snapshotCorrupted = snapshotCorrupted;
   }
 
-  /** Starts a transfer, unless one is under way or it is too early after a failed one. */
+  /** Starts a transfer, unless one is in progress or the back-off has not elapsed. */
   start(): void {
     const { nowMs, config } = this.#deps;
     if (this.#stopped || this.#active !== undefined || nowMs() < this.#notBeforeMs) return;
-    if (config.snapshot.install.chunksEnabled) this.#waitForTurn();
+    if (config.snapshot.install.chunksEnabled) this.#enqueue();
     else this.#notify();
   }
 
@@ -108,21 +110,21 @@ export class FollowerInstall {
     this.#leave();
   }
 
-  /** The follower may need snapshots of many groups. To wait is no failure: heartbeats go on. */
-  #waitForTurn(): void {
+  /** Queues behind other groups' transfers to this follower. Heartbeats continue meanwhile. */
+  #enqueue(): void {
     this.#active = { stop: () => undefined };
-    this.#place = this.#deps.snapshotTransfers.enter(this.#peer.id, () => {
+    this.#ticket = this.#deps.snapshotTransfers.enter(this.#peer.id, () => {
       this.#active = undefined;
       this.#prepare();
     });
   }
 
   #leave(): void {
-    this.#place?.leave();
-    this.#place = undefined;
+    this.#ticket?.leave();
+    this.#ticket = undefined;
   }
 
-  /** Looks for outcomes of writes to send along. */
+  /** Finds the retry cache file to send with the snapshot. */
   #prepare(): void {
     const { stateMachine, memberId, retryCacheStore } = this.#deps;
     const snapshot = stateMachine.getLatestSnapshot();
@@ -136,7 +138,7 @@ export class FollowerInstall {
     retryCacheStore.fileFor(snapshot.termIndex.index).then(
       (file) => {
         if (this.#active !== preparation) return;
-        this.#ask((accepts) => this.#sendSnapshot(snapshot, accepts ? file : undefined));
+        this.#probe((accepts) => this.#sendSnapshot(snapshot, accepts ? file : undefined));
       },
       (error) => {
         if (this.#active !== preparation) return;
@@ -147,12 +149,11 @@ export class FollowerInstall {
   }
 
   /**
-   * Asks whether the follower has time for a snapshot, and takes outcomes of writes. A request
-   * without a body changes nothing there, and one of Java answers it, too. (A piece sent for it
-   * would not do: Java pauses the state machine with each piece, and not every one can be paused
-   * twice.)
+   * Probes whether the follower is ready for a snapshot and accepts a retry cache file. A request
+   * without a body has no effect, and Ratis replies to it too. A chunk cannot serve as the probe:
+   * Ratis pauses the state machine on each chunk, and not all can be paused twice.
    */
-  #ask(then: (accepts: boolean) => void): void {
+  #probe(then: (accepts: boolean) => void): void {
     const { engine } = this.#deps;
     this.#active = this.#call(this.#request(engine.currentTerm, undefined), (reply, error) => {
       if (reply === undefined) this.#failed(error ?? new RaftIOException('no reply'));
@@ -163,7 +164,7 @@ export class FollowerInstall {
         this.#notBeforeMs = this.#deps.nowMs() + BUSY_PAUSE_MS;
       } else {
         this.#replied(reply);
-        this.#failed(new RaftIOException(`the follower answered ${reply.result}`));
+        this.#failed(new RaftIOException(`the follower replied ${reply.result}`));
       }
     });
   }
@@ -203,7 +204,7 @@ export class FollowerInstall {
         return stream.send(this.#request(leaderTerm, body));
       },
       onReply: (reply) => {
-        this.#place?.progressed();
+        this.#ticket?.progressed();
         this.#replied(reply);
       },
       onEnd: (error) => {
@@ -228,7 +229,7 @@ export class FollowerInstall {
     const body = { kind: 'notification', firstAvailable } as const;
     const request = this.#request(engine.currentTerm, body);
     this.#active = this.#call(request, (reply, error) => {
-      // It is asked again, but not all the time.
+      // Rate-limit the repeated notifications.
       this.#notBeforeMs = nowMs() + config.engine.rpcTimeoutMinMs / 4;
       if (reply === undefined) this.#failed(error ?? new RaftIOException('no reply'));
       else this.#notified(request, reply);
@@ -240,18 +241,18 @@ export class FollowerInstall {
     this.#replied(reply);
     const index = reply.body?.kind === 'snapshotIndex' ? reply.body.snapshotIndex : -1;
     const { log } = this.#deps;
-    const tell = (result: string, at: number): void =>
+    const notify = (result: string, at: number): void =>
       notifyStateMachine(this.#deps, (events) => {
         return events.notifySnapshotInstalled?.(result, at, this.#peer);
       });
-    if (reply.result === SNAPSHOT_UNAVAILABLE) tell('SNAPSHOT_UNAVAILABLE', -1);
+    if (reply.result === SNAPSHOT_UNAVAILABLE) notify('SNAPSHOT_UNAVAILABLE', -1);
     if (reply.result !== ALREADY_INSTALLED && reply.result !== SNAPSHOT_INSTALLED) return;
-    // What was fetched may cover a change of the members that no entry tells the follower any more:
-    // it has to hear of it with one more request.
+    // The fetched snapshot may cover a configuration change that is no longer in the log, so the
+    // follower must receive it in one more request.
     if (request.lastConfiguration?.index !== this.#deps.engine.configuration.index) return;
     this.#installed(index);
     const isEnough = reply.result === SNAPSHOT_INSTALLED && index + 1 >= log.startIndex;
-    if (isEnough) tell('SUCCESS', index);
+    if (isEnough) notify('SUCCESS', index);
   }
 
   #replied(reply: InstallSnapshotReply): void {
@@ -294,7 +295,7 @@ export class FollowerInstall {
     else submit(() => engine.onSnapshotFailed(this.#peer.id, this.#epoch, hasNone, nowMs()));
     const pauseMs = Math.min(PAUSE_MAX_MS, PAUSE_MIN_MS * 2 ** this.#failures++);
     this.#notBeforeMs = this.#deps.nowMs() + pauseMs;
-    const text = `no snapshot for ${this.#peer.id}, again in ${pauseMs} ms: ${error.message}`;
+    const text = `no snapshot for ${this.#peer.id}, retry in ${pauseMs} ms: ${error.message}`;
     this.#deps.logger.log('warn', text);
   }
 
@@ -304,7 +305,7 @@ export class FollowerInstall {
       requestorId: from,
       replyId: to,
       groupId,
-      // A number here would have a Java follower refuse the chunks of a later leader (spec: H-24).
+      // A non-zero id would make a Ratis follower refuse the chunks of a later leader (spec: H-24).
       callId: 0,
       leaderTerm,
       body,

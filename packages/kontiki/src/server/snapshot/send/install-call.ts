@@ -14,33 +14,33 @@ export interface InstallCallOptions {
   readonly timeoutMs: number;
   readonly timers: Timers;
   open(listener: InstallStreamListener): InstallStream;
-  /** Called once, unless it was stopped: the reply, or why there is none. */
+  /** Called once with the reply or an error, unless the call was stopped. */
   onEnd(reply: InstallSnapshotReply | undefined, error: Error | undefined): void;
 }
 
 /**
- * One request on a snapshot stream of its own, and its reply: a notification (spec: consensus 5.4),
- * or the question what a follower takes.
+ * A single request and reply on its own snapshot stream: a notification (spec: consensus 5.4), or a
+ * probe.
  */
 export class InstallCall implements InstallStreamListener {
   readonly #options: InstallCallOptions;
   readonly #stream: InstallStream;
   readonly #timer: Timer;
-  #over = false;
+  #ended = false;
 
   constructor(options: InstallCallOptions) {
     this.#options = options;
     this.#stream = options.open(this);
     this.#timer = options.timers.schedule(options.timeoutMs, () => {
-      this.#end(undefined, new TimeoutIOException('a snapshot request is not answered'));
+      this.#end(undefined, new TimeoutIOException('a snapshot request timed out'));
     });
     this.#stream.send(options.request);
     this.#stream.halfClose();
   }
 
   stop(): void {
-    if (this.#over) return;
-    this.#over = true;
+    if (this.#ended) return;
+    this.#ended = true;
     this.#timer.cancel();
     this.#stream.cancel();
   }
@@ -59,7 +59,7 @@ export class InstallCall implements InstallStreamListener {
   }
 
   #end(reply: InstallSnapshotReply | undefined, error: Error | undefined): void {
-    if (this.#over) return;
+    if (this.#ended) return;
     this.stop();
     this.#options.onEnd(reply, error);
   }

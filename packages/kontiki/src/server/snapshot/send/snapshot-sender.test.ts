@@ -23,15 +23,15 @@ interface Given {
   readonly outcomes?: number;
   readonly digest?: Uint8Array;
   readonly isSuspect?: boolean;
-  /** Bytes that the file should have. */
+  /** The expected size of the file. */
   readonly sizeBytes?: number;
   readonly isMissing?: boolean;
-  /** So many files of one byte beside it. */
+  /** The number of additional one-byte files. */
   readonly smallFiles?: number;
   readonly fs?: VirtualFileSystem;
 }
 
-/** Sends a snapshot of one file beside a file of outcomes; resolves with the pieces. */
+/** Sends a one-file snapshot and a retry cache file. Resolves to the chunks. */
 async function send(t: TestContext, sizes: Given): Promise<SnapshotChunk[]> {
   const directory = await mkdtemp(join(tmpdir(), 'kontiki-sender-'));
   t.after(() => rm(directory, { recursive: true }));
@@ -41,7 +41,7 @@ async function send(t: TestContext, sizes: Given): Promise<SnapshotChunk[]> {
   await writeFile(outcomes, new Uint8Array(sizes.outcomes ?? 0).fill(2));
   const small = Array.from({ length: sizes.smallFiles ?? 0 }, (_, i) => join(directory, `f${i}`));
   await Promise.all(small.map((path) => writeFile(path, 'x')));
-  const pieces: SnapshotChunk[] = [];
+  const chunks: SnapshotChunk[] = [];
   await new Promise<void>((resolve, reject) => {
     const sender = new SnapshotSender({
       snapshot: {
@@ -65,8 +65,8 @@ async function send(t: TestContext, sizes: Given): Promise<SnapshotChunk[]> {
       timers: nodeRuntime().timers,
       open: () => STREAM,
       send: (_stream, chunk) => {
-        // The buffer is used again.
-        pieces.push({
+        // The sender reuses its buffer.
+        chunks.push({
           ...chunk,
           fileChunks: chunk.fileChunks.map((one) => ({ ...one, data: one.data.slice() })),
         });
@@ -85,18 +85,18 @@ async function send(t: TestContext, sizes: Given): Promise<SnapshotChunk[]> {
       onEnd: (error) => (error === undefined ? resolve() : reject(error)),
     });
   });
-  return pieces;
+  return chunks;
 }
 
-/** `name at offset + size`, with `!` at the end of a file and of all. */
-function traceOf(pieces: readonly SnapshotChunk[]): string[] {
-  return pieces.map(({ fileChunks: [piece], done }) => {
+/** `name at offset + size`, with `!` at the end of a file and of the transfer. */
+function traceOf(chunks: readonly SnapshotChunk[]): string[] {
+  return chunks.map(({ fileChunks: [piece], done }) => {
     const end = (piece?.done ? '!' : '') + (done ? '!' : '');
     return `${piece?.filename} ${piece?.offsetBytes}+${piece?.data.length}${end}`;
   });
 }
 
-test('outcomes of writes follow the files, in pieces of the full size', async (t) => {
+test('the retry cache file follows the snapshot files, in full-size chunks', async (t) => {
   assert.deepEqual(traceOf(await send(t, { state: 4, outcomes: 2500 })), [
     'sm/snapshot.1_9 0+4!',
     'retry-cache 0+1000',
@@ -105,25 +105,25 @@ test('outcomes of writes follow the files, in pieces of the full size', async (t
   ]);
 });
 
-test('without outcomes the last piece is that of the last file', async (t) => {
+test('without a retry cache file the last chunk is that of the last file', async (t) => {
   assert.deepEqual(traceOf(await send(t, { state: 1500 })), [
     'sm/snapshot.1_9 0+1000',
     'sm/snapshot.1_9 1000+500!!',
   ]);
 });
 
-test('a state of no bytes is sent with its outcomes', async (t) => {
+test('an empty state is sent with its retry cache file', async (t) => {
   assert.deepEqual(traceOf(await send(t, { state: 0, outcomes: 10 })), [
     'sm/snapshot.1_9 0+0!',
     'retry-cache 0+10!!',
   ]);
 });
 
-test('a snapshot is damaged when its MD5 is another one, or a part is missing', async (t) => {
+test('a snapshot is corrupt when its MD5 differs or a part is missing', async (t) => {
   const digest = createHash('md5').update(new Uint8Array(1500).fill(1)).digest();
   await send(t, { state: 1500, digest, isSuspect: true });
   const other = new Uint8Array(16);
-  // The follower finds that out.
+  // The follower detects the mismatch.
   await send(t, { state: 1500, digest: other });
   await assert.rejects(
     send(t, { state: 1500, digest: other, isSuspect: true }),
@@ -133,7 +133,7 @@ test('a snapshot is damaged when its MD5 is another one, or a part is missing', 
   await assert.rejects(send(t, { state: 1500, isMissing: true }), StorageCorruptedError);
 });
 
-test('of thousands of files only some are open at a time', async (t) => {
+test('only a bounded number of thousands of files is open at a time', async (t) => {
   const fs = nodeFileSystem();
   const open = fs.open.bind(fs);
   const paths = new Set<string>();
@@ -148,8 +148,8 @@ test('of thousands of files only some are open at a time', async (t) => {
     most = Math.max(most, paths.add(path).size);
     return file;
   };
-  const pieces = await send(t, { state: 1, smallFiles: 1000, fs });
-  assert.equal(pieces.length, 1001);
+  const chunks = await send(t, { state: 1, smallFiles: 1000, fs });
+  assert.equal(chunks.length, 1001);
   assert.ok(most <= 256, `${most} files were open`);
   assert.equal(paths.size, 0);
 });

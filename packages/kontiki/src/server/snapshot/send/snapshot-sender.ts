@@ -18,54 +18,53 @@ import type { SnapshotFile, SnapshotInfo } from '../../../statemachine/types.js'
 import { RETRY_CACHE_NAME, StorageCorruptedError } from '../../../storage/index.js';
 import type { SnapshotInstallConfig } from '../../shared/server-config.js';
 
-/** A file to send, and the name that it travels under. */
+/** A file to send, and its name on the wire. */
 interface Source {
   readonly file: SnapshotFile;
   readonly name: string;
   readonly opened: VirtualFile;
 }
 
-/** Files that are opened before anything is sent: a newer snapshot may have them deleted. */
+/** How many files are opened up front, since a newer snapshot may cause their deletion. */
 const OPEN_FILES_MAX = 256;
 
 export interface SnapshotSenderOptions {
   readonly snapshot: SnapshotInfo;
   readonly requestId: string;
   readonly stateMachineDirectory: string;
-  /** Path of the outcomes of the writes that it covers, when the follower takes them. */
+  /** The path of the snapshot's retry cache file, if the follower accepts one. */
   readonly retryCacheFile: string | undefined;
   /**
-   * A transfer has failed: what is read must have the digests that are known. Otherwise only the
-   * follower compares them, which takes time enough.
+   * True after a failed transfer: files are then verified against their digests as they are read.
+   * Otherwise only the follower verifies them, since hashing is slow.
    */
   readonly isSuspect: boolean;
   readonly config: SnapshotInstallConfig;
   readonly fs: VirtualFileSystem;
   readonly timers: Timers;
   open(listener: InstallStreamListener): InstallStream;
-  /** Sends a piece; false when the stream is full. */
+  /** Sends a chunk. Returns false if the stream is full. */
   send(stream: InstallStream, chunk: SnapshotChunk): boolean;
   onReply(reply: InstallSnapshotReply): void;
   /**
-   * Called once, unless the sender was stopped: an error, or the follower has the snapshot. It is a
-   * StorageCorruptedError when the snapshot itself is damaged.
+   * Called once unless the sender was stopped; without an error if the follower has the snapshot.
+   * The error is a StorageCorruptedError if the snapshot itself is corrupt.
    */
   onEnd(error: Error | undefined): void;
 }
 
 /**
- * Sends the files of one snapshot, piece by piece (spec: consensus 5.3, wire-grpc 7.5). One piece
- * is in memory here; the stream holds what it has no room for, at most as many pieces as may be
- * unanswered.
+ * Sends the files of one snapshot in chunks (spec: consensus 5.3, wire-grpc 7.5). One chunk is held
+ * here; the stream buffers at most as many as may be in flight.
  */
 export class SnapshotSender implements InstallStreamListener {
   readonly #options: SnapshotSenderOptions;
   readonly #stream: InstallStream;
   #sent = 0;
-  #answered = 0;
+  #acked = 0;
   #allSent = false;
   #full = false;
-  #over = false;
+  #ended = false;
   #wake: (() => void) | undefined;
   #timer: Timer | undefined;
 
@@ -75,49 +74,49 @@ export class SnapshotSender implements InstallStreamListener {
     this.#run().catch((error) => this.#end(toError(error)));
   }
 
-  /** Gives up; nothing more is told. */
+  /** Aborts the transfer without further callbacks. */
   stop(): void {
-    if (this.#over) return;
+    if (this.#ended) return;
     this.#close();
     this.#stream.cancel();
   }
 
   onReply(reply: InstallSnapshotReply): void {
-    if (this.#over) return;
+    if (this.#ended) return;
     const { body, result } = reply;
     const { SUCCESS, ALREADY_INSTALLED } = InstallSnapshotResult;
     if (result !== SUCCESS && result !== ALREADY_INSTALLED) {
       this.#options.onReply(reply);
-      this.#end(new RaftIOException(`the follower answered ${resultName(result)}`));
+      this.#end(new RaftIOException(`the follower replied ${resultName(result)}`));
       return;
     }
-    const expected = this.#answered;
+    const expected = this.#acked;
     if (body?.kind !== 'requestIndex' || body.requestIndex !== expected || expected >= this.#sent) {
-      this.#end(new RaftIOException(`a reply does not answer piece ${expected}`));
+      this.#end(new RaftIOException(`expected the reply to chunk ${expected}`));
       return;
     }
-    this.#answered++;
-    this.#watch();
+    this.#acked++;
+    this.#resetTimeout();
     this.#options.onReply(reply);
-    // It needs no more of this snapshot; a stream that is cut short does it no harm.
+    // The follower needs no more of this snapshot, and ending the stream early is harmless.
     if (result === ALREADY_INSTALLED) this.#end(undefined);
-    else this.#go();
+    else this.#wakeUp();
     this.#finishIfDone();
   }
 
   onDrain(): void {
     this.#full = false;
-    this.#go();
+    this.#wakeUp();
   }
 
   onEnd(error: Error | undefined): void {
-    if (this.#over) return;
+    if (this.#ended) return;
     this.#end(error ?? new RaftIOException('the follower hung up'));
   }
 
-  /** Every piece is answered: the follower ends the stream by itself. */
+  /** Once every chunk is acknowledged, the follower ends the stream itself. */
   #finishIfDone(): void {
-    if (this.#over || !this.#allSent || this.#answered < this.#sent) return;
+    if (this.#ended || !this.#allSent || this.#acked < this.#sent) return;
     this.#close();
     this.#options.onEnd(undefined);
   }
@@ -131,23 +130,23 @@ export class SnapshotSender implements InstallStreamListener {
       const buffer = new Uint8Array(Math.max(1, Math.min(config.chunkSizeMaxBytes, largest)));
       const ahead: VirtualFile[] = [];
       for (const { path } of snapshot.files.slice(0, OPEN_FILES_MAX)) {
-        const opened = await openWhole(fs, path);
+        const opened = await openSnapshotFile(fs, path);
         open.add(opened);
         ahead.push(opened);
       }
       for (const [i, file] of snapshot.files.entries()) {
-        const opened = ahead.shift() ?? (await openWhole(fs, file.path));
+        const opened = ahead.shift() ?? (await openSnapshotFile(fs, file.path));
         open.add(opened);
         const isLast = i === snapshot.files.length - 1 && retries === undefined;
         await this.#sendFile({ file, name: this.#nameOf(file), opened }, buffer, isLast);
-        if (this.#over) return;
-        // There may be thousands.
+        if (this.#ended) return;
+        // Close each file promptly: there may be thousands.
         open.delete(opened);
         await opened.close();
       }
       if (retries !== undefined) {
         await this.#sendFile(retries, buffer, true);
-        if (this.#over) return;
+        if (this.#ended) return;
       }
     } finally {
       await Promise.all([...open].map((file) => file.close()));
@@ -157,7 +156,7 @@ export class SnapshotSender implements InstallStreamListener {
     this.#finishIfDone();
   }
 
-  /** The file of outcomes, opened; undefined when there is none. */
+  /** Opens the retry cache file, if there is one. */
   async #openRetryCache(open: Set<VirtualFile>): Promise<Source | undefined> {
     const path = this.#options.retryCacheFile;
     if (path === undefined) return undefined;
@@ -172,8 +171,8 @@ export class SnapshotSender implements InstallStreamListener {
     const isHashed = file.digest === undefined || this.#options.isSuspect;
     const hash = isHashed ? createHash('md5') : undefined;
     for (let offset = 0, chunkIndex = 0; ; chunkIndex++) {
-      await this.#room();
-      if (this.#over) return;
+      await this.#waitForCapacity();
+      if (this.#ended) return;
       const wanted = Math.min(buffer.length, file.sizeBytes - offset);
       const data = buffer.subarray(0, wanted);
       await readFully(opened, data, offset, file.path);
@@ -184,8 +183,8 @@ export class SnapshotSender implements InstallStreamListener {
       if (late !== undefined && Buffer.compare(late, fileDigest) !== 0) {
         throw new StorageCorruptedError(file.path, undefined, 'its MD5 is another one');
       }
-      if (this.#over) return;
-      this.#sendPiece(
+      if (this.#ended) return;
+      this.#sendChunk(
         { filename, totalSizeBytes: 0, fileDigest, chunkIndex, offsetBytes: offset, data, done },
         done && isLast,
       );
@@ -194,66 +193,66 @@ export class SnapshotSender implements InstallStreamListener {
     }
   }
 
-  #sendPiece(piece: SnapshotChunk['fileChunks'][number], done: boolean): void {
+  #sendChunk(fileChunk: SnapshotChunk['fileChunks'][number], done: boolean): void {
     const { snapshot, requestId } = this.#options;
     const hasCapacity = this.#options.send(this.#stream, {
       kind: 'chunk',
       requestId,
       requestIndex: this.#sent++,
       termIndex: snapshot.termIndex,
-      fileChunks: [piece],
+      fileChunks: [fileChunk],
       totalSizeBytes: sizeOf(snapshot),
       done,
     });
     this.#full = !hasCapacity;
-    if (this.#sent === this.#answered + 1) this.#watch();
+    if (this.#sent === this.#acked + 1) this.#resetTimeout();
   }
 
-  /** Waits until another piece may be sent. */
-  async #room(): Promise<void> {
+  /** Waits until another chunk may be sent. */
+  async #waitForCapacity(): Promise<void> {
     const limit = Math.max(1, this.#options.config.requestElementLimit);
-    while (!this.#over && (this.#full || this.#sent - this.#answered >= limit)) {
+    while (!this.#ended && (this.#full || this.#sent - this.#acked >= limit)) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
     }
   }
 
-  #go(): void {
+  #wakeUp(): void {
     const wake = this.#wake;
     this.#wake = undefined;
     wake?.();
   }
 
-  /** Each request has to be answered in time (spec: wire-grpc 7.5). */
-  #watch(): void {
+  /** Restarts the reply timeout (spec: wire-grpc 7.5). */
+  #resetTimeout(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
-    if (this.#answered === this.#sent) return;
+    if (this.#acked === this.#sent) return;
     const { config, timers } = this.#options;
     const limitMs = Math.max(1, config.requestElementLimit) * config.requestTimeoutMs;
     this.#timer = timers.schedule(limitMs, () => {
-      this.#end(new TimeoutIOException(`piece ${this.#answered} is not answered in ${limitMs} ms`));
+      this.#end(new TimeoutIOException(`no reply to chunk ${this.#acked} in ${limitMs} ms`));
     });
   }
 
-  /** `sm/` and the path inside the state machine's directory, whatever the platform. */
+  /** The wire name: `sm/` plus the path within the state machine's directory, on any platform. */
   #nameOf(file: SnapshotFile): string {
     const inside = relative(this.#options.stateMachineDirectory, file.path).split(sep);
     return ['sm', ...inside].join('/');
   }
 
   #end(error: Error | undefined): void {
-    if (this.#over) return;
+    if (this.#ended) return;
     this.#close();
     this.#stream.cancel();
     this.#options.onEnd(error);
   }
 
   #close(): void {
-    this.#over = true;
+    this.#ended = true;
     this.#timer?.cancel();
-    this.#go();
+    this.#wakeUp();
   }
 }
 
@@ -261,8 +260,8 @@ function sizeOf(snapshot: SnapshotInfo): number {
   return snapshot.files.reduce((sum, file) => sum + file.sizeBytes, 0);
 }
 
-/** A snapshot without one of its files is damaged. */
-async function openWhole(fs: VirtualFileSystem, path: string): Promise<VirtualFile> {
+/** Opens a snapshot file. A missing file means that the snapshot is corrupt. */
+async function openSnapshotFile(fs: VirtualFileSystem, path: string): Promise<VirtualFile> {
   try {
     return await fs.open(path, 'r');
   } catch (error) {

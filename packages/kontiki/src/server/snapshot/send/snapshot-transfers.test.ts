@@ -8,7 +8,7 @@ function transfersTo(peerIds: readonly string[]) {
   const transfers = new SnapshotTransfers(time.runtime);
   const begun: number[] = [];
   const places = peerIds.map((peerId, i) => transfers.enter(peerId, () => begun.push(i)));
-  /** Those that have begun since the last call. */
+  /** Returns the transfers that have begun since the last call. */
   const next = (): number[] => {
     for (const callback of time.deferred.splice(0)) callback();
     return begun.splice(0);
@@ -16,7 +16,7 @@ function transfersTo(peerIds: readonly string[]) {
   return { time, places, next };
 }
 
-test('two transfers to a peer go at a time, the others follow in their order', () => {
+test('two transfers to a peer run at a time, and the others follow in order', () => {
   const { time, places, next } = transfersTo(['n1', 'n1', 'n1', 'n2', 'n1', 'n1']);
   assert.deepEqual(next(), [0, 1, 3]);
   places[4]?.leave();
@@ -29,7 +29,7 @@ test('two transfers to a peer go at a time, the others follow in their order', (
   assert.deepEqual([next(), time.timers], [[], []]);
 });
 
-test('one without progress does not hold up the others', () => {
+test('a stalled transfer does not block the others', () => {
   const { time, places, next } = transfersTo(['n1', 'n1', 'n1', 'n1']);
   assert.deepEqual(next(), [0, 1]);
   time.advanceTo(20_000);
@@ -42,7 +42,7 @@ test('one without progress does not hold up the others', () => {
   assert.deepEqual(next(), [3]);
 });
 
-test('a transfer that is given up before it begins does not begin', () => {
+test('a transfer that is cancelled while queued never begins', () => {
   const { places, next } = transfersTo(['n1', 'n1', 'n1']);
   places[0]?.leave();
   assert.deepEqual(next(), [1, 2]);

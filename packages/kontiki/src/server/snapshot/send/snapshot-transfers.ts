@@ -1,23 +1,23 @@
 import type { Runtime, Timer } from '../../../common/runtime.js';
 import type { RaftPeerId } from '../../../protocol/ids.js';
 
-/** The second uses the network while the follower syncs or loads the first. */
+/** Two, so that one uses the network while the follower syncs or loads the other. */
 const AT_ONCE = 2;
-/** Longer than a follower may take for an answer by default. */
+/** Longer than the default reply timeout. */
 const STUCK_MS = 30_000;
 
-/** Place of a transfer in the queue for its peer. */
-export interface TransferPlace {
-  /** The follower took something of it. */
+/** A transfer's ticket in the queue for its peer. */
+export interface TransferTicket {
+  /** Reports that the follower acknowledged a chunk. */
   progressed(): void;
-  /** It is over, or not wanted any more; nothing happens when that was told before. */
+  /** Leaves the queue when the transfer has ended or is no longer needed. Idempotent. */
   leave(): void;
 }
 
 /**
- * Has the groups of a server send snapshots to a peer in their turn, a few at a time. When a member
- * comes back empty all of them need one, and together they would take gigabytes and time out. A
- * transfer without progress does not hold up the others for ever: it goes on beside them.
+ * Limits how many of a server's groups send snapshots to one peer at a time. When a member returns
+ * empty, every group needs one, and together they would use gigabytes and time out. A stalled
+ * transfer continues, but stops counting against the limit.
  */
 export class SnapshotTransfers {
   readonly #runtime: Pick<Runtime, 'clock' | 'timers'>;
@@ -27,52 +27,52 @@ export class SnapshotTransfers {
     this.#runtime = runtime;
   }
 
-  /** Calls `begin` when it is the transfer's turn, never at once. */
-  enter(peerId: RaftPeerId, begin: () => void): TransferPlace {
+  /** Queues a transfer. Calls `begin` when it may start, never synchronously. */
+  enter(peerId: RaftPeerId, begin: () => void): TransferTicket {
     const queue = this.#queues.get(peerId) ?? new TransferQueue(this.#runtime);
     this.#queues.set(peerId, queue);
     return queue.enter(begin);
   }
 }
 
-/** Those to one peer, first come, first served. */
+/** The FIFO queue of transfers to one peer. */
 class TransferQueue {
   readonly #runtime: Pick<Runtime, 'clock' | 'timers'>;
-  readonly #waiting = new Map<TransferPlace, () => void>();
-  /** With the time of their last progress. */
-  readonly #running = new Map<TransferPlace, number>();
+  readonly #waiting = new Map<TransferTicket, () => void>();
+  /** The running transfers, with the time of their last progress. */
+  readonly #running = new Map<TransferTicket, number>();
   #timer: Timer | undefined;
 
   constructor(runtime: Pick<Runtime, 'clock' | 'timers'>) {
     this.#runtime = runtime;
   }
 
-  enter(begin: () => void): TransferPlace {
-    const place: TransferPlace = {
+  enter(begin: () => void): TransferTicket {
+    const ticket: TransferTicket = {
       progressed: () => {
-        if (this.#running.has(place)) this.#running.set(place, this.#runtime.clock.nowMs());
+        if (this.#running.has(ticket)) this.#running.set(ticket, this.#runtime.clock.nowMs());
       },
       leave: () => {
-        if (this.#waiting.delete(place) || this.#running.delete(place)) this.#advance();
+        if (this.#waiting.delete(ticket) || this.#running.delete(ticket)) this.#advance();
       },
     };
-    this.#waiting.set(place, begin);
+    this.#waiting.set(ticket, begin);
     this.#advance();
-    return place;
+    return ticket;
   }
 
   #advance(): void {
     const { clock, timers } = this.#runtime;
     const nowMs = clock.nowMs();
-    for (const [place, atMs] of this.#running) {
-      if (nowMs - atMs >= STUCK_MS) this.#running.delete(place);
+    for (const [ticket, atMs] of this.#running) {
+      if (nowMs - atMs >= STUCK_MS) this.#running.delete(ticket);
     }
-    for (const [place, begin] of this.#waiting) {
+    for (const [ticket, begin] of this.#waiting) {
       if (this.#running.size >= AT_ONCE) break;
-      this.#waiting.delete(place);
-      this.#running.set(place, nowMs);
+      this.#waiting.delete(ticket);
+      this.#running.set(ticket, nowMs);
       timers.defer(() => {
-        if (this.#running.has(place)) begin();
+        if (this.#running.has(ticket)) begin();
       });
     }
     this.#timer?.cancel();
