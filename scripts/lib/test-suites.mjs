@@ -37,6 +37,7 @@ export const LONG = [
   // Campaigns.
   'build-test/sim/',
   'build-test/fuzz/',
+  'cluster/snapshot/install-crash.',
   'testing/compliance/',
   'recipes/trials/simulated.',
   // Threads, connections and memory under load.

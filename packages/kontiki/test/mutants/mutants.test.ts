@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { transformSync } from 'esbuild';
+import { caseCount } from '#src/common/case-count.test-support.js';
 import { applyEdit, mutatedSources } from './mutant.js';
 import { Control, findMutant, Simulator } from './search.js';
 import type { Level } from './seeds-process.js';
@@ -37,7 +38,7 @@ const SAMPLES: readonly (readonly [title: string, Level, invariant: string])[] =
   ['accept requests of another history', 'servers', 'one history'],
 ];
 
-for (const [title, level, invariant] of SAMPLES) {
+for (const [title, level, invariant] of SAMPLES.slice(0, caseCount(1, SAMPLES.length))) {
   test(`an invariant finds the mutant "${title}", and the seed passes without it`, async () => {
     const control = new Control();
     const mutated = new Simulator(title);
