@@ -85,12 +85,17 @@ function forgottenExports({ home, types }) {
   const module = types.replace('./dist/', './').replace(/\.d\.ts$/, '.js');
   writeFileSync(file, `export * from '${module}';\nexport * as main from './index.js';\n`);
   const forgotten = [];
-  extract(home, file, { enabled: false }, {
-    messageCallback: (message) => {
-      if (message.messageId === 'ae-forgotten-export') forgotten.push(message.text);
-      message.handled = message.logLevel !== 'error';
+  extract(
+    home,
+    file,
+    { enabled: false },
+    {
+      messageCallback: (message) => {
+        if (message.messageId === 'ae-forgotten-export') forgotten.push(message.text);
+        message.handled = message.logLevel !== 'error';
+      },
     },
-  });
+  );
   return forgotten;
 }
 

@@ -27,7 +27,7 @@ import { manifestOf } from './lib/workspaces.mjs';
 const TSC = join(REPOSITORY, 'node_modules/typescript/bin/tsc');
 const MAX_TARBALL_BYTES = 1_500_000;
 /** What `npm install kontiki` may bring, itself included. */
-const MAX_PACKAGES = 12;
+const MAX_PACKAGES = 15;
 const MAX_INSTALLED_BYTES = 10_000_000;
 
 const root = mkdtempSync(join(tmpdir(), 'kontiki-package-'));

@@ -84,7 +84,10 @@ export function limitsOf(properties: RaftProperties): TransportLimits {
 }
 
 /** Throws TlsConfigurationError for a slot that cannot be used. */
-export function checkedSlotsOf(tls: ClientTls, logger: Logger): CheckedSlots {
+export function checkedSlotsOf(
+  { tls = {}, transport }: Pick<RaftClientOptions, 'tls' | 'transport'>,
+  logger: Logger,
+): CheckedSlots {
   const used = [tls.client ?? tls.default, tls.admin ?? tls.default];
-  return new CheckedSlots(tls, { end: 'client', logger, used, hasPeers: () => false });
+  return new CheckedSlots(tls, { end: 'client', logger, transport, used, hasPeers: () => false });
 }

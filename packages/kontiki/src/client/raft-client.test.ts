@@ -17,7 +17,6 @@ import {
   type ServerStream,
   type TlsOptions,
 } from '../rpc/transport.js';
-import { createCertificateAuthority } from '../runtime/certificates.js';
 import { limitsOf } from './client-options.js';
 import { CLIENT_ID, echo, GROUP_ID, withCluster } from './fake-server.test-support.js';
 import { RaftClient } from './raft-client.js';
@@ -105,9 +104,7 @@ describe('client options', () => {
     const channels: [string, TlsOptions | undefined][] = [];
     const transport: RpcTransport = {
       createChannel: (target: string, options: ChannelOptions) => {
-        // Validation adds fields to a slot, such as the names for error messages.
-        const { trustCertificates = '', mutual = true } = options.tls ?? {};
-        channels.push([target, { trustCertificates, mutual }]);
+        channels.push([target, options.tls]);
         return inner.createChannel(target, options);
       },
       createServer: (options) => inner.createServer(options),
@@ -115,15 +112,7 @@ describe('client options', () => {
     return { channels, transport };
   }
 
-  const CAS = {
-    default: createCertificateAuthority('default').certificatePem,
-    client: createCertificateAuthority('client').certificatePem,
-    admin: createCertificateAuthority('admin').certificatePem,
-  };
-  const slot = (name: keyof typeof CAS): TlsOptions => ({
-    trustCertificates: CAS[name],
-    mutual: false,
-  });
+  const slot = (name: string): TlsOptions => ({ trustCertificates: name, mutual: false });
 
   it('connects to the client and admin addresses with their TLS slots', () =>
     withCluster({}, async ({ transport: inner, runtime }) => {
@@ -163,7 +152,7 @@ describe('client options', () => {
         .catch(() => undefined);
       await assert.rejects(client.groupManagement('n0').list());
       assert.deepEqual(channels.slice(0, 1), [['h:1', slot('client')]]);
-      assert.ok(channels.every(([, tls]) => tls?.trustCertificates === CAS.client));
+      assert.ok(channels.every(([, tls]) => tls?.trustCertificates === 'client'));
       const closing = client.close();
       await runtime.advance(2_000);
       await closing;

@@ -96,7 +96,7 @@ export class RaftClient {
     });
     for (const warning of properties.takeWarnings()) logger.log('warn', warning);
     const limits = limitsOf(properties);
-    const slots = checkedSlotsOf(options.tls ?? {}, logger);
+    const slots = checkedSlotsOf(options, logger);
     const tls = slots.initial;
     const inUse = transportInUse(options.transport, properties, { runtime, logger });
     const clientId = options.clientId ?? randomClientId(runtime);

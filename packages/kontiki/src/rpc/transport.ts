@@ -333,6 +333,11 @@ export interface ChannelOptions {
 
 /** Creates channels and servers: `rpc/grpc`, `rpc/memory`, or the simulator's network. */
 export interface RpcTransport {
+  /**
+   * True when the transport hands the TLS options to Node's TLS. Servers and clients then validate
+   * them at start and on renewal; any other transport receives them as they were given.
+   */
+  readonly usesNodeTls?: boolean;
   createChannel(target: string, options: ChannelOptions): RpcChannel;
   createServer(options: ServerOptions): RpcServer;
   /**

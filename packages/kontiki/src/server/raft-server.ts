@@ -147,7 +147,7 @@ export class RaftServer {
     this.#registry = registryOf(options);
     this.#startupOption = options.startupOption ?? 'AUTO';
     this.#groups = groupsOf(options);
-    this.#tls = this.#checkTls(options.tls ?? {});
+    this.#tls = this.#checkTls(options);
     const tls = this.#tls.initial;
     this.#transport = transportInUse(options.transport, this.properties, {
       runtime: this.#runtime,
@@ -231,14 +231,20 @@ export class RaftServer {
     return this.#tls.fault();
   }
 
-  #checkTls(tls: TlsSlots): CheckedSlots {
+  #checkTls({ tls = {}, transport }: RaftServerOptions): CheckedSlots {
     const services = ['server', 'client', 'admin'] as const;
     const used = services.map((service) => tlsOfService(this.#config, tls, service));
     const hasPeers = () =>
       [...this.#groups, ...[...this.#divisions.values()].map(({ group }) => group)].some(
         ({ peers }) => peers.length > 1,
       );
-    return new CheckedSlots(tls, { end: 'server', logger: this.#logger, used, hasPeers });
+    return new CheckedSlots(tls, {
+      end: 'server',
+      logger: this.#logger,
+      transport,
+      used,
+      hasPeers,
+    });
   }
 
   /**

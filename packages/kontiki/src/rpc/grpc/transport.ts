@@ -12,6 +12,7 @@ export interface GrpcTransportOptions {
 
 /** gRPC over HTTP/2 in the calling thread, with `node:http2`. */
 export class GrpcTransport implements RpcTransport {
+  readonly usesNodeTls = true;
   readonly #runtime: Runtime;
   readonly #logger: Logger;
 

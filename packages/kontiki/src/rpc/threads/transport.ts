@@ -46,6 +46,7 @@ export interface ThreadedTransportOptions {
  * outgoing connections, another incoming ones.
  */
 export class ThreadedTransport implements RpcTransport {
+  readonly usesNodeTls = true;
   readonly #runtime: Runtime;
   readonly #logger: Logger;
   readonly #inline: GrpcTransport;

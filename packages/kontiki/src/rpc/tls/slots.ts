@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from '../../common/errors.js';
 import type { Logger } from '../../common/logger.js';
-import type { TlsOptions } from '../transport.js';
+import type { RpcTransport, TlsOptions } from '../transport.js';
 import { checkTls, type TlsFindings } from './check.js';
 import { loadRenewedServerTls } from './contexts.js';
 import { loadTls, type TlsEnd, type TlsMaterial } from './material.js';
@@ -14,6 +14,8 @@ export type NamedSlots = { readonly [name in SlotName]?: TlsOptions };
 export interface SlotOwner {
   readonly end: TlsEnd;
   readonly logger: Logger;
+  /** The transport that the application supplied, if any. */
+  readonly transport?: RpcTransport | undefined;
   /** The slots that a listener or connection uses; the others are not looked at. */
   readonly used: readonly (TlsOptions | undefined)[];
   /** Whether a server has other members to connect to. */
@@ -35,6 +37,7 @@ export class CheckedSlots {
   constructor(given: NamedSlots, owner: SlotOwner) {
     this.#owner = owner;
     this.initial = given;
+    if (!this.#isValidated) return;
     const initial = { ...given };
     for (const name of SLOT_NAMES) {
       const tls = given[name];
@@ -68,7 +71,8 @@ export class CheckedSlots {
       if (revoked !== undefined) this.#owner.logger.log('error', revoked.message);
       renewed.set(name, material);
     }
-    apply(this.initial, Object.fromEntries([...renewed].map(([name, one]) => [name, one.options])));
+    const loaded = Object.fromEntries([...renewed].map(([name, one]) => [name, one.options]));
+    apply(this.initial, this.#isValidated ? loaded : next);
     for (const [name, material] of renewed) this.#current.set(name, material);
     this.#lastCheck = undefined;
   }
@@ -83,6 +87,12 @@ export class CheckedSlots {
       this.#lastCheck = { atMs: nowMs, fault: fault?.message };
     }
     return this.#lastCheck.fault;
+  }
+
+  /** Another kind of transport may ignore the material, or read it in a form of its own. */
+  get #isValidated(): boolean {
+    const { transport } = this.#owner;
+    return transport === undefined || transport.usesNodeTls === true;
   }
 
   #accept(name: SlotName, material: TlsMaterial): TlsFindings {

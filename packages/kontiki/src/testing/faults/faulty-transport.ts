@@ -30,6 +30,10 @@ export class DisturbedTransport implements RpcTransport {
     this.#links = links;
   }
 
+  get usesNodeTls(): boolean {
+    return this.#inner.usesNodeTls === true;
+  }
+
   createChannel(target: string, options: ChannelOptions): RpcChannel {
     const inner = this.#inner.createChannel(target, options);
     const markBytes = options.limits.sendBufferBytes;
