@@ -37,6 +37,7 @@ export class AsyncApi {
   readonly #ordered: OrderedAsync;
   readonly #unordered: UnorderedAsync;
 
+  /** @internal */
   constructor(ordered: OrderedAsync, unordered: UnorderedAsync) {
     this.#ordered = ordered;
     this.#unordered = unordered;

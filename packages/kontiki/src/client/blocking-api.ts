@@ -21,6 +21,7 @@ import {
 export class BlockingApi {
   readonly #core: ClientCore;
 
+  /** @internal */
   constructor(core: ClientCore) {
     this.#core = core;
   }

@@ -52,6 +52,7 @@ export class MessageOutputStream {
    */
   #lastWrite: Promise<RaftClientReply> | undefined;
 
+  /** @internal */
   constructor(ordered: OrderedAsync, newStreamId: () => number) {
     this.#ordered = ordered;
     this.#newStreamId = newStreamId;
@@ -217,6 +218,7 @@ export class MessageStreamApi {
   readonly #ordered: OrderedAsync;
   #nextStreamId = 1;
 
+  /** @internal */
   constructor(core: ClientCore, ordered: OrderedAsync) {
     this.#core = core;
     this.#ordered = ordered;

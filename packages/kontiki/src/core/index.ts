@@ -1,3 +1,3 @@
 export { Campaigns } from './campaigns.js';
 export { createEngine } from './engine.js';
-export type * from './types.js';
+export type { RaftEngine } from './types.js';

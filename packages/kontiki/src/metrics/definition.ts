@@ -32,7 +32,7 @@ export interface MetricOf<K extends MetricDefinition['kind']> extends MetricDefi
   readonly kind: K;
 }
 
-type Extras = Pick<MetricDefinition, 'exportAs' | 'unit'>;
+export type Extras = Pick<MetricDefinition, 'exportAs' | 'unit'>;
 
 export function counter(help: string, extras: Extras = {}): MetricOf<'counter'> {
   return { kind: 'counter', help, ...extras };

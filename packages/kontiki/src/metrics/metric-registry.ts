@@ -50,7 +50,7 @@ interface Observed {
   read(name: string): Reading;
 }
 
-interface SampleName {
+export interface SampleName {
   /** Name within the registry. */
   readonly name: string;
   /** `<application>.<component>.<prefix>.<name>` */

@@ -4,4 +4,8 @@
  *
  * @module kontiki/opentelemetry
  */
-export { openTelemetryProducer, type ProducerOptions } from './metric-producer.js';
+export {
+  openTelemetryProducer,
+  type ProducerOptions,
+  type Resource as ProducerResource,
+} from './metric-producer.js';

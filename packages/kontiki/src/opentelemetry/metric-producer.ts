@@ -16,7 +16,7 @@ import {
 import type { MetricRegistries } from '../metrics/metric-registries.js';
 import type { MetricSample } from '../metrics/metric-registry.js';
 
-type Resource = CollectionResult['resourceMetrics']['resource'];
+export type Resource = CollectionResult['resourceMetrics']['resource'];
 
 export interface ProducerOptions {
   /** The resource that the metrics belong to; use the same one as for the reader's own metrics. */

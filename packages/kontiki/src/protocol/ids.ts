@@ -33,7 +33,7 @@ function parseUuidText(text: string, what: string, orElse = ''): Uint8Array {
 }
 
 /** 16 bytes, compared bytewise; the UUID text doubles as a map key. */
-abstract class Uuid16 {
+export abstract class Uuid16 {
   readonly bytes: Uint8Array;
   /** Canonical lower-case UUID text, suitable as a map key. */
   readonly uuid: string;

@@ -22,6 +22,7 @@ export class Office {
   readonly #lease: StoreLease;
   readonly #place: Place;
 
+  /** @internal */
   constructor(store: StoreClient, lease: StoreLease, place: Place) {
     this.token = place.token;
     this.#store = store;

@@ -262,17 +262,29 @@ export class StoreClient {
     void end.then(() => this.#ending.delete(end));
   }
 
-  /** Sends one command. For the recipes. */
+  /**
+   * Sends one command. For the recipes.
+   *
+   * @internal
+   */
   write(command: Command['command'], options?: StoreCallOptions): Promise<CommandResult> {
     return this.#writeBy(this.#client.async(), command, options);
   }
 
-  /** Like `write`, without waiting for the client's other writes. For leases. */
+  /**
+   * Like `write`, without waiting for the client's other writes. For leases.
+   *
+   * @internal
+   */
   writeAtOnce(command: Command['command'], options?: StoreCallOptions): Promise<CommandResult> {
     return this.#writeBy(this.#client.io(), command, options);
   }
 
-  /** Asks one question. For the recipes. */
+  /**
+   * Asks one question. For the recipes.
+   *
+   * @internal
+   */
   async read(
     query: MessageInitShape<typeof QuerySchema>['query'],
     options: StoreCallOptions = {},
@@ -289,7 +301,11 @@ export class StoreClient {
     return readMessage(QueryResultSchema, this.#present(reply.message));
   }
 
-  /** Several ranges as they are at one revision. For the recipes. */
+  /**
+   * Several ranges as they are at one revision. For the recipes.
+   *
+   * @internal
+   */
   readRanges(
     ranges: readonly Partial<ReturnType<typeof rangeOf>>[],
     options?: StoreCallOptions,

@@ -15,6 +15,7 @@ export class StoreItem {
   /** The lease that it goes with; 0 for none. */
   readonly leaseId: number;
 
+  /** @internal */
   constructor(item: Item) {
     this.key = item.key;
     this.value = item.value;

@@ -68,7 +68,11 @@ export class ServerReconfiguration implements Reconfigurable {
   readonly #config: ServerConfig;
   readonly #check: (next: ServerConfig) => void;
 
-  /** `check` throws if the new configuration does not suit this server. */
+  /**
+   * `check` throws if the new configuration does not suit this server.
+   *
+   * @internal
+   */
   constructor(
     properties: RaftProperties,
     config: ServerConfig,

@@ -43,14 +43,24 @@ export interface RaftStorage {
   readConfiguration(): Promise<StoredConfiguration | undefined>;
   /** Writes raft-meta.conf atomically. */
   persistConfiguration(configuration: RaftConfiguration): Promise<void>;
-  /** The configuration that `persistTold` stored; undefined when there is none. */
+  /**
+   * The configuration that `persistTold` stored; undefined when there is none.
+   *
+   * @internal
+   */
   readTold(): Promise<RaftConfiguration | undefined>;
   /**
    * Stores a configuration received from a leader ahead of its log entry. It is kept apart from the
    * committed configuration, since it may be lost with that leader. Undefined removes it.
+   *
+   * @internal
    */
   persistTold(configuration: RaftConfiguration | undefined): Promise<void>;
-  /** Index of the configuration that `readTold` returns, or soon will; -1 when there is none. */
+  /**
+   * Index of the configuration that `readTold` returns, or soon will; -1 when there is none.
+   *
+   * @internal
+   */
   readonly toldIndex: number;
   /**
    * Records for the next startup whether the state machine may have fetched a snapshot whose

@@ -35,6 +35,7 @@ function checkUnique(peers: readonly RaftPeer[], what: string): void {
 export class AdminApi {
   readonly #core: ClientCore;
 
+  /** @internal */
   constructor(core: ClientCore) {
     this.#core = core;
   }

@@ -25,6 +25,7 @@ export class GroupManagementApi {
   readonly #core: ClientCore;
   readonly #serverId: RaftPeerId;
 
+  /** @internal */
   constructor(core: ClientCore, serverId: RaftPeerId) {
     this.#core = core;
     this.#serverId = serverId;

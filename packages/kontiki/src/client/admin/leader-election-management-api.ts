@@ -9,6 +9,7 @@ export class LeaderElectionManagementApi {
   readonly #core: ClientCore;
   readonly #serverId: RaftPeerId;
 
+  /** @internal */
   constructor(core: ClientCore, serverId: RaftPeerId) {
     this.#core = core;
     this.#serverId = serverId;

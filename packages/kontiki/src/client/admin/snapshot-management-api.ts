@@ -20,6 +20,7 @@ export class SnapshotManagementApi {
   readonly #core: ClientCore;
   readonly #serverId: RaftPeerId | undefined;
 
+  /** @internal */
   constructor(core: ClientCore, serverId: RaftPeerId | undefined) {
     this.#core = core;
     this.#serverId = serverId;

@@ -67,6 +67,7 @@ export class FileStoreStateMachine extends BaseStateMachine {
     this.#queries = new FileQueries(this.#data);
   }
 
+  /** @internal */
   override get dataApi(): FileDataStore {
     return this.#data;
   }

@@ -39,6 +39,8 @@ export class GrpcChannel implements RpcChannel {
 
   /**
    * Throws InvalidArgumentError for a bad target, TlsConfigurationError for an unusable TLS slot.
+   *
+   * @internal
    */
   constructor(target: string, options: ChannelOptions, runtime: Runtime) {
     const parsed = parseTarget(target);

@@ -53,7 +53,11 @@ export class GrpcServer implements RpcServer {
   #opening: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
 
-  /** Throws TlsConfigurationError for an unusable TLS slot. */
+  /**
+   * Throws TlsConfigurationError for an unusable TLS slot.
+   *
+   * @internal
+   */
   constructor(options: ServerOptions, runtime: Runtime, logger: Logger) {
     this.#options = options;
     this.#runtime = runtime;

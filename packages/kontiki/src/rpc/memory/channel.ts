@@ -34,6 +34,7 @@ export class MemoryChannel implements RpcChannel {
   #done = false;
   readonly #onDone: (() => void)[] = [];
 
+  /** @internal */
   constructor(target: string, options: ChannelOptions, network: MemoryNetwork, runtime: Runtime) {
     this.target = target;
     this.#network = network;

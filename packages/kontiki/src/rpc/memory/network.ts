@@ -12,7 +12,11 @@ export class MemoryNetwork {
   #nextPort = FIRST_FREE_PORT;
   #nextClient = 1;
 
-  /** The server that listens at `host:port`. */
+  /**
+   * The server that listens at `host:port`.
+   *
+   * @internal
+   */
   find(target: string): MemoryServer | undefined {
     return this.#servers.get(target);
   }
@@ -20,6 +24,8 @@ export class MemoryNetwork {
   /**
    * Registers a server; port 0 picks a free one, no host means `localhost`. Throws ListenError when
    * the address is taken.
+   *
+   * @internal
    */
   bind(host: string | undefined, port: number, server: MemoryServer) {
     const address = { host: host ?? 'localhost', port: port === 0 ? this.#freePort(host) : port };
@@ -32,6 +38,7 @@ export class MemoryNetwork {
     return address;
   }
 
+  /** @internal */
   unbind(server: MemoryServer): void {
     for (const [key, known] of this.#servers) {
       if (known === server) this.#servers.delete(key);

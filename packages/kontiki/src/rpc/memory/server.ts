@@ -26,6 +26,7 @@ export class MemoryServer implements RpcServer {
   #address: { readonly host: string; readonly port: number } | undefined;
   #closing: Promise<void> | undefined;
 
+  /** @internal */
   constructor(options: ServerOptions, network: MemoryNetwork, runtime: Runtime, logger: Logger) {
     this.#options = options;
     this.#network = network;
@@ -59,7 +60,11 @@ export class MemoryServer implements RpcServer {
     return this.#closing;
   }
 
-  /** Accepts one incoming stream. */
+  /**
+   * Accepts one incoming stream.
+   *
+   * @internal
+   */
   take(stream: MemoryStream, path: string, timeoutMs: number | undefined): void {
     this.#streams.add(stream);
     const method = this.#methods.get(path);

@@ -37,7 +37,11 @@ export interface ThreadedTransportOptions {
   readonly logger?: Logger;
   /** For tests: how connections reach several server threads. Default: the best available mode. */
   readonly accepting?: Accepting;
-  /** For tests. */
+  /**
+   * For tests.
+   *
+   * @internal
+   */
   readonly createThread?: CreateThread;
 }
 

@@ -114,6 +114,7 @@ export class Division {
   readonly #closeLimit: CloseLimit;
   #isStorageOpen = false;
 
+  /** @internal */
   constructor(options: DivisionOptions) {
     this.#options = options;
     this.groupId = options.group.groupId;
@@ -194,7 +195,11 @@ export class Division {
     return this.#state === 'RUNNING' ? this.#core?.parts.identity : undefined;
   }
 
-  /** True if the group never had members, as when the process was killed while adding it. */
+  /**
+   * True if the group never had members, as when the process was killed while adding it.
+   *
+   * @internal
+   */
   get isHalfMade(): boolean {
     const engine = this.#core?.parts.engine;
     if (engine === undefined || engine.lastIndex >= 0 || engine.currentTerm > 0) return false;
@@ -212,7 +217,11 @@ export class Division {
     return this.#core?.parts.commitInfos.list ?? [];
   }
 
-  /** The first group commit index received since the start; undefined until one is received. */
+  /**
+   * The first group commit index received since the start; undefined until one is received.
+   *
+   * @internal
+   */
   get firstCommitHeard(): number | undefined {
     return this.#core?.parts.commitInfos.firstReceived;
   }
@@ -234,12 +243,18 @@ export class Division {
   /**
    * Read-only access to internal state, for the test kit's invariant checkers. Undefined before the
    * start.
+   *
+   * @internal
    */
   get inspection(): DivisionInspection | undefined {
     return this.#core?.parts;
   }
 
-  /** Counts of pending operations by kind, for the test kit's invariant checkers. */
+  /**
+   * Counts of pending operations by kind, for the test kit's invariant checkers.
+   *
+   * @internal
+   */
   get outstanding(): Readonly<Record<string, number>> {
     return this.#core?.outstanding ?? {};
   }
@@ -269,6 +284,8 @@ export class Division {
   /**
    * True if the division is closed but its files remain open because the disk hangs. They are
    * closed when the disk responds.
+   *
+   * @internal
    */
   get isStorageOpen(): boolean {
     return this.#isStorageOpen;
@@ -356,32 +373,38 @@ export class Division {
     });
   }
 
+  /** @internal */
   submit(request: RaftClientRequest, sink: ReplySink): void {
     if (this.#core === undefined) sink.onFailure(this.#notReady());
     else this.#core.requests.submit(request, sink);
   }
 
+  /** @internal */
   appendEntries(request: AppendEntriesRequestMessage, sink: AppendSink): void {
     if (this.#core === undefined || this.#state !== 'RUNNING') sink.onFailure(this.#notReady());
     else this.#core.appends.submit(request, sink);
   }
 
+  /** @internal */
   requestVote(request: VoteRequest, done: Outcome<VoteReply>): void {
     if (this.#core === undefined || this.#state !== 'RUNNING') done(this.#notReady(), undefined);
     else this.#core.votes.onRequest(request, done);
   }
 
+  /** @internal */
   installSnapshot(request: InstallSnapshotRequest, done: Outcome<InstallSnapshotAnswer>): void {
     if (this.#core === undefined || this.#state !== 'RUNNING') done(this.#notReady(), undefined);
     else this.#core.installs.submit(request, done);
   }
 
+  /** @internal */
   readIndex(from: RaftPeerId, request: RaftClientRequest, done: Outcome<number>): void {
     const core = this.#core;
     if (core === undefined || !core.parts.isRunning()) done(this.#notReady(), undefined);
     else core.parts.submit(() => core.reads.serveReadIndex(from, request, done));
   }
 
+  /** @internal */
   startLeaderElection(
     leaderId: RaftPeerId,
     leaderLastEntry: TermIndex | undefined,
@@ -393,6 +416,8 @@ export class Division {
 
   /**
    * Membership changes and leadership transfer. Throws ServerNotReadyException before the start.
+   *
+   * @internal
    */
   get membership(): Membership {
     return this.#running().membership;
@@ -404,7 +429,11 @@ export class Division {
     return core === undefined || !core.parts.isRunning() || core.membership.handOver();
   }
 
-  /** Makes a leader step down after a process pause. */
+  /**
+   * Makes a leader step down after a process pause.
+   *
+   * @internal
+   */
   stepDownAfterPause(): void {
     const parts = this.#core?.parts;
     if (this.isLeader) parts?.submit(() => parts.engine.stepDown('JVM_PAUSE', parts.nowMs()));
@@ -440,6 +469,8 @@ export class Division {
   /**
    * Notifies the state machine that the group is removed: only once, although removing the
    * directory may take several attempts.
+   *
+   * @internal
    */
   tellRemoval(): void {
     if (this.#isRemovalNotified) return;
@@ -447,7 +478,11 @@ export class Division {
     this.#notify((events) => events.notifyGroupRemove?.());
   }
 
-  /** Notifies the state machine that the whole server is shutting down. */
+  /**
+   * Notifies the state machine that the whole server is shutting down.
+   *
+   * @internal
+   */
   serverCloses(): void {
     const parts = this.#core?.parts;
     if (parts === undefined || this.#closing !== undefined) return;

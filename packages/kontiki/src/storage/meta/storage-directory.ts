@@ -20,7 +20,7 @@ export interface StorageContext {
   readonly logger: Logger;
 }
 
-type OpenOptions = OpenStorageOptions & StorageContext;
+export type OpenOptions = OpenStorageOptions & StorageContext;
 
 /** The number of entries directly in a volume; a missing volume is empty. */
 async function countIn(fs: VirtualFileSystem, volume: string): Promise<number> {

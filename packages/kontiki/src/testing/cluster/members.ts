@@ -31,6 +31,7 @@ export class Members {
   readonly #cluster: ServersWithRoles;
   readonly #setMembers: (group: RaftGroup, peers: readonly RaftPeer[]) => void;
 
+  /** @internal */
   constructor(
     cluster: ServersWithRoles,
     setMembers: (group: RaftGroup, peers: readonly RaftPeer[]) => void,

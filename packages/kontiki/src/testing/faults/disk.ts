@@ -35,7 +35,11 @@ export class Disk {
     this.#runtime = runtime;
   }
 
-  /** The file system for one life of a server. */
+  /**
+   * The file system for one life of a server.
+   *
+   * @internal
+   */
   mount(): MountedDisk {
     return new MountedDisk(this, this.#inner);
   }

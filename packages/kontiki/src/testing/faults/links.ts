@@ -21,6 +21,7 @@ export interface DisturbedStream {
  * force; a message goes on when all let it.
  */
 export class Links {
+  /** @internal */
   readonly rules = new Disturbances<Rule>(() => this.later(() => this.#rulesChanged()));
   readonly #runtime: Runtime;
   readonly #names = new Map<string, string>();
@@ -98,6 +99,7 @@ export class Links {
     return this.rules.size === 0;
   }
 
+  /** @internal */
   isCut(route: DisturbedStream['route']): boolean {
     for (const { action, filter } of this.rules) {
       if (action === 'cut' && matchesCall(filter, route)) return true;
@@ -105,10 +107,12 @@ export class Links {
     return false;
   }
 
+  /** @internal */
   add(stream: DisturbedStream): void {
     this.#streams.add(stream);
   }
 
+  /** @internal */
   remove(stream: DisturbedStream): void {
     this.#streams.delete(stream);
   }

@@ -9,7 +9,7 @@ export type ReadGuarantee =
   /** Any state up to the answer: a deposed leader may have given it. */
   | { readonly kind: 'nonLinearizable' };
 
-interface Call<Input> {
+export interface Call<Input> {
   /** Who called; read-after-write knows a client's own writes by it. */
   readonly client: string;
   readonly input: Input;

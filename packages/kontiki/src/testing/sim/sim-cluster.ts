@@ -37,10 +37,12 @@ const has = (peers: readonly RaftPeer[], id: string): boolean =>
 
 /** The servers and clients of a simulation. */
 export class SimCluster<State = unknown, Input = unknown, Output = unknown> {
+  /** @internal */
   readonly world: SimWorld;
   readonly group: RaftGroup;
   /** Also those whose disk is lost. */
   readonly members: SimMember[] = [];
+  /** @internal */
   readonly clients: readonly SimClient<State, Input, Output>[];
   readonly history: HistoryRecorder<Input, Output>;
   /** Operators' calls without an outcome yet. */
@@ -54,6 +56,7 @@ export class SimCluster<State = unknown, Input = unknown, Output = unknown> {
   readonly #otherInstallations = new Map<string, OtherInstallation>();
   #isReplacing = false;
 
+  /** @internal */
   constructor(scenario: Scenario, workload: Workload<State, Input, Output>, logger?: Logger) {
     const { seed, servers, options, diskSpeed, habits } = scenario;
     const world = new SimWorld(seed, scenario.networkDelayUs, scenario.lostPerMille);
@@ -95,7 +98,11 @@ export class SimCluster<State = unknown, Input = unknown, Output = unknown> {
     return member;
   }
 
-  /** Another installation that was formed with these peers; the same one each time. */
+  /**
+   * Another installation that was formed with these peers; the same one each time.
+   *
+   * @internal
+   */
   otherInstallation(peers = this.group.peers): OtherInstallation {
     const key = peers.map(({ id }) => id).join();
     let other = this.#otherInstallations.get(key);

@@ -31,8 +31,11 @@ export interface MemberOptions {
 /** A server of a simulation, over all lives of its process. */
 export class SimMember {
   readonly peer: RaftPeer;
+  /** @internal */
   readonly disk: SimDisk;
+  /** @internal */
   readonly machine: MachineFaults = { slowMs: 0, isToFail: false, hasFailed: false };
+  /** @internal */
   process: SimProcess | undefined;
   server: RaftServer | undefined;
   /** Why the last start failed. */
@@ -53,6 +56,7 @@ export class SimMember {
   readonly #world: SimWorld;
   readonly #options: MemberOptions;
 
+  /** @internal */
   constructor(world: SimWorld, peer: RaftPeer, options: MemberOptions) {
     this.#world = world;
     this.peer = peer;

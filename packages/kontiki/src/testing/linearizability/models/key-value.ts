@@ -18,7 +18,7 @@ export type KeyValueInput =
  */
 export type KeyValueOutput = string | boolean | undefined;
 
-type Value = string | undefined;
+export type Value = string | undefined;
 
 function callOf(input: KeyValueInput): string {
   const key = JSON.stringify(input.key);

@@ -23,6 +23,7 @@ export class Office {
   /** The match index of each follower that was last compared with its disk. */
   readonly #matched = new Map<string, number>();
 
+  /** @internal */
   constructor(
     watch: MemberWatch,
     agreed: AgreedLog,
