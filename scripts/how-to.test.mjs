@@ -8,6 +8,7 @@ for (const page of [
   'backup.md',
   'lost-majority.md',
   'large-values.md',
+  'data-streams.md',
 ]) {
   test(`${page} does what it says, typed by a reader`, async (t) => {
     const ports = await findFreePorts(6);

@@ -3,6 +3,7 @@
  *
  *   npm run bench -- NAME [options]
  */
+
 import { compare } from './compare/compare.js';
 import { COMPARE_HELP } from './compare/options.js';
 import { measureGroups } from './groups/groups.js';
@@ -12,6 +13,7 @@ import { MICRO_HELP, micro } from './micro/micro.js';
 import { type BenchOptions, OPTIONS_HELP, parseOptions, type WorkloadDefaults } from './options.js';
 import { publish } from './report.js';
 import { runWorkload, type Workload } from './run.js';
+import { runStream, STREAM_HELP } from './stream/stream.js';
 import { FILES_DEFAULTS, filesWorkload } from './workloads/files.js';
 import { HISTORY_DEFAULTS, runHistories } from './workloads/history.js';
 import { runMetrics } from './workloads/metrics.js';
@@ -59,6 +61,12 @@ const BENCHMARKS: Readonly<Record<string, Entry>> = {
     help: 'file store writes of 1 MiB, 8 in flight, durable',
     run: withDefaults(FILES_DEFAULTS, loadOf(filesWorkload)),
   },
+  stream: {
+    help: "files through data streams, beside Ratis' and the gRPC path",
+    run: async (args) => {
+      if (!(await runStream(args))) process.exitCode = 1;
+    },
+  },
   snapshot: {
     help: 'a snapshot of 2 GB to an empty follower, under write load',
     run: withDefaults(SNAPSHOT_DEFAULTS, async (options) =>
@@ -88,7 +96,7 @@ const BENCHMARKS: Readonly<Record<string, Entry>> = {
 
 function usage(): string {
   const names = Object.entries(BENCHMARKS).map(([name, { help }]) => `  ${name.padEnd(9)}${help}`);
-  const help = [COMPARE_HELP, OPTIONS_HELP, MICRO_HELP].join('');
+  const help = [COMPARE_HELP, STREAM_HELP, OPTIONS_HELP, MICRO_HELP].join('');
   return `npm run bench -- NAME [options]\n\n${names.join('\n')}\n${help}`;
 }
 

@@ -22,6 +22,7 @@ const TITLES = new Map([
   ['client-exchanges', 'Messages between clients and servers'],
   ['server-exchanges', 'Messages between servers'],
   ['mixed-group', 'Mixed groups'],
+  ['data-streams', 'Data streams'],
   ['five-members', 'Mixed groups of five'],
   ['mixed-changes', 'Membership changes in mixed groups'],
   ['many-groups', 'Two hundred mixed groups'],

@@ -29,6 +29,7 @@ export const SERVER_FOLDERS = [
   'retry-cache',
   'telemetry',
   'apply',
+  'datastream',
   'write',
   'read',
   'snapshot',

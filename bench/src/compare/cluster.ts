@@ -46,6 +46,14 @@ export class Cluster {
     this.#layout = layout;
   }
 
+  get layout(): Layout {
+    return this.#layout;
+  }
+
+  get serverPids(): number[] {
+    return this.#servers.map(({ pid }) => pid);
+  }
+
   /** Starts the servers, runs `action`, and cleans up. Rejects as soon as a server exits. */
   static async run<T>(
     system: System,
@@ -80,8 +88,7 @@ export class Cluster {
     const program = this.#launch(`${system.name}-client-${fromGroup}`, launch);
     this.#clients.push(program);
     await program.event('ready', READY_TIMEOUT_MS);
-    const serverPids = this.#servers.map(({ pid }) => pid);
-    return new LoadClient(program, serverPids);
+    return new LoadClient(program, this.serverPids);
   }
 
   #launch(name: string, launch: Launch): Program {

@@ -78,7 +78,12 @@ const kontiki: System = {
  * The flags help the JVM reach a steady state within the warm-up. Its heap is touched at start-up,
  * because fresh pages are expensive in a virtual machine.
  */
-function java({ setup }: Layout, heapMegabytes: number, program: string, line: string): Launch {
+export function java(
+  { setup }: Layout,
+  heapMegabytes: number,
+  program: string,
+  line: string,
+): Launch {
   const target = join(REPOSITORY, 'interop/java/target', ratisVersion());
   const classpath = readFileSync(join(target, 'classpath.txt'), 'utf8').trim();
   return {

@@ -42,6 +42,9 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   'filestore get': [`kontiki filestore get report.pdf copy.pdf --size 100000 ${PEERS}`],
   'filestore read': [`kontiki filestore read report.pdf --size 100000 ${PEERS}`],
   'filestore loadgen': [`kontiki filestore loadgen --numFiles 10 --size 1000000 ${PEERS}`],
+  'filestore datastream': [
+    'kontiki filestore datastream --numFiles 4 --size 1000000 -r n0:host0:6000:7000',
+  ],
   'arithmetic get': [`kontiki arithmetic get --name a ${PEERS}`],
   'arithmetic assign': [`kontiki arithmetic assign --name a --value 1+2 ${PEERS}`],
 };

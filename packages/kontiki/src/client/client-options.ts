@@ -17,6 +17,13 @@ export interface ClientTls {
   readonly client?: TlsOptions;
   /** Only for admin calls to a server whose admin address differs from its client address. */
   readonly admin?: TlsOptions;
+  /** For data streams. Falls back to `client`, then `default`. */
+  readonly dataStream?: TlsOptions;
+}
+
+/** The slot that data streams use. */
+export function dataStreamSlotOf(tls: ClientTls): keyof ClientTls {
+  return (['dataStream', 'client'] as const).find((name) => tls[name] !== undefined) ?? 'default';
 }
 
 /** The options of RaftClient.create. */
@@ -88,6 +95,6 @@ export function checkedSlotsOf(
   { tls = {}, transport }: Pick<RaftClientOptions, 'tls' | 'transport'>,
   logger: Logger,
 ): CheckedSlots {
-  const used = [tls.client ?? tls.default, tls.admin ?? tls.default];
+  const used = [tls.client ?? tls.default, tls.admin ?? tls.default, tls.dataStream];
   return new CheckedSlots(tls, { end: 'client', logger, transport, used, hasPeers: () => false });
 }

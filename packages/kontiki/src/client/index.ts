@@ -13,6 +13,13 @@ export { SnapshotManagementApi, type SnapshotOptions } from './admin/snapshot-ma
 export { AsyncApi, type ReadOptions, type WriteOptions } from './async-api.js';
 export { BlockingApi } from './blocking-api.js';
 export type { ClientTls, RaftClientOptions } from './client-options.js';
+export { DataStreamApi, type ReadStreamOptions } from './datastream/data-stream-api.js';
+export {
+  type DataStreamOptions,
+  DataStreamOutput,
+  type PacketOptions,
+  type PacketReply,
+} from './datastream/data-stream-output.js';
 export { MessageOutputStream, MessageStreamApi } from './message-stream.js';
 export { type OutputStreamClient, RaftOutputStream } from './output-stream.js';
 export { RaftClient } from './raft-client.js';

@@ -22,10 +22,13 @@ import { ClientCore } from './client-core.js';
 import {
   type ClientTls,
   checkedSlotsOf,
+  dataStreamSlotOf,
   limitsOf,
   type RaftClientOptions,
   settingsOf,
 } from './client-options.js';
+import { DataStreamApi } from './datastream/data-stream-api.js';
+import type { StreamClientOptions } from './datastream/stream-client.js';
 import { LeaderTracker } from './leader-tracker.js';
 import { MessageStreamApi } from './message-stream.js';
 import { OrderedAsync } from './ordered-async.js';
@@ -65,12 +68,18 @@ export class RaftClient {
   readonly #io: BlockingApi;
   readonly #admin: AdminApi;
   readonly #messageStream: MessageStreamApi;
+  readonly #dataStream: DataStreamApi;
   readonly #groupManagement = new Map<RaftPeerId, GroupManagementApi>();
   readonly #snapshotManagement = new Map<RaftPeerId | undefined, SnapshotManagementApi>();
   readonly #electionManagement = new Map<RaftPeerId, LeaderElectionManagementApi>();
   #closing: Promise<void> | undefined;
 
-  private constructor(core: ClientCore, transport: TransportInUse, tls: CheckedSlots) {
+  private constructor(
+    core: ClientCore,
+    transport: TransportInUse,
+    tls: CheckedSlots,
+    streams: Omit<StreamClientOptions, 'core' | 'requests'>,
+  ) {
     this.#core = core;
     this.#transport = transport;
     this.#tls = tls;
@@ -79,6 +88,7 @@ export class RaftClient {
     this.#io = new BlockingApi(core);
     this.#admin = new AdminApi(core);
     this.#messageStream = new MessageStreamApi(core, ordered);
+    this.#dataStream = new DataStreamApi({ ...streams, core, requests: this.#async });
   }
 
   /**
@@ -130,7 +140,12 @@ export class RaftClient {
       encoder: new RequestEncoder({ clientId, groupId }),
       tracing: tracingOf(properties, options.tracing, logger),
     });
-    return new RaftClient(core, inUse, slots);
+    return new RaftClient(core, inUse, slots, {
+      properties,
+      peers: options.group.peers,
+      transport: options.transport?.dataStreams,
+      tls: tls[dataStreamSlotOf(tls)],
+    });
   }
 
   get id(): ClientId {
@@ -148,7 +163,11 @@ export class RaftClient {
 
   /** Replaces the client's TLS material; see `RaftServer.updateTls`. */
   updateTls(tls: ClientTls): void {
-    this.#tls.renew(tls, this.#transport.updateTls);
+    this.#tls.renew(tls, (made, next) => {
+      this.#transport.updateTls(made, next);
+      const renewed = next[dataStreamSlotOf(made)];
+      if (renewed !== undefined) this.#dataStream.updateTls(renewed);
+    });
   }
 
   /**
@@ -169,6 +188,11 @@ export class RaftClient {
 
   messageStream(): MessageStreamApi {
     return this.#messageStream;
+  }
+
+  /** Bulk data as Node streams, beside the log. */
+  dataStream(): DataStreamApi {
+    return this.#dataStream;
   }
 
   groupManagement(serverId: RaftPeerId): GroupManagementApi {
@@ -211,10 +235,11 @@ export class RaftClient {
 
   async #close(): Promise<void> {
     this.#core.close();
+    const streamsClosed = this.#dataStream.close();
     await new Promise<void>((resolve) => {
       this.#core.connections.close(CLOSE_GRACE_MS, resolve);
     });
-    await this.#transport.close();
+    await Promise.all([this.#transport.close(), streamsClosed]);
   }
 }
 

@@ -9,6 +9,7 @@ import type { EngineCommand, StepDownReason } from './commands.js';
 import { isMetadataDue, updateCommit } from './commit.js';
 import { noteCommitRise, pushCommitTo } from './commit-push.js';
 import type { EngineConfig, EngineState } from './config.js';
+import { dropUnflushed } from './drop-unflushed.js';
 import { onElectionDeadline, onElectionMetadata, onVoteReply } from './election.js';
 import { onAppendRequest, onDurable } from './follow.js';
 import { replyForwarded } from './forwarded-votes.js';
@@ -269,6 +270,11 @@ class Engine implements RaftEngine {
   setInstalling(installing: boolean): void {
     this.#s.installing = installing;
     if (!installing) this.#s.replacing = false;
+  }
+
+  dropUnflushed(first: TermIndex, nowMs: number): number | undefined {
+    const s = this.#at(nowMs);
+    return dropUnflushed(s, first) ? s.generation : undefined;
   }
 
   prepareInstall(snapshot: TermIndex, nowMs: number): ReturnType<RaftEngine['prepareInstall']> {

@@ -224,7 +224,7 @@ function knownEntries(s: CoreState, entries: readonly EntryHeader[]): number {
 }
 
 /** True when the truncation changed the current configuration (spec: C-3, H-23). */
-function truncate(s: CoreState, from: number): boolean {
+export function truncate(s: CoreState, from: number): boolean {
   s.log.truncate(from);
   s.generation++;
   s.indices.truncatedFrom(from);

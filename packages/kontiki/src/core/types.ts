@@ -151,6 +151,11 @@ export interface RaftEngine {
    */
   setInstalling(installing: boolean): void;
   /**
+   * The data of `first`, which is not durable, cannot be had. Returns the generation for truncating
+   * the log at its index, or undefined to keep waiting. A leader steps down.
+   */
+  dropUnflushed(first: TermIndex, nowMs: number): number | undefined;
+  /**
    * The state comes from a snapshot that the state machine fetched by itself. It may cover a
    * configuration change that this server never saw, so the former members could elect it. Its vote
    * requests therefore carry its configuration index, and a voter that knows a later configuration

@@ -53,7 +53,7 @@ caller through the leader to the followers, including Ratis members.
 
 Import [grafana-dashboard.json](grafana-dashboard.json) into Grafana.
 
-Ratis' metrics of data streams (\`ratis_netty\`) are missing, as there are no data streams yet.
+Of Ratis' data stream metrics, those of \`start_transaction\` are missing: Ratis never updates them.
 `;
 
 const UNITS = { milliseconds: 'ms', nanoseconds: 'ns', bytes: 'bytes', megabytes: 'MB' } as const;

@@ -129,13 +129,19 @@ export class AlreadyExistsException extends RaftException {
   readonly javaClass = `${PACKAGE}.AlreadyExistsException`;
 }
 /**
- * A packet of a data stream failed.
+ * A data stream failed. The message names the cause, and `serverId` the
+ * server that failed or could not be reached.
  *
- * What to do: open a new stream.
+ * What to do: send the stream again; while that server is down, with a routing table that omits it.
  */
 export class DataStreamException extends RaftException {
   readonly code = 'RAFT_DATA_STREAM';
   readonly javaClass = `${PACKAGE}.DataStreamException`;
+
+  /** Where the failure began, as the message says: Ratis wraps it once for each hop. */
+  get serverId(): RaftPeerId | undefined {
+    return [...this.message.matchAll(/ from Server (\S+?): /g)].at(-1)?.[1];
+  }
 }
 /**
  * The server does not host the requested group.

@@ -10,6 +10,8 @@
  * promises.
  */
 
+import type { DataStreamTransport } from './datastream/types.js';
+
 /** gRPC status codes. */
 export const StatusCode = {
   OK: 0,
@@ -346,4 +348,6 @@ export interface RpcTransport {
    * (`Timers.defer`).
    */
   afterInput?(callback: () => void): void;
+  /** Carries data streams instead of sockets, in test clusters. @internal */
+  readonly dataStreams?: DataStreamTransport | undefined;
 }

@@ -12,6 +12,7 @@
  *   only through `handler.ts`.
  */
 export type { Authorize } from './access/access-control.js';
+export type { DataStreamResolver } from './datastream/types.js';
 export { Division, type LifeCycleState } from './division/division.js';
 export type { BoundAddress, TlsSlots } from './listeners.js';
 export { RaftServer } from './raft-server.js';

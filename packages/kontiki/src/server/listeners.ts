@@ -8,6 +8,8 @@ export interface TlsSlots {
   readonly server?: TlsOptions;
   readonly client?: TlsOptions;
   readonly admin?: TlsOptions;
+  /** The data stream port and connections to it. Falls back to `server`, `default`, `client`. */
+  readonly dataStream?: TlsOptions;
 }
 
 /** The three services of a server. */
@@ -36,6 +38,12 @@ export function tlsOfService(
 ): TlsOptions | undefined {
   const isShared = name !== 'server' && !hasOwnPort(config, name);
   return tls[isShared ? 'server' : name] ?? tls.default;
+}
+
+/** The slot of the data stream port: it is plain text only when the client port is, too. */
+export function dataStreamSlotOf(tls: TlsSlots): keyof TlsSlots {
+  const names = ['dataStream', 'server', 'default', 'client'] as const;
+  return names.find((name) => tls[name] !== undefined) ?? 'default';
 }
 
 /**

@@ -36,7 +36,12 @@ export function listenAtOwnAddresses(properties: RaftProperties, self: RaftPeer)
       if (address !== '') properties.setIfUnset(`raft.grpc.${service}.port`, portOf(address));
     }
   }
-  if (properties.getRaw('raft.grpc.server.host') === undefined) bindHosts(properties, self);
+  const hasHost = properties.getRaw('raft.grpc.server.host') !== undefined;
+  if (!hasHost) bindHosts(properties, self);
+  if (self.dataStreamAddress !== '' && properties.get('raft.datastream.type') === 'NETTY') {
+    properties.setIfUnset('raft.netty.dataStream.port', portOf(self.dataStreamAddress));
+    if (!hasHost) bindDataStreamHost(properties, hostOf(self.dataStreamAddress));
+  }
   const host = properties.get('raft.grpc.server.host');
   if (host !== undefined && isLoopback(host) && isLoopback(hostOf(self.address))) {
     properties.setIfUnset('kontiki.monitoring.host', host);
@@ -60,5 +65,14 @@ function bindHosts(properties: RaftProperties, self: RaftPeer): void {
     if (isLoopback(host)) properties.setIfUnset(key, host);
     // Otherwise it would inherit the main listener's loopback address and be unreachable.
     else if (isLocal) properties.setIfUnset(key, isIP(host) === 6 ? '::' : '0.0.0.0');
+  }
+}
+
+function bindDataStreamHost(properties: RaftProperties, host: string): void {
+  const key = 'raft.netty.dataStream.host';
+  if (isLoopback(host)) properties.setIfUnset(key, host);
+  // It would inherit the loopback address of the main listener, and be out of reach.
+  else if (properties.getRaw('raft.grpc.server.host') !== undefined) {
+    properties.setIfUnset(key, isIP(host) === 6 ? '::' : '0.0.0.0');
   }
 }

@@ -11,6 +11,7 @@ import { PROCESS_LOOKUPS, type VirtualFileSystem } from '../runtime/index.js';
 import type { StateMachine, StateMachineRegistry } from '../statemachine/types.js';
 import type { StartupOption } from '../storage/types.js';
 import type { Authorize } from './access/access-control.js';
+import type { DataStreamResolver } from './datastream/types.js';
 import type { TlsSlots } from './listeners.js';
 import { listenAtOwnAddresses } from './own-listeners.js';
 
@@ -40,6 +41,8 @@ export interface RaftServerOptions {
   readonly tls?: TlsSlots;
   /** An access check in addition to the `kontiki.access.*` settings. It can only refuse more. */
   readonly authorize?: Authorize;
+  /** May serve read-only data streams in place of the state machines. */
+  readonly dataStreamResolver?: DataStreamResolver;
   /** The RPC transport. Default: gRPC. */
   readonly transport?: RpcTransport;
   /** Records spans. Default: determined by `raft.otel.tracing.enabled`. */

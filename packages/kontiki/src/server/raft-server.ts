@@ -35,11 +35,23 @@ import {
   StorageUnavailableError,
 } from '../storage/index.js';
 import type { StartupOption } from '../storage/types.js';
-import { AccessControl, certifiedRoles, checkAccess } from './access/access-control.js';
+import {
+  AccessControl,
+  certifiedRoles,
+  certifiedStreamRoles,
+  checkAccess,
+} from './access/access-control.js';
 import { AdminRequests } from './admin-requests.js';
 import { AdminResults } from './admin-results.js';
+import { DataStreams } from './datastream/data-streams.js';
 import { Division } from './division/division.js';
-import { type BoundAddress, Listeners, type TlsSlots, tlsOfService } from './listeners.js';
+import {
+  type BoundAddress,
+  dataStreamSlotOf,
+  Listeners,
+  type TlsSlots,
+  tlsOfService,
+} from './listeners.js';
 import { MonitoringServer } from './monitoring/monitoring-server.js';
 import { PauseMonitor } from './pause-monitor.js';
 import { PeerConnections } from './peer-connections.js';
@@ -116,6 +128,7 @@ export class RaftServer {
   readonly #transport: TransportInUse;
   readonly #peers: PeerConnections;
   readonly #listeners: Listeners;
+  readonly #dataStreams: DataStreams | undefined;
   readonly #clientService: ClientProtocolService;
   readonly #admin: AdminRequests;
   readonly #pauses: PauseMonitor;
@@ -134,7 +147,11 @@ export class RaftServer {
     this.properties = propertiesOf(options);
     this.#config = readServerConfig(this.properties);
     const certified = certifiedRoles(this.#config, options.tls ?? {});
-    const check = ({ access }: ServerConfig) => checkAccess(access, certified);
+    const takesStreams = this.properties.get('raft.datastream.type') === 'NETTY';
+    const check = ({ access }: ServerConfig) => {
+      checkAccess(access, certified);
+      if (takesStreams) checkAccess(access, certifiedStreamRoles(options.tls ?? {}));
+    };
     check(this.#config);
     this.reconfiguration = new ServerReconfiguration(this.properties, this.#config, check);
     const labels = { server: options.id };
@@ -190,6 +207,7 @@ export class RaftServer {
       logger: this.#logger,
       clock: this.#runtime.clock,
     });
+    if (takesStreams) this.#dataStreams = this.#createDataStreams(options, tls);
     const calls = this.metrics.acquireSet(SERVER_CALL_METRICS, this.id);
     const serviceOf = (role: AccessRole, service: ServiceDefinition) =>
       meteredService(access.guard(role, service), calls);
@@ -223,7 +241,11 @@ export class RaftServer {
    * created without, and TlsConfigurationError for an unusable one; no slot is changed then.
    */
   updateTls(tls: TlsSlots): void {
-    this.#tls.renew(tls, this.#transport.updateTls);
+    this.#tls.renew(tls, (made, next) => {
+      this.#transport.updateTls(made, next);
+      const renewed = next[dataStreamSlotOf(made)];
+      if (renewed !== undefined) this.#dataStreams?.updateTls(renewed);
+    });
   }
 
   /** The reason why new TLS connections fail, if any, such as an expired certificate. */
@@ -234,6 +256,8 @@ export class RaftServer {
   #checkTls({ tls = {}, transport }: RaftServerOptions): CheckedSlots {
     const services = ['server', 'client', 'admin'] as const;
     const used = services.map((service) => tlsOfService(this.#config, tls, service));
+    if (this.properties.get('raft.datastream.type') === 'NETTY')
+      used.push(tls[dataStreamSlotOf(tls)]);
     const hasPeers = () =>
       [...this.#groups, ...[...this.#divisions.values()].map(({ group }) => group)].some(
         ({ peers }) => peers.length > 1,
@@ -300,6 +324,11 @@ export class RaftServer {
 
   get adminAddress(): BoundAddress {
     return this.#listeners.adminAddress;
+  }
+
+  /** Where data streams are accepted, once that is bound; undefined when they are disabled. */
+  get dataStreamAddress(): BoundAddress | undefined {
+    return this.#dataStreams?.address;
   }
 
   /** The address of the metrics and health endpoint; undefined if it is disabled. */
@@ -449,6 +478,7 @@ export class RaftServer {
     if (first !== undefined) await this.#startFound(first);
     await monitoring();
     this.#checkOpen();
+    if (this.#dataStreams !== undefined) await this.#dataStreams.listen();
     // Listen now, because groups that start early need to communicate. A group that has not started
     // replies that it is not ready.
     await this.#listeners.listen();
@@ -507,7 +537,8 @@ export class RaftServer {
     keepsPeers = false,
   ): Division {
     this.#usedMachines.add(stateMachine);
-    const division = new Division({
+    const streams = this.#dataStreams;
+    const division: Division = new Division({
       selfId: this.id,
       group,
       startupOption,
@@ -523,6 +554,7 @@ export class RaftServer {
       snapshotTransfers: this.#snapshotTransfers,
       metrics: this.metrics,
       tracing: this.#tracing,
+      fetchStream: streams && ((entry, signal) => streams.fetch(division, entry, signal)),
       stubsOf: (peer) => this.#peers.stubsOf(peer),
       leadershipLost: (groupId) => this.#clientService.leadershipLost(groupId),
     });
@@ -572,6 +604,7 @@ export class RaftServer {
     const settled = Promise.allSettled(open).then(() => undefined);
     await settledWithin(settled, this.#config.closeTimeoutMs, this.#runtime.timers);
     try {
+      if (this.#dataStreams !== undefined) await this.#dataStreams.close();
       await this.#listeners.close(CLOSE_GRACE_MS);
     } catch (error) {
       this.#logger.log('error', `failed to close the listeners: ${messageOf(error)}`);
@@ -580,6 +613,24 @@ export class RaftServer {
     this.#peers.close(0);
     await this.#transport.close();
     this.#scheduler.close();
+  }
+
+  #createDataStreams(options: RaftServerOptions, tls: TlsSlots): DataStreams {
+    const [config, runtime, logger] = [this.#config, this.#runtime, this.#logger];
+    const access = new AccessControl({
+      ...{ serverId: this.id, config, logger, clock: runtime.clock },
+      certified: certifiedStreamRoles(tls),
+      authorize: options.authorize,
+    });
+    return new DataStreams({
+      ...{ selfId: this.id, properties: this.properties, metrics: this.metrics, runtime, logger },
+      transport: options.transport?.dataStreams,
+      tls: tls[dataStreamSlotOf(tls)],
+      resolver: options.dataStreamResolver,
+      groupOf: (groupId) => this.getDivision(groupId),
+      checkAccess: (role, caller) => access.check(role, caller),
+      accessRules: () => config.access,
+    });
   }
 
   #createPauseMonitor(): PauseMonitor {

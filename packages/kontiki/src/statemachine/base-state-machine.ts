@@ -11,6 +11,7 @@ import type { RaftStorage } from '../storage/types.js';
 import { SnapshotNotSupportedError, StateMachineNotInitializedError } from './errors.js';
 import { SimpleSnapshotStorage } from './simple-snapshot-storage.js';
 import { readableAtOnce, requireReadable, type SnapshotContent } from './snapshot-content.js';
+import type { StateMachineStreamApi } from './stream-api.js';
 import type {
   SnapshotInfo,
   StateMachine,
@@ -56,6 +57,11 @@ export abstract class BaseStateMachine implements StateMachine, StateMachineEven
 
   /** Undefined by default: all data goes through the log. */
   get dataApi(): StateMachineDataApi | undefined {
+    return undefined;
+  }
+
+  /** None: it takes no data streams. */
+  get streamApi(): StateMachineStreamApi | undefined {
     return undefined;
   }
 

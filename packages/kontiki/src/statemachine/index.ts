@@ -11,4 +11,9 @@ export {
   snapshotFileName,
 } from './simple-snapshot-storage.js';
 export type { SnapshotContent } from './snapshot-content.js';
+export type {
+  DataStreamSink,
+  DataStreamSource,
+  StateMachineStreamApi,
+} from './stream-api.js';
 export type * from './types.js';

@@ -6,6 +6,7 @@ import type { RaftPeer, RaftPeerRole } from '../protocol/peer.js';
 import type { RaftClientRequest, RoleInfo } from '../protocol/requests.js';
 import type { TermIndex } from '../protocol/term-index.js';
 import type { RaftStorage } from '../storage/types.js';
+import type { DataStreamSink, StateMachineStreamApi } from './stream-api.js';
 
 /** One file of a snapshot. */
 export interface SnapshotFile {
@@ -63,6 +64,11 @@ export interface TransactionContext {
   readonly logEntry: LogEntry | undefined;
   /** Body of `logEntry`. Copy any bytes that you keep: they may be a view of a large message. */
   readonly body: StateMachineBody | undefined;
+  /**
+   * On the leader that commits a data stream: its closed sink, so that `startTransaction` can check
+   * what arrived and choose `logData` by it.
+   */
+  readonly dataStream?: DataStreamSink | undefined;
   /** For the state machine's own use. */
   stateMachineContext: unknown;
 }
@@ -187,6 +193,8 @@ export interface StateMachine {
 
   /** Present when the state machine stores data outside the log. */
   readonly dataApi?: StateMachineDataApi | undefined;
+  /** Present when the machine takes data streams. */
+  readonly streamApi?: StateMachineStreamApi | undefined;
   readonly events?: StateMachineEvents | undefined;
   /** Formats an entry for logs and dumps. */
   toStateMachineLogEntryString?(body: StateMachineBody): string;

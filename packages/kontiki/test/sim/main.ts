@@ -25,6 +25,7 @@ interface SimOptions {
   readonly scenario?: string;
   readonly corpus?: true;
   readonly campaign?: string;
+  readonly streams?: true;
   readonly shrink?: true;
   readonly timeline?: true;
   readonly html?: string;
@@ -66,6 +67,13 @@ const command = testCommand(
       ...MANY_RUNS,
     ]),
   )
+  .addOption(
+    new Option('--streams', 'sends half of the writes as data streams').conflicts([
+      'scenario',
+      'corpus',
+      'campaign',
+    ]),
+  )
   .addOption(new Option('--shrink', 'looks for the smallest scenario that fails in the same way'))
   .addOption(new Option('--timeline', 'prints what happened last'))
   .addOption(new Option('--html <file>', 'draws all of it for a browser'));
@@ -78,7 +86,10 @@ async function main(): Promise<boolean> {
   if (options.scenario !== undefined) {
     return replay({ scenario: readScenario(options.scenario), ...tells });
   }
-  if (seed !== undefined) return replay({ scenario: drawScenario(seed, steps), ...tells });
+  const streams = options.streams && { dataStreams: true };
+  if (seed !== undefined) {
+    return replay({ scenario: { ...drawScenario(seed, steps), ...streams }, ...tells });
+  }
   if (shrink || timeline || html !== undefined) {
     throw new Error(`--shrink, --timeline and --html need one of --${ONE_RUN.join(' and --')}`);
   }
@@ -89,7 +100,13 @@ async function main(): Promise<boolean> {
   }
   if (options.corpus) return runSeeds({ ...readCorpus(), workers, print });
   const end = from + options.seeds;
-  return runSeeds({ seeds: seedsFrom(from, (one) => one < end), steps, workers, print });
+  return runSeeds({
+    seeds: seedsFrom(from, (one) => one < end),
+    steps,
+    workers,
+    print,
+    ...streams,
+  });
 }
 
 runCommand('sim', main);

@@ -9,11 +9,12 @@ import type { SeedReport } from './totals.js';
 export interface SeedOrder {
   readonly seed: number;
   readonly steps: number;
+  readonly dataStreams: boolean;
 }
 
-async function run({ seed, steps }: SeedOrder): Promise<SeedReport> {
+async function run({ seed, steps, dataStreams }: SeedOrder): Promise<SeedReport> {
   const before = process.cpuUsage();
-  const { failure, ...result } = await simulate(drawScenario(seed, steps));
+  const { failure, ...result } = await simulate({ ...drawScenario(seed, steps), dataStreams });
   const { user, system } = process.cpuUsage(before);
   return { ...result, failure: failure?.message, cpuSeconds: (user + system) / 1e6 };
 }

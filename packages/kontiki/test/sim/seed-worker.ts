@@ -62,6 +62,7 @@ export interface SeedsToRun {
   /** Asked for the next one whenever a process is free. */
   readonly seeds: Iterable<number>;
   readonly steps: number;
+  readonly dataStreams?: boolean;
   /** Processes at work at once, as long as there are seeds for them. */
   readonly workers: number;
   /** Is told of each run, in the order of the seeds, whoever was ready first. */
@@ -75,7 +76,7 @@ export function* seedsFrom(first: number, isWanted: (seed: number) => boolean): 
 
 /** Runs seeds in several processes. Rejects when one of them ends by itself. */
 export async function runInProcesses(run: SeedsToRun): Promise<void> {
-  const { steps, workers, onReport } = run;
+  const { steps, workers, onReport, dataStreams = false } = run;
   const seeds = run.seeds[Symbol.iterator]();
   const early = new Map<number, SeedReport>();
   let begun = 0;
@@ -95,7 +96,7 @@ export async function runInProcesses(run: SeedsToRun): Promise<void> {
     try {
       for (; next.done !== true && !hasFailed; next = seeds.next()) {
         const place = begun++;
-        take(place, await worker.run({ seed: next.value, steps }));
+        take(place, await worker.run({ seed: next.value, steps, dataStreams }));
       }
     } catch (error) {
       hasFailed = true;

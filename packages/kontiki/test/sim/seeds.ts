@@ -4,6 +4,7 @@ import { addReport, describeTotals, noTotals, type SeedReport } from './totals.j
 export interface SeedsRun {
   readonly seeds: Iterable<number>;
   readonly steps: number;
+  readonly dataStreams?: boolean;
   /** Processes at work at once; they change nothing but the time that it takes. */
   readonly workers: number;
   print(text: string): void;
@@ -18,21 +19,22 @@ export function stopwatch(): () => number {
 /** Tells of a seed that failed. */
 export function printFailure(
   { seed, events, failure }: SeedReport,
-  { steps, print }: Pick<SeedsRun, 'steps' | 'print'>,
+  { steps, print, dataStreams }: Pick<SeedsRun, 'steps' | 'print' | 'dataStreams'>,
 ): void {
   if (failure === undefined) return;
   print(`seed ${seed} failed after ${events} events: ${failure}`);
-  print(`  again: npm run sim -- --seed ${seed} --steps ${steps} --shrink --timeline`);
+  const streams = dataStreams === true ? ' --streams' : '';
+  print(`  again: npm run sim -- --seed ${seed} --steps ${steps}${streams} --shrink --timeline`);
 }
 
 /** Runs seeds and prints a report. True: none failed. */
 export async function runSeeds(run: SeedsRun): Promise<boolean> {
-  const { seeds, steps, workers, print } = run;
+  const { seeds, steps, workers, print, dataStreams = false } = run;
   const totals = noTotals();
   const wallSeconds = stopwatch();
   let cpuSeconds = 0;
   await runInProcesses({
-    ...{ seeds, steps, workers },
+    ...{ seeds, steps, workers, dataStreams },
     onReport: (report) => {
       addReport(totals, report);
       cpuSeconds += report.cpuSeconds;

@@ -7,12 +7,15 @@ import { escaped } from '../../common/printable.js';
 import {
   FileStoreClient,
   generateLoad,
+  generateStreamLoad,
   hashFile,
   type LoadResult,
   localSource,
+  streamFile,
   uploadFile,
   verifyFiles,
 } from '../../examples/filestore/index.js';
+import { RoutingTable } from '../../protocol/routing-table.js';
 import { CliError } from '../cli-error.js';
 import { addClientOptions, type ClientOptions, withClient } from '../client.js';
 import type { ConsoleIo } from '../console-io.js';
@@ -22,6 +25,7 @@ import { integerFrom, reasonOf } from '../options.js';
 interface TransferOptions extends ClientOptions {
   readonly bufferSize: number;
   readonly inFlight: number;
+  readonly stream?: boolean;
 }
 
 interface LoadgenOptions extends TransferOptions {
@@ -29,6 +33,8 @@ interface LoadgenOptions extends TransferOptions {
   readonly size: number;
   readonly sync?: boolean;
   readonly verify?: boolean;
+  readonly syncSize?: number;
+  readonly concurrency?: number;
 }
 
 interface SizedOptions extends TransferOptions {
@@ -55,28 +61,39 @@ function sizeOption(text: string): Option {
 }
 
 /**
- * `kontiki filestore loadgen|put|get|read`: the client of the file store example (spec: examples
- * 5.5, 5.6).
+ * `kontiki filestore loadgen|datastream|put|get|read`: the client of the file store example (spec:
+ * examples 5.5, 5.6).
  */
 export function addFilestoreCommand(program: Command, io: ConsoleIo): void {
   const filestore = program.command('filestore');
-  const loadgen = filestore
-    .command('loadgen')
-    .description('write random files')
-    .addOption(
-      new Option('--numFiles <number>', 'how many files')
-        .argParser(integerFrom(1))
-        .makeOptionMandatory(),
-    )
-    .addOption(sizeOption('bytes of each file'))
-    .option('--sync', 'ask servers to sync every write; Kontiki servers always do')
-    .option('--verify', 'read everything back and compare SHA-256');
+  const loadgen = addLoadCommand(filestore, 'loadgen', 'write random files').option(
+    '--sync',
+    'ask servers to sync every write; Kontiki servers always do',
+  );
   addTransferOptions(loadgen).action((options: LoadgenOptions) => runLoadgen(options, io));
+  const datastream = addLoadCommand(
+    filestore,
+    'datastream',
+    'write random files as data streams, along the chain of --peers',
+  )
+    .addOption(
+      new Option(
+        '--syncSize <bytes>',
+        'fsync after so many bytes; default: at the end of a file',
+      ).argParser(integerFrom(1)),
+    )
+    .addOption(
+      new Option('--concurrency <number>', 'files at a time').argParser(integerFrom(1)).default(4),
+    );
+  addTransferOptions(datastream).action((options: LoadgenOptions) =>
+    runLoadgen({ ...options, stream: true }, io),
+  );
   const put = filestore
     .command('put')
     .description('store a local file; prints its SHA-256')
     .argument('<file>', 'the local file')
-    .argument('[path]', 'its path in the file store; default: its name');
+    .argument('[path]', 'its path in the file store; default: its name')
+    .option('--stream', 'send it as a data stream, along the chain of --peers');
   addTransferOptions(put).action(
     (file: string, path: string | undefined, options: TransferOptions) =>
       runPut(file, path ?? basename(file), options, io),
@@ -100,6 +117,19 @@ export function addFilestoreCommand(program: Command, io: ConsoleIo): void {
   );
 }
 
+function addLoadCommand(filestore: Command, name: string, description: string): Command {
+  return filestore
+    .command(name)
+    .description(description)
+    .addOption(
+      new Option('--numFiles <number>', 'how many files')
+        .argParser(integerFrom(1))
+        .makeOptionMandatory(),
+    )
+    .addOption(sizeOption('bytes of each file'))
+    .option('--verify', 'read everything back and compare SHA-256');
+}
+
 function transferOf({ bufferSize, inFlight }: TransferOptions) {
   return { bufferBytes: bufferSize, inFlight };
 }
@@ -108,13 +138,20 @@ async function runLoadgen(options: LoadgenOptions, io: ConsoleIo): Promise<void>
   const transfer = transferOf(options);
   await withClient(options, io, async (client, alive) => {
     const files = new FileStoreClient(client);
-    const result = await generateLoad(files, {
+    const load = {
       ...transfer,
       numFiles: options.numFiles,
       sizeBytes: options.size,
-      sync: options.sync ?? false,
       onWritten: alive,
-    });
+    };
+    const result = await (options.stream === true
+      ? generateStreamLoad(files, {
+          ...load,
+          routingTable: RoutingTable.chain(options.peers),
+          concurrency: options.concurrency ?? 1,
+          syncBytes: options.syncSize ?? options.size,
+        })
+      : generateLoad(files, { ...load, sync: options.sync ?? false }));
     reportLoad(result, options, io);
     if (options.verify !== true) return;
     const readBack = { ...transfer, onRead: alive };
@@ -144,12 +181,15 @@ async function runPut(
   const sizeBytes = await sizeOf(file);
   const handle = await open(file, 'r');
   try {
-    const written = await withClient(options, io, (client, alive) =>
-      uploadFile(new FileStoreClient(client), localSource(path, handle, sizeBytes), {
-        ...transferOf(options),
-        onWritten: alive,
-      }),
-    );
+    const written = await withClient(options, io, (client, alive) => {
+      const [files, source] = [new FileStoreClient(client), localSource(path, handle, sizeBytes)];
+      const upload = { ...transferOf(options), onWritten: alive };
+      if (options.stream !== true) return uploadFile(files, source, upload);
+      return streamFile(files, source, {
+        ...upload,
+        routingTable: RoutingTable.chain(options.peers),
+      });
+    });
     io.out.write(escaped`${written.sha256}  ${path} ${sizeBytes}\n`);
   } finally {
     await handle.close();

@@ -43,6 +43,7 @@ export const CLIENT_KEYS = defineKeys('client', {
   'raft.client.data-stream.request.timeout': duration(
     '10s',
     'How long a data stream packet waits for its reply, twice as long for the last one.',
+    ONE_MS_OR_MORE,
   ),
   'raft.client.message-stream.submessage-size': size(
     '1MB',

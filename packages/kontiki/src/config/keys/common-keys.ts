@@ -11,7 +11,7 @@ export const COMMON_KEYS = defineKeys('common', {
   'raft.datastream.type': enumerationIgnoringCase(
     ['DISABLED', 'NETTY'],
     'DISABLED',
-    'Transport of data streams; DISABLED turns them off.',
+    'NETTY has a server accept data streams. A client sends them unless this is set to DISABLED.',
   ),
   'raft.datastream.skip.send-forward': bool(
     'false',

@@ -1,5 +1,5 @@
 import { defineKeys } from '../key-definition.js';
-import { duration, int } from '../number-keys.js';
+import { duration, int, size } from '../number-keys.js';
 import { bool, optionalInt, optionalText, retryPolicyText } from '../text-keys.js';
 
 const POOL = { min: 0, max: 65_536 };
@@ -10,21 +10,21 @@ const EPOLL = 'Whether Ratis uses the epoll event loop.';
 const SERVER_POOL_KEYS = defineKeys('server data stream', {
   'raft.server.data-stream.async.request.thread.pool.cached': bool(
     'false',
-    'Handles and writes any number of data stream packets concurrently.',
+    'Allows the size of that pool to be 0, which is no limit.',
   ),
   'raft.server.data-stream.async.request.thread.pool.size': int(
     '32',
-    'Maximum data stream packets handled concurrently.',
+    'Calls to state machines that open a stream or produce a chunk of a read-only one, at a time.',
     POOL,
   ),
   'raft.server.data-stream.async.write.thread.pool.size': int(
     '16',
-    'Maximum data stream packets written to the state machine concurrently.',
+    'Data streams that write to their state machines at a time; 0 is no limit.',
     POOL,
   ),
   'raft.server.data-stream.client.pool.size': int(
     '10',
-    'Data stream clients to each peer, for forwarding packets.',
+    'Connections to each successor that forwarded streams are spread over; 0 counts as 1.',
     POOL,
   ),
 });
@@ -38,13 +38,18 @@ const RPC_KEYS = defineKeys('netty rpc', {
 
 const STREAM_KEYS = defineKeys('netty data stream', {
   'raft.netty.dataStream.host': optionalText(
-    'Host of the data stream server; all addresses when not set.',
+    'Host of the data stream server; that of the gRPC server when not set.',
   ),
-  'raft.netty.dataStream.port': int('0', 'Port of the data stream server.', PORT),
+  'raft.netty.dataStream.port': int(
+    '0',
+    "Port of the data stream server; when not set, that of the server's own data stream address.",
+    { ...PORT, max: 65_535 },
+  ),
   'raft.netty.dataStream.client.use-epoll': bool('true', EPOLL),
   'raft.netty.dataStream.client.worker-group.size': optionalInt(
-    'Event-loop threads of data stream clients; twice the number of CPUs when not set.',
-    { min: 1, max: 65_536 },
+    'Worker threads for the connections of data stream clients, and of servers that forward; the ' +
+      'main thread serves them when not set.',
+    { min: 1, max: 65_536, note: 'at most 256 are started' },
   ),
   'raft.netty.dataStream.client.worker-group.share': bool(
     'true',
@@ -56,7 +61,7 @@ const STREAM_KEYS = defineKeys('netty data stream', {
   ),
   'raft.netty.dataStream.client.reconnect.policy': retryPolicyText(
     'ExponentialBackoffRetry,100ms,5s,100',
-    'Back-off between reconnection attempts; attempts count from 0.',
+    'Pauses between attempts to restore a lost connection. A new stream always connects at once.',
   ),
   'raft.netty.dataStream.server.use-epoll': bool('true', EPOLL),
   'raft.netty.dataStream.server.boss-group.size': int(
@@ -66,8 +71,8 @@ const STREAM_KEYS = defineKeys('netty data stream', {
   ),
   'raft.netty.dataStream.server.worker-group.size': int(
     '0',
-    'Event-loop threads that serve data stream connections.',
-    GROUP,
+    'Worker threads that serve data stream connections.',
+    { ...POOL, note: '0 is the main thread; at most 256 are started' },
   ),
   'raft.netty.dataStream.server.channel.inactive.grace-period': duration(
     '10min',
@@ -75,5 +80,29 @@ const STREAM_KEYS = defineKeys('netty data stream', {
   ),
 });
 
+const LIMIT_KEYS = defineKeys('kontiki', {
+  'kontiki.datastream.packet.size.max': size(
+    '64MB',
+    'Largest data stream packet. A larger one closes its connection.',
+    { min: 1024, max: 2 ** 30 },
+  ),
+  'kontiki.datastream.server.byte-limit': size(
+    '512MB',
+    'Memory for received packets, at least twice the largest. Senders are slowed down ' +
+      'from an eighth of it on; a packet that would exceed it closes its connection.',
+    { min: 1 },
+  ),
+  'kontiki.datastream.server.streams.max': int(
+    '1024',
+    'Open data streams of a server, read-only ones included; further ones are refused.',
+    { min: 1 },
+  ),
+  'kontiki.datastream.server.link.timeout': duration(
+    '10min',
+    'How long a closed data stream waits for its log entry before it is cleaned up.',
+    { positive: true },
+  ),
+});
+
 /** Settings of data streams and of the NETTY RPC. */
-export const DATA_STREAM_KEYS = { ...SERVER_POOL_KEYS, ...RPC_KEYS, ...STREAM_KEYS };
+export const DATA_STREAM_KEYS = { ...SERVER_POOL_KEYS, ...RPC_KEYS, ...STREAM_KEYS, ...LIMIT_KEYS };

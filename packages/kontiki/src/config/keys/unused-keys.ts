@@ -32,7 +32,7 @@ const GROUPS: readonly UnusedKeys[] = [
   },
   {
     reason: 'Connections are accepted by the main thread or by the I/O threads that serve them.',
-    keys: ['raft.grpc.server.boss-group.size'],
+    keys: ['raft.grpc.server.boss-group.size', 'raft.netty.dataStream.server.boss-group.size'],
   },
   {
     reason:
@@ -55,29 +55,6 @@ const GROUPS: readonly UnusedKeys[] = [
   {
     reason: 'Repeated log messages are written each time.',
     keys: ['raft.grpc.server.log-message.batch.duration'],
-  },
-  {
-    reason: 'Data streams are not built yet.',
-    keys: [
-      'raft.datastream.type',
-      'raft.datastream.skip.send-forward',
-      'raft.client.data-stream.outstanding-requests.max',
-      'raft.client.data-stream.flush.request.count.min',
-      'raft.client.data-stream.flush.request.bytes.min',
-      'raft.client.data-stream.request.timeout',
-      'raft.server.data-stream.async.request.thread.pool.cached',
-      'raft.server.data-stream.async.request.thread.pool.size',
-      'raft.server.data-stream.async.write.thread.pool.size',
-      'raft.server.data-stream.client.pool.size',
-      'raft.netty.dataStream.host',
-      'raft.netty.dataStream.port',
-      'raft.netty.dataStream.client.worker-group.size',
-      'raft.netty.dataStream.client.worker-group.share',
-      'raft.netty.dataStream.client.reconnect.policy',
-      'raft.netty.dataStream.server.boss-group.size',
-      'raft.netty.dataStream.server.worker-group.size',
-      'raft.netty.dataStream.server.channel.inactive.grace-period',
-    ],
   },
   {
     reason: 'Ratis does not read it either.',

@@ -1,5 +1,11 @@
+import type { Readable } from 'node:stream';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
-import type { RaftClient } from '../../client/index.js';
+import type {
+  DataStreamOptions,
+  DataStreamOutput,
+  RaftClient,
+  ReadStreamOptions,
+} from '../../client/index.js';
 import { InvalidArgumentError } from '../../common/errors.js';
 import { RaftIOException } from '../../protocol/exceptions.js';
 import type { RaftPeerId } from '../../protocol/ids.js';
@@ -11,7 +17,7 @@ import {
   ReadRequestProtoSchema,
   WriteReplyProtoSchema,
 } from './gen/filestore_pb.js';
-import { encodeWrite, layOutWrite } from './messages.js';
+import { encodeStreamHeader, encodeWrite, layOutWrite } from './messages.js';
 
 /**
  * Flags of a write: the last one of a file closes it; `sync` travels to Java servers, Kontiki's
@@ -78,6 +84,26 @@ export class FileStoreClient {
     if (bytes === undefined) throw new RaftIOException('the reply to a write is empty');
     const length = Number(fromBinary(WriteReplyProtoSchema, bytes).length);
     return { length, serverId: reply.serverId };
+  }
+
+  /** A data stream that makes the file `path` of exactly `sizeBytes`, or replaces it. */
+  createWriteStream(
+    path: string,
+    sizeBytes: number,
+    options?: DataStreamOptions,
+  ): DataStreamOutput {
+    return this.#client.dataStream().stream(encodeStreamHeader(path, sizeBytes), options);
+  }
+
+  /** Exactly `length` bytes at `offset`, as a read-only data stream. */
+  createReadStream(
+    path: string,
+    { offset = 0, length }: { readonly offset?: number; readonly length: number },
+    options?: ReadStreamOptions,
+  ): Readable {
+    const fields = { path: utf8(path), offset: BigInt(offset), length: BigInt(length) };
+    const message = toBinary(ReadRequestProtoSchema, create(ReadRequestProtoSchema, fields));
+    return this.#client.dataStream().streamReadOnly(message, options);
   }
 
   /** Up to `length` bytes at `offset`, by a linearizable read. */

@@ -10,7 +10,7 @@ import { DataFile, OpenFiles } from './data-file.js';
 import { FileTable } from './file-table.js';
 import { FileVersion } from './file-version.js';
 import { decodeRequest, type WriteHeader, withChecksum } from './messages.js';
-import { dataFilePath, normalizePath, parseDataFileName } from './paths.js';
+import { dataFilePath, isPartFileName, normalizePath, parseDataFileName } from './paths.js';
 import { SetAsideFiles } from './set-aside.js';
 import { parseSideFileName } from './side-files.js';
 
@@ -91,6 +91,26 @@ export class FileDataStore implements StateMachineDataApi {
     return FileVersion.empty(path, id, file);
   }
 
+  /** Makes a complete, synced file the version that the entry at `id` starts. Durable. */
+  async adopt(source: string, path: string, id: number): Promise<void> {
+    const diskPath = dataFilePath(this.root, path, id);
+    // Found at the start, though the log was truncated below them.
+    const stale = this.table.versionsOf(path).filter((one) => one.id >= id && !one.isCertain);
+    await Promise.all([...stale.map((one) => this.drop(one)), this.#removals.get(diskPath)]);
+    await this.#fs.rename(source, diskPath);
+    const version = this.existing(path, id);
+    version.isClosed = true;
+    this.table.add(version);
+    await this.#fs.syncDirectory(this.root);
+  }
+
+  /** Undoes `adopt`. */
+  async giveBack(target: string, path: string, id: number): Promise<void> {
+    const version = this.table.find(path, id);
+    if (version !== undefined) this.table.remove(version);
+    await this.#fs.rename(dataFilePath(this.root, path, id), target);
+  }
+
   /**
    * Takes note of the files on disk that the table does not know; those up to `appliedIndex` are
    * left over and deleted.
@@ -100,6 +120,7 @@ export class FileDataStore implements StateMachineDataApi {
       .filter((entry) => !entry.isDirectory)
       .map((entry) => entry.name);
     for (const name of names) {
+      if (isPartFileName(name)) await this.#fs.unlink(joinPath(this.root, name));
       const parsed = parseDataFileName(name);
       if (parsed === undefined) continue;
       const { path, versionId } = parsed;

@@ -2,6 +2,7 @@ import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { messageOf } from '../../common/errors.js';
 import { RaftIOException, ResourceUnavailableException } from '../../protocol/exceptions.js';
 import type { FileDataStore } from './data-store.js';
+import type { FileVersion } from './file-version.js';
 import {
   ReadReplyProtoSchema,
   type ReadRequestProto,
@@ -12,6 +13,7 @@ import { refusal } from './proposals.js';
 
 /** Bytes that one read returns at most. */
 export const READ_BYTES_MAX = 64 * 1024 * 1024;
+const CHUNK_BYTES = 1024 * 1024;
 /** Watches that wait at once. */
 const WATCHES_MAX = 10_000;
 
@@ -74,7 +76,20 @@ export class FileQueries {
     });
   }
 
-  async #read(path: string, request: ReadRequestProto): Promise<Uint8Array> {
+  /** Answers a ReadRequestProto with the bytes themselves, for a read-only stream. */
+  async *stream(message: Uint8Array): AsyncGenerator<Uint8Array> {
+    const request = fromBinary(ReadRequestProtoSchema, message);
+    if (request.isWatch) throw new RaftIOException('a watch cannot be streamed');
+    const path = normalizePath(decoder.decode(request.path), this.#store.root);
+    const version = this.#versionFor(path, request);
+    const end = Number(request.offset + request.length);
+    for (let offset = Number(request.offset); offset < end; offset += CHUNK_BYTES) {
+      yield await version.read(offset, Math.min(CHUNK_BYTES, end - offset));
+    }
+  }
+
+  /** Throws unless the file has the requested range. */
+  #versionFor(path: string, request: ReadRequestProto): FileVersion {
     const version = this.#store.table.applied(path);
     if (version === undefined) throw new RaftIOException(`File ${path} not found`);
     const offset = Number(request.offset);
@@ -85,7 +100,12 @@ export class FileQueries {
           `size (=${version.sizeBytes}), path=${path}`,
       );
     }
-    const data = await version.read(offset, Math.min(length, READ_BYTES_MAX));
+    return version;
+  }
+
+  async #read(path: string, request: ReadRequestProto): Promise<Uint8Array> {
+    const length = Math.min(Number(request.length), READ_BYTES_MAX);
+    const data = await this.#versionFor(path, request).read(Number(request.offset), length);
     const resolvedPath = encoder.encode(path);
     const reply = create(ReadReplyProtoSchema, { resolvedPath, offset: request.offset, data });
     return toBinary(ReadReplyProtoSchema, reply);

@@ -10,6 +10,7 @@ import {
   BaseStateMachine,
   type BaseStateMachineOptions,
 } from '../../statemachine/base-state-machine.js';
+import type { StateMachineStreamApi } from '../../statemachine/stream-api.js';
 import type {
   SnapshotInfo,
   StateMachineServer,
@@ -19,12 +20,18 @@ import { joinPath } from '../../storage/paths.js';
 import type { RaftStorage } from '../../storage/types.js';
 import { FileDataStore } from './data-store.js';
 import { FileQueries } from './file-queries.js';
+import { FileStreams, StreamedFile } from './file-streams.js';
 import type { FileVersion } from './file-version.js';
-import { DeleteReplyProtoSchema, WriteReplyProtoSchema } from './gen/filestore_pb.js';
+import {
+  DeleteReplyProtoSchema,
+  StreamWriteReplyProtoSchema,
+  WriteReplyProtoSchema,
+} from './gen/filestore_pb.js';
 import {
   decodeRequest,
   encodeDelete,
   encodeLogHeader,
+  encodeStreamHeader,
   type FileStoreRequest,
   type WriteHeader,
   withChecksum,
@@ -49,13 +56,14 @@ const ASIDE_DIRECTORY = 'files.aside';
  * Files, written through the log. The log holds the headers of writes; the data
  * goes into files beside it, is synced before an entry counts as durable, and is read back for
  * followers that need it. Files survive restarts: the table of files comes back from the snapshot
- * and the log.
+ * and the log. A whole file can also arrive as a data stream.
  */
 export class FileStoreStateMachine extends BaseStateMachine {
   readonly #directory: string | undefined;
   readonly #data: FileDataStore;
   readonly #proposals: Proposals;
   readonly #queries: FileQueries;
+  readonly #streams: FileStreams;
   /** Files of the latest snapshot besides the table itself. */
   #snapshotData: SnapshotInfo['files'] = [];
 
@@ -65,11 +73,21 @@ export class FileStoreStateMachine extends BaseStateMachine {
     this.#data = new FileDataStore(this.fs);
     this.#proposals = new Proposals(this.#data.table);
     this.#queries = new FileQueries(this.#data);
+    this.#streams = new FileStreams({
+      fs: this.fs,
+      store: this.#data,
+      queries: this.#queries,
+      appliedIndex: () => this.lastAppliedTermIndex.index,
+    });
   }
 
   /** @internal */
   override get dataApi(): FileDataStore {
     return this.#data;
+  }
+
+  override get streamApi(): StateMachineStreamApi {
+    return this.#streams;
   }
 
   /** Folder of the data files. */
@@ -112,7 +130,9 @@ export class FileStoreStateMachine extends BaseStateMachine {
   override startTransaction(context: TransactionContext): void {
     try {
       const request = decodeRequest(context.logData);
-      if (request.kind === 'write') this.#startWrite(context, request);
+      if (context.dataStream instanceof StreamedFile)
+        this.#startStream(context, context.dataStream);
+      else if (request.kind === 'write') this.#startWrite(context, request);
       else if (request.kind === 'delete') {
         const path = normalizePath(request.path, this.directory);
         if (path !== request.path) context.logData = encodeDelete(path);
@@ -150,7 +170,10 @@ export class FileStoreStateMachine extends BaseStateMachine {
     this.#settleProposal(context);
     try {
       const request = this.#requestOf(context);
-      if (request.kind === 'writeHeader') return this.#applyWrite(index, request.header);
+      if (request.kind === 'writeHeader') {
+        this.#applyWrite(index, request.header);
+        return isStream(context) ? streamReply(request.header) : writeReply(request.header);
+      }
       if (request.kind === 'delete') return this.#applyDelete(request.path);
       throw refusal(`Unexpected request case ${request.kind}, index=${index}`);
     } catch (error) {
@@ -192,6 +215,7 @@ export class FileStoreStateMachine extends BaseStateMachine {
     try {
       const request = decodeRequest(body.logData);
       if (request.kind === 'delete') return `delete ${request.path}`;
+      if (request.kind === 'stream') return `stream ${request.path} length=${request.length}`;
       if (request.kind !== 'writeHeader') return request.kind;
       const { path, offset, length, close } = request.header;
       return `write ${path} offset=${offset} length=${length}${close ? ' close' : ''}`;
@@ -218,6 +242,12 @@ export class FileStoreStateMachine extends BaseStateMachine {
     context.stateMachineContext = { kind: 'writeHeader', header: logged };
   }
 
+  /** Logs what has arrived, whatever the client says now. */
+  #startStream(context: TransactionContext, { path, length }: StreamedFile): void {
+    context.logData = encodeStreamHeader(path, length);
+    context.stateMachineContext = wholeFile(path, length);
+  }
+
   #settleProposal(context: TransactionContext): void {
     const request = context.stateMachineContext as FileStoreRequest | undefined;
     if (request?.kind === 'writeHeader') this.#proposals.settled(context, request.header.path);
@@ -238,6 +268,9 @@ export class FileStoreStateMachine extends BaseStateMachine {
           header: { ...header, path: normalizePath(header.path, this.directory) },
         };
       }
+      if (request.kind === 'stream' && isStream(context)) {
+        return wholeFile(normalizePath(request.path, this.directory), request.length);
+      }
       if (request.kind === 'delete') {
         return { ...request, path: normalizePath(request.path, this.directory) };
       }
@@ -247,21 +280,13 @@ export class FileStoreStateMachine extends BaseStateMachine {
     }
   }
 
-  #applyWrite(index: number, header: WriteHeader): Uint8Array {
+  #applyWrite(index: number, header: WriteHeader): void {
     const version = this.#versionFor(index, header);
     const settled = version.apply(index, header);
     if (settled !== undefined) this.#inBackground(settled);
     if (header.close) {
       this.#inBackground(version.file.cut(version.sizeBytes).then(() => version.file.release()));
     }
-    return toBinary(
-      WriteReplyProtoSchema,
-      create(WriteReplyProtoSchema, {
-        resolvedPath: new TextEncoder().encode(header.path),
-        offset: BigInt(header.offset),
-        length: BigInt(header.length),
-      }),
-    );
   }
 
   /** The version that a write extends, or starts. Throws a refusal when it does not fit. */
@@ -321,4 +346,30 @@ export class FileStoreStateMachine extends BaseStateMachine {
 
 function snapshotFileOf(version: FileVersion): SnapshotInfo['files'][number] {
   return { path: version.file.path, sizeBytes: version.sizeBytes, digest: undefined };
+}
+
+function isStream(context: TransactionContext): boolean {
+  return context.body?.type === 1;
+}
+
+/** A streamed file is applied as one write that starts and closes it. */
+function wholeFile(path: string, length: number): FileStoreRequest {
+  const header = { path, offset: 0, length, close: true, sync: true, checksum: undefined };
+  return { kind: 'writeHeader', header };
+}
+
+function writeReply(header: WriteHeader): Uint8Array {
+  return toBinary(
+    WriteReplyProtoSchema,
+    create(WriteReplyProtoSchema, {
+      resolvedPath: new TextEncoder().encode(header.path),
+      offset: BigInt(header.offset),
+      length: BigInt(header.length),
+    }),
+  );
+}
+
+function streamReply({ length }: WriteHeader): Uint8Array {
+  const reply = { isSuccess: true, byteWritten: BigInt(length) };
+  return toBinary(StreamWriteReplyProtoSchema, create(StreamWriteReplyProtoSchema, reply));
 }

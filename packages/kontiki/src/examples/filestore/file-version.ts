@@ -160,8 +160,10 @@ export class FileVersion {
     if (length === 0) return new Uint8Array(0);
     const first = this.#pieceAt(offset);
     const last = this.#pieceAt(offset + length - 1);
-    const from = this.#starts[first] ?? 0;
-    const to = (this.#starts[last] ?? 0) + (this.#pieces[last]?.[0] ?? 0);
+    // A piece with a checksum is read whole. A streamed file is one piece without.
+    const [lastLength = 0, lastChecksum = -1] = this.#pieces[last] ?? [];
+    const from = this.#pieces[first]?.[1] === -1 ? offset : (this.#starts[first] ?? 0);
+    const to = lastChecksum === -1 ? offset + length : (this.#starts[last] ?? 0) + lastLength;
     const bytes = await this.file.read(from, to - from);
     for (let at = first; at <= last; at++) {
       const [pieceLength, checksum] = this.#pieces[at] ?? [0, -1];

@@ -19,9 +19,16 @@ export {
 export {
   decodeRequest,
   encodeLogHeader,
+  encodeStreamHeader,
   encodeWrite,
   type FileStoreRequest,
   layOutWrite,
   type WriteHeader,
   type WriteMessage,
 } from './messages.js';
+export {
+  generateStreamLoad,
+  type StreamLoadOptions,
+  type StreamUploadOptions,
+  streamFile,
+} from './stream-load.js';

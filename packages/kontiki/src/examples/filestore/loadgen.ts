@@ -96,7 +96,7 @@ export function memorySource(path: string, bytes: Uint8Array): FileSource {
 }
 
 /** Lets at most `limit` things be under way, and keeps the first failure. */
-class Window {
+export class Window {
   readonly #limit: number;
   readonly #running = new Set<Promise<void>>();
   #failure: { readonly error: unknown } | undefined;
@@ -130,7 +130,7 @@ class Window {
   }
 }
 
-function checkOptions(options: UploadOptions): void {
+export function checkOptions(options: UploadOptions): void {
   for (const name of ['bufferBytes', 'inFlight'] as const) {
     const value = options[name];
     if (!Number.isSafeInteger(value) || value < 1) {

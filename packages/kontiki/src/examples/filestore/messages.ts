@@ -173,6 +173,16 @@ export function encodeDelete(path: string): Uint8Array {
   return toBinary(FileStoreRequestProtoSchema, request);
 }
 
+/** FileStoreRequest{stream}: the header of a data stream, and what the log holds of it. */
+export function encodeStreamHeader(path: string, length: number): Uint8Array {
+  if (!Number.isSafeInteger(length) || length < 0) {
+    throw new InvalidArgumentError(`the length of a file must be a whole number, not ${length}`);
+  }
+  const value = { path: encoder.encode(path), length: BigInt(length) };
+  const request = create(FileStoreRequestProtoSchema, { Request: { case: 'stream', value } });
+  return toBinary(FileStoreRequestProtoSchema, request);
+}
+
 /** The header of a write together with the checksum of its data. */
 export function withChecksum(header: WriteHeader, data: Uint8Array): WriteHeader {
   return { ...header, checksum: crc32c(data) };

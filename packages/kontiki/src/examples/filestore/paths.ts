@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import { IllegalArgumentException } from '../../protocol/exceptions.js';
+import type { CallId } from '../../protocol/ids.js';
 import { joinPath } from '../../storage/paths.js';
 
 const DATA_FILE_NAME = /^(.+)@(\d+)$/;
@@ -50,4 +51,13 @@ export function parseDataFileName(name: string): { path: string; versionId: numb
     // Not percent-encoded: not ours.
     return undefined;
   }
+}
+
+/** The file that a data stream is written to until its log entry comes. */
+export function partFilePath(directory: string, clientUuid: string, streamId: CallId): string {
+  return joinPath(directory, `${clientUuid}_${streamId}.part`);
+}
+
+export function isPartFileName(name: string): boolean {
+  return /^[\da-f-]{36}_-?\d+\.part$/.test(name);
 }

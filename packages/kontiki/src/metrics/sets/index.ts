@@ -1,4 +1,5 @@
 import type { MetricSet } from '../definition.js';
+import { DATA_STREAM_METRICS } from './data-stream-metrics.js';
 import {
   APPENDER_METRICS,
   ELECTION_METRICS,
@@ -27,5 +28,6 @@ export const METRIC_SETS: readonly MetricSet[] = [
   SERVER_CALL_METRICS,
   CLIENT_CALL_METRICS,
   CONNECTION_METRICS,
+  DATA_STREAM_METRICS,
   PROCESS_METRICS,
 ];

@@ -5,7 +5,7 @@ import { checkTls, type TlsFindings } from './check.js';
 import { loadRenewedServerTls } from './contexts.js';
 import { loadTls, type TlsEnd, type TlsMaterial } from './material.js';
 
-const SLOT_NAMES = ['default', 'server', 'client', 'admin'] as const;
+const SLOT_NAMES = ['default', 'server', 'client', 'admin', 'dataStream'] as const;
 type SlotName = (typeof SLOT_NAMES)[number];
 
 /** TLS slots of a server or client, by name. */
@@ -106,7 +106,7 @@ export class CheckedSlots {
   #check(name: SlotName, material: TlsMaterial, nowMs: number): TlsFindings {
     const accepts = this.#owner.end === 'server';
     const memberSlot = this.initial.server === undefined ? 'default' : 'server';
-    const connects = !accepts || name === memberSlot;
+    const connects = !accepts || name === memberSlot || name === 'dataStream';
     const findings = checkTls(material, { accepts, connects }, nowMs);
     if (!accepts || !connects || this.#owner.hasPeers()) return findings;
     // A group of one connects to nobody: what only that needs matters once the group grows.

@@ -3,7 +3,7 @@ import type { Logger } from '../../common/logger.js';
 import type { Clock } from '../../common/runtime.js';
 import { SparseWarnings } from '../../common/sparse-warnings.js';
 import { ConfigurationError } from '../../config/errors.js';
-import { GroupMismatchException } from '../../protocol/exceptions.js';
+import { AccessDeniedException, GroupMismatchException } from '../../protocol/exceptions.js';
 import type { RaftPeerId } from '../../protocol/ids.js';
 import { statusOfError } from '../../rpc/ratis/server/status.js';
 import {
@@ -17,7 +17,7 @@ import {
   type UnaryHandler,
 } from '../../rpc/transport.js';
 import { logRejection } from '../apply/state-machine-events.js';
-import { type Services, type TlsSlots, tlsOfService } from '../listeners.js';
+import { dataStreamSlotOf, type Services, type TlsSlots, tlsOfService } from '../listeners.js';
 import type { AccessRole, AccessRules } from '../shared/access-rules.js';
 import type { ServerConfig } from '../shared/server-config.js';
 
@@ -42,6 +42,11 @@ export function certifiedRoles(config: ServerConfig, tls: TlsSlots): ReadonlySet
   const isCertified = (role: AccessRole) =>
     tlsOfService(config, tls, ROLES[role].service)?.mutual === true;
   return new Set(ALL_ROLES.filter(isCertified));
+}
+
+/** As `certifiedRoles`, at the data stream port. No administrator calls there. */
+export function certifiedStreamRoles(tls: TlsSlots): ReadonlySet<AccessRole> {
+  return new Set(tls[dataStreamSlotOf(tls)]?.mutual === true ? ALL_ROLES : ['administrator']);
 }
 
 /**
@@ -157,18 +162,28 @@ export class AccessControl {
     return { streams, unary };
   }
 
+  /** For callers that make no RPC. Throws AccessDeniedException. */
+  check(role: AccessRole, caller: PeerIdentity): void {
+    const denial = this.#denialOf(role, caller);
+    if (denial !== undefined) throw new AccessDeniedException(denial);
+  }
+
   #refusalOf(role: AccessRole, caller: PeerIdentity): RpcStatus | undefined {
+    const denial = this.#denialOf(role, caller);
+    if (denial === undefined) return undefined;
+    // Ratis has no access-denied exception. Its clients treat this one as final and do not retry.
+    const denied = new GroupMismatchException(denial);
+    return { ...statusOfError(denied), code: StatusCode.PERMISSION_DENIED };
+  }
+
+  #denialOf(role: AccessRole, caller: PeerIdentity): string | undefined {
     const reason = this.#reasonAgainst(role, caller);
     if (reason === undefined) return undefined;
     const { remoteAddress, certificateNames } = caller;
     const name = certificateNames[0] ?? 'a caller without certificate';
     const host = remoteAddress.replace(/:\d+$/, '');
     this.#warnings.warn(`refused ${name} at ${host} as ${role}: ${reason}`);
-    // Ratis has no access-denied exception. Its clients treat this one as final and do not retry.
-    const denied = new GroupMismatchException(
-      `${this.#options.serverId}: ${name} may not act as ${role}: ${reason}`,
-    );
-    return { ...statusOfError(denied), code: StatusCode.PERMISSION_DENIED };
+    return `${this.#options.serverId}: ${name} may not act as ${role}: ${reason}`;
   }
 
   #reasonAgainst(role: AccessRole, caller: PeerIdentity): string | undefined {

@@ -11,18 +11,27 @@ export interface DataTransactions {
   forRead(entry: LogEntry): Transaction;
 }
 
+/** The data streams of the division, as far as the log concerns them. */
+export type LinkedStreams = Pick<LogDataStore, 'link' | 'truncate'>;
+
 /**
  * Adapts the state machine's data API to the log (spec: consensus 6.4). The division supplies the
  * transaction contexts once it is running.
  */
 export class DataStore implements LogDataStore {
-  readonly #api: StateMachineDataApi;
+  readonly #api: StateMachineDataApi | undefined;
+  readonly #streams: LinkedStreams | undefined;
   readonly #calls: StateMachineCalls;
   #transactions: DataTransactions | undefined;
   /** Reads that arrived while the state machine is paused. */
   #held: (() => void)[] | undefined;
 
-  constructor(api: StateMachineDataApi, calls: StateMachineCalls) {
+  constructor(
+    api: StateMachineDataApi | undefined,
+    calls: StateMachineCalls,
+    streams?: LinkedStreams,
+  ) {
+    this.#streams = streams;
     this.#api = api;
     this.#calls = calls;
   }
@@ -49,6 +58,7 @@ export class DataStore implements LogDataStore {
   }
 
   write(entry: LogEntry): Promise<void> {
+    if (this.#api === undefined) return lacksDataApi(entry);
     const transaction = this.#transactions?.forWrite(entry);
     if (transaction === undefined)
       throw new Error('data is written before the division has started');
@@ -56,6 +66,7 @@ export class DataStore implements LogDataStore {
   }
 
   read(entry: LogEntry): Promise<Uint8Array> {
+    if (this.#api === undefined) return lacksDataApi(entry);
     const held = this.#held;
     if (held !== undefined) {
       return new Promise<void>((resume) => held.push(resume)).then(() => this.read(entry));
@@ -67,17 +78,28 @@ export class DataStore implements LogDataStore {
   }
 
   link(entry: LogEntry): Promise<void> {
+    if (this.#streams !== undefined) return this.#streams.link(entry);
     const text = `entry ${entry.index} belongs to a data stream, which this server does not take`;
     return Promise.reject(new UnsupportedOperationException(text));
   }
 
   flush(index: number): Promise<void> {
     // While paused, a leader still appends its own entries, which have no data to flush.
-    if (this.#held !== undefined) return Promise.resolve();
+    if (this.#held !== undefined || this.#api === undefined) return Promise.resolve();
     return this.#calls.wait('dataApi.flush', this.#api.flush(index));
   }
 
   truncate(index: number): Promise<void> {
-    return this.#calls.wait('dataApi.truncate', this.#api.truncate(index));
+    const api = this.#api;
+    const truncateData = (): Promise<void> =>
+      api === undefined
+        ? Promise.resolve()
+        : this.#calls.wait('dataApi.truncate', api.truncate(index));
+    return this.#streams?.truncate(index).then(truncateData) ?? truncateData();
   }
+}
+
+function lacksDataApi({ index }: LogEntry): Promise<never> {
+  const text = `entry ${index} has state machine data, but the state machine has no dataApi`;
+  return Promise.reject(new UnsupportedOperationException(text));
 }

@@ -3,6 +3,7 @@ import { stateMachineBodyOf } from '../../proto/wire/index.js';
 import type { LogEntry, StateMachineBody } from '../../proto/wire/types.js';
 import type { RaftPeerRole } from '../../protocol/peer.js';
 import type { RaftClientRequest } from '../../protocol/requests.js';
+import type { DataStreamSink } from '../../statemachine/stream-api.js';
 import type { TransactionContext } from '../../statemachine/types.js';
 
 /** Identifies a client call. */
@@ -15,6 +16,7 @@ export class Transaction implements TransactionContext {
   stateMachineData: Uint8Array | undefined = undefined;
   exception: Error | undefined = undefined;
   stateMachineContext: unknown = undefined;
+  dataStream: DataStreamSink | undefined = undefined;
   #logData: Uint8Array | undefined;
   #logEntry: LogEntry | undefined;
   #body: StateMachineBody | undefined;

@@ -9,6 +9,7 @@ import type { VirtualFileSystem } from '../../runtime/index.js';
 import type { StateMachine } from '../../statemachine/types.js';
 import type { RaftLog, RaftStorage } from '../../storage/types.js';
 import type { StateMachineCalls } from '../apply/state-machine-calls.js';
+import type { GroupStreams } from '../datastream/group-streams.js';
 import type { IdentityGuard } from '../identity/identity-guard.js';
 import type { RetryCache } from '../retry-cache/retry-cache.js';
 import type { RetryCacheStore } from '../retry-cache/retry-cache-store.js';
@@ -45,6 +46,7 @@ export interface DivisionContext {
   readonly engine: RaftEngine;
   readonly commitInfos: CommitInfos;
   readonly retryCache: RetryCache<PendingWrite>;
+  readonly dataStreams: GroupStreams | undefined;
   readonly retryCacheStore: RetryCacheStore<PendingWrite>;
   readonly replies: Replies;
   readonly identity: IdentityGuard;

@@ -226,6 +226,7 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
     do await log.settled();
     while (log.pendingEntries > 0);
     await this.#dataStore.hold();
+    if (this.parts.dataStreams !== undefined) await this.parts.dataStreams.suspend();
   }
 
   /**
@@ -236,6 +237,7 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
     const { engine, stateMachine, calls, log, nowMs } = this.parts;
     await calls.run('reinitialize', () => stateMachine.reinitialize());
     this.#dataStore?.release();
+    this.parts.dataStreams?.resume();
     const { index } = stateMachine.lastAppliedTermIndex;
     const snapshot = stateMachine.getLatestSnapshot()?.termIndex;
     if (snapshot?.index === index && index > this.updater.appliedIndex) {
@@ -436,6 +438,20 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
     this.#transactions.truncate(index);
   }
 
+  /** No member could provide the data stream of this entry. */
+  dropUnflushed(entry: LogEntry): void {
+    const { engine, log, logger, nowMs, submit } = this.parts;
+    submit(() => {
+      const generation = this.#closing ? undefined : engine.dropUnflushed(entry, nowMs());
+      if (generation === undefined) return;
+      const text = `drops the unacknowledged entries from ${entry.index} on`;
+      logger.log('warn', `${text}: their data stream cannot be fetched, and no leader has it`);
+      this.truncated(entry.index);
+      log.truncate(entry.index, generation);
+      this.generationChanged(generation);
+    });
+  }
+
   /** Handles an installed snapshot that covers entries never applied here (spec: H-26). */
   #skipped(index: number): void {
     this.#writes.skip(index);
@@ -555,6 +571,7 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
       engine: opened.engine,
       commitInfos,
       retryCache: opened.retryCache,
+      dataStreams: opened.dataStreams,
       retryCacheStore: opened.retryCacheStore,
       identity: openIdentity({
         ...environment,

@@ -32,6 +32,7 @@ import type {
 } from '../../storage/types.js';
 import { DataStore } from '../apply/data-store.js';
 import type { StateMachineCalls } from '../apply/state-machine-calls.js';
+import { type FetchStream, GroupStreams } from '../datastream/group-streams.js';
 import { RetryCache } from '../retry-cache/retry-cache.js';
 import { RetryCacheStore } from '../retry-cache/retry-cache-store.js';
 import type { ServerConfig } from '../shared/server-config.js';
@@ -58,6 +59,9 @@ export interface DivisionOpenOptions {
   /** Submits a write on behalf of the state machine. */
   write(message: Uint8Array): Promise<Uint8Array | undefined>;
   readonly meter: DivisionMeter;
+  /** Undefined while data streams are disabled. */
+  readonly fetchStream?: FetchStream | undefined;
+  appliedIndex(): number;
   /** Shared by all groups of the server. */
   readonly campaigns: Campaigns;
   /** Called once this division has locked its storage directory. */
@@ -72,6 +76,7 @@ export interface OpenedDivision {
   readonly log: RaftLog;
   readonly engine: RaftEngine;
   readonly dataStore: DataStore | undefined;
+  readonly dataStreams: GroupStreams | undefined;
   readonly snapshotIndex: number;
   readonly identity: StoredIdentity | undefined;
   readonly retryCache: RetryCache<PendingWrite>;
@@ -111,9 +116,8 @@ export async function openDivision(options: DivisionOpenOptions): Promise<Opened
       retryCache,
       () => runtime.clock.nowMs(),
     );
-    const api = stateMachine.dataApi;
-    const dataStore = api === undefined ? undefined : new DataStore(api, calls);
-    const opened = await openLogOf(options, snapshot, { storage, dataStore });
+    const stores = dataStoresOf(options, () => log);
+    const opened = await openLogOf(options, snapshot, { storage, dataStore: stores.dataStore });
     log = opened.log;
     await retryCacheStore.load(snapshot?.index ?? INVALID_INDEX, log);
     const configurations = knownConfigurations({
@@ -147,7 +151,7 @@ export async function openDivision(options: DivisionOpenOptions): Promise<Opened
       storage,
       log,
       engine,
-      dataStore,
+      ...stores,
       snapshotIndex,
       identity,
       retryCache,
@@ -179,6 +183,31 @@ function reportStartArguments(options: DivisionOpenOptions, stored: RaftConfigur
   const { selfId, group, config, logger } = options;
   const start = { selfId, peers: group.peers, port: config.listeners.server.port, stored };
   for (const { level, text } of compareStartArguments(start)) logger.log(level, text);
+}
+
+/** Where the data that is not in the log goes: state machine data and data streams. */
+function dataStoresOf(
+  options: DivisionOpenOptions,
+  logOf: () => RaftLog | undefined,
+): Pick<OpenedDivision, 'dataStore' | 'dataStreams'> {
+  const { stateMachine, calls, runtime, logger, config } = options;
+  const { dataApi, streamApi } = stateMachine;
+  const dataStreams =
+    streamApi &&
+    new GroupStreams({
+      ...{ api: streamApi, runtime, logger },
+      run: (what, call) => calls.run(what, call),
+      linkTimeoutMs: config.streamLinkTimeoutMs,
+      fetch: options.fetchStream,
+      appliedIndex: () => options.appliedIndex(),
+      holds: ({ term, index }) => {
+        const log = logOf();
+        if (log === undefined) return false;
+        return index < log.startIndex || (index <= log.flushIndex && log.termAt(index) === term);
+      },
+    });
+  const dataStore = (dataApi ?? dataStreams) && new DataStore(dataApi, calls, dataStreams);
+  return { dataStore, dataStreams };
 }
 
 /** Marks the configuration stale if a snapshot fetched by the state machine may hide a change. */

@@ -36,6 +36,7 @@ import { namedError, RaftLogIOException } from '../../storage/index.js';
 import type { RaftLogListener, StartupOption } from '../../storage/types.js';
 import { StateMachineCalls } from '../apply/state-machine-calls.js';
 import { notifyStateMachine } from '../apply/state-machine-events.js';
+import type { FetchStream, GroupStreams } from '../datastream/group-streams.js';
 import type { Membership } from '../replication/membership.js';
 import type { Semaphore } from '../shared/in-parallel.js';
 import { logInfoOf, roleInfoOf } from '../shared/role-info.js';
@@ -87,6 +88,8 @@ export interface DivisionOptions {
   readonly snapshotTransfers: SnapshotTransfers;
   readonly metrics: MetricRegistries;
   readonly tracing: Tracing | undefined;
+  /** Undefined while data streams are disabled. @internal */
+  readonly fetchStream?: FetchStream | undefined;
   stubsOf(peer: RaftPeer): PeerStubs | undefined;
   /** Called when the leader steps down. */
   leadershipLost(groupId: RaftGroupId): void;
@@ -211,6 +214,16 @@ export class Division {
     const { configuration } = this;
     const peers = configuration === undefined ? this.#options.group.peers : allPeers(configuration);
     return { groupId: this.groupId, peers };
+  }
+
+  /** Undefined before the start, and when the state machine takes no streams. @internal */
+  get dataStreams(): GroupStreams | undefined {
+    return this.#core === undefined ? undefined : this.#opened?.dataStreams;
+  }
+
+  /** @internal */
+  dropUnflushed(entry: LogEntry): void {
+    this.#core?.dropUnflushed(entry);
   }
 
   get commitInfos(): readonly CommitInfo[] {
@@ -508,6 +521,7 @@ export class Division {
     await this.#starting?.catch(() => undefined);
     const opened = this.#opened;
     const core = this.#core;
+    if (opened?.dataStreams !== undefined) await opened.dataStreams.close();
     if (core !== undefined)
       await this.#step('stop', () =>
         core.stop(isRemoval, (take) => this.#closeLimit.withSnapshotPermit(take)),
@@ -566,6 +580,7 @@ export class Division {
       onStorage: (rootDirectory: string) => {
         this.#storageDirectory = rootDirectory;
       },
+      appliedIndex: () => this.appliedIndex,
       onDeadline: () => this.#core?.wakeNow(),
     };
   }
@@ -578,6 +593,9 @@ export class Division {
         parts?.submit(() => parts.engine.onLogFlushed(flushed, generation, parts.nowMs()));
       },
       onFailed: (error, entry) => {
+        // The close has aborted the fetch of a data stream: nothing is broken.
+        const { signal } = this.#opened?.dataStreams ?? {};
+        if (this.#closing !== undefined && error === signal?.reason) return;
         const parts = this.#core?.parts;
         parts?.submit(() => parts.engine.onLogFailed(error.message, parts.nowMs()));
         this.#notify((events) => events.notifyLogFailed?.(error, entry));

@@ -55,6 +55,8 @@ export interface ServerConfig {
   readonly connectionPolicy: ConnectionPolicy;
   /** True if the log is kept in memory only. */
   readonly useMemoryLog: boolean;
+  /** How long a closed data stream waits for its log entry. */
+  readonly streamLinkTimeoutMs: number;
 }
 
 /** Heartbeats may be sent early by the timeout divided by this, to align with other groups'. */
@@ -142,6 +144,7 @@ export function readServerConfig(properties: RaftProperties): ServerConfig {
     heartbeatChannel: get('raft.grpc.server.heartbeat.channel'),
     appendConnections: get('raft.grpc.server.log.appender.connections'),
     connectionPolicy: get('kontiki.grpc.server.log.appender.connection-policy'),
+    streamLinkTimeoutMs: get('kontiki.datastream.server.link.timeout'),
     useMemoryLog: get('raft.server.log.use.memory'),
   };
 }

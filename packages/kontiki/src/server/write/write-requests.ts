@@ -7,6 +7,7 @@ import type { LogEntry } from '../../proto/wire/types.js';
 import {
   AlreadyClosedException,
   AlreadyExistsException,
+  DataStreamException,
   LeaderSteppingDownException,
   ResourceUnavailableException,
   ServerNotReadyException,
@@ -20,6 +21,7 @@ import type { RaftLog } from '../../storage/types.js';
 import type { StateMachineCalls } from '../apply/state-machine-calls.js';
 import { logRejection } from '../apply/state-machine-events.js';
 import { Transaction } from '../apply/transaction-context.js';
+import type { GroupStreams } from '../datastream/group-streams.js';
 import type { RetryCache } from '../retry-cache/retry-cache.js';
 import type { Replies } from '../shared/replies.js';
 import type { ServerConfig } from '../shared/server-config.js';
@@ -65,6 +67,7 @@ export interface WriteRequestsDependencies {
   >;
   readonly retryCache: RetryCache<PendingWrite>;
   readonly replies: Replies;
+  readonly dataStreams?: Pick<GroupStreams, 'claim'> | undefined;
   nowMs(): number;
   submit(input: () => void): boolean;
   settleLater(): void;
@@ -262,7 +265,25 @@ export class WriteRequests {
     return new ReplicationWait(request, type.replication, sink, this.#watches, this.#deps.replies);
   }
 
+  /** A leader logs a data stream only if it has all of it: followers may depend on its copy. */
+  #missingStream({ request, logged, transaction }: PendingWrite): DataStreamException | undefined {
+    const { dataStreams, memberId } = this.#deps;
+    if (request === logged || dataStreams === undefined) return undefined;
+    transaction.dataStream = dataStreams.claim(logged);
+    if (transaction.dataStream !== undefined) return undefined;
+    return new DataStreamException(
+      `the leader ${memberId} does not have data stream ${logged.callId} of ${logged.clientId}: ` +
+        'it was not on the route, has restarted, or the stream has expired; send it again',
+    );
+  }
+
   #start(write: PendingWrite): void {
+    const missing = this.#missingStream(write);
+    if (missing !== undefined) {
+      this.#forgetStarted(write);
+      write.reply(this.#deps.replies.exception(write.request, missing));
+      return;
+    }
     const refusal = this.#takePermit(write);
     if (refusal !== undefined) {
       this.#forgetStarted(write);
@@ -333,6 +354,13 @@ export class WriteRequests {
     const { exception } = transaction;
     if (exception !== undefined && exception !== null) {
       this.#replyRefused(write, toError(exception));
+      return;
+    }
+    // It may have been aborted while the transaction started.
+    const missing = this.#missingStream(write);
+    if (missing !== undefined) {
+      this.#cancel(write, missing);
+      write.reply(this.#deps.replies.exception(write.request, missing));
       return;
     }
     const refusal = this.#takePermit(write);

@@ -124,9 +124,14 @@ export class DataSync {
     for (const { begin } of this.#held.shift() ?? []) begin();
   }
 
-  /** With `data.sync`, waits until a batch's data is written and flushed, before its records. */
+  /**
+   * With `data.sync`, waits until a batch's data is written and flushed, before its records. Data
+   * streams are waited for in any case: a start assumes that the entries it finds are linked.
+   */
   async beforeWrite(batch: WriteBatch): Promise<DataFailure | undefined> {
-    if (this.#store === undefined || !this.#config.stateMachineDataSync) return undefined;
+    if (this.#store === undefined) return undefined;
+    const hasLink = (): boolean => batch.dataWork.some(({ entry }) => !entry.hasData);
+    if (!this.#config.stateMachineDataSync && !hasLink()) return undefined;
     for (const work of batch.dataWork) {
       const failure = await this.#withinTime(work.done, `data of entry ${work.entry.index}`);
       if (failure !== undefined) return { error: failure.error, entry: work.entry };

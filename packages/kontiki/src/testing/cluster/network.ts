@@ -1,6 +1,8 @@
 import type { Runtime } from '../../common/runtime.js';
 import type { RaftPeerId } from '../../protocol/ids.js';
 import { createPeer, type RaftPeer, RaftPeerRole } from '../../protocol/peer.js';
+import { MemoryStreamNetwork } from '../../rpc/datastream/memory-transport.js';
+import type { DataStreamTransport } from '../../rpc/datastream/types.js';
 import { GrpcTransport } from '../../rpc/grpc/index.js';
 import { MemoryNetwork, MemoryTransport } from '../../rpc/memory/index.js';
 import type { RpcTransport, TlsOptions } from '../../rpc/transport.js';
@@ -11,6 +13,8 @@ import { findFreePorts } from '../process/free-ports.js';
 import type { MiniClusterOptions } from './options.js';
 
 const MEMORY_PORT_MIN = 1;
+/** Far from the ports that servers move to. */
+const MEMORY_STREAM_PORT = 60_000;
 
 /** The addresses of a cluster, and the transports of its servers and clients. */
 export class ClusterNetwork {
@@ -18,6 +22,7 @@ export class ClusterNetwork {
   readonly #options: MiniClusterOptions;
   readonly #runtime: Runtime;
   readonly #memory = new MemoryNetwork();
+  readonly #streams = new MemoryStreamNetwork();
   readonly #issue: ((commonName: string) => TlsOptions) | undefined;
   #moves = 0;
 
@@ -31,17 +36,22 @@ export class ClusterNetwork {
   /** New peers, from `n<first>` on. */
   async createPeers(first: number, count: number, listeners = 0): Promise<RaftPeer[]> {
     const ids = Array.from({ length: count }, (_, i) => `n${first + i}`);
+    const ports = this.#options.dataStreams
+      ? [MEMORY_PORT_MIN, MEMORY_STREAM_PORT]
+      : [MEMORY_PORT_MIN];
     const addresses =
       this.#options.rpc === 'grpc'
-        ? (await findFreePorts(count)).map((port) => `127.0.0.1:${port}`)
-        : ids.map((id) => `${id}:${MEMORY_PORT_MIN}`);
+        ? (await findFreePorts(count * ports.length)).map((port) => `127.0.0.1:${port}`)
+        : ports.flatMap((port) => ids.map((id) => `${id}:${port}`));
     return ids.map((id, i) => {
       const address = addresses[i] ?? '';
       this.links.setName(address, id);
+      const dataStreamAddress = addresses[count + i] ?? '';
+      this.links.setName(dataStreamAddress, id);
       const priority = this.#options.priority?.(id) ?? 0;
       const isListener = i >= count - listeners;
       const role = isListener ? { startupRole: RaftPeerRole.LISTENER } : {};
-      return createPeer({ id, address, priority, ...role });
+      return createPeer({ id, address, dataStreamAddress, priority, ...role });
     });
   }
 
@@ -60,7 +70,15 @@ export class ClusterNetwork {
       this.#options.rpc === 'grpc'
         ? (this.#options.transport ?? new GrpcTransport({ runtime: this.#runtime }))
         : new MemoryTransport({ runtime: this.#runtime, network: this.#memory });
-    return new DisturbedTransport(name, inner, this.links);
+    const dataStreams = this.#options.rpc === 'grpc' ? undefined : this.#streamsOf(name);
+    return Object.assign(new DisturbedTransport(name, inner, this.links), { dataStreams });
+  }
+
+  #streamsOf(from: string): DataStreamTransport {
+    return this.#streams.transport(this.#runtime, (address) => ({
+      carry: (_direction, arrive) => this.links.later(arrive),
+      isCut: () => this.links.isCut({ kind: 'other', from, to: this.links.nameOf(address) }),
+    }));
   }
 
   /** Undefined without TLS. */

@@ -39,6 +39,11 @@ export interface MiniClusterOptions {
   readonly transport?: RpcTransport;
   /** Over gRPC: mutual TLS with certificates made for the cluster. Default: plain text. */
   readonly tls?: boolean;
+  /**
+   * The servers accept data streams, which travel as `rpc` says. Of `links`, only cuts reach them,
+   * and only in memory. Default: false.
+   */
+  readonly dataStreams?: boolean;
   /** Priority of a server in elections. Default: 0 for all. */
   readonly priority?: (serverId: RaftPeerId) => number;
   /**

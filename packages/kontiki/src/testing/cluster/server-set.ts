@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { RaftClient, type RaftClientOptions } from '../../client/index.js';
 import { InvalidArgumentError } from '../../common/errors.js';
+import type { RaftOptions } from '../../config/registry.js';
 import { createGroup, type RaftGroup } from '../../protocol/group.js';
 import { RaftGroupId, type RaftPeerId } from '../../protocol/ids.js';
 import type { RaftPeer } from '../../protocol/peer.js';
@@ -22,6 +23,11 @@ import { DEFAULT_OPTIONS, type MiniClusterOptions } from './options.js';
 export interface RestartOptions {
   /** It has lost its disk: it starts with nothing. Default: with what it had. */
   readonly format?: boolean;
+}
+
+function streamOptionsOf({ dataStreamAddress: address }: RaftPeer): RaftOptions {
+  const port = Number(address.slice(address.lastIndexOf(':') + 1));
+  return { 'raft.datastream.type': 'NETTY', 'raft.netty.dataStream.port': port };
 }
 
 /** The servers of a cluster: how they start, stop, and are found. */
@@ -135,6 +141,7 @@ export class ServerSet {
         ...DEFAULT_OPTIONS,
         'raft.grpc.server.host': peer.address.slice(0, colon),
         'raft.grpc.server.port': Number(peer.address.slice(colon + 1)),
+        ...(peer.dataStreamAddress === '' ? {} : streamOptionsOf(peer)),
         'raft.server.storage.dir': [this.directoryOf(id)],
         ...options,
       },

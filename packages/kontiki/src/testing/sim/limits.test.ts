@@ -9,6 +9,7 @@ const LEFT_OUT =
 
 /** What a limit has to be instead, mostly for the sake of another one. */
 const LEAST: Readonly<Record<string, string>> = {
+  'raft.server.data-stream.async.request.thread.pool.size': '1',
   'raft.server.close.threshold': '21ms',
   'raft.server.log.write.buffer.size': '4104',
   'raft.grpc.message.size.max': '1052672',

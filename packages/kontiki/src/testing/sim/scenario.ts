@@ -30,6 +30,8 @@ export interface Scenario {
   readonly hasDataBesideLog?: boolean;
   /** State machines fetch snapshots by themselves when leaders tell them to. */
   readonly fetchesSnapshots?: boolean;
+  /** Clients send half of their writes as data streams. No seed draws it. */
+  readonly dataStreams?: boolean;
   readonly faults: readonly PlannedFault[];
   /** After so many events the faults end, and all must come to rest. */
   readonly events: number;

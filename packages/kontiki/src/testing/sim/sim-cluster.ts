@@ -9,6 +9,7 @@ import { createPeer, type RaftPeer } from '../../protocol/peer.js';
 import { RetryLimited } from '../../protocol/retry/simple-policies.js';
 import { HistoryRecorder } from '../linearizability/recorder.js';
 import { SimClient } from './clients/sim-client.js';
+import { STREAM_PORT } from './data-streams.js';
 import { OtherInstallation } from './other-installation.js';
 import type { Scenario } from './scenario.js';
 import { type MemberOptions, SimMember } from './sim-member.js';
@@ -54,6 +55,7 @@ export class SimCluster<State = unknown, Input = unknown, Output = unknown> {
   readonly #operator: RaftClient;
   readonly #memberOptions: Omit<MemberOptions, 'group'>;
   readonly #otherInstallations = new Map<string, OtherInstallation>();
+  readonly #hasDataStreams: boolean;
   #isReplacing = false;
 
   /** @internal */
@@ -62,10 +64,9 @@ export class SimCluster<State = unknown, Input = unknown, Output = unknown> {
     const world = new SimWorld(seed, scenario.networkDelayUs, scenario.lostPerMille);
     this.world = world;
     this.history = new HistoryRecorder({ nowMs: () => world.loop.nowUs / 1000 });
+    this.#hasDataStreams = scenario.dataStreams === true;
     const count = servers + (scenario.spares ?? 0);
-    const peers = Array.from({ length: count }, (_, i) =>
-      createPeer({ id: `n${i}`, address: `n${i}:1` }),
-    );
+    const peers = Array.from({ length: count }, (_, i) => this.#createPeer(`n${i}`));
     const groupId = RaftGroupId.parse('simulated-group!');
     this.group = createGroup(groupId, peers.slice(0, servers));
     for (const [i, clock] of (scenario.clocks ?? []).entries()) world.clocks.set(`n${i}`, clock);
@@ -88,6 +89,11 @@ export class SimCluster<State = unknown, Input = unknown, Output = unknown> {
     // Operators give up: some ask for what cannot be, such as a snapshot of a server that waits.
     const retryPolicy = new RetryLimited(OPERATOR_ATTEMPTS, TimeDuration.ofMs(100));
     this.#operator = RaftClient.create({ group, transport, runtime: process, retryPolicy });
+  }
+
+  #createPeer(id: string): RaftPeer {
+    const dataStreamAddress = this.#hasDataStreams ? `${id}:${STREAM_PORT}` : '';
+    return createPeer({ id, address: `${id}:1`, dataStreamAddress });
   }
 
   /** Who waits to be added knows no member. */
@@ -165,7 +171,7 @@ export class SimCluster<State = unknown, Input = unknown, Output = unknown> {
   lose(member: SimMember): void {
     member.lose();
     const id = `n${this.members.length}`;
-    const next = this.#addMember(createPeer({ id, address: `${id}:1` }), false);
+    const next = this.#addMember(this.#createPeer(id), false);
     this.onMember(next);
     next.start();
   }

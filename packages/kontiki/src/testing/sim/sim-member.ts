@@ -6,6 +6,7 @@ import type { VirtualFileSystem } from '../../runtime/index.js';
 import type { Division } from '../../server/division/division.js';
 import { RaftServer } from '../../server/raft-server.js';
 import type { StateMachine } from '../../statemachine/types.js';
+import { STREAM_OPTIONS, takeDataStreams } from './data-streams.js';
 import { type DiskSpeed, SimDisk } from './disk/sim-disk.js';
 import { disturb, type MachineFaults } from './faulty-machine.js';
 import { fetchSnapshots } from './fetched-snapshots.js';
@@ -110,6 +111,7 @@ export class SimMember {
         'raft.grpc.server.port': 1,
         'raft.server.storage.dir': [`/${this.id}`],
         'raft.server.log.appender.install.snapshot.enabled': this.#options.sources === undefined,
+        ...(this.peer.dataStreamAddress !== '' && STREAM_OPTIONS),
         ...options,
       },
     });
@@ -128,7 +130,15 @@ export class SimMember {
     const { stateMachine, hasDataBesideLog, sources } = this.#options;
     const machine = stateMachine({ fileSystem, runtime });
     if (sources !== undefined) fetchSnapshots(machine, this.id, fileSystem, sources);
-    return hasDataBesideLog ? keepStateMachineData(machine, fileSystem) : machine;
+    if (hasDataBesideLog) keepStateMachineData(machine, fileSystem);
+    if (this.peer.dataStreamAddress === '') return machine;
+    takeDataStreams(machine, fileSystem, this.disk, (violation) => {
+      // Thrown by the state machine, it would only close the group on this server.
+      this.#world.loop.after(0, 'turn', undefined, () => {
+        throw violation;
+      });
+    });
+    return machine;
   }
 
   /** The process ends at once. Files keep what was written, as the system has it. */

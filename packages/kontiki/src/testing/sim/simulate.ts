@@ -5,6 +5,7 @@ import { checkLinearizability } from '../linearizability/check.js';
 import { describeVerdict } from '../linearizability/describe.js';
 import type { Verdict } from '../linearizability/verdict.js';
 import { BehaviourLogger } from './behaviours.js';
+import { loadDataStreams } from './data-streams.js';
 import { FaultRunner } from './fault-runner.js';
 import { GroupWatch } from './invariants/group-watch.js';
 import { checkNothingLeaks, waitingIn } from './invariants/leaks.js';
@@ -145,6 +146,7 @@ class Simulation {
   async run(): Promise<SimulationResult> {
     const { loop } = this.#cluster.world;
     let failure: Error | undefined;
+    if (this.#scenario.dataStreams === true) await loadDataStreams();
     REAL_WORLD.enter();
     try {
       await this.#disturb();

@@ -10,6 +10,7 @@ import { swapSnapshot } from '../../../storage/index.js';
 import type { RaftLog, RaftStorage } from '../../../storage/types.js';
 import type { StateMachineCalls } from '../../apply/state-machine-calls.js';
 import type { Updater } from '../../apply/updater.js';
+import type { GroupStreams } from '../../datastream/group-streams.js';
 import type { RetryCacheStore } from '../../retry-cache/retry-cache-store.js';
 import { persistCoveredConfiguration } from '../covered-configuration.js';
 
@@ -32,6 +33,7 @@ export interface SnapshotReloadDependencies {
   readonly logger: Logger;
   readonly stateMachine: StateMachine;
   readonly calls: Pick<StateMachineCalls, 'run'>;
+  readonly dataStreams?: Pick<GroupStreams, 'suspend' | 'resume'> | undefined;
   readonly storage: Pick<
     RaftStorage,
     'persistConfiguration' | 'rootDirectory' | 'stateMachineDirectory' | 'temporaryDirectory'
@@ -121,6 +123,7 @@ export class SnapshotReload {
 
   async #run(termIndex: TermIndex, received: string | undefined): Promise<boolean> {
     const { stateMachine, calls, storage, fileSystem, log, logger, engine } = this.#deps;
+    const { dataStreams } = this.#deps;
     const { index } = termIndex;
     if (!(await this.withEngine(() => this.#prepare(termIndex)))) return false;
     try {
@@ -129,11 +132,13 @@ export class SnapshotReload {
       const covered = await this.withEngine(() => this.#deps.engine.configurationUpTo(index));
       await persistCoveredConfiguration(this.#deps.storage, covered);
       this.#replacing = true;
+      if (dataStreams !== undefined) await dataStreams.suspend();
       await calls.run('pause', () => stateMachine.pause());
       if (received !== undefined) {
         await swapSnapshot({ storage, fs: fileSystem, logger }, received);
       }
       await calls.run('reinitialize', () => stateMachine.reinitialize());
+      dataStreams?.resume();
       const loaded = stateMachine.getLatestSnapshot()?.termIndex;
       if (loaded === undefined || loaded.index < index) {
         throw new AssertionFailedError(

@@ -2,11 +2,16 @@ import { RaftClient } from '../../../client/index.js';
 import { messageOf, toError } from '../../../common/errors.js';
 import type { SeededRandom } from '../../../common/seeded-random.js';
 import type { RaftOptions } from '../../../config/registry.js';
-import { StaleReadException, StateMachineException } from '../../../protocol/exceptions.js';
+import {
+  DataStreamException,
+  StaleReadException,
+  StateMachineException,
+} from '../../../protocol/exceptions.js';
 import type { RaftGroup } from '../../../protocol/group.js';
 import { type RaftClientReply, ReplicationLevel } from '../../../protocol/requests.js';
 import type { ReadGuarantee } from '../../linearizability/history.js';
 import type { HistoryRecorder } from '../../linearizability/recorder.js';
+import { streamWrite } from '../data-streams.js';
 import type { SimWorld } from '../sim-world.js';
 import type { SimEvent } from '../time/event-loop.js';
 import type { SimProcess } from '../time/sim-process.js';
@@ -160,14 +165,19 @@ export class SimClient<State, Input, Output> {
 
   #write(way: ClientWay, input: Input): void {
     const api = way === 'unordered' ? this.#client.io() : this.#client.async();
+    const { peers } = this.#group;
+    const isStreamed = peers[0]?.dataStreamAddress !== '' && this.#random.chance(50);
     // A read-after-write need not see writes that travel beside it and are not answered yet.
-    const call = this.#history.invoke(this.#session(BESIDE.includes(way)), input);
+    const call = this.#history.invoke(this.#session(isStreamed || BESIDE.includes(way)), input);
     const message = this.#workload.encode(input);
     const replication =
-      way === 'watch' ? (this.#random.pick(LEVELS) ?? 0) : ReplicationLevel.MAJORITY;
+      way === 'watch' && !isStreamed ? (this.#random.pick(LEVELS) ?? 0) : ReplicationLevel.MAJORITY;
     this.#send(
       way,
       ({ signal }) => {
+        if (isStreamed) {
+          return streamWrite(this.#client, message, { peers, random: this.#random, signal });
+        }
         const options = signal && { signal };
         if (way !== 'parts') return api.send(message, { replication, ...options });
         const submessageBytes = 1 + this.#random.below(message.length);
@@ -183,7 +193,9 @@ export class SimClient<State, Input, Output> {
       // where the state machine has answered.
       (error) => {
         const output = this.#refusal(error, input);
-        if (output === undefined) call.unknown();
+        // A stream that failed on its route was never offered to a leader.
+        if (error instanceof DataStreamException && error.serverId !== undefined) call.failed();
+        else if (output === undefined) call.unknown();
         else call.ok(output.value);
       },
     );

@@ -26,6 +26,8 @@ export function checkNothingLeaks({ members, world }: SimCluster): void {
   check(timers.length === 0, 'I-23', () => `timers are left: ${count(timers)}`);
   const { openStreams } = network;
   check(openStreams.length === 0, 'I-23', () => `streams are left: ${count(openStreams)}`);
+  const { connectionCount } = network.dataStreams;
+  check(connectionCount === 0, 'I-23', () => `${connectionCount} data stream connections are left`);
   for (const { id, disk } of members) {
     const files = [...disk.open.values()].filter(({ process }) => !process.isEnded);
     check(files.length === 0, 'I-23', () => {

@@ -1,4 +1,5 @@
 import type { RaftEngine } from '../../../core/types.js';
+import { isDataStream } from '../../../proto/wire/log-entry.js';
 import { RaftPeerRole } from '../../../protocol/peer.js';
 import type { TermIndex } from '../../../protocol/term-index.js';
 import type { DivisionInspection } from '../../../server/division/division.js';
@@ -123,7 +124,9 @@ export class ReplicationWatch {
   #watchLog(log: RaftLog): void {
     const { engine, config } = this.#life;
     const append = log.append.bind(log);
+    const streams = new Map<number, number>();
     log.append = (entries, generation) => {
+      for (const entry of entries) if (isDataStream(entry)) streams.set(entry.index, entry.term);
       const last = entries.at(-1);
       if (engine.role === RaftPeerRole.LEADER) this.#arrived = [];
       else if (last !== undefined && last.term !== this.#ownTerm) this.#lookAtOrder(last);
@@ -132,7 +135,9 @@ export class ReplicationWatch {
     const truncate = log.truncate.bind(log);
     log.truncate = (index, generation) => {
       const term = log.lastTermIndex?.term ?? 0;
-      this.#check(term < engine.currentTerm || index > log.lastIndex, 'I-24', () => {
+      // A data stream that could not be fetched was never durable here, so never acknowledged.
+      const isUnlinked = index > log.flushIndex && streams.get(index) === log.termAt(index);
+      this.#check(term < engine.currentTerm || index > log.lastIndex || isUnlinked, 'I-24', () => {
         return `cuts entries of term ${term} at ${index}, while its leader adds to them`;
       });
       // What a leader has proven stays so when the next one replaces the entries that it did it by.

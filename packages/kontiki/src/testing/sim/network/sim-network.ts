@@ -6,6 +6,7 @@ import type { EventLoop } from '../time/event-loop.js';
 import type { SimProcess } from '../time/sim-process.js';
 import { type Delays, Link } from './link.js';
 import { SimChannel } from './sim-channel.js';
+import { SimDataStreams } from './sim-data-streams.js';
 import { SimServer } from './sim-server.js';
 import type { Delivery, Departure, SimStream } from './sim-stream.js';
 
@@ -31,6 +32,7 @@ export class SimNetwork {
   observe: ((delivery: Delivery) => void) | undefined;
   /** The same for each message that is sent. */
   observeSent: ((departure: Departure) => void) | undefined;
+  readonly dataStreams: SimDataStreams;
   readonly #random: SeededRandom;
   readonly #delays: Delays;
   readonly #links = new Map<string, Link>();
@@ -41,6 +43,7 @@ export class SimNetwork {
 
   constructor(loop: EventLoop, random: SeededRandom, delays: Delays) {
     this.loop = loop;
+    this.dataStreams = new SimDataStreams(loop, (from, to) => this.link(from, to));
     this.#random = random;
     this.#delays = delays;
   }
@@ -50,6 +53,7 @@ export class SimNetwork {
     return {
       createChannel: (target, options) => new SimChannel(target, process, options, this),
       createServer: (options) => new SimServer(process, options, this, logger),
+      dataStreams: this.dataStreams.transport(process),
     };
   }
 
@@ -150,6 +154,7 @@ export class SimNetwork {
 
   /** Loses the connections that `isLost` names; both ends hear of it within so long. */
   reset(isLost: (client: SimProcess, server: SimProcess) => boolean, withinUs: number): number {
+    this.dataStreams.reset(isLost);
     let count = 0;
     for (const stream of [...this.#streams]) {
       const { clientProcess, serverProcess } = stream;
@@ -165,6 +170,7 @@ export class SimNetwork {
    * they find out when nothing is answered.
    */
   processEnded(process: SimProcess, noticedWithinUs: number): void {
+    this.dataStreams.processEnded(process);
     for (const [key, server] of this.#servers) {
       if (server.process === process) this.#servers.delete(key);
     }

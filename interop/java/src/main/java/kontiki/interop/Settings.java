@@ -9,6 +9,7 @@ import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.conf.RaftProperties;
 import org.apache.ratis.grpc.GrpcConfigKeys;
 import org.apache.ratis.grpc.GrpcTlsConfig;
+import org.apache.ratis.netty.NettyConfigKeys;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.protocol.RaftGroup;
 import org.apache.ratis.protocol.RaftGroupId;
@@ -25,7 +26,7 @@ final class Settings {
     return RaftGroup.valueOf(id, peers(command.get("peers")));
   }
 
-  /** {@code id|address|clientAddress|adminAddress|priority|LISTENER}, separated by commas; all but the id may be empty. */
+  /** {@code id|address|clientAddress|adminAddress|priority|LISTENER|dataStreamAddress}, separated by commas; all but the id may be empty. */
   static List<RaftPeer> peers(String text) {
     final List<RaftPeer> peers = new ArrayList<>();
     if (text.isEmpty()) {
@@ -48,6 +49,9 @@ final class Settings {
       }
       if (has(parts, 5)) {
         builder.setStartupRole(RaftPeerRole.valueOf(parts[5]));
+      }
+      if (has(parts, 6)) {
+        builder.setDataStreamAddress(parts[6]);
       }
       peers.add(builder.build());
     }
@@ -79,6 +83,8 @@ final class Settings {
       GrpcConfigKeys.TLS.setEnabled(properties, true);
       GrpcConfigKeys.TLS.setMutualAuthnEnabled(properties, true);
       GrpcConfigKeys.TLS.setConf(parameters, tls);
+      NettyConfigKeys.DataStream.Server.setTlsConf(parameters, tls);
+      NettyConfigKeys.DataStream.Client.setTlsConf(parameters, tls);
     }
     return parameters;
   }

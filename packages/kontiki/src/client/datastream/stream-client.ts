@@ -1,0 +1,198 @@
+import { InvalidArgumentError } from '../../common/errors.js';
+import type { RaftProperties } from '../../config/raft-properties.js';
+import { clientRequestToWire } from '../../proto/convert/index.js';
+import { encodeRoutingTable } from '../../proto/convert/routing-table.js';
+import { encodeClientRequest } from '../../proto/wire/index.js';
+import {
+  LeaderNotReadyException,
+  NotLeaderException,
+  RaftIOException,
+  ReadException,
+  ReadIndexException,
+} from '../../protocol/exceptions.js';
+import type { RaftPeerId } from '../../protocol/ids.js';
+import type { RaftPeer } from '../../protocol/peer.js';
+import { DUMMY_CONTENT, type RequestType } from '../../protocol/requests.js';
+import { openTransport } from '../../rpc/datastream/open-transport.js';
+import { readStream } from '../../rpc/datastream/read-stream.js';
+import { senderSettingsOf } from '../../rpc/datastream/settings.js';
+import { type ChannelEnvironment, StreamChannel } from '../../rpc/datastream/stream-channel.js';
+import type { DataStreamTransport, OwnedStreamTransport } from '../../rpc/datastream/types.js';
+import type { TlsOptions } from '../../rpc/transport.js';
+import type { AsyncApi } from '../async-api.js';
+import type { ClientCore, Outstanding } from '../client-core.js';
+import { READ } from '../request-types.js';
+import type { DataStreamOptions } from './data-stream-output.js';
+import { PacketWindow } from './packet-window.js';
+import { Upload } from './upload.js';
+
+/** @internal */
+export interface StreamClientOptions {
+  readonly core: ClientCore;
+  readonly requests: Pick<AsyncApi, 'sendForward' | 'sendReadOnlyUnordered'>;
+  /** As the client was given them. */
+  readonly peers: readonly RaftPeer[];
+  readonly properties: RaftProperties;
+  readonly transport: DataStreamTransport | undefined;
+  readonly tls: TlsOptions | undefined;
+}
+
+/** A read that has not begun is repeated at most so often, as leaders change under it. */
+const READ_RETRIES_MAX = 5;
+
+/** The data stream connections of a client: one to each primary, and one for each read. */
+export class StreamClient {
+  readonly #options: StreamClientOptions;
+  readonly #transport: OwnedStreamTransport;
+  readonly #environment: ChannelEnvironment;
+  readonly #window: PacketWindow;
+  readonly #channels = new Map<string, StreamChannel>();
+
+  /** Throws ConfigurationError. */
+  constructor(options: StreamClientOptions) {
+    this.#options = options;
+    const { properties } = options;
+    const { runtime, logger } = options.core;
+    const settings = senderSettingsOf(properties, runtime.random);
+    this.#transport = openTransport({ ...options, runtime, logger, listens: false });
+    this.#environment = { transport: this.#transport, settings, runtime };
+    const size = properties.get('raft.client.data-stream.outstanding-requests.max');
+    this.#window = new PacketWindow(size);
+  }
+
+  /** Sends the header. Throws InvalidArgumentError when the primary has no address. */
+  upload(
+    streamId: number,
+    message: Uint8Array,
+    options: DataStreamOptions,
+    onFailure: (error: Error) => void,
+  ): Upload {
+    const { core, properties, requests } = this.#options;
+    const { routingTable } = options;
+    const primary = routingTable?.primary ?? options.primary ?? core.leader.leaderId;
+    const table = routingTable && encodeRoutingTable(routingTable);
+    const header = this.#encode(primary, streamId, { kind: 'dataStream' }, message, table);
+    const commits = options.commit ?? !properties.get('raft.datastream.skip.send-forward');
+    const outstanding: Outstanding = { onClientClosed: (error) => upload.fail(error) };
+    const upload = new Upload({
+      channel: this.#channelTo(primary),
+      window: this.#window,
+      ids: { clientId: core.clientId.bytes, streamId },
+      header,
+      syncOnClose: options.sync ?? true,
+      flushCount: properties.get('raft.client.data-stream.flush.request.count.min'),
+      flushBytes: properties.get('raft.client.data-stream.flush.request.bytes.min'),
+      commit: commits ? (signal) => requests.sendForward(header, { signal }) : undefined,
+      onFailure,
+      onEnd: () => core.removeOutstanding(outstanding),
+    });
+    core.addOutstanding(outstanding);
+    return upload;
+  }
+
+  /** The chunks of a read-only stream, each valid until the next one is requested. */
+  async *read(
+    query: Uint8Array,
+    serverId: RaftPeerId | undefined,
+    outerSignal: AbortSignal,
+  ): AsyncGenerator<Uint8Array, void> {
+    const { core, requests } = this.#options;
+    outerSignal.throwIfAborted();
+    const controller = new AbortController();
+    const { signal } = controller;
+    outerSignal.addEventListener('abort', () => controller.abort(outerSignal.reason));
+    const outstanding: Outstanding = { onClientClosed: (error) => controller.abort(error) };
+    core.addOutstanding(outstanding);
+    let target = serverId ?? core.leader.leaderId;
+    let hasRead = false;
+    try {
+      for (let retries = 0; ; retries++) {
+        try {
+          for await (const chunk of this.#readFrom(target, query, signal)) {
+            hasRead = true;
+            yield chunk;
+          }
+          return;
+        } catch (error) {
+          const mayRetry = isLeaderless(error) || (serverId === undefined && isMisdirected(error));
+          if (!mayRetry || hasRead || retries === READ_RETRIES_MAX) throw error;
+        }
+        // An empty read finds a server that can serve, with the client's own retry policy.
+        const options = serverId === undefined ? { signal } : { signal, serverId };
+        target = (await requests.sendReadOnlyUnordered(DUMMY_CONTENT, options)).serverId;
+      }
+    } finally {
+      core.removeOutstanding(outstanding);
+    }
+  }
+
+  updateTls(tls: TlsOptions): void {
+    this.#transport.updateTls(tls);
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.#channels.values()].map((channel) => channel.close()));
+    await this.#transport.close();
+  }
+
+  #readFrom(serverId: RaftPeerId, query: Uint8Array, signal: AbortSignal) {
+    const { core } = this.#options;
+    const ids = { clientId: core.clientId.bytes, streamId: core.callIds.next() };
+    const request = this.#encode(serverId, ids.streamId, READ, query, undefined);
+    const address = this.#addressOf(serverId);
+    return readStream({ serverId, address, ids, request, signal }, this.#environment);
+  }
+
+  #encode(
+    serverId: RaftPeerId,
+    callId: number,
+    type: RequestType,
+    message: Uint8Array,
+    routingTable: Uint8Array | undefined,
+  ): Uint8Array {
+    const { clientId, groupId } = this.#options.core;
+    return encodeClientRequest(
+      clientRequestToWire({
+        ...{ clientId, serverId, groupId, callId, type, message, routingTable },
+        toLeader: false,
+        repliedCallIds: [],
+        timeoutMs: 0,
+        slidingWindowEntry: undefined,
+        spanContext: undefined,
+      }),
+    );
+  }
+
+  #addressOf(serverId: RaftPeerId): string {
+    const { core, peers } = this.#options;
+    const known = [...core.connections.peers, ...peers].filter(({ id }) => id === serverId);
+    const address = known.find((peer) => peer.dataStreamAddress !== '')?.dataStreamAddress;
+    if (address !== undefined) return address;
+    throw new InvalidArgumentError(
+      known.length === 0
+        ? `${serverId} is not a member of ${core.groupId}`
+        : `${serverId} has no data stream address: set dataStreamAddress in the client's group`,
+    );
+  }
+
+  #channelTo(serverId: RaftPeerId): StreamChannel {
+    const address = this.#addressOf(serverId);
+    const name = `${address} ${serverId}`;
+    const channel =
+      this.#channels.get(name) ?? new StreamChannel(serverId, address, this.#environment);
+    this.#channels.set(name, channel);
+    return channel;
+  }
+}
+
+/** The server does not lead, or cannot be reached. */
+function isMisdirected(error: unknown): boolean {
+  if (error instanceof NotLeaderException) return true;
+  // Only failures that arose here have a cause.
+  return error instanceof Error && error.cause instanceof RaftIOException;
+}
+
+function isLeaderless(error: unknown): boolean {
+  const types = [LeaderNotReadyException, ReadIndexException, ReadException];
+  return types.some((type) => error instanceof type);
+}

@@ -1,0 +1,153 @@
+import { messageOf } from '../../common/errors.js';
+import type { Runtime, Timer } from '../../common/runtime.js';
+import {
+  AlreadyClosedException,
+  RaftIOException,
+  TimeoutIOException,
+} from '../../protocol/exceptions.js';
+import type { RaftPeerId } from '../../protocol/ids.js';
+import { streamKey } from './packet-codec.js';
+import type { SenderSettings } from './settings.js';
+import type { DataStreamTransport, Packet, PacketConnection, PacketHead } from './types.js';
+import { NEVER, Watchdog } from './watchdog.js';
+
+/** What channels of one client or server have in common. */
+export interface ChannelEnvironment {
+  readonly transport: Pick<DataStreamTransport, 'connect'>;
+  readonly settings: SenderSettings;
+  readonly runtime: Runtime;
+}
+
+/** A stream that waits for replies on a channel. */
+export interface ReplyReceiver {
+  /** The receiver owns one reference. */
+  onReply(packet: Packet): void;
+  /** The receiver is detached already. */
+  onLost(error: Error): void;
+}
+
+/**
+ * The connection to one data stream server, shared by any number of streams (spec: wire-netty B2,
+ * B11). It connects on first use, and again after a loss: at once for a new stream, otherwise as
+ * the reconnect policy says. A stream never outlives its connection.
+ */
+export class StreamChannel {
+  readonly serverId: RaftPeerId;
+  readonly environment: ChannelEnvironment;
+  readonly #address: string;
+  readonly #receivers = new Map<string, ReplyReceiver>();
+  readonly #stall: Watchdog;
+  #connection: PacketConnection | undefined;
+  #unwritten = 0;
+  #progressMs = 0;
+  #failures = 0;
+  #reconnect: Timer | undefined;
+  #closed: Promise<void> | undefined;
+  #onClosed: (() => void) | undefined;
+
+  constructor(serverId: RaftPeerId, address: string, environment: ChannelEnvironment) {
+    this.serverId = serverId;
+    this.#address = address;
+    this.environment = environment;
+    // As long as the reply to a CLOSE may take, since the server may not read during its fsync.
+    const limitMs = 2 * environment.settings.requestTimeoutMs;
+    this.#stall = new Watchdog(
+      environment.runtime,
+      () => (this.#unwritten > 0 ? this.#progressMs + limitMs : NEVER),
+      () => this.#connection?.destroy(new TimeoutIOException(`no progress for ${limitMs} ms`)),
+    );
+  }
+
+  get streamCount(): number {
+    return this.#receivers.size;
+  }
+
+  /** When a packet was last sent or received. */
+  get lastUsedMs(): number {
+    return this.#progressMs;
+  }
+
+  /** Throws AlreadyClosedException. */
+  attach(key: string, receiver: ReplyReceiver): void {
+    if (this.#closed !== undefined) throw new AlreadyClosedException('data streams are closed');
+    this.#receivers.set(key, receiver);
+    if (this.#connection === undefined) this.#connect();
+  }
+
+  detach(key: string, receiver: ReplyReceiver): void {
+    if (this.#receivers.get(key) === receiver) this.#receivers.delete(key);
+  }
+
+  /** As `PacketConnection.send`. Without a connection the packet is dropped. */
+  send(head: PacketHead, data: readonly Uint8Array[], onWritten: () => void): void {
+    const { clock, timers } = this.environment.runtime;
+    if (this.#connection === undefined) {
+      timers.enqueue(onWritten);
+      return;
+    }
+    if (this.#unwritten++ === 0) this.#progressMs = clock.nowMs();
+    this.#stall.arm();
+    this.#connection.send(head, data, () => {
+      this.#unwritten--;
+      this.#progressMs = clock.nowMs();
+      onWritten();
+    });
+  }
+
+  /** Sends what is queued and closes; attached streams fail. Resolves when the socket is gone. */
+  close(): Promise<void> {
+    this.#closed ??= new Promise((resolve) => {
+      this.#reconnect?.cancel();
+      this.#onClosed = resolve;
+      if (this.#connection === undefined) resolve();
+      else this.#connection.close();
+    });
+    return this.#closed;
+  }
+
+  #connect(): void {
+    const { transport, settings } = this.environment;
+    this.#reconnect?.cancel();
+    const { packetBytesMax } = settings;
+    this.#connection = transport.connect(
+      { address: this.#address, packetBytesMax },
+      { onPacket: (packet) => this.#onPacket(packet), onClose: (error) => this.#onClose(error) },
+    );
+  }
+
+  #onPacket(packet: Packet): void {
+    // Only a reply proves a connection: a TLS 1.3 server refuses a client after the handshake.
+    this.#failures = 0;
+    this.#progressMs = this.environment.runtime.clock.nowMs();
+    const receiver = this.#receivers.get(streamKey(packet.head));
+    if (receiver === undefined) packet.release();
+    else receiver.onReply(packet);
+  }
+
+  #onClose(cause: Error | undefined): void {
+    this.#connection = undefined;
+    this.#stall.cancel();
+    const reason = cause === undefined ? 'it was closed' : messageOf(cause);
+    const text = `the data stream connection to ${this.#address} failed: ${reason}`;
+    const error = new RaftIOException(text, { cause });
+    const receivers = [...this.#receivers.values()];
+    this.#receivers.clear();
+    if (this.#closed === undefined) this.#scheduleReconnect(error);
+    for (const receiver of receivers) receiver.onLost(error);
+    this.#onClosed?.();
+  }
+
+  #scheduleReconnect(cause: Error): void {
+    const { settings, runtime } = this.environment;
+    const attemptCount = ++this.#failures;
+    const { shouldRetry, sleepMs } = settings.reconnectPolicy.handle({
+      attemptCount,
+      causeCount: attemptCount,
+      cause,
+      requestKind: 'DATA_STREAM',
+      elapsedMs: runtime.clock.nowMs() - this.#progressMs,
+    });
+    if (shouldRetry)
+      this.#reconnect = runtime.timers.schedule(sleepMs, () => this.#connect(), true);
+  }
+}

@@ -1,0 +1,150 @@
+import { messageOf } from '../../../common/errors.js';
+import type { Logger } from '../../../common/logger.js';
+import { canShareSockets } from '../../threads/accepting.js';
+import type { TlsOptions } from '../../transport.js';
+import { SocketTransport, type SocketTransportOptions } from '../socket-transport.js';
+import type {
+  AcceptHandler,
+  ConnectOptions,
+  ListenOptions,
+  OwnedStreamTransport,
+  PacketConnection,
+  PacketListener,
+  PacketServer,
+} from '../types.js';
+import { StreamThread, type ThreadListener } from './stream-thread.js';
+
+export interface ThreadTransportOptions extends SocketTransportOptions {
+  /** For outgoing connections; 0 serves them in the calling thread. */
+  readonly clientThreads: number;
+  /** For accepted connections; 0 serves them in the calling thread. */
+  readonly serverThreads: number;
+  /** Share the client threads with other transports that ask for as many. */
+  readonly isShared: boolean;
+}
+
+/** Up to `size` threads, started as connections need them. */
+class ClientThreads {
+  users = 0;
+  readonly size: number;
+  #threads: StreamThread[] = [];
+
+  constructor(size: number) {
+    this.size = size;
+  }
+
+  leastBusy(logger: Logger): StreamThread {
+    this.#threads = this.#threads.filter(({ isAlive }) => isAlive);
+    const [best] = this.#threads.toSorted((a, b) => a.connectionCount - b.connectionCount);
+    const isFull = this.#threads.length >= this.size;
+    if (best !== undefined && (isFull || best.connectionCount === 0)) return best;
+    const thread = new StreamThread(`kontiki-stream-client-${this.#threads.length}`, logger);
+    this.#threads.push(thread);
+    return thread;
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all(this.#threads.splice(0).map((thread) => thread.stop()));
+  }
+}
+
+const sharedGroups = new Map<number, ClientThreads>();
+let lastOwner = 0;
+
+/**
+ * Data streams whose sockets and TLS run in worker threads. It pays when encryption keeps the main
+ * thread busy and there are cores to spare.
+ */
+export class ThreadTransport implements OwnedStreamTransport {
+  readonly #options: ThreadTransportOptions;
+  readonly #owner = ++lastOwner;
+  readonly #inline: SocketTransport;
+  readonly #clients: ClientThreads;
+  readonly #serverThreads: StreamThread[] = [];
+  /** The threads that know this transport's certificates. */
+  readonly #joined = new Set<StreamThread>();
+  #tls: TlsOptions | undefined;
+
+  constructor(options: ThreadTransportOptions) {
+    this.#options = options;
+    this.#tls = options.tls;
+    this.#inline = new SocketTransport(options);
+    const { clientThreads: size, isShared } = options;
+    this.#clients = (isShared ? sharedGroups.get(size) : undefined) ?? new ClientThreads(size);
+    if (isShared) sharedGroups.set(size, this.#clients);
+    this.#clients.users++;
+  }
+
+  connect(options: ConnectOptions, listener: PacketListener): PacketConnection {
+    if (this.#clients.size === 0) return this.#inline.connect(options, listener);
+    let thread: StreamThread;
+    try {
+      thread = this.#clients.leastBusy(this.#options.logger);
+    } catch (error) {
+      const text = `cannot start a data stream thread, using the main one: ${messageOf(error)}`;
+      this.#options.logger.log('warn', text);
+      return this.#inline.connect(options, listener);
+    }
+    return this.#join(thread).connect(this.#owner, options, listener);
+  }
+
+  async listen(options: ListenOptions, accept: AcceptHandler): Promise<PacketServer> {
+    const { serverThreads, logger } = this.#options;
+    if (serverThreads === 0) return this.#inline.listen(options, accept);
+    const count = canShareSockets() ? serverThreads : 1;
+    if (count < serverThreads) {
+      logger.log('warn', 'threads cannot share a port on this system: one serves data streams');
+    }
+    const share: ListenOptions = {
+      ...options,
+      memoryBytesMax: Math.max(options.memoryBytesMax / count, 2 * options.packetBytesMax),
+      connectionsMax: Math.ceil(options.connectionsMax / count),
+    };
+    const first = await this.#listenInThread(share, accept, undefined);
+    const listeners = [first];
+    const close = async (): Promise<void> => {
+      await Promise.all(listeners.map((listener) => listener.close()));
+    };
+    try {
+      const bound = { ...share, port: first.address.port };
+      while (listeners.length < count) {
+        listeners.push(await this.#listenInThread(bound, accept, first.descriptor));
+      }
+    } catch (error) {
+      await close();
+      throw error;
+    }
+    return { address: first.address, close };
+  }
+
+  updateTls(tls: TlsOptions): void {
+    this.#inline.updateTls(tls);
+    this.#tls = tls;
+    for (const thread of this.#joined) thread.post({ kind: 'tls', owner: this.#owner, tls });
+  }
+
+  async close(): Promise<void> {
+    for (const thread of this.#joined) thread.post({ kind: 'leave', owner: this.#owner });
+    this.#joined.clear();
+    const stops = this.#serverThreads.splice(0).map((thread) => thread.stop());
+    if (--this.#clients.users === 0) stops.push(this.#clients.stop());
+    await Promise.all([...stops, this.#inline.close()]);
+  }
+
+  #listenInThread(
+    options: ListenOptions,
+    accept: AcceptHandler,
+    copyOf: number | undefined,
+  ): Promise<ThreadListener> {
+    const name = `kontiki-stream-server-${this.#serverThreads.length}`;
+    const thread = new StreamThread(name, this.#options.logger);
+    this.#serverThreads.push(thread);
+    return this.#join(thread).listen(this.#owner, options, accept, copyOf);
+  }
+
+  #join(thread: StreamThread): StreamThread {
+    if (!this.#joined.has(thread)) thread.post({ kind: 'tls', owner: this.#owner, tls: this.#tls });
+    this.#joined.add(thread);
+    return thread;
+  }
+}
