@@ -14,6 +14,7 @@
 export type { Authorize } from './access/access-control.js';
 export type { DataStreamResolver } from './datastream/types.js';
 export { Division, type LifeCycleState } from './division/division.js';
+export type { FollowerIndices } from './division/follower-indices.js';
 export type { BoundAddress, TlsSlots } from './listeners.js';
 export { RaftServer } from './raft-server.js';
 export type { RaftServerOptions } from './raft-server-options.js';

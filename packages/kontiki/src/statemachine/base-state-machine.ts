@@ -25,6 +25,8 @@ export interface BaseStateMachineOptions {
   /** Default: the local file system. */
   readonly fs?: VirtualFileSystem;
   readonly logger?: Logger;
+  /** Runs asynchronous applies one at a time, in log order. Default: false, so they overlap. */
+  readonly sequentialApplies?: boolean;
 }
 
 /**
@@ -36,6 +38,7 @@ export interface BaseStateMachineOptions {
  * methods of StateMachineEvents; if you override one that is defined here, call `super`.
  */
 export abstract class BaseStateMachine implements StateMachine, StateMachineEvents {
+  readonly sequentialApplies: boolean;
   protected readonly fs: VirtualFileSystem;
   protected readonly logger: Logger;
   #lastApplied: TermIndex = INITIAL_TERM_INDEX;
@@ -45,6 +48,7 @@ export abstract class BaseStateMachine implements StateMachine, StateMachineEven
   #snapshots: SimpleSnapshotStorage | undefined;
 
   constructor(options: BaseStateMachineOptions = {}) {
+    this.sequentialApplies = options.sequentialApplies ?? false;
     this.fs = options.fs ?? nodeFileSystem();
     this.logger = options.logger ?? NULL_LOGGER;
   }

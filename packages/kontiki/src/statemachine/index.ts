@@ -5,6 +5,9 @@ export {
   StateMachineNotInitializedError,
   StateMachineUnresponsiveError,
 } from './errors.js';
+export { logDataOf } from './log-data.js';
+export { type MultiFileSnapshot, MultiFileSnapshotStorage } from './multi-file-snapshot-storage.js';
+export { MultiFileStateMachine } from './multi-file-state-machine.js';
 export {
   parseSnapshotFileName,
   SimpleSnapshotStorage,
@@ -16,4 +19,9 @@ export type {
   DataStreamSource,
   StateMachineStreamApi,
 } from './stream-api.js';
+export type {
+  NamedSnapshotFile,
+  SnapshotFileSource,
+  SnapshotFileSources,
+} from './snapshot-directory.js';
 export type * from './types.js';

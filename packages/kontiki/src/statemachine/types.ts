@@ -191,6 +191,12 @@ export interface StateMachine {
     context: TransactionContext,
   ): Promise<Uint8Array | undefined> | Uint8Array | undefined;
 
+  /**
+   * When true, the server waits for each `applyTransaction` promise to settle before it passes on
+   * the next entry. By default asynchronous applies overlap. Queries may run meanwhile either way.
+   */
+  readonly sequentialApplies?: boolean | undefined;
+
   /** Present when the state machine stores data outside the log. */
   readonly dataApi?: StateMachineDataApi | undefined;
   /** Present when the machine takes data streams. */

@@ -152,8 +152,13 @@ function* causesOf(thrown: unknown): Generator<unknown> {
 }
 
 /** Whether the error or one of its causes is a StorageCorruptedError. */
-export function isDamage(thrown: unknown): boolean {
+export function isCorruption(thrown: unknown): boolean {
   return [...causesOf(thrown)].some((error) => error instanceof StorageCorruptedError);
+}
+
+/** @deprecated Use {@link isCorruption}. */
+export function isDamage(thrown: unknown): boolean {
+  return isCorruption(thrown);
 }
 
 /** Whether the process ran out of file descriptors or memory, so that a retry may succeed. */

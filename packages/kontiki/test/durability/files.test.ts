@@ -7,6 +7,7 @@ import type { RaftConfiguration } from '#src/protocol/configuration.js';
 import { createPeer } from '#src/protocol/peer.js';
 import { nodeFileSystem, nodeRuntime } from '#src/runtime/index.js';
 import { copyStorage } from '#src/server/offline/backup.js';
+import { MultiFileSnapshotStorage } from '#src/statemachine/multi-file-snapshot-storage.js';
 import { SimpleSnapshotStorage } from '#src/statemachine/simple-snapshot-storage.js';
 import {
   IncomingSnapshot,
@@ -136,4 +137,14 @@ test('a backup is synced', async (t) => {
   await storage.close();
   await copyStorage(storage.rootDirectory, join(ledger.folder, 'backup'), context);
   assertSynced();
+});
+
+test('a multi-file snapshot is synced, also when it replaces another', async (t) => {
+  const { storage, assertSynced } = await open(t);
+  const snapshots = new MultiFileSnapshotStorage(storage.stateMachineDirectory);
+  for (const name of ['a/b/c', 'd/e']) {
+    await snapshots.save({ term: 1, index: 3 }, [{ name, content: CONTENT }]);
+    assertSynced();
+  }
+  await storage.close();
 });

@@ -233,6 +233,7 @@ export class Updater {
     let count = 0;
     while (this.#called < this.#commitIndex && !this.#isHeld()) {
       if (this.#outstanding >= OUTSTANDING_MAX) return;
+      if (this.#outstanding > 0 && this.#machine.sequentialApplies === true) return;
       if (shouldCheckClock(count++) && this.#hooks.nowMs() >= untilMs) {
         this.#yielding = true;
         this.#hooks.nextTick(() => {

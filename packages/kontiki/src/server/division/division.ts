@@ -50,6 +50,7 @@ import { diagnosticsOf } from './diagnostics.js';
 import type { DivisionContext } from './division-context.js';
 import { DivisionCore } from './division-core.js';
 import { type OpenedDivision, openDivision } from './division-open.js';
+import { type FollowerIndices, followerIndicesOf } from './follower-indices.js';
 import { readLog } from './read-log.js';
 
 /** The life cycle states of a division. */
@@ -224,6 +225,11 @@ export class Division {
   /** @internal */
   dropUnflushed(entry: LogEntry): void {
     this.#core?.dropUnflushed(entry);
+  }
+
+  /** The next and match index of every other member; empty unless this server is the leader. */
+  get followerIndices(): readonly FollowerIndices[] {
+    return this.#core === undefined ? [] : followerIndicesOf(this.#core.parts);
   }
 
   get commitInfos(): readonly CommitInfo[] {

@@ -1,8 +1,13 @@
+import { basename } from 'node:path';
 import { messageOf } from '../../common/errors.js';
 import type { TermIndex } from '../../protocol/term-index.js';
 import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
 import { digestFile, MD5_SUFFIX, parseMd5Line } from '../../statemachine/md5.js';
 import { parseSnapshotFileName } from '../../statemachine/simple-snapshot-storage.js';
+import {
+  listSnapshotDirectory,
+  parseSnapshotDirectoryName,
+} from '../../statemachine/snapshot-directory.js';
 import { joinPath } from '../../storage/paths.js';
 
 /** A snapshot file in the state machine's directory (spec: storage 10.1). */
@@ -48,9 +53,13 @@ export async function inspectSnapshots(
   if (!(await fs.exists(directory))) return [];
   const reports: SnapshotReport[] = [];
   for (const { name, isDirectory } of await fs.list(directory)) {
-    const termIndex = isDirectory ? undefined : parseSnapshotFileName(name);
+    const termIndex = isDirectory ? parseSnapshotDirectoryName(name) : parseSnapshotFileName(name);
     if (termIndex === undefined) continue;
     const path = joinPath(directory, name);
+    if (isDirectory) {
+      reports.push({ name, termIndex, ...(await inspectDirectory(fs, path, onProblem)) });
+      continue;
+    }
     try {
       const report = await inspectSnapshot(fs, directory, name, termIndex);
       if (report.digest === 'differs') onProblem(`${path} does not match its MD5 file`);
@@ -63,4 +72,27 @@ export async function inspectSnapshots(
     }
   }
   return reports.sort((a, b) => a.termIndex.index - b.termIndex.index);
+}
+
+/** Verifies every file of a multi-file snapshot. */
+async function inspectDirectory(
+  fs: VirtualFileSystem,
+  directory: string,
+  onProblem: (text: string) => void,
+): Promise<Pick<SnapshotReport, 'sizeBytes' | 'digest'>> {
+  const states = new Set<SnapshotReport['digest']>();
+  let sizeBytes = 0;
+  try {
+    for (const file of await listSnapshotDirectory(fs, directory)) {
+      const state = await digestState(fs, file.path, basename(file.path));
+      if (state === 'differs') onProblem(`${file.path} does not match its MD5 file`);
+      states.add(state);
+      sizeBytes += file.sizeBytes;
+    }
+  } catch (error) {
+    onProblem(`${directory} cannot be read: ${messageOf(error)}`);
+    states.add('differs');
+  }
+  if (states.has('differs')) return { sizeBytes, digest: 'differs' };
+  return { sizeBytes, digest: states.has('missing') ? 'missing' : 'matches' };
 }

@@ -6,6 +6,7 @@ import type { RaftConfiguration } from '../../protocol/configuration.js';
 import type { TermIndex } from '../../protocol/term-index.js';
 import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
 import { SimpleSnapshotStorage } from '../../statemachine/simple-snapshot-storage.js';
+import { parseSnapshotDirectoryName } from '../../statemachine/snapshot-directory.js';
 import { StorageUnavailableError } from '../../storage/errors.js';
 import { loadSegments } from '../../storage/log/load-segments.js';
 import { LogMeter } from '../../storage/log/log-meter.js';
@@ -164,7 +165,9 @@ class Inspection {
     const latest = await this.#attempt(() =>
       new SimpleSnapshotStorage(directory, { fs }).loadLatest(),
     );
-    const known = latest?.termIndex.index;
+    const multiFile = snapshots.findLast(({ name }) => parseSnapshotDirectoryName(name));
+    const indices = [latest, multiFile].flatMap((found) => found?.termIndex.index ?? []);
+    const known = indices.length === 0 ? undefined : Math.max(...indices);
     if (known === undefined && snapshots.length === 0 && startIndex > 0) {
       // A snapshot may still exist: a state machine can give its files any name.
       repairs.push(`the log begins at ${startIndex}: the state machine has to have a snapshot`);

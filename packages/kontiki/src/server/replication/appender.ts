@@ -16,7 +16,7 @@ import type {
 } from '../../rpc/ratis/server/append-entries-sender.js';
 import type { CallRoute, PeerStubs } from '../../rpc/ratis/server/peer-stubs.js';
 import { type RpcStatus, type StandIn, StatusCode } from '../../rpc/transport.js';
-import { isDamage } from '../../storage/errors.js';
+import { isCorruption } from '../../storage/errors.js';
 import type { RaftLog } from '../../storage/types.js';
 import type { PeerMeter } from '../telemetry/peer-meter.js';
 
@@ -218,7 +218,7 @@ export class Appender {
     if (this.#stopped) return;
     // The entries were purged meanwhile; the next offer says what the follower needs now.
     if (from < this.#hooks.log.startIndex) this.#pumpSoon();
-    else if (isDamage(error)) this.#hooks.logCorrupted(error);
+    else if (isCorruption(error)) this.#hooks.logCorrupted(error);
     else {
       // The disk or the state machine holding the data may recover. Heartbeats continue.
       this.#readAfterMs = this.#hooks.nowMs() + READ_PAUSE_MS;

@@ -33,6 +33,7 @@ export class MachineHost {
   #machine: StateMachine | undefined;
   #mounted: MountedDisk | undefined;
   #position: TermIndex = INITIAL_TERM_INDEX;
+  #lastApply: Promise<unknown> = Promise.resolve();
 
   constructor(environment: Environment, name: string, root: string) {
     this.#environment = environment;
@@ -163,6 +164,14 @@ export class MachineHost {
 
   /** Gives one entry to the machine. */
   begin(entry: RunEntry, own?: Transaction): Promise<Outcome> | Outcome {
+    if (this.machine.sequentialApplies !== true) return this.#begin(entry, own);
+    const end = this.#lastApply.then(() => this.#begin(entry, own));
+    // The caller gets any error through `end`.
+    this.#lastApply = end.catch(() => undefined);
+    return end;
+  }
+
+  #begin(entry: RunEntry, own: Transaction | undefined): Promise<Outcome> | Outcome {
     const { machine } = this;
     const { term, index } = entry.position;
     this.#position = entry.position;

@@ -13,7 +13,7 @@ import {
 import type { CallRoute, PeerStubs } from '../../../rpc/ratis/server/peer-stubs.js';
 import type { VirtualFileSystem } from '../../../runtime/index.js';
 import type { SnapshotInfo, StateMachine } from '../../../statemachine/types.js';
-import { isDamage } from '../../../storage/errors.js';
+import { isCorruption } from '../../../storage/errors.js';
 import type { RaftLog, RaftStorage } from '../../../storage/types.js';
 import { notifyStateMachine } from '../../apply/state-machine-events.js';
 import type { RetryCacheStore } from '../../retry-cache/retry-cache-store.js';
@@ -211,7 +211,7 @@ export class FollowerInstall {
         this.#active = undefined;
         if (error === undefined) this.#installed(index);
         else {
-          if (isDamage(error)) this.#snapshotCorrupted(index);
+          if (isCorruption(error)) this.#snapshotCorrupted(index);
           this.#failed(error);
         }
       },
