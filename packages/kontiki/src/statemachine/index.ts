@@ -15,13 +15,13 @@ export {
 } from './simple-snapshot-storage.js';
 export type { SnapshotContent } from './snapshot-content.js';
 export type {
-  DataStreamSink,
-  DataStreamSource,
-  StateMachineStreamApi,
-} from './stream-api.js';
-export type {
   NamedSnapshotFile,
   SnapshotFileSource,
   SnapshotFileSources,
 } from './snapshot-directory.js';
+export type {
+  DataStreamSink,
+  DataStreamSource,
+  StateMachineStreamApi,
+} from './stream-api.js';
 export type * from './types.js';
