@@ -8,7 +8,7 @@ export function mix(a: number, b: number): number {
   return (hash ^ (hash >>> 15)) >>> 0;
 }
 
-/** Random choices that a seed repeats. */
+/** A pseudo-random generator: the same seed gives the same sequence. */
 export class SeededRandom implements Random {
   readonly #seed: number;
   #drawn = 0;
@@ -17,7 +17,7 @@ export class SeededRandom implements Random {
     this.#seed = seed >>> 0;
   }
 
-  /** At least 0, less than 1. */
+  /** A number from 0 (inclusive) to 1 (exclusive). */
   fraction(): number {
     return mix(this.#seed, this.#drawn++) / 0x1_0000_0000;
   }
@@ -32,12 +32,12 @@ export class SeededRandom implements Random {
     return bytes;
   }
 
-  /** A whole number from 0 on, less than `end`. */
+  /** An integer from 0 (inclusive) to `end` (exclusive). */
   below(end: number): number {
     return Math.floor(this.fraction() * end);
   }
 
-  /** True in `percent` of a hundred cases. */
+  /** Returns true with a probability of `percent` percent. */
   chance(percent: number): boolean {
     return this.below(100) < percent;
   }
@@ -46,7 +46,7 @@ export class SeededRandom implements Random {
     return min + this.fraction() * (max - min);
   }
 
-  /** The same elements in another order. */
+  /** The same elements in random order. */
   shuffle<T>(elements: readonly T[]): T[] {
     return elements
       .map((element) => ({ element, order: this.fraction() }))
@@ -54,7 +54,7 @@ export class SeededRandom implements Random {
       .map(({ element }) => element);
   }
 
-  /** One of them, or undefined when there are none. */
+  /** A random element, or undefined if there are none. */
   pick<T>(elements: readonly T[]): T | undefined {
     return elements[Math.floor(this.fraction() * elements.length)];
   }

@@ -2,8 +2,8 @@ import type { TlsOptions } from '../rpc/transport.js';
 import { type CertificateUsage, createCertificateAuthority } from '../runtime/certificates.js';
 
 /**
- * Makes an authority, and gives each who asks by name a certificate of it for this machine, for
- * mutual TLS.
+ * Creates a CA and returns a function that issues a named certificate for localhost, for mutual
+ * TLS.
  */
 export function createTlsIssuer(): (
   commonName: string,

@@ -2,9 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { KontikiError } from '../common/errors.js';
 
 /**
- * What a test waits for did not happen.
+ * A condition that a test waited for was not met in time.
  *
- * What to do: see what it waits for.
+ * What to do: check the condition named in the message.
  */
 export class ConditionTimeoutError extends KontikiError {
   readonly code = 'KONTIKI_CONDITION_TIMEOUT';
@@ -12,14 +12,14 @@ export class ConditionTimeoutError extends KontikiError {
 
 const POLL_MS = 5;
 /**
- * How long tests wait for something when they are not told: a machine that is very busy needs it,
- * and one that is not never waits so long for what comes true.
+ * The default timeout of waits in tests. It is generous for very busy machines, and costs nothing
+ * when the condition is met.
  */
 export const WAIT_MS = 60_000;
 
 /**
- * Waits until `condition` gives something other than undefined or false, and gives that. Rejects
- * with ConditionTimeoutError, and with what the condition throws.
+ * Polls `condition` until it returns something other than undefined or false, and resolves with
+ * that value. Rejects with ConditionTimeoutError, or with the error that the condition throws.
  */
 export async function eventually<T>(
   what: string | (() => string),

@@ -1,8 +1,8 @@
-/** A place that a test closes and opens; who comes to it while it is closed waits. */
+/** A barrier that a test closes and opens. Callers of `pass` wait while it is closed. */
 export class Gate {
   #closed: Promise<void> | undefined;
   #open: () => void = () => undefined;
-  /** How many came, also while it was open. */
+  /** The number of calls to `pass`, including those while the gate was open. */
   passes = 0;
 
   close(): void {
@@ -11,13 +11,13 @@ export class Gate {
     });
   }
 
-  /** Lets go who waits, and those who come. */
+  /** Releases waiting callers and lets future ones through. */
   open(): void {
     this.#open();
     this.#closed = undefined;
   }
 
-  /** Undefined while it is open, else a promise that is fulfilled when it opens. */
+  /** Undefined if the gate is open, otherwise a promise that resolves when it opens. */
   pass(): Promise<void> | undefined {
     this.passes++;
     return this.#closed;

@@ -1,6 +1,6 @@
 /**
- * For tests and measurements: clusters in one process and in processes of their own, certificates,
- * and the parts that the benchmarks measure by themselves.
+ * Tools for tests and benchmarks: in-process and multi-process clusters, certificates, and the
+ * components that the benchmarks measure in isolation.
  *
  * @module kontiki/testing
  */

@@ -6,10 +6,10 @@ import type { ServersWithRoles } from './cluster/leadership.js';
 import { ConditionTimeoutError, eventually, WAIT_MS } from './eventually.js';
 import { bytes } from './recording-state-machine.js';
 
-/** The content of a write, or its text. */
+/** The content of a write, as bytes or text. */
 export type Content = Uint8Array | string;
 
-/** Entries that hold writes, with their content. */
+/** A log entry that holds a write, with its content. */
 export interface WriteEntry {
   readonly term: number;
   readonly index: number;
@@ -39,7 +39,7 @@ export async function countEntries(division: Division): Promise<EntryCounts> {
   };
 }
 
-/** Whether a log has writes of these contents, in this order, with others between them or not. */
+/** Whether a log has writes with these contents, in this order but not necessarily adjacent. */
 export async function logContains(
   division: Division,
   contents: readonly Content[],
@@ -76,8 +76,8 @@ export async function assertOnMajority(
 }
 
 /**
- * Waits until the writes in a log are just these, in order, with terms from `minTerm` on that do
- * not fall, and indices that rise. Rejects with ClusterAssertionError that says what is there.
+ * Waits until a log has exactly these writes, in order, with increasing indices and non-decreasing
+ * terms of at least `minTerm`. Rejects with a ClusterAssertionError that lists the actual writes.
  */
 export async function assertWrites(
   division: Division,
@@ -92,9 +92,9 @@ export async function assertWrites(
 }
 
 /**
- * Waits until two logs have the same entries, as far as both reach back, and the same last one: a
- * leader adds entries of its own at any time. Rejects with ClusterAssertionError that names the
- * first difference.
+ * Waits until two logs have the same last entry and match as far back as both reach. It has to wait
+ * because a leader may append its own entries at any time. Rejects with a ClusterAssertionError
+ * that names the first difference.
  */
 export async function assertSameLog(
   a: Division,
@@ -107,7 +107,9 @@ export async function assertSameLog(
   });
 }
 
-/** Waits until there is no problem. Rejects with ClusterAssertionError that tells the last one. */
+/**
+ * Waits until no problem is reported. Rejects with a ClusterAssertionError for the last problem.
+ */
 async function withoutProblem(
   what: string,
   timeoutMs: number,

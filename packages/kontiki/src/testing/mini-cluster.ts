@@ -17,23 +17,23 @@ import { eventually, WAIT_MS } from './eventually.js';
 export type { MiniClusterOptions } from './cluster/options.js';
 
 /**
- * Several servers in one process, with storage in a temporary folder. A test writes to them, stops,
- * kills and restarts them, disturbs their messages and disks, and waits for what is to come of it.
+ * Runs several servers in one process, with storage in a temporary directory. A test can write to
+ * them, stop, kill and restart them, inject network and disk faults, and wait for the results.
  */
 export class MiniCluster extends ServersWithRoles {
-  /** Changes of members. */
+  /** Changes the membership of the first group. */
   readonly members = new Members(this, (group, peers) => this.setMembers(group, peers));
   readonly #clientId = ClientId.of(this.runtime.random.bytes(16));
   #nextCallId = 1;
 
-  /** Makes a cluster whose servers are not started. */
+  /** Creates a cluster without starting its servers. */
   static async create(options: MiniClusterOptions): Promise<MiniCluster> {
     const cluster = new MiniCluster(options, await ServerSet.makeDirectory());
     await cluster.prepare();
     return cluster;
   }
 
-  /** Starts all servers. When one does not start, none is left. */
+  /** Creates a cluster and starts all servers. If one fails to start, all are closed. */
   static async start(options: MiniClusterOptions): Promise<MiniCluster> {
     const cluster = await MiniCluster.create(options);
     try {
@@ -45,7 +45,7 @@ export class MiniCluster extends ServersWithRoles {
     return cluster;
   }
 
-  /** A request of the cluster's own client, a write unless the type says otherwise. */
+  /** Builds a request from the cluster's built-in client. The default type is a write. */
   request(
     message: Uint8Array,
     fields: Partial<RaftClientRequest> = {},
@@ -69,9 +69,8 @@ export class MiniCluster extends ServersWithRoles {
   }
 
   /**
-   * Sends a request over the network to the server that it names, once, without the retries of a
-   * client. Rejects with what the RPC fails with; refusals of the server
-   * are replies with an exception.
+   * Sends a request over the network to the server that it names, without retries. Rejects if the
+   * RPC fails; a request that the server refuses resolves with a reply that holds an exception.
    */
   send(request: RaftClientRequest, timeoutMs = WAIT_MS): Promise<RaftClientReply> {
     const peer = this.peer(request.serverId);
@@ -80,14 +79,16 @@ export class MiniCluster extends ServersWithRoles {
   }
 
   /**
-   * Writes at the leader, in process; when that loses its office meanwhile, at the next one, which
-   * knows the request again if it has it already.
+   * Submits a write to the leader, in process. If the leader steps down meanwhile, retries at the
+   * next leader, which deduplicates the request.
    */
   write(message: Uint8Array, fields: Partial<RaftClientRequest> = {}): Promise<RaftClientReply> {
     return this.#submitToLeader(this.request(message, fields));
   }
 
-  /** An admin request to one server, in process. Rejects with what ends the RPC. */
+  /**
+   * Submits an admin request to one server, in process. Rejects with the error that fails the RPC.
+   */
   async admin(
     serverId: RaftPeerId,
     operation: AdminOperation,
@@ -104,7 +105,7 @@ export class MiniCluster extends ServersWithRoles {
     });
   }
 
-  /** Asks the state machine of a server, or of the leader as `write` finds it, in process. */
+  /** Queries the given server, in process. Without an id, finds the leader as `write` does. */
   async read(message: Uint8Array, id?: RaftPeerId): Promise<RaftClientReply> {
     const type: RequestType = {
       kind: 'read',

@@ -3,11 +3,10 @@ import { BaseStateMachine } from '../statemachine/index.js';
 import type { TransactionContext } from '../statemachine/types.js';
 
 /**
- * A state machine for tests: keeps the texts that were written, in order, and answers with their
- * number.
+ * A state machine for tests that records the written strings in order and replies with their count.
  */
 export class RecordingStateMachine extends BaseStateMachine {
-  /** What was applied, oldest first. */
+  /** The applied strings, oldest first. */
   readonly applied: string[] = [];
   readonly positions: TermIndex[] = [];
 
@@ -26,12 +25,12 @@ export class RecordingStateMachine extends BaseStateMachine {
   }
 }
 
-/** UTF-8 bytes of a text. */
+/** Encodes a string as UTF-8. */
 export function bytes(value: string): Uint8Array {
   return new TextEncoder().encode(value);
 }
 
-/** The text of UTF-8 bytes; empty when there are none. */
+/** Decodes UTF-8 bytes; returns an empty string for undefined. */
 export function text(value: Uint8Array | undefined): string {
   return value === undefined ? '' : new TextDecoder().decode(value);
 }

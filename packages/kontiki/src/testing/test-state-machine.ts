@@ -10,7 +10,7 @@ import type { RaftStorage } from '../storage/types.js';
 import { Gate } from './gate.js';
 import { bytes, RecordingStateMachine, text } from './recording-state-machine.js';
 
-/** Methods of a state machine that a test can hold up, or have fail. */
+/** The state machine methods that a test can block or make fail. */
 export type MachineMethod =
   | 'initialize'
   | 'startTransaction'
@@ -28,26 +28,26 @@ export type MachineMethod =
 
 /** Options of TestStateMachine. */
 export interface TestStateMachineOptions extends BaseStateMachineOptions {
-  /** Each write has data beside the log, the same for all. Default: none has. */
+  /** Attaches the same state machine data to every write. Default: false. */
   readonly data?: boolean;
 }
 
 const DATA = bytes('beside the log');
 
 /**
- * A state machine for tests of servers: it keeps the texts that were written
- * and takes snapshots of them, notes what is called, and a test can hold each of its methods up.
+ * A state machine for testing servers. It records the written strings, takes snapshots of them,
+ * records method calls, and lets a test block each method.
  */
 export class TestStateMachine extends RecordingStateMachine {
   /** Methods that were called, oldest first. */
   readonly calls: MachineMethod[] = [];
-  /** Texts of transactions that were cancelled. */
+  /** The contents of cancelled transactions. */
   readonly cancelled: string[] = [];
-  /** The last report of a slow follower, at the leader. */
+  /** The leader's last notification of a slow follower. */
   slowFollower: { readonly roleInfo: RoleInfo; readonly peer: RaftPeer } | undefined;
-  /** The last report of a long time without a leader. */
+  /** The last notification of an extended period without a leader. */
   extendedNoLeader: RoleInfo | undefined;
-  /** How often it was told that its server is a leader that is ready. */
+  /** How often the state machine was notified that its server is a ready leader. */
   leaderReadyCount = 0;
   readonly #gates = new Map<MachineMethod, Gate>();
   readonly #failures = new Map<MachineMethod, Error>();
@@ -58,7 +58,9 @@ export class TestStateMachine extends RecordingStateMachine {
     this.#hasData = options.data ?? false;
   }
 
-  /** Where a method waits before it does anything; an apply has done its work, its answer waits. */
+  /**
+   * The gate at which a method waits before it runs. An apply runs first and only its result waits.
+   */
   gate(method: MachineMethod): Gate {
     let gate = this.#gates.get(method);
     if (gate === undefined) {
@@ -68,7 +70,7 @@ export class TestStateMachine extends RecordingStateMachine {
     return gate;
   }
 
-  /** Closes the gate of a method, which counts from 0 then. */
+  /** Closes the gate of a method and resets its count to 0. */
   hold(method: MachineMethod): Gate {
     const gate = this.gate(method);
     gate.passes = 0;
@@ -76,13 +78,13 @@ export class TestStateMachine extends RecordingStateMachine {
     return gate;
   }
 
-  /** Has each call of a method throw an error, until it is given undefined. */
+  /** Makes every call of a method throw `error`. Pass undefined to stop. */
   fail(method: MachineMethod, error: Error | undefined): void {
     if (error === undefined) this.#failures.delete(method);
     else this.#failures.set(method, error);
   }
 
-  /** Opens all gates; a MiniCluster does that when it closes. */
+  /** Opens all gates. A MiniCluster calls this when it closes. */
   release(): void {
     for (const gate of this.#gates.values()) gate.open();
   }

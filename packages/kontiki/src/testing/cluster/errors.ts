@@ -1,9 +1,9 @@
 import { KontikiError } from '../../common/errors.js';
 
 /**
- * Two servers of a test's cluster lead in one term.
+ * Two servers of a test cluster are leader in the same term.
  *
- * What to do: report it, with the logs: this must never be.
+ * What to do: report it as a bug, with the logs. This must never happen.
  */
 export class MultipleLeadersError extends KontikiError {
   readonly code = 'KONTIKI_MULTIPLE_LEADERS';
@@ -18,9 +18,9 @@ export class MultipleLeadersError extends KontikiError {
 }
 
 /**
- * What a test says of its cluster is not so; the message says what is.
+ * An assertion about a test cluster failed; the message describes the actual state.
  *
- * What to do: look whether the test or the code is wrong.
+ * What to do: check whether the test or the code is wrong.
  */
 export class ClusterAssertionError extends KontikiError {
   readonly code = 'KONTIKI_CLUSTER_ASSERTION';

@@ -6,16 +6,16 @@ import { type Disturbance, together } from '../faults/disturbance.js';
 import { ClusterAssertionError, MultipleLeadersError } from './errors.js';
 import { ServerSet } from './server-set.js';
 
-/** How long one attempt at making a server the leader takes. */
+/** The time limit of one attempt to make a server the leader. */
 const ATTEMPT_MS = 3_000;
 
-/** A cluster by its roles: who leads, who follows, and how to change that. */
+/** Finds the leader and the followers of a cluster, and forces leader changes. */
 export class ServersWithRoles extends ServerSet {
   readonly #isolated = new Map<RaftPeerId, Disturbance>();
 
   /**
-   * The leader with the highest term, ready or not; undefined when none leads. Throws
-   * MultipleLeadersError when two lead in that term.
+   * The leader with the highest term, ready or not; undefined if there is no leader. Throws
+   * MultipleLeadersError if that term has two leaders.
    */
   leader(group = this.group): Division | undefined {
     const leaders = this.divisions(group).filter((division) => division.isLeader);
@@ -28,7 +28,7 @@ export class ServersWithRoles extends ServerSet {
     );
   }
 
-  /** How the servers of a group are, a line for each that runs; for messages of tests. */
+  /** The state of a group's running servers, one line each, for assertion messages. */
   describe(group = this.group): string {
     const lines = this.divisions(group).map((division) => {
       const { role, currentTerm, appliedIndex, commitIndex, lifeCycleState } = division;
@@ -42,24 +42,24 @@ export class ServersWithRoles extends ServerSet {
     return lines.length === 0 ? 'no server runs' : lines.join('\n');
   }
 
-  /** Whether a server runs and is the one that `leader` gives. */
+  /** Whether a server is running and is the one that `leader` returns. */
   isLeader(id: RaftPeerId, group = this.group): boolean {
     const leader = this.leader(group);
     return leader !== undefined && this.idOf(leader) === id;
   }
 
-  /** Divisions of running servers that follow. */
+  /** The divisions of running servers that are followers. */
   followers(group = this.group): Division[] {
     return this.divisions(group).filter(({ role }) => role === RaftPeerRole.FOLLOWER);
   }
 
-  /** Divisions of running servers that only listen. */
+  /** The divisions of running servers that are listeners. */
   listeners(group = this.group): Division[] {
     return this.divisions(group).filter(({ role }) => role === RaftPeerRole.LISTENER);
   }
 
   /**
-   * Waits for a leader that is ready, with the highest term of all. Rejects with
+   * Waits for a ready leader that has the highest term of all servers. Rejects with
    * ConditionTimeoutError.
    */
   waitForLeader(group = this.group, timeoutMs = WAIT_MS): Promise<Division> {
@@ -74,7 +74,7 @@ export class ServersWithRoles extends ServerSet {
     );
   }
 
-  /** The same, for a leader other than a server. */
+  /** Like `waitForLeader`, but waits for a leader other than the given server. */
   waitForOtherLeader(than: RaftPeerId, group = this.group, timeoutMs = WAIT_MS): Promise<Division> {
     return eventually(
       () => `${group.groupId} has another leader than ${than}\n${this.describe(group)}`,
@@ -87,9 +87,8 @@ export class ServersWithRoles extends ServerSet {
   }
 
   /**
-   * Waits until nobody leads, and then for so long that nobody comes to lead. Rejects with
-   * ConditionTimeoutError when the first does not come true, with ClusterAssertionError when the
-   * second does not.
+   * Waits until there is no leader, then checks that none is elected for `forMs`. Rejects with
+   * ConditionTimeoutError if a leader remains, and with ClusterAssertionError if one is elected.
    */
   async waitForNoLeader(forMs: number, group = this.group, timeoutMs = WAIT_MS): Promise<void> {
     const isNone = (): boolean => this.leader(group) === undefined;
@@ -106,7 +105,7 @@ export class ServersWithRoles extends ServerSet {
     );
   }
 
-  /** Waits until all running servers have applied as much as the leader has committed. */
+  /** Waits until all running servers have applied the leader's commit index. */
   async waitForAgreement(group = this.group, timeoutMs = WAIT_MS): Promise<number> {
     const leader = await this.waitForLeader(group, timeoutMs);
     return eventually(
@@ -120,8 +119,8 @@ export class ServersWithRoles extends ServerSet {
   }
 
   /**
-   * Has another server become leader: the present one is not heard until then, and still hears the
-   * others. Resolves with the new one.
+   * Forces a leader change: until a new leader is elected, the current one receives requests but
+   * its own are blocked. Resolves with the new leader.
    */
   async changeLeader(group = this.group, timeoutMs = WAIT_MS): Promise<Division> {
     const old = this.idOf(await this.waitForLeader(group, timeoutMs));
@@ -133,7 +132,7 @@ export class ServersWithRoles extends ServerSet {
     }
   }
 
-  /** Kills the leader as a crash would, and resolves with its name. */
+  /** Kills the leader as a crash would, and resolves with its id. */
   async killLeader(group = this.group): Promise<RaftPeerId> {
     const id = this.idOf(await this.waitForLeader(group));
     await this.killServer(id);
@@ -141,9 +140,9 @@ export class ServersWithRoles extends ServerSet {
   }
 
   /**
-   * Tries to make a server the leader: for a while the present one reaches nobody and nobody else
-   * can ask for votes. False when it did not succeed: a server whose log is behind is not elected,
-   * however often it asks, and one of low priority does not stay leader.
+   * Tries to make a server the leader, by briefly blocking the current leader's requests and the
+   * other servers' vote requests. Resolves with false on failure: a server whose log is behind is
+   * never elected, and one with a low priority does not stay leader.
    */
   async tryEnforceLeader(id: RaftPeerId, group = this.group): Promise<boolean> {
     const leader = await this.waitForLeader(group);
@@ -179,20 +178,23 @@ export class ServersWithRoles extends ServerSet {
     return this.division(id, group);
   }
 
-  /** Cuts all calls between a server and the others, until `rejoin`. Clients can still reach it. */
+  /**
+   * Fails all calls between a server and the other servers until `rejoin`. Clients can still reach
+   * the server.
+   */
   isolate(id: RaftPeerId): void {
     if (!this.#isolated.has(id)) this.#isolated.set(id, this.isolated(id));
   }
 
-  /** Ends what `isolate` began. */
+  /** Reconnects a server after `isolate`. */
   rejoin(id: RaftPeerId): void {
     this.#isolated.get(id)?.end();
     this.#isolated.delete(id);
   }
 
   /**
-   * Cuts all calls between servers of different sides. Sides can name clients' transports, too; who
-   * is on no side is not cut off from anybody.
+   * Fails all calls between servers on different sides. A side can also name client transports.
+   * Servers and clients that are on no side are unaffected.
    */
   partition(...sides: readonly (readonly string[])[]): Disturbance {
     return together(
@@ -203,12 +205,12 @@ export class ServersWithRoles extends ServerSet {
     );
   }
 
-  /** What a server asks of the others waits. Its answers do not. */
+  /** Blocks the requests that a server sends. Its replies are still delivered. */
   blockRequestsFrom(id: RaftPeerId): Disturbance {
     return this.links.hold({ from: id, phase: 'request' });
   }
 
-  /** What the others, and clients, ask of a server waits. */
+  /** Blocks the requests that other servers and clients send to a server. */
   blockRequestsTo(id: RaftPeerId): Disturbance {
     return this.links.hold({ to: id, phase: 'request' });
   }

@@ -5,18 +5,18 @@ import { type RaftPeer, RaftPeerRole } from '../../protocol/peer.js';
 import { eventually, WAIT_MS } from '../eventually.js';
 import type { ServersWithRoles } from './leadership.js';
 
-/** A change of members that is prepared, not made. */
+/** A membership change that has been prepared but not applied. */
 export interface PeerChanges {
   readonly peersInNewConf: readonly RaftPeer[];
   readonly addedPeers: readonly RaftPeer[];
   readonly removedPeers: readonly RaftPeer[];
 }
 
-/** Whom `prepareToRemove` chooses. */
+/** Options of `Members.prepareToRemove`. */
 export interface RemovePeersOptions {
-  /** The leader goes, too, as the first. Default: it stays. */
+  /** Removes the leader first. Default: false. */
   readonly leader?: boolean;
-  /** Who has to stay. */
+  /** Servers that must not be removed. */
   readonly excluded?: readonly RaftPeerId[];
 }
 
@@ -26,7 +26,7 @@ export interface WaitForMembersOptions {
   readonly timeoutMs?: number;
 }
 
-/** The members of the first group of a cluster, and how to change them. */
+/** Inspects and changes the membership of a cluster's first group. */
 export class Members {
   readonly #cluster: ServersWithRoles;
   readonly #setMembers: (group: RaftGroup, peers: readonly RaftPeer[]) => void;
@@ -41,8 +41,8 @@ export class Members {
   }
 
   /**
-   * Prepares an addition: starts new servers, which wait to be added, unless `start` is false. The
-   * change is made by `set(changes.peersInNewConf)`.
+   * Prepares to add servers and, unless `start` is false, starts them without a configuration.
+   * Apply the change with `set(changes.peersInNewConf)`.
    */
   async prepareToAdd(count: number, { start = true } = {}): Promise<PeerChanges> {
     const addedPeers: RaftPeer[] = [];
@@ -54,8 +54,9 @@ export class Members {
   }
 
   /**
-   * Chooses whom to remove: the leader if asked, then others in order. Throws InvalidArgumentError
-   * when too few are left to choose from. The change is made by `set(changes.peersInNewConf)`.
+   * Chooses servers to remove: the leader if requested, then others in order. Throws
+   * InvalidArgumentError if there are too few candidates. Apply the change with
+   * `set(changes.peersInNewConf)`.
    */
   async prepareToRemove(
     count: number,
@@ -74,8 +75,8 @@ export class Members {
   }
 
   /**
-   * Changes the members through a client, who follows the leader; peers whose start-up role is to
-   * listen become listeners. Rejects with what the client rejects with.
+   * Sets the configuration through a client, which follows leader changes. Peers whose startup role
+   * is listener become listeners. Rejects with the client's error.
    */
   async set(peers: readonly RaftPeer[]): Promise<void> {
     const { group } = this.#cluster;
@@ -89,8 +90,8 @@ export class Members {
   }
 
   /**
-   * Reaches the given members in steps none of which adds a majority of strangers, which servers
-   * refuse: first the new ones in small numbers, then the removal of the others at once.
+   * Moves to the given membership in steps, because servers refuse a change that adds a majority of
+   * new members. Adds the new members a few at a time, then removes the others in one step.
    */
   async setInSteps(target: readonly RaftPeer[]): Promise<void> {
     for (;;) {
@@ -103,10 +104,10 @@ export class Members {
   }
 
   /**
-   * Waits until a leader and all running members know these voters, and these listeners if any, by
-   * a configuration that is no longer open, and running servers that have left know that, or have
-   * closed; not so listeners that have left, which may never hear of it.
-   * Rejects with ConditionTimeoutError.
+   * Waits until a leader and all running members have a stable configuration with these voters (and
+   * these listeners, if given), and running servers that were removed have learned of it or closed.
+   * Removed listeners are ignored, since they may never be notified. Rejects with
+   * ConditionTimeoutError.
    */
   async waitFor(
     voters: readonly (RaftPeer | RaftPeerId)[],
@@ -121,7 +122,7 @@ export class Members {
         this.#cluster.divisions().every((division) => {
           if (division.lifeCycleState === 'CLOSED') return true;
           const id = this.#cluster.idOf(division);
-          // A listener that has left asks nobody, so nobody tells it.
+          // A removed listener sends no requests, so it never learns of its removal.
           if (!ids.includes(id) && division.role === RaftPeerRole.LISTENER) return true;
           const conf = division.configuration;
           if (conf === undefined || conf.old !== undefined) return false;
@@ -133,7 +134,7 @@ export class Members {
     );
   }
 
-  /** The members, with priority 2 for one and 1 for the others. */
+  /** The members, with priority 2 for `leaderId` and 1 for the others. */
   withPriority(leaderId: RaftPeerId): RaftPeer[] {
     return this.#cluster.peers.map((peer) => ({ ...peer, priority: peer.id === leaderId ? 2 : 1 }));
   }

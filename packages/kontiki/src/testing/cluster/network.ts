@@ -33,7 +33,7 @@ export class ClusterNetwork {
     this.#issue = options.tls === true ? createTlsIssuer() : undefined;
   }
 
-  /** New peers, from `n<first>` on. */
+  /** Creates peers with ids starting at `n<first>`. */
   async createPeers(first: number, count: number, listeners = 0): Promise<RaftPeer[]> {
     const ids = Array.from({ length: count }, (_, i) => `n${first + i}`);
     const ports = this.#options.dataStreams
@@ -55,7 +55,7 @@ export class ClusterNetwork {
     });
   }
 
-  /** An address that a server has not had before. */
+  /** Creates an address that the server has not used before. */
   async createAddress(id: RaftPeerId): Promise<string> {
     const [port] =
       this.#options.rpc === 'grpc' ? await findFreePorts(1) : [MEMORY_PORT_MIN + ++this.#moves];
@@ -64,7 +64,7 @@ export class ClusterNetwork {
     return address;
   }
 
-  /** A transport of its own for a server or client, which links know by `name`. */
+  /** Creates a separate transport for a server or client; link filters refer to it by `name`. */
   transport(name: string): RpcTransport {
     const inner =
       this.#options.rpc === 'grpc'

@@ -5,13 +5,13 @@ import type { RpcTransport } from '../../rpc/transport.js';
 import type { VirtualFileSystem } from '../../runtime/index.js';
 import type { StateMachine } from '../../statemachine/types.js';
 
-/** What a state machine of a cluster may be made with. */
+/** What a cluster passes to its state machine factory. */
 export interface MachineContext {
-  /** The disk of its server, which a test can disturb: `super({ fs: fileSystem })`. */
+  /** The server's disk, with fault injection. Use it as `super({ fs: fileSystem })`. */
   readonly fileSystem: VirtualFileSystem;
 }
 
-/** Makes the state machine of a server in a group; asked at each start. */
+/** Creates a server's state machine for a group. Called on every start. */
 export type MachineFactory = (
   serverId: RaftPeerId,
   groupId: RaftGroupId,
@@ -22,22 +22,19 @@ export type MachineFactory = (
 export interface MiniClusterOptions {
   /** Number of servers: n0, n1 ... Default 3. */
   readonly servers?: number;
-  /** Number of listeners, whose names go on behind those of the servers. Default 0. */
+  /** Number of listeners; their ids continue after those of the servers. Default 0. */
   readonly listeners?: number;
-  /** Number of groups that all servers serve. Default 1. */
+  /** Number of groups, each hosted by all servers. Default 1. */
   readonly groups?: number;
   readonly stateMachine: MachineFactory;
-  /** Configuration of all servers, by key. */
+  /** Settings for all servers. */
   readonly options?: RaftOptions;
   readonly logger?: Logger;
-  /**
-   * How messages travel: from memory to memory (the default), or over gRPC and real sockets of this
-   * machine.
-   */
+  /** The transport: in memory (the default), or gRPC over loopback sockets. */
   readonly rpc?: 'memory' | 'grpc';
-  /** Over gRPC: carries the messages of all servers and clients. Default: a transport for each. */
+  /** With gRPC: one transport shared by all servers and clients. Default: one transport each. */
   readonly transport?: RpcTransport;
-  /** Over gRPC: mutual TLS with certificates made for the cluster. Default: plain text. */
+  /** With gRPC: use mutual TLS with certificates generated for the cluster. Default: plaintext. */
   readonly tls?: boolean;
   /**
    * The servers accept data streams, which travel as `rpc` says. Of `links`, only cuts reach them,
@@ -47,20 +44,20 @@ export interface MiniClusterOptions {
   /** Priority of a server in elections. Default: 0 for all. */
   readonly priority?: (serverId: RaftPeerId) => number;
   /**
-   * What the disk of a server lies upon, asked at its first start. Default: Node's file system,
-   * where nothing is synced: the files outlive the servers anyway.
+   * The file system underneath a server's disk; called on the server's first start. Default: Node's
+   * file system without fsync, since the files outlive the servers anyway.
    */
   readonly fileSystem?: (serverId: RaftPeerId) => VirtualFileSystem | undefined;
 }
 
-/** Short time-outs that still bear a busy machine. */
+/** Short timeouts that still tolerate a busy machine. */
 export const DEFAULT_OPTIONS: RaftOptions = {
   'raft.server.rpc.timeout.min': 150,
   'raft.server.rpc.timeout.max': 300,
-  // A pause of this process that is longer costs leaders their office.
+  // A longer pause of this process makes leaders step down.
   'raft.server.leaderelection.leader.step-down.wait-time': 3000,
   'raft.server.rpc.request.timeout': 2000,
   'raft.server.staging.timeout': 3000,
-  // All servers stand still at once when this process does: nobody missed a heartbeat then.
+  // A pause of this process stalls all servers at once, so it must not count as missed heartbeats.
   'raft.server.sleep.deviation.threshold': 50,
 };

@@ -8,7 +8,7 @@ import { PeerConnection } from '../../rpc/ratis/client/peer-connection.js';
 import { replyFromWire } from '../../rpc/ratis/client/reply.js';
 import type { RpcTransport, TlsOptions } from '../../rpc/transport.js';
 
-/** Where a raw request goes. */
+/** The destination of a raw request. */
 export interface RawRequestOptions {
   readonly peer: RaftPeer;
   readonly transport: RpcTransport;
@@ -16,7 +16,7 @@ export interface RawRequestOptions {
   readonly timeoutMs: number;
 }
 
-/** Sends one request over a connection of its own, once; nothing is retried. */
+/** Sends one request over a new connection, without retries. */
 export async function sendRawRequest(
   request: RaftClientRequest,
   { peer, transport, tls, timeoutMs }: RawRequestOptions,

@@ -19,9 +19,9 @@ import { TestStateMachine } from '../test-state-machine.js';
 import { ClusterNetwork } from './network.js';
 import { DEFAULT_OPTIONS, type MiniClusterOptions } from './options.js';
 
-/** How a server starts again. */
+/** Options for restarting a server. */
 export interface RestartOptions {
-  /** It has lost its disk: it starts with nothing. Default: with what it had. */
+  /** Deletes the server's files first, as if it had lost its disk. Default: false. */
   readonly format?: boolean;
 }
 
@@ -30,13 +30,13 @@ function streamOptionsOf({ dataStreamAddress: address }: RaftPeer): RaftOptions 
   return { 'raft.datastream.type': 'NETTY', 'raft.netty.dataStream.port': port };
 }
 
-/** The servers of a cluster: how they start, stop, and are found. */
+/** Starts, stops and looks up the servers of a cluster. */
 export class ServerSet {
-  /** All files of the cluster; each server has a folder of its name in it. */
+  /** The cluster's root directory, with one subdirectory per server id. */
   readonly directory: string;
-  /** The servers that run. */
+  /** The running servers. */
   readonly servers = new Map<RaftPeerId, RaftServer>();
-  /** What happens to messages on their way. */
+  /** Injects network faults. */
   readonly links: Links;
   protected readonly runtime = nodeRuntime();
   readonly #options: MiniClusterOptions;
@@ -59,7 +59,7 @@ export class ServerSet {
     return mkdtemp(join(tmpdir(), 'kontiki-cluster-'));
   }
 
-  /** Makes the peers and groups; no server is started. */
+  /** Creates the peers and groups without starting any server. */
   protected async prepare(): Promise<void> {
     const { servers = 3, listeners = 0, groups = 1 } = this.#options;
     const peers = await this.#createPeers(servers + listeners, listeners);
@@ -69,7 +69,7 @@ export class ServerSet {
     );
   }
 
-  /** The groups, with their members as of the last change that the cluster's own methods made. */
+  /** The groups, with their members as of the last change made through this cluster's methods. */
   get groups(): readonly RaftGroup[] {
     return this.#groups;
   }
@@ -81,7 +81,7 @@ export class ServerSet {
     return first;
   }
 
-  /** Members of the first group; the servers, when the cluster was made without a group. */
+  /** The members of the first group, or all servers if the cluster has no group. */
   get peers(): readonly RaftPeer[] {
     return this.#groups[0]?.peers ?? this.#founders;
   }
@@ -97,29 +97,29 @@ export class ServerSet {
     return [...this.#known.keys()];
   }
 
-  /** A peer that is not started, behind all others in number: no server knows of it yet. */
+  /** Creates a peer with the next free id, without starting it or adding it to any group. */
   async createPeer(): Promise<RaftPeer> {
     const [peer] = await this.#createPeers(1);
     if (peer === undefined) throw new InvalidArgumentError('no peer was made');
     return peer;
   }
 
-  /** A server that knows no member of the groups: it waits until a leader adds it. */
+  /** Starts a new server with an empty configuration, which waits until a leader adds it. */
   async startNewServer(): Promise<RaftPeer> {
     const peer = await this.createPeer();
     await this.startServer(peer.id);
     return peer;
   }
 
-  /** Starts all members that do not run. */
+  /** Starts all members that are not running. */
   async startAll(): Promise<void> {
     const stopped = this.peers.filter(({ id }) => !this.servers.has(id));
     await Promise.all(stopped.map(({ id }) => this.startServer(id)));
   }
 
   /**
-   * Starts a server that does not run, with what its disk has. Rejects with what its start fails
-   * with, and with InvalidArgumentError when it runs.
+   * Starts a stopped server from its existing files. Rejects with the server's startup error, or
+   * with InvalidArgumentError if it is already running.
    */
   async startServer(id: RaftPeerId): Promise<RaftServer> {
     const peer = this.peer(id);
@@ -152,7 +152,7 @@ export class ServerSet {
     return server;
   }
 
-  /** Cuts the server off, then closes it: others see it vanish at once. */
+  /** Disconnects a server and then closes it, so the others see it disappear at once. */
   async stopServer(id: RaftPeerId): Promise<void> {
     const server = this.server(id);
     const cut = this.isolated(id);
@@ -162,11 +162,10 @@ export class ServerSet {
   }
 
   /**
-   * Ends a server as a crash of its process would, as far as that can be done in one process: from
-   * one moment to the next nothing of it reaches the network or its disk. What was written before
-   * stays, synced or not. The objects of the server and of its state machine live on until they
-   * have noticed: a state machine that uses files without the `fileSystem` of its cluster can still
-   * change these.
+   * Simulates a process crash, as far as is possible in one process: from now on the server reaches
+   * neither the network nor its disk. Earlier writes are kept, whether fsynced or not. The server
+   * and state machine objects live on until they notice, so a state machine that bypasses the
+   * cluster's `fileSystem` can still change its files.
    */
   async killServer(id: RaftPeerId): Promise<void> {
     this.server(id);
@@ -176,14 +175,14 @@ export class ServerSet {
     cut.end();
   }
 
-  /** Stops a server that runs, and starts it. */
+  /** Stops a server if it is running, then starts it. */
   async restartServer(id: RaftPeerId, options: RestartOptions = {}): Promise<RaftServer> {
     if (this.servers.has(id)) await this.stopServer(id);
     if (options.format === true) await this.formatServer(id);
     return this.startServer(id);
   }
 
-  /** Stops all servers that run, and starts all members. */
+  /** Stops all running servers, then starts all members. */
   async restartAll(options: RestartOptions = {}): Promise<void> {
     await Promise.all([...this.servers.keys()].map((id) => this.stopServer(id)));
     if (options.format === true) {
@@ -193,9 +192,9 @@ export class ServerSet {
   }
 
   /**
-   * Stops a server that runs, and starts it at another address with what its disk has. Resolves
-   * with the peer as it is reached from now on: the others find it there when a change of members
-   * tells them.
+   * Stops a server if it is running, then starts it at a new address with its existing files.
+   * Resolves with the updated peer. The other servers learn the address from a configuration
+   * change.
    */
   async moveServer(id: RaftPeerId): Promise<RaftPeer> {
     const peer = this.peer(id);
@@ -206,32 +205,32 @@ export class ServerSet {
     return moved;
   }
 
-  /** Deletes all files of a server that does not run. */
+  /** Deletes all files of a stopped server. */
   async formatServer(id: RaftPeerId): Promise<void> {
     if (this.servers.has(id)) throw new InvalidArgumentError(`server ${id} runs`);
     await rm(this.directoryOf(id), { recursive: true, force: true });
   }
 
-  /** The folder of a server. */
+  /** The directory of a server. */
   directoryOf(id: RaftPeerId): string {
     return join(this.directory, id);
   }
 
-  /** What happens to the files of a server, over its restarts. */
+  /** Injects faults into a server's disk. Faults persist across restarts. */
   disk(id: RaftPeerId): Disk {
     let disk = this.#disks.get(id);
     if (disk === undefined) {
       this.peer(id);
       const fileSystem = this.#options.fileSystem?.(id);
-      // Files outlive whatever happens to servers in this process: to sync them would only cost
-      // time, and on a busy disk elections.
+      // The files survive anything that happens to servers in this process, so fsync would only
+      // cost time and, on a busy disk, trigger elections.
       disk = new Disk(fileSystem ?? nodeFileSystem(), this.runtime, fileSystem !== undefined);
       this.#disks.set(id, disk);
     }
     return disk;
   }
 
-  /** A running server. Throws InvalidArgumentError when it does not run. */
+  /** Returns a running server. Throws InvalidArgumentError if it is not running. */
   server(id: RaftPeerId): RaftServer {
     const server = this.servers.get(id);
     if (server === undefined) throw new InvalidArgumentError(`server ${id} does not run`);
@@ -239,31 +238,31 @@ export class ServerSet {
   }
 
   /**
-   * A running server's part in a group. Throws InvalidArgumentError when the server does not run,
-   * GroupMismatchException when it does not host the group.
+   * Returns a running server's division of a group. Throws InvalidArgumentError if the server is
+   * not running, and GroupMismatchException if it does not host the group.
    */
   division(id: RaftPeerId, group = this.group): Division {
     return this.server(id).getDivision(group.groupId);
   }
 
-  /** Of all servers that host the group by now. */
+  /** The divisions of all servers that currently host the group. */
   divisions(group = this.group): Division[] {
     return [...this.servers.values()]
       .map((server) => server.findDivision(group.groupId))
       .filter((division) => division !== undefined);
   }
 
-  /** Name of the server that a division belongs to. */
+  /** The id of the server that a division belongs to. */
   idOf(division: Division): RaftPeerId {
     return division.memberId.slice(0, division.memberId.indexOf('@'));
   }
 
-  /** A transport to the cluster, for clients; `name` is what `links` know it by. */
+  /** Creates a client transport to the cluster; filters of `links` refer to it by `name`. */
   transport(name = 'client'): RpcTransport {
     return this.#network.transport(name);
   }
 
-  /** What a client of the cluster needs to connect; undefined without TLS. */
+  /** The TLS options for clients of the cluster; undefined without TLS. */
   get clientTls(): TlsOptions | undefined {
     return this.#network.tlsOf('client');
   }
@@ -279,15 +278,15 @@ export class ServerSet {
     });
   }
 
-  /** Ends all disturbances of messages and disks. */
+  /** Ends all network and disk faults. */
   heal(): void {
     this.links.heal();
     for (const disk of this.#disks.values()) disk.heal();
   }
 
   /**
-   * Ends all disturbances, opens the gates of all TestStateMachines, closes everything and removes
-   * the files. Rejects with what an interceptor threw.
+   * Ends all faults, opens the gates of all TestStateMachines, closes everything and deletes the
+   * files. If an interceptor threw, rejects with its error.
    */
   async close(): Promise<void> {
     this.heal();
@@ -297,7 +296,7 @@ export class ServerSet {
       }
     }
     await Promise.all([...this.servers.values()].map((server) => server.close()));
-    // What a server left behind that did not end in time may still write.
+    // A server that did not close in time may still be writing.
     await rm(this.directory, { recursive: true, force: true, maxRetries: 10 });
     this.links.throwFailure();
   }
@@ -306,7 +305,7 @@ export class ServerSet {
     return this.close();
   }
 
-  /** Cuts all calls between a server and the others. */
+  /** Fails all calls between a server and the other servers. */
   protected isolated(id: RaftPeerId): Disturbance {
     const isOther = (name: string): boolean => name !== id && this.#known.has(name);
     return together([
@@ -323,14 +322,14 @@ export class ServerSet {
     return peers;
   }
 
-  /** A peer that the cluster made. Throws InvalidArgumentError when it made none of that name. */
+  /** Returns a peer that the cluster created. Throws InvalidArgumentError for an unknown id. */
   peer(id: RaftPeerId): RaftPeer {
     const peer = this.#known.get(id);
     if (peer === undefined) throw new InvalidArgumentError(`there is no server ${id}`);
     return peer;
   }
 
-  /** Who is to be added, or has left, knows no members until a leader tells. */
+  /** A new or removed server starts with an empty configuration until a leader sends one. */
   #startGroups(id: RaftPeerId): RaftGroup[] {
     const isFounder = this.#founders.some((peer) => peer.id === id);
     return this.#groups.map((group) => {

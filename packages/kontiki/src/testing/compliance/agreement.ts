@@ -5,13 +5,12 @@ import type { MachinePromise } from './errors.js';
 import type { MachineHost } from './machine-host.js';
 import { shown } from './outcome.js';
 
-/** Entries of one burst at most. */
+/** The maximum number of entries in one burst. */
 const BURST = 5;
 
 /**
- * Gives a machine the entries of a run from `from` on, up to but without `to`, as a follower gets
- * them, and checks that its answers are those of the run. Entries before `appended` are in its log
- * already.
+ * Applies a run's entries from `from` (inclusive) to `to` (exclusive) as a follower would, and
+ * checks that the results match the run's. Entries before `appended` are already in the log.
  */
 export async function follow(
   environment: Environment,
@@ -34,19 +33,19 @@ export async function follow(
   }
 }
 
-/** How many entries of a run a machine has that stands at an index. */
+/** The number of a run's entries up to and including a log index. */
 export function countAt(run: Run, index: number): number {
   return run.entries.filter((entry) => entry.position.index <= index).length;
 }
 
-/** Writes the data of entries, and makes it durable. */
+/** Writes and flushes the state machine data of entries. */
 export async function appendAll(host: MachineHost, entries: readonly RunEntry[]): Promise<void> {
   await Promise.all(entries.map((entry) => host.append(entry)));
   const last = entries.at(-1);
   if (last !== undefined) await host.flush(last.position.index);
 }
 
-/** Checks that a machine's answer to the entry at a place of the run is the run's. */
+/** Checks that a machine's result for the entry at a position matches the run's. */
 export function checkOutcome(
   environment: Environment,
   host: MachineHost,
@@ -62,7 +61,7 @@ export function checkOutcome(
   environment.broken(promise, index, text);
 }
 
-/** Checks that a machine that has applied so many entries of a run has the run's state. */
+/** Checks that a machine's state matches the run's after the given number of entries. */
 export async function checkState(
   environment: Environment,
   host: MachineHost,

@@ -5,10 +5,10 @@ import type { MachineHost } from './machine-host.js';
 import { checkNothingChanges, checkNothingOpen } from './open-files.js';
 import { takeSnapshot } from './snapshot-files.js';
 
-/** Entries that are appended, and not applied, at the close. */
+/** The number of entries appended but not yet applied at close. */
 const AHEAD = 2;
 
-/** Closes machines with and without work behind them: nothing is open then, and nothing goes on. */
+/** Closes used and unused machines, and checks that they leave no open files or background work. */
 export async function checkCloses(environment: Environment, run: Run): Promise<void> {
   const idle = await environment.newHost();
   await checkClose(environment, idle);

@@ -8,10 +8,10 @@ import type { Environment } from './environment.js';
 import { Leading } from './lead.js';
 import type { MachineHost } from './machine-host.js';
 
-/** Entries that are appended, and not applied. */
+/** The number of entries appended but not yet applied. */
 const AHEAD = 4;
 
-/** Whether entries of a run have data beside the log. */
+/** Whether any entry of a run has state machine data. */
 export function hasData(run: Run): boolean {
   return run.entries.some((entry) => entry.kind === 'write' && entry.entry.hasData);
 }
@@ -35,8 +35,8 @@ export async function checkData(environment: Environment, run: Run): Promise<voi
 }
 
 /**
- * Data of entries that are not applied comes back as it was; that of others may have been replaced
- * since, but has its size.
+ * Data of unapplied entries must be read back unchanged. Data of applied entries may have been
+ * overwritten since, but must keep its size.
  */
 async function checkReads(
   environment: Environment,
@@ -46,7 +46,7 @@ async function checkReads(
   appended: number,
 ): Promise<void> {
   for (const [place, entry] of run.entries.slice(0, appended).entries()) {
-    // Nobody will ever look for the data of a write that fails.
+    // The data of a failed write is never read.
     const isWhole = place >= applied && run.outcomes[place]?.startsWith('error') === false;
     await checkRead(environment, host, entry, isWhole);
   }
@@ -82,8 +82,8 @@ async function checkRead(
 }
 
 /**
- * Entries of a leader that lost its office are cut, or those whose data was written are not in the
- * log yet when the process is killed; others take their places.
+ * Replaces entries with others: either a deposed leader's entries are truncated, or the process is
+ * killed after their data is written but before they reach the log.
  */
 async function checkCut(
   environment: Environment,
@@ -104,7 +104,7 @@ async function checkCut(
   }
   await environment.discard(other);
 
-  // The entries before are in its log, and not all of them are applied.
+  // The earlier entries are in the log, but not all of them are applied.
   const host = await environment.newHost();
   const applied = Math.max(0, count - AHEAD);
   await follow(environment, host, run, 0, applied, 'deterministic');

@@ -3,10 +3,10 @@ import type { Run } from './entries.js';
 import type { Environment } from './environment.js';
 import { Leading } from './lead.js';
 
-/** Time that a machine could read off a clock. */
+/** A delay long enough to expose a machine that reads the clock. */
 const MOMENT_MS = 3;
 
-/** The first messages that a subject gives. */
+/** The first `count` messages that the subject generates. */
 export function messagesOf(environment: Environment, count: number): Uint8Array[] {
   const messages: Uint8Array[] = [];
   for (const message of environment.subject.transactions(environment.random)) {
@@ -17,7 +17,7 @@ export function messagesOf(environment: Environment, count: number): Uint8Array[
 }
 
 /**
- * Makes the run: one machine leads, and others have to come to the same answers and states by its
+ * Produces the run: one machine leads, and others must reach the same replies and states from its
  * log.
  */
 export async function checkAnswers(environment: Environment, count: number): Promise<Run> {
@@ -26,7 +26,7 @@ export async function checkAnswers(environment: Environment, count: number): Pro
   const run = await new Leading(environment, leader).run(messages);
   await new Promise((resolve) => setTimeout(resolve, MOMENT_MS));
 
-  // Entry by entry, so that the first difference is found.
+  // Compare after each entry, to find the first difference.
   const follower = await environment.newHost();
   await checkState(environment, follower, run, 0, 'deterministic');
   for (let place = 0; place < run.entries.length; place++) {
@@ -35,7 +35,7 @@ export async function checkAnswers(environment: Environment, count: number): Pro
   }
   await environment.discard(follower);
 
-  // Asked at the end only; this one sees bursts.
+  // This machine gets entries in bursts and is queried only at the end.
   const silent = await environment.newHost();
   await follow(environment, silent, run, 0, run.entries.length, 'deterministic');
   await checkState(environment, silent, run, run.entries.length, 'query-changes-nothing');
@@ -45,7 +45,7 @@ export async function checkAnswers(environment: Environment, count: number): Pro
   return run;
 }
 
-/** What is started and cancelled leaves nothing behind. */
+/** A transaction that is started and then cancelled must have no effect. */
 async function checkCancels(
   environment: Environment,
   messages: readonly Uint8Array[],

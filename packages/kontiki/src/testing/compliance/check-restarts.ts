@@ -6,12 +6,12 @@ import type { MachineHost } from './machine-host.js';
 import { checkNothingOpen } from './open-files.js';
 import { placeSnapshot, takeSnapshot } from './snapshot-files.js';
 
-/** Entries that are appended, and not applied, when something happens. */
+/** The number of entries appended but not yet applied at a restart or pause. */
 const AHEAD = 2;
 
 /**
- * Restarts a machine behind each entry of the run, in order or not, with a snapshot that is some
- * entries old, or none: what is applied again makes the state that was there.
+ * Restarts a machine after each entry of the run, gracefully or by a crash, with an older snapshot
+ * or none. Replaying the log must restore the previous state.
  */
 export async function checkRestarts(environment: Environment, run: Run): Promise<void> {
   for (let count = 1; count <= run.entries.length; count++) {
@@ -23,7 +23,7 @@ export async function checkRestarts(environment: Environment, run: Run): Promise
   }
 }
 
-/** Pauses a machine and has it go on, without a new snapshot and with one of another machine. */
+/** Pauses and resumes a machine, both with and without installing another machine's snapshot. */
 export async function checkPauses(
   environment: Environment,
   run: Run,
@@ -42,7 +42,7 @@ export async function checkPauses(
   }
 }
 
-/** A machine that is behind gets the snapshot of one that is not. */
+/** A lagging machine installs the snapshot of an up-to-date one. */
 async function checkInstall(environment: Environment, run: Run, count: number): Promise<void> {
   const leader = await environment.newHost();
   const files = (await snapshotAt(environment, leader, run, count)) ?? [];
@@ -52,7 +52,7 @@ async function checkInstall(environment: Environment, run: Run, count: number): 
   const behind = environment.below(count);
   await follow(environment, host, run, 0, behind, 'deterministic');
   if (behind > 0 && environment.below(2) === 0) await takeSnapshot(environment, host);
-  // Its log can reach beyond the snapshot already.
+  // Its log may already extend beyond the snapshot.
   const reach = environment.below(2) === 0 ? count + AHEAD : behind;
   const appended = Math.min(run.entries.length, Math.max(behind, reach));
   await appendAll(host, run.entries.slice(behind, appended));
@@ -81,7 +81,9 @@ async function pause(
   checkNothingOpen(environment, host, promise, host.storage.stateMachineDirectory);
 }
 
-/** Follows a run for so many entries, perhaps with a snapshot; what is appended then. */
+/**
+ * Follows a run for `count` entries, possibly taking a snapshot. Returns how far it has appended.
+ */
 async function followAhead(
   environment: Environment,
   host: MachineHost,
@@ -103,7 +105,7 @@ interface Continuation {
   readonly promise: 'restart' | 'pause' | 'install';
 }
 
-/** Applies again what the machine lacks, and some entries more. */
+/** Replays the entries that the machine lacks, then applies a few more. */
 async function goOn(
   environment: Environment,
   host: MachineHost,

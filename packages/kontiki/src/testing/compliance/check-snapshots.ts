@@ -5,19 +5,21 @@ import type { Environment } from './environment.js';
 import type { MachineHost } from './machine-host.js';
 import { readSnapshot, type SnapshotBytes, takeSnapshot } from './snapshot-files.js';
 
-/** Moments of a run at which snapshots are looked at. */
+/** The number of points in a run at which snapshots are checked. */
 const POINTS = 4;
-/** Entries that are applied while a snapshot is written. */
+/** The number of entries applied while a snapshot is being written. */
 const MEANWHILE = 3;
 
-/** Some moments of a run, the last one among them, as counts of entries. */
+/** Picks points in a run, as entry counts, always including the end. */
 export function pointsOf(environment: Environment, run: Run): number[] {
   const { length } = run.entries;
   const points = Array.from({ length: POINTS }, () => 1 + environment.below(length));
   return [...points, length];
 }
 
-/** Checks what snapshots hold, and that they bring the state back. False when there are none. */
+/**
+ * Checks the content of snapshots and that they restore the state. False if the machine takes none.
+ */
 export async function checkSnapshots(environment: Environment, run: Run): Promise<boolean> {
   for (const count of pointsOf(environment, run)) {
     const first = await environment.newHost();
@@ -40,7 +42,7 @@ export async function checkSnapshots(environment: Environment, run: Run): Promis
   return true;
 }
 
-/** Follows a run for so many entries, and takes a snapshot there; its files. */
+/** Follows a run for `count` entries, takes a snapshot and returns its files. */
 export async function snapshotAt(
   environment: Environment,
   host: MachineHost,
@@ -70,7 +72,7 @@ function compare(
   }
 }
 
-/** Until the next one a snapshot stays as it is, whatever is applied: it may be sent to others. */
+/** Later applies must not change the latest snapshot, because it may be sent to followers. */
 async function checkKept(
   environment: Environment,
   host: MachineHost,
@@ -93,7 +95,7 @@ async function checkKept(
   environment.broken('snapshot', index, `entries change the snapshot at ${taken} afterwards`);
 }
 
-/** A machine that starts with the snapshot goes on as one that never stopped. */
+/** A machine restored from the snapshot must behave like one that never stopped. */
 async function checkRestored(
   environment: Environment,
   host: MachineHost,
@@ -110,7 +112,7 @@ async function checkRestored(
   await checkState(environment, host, run, count, 'restore');
   await follow(environment, host, run, count, length, 'restore');
   await checkState(environment, host, run, length, 'restore');
-  // The last snapshot outlives the others.
+  // The latest snapshot must survive the removal of older ones.
   await takeSnapshot(environment, host);
   const { machine } = host;
   await host.call('snapshot', 'cleanupOldSnapshots', () => machine.cleanupOldSnapshots(1));
@@ -122,7 +124,7 @@ async function checkRestored(
   }
 }
 
-/** Applies that a machine allows while it writes do not get into the snapshot by half. */
+/** Entries applied while a snapshot is being written must not be partly included in it. */
 async function checkMeanwhile(environment: Environment, run: Run, count: number): Promise<void> {
   if (count < 1) return;
   const host = await environment.newHost();

@@ -11,14 +11,14 @@ import type { MachineCheckOptions, MachineCheckReport, StateMachineSubject } fro
 const DEFAULTS = { seed: 1, runs: 3, transactions: 30, settleTimeoutMs: 10_000 };
 
 /**
- * Checks that a state machine keeps what servers rely on: machines are driven as servers drive
- * them, by random transactions, and compared; they take, restore and install snapshots, are closed,
- * killed, paused and restarted behind each entry, and get input that means nothing. Nothing of this
- * needs a network or a test runner.
+ * Checks that a state machine meets the contract that servers rely on. Several instances are driven
+ * with random transactions, as a server would drive them, and compared. They take, restore and
+ * install snapshots, are closed, killed, paused and restarted after each entry, and receive invalid
+ * input. Needs neither a network nor a test runner.
  *
- * Resolves with what was checked. Rejects with StateMachineCheckError, which says what promise is
- * broken at which index, and how to make the same run again; with InvalidArgumentError when nothing
- * that the subject gives is accepted.
+ * Resolves with a report of what was checked. Rejects with StateMachineCheckError, which names the
+ * violated rule, the log index and the seed that reproduces the run, or with InvalidArgumentError
+ * if the state machine accepts none of the subject's transactions.
  */
 export async function checkStateMachine(
   subject: StateMachineSubject,

@@ -9,7 +9,7 @@ import { isRefusal } from './outcome.js';
 const RANDOM_BYTES = 64;
 const LARGE_BYTES = 10_000;
 
-/** Messages that mean nothing to most machines. */
+/** Messages that are invalid for most state machines. */
 function unknownMessages(environment: Environment): Uint8Array[] {
   const bytes = (count: number): Uint8Array =>
     Uint8Array.from({ length: count }, () => environment.below(256));
@@ -23,7 +23,7 @@ function unknownMessages(environment: Environment): Uint8Array[] {
   ];
 }
 
-/** Gives a machine what means nothing: it says so, and its state stays. */
+/** Sends invalid messages to a machine, which must reject them and keep its state. */
 export async function checkUnknown(environment: Environment, run: Run): Promise<void> {
   const count = environment.below(run.entries.length + 1);
   const [leader, follower] = [await environment.newHost(), await environment.newHost()];
@@ -44,7 +44,7 @@ export async function checkUnknown(environment: Environment, run: Run): Promise<
       const text = `a request that was refused changes the answer to query ${i}`;
       environment.broken('unknown-input', leader.index, text);
     }
-    // It means something to this machine: then the same to all.
+    // This machine accepts the message, so all replicas must treat it the same way.
     const { entry, transaction } = started;
     await leader.flush(entry.position.index);
     const outcomes = await leader.apply([entry], () => transaction);
@@ -62,7 +62,7 @@ export async function checkUnknown(environment: Environment, run: Run): Promise<
   await environment.discard(follower);
 }
 
-/** Where nothing was accepted the run goes on as if nothing had been. */
+/** After rejected messages, the run must continue as if they had never been sent. */
 async function checkGoesOn(
   environment: Environment,
   leader: MachineHost,

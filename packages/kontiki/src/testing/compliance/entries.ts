@@ -1,32 +1,32 @@
 import type { LogEntry } from '../../proto/wire/types.js';
 import type { TermIndex } from '../../protocol/term-index.js';
 
-/** An entry of a run's log: a write, or one that the machine only hears of. */
+/** An entry of a run's log: a write, or an entry that the machine is only notified of. */
 export type RunEntry =
   | {
       readonly kind: 'write';
       readonly position: TermIndex;
-      /** With its data beside the log. */
+      /** The entry with its state machine data. */
       readonly entry: LogEntry;
-      /** The same without, as a restart finds it. */
+      /** The entry without state machine data, as read after a restart. */
       readonly stored: LogEntry;
     }
   | { readonly kind: 'other'; readonly position: TermIndex };
 
-/** How an apply, a query or a refusal ended, in a form that can be compared. */
+/** The result of an apply, a query or a rejection, in comparable form. */
 export type Outcome = string;
 
-/** A log, with what became of its entries at the machine that led. */
+/** A log, with the results of its entries on the leader's machine. */
 export interface Run {
   readonly entries: readonly RunEntry[];
-  /** By place in `entries`; `''` for those that are no writes. */
+  /** Indexed like `entries`; `''` for entries that are not writes. */
   readonly outcomes: readonly Outcome[];
-  /** Answers to all queries after so many entries: one more than there are entries. */
+  /** The replies to all queries after each number of entries, from 0 to `entries.length`. */
   readonly answers: readonly (readonly Outcome[])[];
   readonly refused: number;
 }
 
-/** The log index behind so many entries. */
+/** The log index after `count` entries. */
 export function indexAfter(run: Pick<Run, 'entries'>, count: number): number {
   return run.entries[count - 1]?.position.index ?? -1;
 }

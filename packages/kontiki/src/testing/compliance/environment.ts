@@ -7,7 +7,7 @@ import { MachineHost } from './machine-host.js';
 import { removeTree } from './remove-tree.js';
 import type { StateMachineSubject } from './subject.js';
 
-/** One run: its seed, its folder, its machines, and how it fails. */
+/** The context of one run: its seed, directory, machines and failure reporting. */
 export class Environment {
   readonly subject: StateMachineSubject;
   readonly seed: number;
@@ -39,7 +39,7 @@ export class Environment {
     return new Environment(subject, seed, settleTimeoutMs, directory);
   }
 
-  /** A machine that has just been made and initialized, with an empty folder. */
+  /** Creates and initializes a machine in an empty directory. */
   async newHost(): Promise<MachineHost> {
     const name = `n${this.#count++}`;
     const host = new MachineHost(this, name, join(this.#directory, name));
@@ -48,13 +48,13 @@ export class Environment {
     return host;
   }
 
-  /** The host is done with. */
+  /** Disposes of a host that is no longer needed. */
   async discard(host: MachineHost): Promise<void> {
     await host.end();
     this.#hosts.delete(host);
   }
 
-  /** A whole number from 0 on, below `limit`. */
+  /** A random integer from 0 (inclusive) to `limit` (exclusive). */
   below(limit: number): number {
     return Math.floor(this.random.fraction() * limit);
   }
@@ -63,7 +63,7 @@ export class Environment {
     throw new StateMachineCheckError(promise, index, this.seed, what, cause);
   }
 
-  /** Closes what is open and removes all files. */
+  /** Closes all open machines and deletes all files. */
   async close(): Promise<void> {
     for (const host of this.#hosts) await host.abandon();
     await removeTree(this.#directory);

@@ -1,6 +1,6 @@
 import { KontikiError, messageOf } from '../../common/errors.js';
 
-/** What a state machine has to keep, so that all servers of a group have the same state. */
+/** A rule that a state machine must follow so that all servers of a group have the same state. */
 export type MachinePromise =
   | 'accepts'
   | 'deterministic'
@@ -35,10 +35,10 @@ const MEANING: Readonly<Record<MachinePromise, string>> = {
 };
 
 /**
- * A state machine breaks a promise that servers rely on: `promise` says which, `index` where,
- * `seed` makes the run again.
+ * A state machine violates a rule that servers rely on. `promise` names the rule, `index` is the
+ * log index, and `seed` reproduces the run.
  *
- * What to do: mend the state machine; `docs/testing.md` has the promises.
+ * What to do: fix the state machine; `docs/testing.md` lists the rules.
  */
 export class StateMachineCheckError extends KontikiError {
   readonly code = 'KONTIKI_TESTING_STATE_MACHINE';
@@ -59,7 +59,7 @@ export class StateMachineCheckError extends KontikiError {
   }
 }
 
-/** Tells how something that was thrown reads. */
+/** Formats a thrown value for a message. */
 export function thrownText(thrown: unknown): string {
   return thrown instanceof Error ? `${thrown.name}: ${thrown.message}` : messageOf(thrown);
 }

@@ -10,16 +10,16 @@ import { type MachinePromise, thrownText } from './errors.js';
 import type { MachineHost } from './machine-host.js';
 
 const CLIENT_ID = ClientId.of(new Uint8Array(16).fill(7));
-/** Transactions that a leader has under way at once. */
+/** The number of transactions that the leader has in flight at once. */
 const PIPELINE = 3;
-/** One in so many entries is none of the machine's. */
+/** One in this many entries is not a state machine entry. */
 const OTHER_IN = 6;
 
-/** What happens while a machine leads. */
+/** Options for driving a machine as leader. */
 export interface LeadOptions {
-  /** Some transactions besides are started and cancelled. */
+  /** Also starts and cancels some extra transactions. */
   readonly cancels?: boolean;
-  /** What is broken when a request ends in a throw. Default: `accepts`. */
+  /** The rule to report as violated when a request throws. Default: `accepts`. */
   readonly promise?: MachinePromise;
 }
 
@@ -28,7 +28,7 @@ interface Started {
   readonly transaction: Transaction | undefined;
 }
 
-/** Has a machine lead: it starts transactions, and what it accepts makes the log of a run. */
+/** Drives a machine as leader. The transactions that it accepts form the log of a run. */
 export class Leading {
   readonly #environment: Environment;
   readonly #host: MachineHost;
@@ -43,12 +43,12 @@ export class Leading {
     this.#options = options;
   }
 
-  /** The log goes on behind this position. */
+  /** Continues the log after this position. */
   continueAfter(position: TermIndex): void {
     this.#position = position;
   }
 
-  /** Carries messages out, in a log that begins with an entry that is no write. */
+  /** Executes messages, in a log whose first entry is not a write. */
   async run(messages: readonly Uint8Array[]): Promise<Run> {
     const entries: RunEntry[] = [];
     const outcomes: Outcome[] = [];
@@ -85,7 +85,7 @@ export class Leading {
     try {
       this.#host.machine.preAppendTransaction(transaction);
     } catch {
-      // A throw is how it refuses (spec: W-2).
+      // Throwing is how a machine rejects a request (spec: W-2).
       this.refused++;
       return undefined;
     }
@@ -107,7 +107,7 @@ export class Leading {
     return { entry, transaction };
   }
 
-  /** Starts a transaction that then is not appended. */
+  /** Starts a transaction and cancels it instead of appending it. */
   async cancel(message: Uint8Array): Promise<void> {
     const transaction = await this.#begin(message);
     if (transaction.exception !== undefined) return;
@@ -134,7 +134,7 @@ export class Leading {
     return transaction;
   }
 
-  /** An entry that is no write, sometimes the first of a term. */
+  /** Creates an entry that is not a write, sometimes starting a new term. */
   #other(): Started {
     const { term, index } = this.#position;
     const isNewTerm = this.#environment.below(2) === 0;

@@ -21,7 +21,10 @@ import { removeTree } from './remove-tree.js';
 const GROUP_ID = RaftGroupId.parse('kontiki-check-01');
 const NEVER = Symbol('never settled');
 
-/** A state machine in its folder, driven as a division drives it (spec: consensus 6.3). */
+/**
+ * A state machine with its own directory, driven as a division would drive it (spec: consensus
+ * 6.3).
+ */
 export class MachineHost {
   readonly name: string;
   readonly groupId = GROUP_ID;
@@ -56,12 +59,12 @@ export class MachineHost {
     return this.#root;
   }
 
-  /** Index of the last entry that it was given; what its snapshot has, after a start. */
+  /** The index of the last entry given to the machine; after a start, the index of its snapshot. */
   get index(): number {
     return this.#position.index;
   }
 
-  /** Makes a machine for what is in the folder, and starts it as a server does. */
+  /** Creates a machine on the existing directory and initializes it as a server would. */
   async open(): Promise<void> {
     for (const folder of ['current', 'sm', 'tmp']) {
       await mkdir(join(this.#root, folder), { recursive: true });
@@ -81,7 +84,7 @@ export class MachineHost {
     this.startAfter(machine.getLatestSnapshot()?.termIndex ?? INITIAL_TERM_INDEX);
   }
 
-  /** Entries behind this position are given next. */
+  /** Continues with the entries after this position. */
   startAfter(position: TermIndex): void {
     this.#position = position;
     const { lastAppliedTermIndex: applied } = this.machine;
@@ -93,7 +96,7 @@ export class MachineHost {
     );
   }
 
-  /** A call that must not fail, and has to settle. */
+  /** Makes a call that must settle and must not fail. */
   async call<T>(promise: MachinePromise, what: string, action: () => Promise<T> | T): Promise<T> {
     try {
       return await this.settled(what, action());
@@ -104,7 +107,7 @@ export class MachineHost {
     }
   }
 
-  /** Waits for what the machine has promised, but not for ever. */
+  /** Awaits a promise of the machine, with a timeout. */
   async settled<T>(what: string, promise: Promise<T> | T): Promise<T> {
     const { settleTimeoutMs } = this.#environment;
     let timer: NodeJS.Timeout | undefined;
@@ -121,7 +124,7 @@ export class MachineHost {
     }
   }
 
-  /** An entry is appended: its data is written beside the log. */
+  /** Appends an entry by writing its state machine data. */
   async append(entry: RunEntry, transaction?: Transaction): Promise<void> {
     if (entry.kind !== 'write' || !entry.entry.hasData) return;
     const { entry: whole, position } = entry;
@@ -135,19 +138,19 @@ export class MachineHost {
     await this.call('data', `dataApi.write of ${position.index}`, () => api.write(whole, made));
   }
 
-  /** What was appended up to here is durable. */
+  /** Flushes the state machine data up to `index`. */
   async flush(index: number): Promise<void> {
     const api = this.machine.dataApi;
     if (api === undefined) return;
     await this.call('data', `dataApi.flush up to ${index}`, () => api.flush(index));
   }
 
-  /** Entries from `index` on were cut from the log. */
+  /** Records that the log was truncated from `index` on. */
   truncated(index: number): void {
     for (const known of this.#withData.keys()) if (known >= index) this.#withData.delete(known);
   }
 
-  /** Applies entries one behind the other without waiting between, then waits for all. */
+  /** Starts applying entries in order without waiting in between, then awaits them all. */
   async apply(
     entries: readonly RunEntry[],
     transactionOf?: (entry: RunEntry) => Transaction | undefined,
@@ -162,7 +165,7 @@ export class MachineHost {
     return outcomes;
   }
 
-  /** Gives one entry to the machine. */
+  /** Starts applying one entry. */
   begin(entry: RunEntry, own?: Transaction): Promise<Outcome> | Outcome {
     if (this.machine.sequentialApplies !== true) return this.#begin(entry, own);
     const end = this.#lastApply.then(() => this.#begin(entry, own));
@@ -196,7 +199,7 @@ export class MachineHost {
     }
   }
 
-  /** The machine says how far it is. */
+  /** Checks the last applied index that the machine reports. */
   checkPosition(): void {
     const { term, index } = this.#position;
     const { lastAppliedTermIndex: applied } = this.machine;
@@ -206,7 +209,7 @@ export class MachineHost {
     this.#environment.broken('applied-index', index, text);
   }
 
-  /** Answers to queries, errors too. */
+  /** Runs queries and returns their replies, including errors. */
   async ask(queries = this.#environment.subject.queries): Promise<Outcome[]> {
     const outcomes: Outcome[] = [];
     for (const query of queries) outcomes.push((await this.query(query)).outcome);
@@ -222,7 +225,7 @@ export class MachineHost {
     }
   }
 
-  /** Closes the machine, and opens another one on what it left. */
+  /** Closes the machine and opens a new one on its files. */
   async restart(isOrderly: boolean): Promise<void> {
     if (isOrderly) await this.close();
     else await this.abandon();
@@ -234,27 +237,25 @@ export class MachineHost {
     this.#machine = undefined;
   }
 
-  /**
-   * The process of the machine is gone, as far as that can be done: its disk takes nothing more.
-   */
+  /** Simulates a crash as far as possible: the machine's disk accepts no more operations. */
   async abandon(): Promise<void> {
     const machine = this.#machine;
     this.#machine = undefined;
     this.#mounted?.abandon();
-    // Only to let go what it holds; a crash does not ask.
+    // Closed only to release resources; errors do not matter after a crash.
     await Promise.resolve(machine)
       .then((one) => one?.close())
       .catch(() => undefined);
   }
 
-  /** Closes the machine without looking, and removes its files. */
+  /** Closes the machine without checks and deletes its files. */
   async end(): Promise<void> {
     await this.abandon();
     await removeTree(this.#root);
   }
 }
 
-/** As much of a storage root as state machines use. */
+/** The part of RaftStorage that state machines use. */
 function storageAt(rootDirectory: string): RaftStorage {
   return {
     rootDirectory,

@@ -5,10 +5,10 @@ import type { MachinePromise } from './errors.js';
 import type { MachineHost } from './machine-host.js';
 
 const DESCRIPTORS = '/proc/self/fd';
-/** How long something that goes on would have to show. */
+/** How long to watch for background activity. */
 const MOMENT_MS = 20;
 
-/** Checks that no file below a folder is open. Linux tells; elsewhere nothing is checked. */
+/** Checks that no file under a directory is open. Does nothing except on Linux. */
 export function checkNothingOpen(
   environment: Environment,
   host: MachineHost,
@@ -24,7 +24,7 @@ export function checkNothingOpen(
   }
 }
 
-/** Undefined when the descriptor was closed meanwhile, as that of the listing itself is. */
+/** Undefined if the descriptor has since been closed, as the listing's own descriptor is. */
 function targetOf(link: string): string | undefined {
   try {
     return readlinkSync(link);
@@ -33,7 +33,7 @@ function targetOf(link: string): string | undefined {
   }
 }
 
-/** Checks that nothing below a folder changes for a while. */
+/** Checks that nothing under a directory changes for a short time. */
 export async function checkNothingChanges(
   environment: Environment,
   host: MachineHost,

@@ -5,13 +5,13 @@ import { thrownText } from './errors.js';
 const SHOWN_BYTES = 120;
 const SPACE = 0x20;
 
-/** An answer as text: what can be read of it, and all of it in case of doubt. */
+/** Encodes a reply as text: its readable part, plus all of its bytes if that is ambiguous. */
 export function answered(message: Uint8Array | undefined): Outcome {
   if (message === undefined) return 'no answer';
   return `answer ${Buffer.from(message).toString('base64')}`;
 }
 
-/** An error as text: of the application's own, what its client gets. */
+/** Encodes an error as text. For an application error, this is what the client receives. */
 export function failed(error: unknown): Outcome {
   if (error instanceof StateMachineException) {
     return `error ${error.causeClass}: ${error.causeMessage}`;
@@ -19,7 +19,7 @@ export function failed(error: unknown): Outcome {
   return `error ${thrownText(error)}`;
 }
 
-/** How an outcome reads in a message. */
+/** Formats a result for a message. */
 export function shown(outcome: Outcome | undefined): string {
   if (outcome === undefined || !outcome.startsWith('answer ')) return outcome ?? 'nothing';
   const bytes = Buffer.from(outcome.slice('answer '.length), 'base64');
@@ -30,13 +30,15 @@ export function shown(outcome: Outcome | undefined): string {
   return `${isText ? JSON.stringify(text) : `0x${part.toString('hex')}`}${rest}`;
 }
 
-/** Whether an error is the application's own, which its client gets (spec: consensus 6.3). */
+/** Whether an error is an application error, which is sent to the client (spec: consensus 6.3). */
 export function isOfApplication(error: unknown): boolean {
   if (error instanceof StateMachineException) return true;
   return error instanceof Error && (error as { code?: unknown }).code === 'RAFT_STATE_MACHINE';
 }
 
-/** Whether an error is one that a client can be told, and not a fault of the program. */
+/**
+ * Whether an error is a rejection that can be sent to a client, rather than a programming error.
+ */
 export function isRefusal(error: unknown): boolean {
   const code = error instanceof Error ? (error as { code?: unknown }).code : undefined;
   return typeof code === 'string' && code.startsWith('RAFT_');

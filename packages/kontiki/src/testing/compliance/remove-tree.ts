@@ -1,6 +1,6 @@
 import { rm } from 'node:fs/promises';
 
-/** Tries again when something is still written there, as a machine may that was abandoned. */
+/** Deletes a directory, with retries because an abandoned machine may still be writing to it. */
 export function removeTree(path: string): Promise<void> {
   return rm(path, { recursive: true, force: true, maxRetries: 5, retryDelay: 10 });
 }

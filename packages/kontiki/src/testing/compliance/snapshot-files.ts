@@ -13,12 +13,12 @@ import type { MachineHost } from './machine-host.js';
 
 /** A file of a snapshot with its bytes. */
 export interface SnapshotBytes {
-  /** Below the state machine's directory, with slashes. */
+  /** Relative to the state machine's directory, with forward slashes. */
   readonly name: string;
   readonly content: Uint8Array;
 }
 
-/** Has a machine take a snapshot; its description, or undefined when it takes none. */
+/** Makes a machine take a snapshot. Returns its description, or undefined if it takes none. */
 export async function takeSnapshot(
   environment: Environment,
   host: MachineHost,
@@ -39,7 +39,7 @@ export async function takeSnapshot(
   return environment.broken('snapshot', index, text);
 }
 
-/** Reads the files of a snapshot, which have to be as it says. */
+/** Reads the files of a snapshot and checks them against its description. */
 export async function readSnapshot(
   environment: Environment,
   host: MachineHost,
@@ -71,8 +71,8 @@ export async function readSnapshot(
 }
 
 /**
- * Puts a snapshot in place of a machine's directory, as a server does with one that it has received
- * (spec: consensus 5.5). The machine is paused.
+ * Replaces a paused machine's directory with a snapshot, as a server does with a received snapshot
+ * (spec: consensus 5.5).
  */
 export async function placeSnapshot(
   environment: Environment,

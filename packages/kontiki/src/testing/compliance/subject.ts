@@ -3,39 +3,39 @@ import type { RaftGroupId, RaftPeerId } from '../../protocol/ids.js';
 import type { StateMachine } from '../../statemachine/types.js';
 import type { MachineContext } from '../cluster/options.js';
 
-/** What a machine is made with. */
+/** What `checkStateMachine` passes to `StateMachineSubject.create`. */
 export interface SubjectContext extends MachineContext {
   readonly serverId: RaftPeerId;
   readonly groupId: RaftGroupId;
 }
 
-/** A state machine as `checkStateMachine` needs to know it. */
+/** Describes the state machine under test to `checkStateMachine`. */
 export interface StateMachineSubject {
-  /** Makes a machine with nothing in it; all of them together stand for the servers of a group. */
+  /** Creates an empty state machine. Each instance represents one server of a group. */
   readonly create: (context: SubjectContext) => StateMachine;
   /**
-   * Gives messages of clients, for as long as it is asked; all chance comes from `random`. Most
-   * should be acceptable, some may be refused.
+   * Generates an endless sequence of client messages, using `random` as the only source of
+   * randomness. Most messages should be valid; some may be rejected.
    */
   readonly transactions: (random: SeededRandom) => Iterable<Uint8Array>;
-  /** Queries whose answers show the whole state, or as much as can be seen of it. */
+  /** Queries whose replies reveal the whole state, or as much of it as is observable. */
   readonly queries: readonly Uint8Array[];
-  /** Messages that mean nothing to it, besides those that the check has by itself. */
+  /** Invalid messages to send in addition to the built-in ones. */
   readonly unknown?: readonly Uint8Array[];
   /**
-   * Whether two machines with the same state write the same bytes into their snapshots. Default:
-   * true. False is for forms with a time in them, for example.
+   * Whether two machines with the same state write byte-identical snapshots. Default: true. Use
+   * false if the format includes a timestamp, for example.
    */
   readonly sameSnapshots?: boolean;
 }
 
 /** Options of `checkStateMachine`. */
 export interface MachineCheckOptions {
-  /** Chooses transactions and moments; each run has the next one. Default: 1. */
+  /** Seeds the choice of transactions and timing; each run uses the next seed. Default: 1. */
   readonly seed?: number;
-  /** Default: 3. */
+  /** Number of runs. Default: 3. */
   readonly runs?: number;
-  /** Transactions of a run. Default: 30. */
+  /** Transactions per run. Default: 30. */
   readonly transactions?: number;
   /** How long a call may take to settle. Default: 10 s. */
   readonly settleTimeoutMs?: number;
@@ -44,12 +44,12 @@ export interface MachineCheckOptions {
 /** What was checked. */
 export interface MachineCheckReport {
   readonly seeds: readonly number[];
-  /** Entries of all runs. */
+  /** The total number of log entries in all runs. */
   readonly entries: number;
   /** Requests that the machine refused before they were logged. */
   readonly refused: number;
-  /** It wrote snapshots; without any, those promises were not checked. */
+  /** Whether the machine took snapshots. If not, the snapshot rules were not checked. */
   readonly hasSnapshots: boolean;
-  /** It kept data beside the log; without any, those promises were not checked. */
+  /** Whether the machine used state machine data. If not, the data rules were not checked. */
   readonly hasData: boolean;
 }

@@ -4,22 +4,25 @@ import type { Disturbance } from './disturbance.js';
 
 /** Options of a CrashPoint. */
 export interface CrashPointOptions {
-  /** The change before which it happens, counted from 1; absent: it only counts. */
+  /**
+   * The number of the disk change to crash before, starting at 1. If absent, changes are only
+   * counted.
+   */
   readonly at?: number;
-  /** The first change for whose path this is true is the first that counts. Default: any. */
+  /** Counting starts at the first change whose path matches. Default: the first change. */
   readonly from?: (path: string) => boolean;
 }
 
 /**
- * The end of a process at a chosen change of its disk: that one and all later ones fail and change
- * nothing. A test that begins at 1 and goes on until nothing crashes any more has tried every step
- * of what the server does.
+ * Simulates a process crash at a chosen disk change: that change and all later ones fail without
+ * effect. To test a crash at every step of an operation, start with `at: 1` and increase it until
+ * no crash occurs.
  */
 export class CrashPoint implements Disturbance {
   readonly #at: number;
   readonly #disturbance: Disturbance;
   #isCounting = false;
-  /** Changes that counted so far, the one that failed included. */
+  /** The number of changes counted so far, including the one that failed. */
   steps = 0;
 
   constructor(disk: Disk, { at, from = () => true }: CrashPointOptions = {}) {

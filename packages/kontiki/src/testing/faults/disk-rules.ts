@@ -1,6 +1,6 @@
 import { isOneOf, type OneOf } from './disturbance.js';
 
-/** What is done with files and folders; `sync` is `datasync`, too. */
+/** A kind of file system operation; `sync` includes `datasync`. */
 export type DiskOperation =
   | 'open'
   | 'read'
@@ -18,29 +18,29 @@ export type DiskOperation =
   | 'freeBytes'
   | 'lock';
 
-/** One use of a disk. */
+/** One disk operation. */
 export interface DiskUse {
   readonly operation: DiskOperation;
   readonly path: string;
-  /** It changes something, or makes a change durable. */
+  /** Whether the operation changes something or makes a change durable. */
   readonly isChange: boolean;
-  /** To be written or allocated; 0 for other operations. */
+  /** The number of bytes to write or allocate; 0 for other operations. */
   readonly sizeBytes: number;
 }
 
-/** Which uses a disturbance is for; what is absent stands for all. */
+/** Selects the operations that a fault applies to. An absent field matches everything. */
 export interface DiskFilter {
   readonly operation?: OneOf<DiskOperation>;
-  /** A part of the path, a pattern, or a function of it. */
+  /** A substring of the path, a pattern, or a predicate. */
   readonly path?: string | RegExp | ((path: string) => boolean);
-  /** Only what changes something. */
+  /** Matches only operations that change something. */
   readonly changesOnly?: boolean;
 }
 
-/** Is called before each use, which waits for it. What it throws is what the use fails with. */
+/** Called and awaited before each operation. If it throws, the operation fails with that error. */
 export type DiskInterceptor = (use: DiskUse) => Promise<void> | void;
 
-/** One disturbance of a disk. */
+/** One injected disk fault. */
 export type DiskRule =
   | { readonly action: 'hold'; readonly filter: DiskFilter }
   | { readonly action: 'delay'; readonly filter: DiskFilter; readonly delayMs: number }
@@ -50,7 +50,7 @@ export type DiskRule =
       readonly interceptor: DiskInterceptor;
     };
 
-/** Whether a filter is for a use. */
+/** Whether a filter matches an operation. */
 export function appliesTo({ operation, path, changesOnly }: DiskFilter, use: DiskUse): boolean {
   if (changesOnly === true && !use.isChange) return false;
   if (!isOneOf(use.operation, operation)) return false;
@@ -59,7 +59,7 @@ export function appliesTo({ operation, path, changesOnly }: DiskFilter, use: Dis
   return path instanceof RegExp ? path.test(use.path) : path(use.path);
 }
 
-/** An error as the system gives it. */
+/** Creates an error shaped like a Node.js system error. */
 export function systemError(code: string, use: Pick<DiskUse, 'operation' | 'path'>): Error {
   const text = `${code}: ${use.operation} '${use.path}' (disturbed by a test)`;
   return Object.assign(new Error(text), { code, path: use.path });

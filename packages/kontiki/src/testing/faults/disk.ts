@@ -12,19 +12,19 @@ import { type Disturbance, Disturbances } from './disturbance.js';
 import { MountedDisk } from './mounted-disk.js';
 
 /**
- * What happens to the files of one server of a cluster, over its restarts; see `MiniCluster.disk`.
- * Each method begins a disturbance, which lasts until its `end`, or until `heal`.
+ * Injects faults into the disk of one server, across its restarts; see `MiniCluster.disk`. Each
+ * fault lasts until its `end` or `heal` is called.
  */
 export class Disk {
   readonly #rules = new Disturbances<DiskRule>(() => this.#rulesChanged());
   readonly #inner: VirtualFileSystem;
   readonly #runtime: Runtime;
-  /** Whether syncs reach what lies below; rules apply to them in any case. */
+  /** Whether fsync calls reach the underlying file system. Faults apply to them either way. */
   readonly syncs: boolean;
   #waiting: (() => void)[] = [];
   #room: { leftBytes: number } | undefined;
 
-  /** `inner` is what lies below; Node's file system when absent. */
+  /** `inner` is the underlying file system. Default: Node's. */
   constructor(
     inner: VirtualFileSystem = nodeFileSystem(),
     runtime: Runtime = nodeRuntime(),
@@ -36,7 +36,7 @@ export class Disk {
   }
 
   /**
-   * The file system for one life of a server.
+   * Creates the file system for one run of the server, from start to stop.
    *
    * @internal
    */
@@ -44,7 +44,7 @@ export class Disk {
     return new MountedDisk(this, this.#inner);
   }
 
-  /** Has uses fail with a code of the system, `EIO` when none is given. */
+  /** Fails operations with a system error code. Default: `EIO`. */
   fail(filter: DiskFilter = {}, code = 'EIO'): Disturbance {
     return this.intercept(filter, (use) => {
       throw systemError(code, use);
@@ -52,8 +52,8 @@ export class Disk {
   }
 
   /**
-   * There is room for so many bytes more, then writes fail with ENOSPC; the last one that finds
-   * some room writes what fits. What is deleted makes no room.
+   * Allows `freeBytes` more bytes, then fails writes with ENOSPC. The write that crosses the limit
+   * is partial. Deleting files frees no space.
    */
   fill(freeBytes = 0): Disturbance {
     const room = { leftBytes: freeBytes };
@@ -64,33 +64,33 @@ export class Disk {
     return { end, [Symbol.dispose]: end };
   }
 
-  /** Has uses wait until the end of the disturbance. */
+  /** Blocks operations until the fault ends. */
   hold(filter: DiskFilter = {}): Disturbance {
     return this.#rules.add({ action: 'hold', filter });
   }
 
-  /** Has each use take so much longer. */
+  /** Delays each operation by `delayMs`. */
   delay(delayMs: number, filter: DiskFilter = {}): Disturbance {
     return this.#rules.add({ action: 'delay', filter, delayMs });
   }
 
-  /** Calls a function before each use; see DiskInterceptor. */
+  /** Calls a function before each operation; see DiskInterceptor. */
   intercept(filter: DiskFilter, interceptor: DiskInterceptor): Disturbance {
     return this.#rules.add({ action: 'intercept', filter, interceptor });
   }
 
-  /** Ends all disturbances. */
+  /** Ends all faults. */
   heal(): void {
     this.#room = undefined;
     this.#rules.clear();
   }
 
-  /** Bytes that are left when the disk is limited. */
+  /** The free space in bytes, if `fill` has limited it. */
   get leftBytes(): number | undefined {
     return this.#room?.leftBytes;
   }
 
-  /** How many of so many bytes find room; they are taken. */
+  /** Reserves up to `sizeBytes` of free space and returns the amount reserved. */
   takeRoom(sizeBytes: number): number {
     if (this.#room === undefined) return sizeBytes;
     const taken = Math.min(sizeBytes, this.#room.leftBytes);
@@ -99,15 +99,15 @@ export class Disk {
   }
 
   /**
-   * Resolves when the rules let a use go on; undefined when it need not wait. `check` throws when
-   * it must not go on whatever they say. Rejects with what the use is to fail with.
+   * Resolves when the rules let an operation proceed; undefined if it need not wait. `check` throws
+   * if the operation must stop regardless of the rules. Rejects with the injected error.
    */
   pass(use: DiskUse, check: () => void): Promise<void> | undefined {
     check();
     return this.#rules.size === 0 ? undefined : this.#pass(use, check);
   }
 
-  /** Those who wait look again whether they may go on. */
+  /** Makes blocked operations check the rules again. */
   wake(): void {
     this.#rulesChanged();
   }
@@ -128,7 +128,7 @@ export class Disk {
     }
   }
 
-  /** Until the interceptor lets it, or is taken away. */
+  /** Waits until the interceptor finishes or is removed. */
   async #intercepted(rule: DiskRule & { action: 'intercept' }, use: DiskUse): Promise<void> {
     const answer = rule.interceptor(use);
     if (answer === undefined) return;

@@ -1,11 +1,11 @@
-/** Something that a test does to a cluster, until it ends it. */
+/** A fault that a test has injected into a cluster. It lasts until the test ends it. */
 export interface Disturbance {
-  /** Takes it back: what waited for it goes on. Ending twice does nothing. */
+  /** Removes the fault and resumes anything that it blocked. Idempotent. */
   end(): void;
   [Symbol.dispose](): void;
 }
 
-/** One or many values; undefined stands for all. */
+/** One or more values; undefined matches everything. */
 export type OneOf<T> = T | readonly T[] | undefined;
 
 /** Whether a value is among the wanted ones. */
@@ -14,12 +14,12 @@ export function isOneOf<T>(value: T, wanted: OneOf<T>): boolean {
   return Array.isArray(wanted) ? wanted.includes(value) : value === wanted;
 }
 
-/** Disturbances in force, in the order in which they began. */
+/** The active faults, in the order in which they were injected. */
 export class Disturbances<T> {
   readonly #active = new Set<T>();
   readonly #changed: () => void;
 
-  /** `changed` is called when one has ended. */
+  /** `changed` is called when a fault ends. */
   constructor(changed: () => void) {
     this.#changed = changed;
   }
@@ -44,7 +44,7 @@ export class Disturbances<T> {
     return { end, [Symbol.dispose]: end };
   }
 
-  /** Ends all of them. */
+  /** Ends all faults. */
   clear(): void {
     if (this.#active.size === 0) return;
     this.#active.clear();
@@ -52,7 +52,7 @@ export class Disturbances<T> {
   }
 }
 
-/** Several disturbances as one. */
+/** Combines several faults into one. */
 export function together(disturbances: readonly Disturbance[]): Disturbance {
   const end = (): void => {
     for (const one of disturbances) one.end();

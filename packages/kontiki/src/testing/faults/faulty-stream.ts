@@ -9,18 +9,18 @@ import {
 import type { DisturbedStream, Links } from './links.js';
 import { type Item, Passage } from './passage.js';
 
-/** What a disturbed stream is made of. */
+/** Options of a stream with fault injection. */
 export interface DisturbedStreamOptions {
   readonly links: Links;
   readonly route: DisturbedStream['route'];
   readonly listener: StreamListener;
-  /** Above so many bytes on their way it is full. */
+  /** The high-water mark: the stream is full when more bytes than this are queued. */
   readonly markBytes: number;
-  /** Opens the stream below. */
+  /** Opens the underlying stream. */
   readonly open: (listener: StreamListener) => ClientStream;
 }
 
-/** A stream whose messages, in both directions, pass the rules of its links. */
+/** A stream whose messages, in both directions, are subject to the rules of its links. */
 export class DisturbedClientStream implements ClientStream, DisturbedStream {
   readonly #options: DisturbedStreamOptions;
   readonly #inner: ClientStream | undefined;
@@ -29,7 +29,7 @@ export class DisturbedClientStream implements ClientStream, DisturbedStream {
   #isFull = false;
   #isReaderPaused = false;
   #isReading = true;
-  /** It ends with this, whatever the stream below says. */
+  /** The status to end with, overriding that of the underlying stream. */
   #verdict: RpcStatus | undefined;
   #isCancelled = false;
   #isOver = false;
@@ -83,7 +83,7 @@ export class DisturbedClientStream implements ClientStream, DisturbedStream {
     this.#requests.push({ what: 'halfClose' });
   }
 
-  /** What waits on its way to the peer does not reach it any more. */
+  /** Also drops the requests that are still queued for the peer. */
   cancel(): void {
     if (this.#isOver || this.#verdict !== undefined) return;
     this.#isCancelled = true;
@@ -141,7 +141,7 @@ export class DisturbedClientStream implements ClientStream, DisturbedStream {
     }
   }
 
-  /** What waits is bounded: a reader that is too far behind slows its peer. */
+  /** Bounds the queue: a slow reader applies back-pressure to its peer. */
   #updateReading(): void {
     if (this.#isOver) return;
     const isBehind = this.#replies.queuedBytes > this.#options.markBytes;
@@ -159,7 +159,7 @@ export class DisturbedClientStream implements ClientStream, DisturbedStream {
     this.#options.listener.onDrain?.();
   }
 
-  /** What ended by itself (a lost connection, a time limit) is no message that could be held. */
+  /** A local end (a lost connection or a timeout) is not a message, so rules cannot hold it. */
   #onInnerEnd(end: RpcStatus): void {
     if (this.#verdict !== undefined) return;
     const isLocal = end.cause !== undefined || end.code === StatusCode.DEADLINE_EXCEEDED;

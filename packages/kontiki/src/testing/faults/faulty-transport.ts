@@ -17,13 +17,13 @@ import { DisturbedClientStream } from './faulty-stream.js';
 import type { Links } from './links.js';
 import { kindOfPath } from './messages.js';
 
-/** The transport of one server or client, over another one, as its links let it. */
+/** Wraps the transport of one server or client and applies the faults of its links. */
 export class DisturbedTransport implements RpcTransport {
   readonly #name: string;
   readonly #inner: RpcTransport;
   readonly #links: Links;
 
-  /** `name` is whose transport it is. */
+  /** `name` identifies the server or client that owns the transport. */
   constructor(name: string, inner: RpcTransport, links: Links) {
     this.#name = name;
     this.#inner = inner;

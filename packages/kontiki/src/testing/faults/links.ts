@@ -3,22 +3,22 @@ import { type Disturbance, Disturbances } from './disturbance.js';
 import { type CallFilter, type MessageFilter, matches, type Route } from './messages.js';
 import type { Interceptor, Rule } from './rules.js';
 
-/** A stream that rules can reach. */
+/** A stream that fault rules apply to. */
 export interface DisturbedStream {
   readonly route: Pick<Route, 'kind' | 'from' | 'to'>;
-  /** It fails at once. */
+  /** Fails the stream immediately. */
   breakOff(): void;
-  /** A rule is gone. */
+  /** Called when a rule is removed. */
   rulesChanged(): void;
 }
 
 /**
- * What happens to the messages between the servers of a cluster, and between them and its clients.
- * It reaches every message, whatever the transport, as its sender's transport is wrapped; see
+ * Injects faults into the messages between the servers of a cluster, and between servers and
+ * clients. It wraps the sender's transport, so it works with any transport; see
  * `MiniCluster.links`.
  *
- * Each method begins a disturbance; it lasts until its `end`, or until `heal`. Several can be in
- * force; a message goes on when all let it.
+ * Each fault lasts until its `end` or `heal` is called. Several faults can be active at once; a
+ * message is delivered when all of them allow it.
  */
 export class Links {
   /** @internal */
@@ -33,8 +33,8 @@ export class Links {
   }
 
   /**
-   * Fails calls at once with UNAVAILABLE, open ones too, as if nobody listened: calls that `from`
-   * makes to `to`, whose replies are cut with them. Calls of `to` to `from` go on.
+   * Immediately fails new and open calls from `from` to `to` with UNAVAILABLE, as if nothing were
+   * listening. This includes their replies. Calls from `to` to `from` are unaffected.
    */
   cut(filter: CallFilter = {}): Disturbance {
     const disturbance = this.rules.add({ action: 'cut', filter });
@@ -45,52 +45,49 @@ export class Links {
   }
 
   /**
-   * Loses messages without a word, in one direction. A stream that has lost one loses all that
-   * follows, and fails with UNAVAILABLE when the disturbance is over.
+   * Silently drops messages in one direction. A stream that has lost a message also loses all later
+   * ones, and fails with UNAVAILABLE when the fault ends.
    */
   lose(filter: MessageFilter = {}): Disturbance {
     return this.rules.add({ action: 'lose', filter });
   }
 
-  /**
-   * Has messages wait on their way until the end of the disturbance; then they arrive in order.
-   * Time limits of who waits for them run on.
-   */
+  /** Holds messages until the fault ends, then delivers them in order. Timeouts keep running. */
   hold(filter: MessageFilter = {}): Disturbance {
     return this.rules.add({ action: 'hold', filter });
   }
 
-  /** Has each message arrive so much later, at the earliest. */
+  /** Delays each message by at least `delayMs`. */
   delay(delayMs: number, filter: MessageFilter = {}): Disturbance {
     return this.rules.add({ action: 'delay', filter, delayMs });
   }
 
   /**
-   * Calls a function for each message, which goes on when its promise is fulfilled, and is lost
-   * when that gives `'lose'`.
+   * Calls a function for each message. The message is delivered when the function's promise
+   * resolves, or dropped if it resolves with `'lose'`.
    */
   intercept(filter: MessageFilter, interceptor: Interceptor): Disturbance {
     return this.rules.add({ action: 'intercept', filter, interceptor });
   }
 
-  /** Ends all disturbances. */
+  /** Ends all faults. */
   heal(): void {
     this.rules.clear();
   }
 
-  /** Throws the first thing that an interceptor threw, once. */
+  /** Rethrows, once, the first error that an interceptor threw. */
   throwFailure(): void {
     const failure = this.#failure;
     this.#failure = undefined;
     if (failure !== undefined) throw failure;
   }
 
-  /** Gives a server's address its name. */
+  /** Registers the name of the server at an address. */
   setName(address: string, name: string): void {
     this.#names.set(address, name);
   }
 
-  /** The name of who listens at an address; the address when it is not known. */
+  /** The name of the server at an address, or the address itself if it is unknown. */
   nameOf(address: string): string {
     return this.#names.get(address) ?? address;
   }
@@ -129,7 +126,7 @@ export class Links {
     return this.#runtime.timers.schedule(delayMs, callback);
   }
 
-  /** In a turn of its own. */
+  /** Runs a callback in a later event-loop tick. */
   later(callback: () => void): void {
     this.#runtime.timers.defer(callback);
   }

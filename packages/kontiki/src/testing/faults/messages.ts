@@ -7,10 +7,7 @@ import { Paths } from '../../rpc/ratis/server/method-paths.js';
 import type { RpcStatus } from '../../rpc/transport.js';
 import { isOneOf, type OneOf } from './disturbance.js';
 
-/**
- * What a message belongs to: a call between servers, one of a client, administration, or none of
- * Raft.
- */
+/** The kind of RPC that a message belongs to: server-to-server, client, admin, or not Raft. */
 export type MessageKind =
   | 'appendEntries'
   | 'requestVote'
@@ -22,27 +19,24 @@ export type MessageKind =
   | 'admin'
   | 'other';
 
-/**
- * A request is seen before its receiver handles it, a reply before the sender of its request gets
- * it.
- */
+/** A request is intercepted before it is handled, and a reply before the caller receives it. */
 export type MessagePhase = 'request' | 'reply';
 
-/** A message between two of a cluster. */
+/** A message between two servers, or between a server and a client. */
 export interface Message {
   readonly kind: MessageKind;
   readonly phase: MessagePhase;
-  /** Who sends it: the id of a server, or the name of a client's transport. */
+  /** The sender: a server id, or the name of a client's transport. */
   readonly from: string;
-  /** Who is to get it. */
+  /** The receiver. */
   readonly to: string;
-  /** Its bytes on the wire; undefined for a reply that is an error. */
+  /** The bytes on the wire; undefined for an error reply. */
   readonly bytes: Uint8Array | undefined;
-  /** Of a reply that is an error. */
+  /** The status of an error reply. */
   readonly status: RpcStatus | undefined;
 }
 
-/** Which messages a disturbance is for; what is absent stands for all. */
+/** Selects the messages that a fault applies to. An absent field matches everything. */
 export interface MessageFilter {
   readonly from?: OneOf<string> | ((name: string) => boolean);
   readonly to?: OneOf<string> | ((name: string) => boolean);
@@ -50,10 +44,10 @@ export interface MessageFilter {
   readonly phase?: MessagePhase;
 }
 
-/** Which calls are cut: those that `from` begins at `to`, with their replies. */
+/** Selects the calls that `from` makes to `to`, including their replies. */
 export type CallFilter = Omit<MessageFilter, 'phase'>;
 
-/** Where a message goes. */
+/** The kind, phase and endpoints of a message. */
 export type Route = Pick<Message, 'kind' | 'phase' | 'from' | 'to'>;
 
 const KINDS: Readonly<Record<string, MessageKind>> = {
@@ -66,12 +60,12 @@ const KINDS: Readonly<Record<string, MessageKind>> = {
   [UNORDERED_PATH]: 'unordered',
 };
 
-/** The kind of the messages of an RPC, by the path of its method. */
+/** Maps the path of an RPC method to its message kind. */
 export function kindOfPath(path: string): MessageKind {
   return KINDS[path] ?? (path.startsWith(`${ADMIN_SERVICE}/`) ? 'admin' : 'other');
 }
 
-/** Whether a filter is for messages of a route. */
+/** Whether a filter matches the messages of a route. */
 export function matches(filter: MessageFilter, route: Route): boolean {
   return (
     isOneOf(route.kind, filter.kind) &&

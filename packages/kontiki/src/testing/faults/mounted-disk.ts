@@ -7,7 +7,7 @@ import type {
 import type { Disk } from './disk.js';
 import { type DiskOperation, type DiskUse, systemError } from './disk-rules.js';
 
-/** The disk of a server for one of its lives. */
+/** A server's disk during one run, from start to stop. */
 export class MountedDisk implements VirtualFileSystem {
   readonly #disk: Disk;
   readonly #inner: VirtualFileSystem;
@@ -19,8 +19,8 @@ export class MountedDisk implements VirtualFileSystem {
   }
 
   /**
-   * From now on nothing is done any more, as if the process were dead: everything fails with EIO,
-   * also what waits. Files can be closed and locks released.
+   * Simulates the death of the process: all pending and future operations fail with EIO. Files can
+   * still be closed and locks released.
    */
   abandon(): void {
     this.#isGone = true;
@@ -87,7 +87,7 @@ export class MountedDisk implements VirtualFileSystem {
 
   async #allocate(file: VirtualFile, use: DiskUse): Promise<void> {
     const moreBytes = Math.max(0, use.sizeBytes - (await file.size()));
-    // Whoever needs zeros gives back those that found room.
+    // An allocation that does not fit reserves no space.
     if (moreBytes > (this.#disk.leftBytes ?? moreBytes)) throw systemError('ENOSPC', use);
     this.#disk.takeRoom(moreBytes);
     return file.allocate(use.sizeBytes);

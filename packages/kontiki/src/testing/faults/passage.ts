@@ -4,7 +4,7 @@ import type { Links } from './links.js';
 import { type Message, matches, type Route } from './messages.js';
 import type { Rule } from './rules.js';
 
-/** What goes through one direction of a stream. */
+/** An item that travels in one direction of a stream. */
 export type Item =
   | { readonly what: 'message'; readonly content: OutgoingMessage }
   | { readonly what: 'halfClose' }
@@ -13,27 +13,27 @@ export type Item =
 interface Waiting {
   readonly item: Item;
   readonly arrivedMs: number;
-  /** Rules that it need not wait for any more. */
+  /** The rules that the item has already passed. */
   readonly passed: Set<Rule>;
-  /** The interceptor whose promise it waits for. */
+  /** The interceptor whose promise the item is waiting for. */
   interceptedBy: Rule | undefined;
 }
 
-/** What a passage tells its stream. */
+/** Callbacks from a passage to its stream. */
 export interface PassageHooks {
   deliver(item: Item): void;
   /** An interceptor threw. */
   failed(error: unknown): void;
 }
 
-/** One direction of a stream: what the rules hold waits here, in order. */
+/** One direction of a stream. Items that the rules hold are queued here, in order. */
 export class Passage {
   readonly #links: Links;
   readonly #route: Route;
   readonly #hooks: PassageHooks;
   #queue: Waiting[] = [];
   #queuedBytes = 0;
-  /** What lost an item; all that follows it is lost, too. */
+  /** The rule that dropped an item; all later items are dropped too. */
   #lostBy: Rule | undefined;
   #timer: Timer | undefined;
   #isPaused = false;
@@ -45,7 +45,7 @@ export class Passage {
     this.#hooks = hooks;
   }
 
-  /** Bytes that wait. */
+  /** The total size of the queued items. */
   get queuedBytes(): number {
     return this.#queuedBytes;
   }
@@ -54,7 +54,7 @@ export class Passage {
     return this.#queue.length === 0;
   }
 
-  /** Something was lost here, and the rule for it is over: the stream can't go on. */
+  /** Whether an item was dropped by a rule that has since ended, so the stream must fail. */
   get isBroken(): boolean {
     return this.#lostBy !== undefined && !this.#links.rules.has(this.#lostBy);
   }
@@ -71,7 +71,7 @@ export class Passage {
     this.pump();
   }
 
-  /** Lets through what need not wait. */
+  /** Delivers the items that need not wait. */
   pump(): void {
     this.#timer?.cancel();
     while (!this.#isPaused && !this.#isStopped && this.#lostBy === undefined) {
@@ -92,7 +92,7 @@ export class Passage {
     this.#links.later(() => this.pump());
   }
 
-  /** Nothing goes through any more. */
+  /** Stops delivering items. */
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
@@ -189,7 +189,7 @@ function sizeOf(item: Item): number {
   return content.reduce((sum, part) => sum + part.length, 0);
 }
 
-/** What interceptors see; the end of a stream is nothing to them unless it is an error. */
+/** The message shown to interceptors. The end of a stream is shown only if it is an error. */
 function messageOf(item: Item, route: Route): Message | undefined {
   if (item.what === 'halfClose') return undefined;
   if (item.what === 'end') {

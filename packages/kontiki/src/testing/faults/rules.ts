@@ -1,17 +1,17 @@
 import type { CallFilter, Message, MessageFilter } from './messages.js';
 
-/** What becomes of a message: it goes on, or it is lost with all that follows it on its stream. */
+/** Whether a message is delivered (undefined), or dropped with all later messages of its stream. */
 export type MessageVerdict = 'lose' | undefined;
 
 /**
- * Sees a message on its way; the message, and what follows it on its stream, waits for the promise.
- * What it throws fails the RPC, and the close of the cluster.
+ * Inspects a message in transit. The message and later ones on its stream wait for the returned
+ * promise. A thrown error fails the RPC, and is rethrown when the cluster is closed.
  */
 export type Interceptor = (
   message: Message,
 ) => MessageVerdict | void | Promise<MessageVerdict | void>;
 
-/** One disturbance of messages. */
+/** One injected network fault. */
 export type Rule =
   | { readonly action: 'cut'; readonly filter: CallFilter }
   | { readonly action: 'lose' | 'hold'; readonly filter: MessageFilter }

@@ -5,10 +5,10 @@ import type { History } from './history.js';
 import type { Model } from './model.js';
 
 /**
- * The answers of a history have no order, or none was found within the limits.
+ * A history is not linearizable, or no linearization was found within the limits.
  *
- * What to do: see the smallest contradiction in the message; with a limit reached, split the
- * history by key or give more steps.
+ * What to do: read the minimal contradiction in the message. If a limit was reached, partition the
+ * history by key or allow more steps.
  */
 export class NotLinearizableError extends KontikiError {
   readonly code = 'KONTIKI_TESTING_NOT_LINEARIZABLE';

@@ -4,7 +4,7 @@ export type Limit = 'steps' | 'time';
 
 const STEPS_BETWEEN_LOOKS = 1024;
 
-/** How much a search may still do. A step is one call of the model. */
+/** The remaining steps and time of a search. A step is one call of the model. */
 export class Budget {
   readonly #clock: Pick<Clock, 'nowMs'>;
   readonly #maxSteps: number;

@@ -1,6 +1,9 @@
 import { InvalidArgumentError } from '../../common/errors.js';
 
-/** A text that equal values share and no others: primitives, bytes, arrays, maps, plain objects. */
+/**
+ * A string that is equal exactly for equal values: primitives, bytes, arrays, maps and plain
+ * objects.
+ */
 export function canonical(value: unknown): string {
   switch (typeof value) {
     case 'string':

@@ -12,11 +12,11 @@ import { type BadPrefix, shortestBadPrefix, whereItStuck } from './shortest-pref
 import type { Explanation, Verdict } from './verdict.js';
 
 export interface CheckOptions {
-  /** Calls of the model before the verdict is `unknown`; 5 million unless given. */
+  /** The maximum number of model calls before the verdict is `unknown`. Default: 5 million. */
   readonly maxSteps?: number;
-  /** 60 seconds unless given; no limit with Infinity. */
+  /** The time limit, or Infinity for none. Default: 60 seconds. */
   readonly timeLimitMs?: number;
-  /** For the time limit; that of Node unless given. */
+  /** The clock for the time limit. Default: Node's. */
   readonly clock?: Pick<Clock, 'nowMs'>;
 }
 
@@ -37,7 +37,7 @@ function partsOf<State, Input, Output>(
     if (part === undefined) parts.set(name, [operation]);
     else part.push(operation);
   }
-  // Small ones first: they may tell soon.
+  // Check small partitions first, since they may reveal a violation quickly.
   return [...parts].sort(([, a], [, b]) => a.length - b.length);
 }
 
@@ -57,7 +57,7 @@ interface Limits {
 
 interface Failure<State, Input, Output> {
   readonly part: Part<Input, Output>;
-  /** What the search of the whole part has found. */
+  /** The result of searching the whole partition. */
   readonly whole: BadPrefix<State, Input, Output>;
 }
 
@@ -82,12 +82,14 @@ function explain<State, Input, Output>(
   };
 }
 
-/** How many operations of unknown outcome an order may need that is looked for when time is up. */
+/**
+ * Limits on the number of indeterminate operations, for the fallback searches after time runs out.
+ */
 const FEW = [1, 2, 4, 8];
 
 /**
- * Whether there is an order in which few operations of unknown outcome had their effect. A search
- * that tries all of them gets lost among dozens, though one may explain all answers.
+ * Whether there is a linearization in which only a few indeterminate operations took effect. An
+ * unrestricted search gets lost among dozens of them, even if one explains all replies.
  */
 function isSimple<State, Input, Output>(
   model: Model<State, Input, Output>,
@@ -101,10 +103,10 @@ function isSimple<State, Input, Output>(
 }
 
 /**
- * Tells whether the operations can be put in one order, each at a moment between its call and its
- * answer, in which the model gives these answers. Operations of unknown outcome may
- * come at any later time or never, failed ones never, and each read where its guarantee lets it.
- * Throws InvalidArgumentError when the history cannot be one.
+ * Checks whether the operations can be totally ordered, each between its call and its reply, so
+ * that the model produces the same replies. An operation with an unknown outcome may take effect at
+ * any time after its call or never, a failed one never does, and a read may go wherever its
+ * guarantee allows. Throws InvalidArgumentError if the history is malformed.
  */
 export function checkLinearizability<State, Input, Output>(
   model: Model<State, Input, Output>,
@@ -128,7 +130,7 @@ export function checkLinearizability<State, Input, Output>(
     const result = new Search(model, problem, budget).run();
     if (result.kind === 'none') {
       const whole = whereItStuck(problem, result);
-      // Of several violations the first one in time is told.
+      // Report the earliest of several violations.
       if (first === undefined || whole.stuck.returnedMs < first.whole.stuck.returnedMs) {
         first = { part, whole };
       }

@@ -6,20 +6,20 @@ import { problemOf } from './problem.js';
 import { Search } from './search.js';
 import { forget, prefixUpTo } from './shortest-prefix.js';
 
-/** Shrinking is a courtesy, so it takes no long time. */
+/** Shrinking only improves the report, so its budget is small. */
 const MAX_STEPS_A_TRIAL = 50_000;
 const MAX_STEPS = 1_000_000;
-/** Numbers of the last answers that are tried instead of all. */
+/** Sizes of the windows of most recent replies that are tried instead of the whole history. */
 const WINDOWS = [16, 128];
 
 type Answered<Input, Output> = AnsweredOperation<Input, Output>;
 
-/** Answers that cannot all be true, whatever the others were that came with or after them. */
+/** Replies that cannot all be correct, regardless of concurrent or later operations. */
 export interface Contradiction<State, Input, Output> {
   readonly answers: readonly Answered<Input, Output>[];
-  /** What came with or after them, and may have had its effect or not. */
+  /** Concurrent or later operations, which may or may not have taken effect. */
   readonly others: readonly Operation<Input, Output>[];
-  /** All states that there can have been before. */
+  /** All possible preceding states. */
   readonly states: readonly State[];
 }
 
@@ -66,12 +66,12 @@ class Shrinking<State, Input, Output> {
     });
   }
 
-  /** The last answers, and all states that there can have been before them. */
+  /** The last `size` replies, and all possible states before them. */
   #windowOf(size: number): Contradiction<State, Input, Output> | undefined {
     const last = this.#answered.length - size - 1;
     const answers = this.#answered.slice(last + 1);
     const stuck = answers.at(-1);
-    // An answer from the past may be one from before the window.
+    // A stale read may reflect a state from before the window.
     if (stuck === undefined || isFromThePast(stuck)) return undefined;
     const before = prefixUpTo(this.#history, this.#answered, last);
     const budget = new Budget(this.#options.clock, MAX_STEPS, this.#options.timeLimitMs);
@@ -83,7 +83,7 @@ class Shrinking<State, Input, Output> {
     const underWay = answers.filter(({ invokedMs }) => invokedMs <= startMs);
     const unknown = this.#history.filter((one) => !settled.has(one) && one.outcome === 'unknown');
     return {
-      // Who was under way may have had its effect before.
+      // An operation in flight may have taken effect before the window.
       answers: answers.filter((one) => !underWay.includes(one) && !isFromThePast(one)),
       others: [...unknown, ...underWay.map(forget)],
       states,
@@ -111,7 +111,7 @@ class Shrinking<State, Input, Output> {
     };
     for (let size = Math.ceil(needed.answers.length / 2); size >= 1; ) {
       const before = needed.answers.length;
-      // The oldest first: what contradicts each other is mostly near the end.
+      // Remove the oldest first, because the contradiction is usually near the end.
       for (let start = 0; start < needed.answers.length; ) {
         if (this.#total.reached !== undefined) return needed;
         if (!drop(start, size)) start += size;
@@ -124,9 +124,9 @@ class Shrinking<State, Input, Output> {
 }
 
 /**
- * Looks for few answers that contradict each other, by taking others away: an answer that is not
- * needed leaves an operation of unknown outcome, and nothing at all if it changes nothing.
- * `history` is known to have no order, and its last answer to be needed for that.
+ * Finds a small set of contradictory replies by removing the others. Removing a reply makes its
+ * operation indeterminate, or drops it if it is read-only. `history` must be non-linearizable, and
+ * only because of its last reply.
  */
 export function shrinkContradiction<State, Input, Output>(
   model: Model<State, Input, Output>,

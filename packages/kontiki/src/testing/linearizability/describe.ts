@@ -5,7 +5,7 @@ import type { Explanation, Verdict } from './verdict.js';
 
 const SHOWN = 12;
 
-/** One operation as a line. */
+/** Formats an operation as one line. */
 export function describeOperation<State, Input, Output>(
   model: Model<State, Input, Output>,
   operation: Operation<Input, Output>,
@@ -51,7 +51,7 @@ function describeExplanation<State, Input, Output>(
   ];
 }
 
-/** A verdict as text, for people. */
+/** Formats a verdict as human-readable text. */
 export function describeVerdict<State, Input, Output>(
   model: Model<State, Input, Output>,
   verdict: Verdict<Input, Output>,

@@ -1,39 +1,39 @@
-/** What the server promised to the reader. */
+/** The consistency guarantee of a read. */
 export type ReadGuarantee =
-  /** Whoever answers: a state between call and answer. */
+  /** Sees a state between the call and the reply, whichever server replies. */
   | { readonly kind: 'linearizable' }
-  /** The same, and with all writes that this client had sent before it, answered or not. */
+  /** Linearizable, and also sees all earlier writes of this client, even those still in flight. */
   | { readonly kind: 'readAfterWrite' }
-  /** Any state up to the answer which holds all that the log has up to `minIndex`. */
+  /** Sees any state up to the reply that includes the log up to `minIndex`. */
   | { readonly kind: 'stale'; readonly minIndex: number }
-  /** Any state up to the answer: a deposed leader may have given it. */
+  /** Sees any state up to the reply, since a deposed leader may have served it. */
   | { readonly kind: 'nonLinearizable' };
 
 export interface Call<Input> {
-  /** Who called; read-after-write knows a client's own writes by it. */
+  /** The calling client. Identifies a client's own writes for read-after-write. */
   readonly client: string;
   readonly input: Input;
-  /** On one clock for the whole history; only the order matters. */
+  /** The time of the call. The whole history must use one clock; only the order matters. */
   readonly invokedMs: number;
-  /** Of operations that change nothing only. Absent: linearizable. */
+  /** Only for read-only operations. Default: linearizable. */
   readonly read?: ReadGuarantee;
 }
 
 export interface AnsweredOperation<Input, Output> extends Call<Input> {
   readonly outcome: 'ok';
   readonly output: Output;
-  /** An operation that is called in this very millisecond counts as concurrent. */
+  /** The time of the reply. An operation called in the same millisecond counts as concurrent. */
   readonly returnedMs: number;
-  /** Of a write: its place in the log, if it was told. Writes take effect in this order. */
+  /** The log index of a write, if the client received it. Writes take effect in this order. */
   readonly logIndex?: number;
 }
 
-/** It certainly had no effect, and never will. */
+/** An operation that definitely had no effect and never will. */
 export interface FailedOperation<Input> extends Call<Input> {
   readonly outcome: 'failed';
 }
 
-/** It may have had its effect, may have it at any later time, or never. */
+/** An indeterminate operation: it may have taken effect, may do so later, or may never. */
 export interface UnknownOperation<Input> extends Call<Input> {
   readonly outcome: 'unknown';
 }

@@ -1,4 +1,4 @@
-/** Histories of clients, and whether a linearizable service can have given them. */
+/** Records client histories and checks them for linearizability. */
 export { assertLinearizable, NotLinearizableError } from './assert-linearizable.js';
 export type { Limit } from './budget.js';
 export { type CheckOptions, checkLinearizability } from './check.js';

@@ -14,15 +14,15 @@ export interface SetKey {
 }
 
 /**
- * Which operations have their place. As these are nearly all up to some point and none behind it,
- * the part in between is what makes two sets differ.
+ * The set of linearized operations. It holds nearly all operations up to some point and none after
+ * it, so only the part in between distinguishes two sets.
  */
 export class LinearizedSet {
   readonly #words: Int32Array;
   #hash = 0;
   /** All words before it are full. */
   #firstWord = 0;
-  /** All words from it on are empty, unless it was set back since. */
+  /** All words from this one on are empty. May be too high after backtracking. */
   #endWord = 0;
 
   constructor(size: number) {
@@ -56,7 +56,7 @@ export class LinearizedSet {
     while (this.#endWord > 0 && this.#words[this.#endWord - 1] === 0) this.#endWord--;
   }
 
-  /** A copy that stays. */
+  /** An immutable copy. */
   key(): SetKey {
     this.#tighten();
     const firstWord = this.#firstWord;

@@ -1,6 +1,6 @@
 import type { AnsweredOperation, History } from './history.js';
 
-/** Two answers that cannot both be true. */
+/** Two replies that cannot both be correct. */
 export interface LogOrderFault<Input, Output> {
   readonly earlier: AnsweredOperation<Input, Output>;
   readonly later: AnsweredOperation<Input, Output>;
@@ -10,8 +10,8 @@ export interface LogOrderFault<Input, Output> {
 type Indexed<Input, Output> = AnsweredOperation<Input, Output> & { readonly logIndex: number };
 
 /**
- * Compares the places in the log with each other and with time, over all parts of the state: a
- * write that was called after the answer of another one has a later place (spec: I-18).
+ * Checks log indices against each other and against real time, across all partitions: a write
+ * called after another write's reply must have a higher index (spec: I-18).
  */
 export function logOrderFault<Input, Output>(
   history: History<Input, Output>,

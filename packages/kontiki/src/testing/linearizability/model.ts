@@ -1,45 +1,47 @@
-/** What a step leads to. */
+/** The state and output after a step. */
 export interface Step<State, Output> {
   readonly state: State;
   readonly output: Output;
 }
 
-/** What an operation leads to. */
+/** The state that an operation produces. */
 export interface Outcome<State> {
   readonly state: State;
-  /** Whether that and the answer are the same in each state, as of a write that replaces all. */
+  /** Whether the new state and the reply are independent of the old state, as for an overwrite. */
   readonly isBlind?: boolean;
 }
 
 /**
- * What a state machine does when it is asked one thing after the other: a plain object, and in most
- * cases a few lines. States are values: `apply` must not change the one it is given.
+ * The sequential specification of a state machine: a plain object, usually a few lines long. States
+ * are immutable: `apply` must not modify its argument.
  */
 export interface Model<State, Input, Output> {
   readonly name: string;
   readonly initial: State;
   apply(state: State, input: Input): Step<State, Output>;
   /**
-   * True when such an operation leaves every state as it is, given this answer (undefined when none
-   * is known). It makes checks much faster; when in doubt say false.
+   * Whether the operation is read-only in every state, given this output (undefined if unknown).
+   * This makes checks much faster. If in doubt, return false.
    */
   changesNothing?(input: Input, output: Output | undefined): boolean;
   /**
-   * The part of the state that the operation is about. A history is linearizable when that of each
-   * part is; `initial` and `apply` are about one part then.
+   * The partition of the state that the operation touches. A history is linearizable if the history
+   * of each partition is. `initial` and `apply` then describe a single partition.
    */
   partition?(input: Input): string;
-  /** Absent: equal values, also within arrays and plain objects. */
+  /** Compares outputs. Default: deep equality over arrays and plain objects. */
   isSameOutput?(expected: Output, answered: Output): boolean;
-  /** Equal for equal states only. Absent: the state itself, or a text that names all it holds. */
+  /**
+   * A key that is equal only for equal states. Default: the state itself, or a canonical string.
+   */
   stateKey?(state: State): unknown;
   /**
-   * For speed only: the state after an operation that changes it, whatever it was before. Undefined
-   * when that depends on the state before.
+   * An optimization: the state after a write, regardless of the previous state. Undefined if it
+   * depends on the previous state.
    */
   leadsTo?(input: Input, output: Output | undefined): Outcome<State> | undefined;
-  /** For speed only: the one state in which an operation that changes nothing answers so. */
+  /** An optimization: the only state in which a read-only operation gives this output. */
   shows?(input: Input, output: Output): { readonly state: State } | undefined;
-  /** For explanations. Absent: the values as text. */
+  /** Formats an operation for explanations. Default: the values as text. */
   describe?(input: Input, output: Output | undefined): string;
 }

@@ -3,29 +3,27 @@ import { canonical } from './canonical.js';
 import type { AnsweredOperation, History, Operation, UnknownOperation } from './history.js';
 import type { Model } from './model.js';
 
-/** Writes of unknown outcome with one and the same effect, earliest call first. */
+/** Indeterminate writes with identical effects, earliest call first. */
 export interface UnknownClass<Input> {
   readonly input: Input;
   readonly operations: readonly UnknownOperation<Input>[];
 }
 
-/** One part of a history, in the form in which it is searched. */
+/** One partition of a history, prepared for the search. */
 export interface Problem<Input, Output> {
-  /**
-   * Operations that were answered, in the order of their calls; the rest names them by position.
-   */
+  /** The completed operations in call order. Other fields refer to them by position. */
   readonly known: readonly AnsweredOperation<Input, Output>[];
   readonly unknown: readonly UnknownClass<Input>[];
-  /** Calls (position) and answers (position + number of operations), in the order of time. */
+  /** Calls (position) and replies (position + number of operations), in time order. */
   readonly events: Int32Array;
-  /** By operation: 1 when it changes nothing, and may come anywhere. */
+  /** Per operation: 1 if it is read-only and may be placed anywhere. */
   readonly isReader: Uint8Array;
-  /** Writes whose place in the log is known, in its order; and by operation whether it is one. */
+  /** Writes with a known log index, in log order; and, per operation, whether it is one of them. */
   readonly byLogIndex: Int32Array;
   readonly isIndexed: Uint8Array;
-  /** By reader: the least place in the log that its state must have; -1 without such. */
+  /** Per reader: the minimum log index that its state must include, or -1. */
   readonly minIndex: Float64Array;
-  /** By reader: writes that must come before it, although they were answered later. */
+  /** Per reader: the writes that must precede it although they completed later. */
   readonly ownWrites: readonly (readonly number[] | undefined)[];
 }
 
@@ -47,14 +45,14 @@ function check<Input, Output>(operation: Operation<Input, Output>, isReader: boo
   }
 }
 
-/** Reads that may be answered from the past can come before their call. */
+/** A read that may return stale data can be linearized before its call. */
 function earliestMs<Input, Output>({ read, invokedMs }: AnsweredOperation<Input, Output>): number {
   const isBound =
     read === undefined || read.kind === 'linearizable' || read.kind === 'readAfterWrite';
   return isBound ? invokedMs : Number.NEGATIVE_INFINITY;
 }
 
-/** Calls before answers of the same time: they count as concurrent. */
+/** Sorts calls before replies with the same time, so they count as concurrent. */
 function eventsOf<Input, Output>(known: readonly AnsweredOperation<Input, Output>[]): Int32Array {
   const count = known.length;
   const times = new Float64Array(2 * count);
@@ -85,7 +83,7 @@ function unknownClasses<Input>(operations: UnknownOperation<Input>[]): UnknownCl
   }));
 }
 
-/** A client's own writes that were under way when it called a read-after-write. */
+/** A client's own writes that were in flight when it called a read-after-write. */
 function ownWritesOf<Input, Output>(
   known: readonly AnsweredOperation<Input, Output>[],
   isReader: Uint8Array,
@@ -103,7 +101,7 @@ function ownWritesOf<Input, Output>(
   });
 }
 
-/** Throws InvalidArgumentError when the history cannot be one. */
+/** Throws InvalidArgumentError if the history is malformed. */
 export function problemOf<State, Input, Output>(
   model: Model<State, Input, Output>,
   history: History<Input, Output>,
@@ -122,7 +120,7 @@ export function problemOf<State, Input, Output>(
     else if (operation.outcome === 'unknown' && !isReader) unknown.push(operation);
   }
   known.sort((a, b) => a.invokedMs - b.invokedMs);
-  // What has a place in the log is put there, even if it changes nothing.
+  // An operation with a log index is placed at that index, even if it is read-only.
   const isReader = Uint8Array.from(known, (operation) =>
     operation.logIndex === undefined && changesNothing(operation) ? 1 : 0,
   );

@@ -6,17 +6,17 @@ export interface RandomHistoryOptions<State, Input, Output> {
   readonly model: Model<State, Input, Output>;
   readonly random: SeededRandom;
   readonly operations: number;
-  /** How many operations are under way at once, at most. */
+  /** The maximum number of concurrent operations. */
   readonly clients: number;
   readonly draw: (random: SeededRandom) => Input;
-  /** Shares of all operations whose outcome is not known, and that fail; none unless given. */
+  /** The fractions of operations that are indeterminate and that fail. Default: 0. */
   readonly unknown?: number;
   readonly failed?: number;
-  /** Tells clients the places of their writes in the log. */
+  /** Whether writes report their log indices. */
   readonly logIndices?: boolean;
-  /** The share of reads that may be answered from the past; needs `logIndices`. */
+  /** The fraction of reads that may return stale data. Requires `logIndices`. */
   readonly stale?: number;
-  /** The share of the other reads that must see what their client wrote before. */
+  /** The fraction of the remaining reads that must see their client's earlier writes. */
   readonly readAfterWrite?: number;
 }
 
@@ -31,17 +31,17 @@ interface UnderWay<Input, Output> {
 }
 
 /**
- * Runs clients against a model, with calls, effects and answers interleaved at random: a history
- * that is linearizable by construction, to test and measure checkers with.
+ * Runs clients against a model, randomly interleaving calls, effects and replies. The history is
+ * linearizable by construction, for testing and benchmarking checkers.
  */
 class RandomRun<State, Input, Output> {
   readonly #options: RandomHistoryOptions<State, Input, Output>;
   readonly #history: Operation<Input, Output>[] = [];
-  /** What is under way; two neighbours belong to one client. */
+  /** The operations in flight; each client has two adjacent slots. */
   readonly #clients: (UnderWay<Input, Output> | undefined)[];
   /** Writes whose clients gave up. */
   readonly #abandoned: UnderWay<Input, Output>[] = [];
-  /** By part: all states it had, and the log index of the write that led there. */
+  /** Per partition: all past states, each with the log index of the write that produced it. */
   readonly #states = new Map<string, { readonly state: State; readonly logIndex: number }[]>();
   #logIndex = 0;
   #nowMs = 0;
@@ -123,7 +123,7 @@ class RandomRun<State, Input, Output> {
     const { read } = operation;
     let from = states.length - 1;
     if (read?.kind === 'stale' || read?.kind === 'nonLinearizable') {
-      // The newest state that holds all up to minIndex is one that may be shown, as are later ones.
+      // The read may see the newest state at or before minIndex, or any later state.
       const minIndex = read.kind === 'stale' ? read.minIndex : 0;
       while (from > 0 && (states[from]?.logIndex ?? 0) > minIndex) from--;
       from += Math.floor(random.fraction() * (states.length - from));
@@ -158,9 +158,9 @@ export function randomHistory<State, Input, Output>(
 }
 
 /**
- * Changes one or a few answers or times, as a broken service might: an answer of another time, two
- * answers that changed places, an answer before its cause, a write that is lost. Most such
- * histories are not linearizable; some still are.
+ * Changes a few outputs or times, as a broken service might: a reply from another time, two swapped
+ * replies, a reply before its cause, or a lost write. Most of the resulting histories are not
+ * linearizable, but some still are.
  */
 export function plantViolation<Input, Output>(
   history: History<Input, Output>,
@@ -181,7 +181,7 @@ export function plantViolation<Input, Output>(
       changed[other] = { ...b, output: a.output };
       break;
     case 2: {
-      // Another moment, as if a clock had been wrong.
+      // Move the operation in time, as if a clock were wrong.
       const { invokedMs, returnedMs } = b;
       changed[one] = { ...a, invokedMs, returnedMs };
       break;
@@ -192,7 +192,7 @@ export function plantViolation<Input, Output>(
       break;
     }
     default:
-      // Answered at once, and sooner than it was.
+      // Make the operation complete immediately, earlier than it really did.
       changed[one] = { ...a, returnedMs: a.invokedMs };
   }
   return changed;

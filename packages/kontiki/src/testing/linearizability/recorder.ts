@@ -1,15 +1,15 @@
 import type { Clock } from '../../common/runtime.js';
 import type { Operation, ReadGuarantee } from './history.js';
 
-/** Takes the outcome of one call; only the first one counts. */
+/** Records the result of one call. Only the first result counts. */
 export interface RecordedCall<Output> {
   ok(output: Output, logIndex?: number): void;
-  /** It certainly had no effect. In doubt it is unknown. */
+  /** Records that the call definitely had no effect. If in doubt, leave its outcome unknown. */
   failed(): void;
   unknown(): void;
 }
 
-/** Writes down a history while it happens. A call without an outcome yet is of unknown outcome. */
+/** Records a history as it happens. A call with no result yet has an unknown outcome. */
 export class HistoryRecorder<Input, Output> {
   readonly #clock: Pick<Clock, 'nowMs'>;
   readonly #operations: Operation<Input, Output>[] = [];
@@ -18,12 +18,12 @@ export class HistoryRecorder<Input, Output> {
     this.#clock = clock;
   }
 
-  /** What was recorded until now, in the order of the calls. */
+  /** The operations recorded so far, in call order. */
   get history(): readonly Operation<Input, Output>[] {
     return [...this.#operations];
   }
 
-  /** Goes right before the call is made. */
+  /** Records a call. Use it immediately before making the call. */
   invoke(client: string, input: Input, read?: ReadGuarantee): RecordedCall<Output> {
     const guarantee = read === undefined ? {} : { read };
     const call = { client, input, invokedMs: this.#clock.nowMs(), ...guarantee };

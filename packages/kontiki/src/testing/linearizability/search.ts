@@ -8,14 +8,14 @@ import { Sources } from './sources.js';
 import { UsedUnknowns } from './used-unknowns.js';
 import { Visited } from './visited.js';
 
-/** What a search has found. Positions of known operations are >= 0, classes of unknown ones < 0. */
+/** The result of a search. Completed operations are >= 0, classes of indeterminate ones < 0. */
 export interface SearchResult<State> {
   readonly kind: 'found' | 'none' | Limit;
-  /** An order of all operations; or the longest one that there is, when there is none of all. */
+  /** A linearization of all operations or, if there is none, the longest partial one. */
   readonly order: readonly number[];
   /** The state after `order`. */
   readonly state: State;
-  /** The operation whose answer could not be reached; -1 when there is none. */
+  /** The operation whose reply could not be produced, or -1. */
   readonly stuck: number;
 }
 
@@ -23,31 +23,36 @@ const UNSEEN = Symbol('a state that nobody sees');
 
 interface Frame<State> {
   readonly state: State;
-  /** How much had its place before the operation that led here. */
+  /** The length of the trail before the operation that led to this frame. */
   readonly trailStart: number;
-  /** What may come next; those with the earliest answers first, as these are due. */
+  /**
+   * The candidates for the next position, earliest reply first, since those are the most urgent.
+   */
   readonly choices: readonly number[];
-  /** What of unknown outcome comes next was called up to this time. */
+  /** An indeterminate operation may come next only if it was called by this time. */
   readonly answeredMs: number;
   isNew: boolean;
-  /** A write that nobody sees was tried: one is like the other. */
+  /** Whether an unobserved write has been tried; such writes are interchangeable. */
   triedUnseen: boolean;
   nextChoice: number;
   nextClass: number;
 }
 
 /**
- * The search of Wing and Gong with the memory of Lowe: an operation may come next when nothing was
- * answered before it was called that has no place yet. Three things make it fast: what changes
- * nothing gets its place as soon as its answer fits, without an alternative; writes whose log index
- * is known have their order; and where the search has been it does not go again (see `Visited`).
+ * The Wing and Gong search with Lowe's memoization. An operation may come next if every operation
+ * that completed before its call is already linearized. Three things make it fast: a read-only
+ * operation is linearized without branching as soon as its reply fits; writes with a known log
+ * index have a fixed order; and no search state is visited twice (see `Visited`).
  */
 export class Search<State, Input, Output> {
   readonly #model: Model<State, Input, Output>;
   readonly #problem: Problem<Input, Output>;
   readonly #budget: Budget;
   readonly #count: number;
-  /** Calls, then answers, of operations without a place, as a ring; the last one is its head. */
+  /**
+   * A circular list of the calls and replies of operations not yet linearized; the last is its
+   * head.
+   */
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
   readonly #head: number;
@@ -55,7 +60,9 @@ export class Search<State, Input, Output> {
   readonly #used: UsedUnknowns;
   readonly #visited = new Visited();
   readonly #sources: Sources<State, Input, Output>;
-  /** Operations in the order they have now; classes of unknown outcome as -1 - class. */
+  /**
+   * The current order of operations. A class of indeterminate operations is stored as -1 - class.
+   */
   readonly #trail: number[] = [];
   readonly #frames: Frame<State>[] = [];
   readonly #isSameOutput: (expected: Output, answered: Output) => boolean;
@@ -65,13 +72,13 @@ export class Search<State, Input, Output> {
   readonly #unknownsMax: number;
   #indexed = 0;
   #state: State;
-  /** By operation: the place of its answer among all answers. */
+  /** Per operation: the rank of its reply among all replies. */
   readonly #answerRank: Int32Array;
   #best: SearchResult<State>;
   #bestRank = -1;
   #bestDepth = -1;
 
-  /** With `unknownsMax`, only orders count that need no more operations of unknown outcome. */
+  /** `unknownsMax` limits the number of indeterminate operations that a linearization may use. */
   constructor(
     model: Model<State, Input, Output>,
     problem: Problem<Input, Output>,
@@ -112,7 +119,7 @@ export class Search<State, Input, Output> {
     this.#previous[this.#head] = last;
   }
 
-  /** Looks for one order, from any of the initial states. */
+  /** Searches for one linearization, from any of the initial states. */
   run(): SearchResult<State> {
     let found: SearchResult<State> | undefined;
     const limit = this.#explore(() => {
@@ -123,7 +130,7 @@ export class Search<State, Input, Output> {
     return found ?? this.#best;
   }
 
-  /** All states that there can be after the known operations, or undefined beyond the budget. */
+  /** All possible states after the completed operations, or undefined if the budget runs out. */
   finalStates(): readonly State[] | undefined {
     const states = new Map<unknown, State>();
     const { known, isReader } = this.#problem;
@@ -138,7 +145,7 @@ export class Search<State, Input, Output> {
     return limit === undefined ? [...states.values()] : undefined;
   }
 
-  /** Goes wherever something new is, until `onComplete` says that this order is enough. */
+  /** Explores unvisited search states until `onComplete` accepts a linearization. */
   #explore(onComplete: () => boolean): Limit | undefined {
     for (const initial of this.#initials) {
       this.#state = initial;
@@ -163,7 +170,7 @@ export class Search<State, Input, Output> {
     return { kind, order, state: this.#state, stuck };
   }
 
-  /** Node of the first answer that was given to an operation without a place. */
+  /** The node of the earliest reply to an operation that is not yet linearized. */
   #firstAnswer(): number {
     let node = this.#next[this.#head] as number;
     while (node < this.#count) node = this.#next[node] as number;
@@ -199,9 +206,9 @@ export class Search<State, Input, Output> {
     }
   }
 
-  /** All choices from here were tried. */
+  /** Backtracks after all choices of a frame have been tried. */
   #leave(frame: Frame<State>): void {
-    // Whoever gets further overwrites it, so that it need not be copied while there is progress.
+    // A deeper search would overwrite the best order, so it is copied only when backtracking.
     if (this.#frames.length === this.#bestDepth) {
       this.#best = this.#snapshot('none');
       this.#bestDepth = -1;
@@ -212,7 +219,7 @@ export class Search<State, Input, Output> {
     if (previous !== undefined) this.#state = previous.state;
   }
 
-  /** Gives the next choice a place; false when there is none left. */
+  /** Linearizes the next choice. Returns false if none is left. */
   #placeNext(frame: Frame<State>): boolean {
     const trailStart = this.#trail.length;
     const { choices, answeredMs } = frame;
@@ -243,7 +250,7 @@ export class Search<State, Input, Output> {
     return this.#arriveAt(step.state, trailStart);
   }
 
-  /** Right before a write that replaces all, those that nobody sees find their place. */
+  /** Linearizes unobserved writes immediately before a write that overwrites the whole state. */
   #placeUnseen(before: number): void {
     const { known, isReader } = this.#problem;
     for (let node = this.#next[this.#head] as number; node < this.#count; ) {
@@ -255,7 +262,7 @@ export class Search<State, Input, Output> {
       this.#budget.steps++;
       if (!this.#isSameOutput(this.#model.apply(this.#state, input).output, output)) continue;
       this.#place(operation);
-      // Its answer may have been the next node.
+      // Its reply may have been the next node.
       node = this.#next[this.#previous[operation] as number] as number;
     }
   }
@@ -299,7 +306,7 @@ export class Search<State, Input, Output> {
     return false;
   }
 
-  /** What changes nothing and may come now with its answer: no later place is better for it. */
+  /** Linearizes the read-only operations whose replies fit now; no later position is better. */
   #placeReaders(): void {
     const { known, isReader } = this.#problem;
     for (let node = this.#next[this.#head] as number; node < this.#count; ) {
@@ -310,7 +317,7 @@ export class Search<State, Input, Output> {
       this.#budget.steps++;
       if (!this.#isSameOutput(this.#model.apply(this.#state, input).output, output)) continue;
       this.#place(operation);
-      // Its answer may have been the next node.
+      // Its reply may have been the next node.
       node = this.#next[this.#previous[operation] as number] as number;
     }
   }

@@ -5,7 +5,9 @@ import type { Model } from './model.js';
 import { type Problem, problemOf } from './problem.js';
 import { Search, type SearchResult } from './search.js';
 
-/** The shortest prefix that has no order, and the order of all before its last answer. */
+/**
+ * The shortest non-linearizable prefix, and a linearization of everything before its last reply.
+ */
 export interface BadPrefix<State, Input, Output> {
   readonly operations: readonly Operation<Input, Output>[];
   readonly stuck: AnsweredOperation<Input, Output>;
@@ -13,7 +15,7 @@ export interface BadPrefix<State, Input, Output> {
   readonly state: State;
 }
 
-/** The operation, before its answer. */
+/** The operation as it was before its reply. */
 export function forget<Input, Output>(
   operation: Operation<Input, Output>,
 ): Operation<Input, Output> {
@@ -21,7 +23,7 @@ export function forget<Input, Output>(
   return { client, input, invokedMs, outcome: 'unknown' };
 }
 
-/** What was called, and what was answered, up to and with this answer. */
+/** The calls and replies up to and including this reply. */
 export function prefixUpTo<Input, Output>(
   history: readonly Operation<Input, Output>[],
   answered: readonly AnsweredOperation<Input, Output>[],
@@ -34,7 +36,7 @@ export function prefixUpTo<Input, Output>(
     .map((operation) => (known.has(operation) ? operation : forget(operation)));
 }
 
-/** The operations that a search has put in order. */
+/** The operations that a search has linearized. */
 function inOrder<Input, Output>(
   { known, unknown }: Problem<Input, Output>,
   order: readonly number[],
@@ -50,9 +52,9 @@ function inOrder<Input, Output>(
 }
 
 /**
- * Finds the first answer that takes the last order away. A search of the whole history, which is
- * known to have none, got stuck at `stuck`: what was answered before that has an order. Undefined
- * when the budget is too small.
+ * Finds the first reply that makes the history non-linearizable. The search of the whole history
+ * failed at `stuck`, so the prefix before that reply is linearizable. Undefined if the budget runs
+ * out.
  */
 export function shortestBadPrefix<State, Input, Output>(
   model: Model<State, Input, Output>,
@@ -69,7 +71,7 @@ export function shortestBadPrefix<State, Input, Output>(
   };
   let good = answered.indexOf(stuck) - 1;
   let bad = answered.length - 1;
-  // It is mostly the very answer, or one soon after it.
+  // It is usually that same reply, or one soon after it.
   for (let ahead = 1; bad - good > 1; ahead *= 2) {
     const last = Math.min(good + ahead, (good + bad) >> 1);
     const { kind } = searchUpTo(last).result;
@@ -94,7 +96,7 @@ export function shortestBadPrefix<State, Input, Output>(
   };
 }
 
-/** Less exact, and for nothing: where the search of a whole history got stuck. */
+/** A free but less exact alternative: the point where the search of the whole history got stuck. */
 export function whereItStuck<State, Input, Output>(
   problem: Problem<Input, Output>,
   { order, state, stuck }: SearchResult<State>,

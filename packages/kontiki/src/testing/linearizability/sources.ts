@@ -4,26 +4,26 @@ import type { Problem } from './problem.js';
 const NONE = -1;
 
 /**
- * Looks ahead: a state that readers still have to see must not be left when nothing leads back to
- * it. Knows this only of models that tell what an operation leads to and what an answer shows.
+ * Lookahead pruning: the search must not leave a state that pending readers have to see, unless a
+ * pending write can restore it. Requires a model with `leadsTo` and `shows`.
  */
 export class Sources<State, Input, Output> {
   readonly #ids = new Map<unknown, number>();
-  /** By operation: the state that a reader shows, or that a write leads to. */
+  /** Per operation: the state that a reader observes, or that a write produces. */
   readonly #shown: Int32Array;
   readonly #result: Int32Array;
   readonly #resultOfClass: Int32Array;
-  /** By state: readers without a place, and writes without a place that lead to it. */
+  /** Per state: the pending readers that observe it, and the pending writes that produce it. */
   readonly #waiting: number[] = [];
   readonly #left: number[] = [];
-  /** Writes without a place that may lead anywhere. */
+  /** The number of pending writes that may produce any state. */
   #anywhere = 0;
-  /** By state: 1 when it must not be taken for one that nobody sees. */
+  /** Per state: 1 if it must not be treated as unobserved. */
   readonly #kept: number[] = [];
   /**
-   * Whether all there is are writes that replace the state, and readers that see it. Then a write
-   * that no reader waits for may come right before any other write, and one of unknown outcome need
-   * not come at all.
+   * Whether the history has only overwrites and readers that observe the whole state. If so, an
+   * unobserved write may go immediately before any other write, and may be omitted if it is
+   * indeterminate.
    */
   readonly isPlain: boolean;
 
@@ -78,7 +78,7 @@ export class Sources<State, Input, Output> {
     else this.#left[state] = (this.#left[state] as number) + count;
   }
 
-  /** A reader got its place (-1), or lost it again (1). */
+  /** Records that a reader was linearized (-1) or backtracked (1). */
   reader(operation: number, count: 1 | -1): void {
     this.#addReader(this.#shown[operation] as number, count);
   }
@@ -91,7 +91,7 @@ export class Sources<State, Input, Output> {
     this.#addWrites(this.#resultOfClass[unknownClass] as number, count);
   }
 
-  /** Treats these writes and all of unknown outcome as if somebody saw what they lead to. */
+  /** Treats these writes and all indeterminate ones as observed. */
   keep(writes: readonly number[]): void {
     const keep = (state: number) => {
       if (state !== NONE) this.#kept[state] = 1;
@@ -104,7 +104,7 @@ export class Sources<State, Input, Output> {
     return this.isPlain && this.#waiting[state] === 0 && this.#kept[state] === 0;
   }
 
-  /** Whether no reader waits for what this write leads to, and so it makes no difference. */
+  /** Whether no pending reader observes the state that this write produces. */
   isUnseenWrite(operation: number): boolean {
     return this.isPlain && this.#isUnseen(this.#result[operation] as number);
   }
@@ -113,13 +113,13 @@ export class Sources<State, Input, Output> {
     return this.isPlain && this.#isUnseen(this.#resultOfClass[unknownClass] as number);
   }
 
-  /** States that nobody waits for are all the same. */
+  /** States that no pending reader observes are interchangeable. */
   isUnseenState(stateKey: unknown): boolean {
     const id = this.#ids.get(stateKey);
     return this.isPlain && (id === undefined || this.#isUnseen(id));
   }
 
-  /** False when readers have to see this state who then never could. */
+  /** False if leaving this state would make it unreachable for readers that must see it. */
   mayLeave(stateKey: unknown): boolean {
     if (this.#anywhere > 0) return true;
     const id = this.#ids.get(stateKey);

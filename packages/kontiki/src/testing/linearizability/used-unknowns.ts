@@ -1,6 +1,6 @@
 /**
- * How many operations of each class of unknown outcome were taken to have had their effect, and in
- * what form it is remembered: the classes in order, each as often as it was used.
+ * Counts, per class, the indeterminate operations assumed to have taken effect. A snapshot lists
+ * the classes in order, each repeated as often as it was used.
  */
 export class UsedUnknowns {
   readonly #counts: Int32Array;
@@ -10,7 +10,7 @@ export class UsedUnknowns {
     this.#counts = new Int32Array(classes);
   }
 
-  /** Of all classes. */
+  /** The count over all classes. */
   get total(): number {
     return this.#total;
   }
@@ -37,7 +37,7 @@ export class UsedUnknowns {
     return used;
   }
 
-  /** Whether all that the snapshot used is used now, too. */
+  /** Whether everything used in the snapshot is also used now. */
   includes(snapshot: Int32Array): boolean {
     if (snapshot.length > this.#total) return false;
     for (let i = 0; i < snapshot.length; ) {
@@ -51,7 +51,7 @@ export class UsedUnknowns {
   }
 }
 
-/** Whether `small` is a part of `large`; both are snapshots. */
+/** Whether the snapshot `small` is a subset of the snapshot `large`. */
 export function isPartOf(small: Int32Array, large: Int32Array): boolean {
   let at = 0;
   for (const unknownClass of small) {

@@ -2,22 +2,22 @@ import type { Limit } from './budget.js';
 import type { AnsweredOperation, Operation } from './history.js';
 import type { LogOrderFault } from './log-order.js';
 
-/** Why there is no order: all that could be ordered, and the first answer that fits nowhere. */
+/** Explains a violation: the linearizable prefix, and the first reply that fits nowhere. */
 export interface Explanation<Input, Output> {
-  /** The part of the state, of a model that has parts. */
+  /** The partition, if the model has partitions. */
   readonly partition: string | undefined;
-  /** The longest prefix of the history that has an order, in one that it can have. */
+  /** The longest linearizable prefix of the history, in a valid order. */
   readonly linearized: readonly Operation<Input, Output>[];
-  /** The state after it, as text. */
+  /** The state after that prefix, as text. */
   readonly state: string;
-  /** The operation whose answer cannot be true after any order of what came before it. */
+  /** The operation whose reply is impossible after any order of the preceding operations. */
   readonly stuck: AnsweredOperation<Input, Output>;
-  /** Other operations that were under way when it was answered. */
+  /** The other operations that were in flight when the stuck one completed. */
   readonly underWay: readonly AnsweredOperation<Input, Output>[];
   /**
-   * Few answers, the stuck one among them, that cannot all be true in any state that there can have
-   * been before, whatever the others were that came with them. With one less they could, unless the
-   * limits ended the search for less.
+   * A small set of replies, including the stuck one, that cannot all be correct in any possible
+   * preceding state, regardless of concurrent operations. The set is minimal unless a limit ended
+   * the shrinking.
    */
   readonly contradiction: readonly AnsweredOperation<Input, Output>[];
 }
@@ -34,5 +34,5 @@ export type Verdict<Input, Output> =
       readonly steps: number;
       readonly logOrder: LogOrderFault<Input, Output>;
     }
-  /** The search reached a limit before it knew. */
+  /** The search reached a limit before it had a verdict. */
   | { readonly result: 'unknown'; readonly steps: number; readonly limit: Limit };

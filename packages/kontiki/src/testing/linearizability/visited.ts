@@ -4,7 +4,7 @@ import { isPartOf, type UsedUnknowns } from './used-unknowns.js';
 interface Visit {
   readonly stateId: number;
   readonly set: SetKey;
-  /** What was used of unknown outcome; none is part of another. */
+  /** The sets of indeterminate operations used; none is a subset of another. */
   readonly used: Int32Array[];
   readonly next: Visit | undefined;
 }
@@ -12,14 +12,14 @@ interface Visit {
 const STATE_BITS = 20;
 
 /**
- * Where the search has been: these operations have their place and led to this state. Who got there
- * with fewer operations of unknown outcome can do all that others can, so only that is looked at.
+ * The visited search states: a set of linearized operations and the resulting model state. A visit
+ * that used fewer indeterminate operations subsumes the others, so only that one is explored.
  */
 export class Visited {
   readonly #visits = new Map<number, Visit>();
   readonly #stateIds = new Map<unknown, number>();
 
-  /** Whether it is new; remembers it. */
+  /** Records a search state and returns whether it is new. */
   enter(stateKey: unknown, set: LinearizedSet, unknowns: UsedUnknowns): boolean {
     const stateId = this.#stateId(stateKey);
     const slot = set.hash * 2 ** STATE_BITS + (stateId % 2 ** STATE_BITS);

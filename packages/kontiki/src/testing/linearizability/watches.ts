@@ -1,11 +1,11 @@
 import { ReplicationLevel } from '../../protocol/requests.js';
 
-/** What a server has from now on; may be less than before, after a disk was lost. */
+/** A server's indices from a point in time on. They may decrease after the loss of a disk. */
 export interface ServerFact {
   readonly kind: 'server';
   readonly atMs: number;
   readonly server: string;
-  /** Up to where its disk holds the entries that the group agrees upon, snapshot included. */
+  /** The last index of the agreed log that is durable on the server, including its snapshot. */
   readonly durableIndex: number;
   readonly commitIndex: number;
 }
@@ -19,7 +19,7 @@ export interface VotersFact {
 }
 
 /**
- * Recorded when it becomes true, at the latest: a late fact makes a true acknowledgement a fault.
+ * Record a fact no later than it becomes true, or a correct acknowledgement is reported as a fault.
  */
 export type ReplicationFact = ServerFact | VotersFact;
 
@@ -27,16 +27,16 @@ export type ReplicationFact = ServerFact | VotersFact;
 export interface AcknowledgedLevel {
   readonly client: string;
   readonly level: ReplicationLevel;
-  /** The index that was asked for, or that of the write. */
+  /** The requested index, or the index of the write. */
   readonly index: number;
-  /** The index up to which the level holds, as the answer says. */
+  /** The index up to which the level holds, according to the reply. */
   readonly answeredIndex?: number;
   readonly returnedMs: number;
 }
 
 export interface WatchFault {
   readonly acknowledged: AcknowledgedLevel;
-  /** The highest index for which the level had held up to the answer; -1 for none. */
+  /** The highest index for which the level had held by the time of the reply, or -1. */
   readonly heldIndex: number;
 }
 
@@ -90,9 +90,9 @@ const LEVELS = [
 ] as const;
 
 /**
- * The acknowledged levels that had not held at any time up to their answer: MAJORITY and ALL speak
- * of what is durable, the others of what servers know to be committed. Only voters count. A level
- * that held once is reached for ever.
+ * Returns the acknowledged levels that had never held by the time of their reply. MAJORITY and ALL
+ * refer to durable indices, the other levels to the servers' commit indices. Only voters count. A
+ * level that held once counts as reached forever.
  */
 export function checkWatches(
   facts: readonly ReplicationFact[],

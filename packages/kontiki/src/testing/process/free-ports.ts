@@ -1,13 +1,13 @@
 import { randomInt } from 'node:crypto';
 import { createServer, type Server } from 'node:net';
 
-/** Below the range that systems take for outgoing connections, so that none of these takes it. */
+/** Below the ephemeral port range, so that outgoing connections cannot take these ports. */
 const LOWEST_PORT = 12_000;
 const BLOCK_COUNT = 640;
-/** The first port of a block is its guard; the others are given out. */
+/** The first port of a block is its guard; the others are handed out. */
 const BLOCK_PORTS = 32;
 
-/** Guards of the blocks that this process owns: they listen until it ends. */
+/** The guards of the blocks that this process owns. They listen until it exits. */
 const guards: Server[] = [];
 let next = 0;
 let end = 0;
@@ -27,7 +27,7 @@ async function isFree(port: number): Promise<boolean> {
   return true;
 }
 
-/** Takes a block that no other process has. */
+/** Claims a block that no other process owns. */
 async function takeBlock(): Promise<void> {
   const first = randomInt(BLOCK_COUNT);
   for (let i = 0; i < BLOCK_COUNT; i++) {
@@ -46,9 +46,8 @@ async function takeBlock(): Promise<void> {
 let last: Promise<unknown> = Promise.resolve();
 
 /**
- * Ports of the loopback interface that nobody listens on, and that stay the caller's: as long as
- * this process lives, no other call gives them out, here or in another process, also while their
- * server is down. Rejects when none are left.
+ * Reserves free loopback ports. While this process lives, no other call in any process returns
+ * them, even while their server is down. Rejects if none are left.
  */
 export function findFreePorts(count: number): Promise<number[]> {
   const found = last.then(() => takePorts(count));

@@ -4,19 +4,19 @@ import type { RaftPeerId } from '../../protocol/ids.js';
 import { RaftPeerRole } from '../../protocol/peer.js';
 import { MultipleLeadersError } from '../cluster/errors.js';
 
-/** A server that says it leads. */
+/** A server that reports itself as leader. */
 export interface FoundLeader {
   readonly id: RaftPeerId;
   readonly term: number;
 }
 
-/** A server that is frozen does not answer. */
+/** A frozen server never replies. */
 const ANSWER_MS = 1_000;
 
 /**
- * Asks servers for their role: the leader of the highest term, or undefined when none says it
- * leads. Who does not answer does not count. Rejects with MultipleLeadersError when two lead in
- * that term.
+ * Asks servers for their role and returns the leader with the highest term, or undefined if there
+ * is none. Ignores servers that do not reply. Rejects with MultipleLeadersError if that term has
+ * two leaders.
  */
 export async function findLeader(
   client: RaftClient,
@@ -33,7 +33,7 @@ export async function findLeader(
   );
 }
 
-/** Undefined unless it leads. */
+/** Undefined unless the server is leader. */
 async function roleOf(client: RaftClient, id: RaftPeerId): Promise<FoundLeader | undefined> {
   const signal = AbortSignal.timeout(ANSWER_MS);
   try {

@@ -21,35 +21,35 @@ import type { ServerProcess } from './server-process.js';
 export interface ProcessClusterOptions {
   /** `counter`, `filestore`, `arithmetic`, or the path of a module with a state machine. */
   readonly stateMachine: string;
-  /** How many servers; 3 when absent. */
+  /** Number of servers. Default: 3. */
   readonly size?: number;
-  /** Mutual TLS with certificates of its own; true when absent. */
+  /** Whether to use mutual TLS with generated certificates. Default: true. */
   readonly tls?: boolean;
-  /** Keys for every server. */
+  /** Settings for every server. */
   readonly properties?: Readonly<Record<string, string>>;
-  /** Random when absent. */
+  /** Default: a random id. */
   readonly groupId?: RaftGroupId;
-  /** Where its folder is made; the system's temporary folder when absent. */
+  /** Where the cluster's directory is created. Default: the system's temporary directory. */
   readonly parentDirectory?: string;
-  /** Lowest level of the servers' log lines; `warn` when absent. */
+  /** The servers' log level. Default: `warn`. */
   readonly logLevel?: string;
-  /** The command's script; the one of this package when absent. */
+  /** The path of the `kontiki` script. Default: the one in this package. */
   readonly commandPath?: string;
-  /** How long a server may take to be ready; 60 s when absent. */
+  /** How long a server may take to become ready. Default: 60 s. */
   readonly readyTimeoutMs?: number;
   /**
-   * Opens another way to a server that listens at `port`, such as a proxy; all others use the port
-   * that it returns. Absent: they connect directly.
+   * Opens an indirect route, such as a proxy, to the server that listens on `port`. Other servers
+   * and clients connect to the returned port. Default: direct connections.
    */
   readonly route?: (id: RaftPeerId, port: number) => Promise<number>;
   /**
-   * Called before the first start of a server, with its folder, in which it makes `storage`. What
-   * it returns is added to the environment of the server's process.
+   * Called before a server's first start, with the directory in which the server creates `storage`.
+   * The result is added to the environment of the server's process.
    */
   readonly prepare?: (id: RaftPeerId, folder: string) => Readonly<Record<string, string>>;
 }
 
-/** A server to be, and where it listens. */
+/** A server that is yet to be started, and its listening port. */
 interface Place {
   readonly peer: RaftPeer;
   readonly port: number;
@@ -65,12 +65,12 @@ const LEADER_WAIT_MS = 60_000;
 const ownCommand = () => fileURLToPath(new URL('../../../bin/kontiki.cjs', import.meta.url));
 
 /**
- * Servers of one group, each a `kontiki server` process on this machine, in a temporary folder.
- * They can be killed, frozen and started again. No process outlives the one that made the cluster.
+ * Runs the servers of one group as local `kontiki server` processes, in a temporary directory. They
+ * can be killed, frozen and restarted. No server outlives the process that created the cluster.
  */
 export class ProcessCluster {
   readonly directory: string;
-  /** What a client needs to connect; undefined without TLS. */
+  /** The TLS options for clients; undefined without TLS. */
   readonly clientTls: TlsOptions | undefined;
   readonly #options: ProcessClusterOptions;
   readonly #issue: (name: string) => TlsOptions | undefined;
@@ -87,7 +87,7 @@ export class ProcessCluster {
     for (const place of places) this.#addMember(place, peers);
   }
 
-  /** Makes the folder and starts all servers. When one does not start, none is left. */
+  /** Creates the directory and starts all servers. If one fails to start, none is left running. */
   static async start(options: ProcessClusterOptions): Promise<ProcessCluster> {
     const places = await findPlaces(options, 0, options.size ?? 3);
     const parent = options.parentDirectory ?? tmpdir();
@@ -118,12 +118,12 @@ export class ProcessCluster {
     return this.#find(id).server.process;
   }
 
-  /** Whether the process of a server runs, frozen or not. */
+  /** Whether a server's process is running, frozen or not. */
   isRunning(id: RaftPeerId): boolean {
     return this.#find(id).server.isRunning;
   }
 
-  /** Servers that ended by themselves, with the end of their logs. */
+  /** The servers that exited unexpectedly, with the tails of their logs. */
   get failures(): readonly string[] {
     return [...this.#members.values()].flatMap(({ server: { lastProcess } }) =>
       lastProcess?.hasFailed === true
@@ -140,7 +140,7 @@ export class ProcessCluster {
     return this.#find(id).server.start();
   }
 
-  /** Starts a server that waits until it is made a member, by `setMembers` or a client. */
+  /** Starts a new server, which waits until `setMembers` or a client adds it to the group. */
   async startNewServer(): Promise<RaftPeer> {
     const [place] = await findPlaces(this.#options, this.#members.size, 1);
     if (place === undefined) throw new InvalidArgumentError('there is no port for a new server');
@@ -149,7 +149,9 @@ export class ProcessCluster {
     return place.peer;
   }
 
-  /** Has a server close (SIGTERM). Rejects with ServerProcessError when it does not end with 0. */
+  /**
+   * Stops a server gracefully (SIGTERM). Rejects with ServerProcessError unless it exits with 0.
+   */
   stopServer(id: RaftPeerId): Promise<void> {
     return this.server(id).stop(STOP_TIMEOUT_MS);
   }
@@ -159,7 +161,7 @@ export class ProcessCluster {
     await this.server(id).kill();
   }
 
-  /** Has a server close if it runs, and starts it; with `format`, without its files. */
+  /** Stops a server if it is running, then starts it. With `format`, deletes its files first. */
   async restartServer(id: RaftPeerId, options: RestartOptions = {}): Promise<void> {
     if (this.isRunning(id)) await this.stopServer(id);
     if (options.format === true) {
@@ -168,19 +170,19 @@ export class ProcessCluster {
     await this.startServer(id);
   }
 
-  /** Stops the execution of a server, as a frozen machine would (SIGSTOP), until `thawServer`. */
+  /** Suspends a server (SIGSTOP), as if its machine had frozen, until `thawServer`. */
   freezeServer(id: RaftPeerId): void {
     this.server(id).suspend();
   }
 
-  /** Lets a frozen server go on (SIGCONT). */
+  /** Resumes a frozen server (SIGCONT). */
   thawServer(id: RaftPeerId): void {
     this.server(id).resume();
   }
 
   /**
-   * The running server that says it leads, in the highest term; undefined when none does. Rejects
-   * with MultipleLeadersError when two lead in that term.
+   * The running leader with the highest term, or undefined if there is none. Rejects with
+   * MultipleLeadersError if that term has two leaders.
    */
   async leader(): Promise<FoundLeader | undefined> {
     await using client = this.#probe();
@@ -198,7 +200,7 @@ export class ProcessCluster {
     return found.id;
   }
 
-  /** Changes the members through a client. Rejects with what the client rejects with. */
+  /** Changes the membership through a client. Rejects with the client's error. */
   async setMembers(peers: readonly RaftPeer[]): Promise<void> {
     await using client = this.client();
     await client.admin().setConfiguration(peers);
@@ -215,8 +217,8 @@ export class ProcessCluster {
   }
 
   /**
-   * Closes all servers in order, frozen ones too, and deletes the folder (unless `keepFiles`).
-   * Rejects when a server does not end with 0; the others are closed all the same.
+   * Stops all servers gracefully, including frozen ones, and deletes the directory (unless
+   * `keepFiles`). Rejects if a server does not exit with 0; the others are still stopped.
    */
   async stop(options: { readonly keepFiles?: boolean } = {}): Promise<void> {
     const stopped = await Promise.allSettled(
@@ -236,7 +238,7 @@ export class ProcessCluster {
     if (options.keepFiles !== true) this.#deleteFiles();
   }
 
-  /** Kills all servers at once and deletes the folder: the end of a test, however it went. */
+  /** Kills all servers and deletes the directory, for cleanup with `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.kill();
   }
@@ -251,7 +253,7 @@ export class ProcessCluster {
       .map(({ peer }) => peer.id);
   }
 
-  /** Knows all servers, members or not. */
+  /** A client that knows all servers, including non-members. */
   #probe(): RaftClient {
     const peers = [...this.#members.values()].map(({ peer }) => peer);
     return this.client({ group: createGroup(this.#group.groupId, peers) });

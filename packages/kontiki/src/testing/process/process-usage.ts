@@ -1,14 +1,14 @@
 import { readdirSync, readFileSync } from 'node:fs';
 
-/** What a process has used so far. Linux only. */
+/** The resource usage of a process so far. Linux only. */
 export interface ProcessUsage {
   /** User and system time of all its threads. */
   readonly cpuSeconds: number;
   /** Resident memory now. */
   readonly memoryBytes: number;
-  /** Resident memory at its largest. */
+  /** Peak resident memory. */
   readonly peakMemoryBytes: number;
-  /** How often a thread that lives still gave up the processor to wait for something. */
+  /** Voluntary context switches of the threads that are still alive. */
   readonly waits: number;
 }
 
@@ -28,7 +28,7 @@ function waitsOf(pid: number): number {
       const status = readFileSync(`/proc/${pid}/task/${thread}/status`, 'latin1');
       return sum + Number(/^voluntary_ctxt_switches:\s+(\d+)$/m.exec(status)?.[1] ?? 0);
     } catch {
-      // The thread has ended meanwhile.
+      // The thread has exited in the meantime.
       return sum;
     }
   }, 0);
@@ -39,7 +39,7 @@ export function readProcessUsage(pid: number): ProcessUsage | undefined {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
     const status = readFileSync(`/proc/${pid}/status`, 'latin1');
-    // The second field, the name in brackets, may hold blanks.
+    // The second field, the name in parentheses, may contain spaces.
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
     return {
       cpuSeconds: (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND,

@@ -1,13 +1,13 @@
 import { InvalidArgumentError } from '../../common/errors.js';
 import { ServerProcess, type ServerProcessOptions } from './server-process.js';
 
-/** A server that can be started again when its process has ended. */
+/** A server that can be restarted after its process has exited. */
 export class RestartableServer {
   readonly id: string;
   readonly #options: ServerProcessOptions;
   #process: ServerProcess | undefined;
   #spawning: Promise<ServerProcess> | undefined;
-  /** Told when a process ends by itself. */
+  /** Called when the process exits unexpectedly. */
   onUnexpectedExit: (error: Error) => void = () => undefined;
 
   constructor(options: ServerProcessOptions) {
@@ -20,7 +20,7 @@ export class RestartableServer {
     return this.#process;
   }
 
-  /** The process that runs. Throws InvalidArgumentError when none does. */
+  /** The running process. Throws InvalidArgumentError if there is none. */
   get process(): ServerProcess {
     if (!this.isRunning || this.#process === undefined) {
       throw new InvalidArgumentError(`${this.id} is not running`);
@@ -33,8 +33,8 @@ export class RestartableServer {
   }
 
   /**
-   * Starts a process and waits until it is ready. Rejects with ServerProcessError, and with
-   * InvalidArgumentError when one runs.
+   * Starts a process and waits until it is ready. Rejects with ServerProcessError, or with
+   * InvalidArgumentError if one is already running.
    */
   async start(): Promise<void> {
     if (this.isRunning) throw new InvalidArgumentError(`${this.id} is running`);
@@ -47,17 +47,17 @@ export class RestartableServer {
     await process.ready(this.#options.readyTimeoutMs);
   }
 
-  /** Ends the process at once, if one runs or is being started, as a crash would. */
+  /** Kills the running or starting process, if any, as a crash would. */
   async kill(): Promise<void> {
     await this.#spawning?.then((process) => process.kill());
   }
 
-  /** Asks the process to close, if one runs. Rejects as `ServerProcess.stop` does. */
+  /** Stops the process gracefully, if it is running. Rejects as `ServerProcess.stop` does. */
   async stop(timeoutMs: number): Promise<void> {
     if (this.isRunning) await this.process.stop(timeoutMs);
   }
 
-  /** Lets this process end while the server goes on. */
+  /** Lets the current process exit while the server keeps running. */
   release(): void {
     this.#process?.release();
   }

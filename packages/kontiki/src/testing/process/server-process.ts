@@ -7,28 +7,28 @@ import { KontikiError, messageOf } from '../../common/errors.js';
 export interface ServerProcessOptions {
   /** Name of the server, for errors. */
   readonly id: string;
-  /** Arguments of the Node binary: the script and what follows. */
+  /** Arguments for the Node binary: the script and its arguments. */
   readonly arguments: readonly string[];
-  /** Its standard error is appended here. */
+  /** The file that the server's standard error is appended to. */
   readonly logPath: string;
-  /** How long it may take to print its ready line. */
+  /** How long the server may take to print its ready line. */
   readonly readyTimeoutMs: number;
-  /** It can go on when this process ends, once `release` was called. Default: false. */
+  /** Lets the server outlive the current process once `release` is called. Default: false. */
   readonly detached?: boolean;
-  /** Added to the environment of this process. */
+  /** Variables added to the environment inherited from the current process. */
   readonly environment?: Readonly<Record<string, string>>;
 }
 
 /**
- * A server in a process of its own did not start, or did not end as it should.
+ * A server process failed to start or did not exit cleanly.
  *
- * What to do: read the end of the server's log in the message.
+ * What to do: read the tail of the server's log in the message.
  */
 export class ServerProcessError extends KontikiError {
   readonly code = 'KONTIKI_TESTING_SERVER_PROCESS';
 }
 
-/** How a process ended. */
+/** How a process exited. */
 export interface ProcessExit {
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
@@ -37,10 +37,10 @@ export interface ProcessExit {
 const READY = 'ready ';
 const LOG_TAIL_BYTES = 2_000;
 
-/** What ends a process that does not listen to it, without an `exit` event. */
+/** Signals that, unless handled, terminate a process without an `exit` event. */
 const DEADLY: readonly NodeJS.Signals[] = ['SIGHUP', 'SIGINT', 'SIGTERM'];
 
-/** Processes that must not outlive this one, unless it is ended by SIGKILL. */
+/** Child processes to kill when this process exits (impossible if it gets SIGKILL). */
 const running = new Set<ChildProcess>();
 let guarded = false;
 
@@ -56,22 +56,22 @@ function guard(child: ChildProcess): void {
   process.once('exit', killAll);
   for (const signal of DEADLY) {
     const onSignal = (): void => {
-      // Whoever else listens decides whether this process ends.
+      // Another listener exists, and decides whether this process exits.
       if (process.listenerCount(signal) > 1) return;
       killAll();
       process.off(signal, onSignal);
       process.kill(process.pid, signal);
     };
-    // Before the others: one that listens once is gone as soon as it is called.
+    // Run first, because a `once` listener is removed as soon as it is called.
     process.prependListener(signal, onSignal);
   }
 }
 
-/** One `kontiki server` in a process of its own. */
+/** A `kontiki server` child process. */
 export class ServerProcess {
   readonly id: string;
   readonly pid: number;
-  /** Resolves when the process is gone. */
+  /** Resolves when the process has exited. */
   readonly exited: Promise<ProcessExit>;
   readonly #child: ChildProcess;
   readonly #logPath: string;
@@ -92,8 +92,8 @@ export class ServerProcess {
   }
 
   /**
-   * Starts a server and waits for its ready line. Rejects, with the end of its log, when it ends
-   * or says nothing in time; then no process is left.
+   * Starts a server and waits for its ready line. If the server exits or times out, rejects with
+   * the tail of its log and leaves no process behind.
    */
   static async start(options: ServerProcessOptions): Promise<ServerProcess> {
     const server = await ServerProcess.spawn(options);
@@ -118,10 +118,7 @@ export class ServerProcess {
     return new ServerProcess(options.id, child, child.pid ?? -1, options.logPath);
   }
 
-  /**
-   * Waits for the ready line of a server that was just spawned. Rejects as `start` does; then no
-   * process is left.
-   */
+  /** Waits for the ready line of a newly spawned server. Fails as `start` does. */
   async ready(timeoutMs: number): Promise<void> {
     try {
       await this.#ready(timeoutMs);
@@ -137,12 +134,12 @@ export class ServerProcess {
     return this.#exit === undefined;
   }
 
-  /** It ended by itself. */
+  /** Whether the process exited unexpectedly. */
   get hasFailed(): boolean {
     return !this.isRunning && !this.#endWanted;
   }
 
-  /** How it ended, with the end of its log. */
+  /** An error that describes how the process exited, with the tail of its log. */
   get failure(): ServerProcessError {
     const { code, signal } = this.#exit ?? { code: null, signal: null };
     return new ServerProcessError(
@@ -150,17 +147,17 @@ export class ServerProcess {
     );
   }
 
-  /** The end of what it logged. */
+  /** The tail of the server's log. */
   get logTail(): string {
     return readFileSync(this.#logPath, 'utf8').slice(-LOG_TAIL_BYTES);
   }
 
-  /** All that it logged. */
+  /** The server's whole log. */
   get log(): string {
     return readFileSync(this.#logPath, 'utf8');
   }
 
-  /** Stops its execution, as a frozen machine would (SIGSTOP), until `resume`. */
+  /** Suspends the process (SIGSTOP), as if its machine had frozen, until `resume`. */
   suspend(): void {
     this.#child.kill('SIGSTOP');
   }
@@ -169,7 +166,7 @@ export class ServerProcess {
     this.#child.kill('SIGCONT');
   }
 
-  /** Ends it at once, as a crash would, and waits until it is gone. */
+  /** Kills the process, as a crash would, and waits until it has exited. */
   async kill(): Promise<ProcessExit> {
     if (this.isRunning) {
       this.#endWanted = true;
@@ -178,7 +175,10 @@ export class ServerProcess {
     return this.exited;
   }
 
-  /** Asks it to close. Rejects, after killing it, when it does not end in time or not with 0. */
+  /**
+   * Stops the server gracefully. Rejects if it exits with a non-zero code, or if it does not exit
+   * in time and has to be killed.
+   */
   async stop(timeoutMs: number): Promise<void> {
     if (this.isRunning) {
       this.#endWanted = true;
@@ -200,7 +200,7 @@ export class ServerProcess {
     }
   }
 
-  /** Lets this process end while the server goes on; it must have been started `detached`. */
+  /** Lets the current process exit while the server keeps running. Requires `detached`. */
   release(): void {
     running.delete(this.#child);
     this.#child.stdout?.destroy();

@@ -4,7 +4,7 @@ export type CounterInput =
   | { readonly kind: 'add'; readonly amount: number }
   | { readonly kind: 'read' };
 
-/** A number that operations add to and read; both answer what it is then. */
+/** A counter with add and read operations; both return the resulting value. */
 export function counterModel(initial = 0): Model<number, CounterInput, number> {
   return {
     name: 'counter',

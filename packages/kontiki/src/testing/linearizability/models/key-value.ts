@@ -4,7 +4,7 @@ export type KeyValueInput =
   | { readonly kind: 'get'; readonly key: string }
   | { readonly kind: 'put'; readonly key: string; readonly value: string }
   | { readonly kind: 'delete'; readonly key: string }
-  /** Writes `value` if the key has the value `expected`, undefined for none. */
+  /** Writes `value` if the key's value is `expected` (undefined for an absent key). */
   | {
       readonly kind: 'compareAndSet';
       readonly key: string;
@@ -13,8 +13,8 @@ export type KeyValueInput =
     };
 
 /**
- * What is answered: to a get the value, to a put nothing, to a delete whether there was one, to a
- * compare-and-set whether it wrote.
+ * The output: for a get the value, for a put nothing, for a delete whether the key existed, and for
+ * a compare-and-set whether it wrote.
  */
 export type KeyValueOutput = string | boolean | undefined;
 
@@ -34,7 +34,7 @@ function callOf(input: KeyValueInput): string {
   }
 }
 
-/** A map from keys to texts; each key is checked by itself. */
+/** A map from keys to strings. Each key is checked separately. */
 export const keyValueModel: Model<Value, KeyValueInput, KeyValueOutput> = {
   name: 'key-value',
   initial: undefined,

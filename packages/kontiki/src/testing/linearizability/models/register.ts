@@ -4,7 +4,7 @@ export type RegisterInput<Value> =
   | { readonly kind: 'write'; readonly value: Value }
   | { readonly kind: 'read' };
 
-/** One value that is written and read; a write answers nothing. */
+/** A single read/write register. A write returns nothing. */
 export function registerModel<Value extends string | number | boolean | null>(
   initial: Value,
 ): Model<Value, RegisterInput<Value>, Value | undefined> {
