@@ -5,7 +5,7 @@ import { thrownText } from './errors.js';
 const SHOWN_BYTES = 120;
 const SPACE = 0x20;
 
-/** Encodes a reply as text: its readable part, plus all of its bytes if that is ambiguous. */
+/** Encodes a reply as comparable text. */
 export function answered(message: Uint8Array | undefined): Outcome {
   if (message === undefined) return 'no answer';
   return `answer ${Buffer.from(message).toString('base64')}`;

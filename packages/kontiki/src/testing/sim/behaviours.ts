@@ -2,7 +2,7 @@ import { AssertionFailedError } from '../../common/errors.js';
 import type { Logger, LogLevel } from '../../common/logger.js';
 import { InvariantViolation } from './invariants/violation.js';
 
-/** What a run may come to, and the line by which a server tells of it. */
+/** The behaviours that a run may reach, each with the server log line that reports it. */
 const BEHAVIOURS: readonly (readonly [string, RegExp])[] = [
   ['first leader elected', /LEADER at term 1$/],
   ['another leader elected', /LEADER at term ([2-9]|\d\d)/],
@@ -32,16 +32,16 @@ const BEHAVIOURS: readonly (readonly [string, RegExp])[] = [
   ['server left the group', /this server left the group/],
 ];
 
-/** What no server tells of: the watches of the invariants see it. */
+/** Behaviours that no server logs; the invariant checkers detect them. */
 const SEEN = ['elected after a snapshot', 'conflict truncated', 'lease read served'] as const;
 export type SeenBehaviour = (typeof SEEN)[number];
 
-/** Names of all behaviours that are looked for. */
+/** The names of all tracked behaviours. */
 export const BEHAVIOUR_NAMES: readonly string[] = [...BEHAVIOURS.map(([name]) => name), ...SEEN];
 
 /**
- * Takes the lines of simulated servers: notes what they came to, and hands them on. Errors that
- * only a mistake in the program can raise are kept as a violation.
+ * Records the behaviours that the log lines of simulated servers report, and forwards the lines. A
+ * logged programming error is kept as a violation.
  */
 export class BehaviourLogger implements Logger {
   readonly reached = new Map<string, number>();
@@ -52,7 +52,7 @@ export class BehaviourLogger implements Logger {
     this.#next = next;
   }
 
-  /** A server came to this once more. */
+  /** Counts one occurrence of a behaviour. */
   reach(name: string): void {
     this.reached.set(name, (this.reached.get(name) ?? 0) + 1);
   }
@@ -63,7 +63,7 @@ export class BehaviourLogger implements Logger {
 
   log(level: LogLevel, message: string, fields?: Readonly<Record<string, unknown>>): void {
     if (this.#next?.isEnabled(level) === true) this.#next.log(level, message, fields);
-    // Each start tells the whole configuration.
+    // Every start logs all settings.
     if (!isTelling(level) || message.startsWith('raft.')) return;
     for (const [name, pattern] of BEHAVIOURS) {
       if (pattern.test(message)) this.reach(name);
@@ -79,7 +79,7 @@ function isTelling(level: LogLevel): boolean {
   return level === 'info' || level === 'warn' || level === 'error';
 }
 
-/** Whether an error tells of a mistake in the program, and not of what happened to it. */
+/** Whether an error indicates a bug in the program rather than an injected fault. */
 export function isMistake(error: unknown): error is Error {
   if (!(error instanceof Error)) return false;
   return (

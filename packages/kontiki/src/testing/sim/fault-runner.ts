@@ -10,8 +10,8 @@ const SUPERVISION_US = 500_000;
 const ALWAYS_POSSIBLE = 'resetAll';
 
 /**
- * Whoever ends its part in the group tells why, with an error that has a meaning; and for a fault
- * only. Rot may show anywhere, and long after.
+ * A division may fail only after an injected fault, and must report a meaningful error. Bit rot may
+ * surface anywhere, and much later.
  */
 function checkEnd({ id, endedBy, hadFault }: SimMember, isRotten: boolean): void {
   if (endedBy === undefined) return;
@@ -22,12 +22,12 @@ function checkEnd({ id, endedBy, hadFault }: SimMember, isRotten: boolean): void
   throw new InvariantViolation('own acts', text, { cause: endedBy });
 }
 
-/** Carries out the faults of a plan, and starts servers whose part in the group has ended. */
+/** Injects the faults of a plan, and restarts servers whose division has closed. */
 export class FaultRunner {
-  /** How often each kind has happened. */
+  /** How often each kind of fault was injected. */
   readonly counts = new Map<string, number>();
   readonly #cluster: SimCluster;
-  /** Is told when one begins or ends. */
+  /** Called when a fault begins or ends. */
   onChange: (text: string, target: string) => void = () => undefined;
   readonly #running = new Set<() => void>();
   readonly #planned: readonly SimEvent[];
@@ -42,7 +42,7 @@ export class FaultRunner {
     this.#supervise();
   }
 
-  /** Ends all that lasts, and begins nothing new. */
+  /** Ends all active faults and injects no more. */
   end(): void {
     this.#isOver = true;
     for (const event of this.#planned) event.run = undefined;
@@ -57,7 +57,7 @@ export class FaultRunner {
     const random = new SeededRandom(choice);
     const isNone = fault === undefined || member === undefined;
     const undo = !isNone && fault.begin({ cluster: this.#cluster, target: member, random, forMs });
-    // Something has to go wrong, even if the run is over before the next fault is due.
+    // Every run needs at least one fault, even if it ends before the next one is due.
     if (undo === false && this.counts.size === 0 && kind !== ALWAYS_POSSIBLE) {
       this.#begin({ ...planned, kind: ALWAYS_POSSIBLE });
       return;
@@ -85,11 +85,11 @@ export class FaultRunner {
       for (const member of [...members]) {
         if (!member.isBroken) continue;
         checkEnd(member, isRotten);
-        // Started again and again, one that was removed keeps others from hearing that they were,
-        // too.
+        // If a removed server kept restarting, it would stop others from learning of their own
+        // removal.
         if (this.#isOver && member.hasLeft && !this.#cluster.isWanted(member)) continue;
         member.kill();
-        // Its disk has shown that it can't be trusted.
+        // The disk has proved unreliable.
         if (member.isRotten) this.#cluster.lose(member);
         else member.start();
       }

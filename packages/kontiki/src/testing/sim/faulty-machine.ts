@@ -4,25 +4,25 @@ import type { SeededRandom } from '../../common/seeded-random.js';
 import type { StateMachine } from '../../statemachine/types.js';
 
 /**
- * The simulator had a state machine fail.
+ * The simulator injected a state machine failure.
  *
- * What to do: nothing, a server has to bear it.
+ * What to do: nothing; a server must tolerate this.
  */
 export class SimulatedMachineError extends KontikiError {
   readonly code = 'KONTIKI_TESTING_MACHINE';
 }
 
-/** What is wrong with the state machine of a server now. */
+/** The active faults of a server's state machine. */
 export interface MachineFaults {
-  /** Longest time until it answers an apply, ms; 0: it answers at once. */
+  /** The maximum delay of an apply's result in milliseconds; 0 for none. */
   slowMs: number;
-  /** The next apply throws. */
+  /** Makes the next apply throw. */
   isToFail: boolean;
-  /** It did, since this was set to false. */
+  /** Whether an apply has thrown since this flag was last reset. */
   hasFailed: boolean;
 }
 
-/** Has a state machine do its work as before, but answer late, or fail, when it is told to. */
+/** Wraps a state machine so that its applies can be delayed or made to fail. */
 export function disturb(
   machine: StateMachine,
   faults: MachineFaults,

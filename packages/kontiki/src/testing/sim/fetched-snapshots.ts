@@ -11,8 +11,8 @@ interface FoundFile {
 }
 
 /**
- * The files of a server's newest snapshot, and the outcomes of writes that belong to it: what else
- * is there has none of its own to check. Undefined when it has none, or a damaged one.
+ * The files of a server's newest snapshot, with its retry cache results. Other files are left out
+ * because they have no checksum of their own. Undefined if the snapshot is missing or corrupt.
  */
 function filesOf({ id, disk, division }: SimMember):
   | {
@@ -54,8 +54,8 @@ async function put(fs: VirtualFileSystem, path: string, content: Uint8Array): Pr
 }
 
 /**
- * Has a state machine fetch its snapshots from the other servers by itself, as those do whose state
- * is large; the leader only tells it to.
+ * Makes a state machine fetch snapshots from other servers itself, as those with large state do.
+ * The leader only notifies it.
  */
 export function fetchSnapshots(
   machine: StateMachine,
@@ -68,9 +68,9 @@ export function fetchSnapshots(
   events.notifyInstallSnapshotFromLeader = async () => {
     const found = members().flatMap((member) => (member.id === id ? [] : (filesOf(member) ?? [])));
     const [newest] = found.sort((a, b) => b.at.index - a.at.index);
-    // Outcomes are in `current`, and come first; then each file before its checksum.
+    // The retry cache results, in `current`, go first; then each file goes before its checksum.
     const files = [...(newest?.files ?? [])].sort((a, b) => (a.path < b.path ? -1 : 1));
-    // One that is there may have another content, and then another checksum.
+    // An existing file may have different content, and therefore a different checksum.
     for (const { path } of [...files].reverse()) {
       if (await fs.exists(`/${id}${path}`)) await fs.unlink(`/${id}${path}`);
     }

@@ -1,10 +1,11 @@
 /**
- * The simulator: whole groups in virtual time, with everything going wrong that can.
+ * The deterministic simulator: runs whole groups in virtual time, with injected faults.
  *
- * `simulate(drawScenario(seed))` runs what a seed stands for and gives a result with `failure`, the
- * first invariant that was broken, or undefined. The same seed gives the same run (`hash`). To test
- * a state machine of your own, hand `simulate` a `Workload`. To plant a fault in the library, plant
- * it and run seeds until one fails: every event is checked, and nothing else needs to be written.
+ * `simulate(drawScenario(seed))` runs the scenario of a seed. The result's `failure` is the first
+ * violated invariant, or undefined. The same seed always gives the same run (`hash`). To test your
+ * own state machine, pass a `Workload` to `simulate`. To see whether a bug in the library would be
+ * detected, introduce it and run seeds until one fails: invariants are checked after every event,
+ * so no extra test code is needed.
  */
 export { CLIENT_WAYS, type ClientHabits, type ClientWay } from './clients/sim-client.js';
 export type { DiskSpeed } from './disk/sim-disk.js';

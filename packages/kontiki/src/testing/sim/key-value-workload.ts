@@ -11,7 +11,7 @@ import type { Workload } from './workload.js';
 
 const KEYS = ['a', 'b', 'c', 'd', 'e'];
 
-/** Texts by key, with snapshots: the state machine that simulations run unless told otherwise. */
+/** A string key-value store with snapshots; the default state machine of simulations. */
 export class KeyValueStateMachine extends BaseStateMachine {
   #values = new Map<string, string>();
 
@@ -66,7 +66,7 @@ function draw(random: SeededRandom): KeyValueInput {
   return { kind: 'compareAndSet', key, expected, value };
 }
 
-/** Clients that read, write, delete and swap a few keys. */
+/** A workload of gets, puts, deletes and compare-and-sets on a few keys. */
 export const keyValueWorkload: Workload<string | undefined, KeyValueInput, KeyValueOutput> = {
   stateMachine: ({ fileSystem }) => new KeyValueStateMachine({ fs: fileSystem }),
   model: keyValueModel,

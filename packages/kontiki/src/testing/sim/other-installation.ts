@@ -3,17 +3,17 @@ import type { RaftPeer } from '../../protocol/peer.js';
 import { type MemberOptions, SimMember } from './sim-member.js';
 import type { SimWorld } from './sim-world.js';
 
-/** What the names of its machines begin with. */
+/** The prefix of the other installation's machine names. */
 const PREFIX = 'other';
 
-/** Whether a machine belongs to another installation than the group that is simulated. */
+/** Whether a machine belongs to an installation other than the simulated group. */
 export function isForeign(host: string): boolean {
   return host.startsWith(PREFIX);
 }
 
 /**
- * Servers on machines of their own that have the group id, member ids and addresses of the
- * simulated group, and another history. Their host names lead to their own machines.
+ * Servers on separate machines with the same group id, member ids and addresses as the simulated
+ * group, but a different history. Their host names resolve to their own machines.
  */
 export class OtherInstallation {
   readonly members: readonly SimMember[];
@@ -41,7 +41,9 @@ export class OtherInstallation {
     return host.startsWith(this.#prefix);
   }
 
-  /** Runs its servers until what is returned is called. Their disks stay for the next time. */
+  /**
+   * Runs the servers until the returned function is called. Their disks are kept for the next run.
+   */
   run(): () => void {
     this.#users++;
     for (const member of this.members) member.start();

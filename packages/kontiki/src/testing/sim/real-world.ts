@@ -10,19 +10,19 @@ import { InvariantViolation } from './invariants/violation.js';
 type Functions = Record<string, unknown>;
 
 const RANDOM = ['randomBytes', 'randomFillSync', 'randomFill', 'randomInt', 'randomUUID'];
-/** Of the global object; the module's own ones call these. */
+/** Methods of the global `crypto` object; the module's own functions call these. */
 const WEB_RANDOM = ['randomUUID', 'getRandomValues'];
 const TIMERS = ['setTimeout', 'setInterval', 'setImmediate'];
 
-/** Long enough to load the native module of checksums, which is read from a file at first use. */
+/** Large enough to load the native checksum module, which is read from a file on first use. */
 const WARM_UP = new Uint8Array(4096);
 
 /**
- * Keeps simulated code away from the real clock, timers, random numbers and files: what calls one
- * gets an error, and the simulation fails. Simulations of one process share it.
+ * Keeps simulated code from using the real clock, timers, random numbers and files. Such a call
+ * throws and fails the simulation. All simulations in a process share the guard.
  */
 class RealWorldGuard {
-  /** The first call of something real since the guard was set. */
+  /** The first forbidden call since the guard was installed. */
   trespass: InvariantViolation | undefined;
   #users = 0;
   #undo: (() => void)[] = [];
@@ -31,7 +31,7 @@ class RealWorldGuard {
     if (this.#users++ > 0) return;
     this.trespass = undefined;
     crc32c(WARM_UP);
-    // Read from a file at first use, too.
+    // This also reads a file on first use.
     openFilesMax();
     for (const name of TIMERS) {
       this.#forbid(globalThis as unknown as Functions, name, name);
@@ -79,7 +79,7 @@ class RealWorldGuard {
     });
   }
 
-  /** Dates of a given time are no clock. */
+  /** Creating a Date for a given time is allowed, since it does not read the clock. */
   #forbidDate(): void {
     const refuse = (what: string): never => this.#refuse(what);
     const RealDate = Date;

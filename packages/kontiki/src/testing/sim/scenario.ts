@@ -9,37 +9,37 @@ import { MISTAKES } from './faults/mistakes.js';
 import { NETWORK_FAULTS } from './faults/network-faults.js';
 import type { ClockFault } from './time/sim-process.js';
 
-/** All that a simulation depends on but the code: plain data. */
+/** Plain data that, together with the code, fully determines a simulation. */
 export interface Scenario {
   readonly seed: number;
-  /** Members at the start. */
+  /** The number of initial members. */
   readonly servers: number;
-  /** Servers that wait until somebody adds them. */
+  /** The number of extra servers that wait to be added. */
   readonly spares?: number;
   readonly clients: number;
   readonly habits: ClientHabits;
-  /** Configuration of the servers, by key. */
+  /** Server settings. */
   readonly options: RaftOptions;
-  /** By server: how its clock differs; right ones when absent. */
+  /** The clock error of each server. Default: accurate clocks. */
   readonly clocks?: readonly ClockFault[];
   readonly networkDelayUs: readonly [number, number];
-  /** Of 1,000 messages, those that come only when they are sent again; none when absent. */
+  /** The number of messages per 1,000 that arrive only after a retransmission. Default: 0. */
   readonly lostPerMille?: number;
   readonly diskSpeed: DiskSpeed;
-  /** The state machine keeps what is written beside the log, too. */
+  /** Whether the state machine also stores writes as state machine data. */
   readonly hasDataBesideLog?: boolean;
-  /** State machines fetch snapshots by themselves when leaders tell them to. */
+  /** Whether state machines fetch snapshots themselves when the leader notifies them. */
   readonly fetchesSnapshots?: boolean;
   /** Clients send half of their writes as data streams. No seed draws it. */
   readonly dataStreams?: boolean;
   readonly faults: readonly PlannedFault[];
-  /** After so many events the faults end, and all must come to rest. */
+  /** The number of events after which all faults end and the group must recover. */
   readonly events: number;
-  /** How long nobody asks anything then, to see that servers rest, too; 0 when absent. */
+  /** How long to run without requests afterwards, to check that servers are idle. Default: 0. */
   readonly idleMs?: number;
 }
 
-/** Throws InvalidArgumentError when a scenario, written by hand perhaps, means nothing. */
+/** Throws InvalidArgumentError if a scenario, such as a hand-written one, is invalid. */
 export function checkScenario(scenario: Scenario): void {
   const { seed, servers, clients, events, faults, options } = scenario ?? {};
   for (const [name, value, least] of [
@@ -57,29 +57,29 @@ export function checkScenario(scenario: Scenario): void {
   if (unknown !== undefined) throw new InvalidArgumentError(`there is no key ${unknown.key}`);
 }
 
-/** Faults are planned for so long; a run mostly ends before. */
+/** The time span for which faults are planned; most runs end sooner. */
 const PLANNED_MS = 120_000;
 
-/** Longer than requests may take: whoever still waits for one then has forgotten to stop. */
+/** Longer than any request timeout, so anything still waiting afterwards has leaked. */
 const IDLE_MS = 15_000;
 
-/** Faults of runs that have few kinds of them. */
+/** The number of fault kinds in runs that use only a few. */
 const FEW_KINDS = 4;
-/** Faults that last at the same time, about. */
+/** The approximate number of faults active at once. */
 const AT_ONCE = 3;
-/** The first one comes by then: a run with busy clients may be over within a second. */
+/** The latest time of the first fault, since a run with busy clients may end within a second. */
 const SOON_MS = 200;
-/** Troubles that come together: so long after the one before, and for so long, ms. */
+/** Bursts of faults: the gap after the previous fault, and the duration, in milliseconds. */
 const BURST_MS = 20;
 
-/** Runs in which names and arguments are mixed up, too; and how long that lasts at most. */
+/** The share of runs that also have misconfigurations, and their maximum duration. */
 const MISTAKEN_PERCENT = 30;
 const MISTAKE_MS = 1_500;
 
-/** Reads that are answered from the present state, whatever clients know of it. */
+/** Reads served from the current state, which may include unacknowledged writes. */
 const SEES_UNANSWERED: readonly ClientWay[] = ['stale', 'nonLinearizable'];
 
-/** Limits from which each run takes some. */
+/** Limits from which each run draws a subset. */
 const LIMITS: readonly (readonly [string, readonly (string | number | boolean)[]])[] = [
   ['raft.server.log.segment.size.max', ['4KB', '16KB', '1MB']],
   ['raft.server.log.preallocated.size', ['0', '4KB']],
@@ -95,11 +95,11 @@ const LIMITS: readonly (readonly [string, readonly (string | number | boolean)[]
   ['raft.server.read.read-index.type', ['COMMIT_INDEX', 'APPLIED_INDEX', 'REPLIED_INDEX']],
   ['raft.server.write.element-limit', [2, 16, 4096]],
   ['raft.grpc.server.heartbeat.channel', [true, false]],
-  // As long as the promises that it rests on: nothing makes up for a mistake.
+  // A lease as long as the election timeout that it relies on leaves no margin to hide a bug.
   ['raft.server.read.leader.lease.timeout.ratio', [1]],
 ];
 
-/** The same, for what is rarely changed: each run takes few of them. */
+/** Rarely changed settings, of which each run draws only a few. */
 const RARE_LIMITS: typeof LIMITS = [
   ['raft.server.leaderelection.pre-vote', [false]],
   ['raft.server.leaderelection.member.majority-add', [true]],
@@ -125,14 +125,14 @@ const RARE_LIMITS: typeof LIMITS = [
   ['raft.server.watch.timeout', [2_000]],
 ];
 
-/** For clients: as few permits as there may be, and others that are rarely changed. */
+/** Client settings: the minimum number of permits, and others that are rarely changed. */
 const CLIENT_LIMITS: typeof LIMITS = [
   ['raft.client.async.outstanding-requests.max', [2, 3]],
   ['raft.client.async.experimental.send-dummy-request', [false]],
   ['raft.client.rpc.request.timeout', [500]],
 ];
 
-/** Each of some limits in so many percent of the runs. */
+/** Includes each limit with a probability of `percent` percent. */
 function drawLimits(random: SeededRandom, limits: typeof LIMITS, percent: number) {
   const drawn: Record<string, string | number | boolean> = {};
   for (const [key, values] of limits) {
@@ -142,11 +142,11 @@ function drawLimits(random: SeededRandom, limits: typeof LIMITS, percent: number
   return drawn;
 }
 
-/** Clients that have given up long before forget their calls with the servers. */
+/** A timeout short enough that clients abandon their calls long before the servers forget them. */
 const SHORT_PATIENCE_MS = 300;
 const SHORT_MEMORY = { 'raft.server.retrycache.expirytime': '2s' };
 
-/** Followers that were away find the log gone, and need a snapshot. */
+/** Purges the log early, so that followers that were down need a snapshot. */
 const SHORT_LOG = {
   'raft.server.log.segment.size.max': '4KB',
   'raft.server.log.purge.gap': 1,
@@ -156,8 +156,8 @@ const SHORT_LOG = {
 } as const;
 
 /**
- * Draws what happens in the run of a seed: a random part of all faults, limits and habits. Throws
- * InvalidArgumentError for a seed that is no whole number.
+ * Draws the scenario of a seed: a random subset of all faults, limits and client behaviours. Throws
+ * InvalidArgumentError if the seed is not an integer.
  */
 export function drawScenario(seed: number, events = 5_000): Scenario {
   if (!Number.isSafeInteger(seed)) throw new InvalidArgumentError(`${seed} is no seed`);
@@ -166,7 +166,7 @@ export function drawScenario(seed: number, events = 5_000): Scenario {
   const drawn = random.shuffle(CLIENT_WAYS).slice(0, 1 + random.below(CLIENT_WAYS.length));
   const options: Record<string, string | number | boolean> = {
     'raft.server.rpc.timeout.min': 150,
-    // Leaders that nobody hears go soon, or hold on while others elect a successor.
+    // An isolated leader either steps down soon, or stays while the others elect a successor.
     'raft.server.rpc.timeout.max': random.pick([200, 300, 600]) ?? 300,
     'raft.server.leaderelection.leader.step-down.wait-time': 600,
     'raft.server.snapshot.auto.trigger.enabled': random.chance(70),
@@ -174,7 +174,8 @@ export function drawScenario(seed: number, events = 5_000): Scenario {
   Object.assign(options, drawLimits(random, LIMITS, 50), drawLimits(random, RARE_LIMITS, 10));
   if (random.chance(30)) Object.assign(options, SHORT_LOG);
   const spares = random.pick([0, 0, 1, 2]) ?? 0;
-  // With it, linearizable reads do not see what is applied and not answered yet, but others do.
+  // With this setting, linearizable reads miss applied but unacknowledged writes that other reads
+  // see.
   const isHiding = options['raft.server.read.read-index.type'] === 'REPLIED_INDEX';
   const ways = isHiding ? drawn.filter((way) => !SEES_UNANSWERED.includes(way)) : drawn;
   if (ways.length === 0) ways.push('ordered');
@@ -199,8 +200,7 @@ export function drawScenario(seed: number, events = 5_000): Scenario {
     lostPerMille: random.pick([0, 2, 20]) ?? 0,
     diskSpeed: { accessUs: [5, 50], syncUs: [50, syncUs] },
     faults: drawFaults(random, servers + spares),
-    // Without that, a crash leaves records whose data is missing, and leaders that cannot send
-    // them.
+    // Otherwise a crash leaves records without their data, which a leader cannot send.
     hasDataBesideLog:
       random.chance(20) && options['raft.server.log.statemachine.data.sync'] !== false,
     fetchesSnapshots: random.chance(15),
@@ -215,7 +215,7 @@ export function drawScenario(seed: number, events = 5_000): Scenario {
   };
 }
 
-/** From random numbers of their own, so that they leave the rest of a seed's scenario as it is. */
+/** Uses a separate random generator, so that the rest of a seed's scenario is unaffected. */
 function drawMistakes(seed: number, servers: number): PlannedFault[] {
   const random = new SeededRandom(mix(seed, 1));
   if (!random.chance(MISTAKEN_PERCENT)) return [];
@@ -232,32 +232,32 @@ function drawMistakes(seed: number, servers: number): PlannedFault[] {
   return faults;
 }
 
-/** Nothing comes so late that a server may have forgotten the retry that was carried out. */
+/** Whether no message can be so late that its request has expired from the retry cache. */
 function isPunctual({ lostPerMille, faults }: Scenario): boolean {
   const isLate = ({ kind }: PlannedFault) =>
     kind === 'freeze' || Object.hasOwn(NETWORK_FAULTS, kind);
   return lostPerMille === 0 && !faults.some(isLate);
 }
 
-/** Drifts up to what crystals do, and origins that have nothing in common. */
+/** Draws a drift within the tolerance of real crystals, and an arbitrary offset. */
 function drawClock(random: SeededRandom): ClockFault {
   return { offsetUs: random.below(1_000_000_000), driftPpm: random.below(400) - 200 };
 }
 
 function drawFaults(random: SeededRandom, servers: number): PlannedFault[] {
   const names = Object.keys(FAULTS).filter((name) => !Object.hasOwn(MISTAKES, name));
-  // Of few kinds, each comes often, and at many moments of the same run.
+  // With few kinds, each fault occurs often and at many points of the same run.
   const most = random.pick([FEW_KINDS, names.length]) ?? names.length;
   const kinds = random.shuffle(names).slice(0, 1 + random.below(most));
   const gapMs = random.pick([100, 300, 600, 1_000]) ?? 300;
-  // A group in which too much goes wrong at once does nothing that could be wrong.
+  // With too many concurrent faults a group makes no progress, and so exposes no bugs.
   const lastsMs = Math.min(random.pick([100, 600, 2_000]) ?? 600, AT_ONCE * gapMs);
   const burstPercent = random.pick([0, 40, 70]) ?? 0;
   const faults: PlannedFault[] = [];
   let target: PlannedFault['target'] = 'leader';
   for (let atMs = random.below(gapMs); atMs < PLANNED_MS; ) {
     const isBurst = random.chance(burstPercent);
-    // A server that has just come back is hit again, before it is as it was.
+    // Hits a server that has just come back again, before it has recovered.
     const isSame = isBurst && random.chance(50);
     if (!isSame) target = random.chance(50) ? 'leader' : random.below(servers);
     faults.push({

@@ -3,7 +3,7 @@ import { InvariantViolation } from './invariants/violation.js';
 import type { Scenario } from './scenario.js';
 import type { SimulationResult } from './simulate.js';
 
-/** Parts of a scenario that it may do without. */
+/** The optional parts of a scenario. */
 const PARTS = [
   'clocks',
   'fetchesSnapshots',
@@ -18,17 +18,17 @@ function without(scenario: Scenario, part: (typeof PARTS)[number]): Scenario {
   return rest;
 }
 
-/** Runs a scenario; `simulate`, with the workload that failed. */
+/** Runs a scenario: `simulate` with the workload that failed. */
 export type Run = (scenario: Scenario) => Promise<SimulationResult>;
 
-/** What makes two failures the same: the invariant, or the class of the error. */
+/** Two failures are the same if they have the same invariant or error class. */
 function kindOf({ failure }: SimulationResult): string | undefined {
   return failure instanceof InvariantViolation ? failure.invariant : failure?.name;
 }
 
 /**
- * Makes a scenario that fails smaller, as long as it fails by the same invariant: shorter, with
- * fewer faults, clients, options and servers. At most `maxRuns` runs; gives the smallest that it
+ * Shrinks a failing scenario while it still violates the same invariant: fewer events, faults,
+ * clients, settings and servers. Makes at most `maxRuns` runs and returns the smallest scenario
  * found.
  */
 export async function shrinkScenario(
@@ -61,7 +61,7 @@ export async function shrinkScenario(
   return best;
 }
 
-/** Leaves out larger parts first, then single ones. */
+/** Removes large chunks first, then single elements. */
 async function removeParts<T>(
   all: readonly T[],
   attempt: (rest: readonly T[]) => Promise<boolean>,
@@ -76,7 +76,7 @@ async function removeParts<T>(
   }
 }
 
-/** Faults that a run never came to are of no use to it. */
+/** Drops the faults that a run never reached. */
 export function reachedFaults(
   faults: readonly PlannedFault[],
   disturbedMs: number,

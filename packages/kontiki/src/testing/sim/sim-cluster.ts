@@ -27,7 +27,7 @@ function describePeers({ voters, listeners }: PeerSet): string {
   return [...names, ...others].join(' ');
 }
 
-/** Who belongs to the group, as far as a server knows. */
+/** The members of the group according to one server. */
 function describeMembers(conf: RaftConfiguration | undefined): string {
   if (conf === undefined) return '';
   const old = conf.old === undefined ? '' : `, before ${describePeers(conf.old)}`;
@@ -41,16 +41,18 @@ export class SimCluster<State = unknown, Input = unknown, Output = unknown> {
   /** @internal */
   readonly world: SimWorld;
   readonly group: RaftGroup;
-  /** Also those whose disk is lost. */
+  /** All servers, including those whose disk is lost. */
   readonly members: SimMember[] = [];
   /** @internal */
   readonly clients: readonly SimClient<State, Input, Output>[];
   readonly history: HistoryRecorder<Input, Output>;
-  /** Operators' calls without an outcome yet. */
+  /** The number of operator calls in flight. */
   operating = 0;
-  /** Is told of servers that replace others. */
+  /** Called for each replacement server. */
   onMember: (member: SimMember) => void = () => undefined;
-  /** Is told when an operator was told that this server has taken over since then. */
+  /**
+   * Called when an operator's leadership transfer, started at `sinceMs`, is reported as successful.
+   */
   onTransferred: (id: string, sinceMs: number) => void = () => undefined;
   readonly #operator: RaftClient;
   readonly #memberOptions: Omit<MemberOptions, 'group'>;
@@ -86,7 +88,8 @@ export class SimCluster<State = unknown, Input = unknown, Output = unknown> {
     );
     const process = world.startProcess('operator');
     const transport = world.network.transport(process);
-    // Operators give up: some ask for what cannot be, such as a snapshot of a server that waits.
+    // Operators limit their retries, since some requests are impossible, such as a snapshot of a
+    // spare server.
     const retryPolicy = new RetryLimited(OPERATOR_ATTEMPTS, TimeDuration.ofMs(100));
     this.#operator = RaftClient.create({ group, transport, runtime: process, retryPolicy });
   }
@@ -96,7 +99,7 @@ export class SimCluster<State = unknown, Input = unknown, Output = unknown> {
     return createPeer({ id, address: `${id}:1`, dataStreamAddress });
   }
 
-  /** Who waits to be added knows no member. */
+  /** A server that waits to be added starts with an empty configuration. */
   #addMember(peer: RaftPeer, isFounder: boolean): SimMember {
     const group = isFounder ? this.group : createGroup(this.group.groupId, []);
     const member = new SimMember(this.world, peer, { ...this.#memberOptions, group });
@@ -105,7 +108,7 @@ export class SimCluster<State = unknown, Input = unknown, Output = unknown> {
   }
 
   /**
-   * Another installation that was formed with these peers; the same one each time.
+   * Another installation formed with these peers. Repeated calls return the same one.
    *
    * @internal
    */
@@ -119,19 +122,19 @@ export class SimCluster<State = unknown, Input = unknown, Output = unknown> {
     return other;
   }
 
-  /** Whether the group has it for a member, or may be about to, as far as is known. */
+  /** Whether a server is a member of the group, or may be about to become one. */
   isWanted({ id }: SimMember): boolean {
     if (this.operating > 0) return true;
     const { cur } = this.leader?.division?.configuration ?? {};
     return cur === undefined || has(allOf(cur), id);
   }
 
-  /** Those that an operator can count on. */
+  /** The servers that an operator can rely on. */
   get present(): readonly SimMember[] {
     return this.members.filter(({ isLost }) => !isLost);
   }
 
-  /** Servers whose disks have lost something, and that the group may still count on. */
+  /** Servers that have lost data and that the group may still rely on. */
   get damaged(): readonly SimMember[] {
     const { cur } = this.leader?.division?.configuration ?? {};
     return this.members.filter(
@@ -141,9 +144,9 @@ export class SimCluster<State = unknown, Input = unknown, Output = unknown> {
   }
 
   /**
-   * Whether the group stands the loss of what is on this server's disk: a majority of the voters
-   * must have lost nothing, and no change of the members may be under way. Votes of servers without
-   * entries do not count, so nobody may have none.
+   * Whether the group tolerates the loss of this server's disk. A majority of the voters must be
+   * intact, and no configuration change may be in progress. No log may be empty, because votes of
+   * servers with empty logs do not count.
    */
   canLose(member: SimMember): boolean {
     const { division } = this.leader ?? {};
@@ -158,8 +161,8 @@ export class SimCluster<State = unknown, Input = unknown, Output = unknown> {
   }
 
   /**
-   * Clients know the first members only, and hear of others from these; one whose disk is rotten
-   * may be lost as well.
+   * Clients know only the initial members, and discover the others through them. A member with a
+   * corrupt disk may be lost too.
    */
   canBeFound(members: readonly RaftPeer[]): boolean {
     return this.present.some(
@@ -167,7 +170,7 @@ export class SimCluster<State = unknown, Input = unknown, Output = unknown> {
     );
   }
 
-  /** The disk of a server is gone; another server, with another name, is to take its place. */
+  /** Destroys a server's disk. A new server with a different id will replace it. */
   lose(member: SimMember): void {
     member.lose();
     const id = `n${this.members.length}`;
@@ -176,14 +179,14 @@ export class SimCluster<State = unknown, Input = unknown, Output = unknown> {
     next.start();
   }
 
-  /** Has an operator take those out of the group whose disk is gone, and others in. */
+  /** Has an operator replace the members whose disks are lost. */
   replaceLost(): void {
     const { cur } = this.leader?.division?.configuration ?? {};
     const isLost = (id: string): boolean => this.members.some((one) => one.id === id && one.isLost);
     if (cur === undefined || this.#isReplacing || !allOf(cur).some(({ id }) => isLost(id))) return;
     this.#isReplacing = true;
     const kept = cur.voters.filter(({ id }) => !isLost(id));
-    // One that has left the group, and closed it, would not answer.
+    // A server that has left and closed the group would not reply.
     const able = this.present.filter(({ isBroken }) => !isBroken);
     const fresh = able.map(({ peer }) => peer).filter(({ id }) => !has(allOf(cur), id));
     const voters = [...kept, ...fresh.slice(0, cur.voters.length - kept.length)];
@@ -204,7 +207,7 @@ export class SimCluster<State = unknown, Input = unknown, Output = unknown> {
     return [...this.members.map(({ id }) => id), ...clients, 'operator'];
   }
 
-  /** Who leads, of several the one with the highest term. */
+  /** The leader; if there are several, the one with the highest term. */
   get leader(): SimMember | undefined {
     let found: SimMember | undefined;
     for (const member of this.members) {
@@ -215,14 +218,14 @@ export class SimCluster<State = unknown, Input = unknown, Output = unknown> {
     return found;
   }
 
-  /** The servers that vote by the leader's configuration; all founders while nobody leads. */
+  /** The voters in the leader's configuration, or all initial members if there is no leader. */
   get voters(): readonly SimMember[] {
     const { configuration } = this.leader?.division ?? {};
     const voters = configuration?.cur.voters ?? this.group.peers;
     return this.members.filter(({ id }) => voters.some((peer) => peer.id === id));
   }
 
-  /** Has an operator ask for something; whether it is granted does not matter. */
+  /** Makes an operator call, which is allowed to fail. */
   operate(call: (client: RaftClient) => Promise<unknown>): void {
     this.operating++;
     const done = (): void => {
@@ -231,13 +234,13 @@ export class SimCluster<State = unknown, Input = unknown, Output = unknown> {
     call(this.#operator).then(done, done);
   }
 
-  /** Has an operator ask for other members than those of now. */
+  /** Has an operator request a configuration change. */
   change(next: (members: PeerSet) => SetConfigurationArguments): void {
     const { cur } = this.leader?.division?.configuration ?? {};
     if (cur !== undefined) this.operate((client) => client.admin().setConfiguration(next(cur)));
   }
 
-  /** Has an operator allow elections again where nobody holds a server back any more. */
+  /** Has an operator resume elections on the servers that are no longer held back. */
   allowElections(): void {
     for (const { id, division, isHeldBack } of this.members) {
       if (isHeldBack || division?.inspection?.engine.electionsPaused !== true) continue;
@@ -245,7 +248,7 @@ export class SimCluster<State = unknown, Input = unknown, Output = unknown> {
     }
   }
 
-  /** How the servers are, a line each. */
+  /** The state of the servers, one line each. */
   describe(): string {
     return this.members
       .map(({ id, division, process, startFailure, isLost }) => {
@@ -265,7 +268,7 @@ export class SimCluster<State = unknown, Input = unknown, Output = unknown> {
       .join('\n');
   }
 
-  /** Closes all clients and servers in order. */
+  /** Closes all clients and servers gracefully. */
   async close(): Promise<void> {
     await Promise.all([this.#operator, ...this.clients].map((client) => client.close()));
     await Promise.all(this.members.map((member) => member.close()));

@@ -18,18 +18,18 @@ import type { SimMachineContext } from './workload.js';
 /** What the servers of a simulation have in common. */
 export interface MemberOptions {
   readonly group: RaftGroup;
-  /** The machine that it runs on; named after the server when absent. */
+  /** The machine that the server runs on. Default: the server's id. */
   readonly host?: string;
   readonly options: RaftOptions;
   readonly diskSpeed: DiskSpeed;
   readonly hasDataBesideLog: boolean;
-  /** From whom state machines fetch snapshots by themselves; undefined: leaders send them. */
+  /** The servers that state machines fetch snapshots from; undefined if leaders send them. */
   readonly sources: (() => readonly SimMember[]) | undefined;
   readonly logger?: Logger;
   stateMachine(context: SimMachineContext): StateMachine;
 }
 
-/** A server of a simulation, over all lives of its process. */
+/** A simulated server across all its restarts. Each run of its process is one incarnation. */
 export class SimMember {
   readonly peer: RaftPeer;
   /** @internal */
@@ -41,18 +41,18 @@ export class SimMember {
   server: RaftServer | undefined;
   /** Why the last start failed. */
   startFailure: unknown;
-  /** Its disk is gone, and so is it. */
+  /** Whether the server and its disk are permanently lost. */
   isLost = false;
-  /** Something on its disk has rotted. */
+  /** Whether the disk has suffered bit rot. */
   isRotten = false;
-  /** An operator wants it to start no elections. */
+  /** Whether an operator has paused the server's elections. */
   isHeldBack = false;
-  /** Called when its process has ended. */
+  /** Called when the server's process has ended. */
   onEnded: () => void = () => undefined;
-  /** Is told of the state machine of each life, before it is given anything. */
+  /** Called with the state machine of each incarnation, before it is used. */
   onMachine: (machine: StateMachine) => void = () => undefined;
   #isWanted = false;
-  /** The server runs: nobody closes it because its start failed, or in order. */
+  /** Whether the server is running, and not closing gracefully or after a failed start. */
   #isServing = false;
   readonly #world: SimWorld;
   readonly #options: MemberOptions;
@@ -82,7 +82,7 @@ export class SimMember {
     return this.server?.findDivision(this.#options.group.groupId);
   }
 
-  /** A new life begins with what the disk has; `group` names the peers that it is started with. */
+  /** Starts the server from its disk. `group` gives the initial peers. */
   start(group = this.#options.group): void {
     if (this.isLost) return;
     this.#isWanted = true;
@@ -141,34 +141,36 @@ export class SimMember {
     return machine;
   }
 
-  /** The process ends at once. Files keep what was written, as the system has it. */
+  /** Kills the process. Written data stays in the operating system's page cache. */
   kill(): void {
     this.#isWanted = false;
     this.#end(5_000);
   }
 
-  /** The machine loses its power: so do files what was not synced. */
+  /** Simulates a power failure, which loses data that was not fsynced. */
   losePower(): void {
     this.#isWanted = false;
     this.#end(2_000_000);
     this.disk.losePower();
   }
 
-  /** The machine burns down. */
+  /** Destroys the machine permanently. */
   lose(): void {
     this.losePower();
     this.disk.wipe();
     this.isLost = true;
   }
 
-  /** An orderly close, after which its process is still there. */
+  /** Closes the server gracefully, without ending its process. */
   async close(): Promise<void> {
     this.#isWanted = false;
     this.#isServing = false;
     await this.server?.close();
   }
 
-  /** An orderly close and end; a start that is asked for meanwhile follows it. */
+  /**
+   * Closes the server gracefully and ends its process. A start requested meanwhile runs afterwards.
+   */
   stopLater(): void {
     const { process } = this;
     void this.close().then(() => {
@@ -178,23 +180,23 @@ export class SimMember {
     });
   }
 
-  /** Its part in the group has ended, or never began: somebody has to start it again. */
+  /** Whether the division has closed or failed to start, so the server needs a restart. */
   get isBroken(): boolean {
     if (!this.#isWanted) return false;
     return this.startFailure !== undefined || this.division?.lifeCycleState === 'CLOSED';
   }
 
-  /** Why its part in the group has ended, or never began; undefined when nothing failed. */
+  /** The error that closed the division or failed its start, if any. */
   get endedBy(): unknown {
     return this.startFailure ?? this.division?.failure;
   }
 
-  /** Something was done to this life that may end its part in the group. */
+  /** Whether this incarnation got a fault that may close its division. */
   get hadFault(): boolean {
     return this.disk.hasFailed || this.machine.hasFailed;
   }
 
-  /** It has closed its part in the group by itself, and not because something failed. */
+  /** Whether the server closed its division by itself, rather than because of a failure. */
   get hasLeft(): boolean {
     const { division } = this;
     if (!this.isBroken || !this.#isServing) return false;

@@ -3,11 +3,11 @@ import { SimNetwork } from './network/sim-network.js';
 import { EventLoop } from './time/event-loop.js';
 import { type ClockFault, SimProcess } from './time/sim-process.js';
 
-/** Time, network and processes of one simulation, all made from one seed. */
+/** The time, network and processes of one simulation, all derived from one seed. */
 export class SimWorld {
   readonly loop = new EventLoop();
   readonly network: SimNetwork;
-  /** Clocks of machines; right ones unless set. */
+  /** The clock errors of machines. Clocks are accurate unless set here. */
   readonly clocks = new Map<string, ClockFault>();
   readonly #seed: number;
   #processes = 0;
@@ -19,7 +19,7 @@ export class SimWorld {
     this.network = new SimNetwork(this.loop, this.random('network'), delays);
   }
 
-  /** Random numbers of their own for one purpose, so that one need not disturb the other. */
+  /** A separate random generator for each purpose, so that their draws are independent. */
   random(purpose: string): SeededRandom {
     let hash = mix(this.#seed, this.#randoms++);
     for (let i = 0; i < purpose.length; i++) hash = mix(hash, purpose.charCodeAt(i));

@@ -22,55 +22,55 @@ import { describeMessage } from './timeline/describe-message.js';
 import type { Timeline } from './timeline/timeline.js';
 import type { Workload } from './workload.js';
 
-/** After the faults, all must be well within so much virtual time. */
+/** The virtual time within which the group must recover after the faults end. */
 const RECOVERY_US = 60_000_000;
-/** What is closed may still tell others so. */
+/** Time for closed servers and clients to notify their peers. */
 const LAST_WORDS_US = 1_000_000;
-/** Timers of an idle server in a second. */
+/** The maximum number of timers per second on an idle server. */
 const IDLE_TIMERS_MAX = 100;
-/** Model steps that the check of a history may take. */
+/** The maximum number of model steps for checking a history. */
 const CHECK_STEPS = 5_000_000;
 
 type Violation = Extract<Verdict<unknown, unknown>, { readonly result: 'violation' }>;
 
-/** What a simulation has shown. */
+/** The result of a simulation. */
 export interface SimulationResult {
   readonly seed: number;
-  /** Undefined: all was as it must be. */
+  /** The first failure, or undefined if the run passed. */
   readonly failure: Error | undefined;
-  /** Equal for equal seeds, whatever else ran. */
+  /** A fingerprint of the run: equal for equal seeds, regardless of what else has run. */
   readonly hash: number;
   readonly events: number;
   readonly eventsByKind: Readonly<Record<EventKind, number>>;
   readonly virtualMs: number;
-  /** After so long of it the faults ended. */
+  /** The virtual time at which the faults ended. */
   readonly disturbedMs: number;
-  /** For so long of it clients asked; then they were stopped, and all came to rest. */
+  /** The virtual time at which the clients were stopped. */
   readonly askedMs: number;
-  /** Client operations that were answered. */
+  /** The number of client operations that got a reply. */
   readonly operations: number;
   readonly faults: ReadonlyMap<string, number>;
-  /** What servers came to, by name, and how often. */
+  /** How often each tracked behaviour occurred, by name. */
   readonly behaviours: ReadonlyMap<string, number>;
-  /** Terms that had a leader. */
+  /** The number of terms that had a leader. */
   readonly leaders: number;
-  /** From the end of the faults until all was well. */
+  /** The time from the end of the faults until the group recovered. */
   readonly recoveryMs: number;
 }
 
 /** Options of `simulate`. */
 export interface SimulateOptions {
   readonly logger?: (nowMs: () => number) => Logger;
-  /** Takes down what happens; makes the run slower. */
+  /** Records the events of the run, which slows it down. */
   readonly timeline?: Timeline;
 }
 
 /**
- * Runs a scenario: servers with their logs, state machines and clients as in production, in virtual
- * time, with all that the scenario has go wrong. Checks the invariants after every event; then all
- * faults end, and the group has to recover, and what clients were answered has to be linearizable.
- * A failure is in the result; it throws InvalidArgumentError for a scenario that means nothing, and
- * rejects only when the simulator itself is broken.
+ * Runs a scenario in virtual time: production servers, logs, state machines and clients, with the
+ * scenario's faults. Invariants are checked after every event. Then all faults end, the group must
+ * recover, and the clients' history must be linearizable. A failure is reported in the result.
+ * Throws InvalidArgumentError for an invalid scenario, and rejects only if the simulator itself
+ * is broken.
  *
  * @example
  *   const result = await simulate(drawScenario(42));
@@ -90,7 +90,7 @@ export function simulate(
   return new Simulation(scenario, workload, options).run();
 }
 
-/** When an answer was given that cannot be true. */
+/** The time of the first impossible reply. */
 function answeredMs(verdict: Violation): number {
   const answer = 'logOrder' in verdict ? verdict.logOrder.later : verdict.explanation.stuck;
   return answer.returnedMs;
@@ -232,8 +232,8 @@ class Simulation {
   }
 
   /**
-   * Nobody asks anything any more. What clients gave up has time-outs; by then nothing may be left
-   * of it in any server (spec: I-23).
+   * The clients have stopped. Abandoned requests time out, after which no server may hold anything
+   * for them (spec: I-23).
    */
   async #forget(): Promise<void> {
     const { loop } = this.#cluster.world;
@@ -244,7 +244,7 @@ class Simulation {
     await this.#idle();
   }
 
-  /** Servers with nothing to do but heartbeats wake for these only. */
+  /** Checks that idle servers wake up only for heartbeats. */
   async #idle(): Promise<void> {
     const { idleMs = 0 } = this.#scenario;
     if (idleMs === 0) return;
@@ -259,7 +259,7 @@ class Simulation {
 
   #isAtRest(): boolean {
     const { clients, operating } = this.#cluster;
-    // Asked after every event: first what costs least.
+    // Called after every event, so the cheapest checks come first.
     if (operating > 0 || clients.some(({ underWay }) => underWay > 0)) return false;
     const { leader, voters } = this.#cluster;
     const division = leader?.division;
@@ -272,9 +272,9 @@ class Simulation {
   }
 
   /**
-   * Nobody is left to tell a server that knows no present member; one that never was told all it
-   * needs to take part waits; one that took itself for a listener never asks for votes. They
-   * disturb nobody.
+   * Ignores harmless servers that cannot learn of their removal: one that knows no current member,
+   * one that never received enough to take part, and one that believes it is a listener and so
+   * never requests votes.
    */
   #isAnyoneLeaving(): boolean {
     const { present, voters } = this.#cluster;
@@ -307,7 +307,7 @@ class Simulation {
     );
   }
 
-  /** All closes in order. */
+  /** Closes everything gracefully. */
   async #end(): Promise<void> {
     let isClosed = false;
     let failure: unknown;
@@ -333,7 +333,7 @@ class Simulation {
   /** Spec: I-19. */
   #judge(): void {
     const { isRead } = this.#workload;
-    // Whoever says what is a read has said what changes nothing.
+    // The workload's reads are the model's read-only operations.
     const own = this.#workload.model;
     const model = Object.assign(Object.create(own) as typeof own, {
       changesNothing: own.changesNothing?.bind(own) ?? isRead.bind(this.#workload),

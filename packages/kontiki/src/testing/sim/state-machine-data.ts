@@ -4,7 +4,7 @@ import type { StateMachine, StateMachineDataApi } from '../../statemachine/types
 
 const FOLDER = '/data';
 
-/** Files with the data of writes, one each. Whatever it is asked for happens in that order. */
+/** Stores the data of each write in its own file. Operations run in call order. */
 class DataFiles implements StateMachineDataApi {
   readonly #fs: VirtualFileSystem;
   #last: Promise<unknown> = Promise.resolve();
@@ -53,7 +53,7 @@ class DataFiles implements StateMachineDataApi {
   }
 }
 
-/** Has a state machine keep writes beside the log too, as those do whose writes are large. */
+/** Makes a state machine also store writes as state machine data, as those with large writes do. */
 export function keepStateMachineData(machine: StateMachine, fs: VirtualFileSystem): StateMachine {
   const start = machine.startTransaction.bind(machine);
   Object.defineProperty(machine, 'dataApi', { value: new DataFiles(fs) });

@@ -5,31 +5,31 @@ import type { VirtualFileSystem } from '../../runtime/index.js';
 import type { StateMachine } from '../../statemachine/types.js';
 import type { Model } from '../linearizability/model.js';
 
-/** What a state machine of a simulation is made with; it may use nothing else of the world. */
+/** The environment of a simulated state machine, which must not use the real one. */
 export interface SimMachineContext {
-  /** The simulated disk of its server. */
+  /** The server's simulated disk. */
   readonly fileSystem: VirtualFileSystem;
-  /** Clock, timers and random numbers of its process. */
+  /** The clock, timers and random numbers of the server's process. */
   readonly runtime: Runtime;
 }
 
 /**
- * What a simulation runs and how its answers are judged: a state machine, what clients ask of it,
- * and the model that says which answers are right.
+ * Defines what a simulation runs and how replies are checked: a state machine, the operations that
+ * clients send, and the model that specifies the correct replies.
  */
 export interface Workload<State, Input, Output> {
-  /** Makes the machine of a server, at each of its starts. */
+  /** Creates a server's state machine. Called on every start. */
   stateMachine(context: SimMachineContext): StateMachine;
   readonly model: Model<State, Input, Output>;
-  /** The next thing that a client asks; all choices must come from `random`. */
+  /** Draws a client's next operation. All random choices must come from `random`. */
   draw(random: SeededRandom): Input;
-  /** True: it is sent as a read, to `query`. */
+  /** Whether the operation is sent as a read, to `query`. */
   isRead(input: Input): boolean;
   encode(input: Input): Uint8Array;
   decode(message: Uint8Array, input: Input): Output;
   /**
-   * What the model answers where the state machine refused by a StateMachineException. Absent: such
-   * a write may have happened or not, and nobody sees a wrong refusal.
+   * Maps a StateMachineException to the model's output. If absent, a rejected write has an unknown
+   * outcome, so incorrect rejections go undetected.
    */
   refused?(exception: StateMachineException, input: Input): Output;
 }

@@ -19,32 +19,32 @@ import type { Workload } from '../workload.js';
 
 /** How clients behave in a simulation. */
 export interface ClientHabits {
-  /** Longest pause between an answer and the next request. */
+  /** The longest pause between a reply and the next request. */
   readonly pauseMs: number;
-  /** Requests under way at once, of each client. */
+  /** The number of concurrent requests per client. */
   readonly depth: number;
-  /** Ways to write and to read that are in use, by name. */
+  /** The write and read modes in use. */
   readonly ways: readonly ClientWay[];
-  /** After so long a call is given up; never when absent, but for those to one server only. */
+  /** The timeout of a call. If absent, only calls to one specific server time out. */
   readonly patienceMs?: number;
-  /** Configuration of the clients, by key. */
+  /** Client settings. */
   readonly options?: RaftOptions;
 }
 
-/** Is told what servers have said, to see whether it is so. */
+/** Receives what servers claim in their replies, in order to verify it. */
 export interface ClientObserver {
-  /** A write was answered. */
+  /** A write was acknowledged. */
   wrote(reply: RaftClientReply): void;
-  /** A linearizable read was answered. */
+  /** A linearizable read completed. */
   read(reply: RaftClientReply): void;
-  /** An entry has come as far as was asked for. */
+  /** An entry has reached the requested replication level. */
   replicated(level: ReplicationLevel, index: number): void;
 }
 
 const PATIENCE_MS = 5_000;
 const TOO_EARLY = new StaleReadException('').javaClass;
 const LEVELS = Object.values(ReplicationLevel);
-/** Writes that ordered calls need not see before they are answered. */
+/** Writes that ordered calls need not see until they are acknowledged. */
 const BESIDE: readonly ClientWay[] = ['unordered', 'parts'];
 
 export const CLIENT_WAYS = [
@@ -59,20 +59,20 @@ export const CLIENT_WAYS = [
 ] as const;
 export type ClientWay = (typeof CLIENT_WAYS)[number];
 
-/** What a client asks with, and for how long. */
+/** The client and the timeout of one call. */
 interface Asking {
   readonly way: ClientWay;
   readonly signal?: AbortSignal;
 }
 
-/** A client with its own process, which asks one thing after the other until it is told to stop. */
+/** A client in its own simulated process, which sends requests until it is stopped. */
 export class SimClient<State, Input, Output> {
   readonly name: string;
   process!: SimProcess;
-  /** Requests without an outcome yet. */
+  /** The number of requests in flight. */
   underWay = 0;
   answered = 0;
-  /** What calls failed with since the last answer, and how often. */
+  /** The errors of calls since the last reply, with their counts. */
   readonly #failures = new Map<string, number>();
   observer: ClientObserver | undefined;
   #client!: RaftClient;
@@ -110,12 +110,12 @@ export class SimClient<State, Input, Output> {
     for (let i = 0; i < this.#habits.depth; i++) this.#pause();
   }
 
-  /** What its calls have failed with since the last answer, a line each. */
+  /** The errors of calls since the last reply, one line each. */
   describeFailures(): string[] {
     return [...this.#failures].map(([text, count]) => `${this.name}, ${count} times: ${text}`);
   }
 
-  /** Asks nothing new. */
+  /** Stops sending new requests. */
   stop(): void {
     this.#isStopped = true;
     for (const pause of this.#pauses) pause.run = undefined;
@@ -126,7 +126,7 @@ export class SimClient<State, Input, Output> {
     return this.#client.close();
   }
 
-  /** Its process ends, with all calls; another one begins, which knows nothing of it. */
+  /** Kills the client's process with all its calls, and starts a new one with no shared state. */
   crash(): void {
     this.process.end();
     this.#world.network.processEnded(this.process, 5_000);
@@ -167,7 +167,7 @@ export class SimClient<State, Input, Output> {
     const api = way === 'unordered' ? this.#client.io() : this.#client.async();
     const { peers } = this.#group;
     const isStreamed = peers[0]?.dataStreamAddress !== '' && this.#random.chance(50);
-    // A read-after-write need not see writes that travel beside it and are not answered yet.
+    // A read-after-write need not see unacknowledged writes outside its ordered stream.
     const call = this.#history.invoke(this.#session(isStreamed || BESIDE.includes(way)), input);
     const message = this.#workload.encode(input);
     const replication =
@@ -189,8 +189,8 @@ export class SimClient<State, Input, Output> {
         this.observer?.wrote(reply);
         this.observer?.replicated(replication, reply.logIndex);
       },
-      // Whatever a failed write says, it may be in the log of a server that comes to lead; but not
-      // where the state machine has answered.
+      // Whatever the error, a failed write may be in the log of a future leader, unless the state
+      // machine itself replied.
       (error) => {
         const output = this.#refusal(error, input);
         // A stream that failed on its route was never offered to a leader.
@@ -221,16 +221,18 @@ export class SimClient<State, Input, Output> {
     );
   }
 
-  /** What the state machine meant by refusing; undefined when it did not, or nobody can tell. */
+  /**
+   * The output that a state machine's rejection stands for; undefined if not rejected, or unknown.
+   */
   #refusal(error: unknown, input: Input): { readonly value: Output } | undefined {
     const { refused } = this.#workload;
     if (refused === undefined || !(error instanceof StateMachineException)) return undefined;
-    // A server that lags says so in the same form.
+    // A lagging server reports its lag with the same exception type.
     if (error.causeClass === TOO_EARLY) return undefined;
     return { value: refused.call(this.#workload, error, input) };
   }
 
-  /** Waits until its last write has come as far as it asks. */
+  /** Waits until the client's last write reaches a replication level. */
   #watch(): void {
     const level = this.#random.pick(LEVELS) ?? ReplicationLevel.MAJORITY;
     const index = this.#lastIndex;
@@ -242,7 +244,7 @@ export class SimClient<State, Input, Output> {
     );
   }
 
-  /** By which a read-after-write knows what its client wrote. */
+  /** The client name in the history, by which a read-after-write finds its client's writes. */
   #session(isBeside: boolean): string {
     const session = `${this.name}.${this.process.number}`;
     return isBeside ? `${session}-unordered` : session;
@@ -264,7 +266,7 @@ export class SimClient<State, Input, Output> {
       try {
         outcome();
       } catch (error) {
-        // The workload's own mistake ends the run, as one that is made in an event does.
+        // A bug in the workload ends the run, like an error thrown in an event.
         this.#world.loop.after(0, 'turn', undefined, () => {
           throw toError(error);
         });
@@ -314,7 +316,7 @@ export class SimClient<State, Input, Output> {
     }
   }
 
-  /** Who asks one server only has to give up some time: it may have left the group. */
+  /** A call to one specific server needs a timeout, because that server may have left the group. */
   #patience(way: ClientWay): { readonly signal: AbortSignal; end(): void } | undefined {
     const asksOne = way === 'stale' || way === 'follower';
     const patienceMs = this.#habits.patienceMs ?? (asksOne ? PATIENCE_MS : undefined);

@@ -60,8 +60,8 @@ class DurableSegment {
 }
 
 /**
- * What any power failure would leave of a member's term, vote and log. Read from the fsynced names
- * and bytes of the simulated disk, never from the server.
+ * The term, vote and log of a member that would survive any power failure. Read from the fsynced
+ * names and bytes of the simulated disk, never from the server.
  */
 export class DurableState {
   readonly #disk: SimDisk;

@@ -5,32 +5,32 @@ import type { SimProcess } from '../time/sim-process.js';
 import { SimFileSystem } from './sim-file-system.js';
 import { SimTree } from './sim-tree.js';
 
-/** What a disk does at one use. */
+/** One disk operation. */
 export interface DiskUse {
   readonly operation: string;
   readonly path: string;
-  /** To be written; 0 for other operations. */
+  /** The number of bytes to write; 0 for other operations. */
   readonly sizeBytes: number;
 }
 
-/** Decides whether a use fails; a code such as `EIO` makes it fail. */
+/** Returns an error code such as `EIO` to fail an operation. */
 export type DiskFaults = (use: DiskUse) => string | undefined;
 
-/** Shortest and longest time of each kind of use, microseconds. */
+/** The minimum and maximum latency of each kind of operation, in microseconds. */
 export interface DiskSpeed {
   readonly accessUs: readonly [number, number];
   readonly syncUs: readonly [number, number];
 }
 
-/** The disk of one machine, over all lives of its processes. */
+/** The disk of one machine, which outlives its processes. */
 export class SimDisk {
   tree = new SimTree();
   readonly #speed: DiskSpeed;
-  /** What disturbs it now. */
+  /** The active faults. */
   readonly faults = new Set<DiskFaults>();
-  /** Some use has failed since this was set to false. */
+  /** Whether an operation has failed since this flag was last reset. */
   hasFailed = false;
-  /** How much longer syncs take now, each of them by so much. */
+  /** The active fsync delays, which add up. */
   readonly slowUs = new Set<{ readonly us: number }>();
   /** Paths that a process has locked. */
   readonly locks = new Map<string, SimProcess>();
@@ -45,22 +45,22 @@ export class SimDisk {
     this.#speed = speed;
   }
 
-  /** The disk for one life of a process. */
+  /** Creates the file system for one process. */
   mount(process: SimProcess): VirtualFileSystem {
     return new SimFileSystem(this, process);
   }
 
-  /** What was not synced is lost, wholly or in part. Its processes must have ended before. */
+  /** Loses some or all data that was not fsynced. The disk's processes must have ended first. */
   losePower(): void {
     this.tree = this.tree.afterPowerLoss(this.random);
   }
 
-  /** All is gone: another disk is in its place. */
+  /** Replaces the disk with an empty one. */
   wipe(): void {
     this.tree = new SimTree();
   }
 
-  /** The error of a use, if it is to fail. */
+  /** The error code to fail an operation with, if any. */
   faultOf(use: DiskUse): string | undefined {
     for (const fault of this.faults) {
       const code = fault(use);
@@ -71,7 +71,7 @@ export class SimDisk {
     return undefined;
   }
 
-  /** How long a use takes. */
+  /** Draws the latency of an operation. */
   drawUs({ operation }: DiskUse): number {
     const isSync = operation === 'sync' || operation === 'syncDirectory';
     const [min, max] = isSync ? this.#speed.syncUs : this.#speed.accessUs;

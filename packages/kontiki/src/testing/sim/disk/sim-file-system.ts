@@ -13,8 +13,8 @@ import { SimFolder } from './sim-tree.js';
 const FREE_BYTES = 2 ** 40;
 
 /**
- * A disk as one process sees it. Every use takes time, and is done at its end: what a process that
- * ends before has asked for does not happen.
+ * A disk as one process sees it. Every operation takes time and has its effect on completion, so
+ * the pending operations of a killed process never happen.
  */
 export class SimFileSystem implements VirtualFileSystem {
   readonly #disk: SimDisk;
@@ -25,7 +25,7 @@ export class SimFileSystem implements VirtualFileSystem {
     this.#process = process;
   }
 
-  /** Does something when the disk gets to it. */
+  /** Runs an action after the disk's latency. */
   use<T>(use: DiskUse, action: () => T, onFault?: () => void): Promise<T> {
     const delayUs = this.#disk.drawUs(use);
     return new Promise((resolve, reject) => {
@@ -45,14 +45,14 @@ export class SimFileSystem implements VirtualFileSystem {
     });
   }
 
-  /** A part of something is done, and whoever asked for it waits for the rest. */
+  /** Marks this event as one step of a larger operation that the caller is still waiting for. */
   partDone(): void {
     this.#disk.loop.disregard();
   }
 
   /**
-   * How much of a write that fails is done. Where the file has its place already, systems write
-   * whole sectors at least; behind its end it may be any part.
+   * Draws how many bytes a failing write writes: whole sectors within the existing file, or any
+   * amount beyond its end.
    */
   drawPart(position: number, sizeBytes: number, fileBytes: number): number {
     const { random } = this.#disk;
@@ -96,7 +96,7 @@ export class SimFileSystem implements VirtualFileSystem {
     return this.#use('mkdir', path, () => this.#disk.tree.makeFolder(path, options.recursive));
   }
 
-  /** File by file: whoever ends meanwhile leaves the rest. */
+  /** Deletes file by file, so a process that dies midway leaves the rest. */
   async removeTree(path: string): Promise<void> {
     if (this.#disk.tree.find(path) instanceof SimFolder) {
       for (const { name } of await this.list(path)) {
@@ -204,7 +204,7 @@ class SimFile implements VirtualFile {
     );
   }
 
-  /** A loss of power may come between its two steps. */
+  /** A power failure may occur between the write and the sync. */
   async writeThrough(buffers: readonly Uint8Array[], position: number): Promise<void> {
     await this.writev(buffers, position);
     this.#fs.partDone();
@@ -228,7 +228,7 @@ class SimFile implements VirtualFile {
     return this.sync();
   }
 
-  /** Covers what was written before it began. */
+  /** Covers only writes that completed before the sync began. */
   sync(): Promise<void> {
     const count = this.#inode.changeCount;
     const use = { operation: 'sync', path: this.#path, sizeBytes: 0 };
@@ -254,7 +254,7 @@ class SimFile implements VirtualFile {
     return this.#use('stat', () => this.#inode.sizeBytes);
   }
 
-  /** Nothing becomes durable by it. */
+  /** Closing a file makes nothing durable. */
   async close(): Promise<void> {
     this.#closed();
   }

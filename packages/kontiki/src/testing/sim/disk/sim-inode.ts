@@ -1,18 +1,18 @@
 import type { SeededRandom } from '../../../common/seeded-random.js';
 
-/** A disk writes these whole or not at all. */
+/** A disk writes each sector atomically. */
 export const SECTOR_BYTES = 512;
 
-/** A change of a file's content that was not synced yet. */
+/** A change to a file's content that has not been fsynced. */
 interface Change {
-  /** Undefined: the file was cut or extended to `position`. */
+  /** Undefined if the file was truncated or extended to `position`. */
   readonly bytes: Uint8Array | undefined;
   readonly position: number;
 }
 
 const NOTHING: Change = { bytes: new Uint8Array(0), position: 0 };
 
-/** Bytes that grow, with zeros where nothing was written. */
+/** A growable buffer, with zeros where nothing was written. */
 class Content {
   #bytes = new Uint8Array(0);
   sizeBytes = 0;
@@ -42,7 +42,7 @@ class Content {
   }
 }
 
-/** A file: what programs see, and what a loss of power leaves of it. */
+/** A file: its visible content, and the content that survives a power failure. */
 export class SimInode {
   readonly #now = new Content();
   readonly #durable = new Content();
@@ -67,26 +67,26 @@ export class SimInode {
     return this.#now.sizeBytes;
   }
 
-  /** What is there after any loss of power. */
+  /** The content that survives any power failure. */
   get durable(): Uint8Array {
     return this.#durable.view;
   }
 
-  /** The lowest position of `durable` that has changed since the last call; for one reader. */
+  /** The lowest position of `durable` changed since the last call. Supports only one caller. */
   takeDurableChange(): number {
     const { changedFrom } = this.#durable;
     this.#durable.changedFrom = Number.POSITIVE_INFINITY;
     return changedFrom;
   }
 
-  /** Whether any loss of power leaves all that programs see now, zeros at the end aside. */
+  /** Whether all visible content, except trailing zeros, survives any power failure. */
   get isLasting(): boolean {
     let end = this.content.length;
     while (end > 0 && this.content[end - 1] === 0) end--;
     return Buffer.compare(this.content.subarray(0, end), this.durable.subarray(0, end)) === 0;
   }
 
-  /** Changes since the start; `sync` takes it as the point up to which all is to be durable. */
+  /** The total number of changes so far; pass it to `sync` to make all of them durable. */
   get changeCount(): number {
     return this.#settled + this.#changes.length;
   }
@@ -97,12 +97,12 @@ export class SimInode {
     this.#changes.push(change);
   }
 
-  /** The first `count` changes are durable. */
+  /** Makes the first `count` changes durable. */
   sync(count: number): void {
     for (const change of this.#take(count)) this.#durable.apply(change);
   }
 
-  /** Only the last change is durable, and not what was written before it; sizes are, of all. */
+  /** Makes only the last change durable, not earlier writes. All size changes become durable. */
   syncLast(count: number): void {
     const last = count - 1 - this.#settled;
     for (let at = 0; at <= last; at++) {
@@ -114,7 +114,7 @@ export class SimInode {
     }
   }
 
-  /** Of what was written before, nothing is left behind a new end of the file. */
+  /** Discards the parts of earlier writes that lie beyond the file's new end. */
   #cutBefore(end: number, sizeBytes: number): void {
     for (let at = 0; at < end; at++) {
       const { bytes, position } = this.#changes[at] ?? NOTHING;
@@ -125,8 +125,8 @@ export class SimInode {
   }
 
   /**
-   * A sync failed: the system forgets that these bytes were to be written, and the next sync
-   * succeeds without them, as on Linux. The size of the file is not forgotten.
+   * Simulates a failed fsync as on Linux: the dirty pages are dropped, and the next fsync succeeds
+   * without them. The file size is kept.
    */
   failSync(count: number): void {
     const kept = Math.max(0, count - this.#settled);
@@ -138,7 +138,7 @@ export class SimInode {
     }
   }
 
-  /** Flips a bit of what is durable and seen: rot. */
+  /** Simulates bit rot by flipping a bit in both the durable and the visible content. */
   rot(position: number, bit: number): void {
     for (const content of [this.#now.view, this.#durable.view]) {
       if (position < content.length) content[position] = (content[position] ?? 0) ^ (1 << bit);
@@ -146,8 +146,8 @@ export class SimInode {
   }
 
   /**
-   * The file after a loss of power now: some first ones of the changes that were not synced, and a
-   * part of the next one. Within a file, nothing is there without what was written before it.
+   * The file after a power failure now: a prefix of the unsynced changes survives, plus part of the
+   * next one. Writes to one file are never reordered.
    */
   afterPowerLoss(random: SeededRandom): SimInode {
     const found = new Content();
@@ -170,8 +170,8 @@ export class SimInode {
 }
 
 /**
- * Either the file ends where the writing ended, at any byte; or it has its new size, and what was
- * there before from some sector on: a disk writes these whole or not at all.
+ * A torn write: either the file ends at an arbitrary byte of the write, or it has its new size and
+ * keeps its old content from some sector on, since sectors are written atomically.
  */
 function torn(
   bytes: Uint8Array,

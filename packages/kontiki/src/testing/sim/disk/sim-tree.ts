@@ -1,7 +1,7 @@
 import type { SeededRandom } from '../../../common/seeded-random.js';
 import { SimInode } from './sim-inode.js';
 
-/** A folder: its entries, and those that a loss of power leaves. */
+/** A directory: its visible entries, and those that survive a power failure. */
 export class SimFolder {
   readonly entries = new Map<string, SimNode>();
   readonly durable = new Map<string, SimNode>();
@@ -9,7 +9,7 @@ export class SimFolder {
 
 export type SimNode = SimFolder | SimInode;
 
-/** One atomic change of names; a rename may touch two folders. */
+/** One atomic change of directory entries; a rename may touch two directories. */
 interface NameChange {
   readonly folders: readonly SimFolder[];
   apply(entriesOf: (folder: SimFolder) => Map<string, SimNode>): void;
@@ -20,16 +20,16 @@ function systemError(code: string, path: string): Error {
 }
 
 /**
- * The names of a disk. A change of names is durable once its folder was synced; until then, a loss
- * of power keeps some first ones of the changes in each folder.
+ * The directory tree of a disk. A change is durable once its directory is fsynced. Until then, a
+ * power failure keeps only a prefix of each directory's changes.
  */
 export class SimTree {
   #root = new SimFolder();
   #changes: NameChange[] = [];
-  /** Names by path of a folder: the same few are asked for at every use of the disk. */
+  /** A cache of split directory paths, since the same few are used in every disk operation. */
   readonly #names = new Map<string, readonly string[]>();
 
-  /** What is at a path, or undefined. */
+  /** The node at a path, or undefined. */
   find(path: string): SimNode | undefined {
     const slash = Math.max(0, path.lastIndexOf('/'));
     let node: SimNode | undefined = this.#root;
@@ -42,7 +42,7 @@ export class SimTree {
     return node instanceof SimFolder ? node.entries.get(last) : undefined;
   }
 
-  /** What any power failure leaves at a path, or undefined. */
+  /** The node at a path that survives any power failure, or undefined. */
   findDurable(path: string): SimNode | undefined {
     let node: SimNode | undefined = this.#root;
     for (const name of this.#namesOf(path)) {
@@ -75,7 +75,7 @@ export class SimTree {
     throw systemError(node === undefined ? 'ENOENT' : 'ENOTDIR', path);
   }
 
-  /** Gives a node a name; what had it loses it. */
+  /** Links a node at a path, replacing any existing node. */
   put(path: string, node: SimNode): void {
     const { folder, name } = this.#place(path);
     this.#change({
@@ -115,7 +115,7 @@ export class SimTree {
     this.put(path, new SimFolder());
   }
 
-  /** All changes of names in a folder are durable, and those that came before them elsewhere. */
+  /** Makes all changes in a directory durable, along with earlier changes elsewhere. */
   sync(folder: SimFolder): void {
     const wanted = new Set([folder]);
     const kept: NameChange[] = [];
@@ -130,7 +130,7 @@ export class SimTree {
     for (const change of durable.reverse()) change.apply((one) => one.durable);
   }
 
-  /** The disk as it is found after a loss of power now. */
+  /** The tree as it would be after a power failure now. */
   afterPowerLoss(random: SeededRandom): SimTree {
     const lost = new Set<SimFolder>();
     const keptPercent = random.below(101);

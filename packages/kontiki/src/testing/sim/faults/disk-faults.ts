@@ -3,14 +3,14 @@ import type { DiskFaults, DiskUse } from '../disk/sim-disk.js';
 import type { SimMember } from '../sim-member.js';
 import type { Fault } from './fault.js';
 
-/** Segments and snapshots: what has checksums. */
+/** The files that have checksums: segments and snapshots. */
 const CHECKED = /\/log_\w+(-\d+)?$|\/snapshot\.\d+_\d+$/;
 
-/** What the kernel can say of each use beside EIO; others it never refuses for these reasons. */
+/** The operations that the kernel can fail with errors other than EIO, by cause. */
 const CAN_LACK_ROOM = new Set(['write', 'allocate', 'sync', 'create', 'mkdir', 'rename']);
 const CAN_LACK_DESCRIPTORS = new Set(['open', 'create', 'list', 'syncDirectory']);
 
-/** A reason that the kernel has for failing this use. */
+/** Draws an error code that the kernel could return for this operation. */
 function drawCode(random: SeededRandom, { operation }: DiskUse): string {
   const codes = ['EIO'];
   if (CAN_LACK_ROOM.has(operation)) codes.push('ENOSPC');
@@ -18,12 +18,12 @@ function drawCode(random: SeededRandom, { operation }: DiskUse): string {
   return random.pick(codes) ?? 'EIO';
 }
 
-/** One use in some fails, whatever it is. */
+/** Fails `percent` percent of all operations. */
 export function flaky(random: SeededRandom, percent: number): DiskFaults {
   return (use) => (random.chance(percent) ? drawCode(random, use) : undefined);
 }
 
-/** Has a disk fail as told, until the end. */
+/** Injects faults into a disk until the returned function is called. */
 function failing({ disk }: SimMember, faults: DiskFaults): () => void {
   disk.faults.add(faults);
   return () => {

@@ -2,34 +2,34 @@ import type { SeededRandom } from '../../../common/seeded-random.js';
 import type { SimCluster } from '../sim-cluster.js';
 import type { SimMember } from '../sim-member.js';
 
-/** One fault of a plan: plain data, so that a plan can be stored, and made smaller. */
+/** One fault of a plan. It is plain data, so that a plan can be stored and shrunk. */
 export interface PlannedFault {
   readonly atMs: number;
   readonly kind: string;
-  /** Which server: its number, or whoever leads then. */
+  /** The target server: its number, or the leader at that time. */
   readonly target: number | 'leader';
-  /** How long it lasts, where that means something. */
+  /** The duration, for faults that have one. */
   readonly forMs: number;
-  /** Seed of what else there is to choose. */
+  /** The seed for the fault's remaining random choices. */
   readonly choice: number;
 }
 
-/** What a fault is given when it happens. */
+/** The arguments of a fault when it is injected. */
 export interface FaultContext<Cluster = SimCluster> {
   readonly cluster: Cluster;
   readonly target: SimMember;
   readonly random: SeededRandom;
-  /** How long it is to last. */
+  /** The duration of the fault. */
   readonly forMs: number;
 }
 
-/** Something that can go wrong, or that an operator does. */
+/** A failure, or an action of an operator. */
 export interface Fault {
-  /** What is to come of it; whatever does not is a bug. */
+  /** The expected behaviour of the group; anything else is a bug. */
   readonly expected: string;
   /**
-   * Has it happen. Gives what ends it, or undefined when it is over at once. False: it could not
-   * happen now.
+   * Injects the fault. Returns a function that ends it, undefined if it is instantaneous, or false
+   * if it is not possible right now.
    */
   begin(context: FaultContext): (() => void) | undefined | false;
 }

@@ -6,7 +6,7 @@ import { MISTAKES } from './mistakes.js';
 import { NETWORK_FAULTS } from './network-faults.js';
 import { PROCESS_FAULTS } from './process-faults.js';
 
-/** All that can happen to a simulated group, by name. */
+/** All faults that the simulator can inject, by name. */
 export const FAULTS: Readonly<Record<string, Fault>> = {
   ...NETWORK_FAULTS,
   ...PROCESS_FAULTS,

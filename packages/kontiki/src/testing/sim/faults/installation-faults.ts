@@ -4,13 +4,13 @@ import type { Fault, FaultContext } from './fault.js';
 
 const POLL_US = 20_000;
 
-/** Until its group has agreed on an identity, nothing tells a member from one of another group. */
+/** Until a group has agreed on an identity, its members look like those of any other group. */
 const hasIdentity = (member: SimMember | undefined): boolean =>
   member?.division?.identity !== undefined;
 
 /**
- * Runs another installation. As soon as its namesake of `target` has an identity, the name of
- * `target` leads there, and the names that the namesake uses lead to this group.
+ * Runs another installation. Once its server with the id of `target` has an identity, the host name
+ * of `target` resolves to that server, and that server's peer names resolve to this group.
  */
 function cross({ cluster, target }: FaultContext, other: OtherInstallation): (() => void) | false {
   const { network, loop } = cluster.world;
@@ -44,7 +44,7 @@ function cross({ cluster, target }: FaultContext, other: OtherInstallation): (()
   };
 }
 
-/** The same while `target` is down: its namesake has taken its place. */
+/** Like `cross`, but `target` is down and the other installation's server takes its place. */
 function replace(context: FaultContext, other: OtherInstallation): (() => void) | false {
   const { target } = context;
   const end = target.isUp && cross(context, other);
@@ -56,7 +56,7 @@ function replace(context: FaultContext, other: OtherInstallation): (() => void) 
   };
 }
 
-/** Meetings with servers that have the same group id, and another history. */
+/** Contact with servers that have the same group id but a different history. */
 export const INSTALLATION_FAULTS = {
   otherInstallation: {
     expected:

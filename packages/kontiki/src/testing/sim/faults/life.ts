@@ -5,7 +5,7 @@ import type { Fault } from './fault.js';
 const OTHER_GROUP = RaftGroupId.parse('the-other-group!');
 const PRIORITY_MAX = 3;
 
-/** What operators do while the group works. */
+/** Operator actions on a running group. */
 export const LIFE = {
   transfer: {
     expected: 'The office goes to the server that was named, or stays; nothing is lost meanwhile.',

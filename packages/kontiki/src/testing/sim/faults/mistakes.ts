@@ -3,7 +3,7 @@ import { createPeer } from '../../../protocol/peer.js';
 import type { Fault } from './fault.js';
 import { INSTALLATION_FAULTS } from './installation-faults.js';
 
-/** What goes wrong when names, addresses and arguments are mixed up. */
+/** Misconfigurations: mixed-up names, addresses and arguments. */
 export const MISTAKES = {
   misroute: {
     expected:

@@ -2,7 +2,7 @@ import type { Link } from '../network/link.js';
 import type { SimCluster } from '../sim-cluster.js';
 import type { Fault, FaultContext } from './fault.js';
 
-/** Cuts the ways between machines for which it is asked to. */
+/** Cuts the links between machines that `isCut` selects. */
 function cutBetween(cluster: SimCluster, isCut: (from: string, to: string) => boolean): () => void {
   const links: Link[] = [];
   for (const from of cluster.hosts) {
@@ -16,7 +16,10 @@ function cutBetween(cluster: SimCluster, isCut: (from: string, to: string) => bo
   };
 }
 
-/** Whom a server loses: everybody, or the other servers, and then clients go on asking it. */
+/**
+ * Draws the hosts that a server loses contact with: all, or only servers, so clients still reach
+ * it.
+ */
 function drawLost({ cluster, random }: FaultContext): (host: string) => boolean {
   const servers = cluster.members.map(({ id }) => id);
   return random.chance(50) ? () => true : (host) => servers.includes(host);

@@ -7,7 +7,7 @@ import type { RaftLog } from '../../../storage/types.js';
 import { check } from './violation.js';
 
 const TERMS = 1_000_000;
-/** Shorter than what servers remember retries for. */
+/** Shorter than the expiry time of the retry cache. */
 const RETRY_MS = 50_000;
 
 interface KnownEntry {
@@ -16,7 +16,7 @@ interface KnownEntry {
   readonly seenAt: string;
 }
 
-/** A committed entry, and the term in which it was. */
+/** A committed entry, and the term in which it was committed. */
 export interface CommittedEntry extends TermIndex {
   readonly inTerm: number;
 }
@@ -29,23 +29,23 @@ export interface CommittedWrite {
   readonly atMs: number;
 }
 
-/** Which call of which client. */
+/** Identifies a call by client id and call id. */
 export function callKey(clientId: Uint8Array, callId: CallId): string {
   return `${Buffer.from(clientId).toString('hex')} ${callId}`;
 }
 
-/** What all servers of a group together have ever had in their logs. */
+/** Every entry that any server of a group has ever had in its log. */
 export class AgreedLog {
   readonly #known = new Map<number, KnownEntry>();
   readonly #committed = new Map<number, number>();
-  /** Committed entries for the state machine. */
+  /** The committed state machine entries, by index. */
   readonly #writes = new Map<number, CommittedWrite>();
-  /** Where the writes of clients are, and since when. */
+  /** The committed client writes, by call key. */
   readonly #calls = new Map<string, CommittedWrite>();
-  /** The last one that any server knew to be committed. */
+  /** The last entry that any server knew to be committed. */
   last: CommittedEntry = { term: 0, index: -1, inTerm: 0 };
 
-  /** An entry has come into a log (spec: I-5). */
+  /** Records that an entry was appended to a log (spec: I-5). */
   entered(server: string, log: RaftLog, index: number): void {
     const term = log.termAt(index);
     if (term === undefined) return;
@@ -67,7 +67,7 @@ export class AgreedLog {
     });
   }
 
-  /** A server knows that all up to `to` is committed (spec: I-7). */
+  /** Records that a server's commit index has reached `to` (spec: I-7). */
   committed(
     server: string,
     log: RaftLog,
@@ -95,7 +95,7 @@ export class AgreedLog {
     return this.#calls.get(call)?.index;
   }
 
-  /** All that is committed is applied: a write must be there once only (spec: I-17). */
+  /** Every committed entry is applied, so a write must be committed only once (spec: I-17). */
   #noteCall(server: string, log: RaftLog, index: number, nowMs: number): void {
     const entry = log.getCached(index);
     if (entry?.kind !== EntryKind.STATE_MACHINE) return;
@@ -115,13 +115,13 @@ export class AgreedLog {
     return this.#writes.get(index);
   }
 
-  /** Whether the state machine is given a committed entry between these two. */
+  /** Whether a committed state machine entry lies between these two indices. */
   hasWriteBetween(from: number, to: number): boolean {
     for (let index = from + 1; index < to; index++) if (this.#writes.has(index)) return true;
     return false;
   }
 
-  /** Term of a committed entry, if any server told. */
+  /** The term of a committed entry, if any server has reported it. */
   committedTermAt(index: number): number | undefined {
     return this.#committed.get(index);
   }

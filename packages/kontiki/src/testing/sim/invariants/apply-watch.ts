@@ -3,16 +3,16 @@ import type { AgreedLog } from './agreed-log.js';
 import { InvariantViolation } from './violation.js';
 
 /**
- * Looks on, during one life of a server, at what its state machine is given: every write that is
- * committed behind the state that it has loaded, once and in order (spec: I-7).
+ * Checks, for one incarnation of a server, that its state machine applies every committed write
+ * after the loaded state exactly once and in order (spec: I-7).
  */
 export class ApplyWatch {
   readonly #id: string;
   readonly #agreed: AgreedLog;
   readonly #machine: StateMachine;
-  /** The last entry that is in the state; undefined: it is as it was loaded. */
+  /** The last applied index; undefined if nothing was applied since the state was loaded. */
   #last: number | undefined;
-  /** To be thrown outside of the server, which would take it for a failure of the machine. */
+  /** Thrown outside the server, which would otherwise treat it as a state machine failure. */
   #violation: InvariantViolation | undefined;
 
   constructor(id: string, machine: StateMachine, agreed: AgreedLog) {
@@ -43,7 +43,7 @@ export class ApplyWatch {
     this.#last = index;
   }
 
-  /** A snapshot of the leader has taken the place of the state. */
+  /** Called when a snapshot from the leader has replaced the state. */
   #loaded(): void {
     const index = this.#snapshotIndex;
     if (index < (this.#last ?? -1)) this.#fail(`goes back from entry ${this.#last} to ${index}`);

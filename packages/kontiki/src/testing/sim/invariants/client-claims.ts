@@ -7,34 +7,38 @@ import { check } from './violation.js';
 
 const NONE = Number.NEGATIVE_INFINITY;
 
-/** Holds what servers tell clients against what the servers have (spec: I-18, I-20). */
+/**
+ * Checks what servers claim in replies to clients against their actual state (spec: I-18, I-20).
+ */
 export class ClientClaims implements ClientObserver {
   readonly read: ClientObserver['read'];
   /** The highest index of a write that a client has a reply for. */
   acknowledgedIndex = -1;
   readonly #agreed: AgreedLog;
   readonly #claims: (() => void)[] = [];
-  /** How far each level of replication ever came. */
+  /** The highest index that each replication level has ever reached. */
   readonly #reached = new Map<ReplicationLevel, number>();
-  /** For `note` alone, which is called after most events. */
+  /** A scratch buffer for `note`, which is called after most events. */
   readonly #committed: number[] = [];
 
-  /** `read` is told which server answered a linearizable read. */
+  /** `read` is called with the server that served a linearizable read. */
   constructor(agreed: AgreedLog, read: (serverId: string) => void) {
     this.#agreed = agreed;
     this.read = ({ serverId }) => read(serverId);
   }
 
-  /** Throws InvariantViolation when something was told that is not so. */
+  /** Throws InvariantViolation if a claim was false. */
   examine(): void {
     if (this.#claims.length === 0) return;
     for (const claim of this.#claims.splice(0)) claim();
   }
 
-  /** What the voters of a leader have now. Who was told once that all have it is told so again. */
+  /**
+   * Records the current indices of a leader's voters. A level that was reached once stays reached.
+   */
   note({ cur }: RaftConfiguration, watchOf: (id: string) => MemberWatch | undefined): void {
     const committed = this.#committed;
-    // Setting it is slow, even when it stays.
+    // Setting the length is slow, even if it does not change.
     if (committed.length !== cur.voters.length) committed.length = cur.voters.length;
     let durable = Number.POSITIVE_INFINITY;
     for (let i = 0; i < cur.voters.length; i++) {
@@ -48,7 +52,7 @@ export class ClientClaims implements ClientObserver {
     this.#raise(ReplicationLevel.MAJORITY_COMMITTED, majority);
   }
 
-  /** Something that was told, to be looked at after this event. */
+  /** Queues a claim to be checked after this event. */
   add(claim: () => void): void {
     this.#claims.push(claim);
   }
@@ -65,7 +69,7 @@ export class ClientClaims implements ClientObserver {
   }
 
   replicated(level: ReplicationLevel, index: number): void {
-    // The watch by which clients open a window: it waits for nothing.
+    // Clients open their sliding window with a watch on index 0, which waits for nothing.
     if (index === 0) return;
     this.#claims.push(() => {
       const isOfCommit = level === ReplicationLevel.MAJORITY;
@@ -81,7 +85,7 @@ export class ClientClaims implements ClientObserver {
   }
 }
 
-/** Puts a value to its place among the first `count` of `ascending`. */
+/** Inserts a value in order among the first `count` elements of `ascending`. */
 function insert(ascending: number[], count: number, value: number): void {
   let at = count;
   for (let before = ascending[at - 1]; before !== undefined && before > value; ) {

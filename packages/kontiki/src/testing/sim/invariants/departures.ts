@@ -2,15 +2,17 @@ import type { RaftEngine } from '../../../core/types.js';
 import { allPeers, type RaftConfiguration } from '../../../protocol/configuration.js';
 import { check } from './violation.js';
 
-/** Who has to leave the group, and who does (spec: I-15). */
+/** Tracks which servers must leave the group, and which do (spec: I-15). */
 export class Departures {
   #members: RaftConfiguration | undefined;
-  /** Left out by a committed configuration at some time; who comes back may hear of it late. */
+  /**
+   * Servers that a committed configuration has ever excluded; a re-added one may learn of it late.
+   */
   readonly #everRemoved = new Set<string>();
   /** Voters that were removed, and have not closed since. */
   readonly #leaving = new Set<string>();
 
-  /** Looks whether a server knows of new members that are committed. */
+  /** Checks whether a server has a newly committed configuration. */
   note({ configuration, commitIndex }: RaftEngine): void {
     const { index, old } = configuration;
     if (old !== undefined || index > commitIndex) return;
@@ -24,13 +26,13 @@ export class Departures {
     const removed = before === undefined ? [] : allPeers(before).filter(({ id }) => !ids.has(id));
     for (const { id } of removed) {
       this.#everRemoved.add(id);
-      // A listener never asks for votes, and so is never told.
+      // A listener never requests votes, so it is never notified of its removal.
       if (before?.cur.voters.some((voter) => voter.id === id)) this.#leaving.add(id);
     }
     for (const id of ids) this.#leaving.delete(id);
   }
 
-  /** A server has closed its part in the group by itself. */
+  /** Records that a server closed its division by itself. */
   left(id: string): void {
     this.#leaving.delete(id);
     const members = this.#members === undefined ? [] : allPeers(this.#members);
@@ -40,7 +42,7 @@ export class Departures {
     });
   }
 
-  /** Whether a server was removed, and does not behave so yet. */
+  /** Whether a server was removed but has not closed its division yet. */
   isLeaving(id: string): boolean {
     return this.#leaving.has(id);
   }

@@ -16,8 +16,8 @@ import type { GroupKnowledge } from './replication-watch.js';
 import { check, type InvariantViolation } from './violation.js';
 
 /**
- * The invariants of a group (spec: consensus 10), looked at after every event of one of its
- * servers. What was seen is kept over restarts.
+ * Checks the invariants of a group (spec: consensus 10) after every event of one of its servers.
+ * Observations are kept across restarts.
  */
 export class GroupWatch implements GroupKnowledge, ReadTruth {
   readonly agreed = new AgreedLog();
@@ -25,27 +25,27 @@ export class GroupWatch implements GroupKnowledge, ReadTruth {
   readonly departures = new Departures();
   readonly #watches = new Map<string, MemberWatch>();
   readonly #watchNamed = (id: string): MemberWatch | undefined => this.#watches.get(id);
-  /** Of those who lead now. */
+  /** The checkers of the current leaders. */
   readonly #offices = new Map<MemberWatch, Office>();
   readonly #leaders = new Map<number, string>();
   #lastLeaderTerm = 0;
-  /** When each server was last seen to lead. */
+  /** When each server was last seen as leader. */
   readonly #lastLedMs = new Map<string, number>();
-  /** When the leaders of earlier terms lost their office. */
+  /** When the leaders of earlier terms stepped down. */
   readonly #deposedMs = new Map<number, number>();
-  /** Is told what servers came to. */
+  /** Called when a server reaches a tracked behaviour. */
   reached: (what: SeenBehaviour) => void = () => undefined;
-  /** The message that is being taken now. */
+  /** The message that is being delivered. */
   delivery: Delivery | undefined;
-  /** Found in a message; to be thrown after the event, outside of the server that sent it. */
+  /** A violation found in a message. Thrown after the event, outside the server that sent it. */
   violation: InvariantViolation | undefined;
   #checkedCommit = -1;
 
-  /** An operator was told that this server took over. */
+  /** Checks a reply to an operator that says leadership was transferred to this server. */
   transferred(id: string, sinceMs: number): void {
     this.claims.add(() => {
       const led = this.#lastLedMs.get(id) ?? -1;
-      // One that stands still leads as well.
+      // A frozen leader still counts as leader.
       const leads = this.#watches.get(id)?.leaderTerm !== undefined;
       check(leads || led >= sinceMs, 'own acts', () => {
         return `an operator is told that ${id} has taken over, which it has not`;
@@ -53,7 +53,7 @@ export class GroupWatch implements GroupKnowledge, ReadTruth {
     });
   }
 
-  /** A linearizable read was answered by this server. */
+  /** Called when this server has served a linearizable read. */
   #answeredRead(id: string): void {
     const { member } = this.#watches.get(id) ?? {};
     const engine = member?.division?.inspection?.engine;
@@ -61,7 +61,7 @@ export class GroupWatch implements GroupKnowledge, ReadTruth {
     if (nowMs !== undefined && engine?.hasLease(nowMs)) this.reached('lease read served');
   }
 
-  /** Something happened at this server. Throws InvariantViolation. */
+  /** Checks a server after one of its events. Throws InvariantViolation. */
   look(member: SimMember, nowMs: number): void {
     const watch = this.#watchOf(member);
     const { changes, leaderTerm } = watch;
@@ -75,7 +75,7 @@ export class GroupWatch implements GroupKnowledge, ReadTruth {
     if (isElected) this.#lookAtLeader(watch);
     if (life !== undefined) this.departures.note(life.engine);
     if (division?.lifeCycleState === 'CLOSED' && member.hasLeft) this.departures.left(member.id);
-    // Also for whoever stops to lead in this moment, after it has answered its clients.
+    // Also covers a leader that steps down in this event, after replying to its clients.
     if (watch.changes !== changes) this.#noteLevels();
     if (watch.leaderTerm === undefined) this.#offices.delete(watch);
     else {
@@ -93,19 +93,19 @@ export class GroupWatch implements GroupKnowledge, ReadTruth {
     }
   }
 
-  /** A life of this server begins with a state machine that has loaded nothing yet. */
+  /** Starts checking the new, still empty state machine of a starting server. */
   applies(member: SimMember, machine: StateMachine): void {
     this.#watchOf(member).applies = new ApplyWatch(member.id, machine, this.agreed);
   }
 
-  /** This server's process has ended. */
+  /** Called when this server's process has ended. */
   ended(member: SimMember): void {
     const watch = this.#watchOf(member);
     watch.ended();
     this.#offices.delete(watch);
   }
 
-  /** Some process sends a message now. */
+  /** Called when any process sends a message. */
   sends(message: Departure): void {
     this.violation ??= mixedHistories(message);
     const watch = this.#watches.get(message.from.host);
@@ -138,7 +138,7 @@ export class GroupWatch implements GroupKnowledge, ReadTruth {
     return Math.min(...known.map((index) => index ?? -1));
   }
 
-  /** Terms that had a leader. */
+  /** The number of terms that had a leader. */
   get leaderTerms(): number {
     return this.#leaders.size;
   }
@@ -170,8 +170,8 @@ export class GroupWatch implements GroupKnowledge, ReadTruth {
   }
 
   /**
-   * Whoever has a lease would answer a read now, so it must know of all that is committed, and
-   * nobody may have been elected since (spec: I-19, I-21).
+   * A leader with a lease would serve a read now, so it must know every committed entry, and no
+   * later leader may exist (spec: I-19, I-21).
    */
   #lookAtLeases(): void {
     const holders = [...this.#offices.keys()].filter(({ member }) => {
@@ -196,7 +196,7 @@ export class GroupWatch implements GroupKnowledge, ReadTruth {
     }
   }
 
-  /** The leader's log must hold the last entry that was committed, and so all before it. */
+  /** The leader's log must hold the last committed entry, and therefore all earlier ones. */
   #lookForCommitted(member: SimMember, leaderTerm: number): void {
     const life = member.division?.inspection;
     const { last } = this.agreed;
@@ -211,7 +211,7 @@ export class GroupWatch implements GroupKnowledge, ReadTruth {
     });
   }
 
-  /** Spec: I-9, and I-6 for leaders of later terms that exist already. */
+  /** Spec: I-9, and I-6 for existing leaders of later terms. */
   #lookAtCommit({ member, leaderTerm = 0 }: MemberWatch): void {
     const { last } = this.agreed;
     const engine = member.division?.inspection?.engine;

@@ -8,7 +8,7 @@ import type { Departure } from '../network/sim-stream.js';
 import { isForeign } from '../other-installation.js';
 import { InvariantViolation } from './violation.js';
 
-/** What a reply accepts; undefined if it refuses. */
+/** Describes what a reply accepts; undefined for a rejection. */
 function accepted({ path, bytes }: Departure): string | undefined {
   if (path.endsWith('/appendEntries')) {
     const { result } = decodeAppendEntriesReply(bytes);
@@ -23,7 +23,7 @@ function accepted({ path, bytes }: Departure): string | undefined {
   return undefined;
 }
 
-/** No server follows, or votes for, one of another installation. */
+/** No server may follow or vote for a server of another installation. */
 export function mixedHistories(message: Departure): InvariantViolation | undefined {
   const { from, to, isRequest } = message;
   if (isRequest || to === undefined || isForeign(from.host) === isForeign(to.host))

@@ -8,8 +8,8 @@ function count(names: readonly string[]): string {
 }
 
 /**
- * What members wait for. Who has left the group never learns what became of entries that it had not
- * committed.
+ * Lists what members are still waiting for. A removed server is exempt, because it never learns the
+ * fate of its uncommitted entries.
  */
 export function waitingIn({ voters }: SimCluster): string[] {
   return voters.flatMap(({ id, division }) =>
@@ -19,7 +19,7 @@ export function waitingIn({ voters }: SimCluster): string[] {
   );
 }
 
-/** All clients and servers are closed: they must have given everything back (spec: I-23). */
+/** Checks that all clients and servers have released their resources after closing (spec: I-23). */
 export function checkNothingLeaks({ members, world }: SimCluster): void {
   const { loop, network } = world;
   const timers = loop.openTimers.map(({ process }) => `of ${process?.host}`);

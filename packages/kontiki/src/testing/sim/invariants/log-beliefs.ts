@@ -6,7 +6,7 @@ import type { SnapshotInfo } from '../../../statemachine/types.js';
 import type { DurableState } from '../disk/durable-state.js';
 import { InvariantViolation } from './violation.js';
 
-/** What the beliefs of one life of a server are compared with. */
+/** The ground truth that a server's in-memory view of its log is compared with. */
 export interface LogTruth {
   readonly id: string;
   readonly disk: DurableState;
@@ -16,13 +16,13 @@ export interface LogTruth {
 }
 
 /**
- * Compares what the engine believes about its log with the log and the disk, during one life of a
- * server. Only what has changed since the last event is looked at.
+ * Compares the engine's view of its log with the log and the disk, for one incarnation of a server.
+ * Only changes since the last event are checked.
  */
 export class LogBeliefs {
   readonly #life: DivisionInspection;
   readonly #truth: LogTruth;
-  /** Up to here the engine's terms were compared with the log's, and with the disk's. */
+  /** The indices up to which the engine's terms were compared with the log, and with the disk. */
   #comparedIndex = -1;
   #flushIndex = -1;
   #startIndex: number;
@@ -51,7 +51,7 @@ export class LogBeliefs {
     };
   }
 
-  /** After an event. Throws InvariantViolation. */
+  /** Runs after each event. Throws InvariantViolation. */
   look(): void {
     const { engine, log } = this.#life;
     if (engine.lifeCycle === 'closed') return;
@@ -65,7 +65,9 @@ export class LogBeliefs {
     }
   }
 
-  /** What the disk lacks of the entry at `index`; undefined if it has it, or a snapshot has. */
+  /**
+   * Describes why the entry at `index` is not durable; undefined if the log or a snapshot has it.
+   */
   missingAt(index: number): string | undefined {
     const { engine, log } = this.#life;
     if (index < log.startIndex || !this.#truth.isDiskReliable()) return undefined;
@@ -108,7 +110,7 @@ export class LogBeliefs {
     this.#comparedIndex = lastIndex;
   }
 
-  /** The configuration in force is the last one in the log, or came with a snapshot. */
+  /** The active configuration must be the last one in the log, or have come with a snapshot. */
   #lookAtConfiguration(): void {
     const { engine, log } = this.#life;
     this.#configuration = engine.configuration;
@@ -129,7 +131,7 @@ export class LogBeliefs {
     this.#flushIndex = flushIndex;
   }
 
-  /** Entries leave the log only for a snapshot that is durable. */
+  /** Entries may be purged only if a durable snapshot covers them. */
   #lookAtStart(): void {
     this.#startIndex = this.#life.log.startIndex;
     if (!this.#truth.isDiskReliable()) return;

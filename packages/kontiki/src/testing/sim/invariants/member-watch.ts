@@ -17,30 +17,30 @@ import { check, InvariantViolation } from './violation.js';
 
 const SEGMENT = /\/log_\w+(-\d+)?$/;
 
-/** What one server was last seen with, over all its lives. */
+/** Tracks and checks the state of one server across its restarts. */
 export class MemberWatch {
   readonly member: SimMember;
-  /** The last entry that it said to be durable. */
+  /** The last entry that the server reported as durable. */
   durable: TermIndex | undefined;
-  /** The furthest that it ever had, over all its lives. */
+  /** The highest indices that the server has ever had, across restarts. */
   readonly most = { durable: -1, committed: -1, applied: -1 };
-  /** Rises whenever something changes that claims of replication are judged by. */
+  /** Incremented on every change that affects the checks of replication levels. */
   changes = 0;
-  /** Of its present life. */
+  /** The apply checker of the current incarnation. */
   applies: ApplyWatch | undefined;
-  /** It leads in this term. */
+  /** The term in which the server is leader, if it is. */
   leaderTerm: number | undefined;
   readonly #agreed: AgreedLog;
   readonly #group: GroupKnowledge & ReadTruth;
   readonly #votes = new Map<number, string>();
-  /** Its log is fsynced before it is reported as flushed. */
+  /** Whether the log is fsynced before it is reported as flushed. */
   #isSynced = true;
-  /** The highest index that its log ever started behind. */
+  /** The highest snapshot index that the log has ever started after. */
   #snapshotIndex = -1;
   #persistedTerm = 0;
   #votedFor: string | undefined;
   #life: DivisionInspection | undefined;
-  /** What the log was when the server went down. */
+  /** The engine as it was when the server went down. */
   #before: DivisionInspection['engine'] | undefined;
   #replication: ReplicationWatch | undefined;
   #beliefs: { log: LogBeliefs; reads: ReadBeliefs; retries: RetryBeliefs } | undefined;
@@ -58,20 +58,20 @@ export class MemberWatch {
     this.#group = group;
   }
 
-  /** The server is down: what it led, it leads no longer. */
+  /** Called when the server goes down, which ends its leadership. */
   ended(): void {
     this.#before = this.#life?.engine ?? this.#before;
     this.#life = undefined;
     this.leaderTerm = undefined;
   }
 
-  /** The server sends a message now. */
+  /** Called when the server sends a message. */
   sends(message: Departure): void {
     if (this.#life === undefined || this.#sender === undefined) return;
     this.#brokenPromise ??= brokenPromise(this.#sender, message);
   }
 
-  /** Whether its disk has this entry; also true where that can't be told, as behind a snapshot. */
+  /** Whether the disk has this entry. Also true if that is unknown, as within a snapshot. */
   mayHold({ term, index }: TermIndex): boolean {
     const { disk } = this.#sender ?? {};
     if (disk === undefined || index <= this.#snapshotIndex || !this.#isDiskReliable) return true;
@@ -83,14 +83,15 @@ export class MemberWatch {
     return !isRotten && !isLost && this.#isSynced;
   }
 
-  /** The last term that it stored. */
+  /** The last term that the server persisted. */
   get persistedTerm(): number {
     return this.#persistedTerm;
   }
 
   /**
-   * Checks what has changed since the last event. True: it came to lead. Called after every event:
-   * what tells of a violation is apart, for its closures cost memory even where nothing is wrong.
+   * Checks the changes since the last event, and returns whether the server became leader. This is
+   * a hot path, so violations are reported in separate methods: their closures would allocate even
+   * when nothing is wrong.
    */
   look(division: Division, life: DivisionInspection, nowMs: number): boolean {
     const { failure } = division;
@@ -133,7 +134,10 @@ export class MemberWatch {
     this.#sender = { id, groupId, disk, currentTerm, missingAt: (index) => log.missingAt(index) };
   }
 
-  /** A new life counts on all that it has found in its log, so that must last (spec: I-3). */
+  /**
+   * A restarted server relies on everything it found in its log, so all of it must be durable
+   * (spec: I-3).
+   */
   #lookAtDisk(groupUuid: string): void {
     for (const [path, file] of this.member.disk.tree.files()) {
       if (!SEGMENT.test(path) || !path.includes(groupUuid)) continue;
@@ -143,7 +147,7 @@ export class MemberWatch {
     }
   }
 
-  /** A new life: what was durable must be there (spec: I-3). */
+  /** After a restart, everything that was durable must still be there (spec: I-3). */
   #begin(division: Division, life: DivisionInspection): void {
     this.#life = life;
     this.#commitIndex = -1;
@@ -164,7 +168,7 @@ export class MemberWatch {
     const { log, engine } = life;
     const term = engine.termAt(durable.index);
     const isCovered = durable.index < log.startIndex && engine.commitIndex >= durable.index;
-    // A state machine that fetches by itself has it before the log hears of it.
+    // A state machine that fetches its own snapshot has it before the log is notified.
     const snapshot = stateMachine.getLatestSnapshot()?.termIndex;
     const replaced = snapshot && this.#before?.termAt(snapshot.index);
     const isRefuted = replaced !== undefined && replaced !== snapshot?.term;
@@ -207,7 +211,7 @@ export class MemberWatch {
     }
   }
 
-  /** A leader takes no more writes at once than it may (spec: consensus 7.3). */
+  /** A leader must not exceed its limit of pending writes (spec: consensus 7.3). */
   #lookAtLimits({ config }: DivisionInspection, division: Division): void {
     const { permits = 0 } = division.outstanding;
     check(permits <= config.writeElementLimit, 'bounded queues', () => {

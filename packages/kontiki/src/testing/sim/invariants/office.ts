@@ -7,12 +7,12 @@ import { check, InvariantViolation } from './violation.js';
 const idsOf = ({ voters }: PeerSet): string[] => voters.map(({ id }) => id);
 const namesOf = (set: PeerSet): string => idsOf(set).sort().join();
 
-/** Sets of voters of which each has to agree. */
+/** The sets of voters that must each form a quorum. */
 export function voterSets({ cur, old }: RaftConfiguration): string[][] {
   return (old === undefined ? [cur] : [cur, old]).map(idsOf);
 }
 
-/** What a leader may do with its office, from its election until it is lost. */
+/** Checks a leader's actions from its election until it steps down. */
 export class Office {
   readonly #watch: MemberWatch;
   readonly #agreed: AgreedLog;
@@ -44,12 +44,12 @@ export class Office {
     engine.eachMatchIndex(this.#lookAtFollower);
   }
 
-  /** Spec: I-10. One function for the whole office: it is called after every event. */
+  /** Spec: I-10. Allocated once per leadership, because it is called after every event. */
   readonly #lookAtFollower = (peerId: string, matchIndex: number): void => {
     if (this.#matched.get(peerId) === matchIndex) return;
     this.#matched.set(peerId, matchIndex);
     const peer = this.#watchOf(peerId);
-    // Who follows a later leader may have cut what it promised to this one.
+    // A follower of a later leader may have truncated entries that it acknowledged to this one.
     if (peer === undefined || peer.persistedTerm > this.#term) return;
     const { durable } = peer.most;
     const term = this.#engine?.termAt(matchIndex);
@@ -67,7 +67,7 @@ export class Office {
     this.#configuration = next;
     if (before === undefined) {
       const votes = voterSets(next).some((voters) => voters.includes(id));
-      // A change that may still come to nothing takes no vote away.
+      // A change that may still be rolled back must not take a vote away.
       check(
         votes || next.index > commitIndex,
         'I-14',

@@ -13,21 +13,21 @@ import type { DurableState } from '../disk/durable-state.js';
 import type { Departure } from '../network/sim-stream.js';
 import { InvariantViolation } from './violation.js';
 
-/** What is needed of the member that sends a message. */
+/** What the check needs from the member that sends a message. */
 export interface Sender {
   readonly id: string;
   readonly groupId: RaftGroupId;
   readonly disk: DurableState;
-  /** The term that its engine is in. */
+  /** The engine's current term. */
   currentTerm(): number;
-  /** What the disk lacks of the entry that the member has at `index`; undefined if nothing. */
+  /** Describes why the member's entry at `index` is not durable; undefined if it is. */
   missingAt(index: number): string | undefined;
 }
 
 /**
- * Whatever a message promises is on the sender's disk at the moment it is sent: its term, a vote,
- * the entries that it acknowledges (spec: I-3). Returns the violation, since a throw would reach
- * the server that sends.
+ * Checks that everything a message promises is durable when it is sent: the term, a vote, and the
+ * acknowledged entries (spec: I-3). Returns the violation, since a throw would reach the sending
+ * server.
  */
 export function brokenPromise(sender: Sender, message: Departure): InvariantViolation | undefined {
   const broken = examine(sender, message);
@@ -48,7 +48,7 @@ function examine(sender: Sender, { path, isRequest, bytes, request }: Departure)
   return undefined;
 }
 
-/** Spares the decoding of large requests: no message names a term above the engine's. */
+/** Avoids decoding large requests: no message has a term above the engine's. */
 function isTermDurable(sender: Sender): boolean {
   return sender.disk.metadata.term >= sender.currentTerm();
 }
@@ -57,7 +57,7 @@ function isOfGroup({ groupId }: Sender, id: Uint8Array): boolean {
   return Buffer.compare(groupId.bytes, id) === 0;
 }
 
-/** A refusal of another history repeats the term of its request, and promises nothing. */
+/** A rejection due to a different group identity echoes the request's term and promises nothing. */
 function isRefusal(identity: Uint8Array | undefined): boolean {
   return identity !== undefined && decodeIdentityClaim(identity).refusal !== Refusal.NONE;
 }
@@ -75,7 +75,7 @@ function missingTerm(
 
 function missingVote({ disk }: Sender, term: number, candidateId: string): string | undefined {
   const durable = disk.metadata;
-  // In a later term it can't vote in this one again.
+  // A server in a later term cannot vote in this one again.
   if (durable.term > term || (durable.term === term && durable.votedFor === candidateId)) {
     return undefined;
   }

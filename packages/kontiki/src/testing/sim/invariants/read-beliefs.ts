@@ -5,7 +5,7 @@ import type { DivisionInspection } from '../../../server/division/division.js';
 import { voterSets } from './office.js';
 import { InvariantViolation } from './violation.js';
 
-/** What the whole group knows, and one server cannot. */
+/** Global knowledge about the group that no single server has. */
 export interface ReadTruth {
   /** The highest index that any server has committed. */
   committedIndex(): number;
@@ -15,18 +15,18 @@ export interface ReadTruth {
   sender(): string | undefined;
 }
 
-/** When something happened: its place among the reads and requests, and the server's clock. */
+/** A point in time: a sequence number among reads and requests, and the server's clock. */
 interface Moment {
   readonly order: number;
   readonly atMs: number;
 }
 
 interface Read extends Moment {
-  /** What it has to see. */
+  /** The index that the read must see. */
   readonly minIndex: number;
 }
 
-/** Requests of one appender that have no reply yet, and the newest one that has. */
+/** One appender's requests in flight, and its newest acknowledged request. */
 interface Follower {
   readonly epoch: number;
   readonly term: number;
@@ -35,8 +35,8 @@ interface Follower {
 }
 
 /**
- * Checks each read index when the engine gives it out, during one life of a server. It covers all
- * that was committed when the read arrived, and a quorum has replied to requests that were sent
+ * Checks each read index that the engine issues, for one incarnation of a server. The index must
+ * cover everything committed when the read arrived, and a quorum must have replied to requests sent
  * after the read arrived, or within the lease before it.
  */
 export class ReadBeliefs {
@@ -45,10 +45,12 @@ export class ReadBeliefs {
   readonly #truth: ReadTruth;
   readonly #reads = new Map<number, Read>();
   readonly #followers = new Map<string, Follower>();
-  /** In force before the engine's last input, which may release a read and then change it. */
+  /**
+   * The configuration before the engine's last input, which may release a read and then change it.
+   */
   #before: RaftConfiguration;
   #order = 0;
-  /** Thrown outside of the server, which would take it for a failure of its own. */
+  /** Thrown outside the server, which would otherwise treat it as its own failure. */
   #violation: InvariantViolation | undefined;
 
   constructor(id: string, life: DivisionInspection, truth: ReadTruth) {
@@ -60,7 +62,7 @@ export class ReadBeliefs {
     this.#watchRequests(life.engine);
   }
 
-  /** After an event. Throws InvariantViolation. */
+  /** Runs after each event. Throws InvariantViolation. */
   look(): void {
     if (this.#violation !== undefined) throw this.#violation;
   }
@@ -120,7 +122,7 @@ export class ReadBeliefs {
     const read = this.#reads.get(readId);
     this.#reads.delete(readId);
     const { engine, config } = this.#life;
-    // Without that check a deposed leader may answer: the operator has accepted it.
+    // Without the heartbeat check a deposed leader may serve reads; the operator has accepted that.
     if (read === undefined || !config.engine.readHeartbeatCheckEnabled) return;
     if (!this.#isConfirmed(read, engine.configuration) && !this.#isConfirmed(read, this.#before)) {
       this.#fail('releases a read, and no quorum has confirmed its leadership for it');

@@ -7,31 +7,31 @@ import type { RaftLog } from '../../../storage/types.js';
 import type { SeenBehaviour } from '../behaviours.js';
 import { InvariantViolation } from './violation.js';
 
-/** What a server has to be held against that it can't know itself. */
+/** Global knowledge that a server is checked against. */
 export interface GroupKnowledge {
-  /** The leader of a term had lost its office when it sent the request that is being taken. */
+  /** Whether the leader of a term had stepped down before it sent the request being handled. */
   isSentTooLate(leaderId: string, term: number): boolean;
-  /** Somebody came to what not every run comes to. */
+  /** Records that a server reached a tracked behaviour. */
   readonly reached: (what: SeenBehaviour) => void;
-  /** Up to where all members of a server's configuration know entries to be committed. */
+  /** The lowest commit index among all members of a server's configuration. */
   committedByAll(engine: RaftEngine): number;
 }
 
-/** A request has shown that this server shares an entry with a leader, and all before it. */
+/** Evidence from a request that this server's log matches a leader's up to an entry. */
 interface Proof {
   readonly shared: TermIndex;
-  /** Committed as far as the request tells. */
+  /** The commit index that the request supports. */
   readonly upTo: number;
 }
 
 /**
- * Looks on, during one life of a server, while its engine and log are told of requests and answers:
- * some rules are about what one call may do, and can't be seen from what is there after an event.
+ * Observes the requests and replies passed to the engine and the log, for one incarnation of a
+ * server. Some rules restrict a single call and cannot be checked from the state after an event.
  */
 export class ReplicationWatch {
   /**
-   * The first rule that was broken. To be thrown outside of the server, which would take it for a
-   * failure of its own.
+   * The first violation. Thrown outside the server, which would otherwise treat it as its own
+   * failure.
    */
   violation: InvariantViolation | undefined;
   readonly #id: string;
@@ -40,11 +40,14 @@ export class ReplicationWatch {
   readonly #snapshotIndex: () => number;
   #proofs: Proof[] = [];
   #provenIndex: number;
-  /** After the last event: a leader decides by itself, and may lose its office with that. */
+  /**
+   * The role after the last event. A leader commits on its own, and may step down in the same
+   * event.
+   */
   #isLeader = false;
-  /** The last term in which it led; what it proposed may come into the log after its office. */
+  /** The server's last term as leader. Its proposals may reach the log after it steps down. */
   #ownTerm = -1;
-  /** The last entry of each request that came and may have something for the log. */
+  /** The last entry of each received request that may still append to the log. */
   #arrived: TermIndex[] = [];
 
   constructor(
@@ -62,7 +65,7 @@ export class ReplicationWatch {
     this.#watchLog(life.log);
   }
 
-  /** After an event: what a follower takes for committed was proven to it (spec: I-12). */
+  /** Checks after each event that a follower's commit index is backed by evidence (spec: I-12). */
   look(): void {
     const { engine } = this.#life;
     const { commitIndex } = engine;
@@ -83,7 +86,7 @@ export class ReplicationWatch {
     });
   }
 
-  /** Counts what is proven by entries that are in the log now. */
+  /** Accepts the evidence whose entries are now in the log. */
   #settle(): void {
     const { log } = this.#life;
     this.#proofs = this.#proofs.filter((proof) => !this.#isSettled(proof, log));
@@ -99,7 +102,7 @@ export class ReplicationWatch {
       });
       const last = entries.at(-1);
       if (last !== undefined) this.#arrived.push(last);
-      // Entries that never come into the log prove nothing; what they follow still does.
+      // Entries that never reach the log prove nothing, but their previous entry still does.
       for (const shared of [previous, last]) {
         if (shared === undefined) continue;
         const upTo = Math.min(leaderCommit, shared.index);
@@ -113,7 +116,7 @@ export class ReplicationWatch {
       onAppendReply(peerId, epoch, reply, nowMs);
       if (!reply.isHeartbeat) return;
       const matchIndex = engine.matchIndexOf(peerId) ?? -1;
-      // Whoever knows an entry to be committed has it.
+      // A follower that knows an entry to be committed has that entry.
       const proven = Math.max(before, Math.min(reply.followerCommit, engine.commitIndex));
       this.#check(matchIndex <= proven, 'I-11', () => {
         return `counts on ${peerId} for ${matchIndex} after a heartbeat that proves ${proven}`;
@@ -140,7 +143,8 @@ export class ReplicationWatch {
       this.#check(term < engine.currentTerm || index > log.lastIndex || isUnlinked, 'I-24', () => {
         return `cuts entries of term ${term} at ${index}, while its leader adds to them`;
       });
-      // What a leader has proven stays so when the next one replaces the entries that it did it by.
+      // Evidence from one leader stays valid when the next leader replaces the entries it rested
+      // on.
       this.#settle();
       truncate(index, generation);
     };
@@ -163,7 +167,7 @@ export class ReplicationWatch {
     };
   }
 
-  /** Entries come into the log in the order in which requests brought them (spec: I-24). */
+  /** Entries must be appended in the order in which their requests arrived (spec: I-24). */
   #lookAtOrder(last: TermIndex): void {
     const at = this.#arrived.findIndex(({ term, index }) => {
       return term === last.term && index === last.index;
@@ -174,7 +178,7 @@ export class ReplicationWatch {
     this.#arrived.splice(0, at + 1);
   }
 
-  /** True: it has served. A composed request may still wait for its place in the log. */
+  /** Whether the evidence has been used. A composed request may still be waiting to be appended. */
   #isSettled({ shared, upTo }: Proof, log: RaftLog): boolean {
     const isShared = log.termAt(shared.index) === shared.term || shared.index < log.startIndex;
     if (isShared) this.#provenIndex = Math.max(this.#provenIndex, upTo);

@@ -2,12 +2,12 @@ import type { DivisionInspection } from '../../../server/division/division.js';
 import type { AgreedLog, CommittedWrite } from './agreed-log.js';
 import { InvariantViolation } from './violation.js';
 
-/** The part of the expiry time in which a result must be known, whatever the clocks' drift. */
+/** The fraction of the expiry time during which a result must be cached, despite clock drift. */
 const SURELY_KNOWN = 0.9;
 
 /**
- * Compares the retry cache with the committed log, during one life of a server: it knows every
- * recent write that is in the state, whether it was applied here or came with a snapshot.
+ * Compares the retry cache with the committed log, for one incarnation of a server. The cache must
+ * hold every recent write in the state, whether it was applied here or came with a snapshot.
  */
 export class RetryBeliefs {
   readonly #id: string;
@@ -21,7 +21,7 @@ export class RetryBeliefs {
     this.#agreed = agreed;
   }
 
-  /** After an event. Throws InvariantViolation. */
+  /** Runs after each event. Throws InvariantViolation. */
   look(nowMs: number): void {
     const { engine, config } = this.#life;
     const { appliedIndex } = engine;

@@ -19,13 +19,13 @@ import { check } from './violation.js';
 
 /** Longer than any call takes when nothing is wrong. */
 const PATIENCE_US = 10_000_000;
-/** Draws until a workload has given a read, or a write; some have none. */
+/** The maximum number of draws to get a read or a write; some workloads lack one of the two. */
 const DRAWS = 1_000;
-/** What the states of the members are compared by. */
+/** The number of queries used to compare the members' states. */
 const QUESTIONS = 20;
 const LEVELS = Object.values(ReplicationLevel);
 
-/** Looks at a group that nothing disturbs any more: what it has to grant, and to agree on. */
+/** Checks the liveness and agreement of a group after all faults have ended. */
 export class SoundGroup {
   readonly #cluster: SimCluster;
   readonly #workload: Workload<unknown, unknown, unknown>;
@@ -37,7 +37,10 @@ export class SoundGroup {
     this.#random = cluster.world.random('questions');
   }
 
-  /** A voter of the highest priority leads, and listeners have all there is (spec: I-22). */
+  /**
+   * Whether a voter with the highest priority is leader and all listeners have caught up (spec:
+   * I-22).
+   */
   get isInOrder(): boolean {
     const { leader } = this.#cluster;
     const division = leader?.division;
@@ -60,7 +63,7 @@ export class SoundGroup {
     return cur === undefined ? [] : this.#named([...cur.voters, ...cur.listeners]);
   }
 
-  /** Something that clients of this workload ask; undefined when they never do. */
+  /** Draws a read or a write from the workload; undefined if it has none of that kind. */
   #draw(isRead: boolean): Uint8Array | undefined {
     for (let i = 0; i < DRAWS; i++) {
       const input = this.#workload.draw(this.#random);
@@ -69,7 +72,7 @@ export class SoundGroup {
     return undefined;
   }
 
-  /** Asks once in each way, as a new client: none of it may fail (spec: I-22). */
+  /** Makes one call of each kind from a new client. None may fail (spec: I-22). */
   async checkCalls(): Promise<void> {
     const { world, group } = this.#cluster;
     const process = world.startProcess('newcomer');
@@ -109,21 +112,21 @@ export class SoundGroup {
       if (!peers.some((peer) => peer.id === id)) continue;
       calls[`a stale read at ${id}`] = () => api.sendStaleRead(message, 0, id);
       const read = () => api.sendReadOnlyUnordered(message, { serverId: id });
-      // A state machine may still have a snapshot in hand that it fetched in vain.
+      // A state machine may still be busy with a snapshot that it fetched but did not need.
       calls[`a read at ${id}`] = () =>
         patiently(read, ReadIndexException, NotLeaderException, ReadException);
     }
     return calls;
   }
 
-  /** All at once; waits for all outcomes. */
+  /** Makes all calls concurrently and waits until they settle. */
   async #ask(calls: Calls, onReply?: (reply: RaftClientReply) => void): Promise<void> {
     const { loop } = this.#cluster.world;
     const open = new Set(Object.keys(calls));
     let refusal: string | undefined;
     const refused = (name: string, error: unknown): void => {
       open.delete(name);
-      // The state machine may refuse what was asked: that is an answer, too.
+      // A rejection by the state machine also counts as a reply.
       const isAnswer =
         error instanceof StateMachineException && this.#workload.refused !== undefined;
       if (!isAnswer) refusal ??= `${name} fails: ${messageOf(error)}`;
@@ -143,7 +146,10 @@ export class SoundGroup {
     check(open.size === 0, 'I-22', () => `nothing is wrong, and no answer: ${[...open].join()}`);
   }
 
-  /** All members have the same state, and answer retries alike (spec: I-7, I-17). */
+  /**
+   * Checks that all members have the same state and give the same replies to retries (spec: I-7,
+   * I-17).
+   */
   async checkAgreement(): Promise<void> {
     const members = this.#all;
     for (let i = 0; i < QUESTIONS; i++) {
@@ -199,8 +205,8 @@ function writes(client: RaftClient, message: Uint8Array | undefined): Calls {
 }
 
 /**
- * Messages are late now and then, so another leader may be elected at any time. What calls of this
- * kind fail with then leaves it to the caller to ask again.
+ * Messages are occasionally late, so the leader may change at any time. These calls then fail with
+ * errors that the caller is expected to retry.
  */
 async function patiently(
   call: () => Promise<RaftClientReply>,

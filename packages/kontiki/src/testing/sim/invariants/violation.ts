@@ -1,15 +1,14 @@
 import { KontikiError } from '../../../common/errors.js';
 
 /**
- * The simulator saw something that must never happen; the message names the
- * rule and the seed.
+ * The simulator found a violated invariant; the message names the rule and the seed.
  *
- * What to do: replay the seed: a fault of the state machine, or of Kontiki.
+ * What to do: replay the seed. The cause is a bug in the state machine or in Kontiki.
  */
 export class InvariantViolation extends KontikiError {
   readonly code = 'KONTIKI_TESTING_INVARIANT';
   readonly invariant: string;
-  /** When it happened, in virtual time, if that was long before it was seen. */
+  /** The virtual time of the violation, if it was detected much later. */
   readonly atMs: number | undefined;
 
   constructor(

@@ -1,28 +1,28 @@
 import type { SeededRandom } from '../../../common/seeded-random.js';
 
-/** What travels over a link, and waits when it is cut. */
+/** Traffic on a link, which waits while the link is cut. */
 export interface Traveller {
-  /** The link is whole again. */
+  /** Called when the link is restored. */
   goOn(): void;
 }
 
-/** How long messages take. */
+/** Message latencies. */
 export interface Delays {
-  /** Least and most of what is usual. */
+  /** The range of normal latencies. */
   readonly usualUs: readonly [number, number];
-  /** Of 1,000 messages, those that get lost, and come when they are sent again. */
+  /** The number of messages per 1,000 that are lost and then retransmitted. */
   readonly lostPerMille: number;
 }
 
-/** How much later a lost message comes at most: longer than a leader is waited for. */
+/** The maximum retransmission delay, which exceeds the election timeout. */
 const REPEATED_US = 300_000;
 
 /**
- * The way from one machine to another. While it is cut, nothing is lost: TCP repeats what was not
- * acknowledged, so that all comes late, unless an end gives up before.
+ * The one-way link between two machines. A cut loses nothing: TCP retransmits unacknowledged data,
+ * so everything arrives late unless one end gives up first.
  */
 export class Link {
-  /** How much longer the way is now, each of them by so much. */
+  /** The active extra delays, which add up. */
   readonly slowUs = new Set<{ readonly us: number }>();
   readonly #delays: Delays;
   readonly #random: SeededRandom;
@@ -49,7 +49,7 @@ export class Link {
     return us;
   }
 
-  /** Cuts may overlap: each is to be mended. */
+  /** Cuts may overlap; the link is restored when all of them have ended. */
   cut(): void {
     this.#cuts++;
   }
@@ -62,7 +62,7 @@ export class Link {
     for (const traveller of waiting) traveller.goOn();
   }
 
-  /** Calls `goOn` once the link is whole. */
+  /** Calls the traveller's `goOn` once the link is restored. */
   wait(traveller: Traveller): void {
     this.#waiting.add(traveller);
   }

@@ -85,7 +85,7 @@ export class SimChannel implements RpcChannel {
   }
 
   resetBackoff(): void {
-    // Every use connects at once.
+    // Nothing to do: every call connects immediately.
   }
 
   close(graceMs: number, done?: () => void): void {

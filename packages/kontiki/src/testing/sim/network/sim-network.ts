@@ -12,10 +12,13 @@ import type { Delivery, Departure, SimStream } from './sim-stream.js';
 
 const FIRST_FREE_PORT = 49_152;
 
-/** The machine that a host name leads to for connections from `from`; undefined: no opinion. */
+/**
+ * Resolves a host name to a machine for connections from `from`; undefined to defer to other
+ * routes.
+ */
 export type Route = (from: string, name: string) => string | undefined;
 
-/** How a new stream gets to its server. */
+/** How a new stream connects to its server. */
 interface Connecting {
   readonly timeoutMs: number | undefined;
   readonly connectTimeoutMs: number;
@@ -23,14 +26,14 @@ interface Connecting {
 }
 
 /**
- * The machines of a simulation and the ways between them. Carries out the contract of
- * `rpc/transport.ts`, and all that it lets happen: delays, cut ways, lost connections.
+ * The machines of a simulation and the links between them. Implements the contract of
+ * `rpc/transport.ts` with all the faults that it permits: delays, partitions and lost connections.
  */
 export class SimNetwork {
   readonly loop: EventLoop;
-  /** Is told of each message that arrives; to be set before the first one. */
+  /** Called for each delivered message. Set it before the first message is sent. */
   observe: ((delivery: Delivery) => void) | undefined;
-  /** The same for each message that is sent. */
+  /** Like `observe`, for each message that is sent. */
   observeSent: ((departure: Departure) => void) | undefined;
   readonly dataStreams: SimDataStreams;
   readonly #random: SeededRandom;
@@ -48,7 +51,7 @@ export class SimNetwork {
     this.#delays = delays;
   }
 
-  /** What a process sends and receives with. */
+  /** Creates the transport of a process. */
   transport(process: SimProcess, logger: Logger = NULL_LOGGER): RpcTransport {
     return {
       createChannel: (target, options) => new SimChannel(target, process, options, this),
@@ -57,7 +60,7 @@ export class SimNetwork {
     };
   }
 
-  /** The way from one machine to another. */
+  /** The link from one machine to another. */
   link(from: string, to: string): Link {
     const key = `${from}>${to}`;
     let link = this.#links.get(key);
@@ -68,12 +71,12 @@ export class SimNetwork {
     return link;
   }
 
-  /** Streams of which an end has not heard that they are over, by their path. */
+  /** The paths of the streams that at least one end still considers open. */
   get openStreams(): readonly string[] {
     return [...this.#streams].map(({ path }) => path);
   }
 
-  /** Has new connections follow a route, before all older ones. Returns what ends that. */
+  /** Adds a route for new connections, with precedence over older ones. Returns its remover. */
   route(route: Route): () => void {
     this.#routes.unshift(route);
     return () => {
@@ -91,7 +94,7 @@ export class SimNetwork {
     return target;
   }
 
-  /** There and back. */
+  /** The links in both directions. */
   linksOf(host: string, target: string): readonly [Link, Link] {
     const other = target.slice(0, target.lastIndexOf(':'));
     return [this.link(host, other), this.link(other, host)];
@@ -119,7 +122,7 @@ export class SimNetwork {
     }
   }
 
-  /** Brings a new stream to who listens there, if anybody does. */
+  /** Connects a new stream to the server listening at `target`, if there is one. */
   connect(stream: SimStream, target: string, path: string, how: Connecting): void {
     this.#track(stream);
     const [there] = this.linksOf(stream.clientProcess.host, target);
@@ -143,7 +146,7 @@ export class SimNetwork {
       timer.cancel();
       if (server === undefined) how.refuse('connect failed: nobody listens');
       else {
-        // Should the server end before it takes the stream, its client hears of that.
+        // If the server dies before it accepts the stream, the client must be notified.
         stream.serverProcess = server.process;
         const take = (): void => server.take(stream, path, how.timeoutMs);
         this.loop.after(0, 'turn', server.process, take);
@@ -152,7 +155,7 @@ export class SimNetwork {
     this.loop.after(there.drawDelayUs(), 'turn', undefined, arrive);
   }
 
-  /** Loses the connections that `isLost` names; both ends hear of it within so long. */
+  /** Resets the connections that `isLost` selects. Both ends notice within the given time. */
   reset(isLost: (client: SimProcess, server: SimProcess) => boolean, withinUs: number): number {
     this.dataStreams.reset(isLost);
     let count = 0;
@@ -166,8 +169,8 @@ export class SimNetwork {
   }
 
   /**
-   * A process is gone. Its system says so to the others, unless the whole machine is gone: then
-   * they find out when nothing is answered.
+   * Called when a process dies. Its operating system notifies the peers, unless the whole machine
+   * is down; then they notice only by the lack of replies.
    */
   processEnded(process: SimProcess, noticedWithinUs: number): void {
     this.dataStreams.processEnded(process);

@@ -9,16 +9,16 @@ interface OnItsWay {
   readonly item: PipeItem;
 }
 
-/** What a pipe needs. */
+/** Options of a SimPipe. */
 export interface SimPipeOptions {
   readonly loop: EventLoop;
   readonly link: Link;
   readonly from: SimProcess | undefined;
   readonly to: SimProcess | undefined;
-  /** Bytes on their way above which `push` returns false. */
+  /** The high-water mark: `push` returns false when more bytes than this are in flight. */
   readonly markBytes: number;
   readonly onItem: (item: PipeItem, sentUs: number) => void;
-  /** There is room again after `push` returned false. */
+  /** Called when there is capacity again after `push` returned false. */
   readonly onDrain: () => void;
 }
 
@@ -42,7 +42,7 @@ export class SimPipe implements Traveller {
     this.to = options.to;
   }
 
-  /** Sent, and not taken by the receiver yet. */
+  /** The bytes sent but not yet consumed by the receiver. */
   get bufferedBytes(): number {
     return this.#bufferedBytes;
   }
@@ -60,7 +60,7 @@ export class SimPipe implements Traveller {
     return false;
   }
 
-  /** The receiver is there. */
+  /** Starts delivery once the receiver exists. */
   open(): void {
     this.#isOpen = true;
     this.#arm();
@@ -75,12 +75,12 @@ export class SimPipe implements Traveller {
     this.#arm();
   }
 
-  /** What is sent from now on is lost; what is on its way may still arrive. */
+  /** Drops all future messages. Those in flight may still arrive. */
   seal(): void {
     this.#isSealed = true;
   }
 
-  /** Nothing arrives any more. */
+  /** Stops delivery entirely. */
   stop(): void {
     this.#isStopped = true;
     this.#queue.length = 0;

@@ -62,7 +62,7 @@ export class SimServer implements RpcServer {
     return this.#closing;
   }
 
-  /** A stream has arrived. */
+  /** Accepts an incoming stream. */
   take(stream: SimStream, path: string, timeoutMs: number | undefined): void {
     this.#streams.add(stream.ends.server);
     const method = this.#methods.get(path);

@@ -33,7 +33,7 @@ export interface Delivery {
 /** A message at the moment it is sent. */
 export interface Departure {
   readonly from: SimProcess;
-  /** Undefined until a server has taken the stream. */
+  /** Undefined until a server has accepted the stream. */
   readonly to: SimProcess | undefined;
   readonly path: string;
   readonly isRequest: boolean;
@@ -42,7 +42,7 @@ export interface Departure {
   readonly request: Uint8Array;
 }
 
-/** What a stream is made of. */
+/** Options of a SimStream. */
 export interface SimStreamOptions {
   readonly loop: EventLoop;
   readonly client: SimProcess;
@@ -53,20 +53,20 @@ export interface SimStreamOptions {
   readonly call: CallOptions;
   readonly peer: PeerIdentity;
   readonly path: string;
-  /** Is told of each message, before its receiver. */
+  /** Called for each message just before it is delivered. */
   readonly observe: ((delivery: Delivery) => void) | undefined;
-  /** Is told of each message when it is sent. */
+  /** Called for each message when it is sent. */
   readonly observeSent: ((departure: Departure) => void) | undefined;
 }
 
 /**
- * A stream between two processes. Its ends do not hear of its end at the same time, and one may
- * never hear of it.
+ * A stream between two processes. The two ends learn of its closing at different times, and one of
+ * them may never learn of it.
  */
 export class SimStream {
   readonly client: ClientStream;
   readonly server: ServerStream;
-  /** What a channel or server that closes does with its end. */
+  /** The handles with which a closing channel or server ends its side. */
   readonly ends: { readonly client: EndingStream; readonly server: EndingStream };
   readonly clientProcess: SimProcess;
   serverProcess: SimProcess | undefined;
@@ -80,7 +80,7 @@ export class SimStream {
   #onHandlerError: ((error: Error) => void) | undefined;
   #firstRequest: Uint8Array | undefined;
   #isHalfClosed = false;
-  /** The server may still send. */
+  /** Whether the server may still send. */
   #isServed = true;
   readonly #onClientOver: (() => void)[] = [];
   readonly #onServerOver: (() => void)[] = [];
@@ -137,7 +137,7 @@ export class SimStream {
     return this.#clientListener === undefined;
   }
 
-  /** The server takes the stream. */
+  /** Accepts the stream on the server. */
   accept(
     process: SimProcess,
     limits: TransportLimits,
@@ -159,7 +159,9 @@ export class SimStream {
     if (this.#isServed) this.#toServer.open();
   }
 
-  /** The client gives up: it hears so at once, the server when that has travelled. */
+  /**
+   * Aborts the stream on the client, which is notified at once; the server after the link's delay.
+   */
   leave(status: RpcStatus): void {
     if (this.#clientListener === undefined) return;
     this.#toServer.push({
@@ -171,8 +173,8 @@ export class SimStream {
   }
 
   /**
-   * The connection is lost. Each end hears of it after its own time, undefined: never; what is on
-   * its way until then may still arrive, what is sent from now on does not.
+   * Drops the connection. Each end notices after its own delay (undefined: never). Messages in
+   * flight may arrive until then; later ones do not.
    */
   lose(clientUs: number | undefined, serverUs: number | undefined, reason: string): void {
     this.#toServer.seal();
@@ -187,19 +189,19 @@ export class SimStream {
     }
   }
 
-  /** The client sends nothing more. */
+  /** Ends the client's sending side. */
   halfClose(): void {
     if (this.#isHalfClosed || this.isClientOver) return;
     this.#isHalfClosed = true;
     this.#toServer.push({ kind: 'halfClose' });
   }
 
-  /** The client gives up, and hears so in a fresh turn. */
+  /** Cancels the stream on the client, which is notified in a later event-loop tick. */
   cancel(): void {
     this.#leaveLater(local(StatusCode.CANCELLED, 'cancelled by this end'));
   }
 
-  /** The server ends the stream; its listener hears nothing more. */
+  /** Ends the stream on the server, whose listener gets no further events. */
   end(status: RpcStatus): void {
     this.#endServer(status);
     this.#serverListener = undefined;
@@ -227,7 +229,7 @@ export class SimStream {
     };
   }
 
-  /** False: the client should wait. */
+  /** Returns false if the client should wait (back-pressure). */
   sendToServer(message: OutgoingMessage): boolean {
     if (this.#isHalfClosed || this.isClientOver) return true;
     const bytes = joined(message);
@@ -239,7 +241,7 @@ export class SimStream {
     return true;
   }
 
-  /** False: the server should wait. */
+  /** Returns false if the server should wait (back-pressure). */
   sendToClient(message: OutgoingMessage): boolean {
     if (!this.#isServed) return true;
     const bytes = joined(message);
@@ -262,7 +264,7 @@ export class SimStream {
     return pipe.push({ kind: 'message', bytes });
   }
 
-  /** In a fresh turn: the caller may be in the midst of something. */
+  /** Deferred to a later tick, so that the caller is not re-entered. */
   #leaveLater(status: RpcStatus): void {
     this.#toClient.stop();
     this.#options.loop.after(0, 'turn', this.clientProcess, () => this.leave(status));
@@ -278,7 +280,7 @@ export class SimStream {
     for (const callback of this.#onClientOver.splice(0)) callback();
   }
 
-  /** The server sends this end, and nothing after it. */
+  /** Sends the final status from the server. */
   #endServer(status: RpcStatus): void {
     if (!this.#isServed) return;
     const { code, message, metadata } = status;
@@ -354,7 +356,7 @@ export class SimStream {
     }
   }
 
-  /** As in Java, an exception of a handler ends its stream (spec: wire-grpc 4.5). */
+  /** As in grpc-java, an exception in a handler ends its stream (spec: wire-grpc 4.5). */
   #failHandler(error: unknown): void {
     this.#onHandlerError?.(toError(error));
     const status = local(StatusCode.UNKNOWN, 'Application error processing RPC');

@@ -8,7 +8,7 @@ import type {
 import type { SimPipe } from './sim-pipe.js';
 import type { SimStream } from './sim-stream.js';
 
-/** What both ends of a stream do with its pipes. A class: there is one for each call. */
+/** The pipe operations shared by both ends of a stream. A class, because each call creates one. */
 class End {
   readonly #writing: SimPipe;
   readonly #reading: SimPipe;

@@ -4,7 +4,7 @@ function isBefore(a: SimEvent, b: SimEvent): boolean {
   return a.atUs === b.atUs ? a.order < b.order : a.atUs < b.atUs;
 }
 
-/** Events by time; those of one moment in the order in which they were made. */
+/** A min-heap of events by time; simultaneous events keep their creation order. */
 export class EventHeap {
   readonly #events: SimEvent[] = [];
 
@@ -12,7 +12,7 @@ export class EventHeap {
     return this.#events.length;
   }
 
-  /** In no order. */
+  /** All events, in no particular order. */
   get all(): readonly SimEvent[] {
     return this.#events;
   }

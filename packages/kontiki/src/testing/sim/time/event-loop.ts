@@ -2,45 +2,46 @@ import { EventHeap } from './event-heap.js';
 import type { SimProcess } from './sim-process.js';
 
 /**
- * What happens to production code from outside, each counted once. `turn` is all the rest: what it
- * asked of its own event loop, the begin and end of a stream or a fault, parts of something larger.
+ * The kinds of external input to production code, each counted once. `turn` covers the rest:
+ * callbacks that the code deferred itself, the start and end of streams and faults, and steps of
+ * larger operations.
  */
 export const EVENT_KINDS = ['turn', 'timer', 'message', 'disk', 'client', 'fault'] as const;
 export type EventKind = (typeof EVENT_KINDS)[number];
 
-/** The place of each kind in the list, for the hash. */
+/** The position of each kind in the list, for the hash. */
 const KIND_NUMBERS = Object.fromEntries(
   EVENT_KINDS.map((kind, number) => [kind, number]),
 ) as Readonly<Record<EventKind, number>>;
 
-/** Something that happens at a moment of virtual time. */
+/** An event at a point in virtual time. */
 export interface SimEvent {
   atUs: number;
-  /** Events of one moment happen in the order in which they were made. */
+  /** Simultaneous events run in creation order. */
   order: number;
   readonly kind: EventKind;
-  /** Whose event loop it comes from; undefined: the world's. */
+  /** The process that the event belongs to; undefined for the simulator's own events. */
   readonly process: SimProcess | undefined;
   run: (() => void) | undefined;
 }
 
 /**
- * Events that are run in one go, each in a turn of its own: Node empties the queue of microtasks
- * between two `setImmediate` callbacks, and many of them at once cost next to nothing.
+ * The number of events scheduled at once, each with its own `setImmediate`. Node drains the
+ * microtask queue between two such callbacks, and scheduling many together is nearly free.
  */
 const BATCH = 256;
 
-/** Taken before anybody can forbid it. */
+/** Captured before the real-world guard can forbid it. */
 const nextTurn = setImmediate;
 
 /**
- * Virtual time: the events of all simulated processes, one after the other. No time passes while
- * one runs, and all promises that it settled have been dealt with before the next one.
+ * Runs the events of all simulated processes one at a time, in virtual time. No time passes during
+ * an event, and all promise callbacks that it triggers run before the next one.
  */
 export class EventLoop {
   /** Microseconds since the start. */
   nowUs = 0;
-  /** How many of each kind have happened. */
+  /** The number of events of each kind so far. */
   readonly counts: Record<EventKind, number> = {
     turn: 0,
     timer: 0,
@@ -49,22 +50,22 @@ export class EventLoop {
     client: 0,
     fault: 0,
   };
-  /** Called once all that an event led to is done, before the next one. */
+  /** Called after an event and all its microtasks, before the next event. */
   afterEvent: (event: SimEvent) => void = () => undefined;
   readonly #heap = new EventHeap();
   #nextOrder = 0;
   #hash = 0;
   #last: SimEvent | undefined;
 
-  /** Events so far, without turns. */
+  /** The number of events so far, excluding the kind `turn`. */
   eventCount = 0;
 
-  /** Differs when anything happened at another time, in another order, or to somebody else. */
+  /** A fingerprint that changes if any event has a different time, order or process. */
   get hash(): number {
     return this.#hash >>> 0;
   }
 
-  /** Has something happen so many microseconds from now. */
+  /** Schedules an event the given number of microseconds from now. */
   after(
     delayUs: number,
     kind: EventKind,
@@ -76,7 +77,7 @@ export class EventLoop {
     return event;
   }
 
-  /** Timers that are set, of processes that have not ended. */
+  /** The pending timers of live processes. */
   get openTimers(): readonly SimEvent[] {
     return this.#heap.all.filter(
       ({ kind, process, run }) =>
@@ -84,19 +85,19 @@ export class EventLoop {
     );
   }
 
-  /** An event without a time, for a process that stands still. */
+  /** Creates an unscheduled event for a frozen process. */
   pending(kind: EventKind, process: SimProcess, run: () => void): SimEvent {
     return { atUs: this.nowUs, order: 0, kind, process, run };
   }
 
-  /** An event that waited, because its process stood still, happens now. */
+  /** Schedules an event that was held while its process was frozen. */
   resume(event: SimEvent): void {
     event.atUs = this.nowUs;
     event.order = this.#nextOrder++;
     this.#heap.push(event);
   }
 
-  /** Production code hears nothing of what happens now: it does not count. */
+  /** Leaves the current event uncounted, because production code does not see it. */
   disregard(): void {
     const { kind } = this.#last ?? {};
     if (kind === undefined || kind === 'turn') return;
@@ -104,12 +105,12 @@ export class EventLoop {
     this.eventCount--;
   }
 
-  /** Mixes a number into the hash: something that the run depends on. */
+  /** Mixes a value that the run depends on into the hash. */
   note(value: number): void {
     this.#hash = Math.imul(this.#hash ^ value, 0x9e37_79b1) ^ (this.#hash >>> 15);
   }
 
-  /** Runs events until none is left or `isOver`. Rejects with what one throws. */
+  /** Runs events until none is left or `isOver` returns true. Rejects if an event throws. */
   run(isOver: () => boolean): Promise<void> {
     return new Promise((resolve, reject) => {
       let waiting = 0;
@@ -134,7 +135,7 @@ export class EventLoop {
     });
   }
 
-  /** False when it is over. */
+  /** Returns false when the run is over. */
   #step(isOver: () => boolean): boolean {
     const last = this.#last;
     if (last !== undefined) {

@@ -5,24 +5,24 @@ import type { EventLoop, SimEvent } from './event-loop.js';
 const US_PER_MS = 1000;
 /** Node fires a timer with a longer delay after one millisecond. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
-/** How late timers fire at most. */
+/** The maximum lateness of a timer. */
 const TIMER_LATE_US = 400;
-/** How long a turn of a process's event loop takes at most. */
+/** The maximum duration of an event-loop tick. */
 const TURN_US = 60;
 /** 2026-01-01, when all simulations begin. */
 const WALL_START_MS = 1_767_225_600_000;
 
-/** How the clock of a process differs from the world's. */
+/** How the clock of a process differs from the simulation's true time. */
 export interface ClockFault {
-  /** What it showed at the start of the world. */
+  /** The clock's reading at the start of the simulation. */
   readonly offsetUs: number;
-  /** Millionths by which it is too fast. */
+  /** How much too fast the clock runs, in parts per million. */
   readonly driftPpm: number;
 }
 
 /**
- * One life of a simulated process: its clock, timers and random numbers. Whatever it waits for
- * comes through the event loop, so that it can stand still, and end between any two events.
+ * One incarnation of a simulated process, with its clock, timers and random numbers. All its waits
+ * go through the event loop, so it can be frozen or killed between any two events.
  */
 export class SimProcess implements Runtime {
   readonly clock: Clock = {
@@ -35,11 +35,11 @@ export class SimProcess implements Runtime {
     enqueue: (callback) => queueMicrotask(callback),
   };
   readonly random: SeededRandom;
-  /** The machine that it runs on. */
+  /** The machine that the process runs on. */
   readonly host: string;
-  /** Differs between all processes of a simulation. */
+  /** Unique among the processes of a simulation. */
   readonly number: number;
-  /** How far the wall clock is off. */
+  /** The offset of the wall clock. */
   wallShiftMs = 0;
   readonly #loop: EventLoop;
   readonly #fault: ClockFault;
@@ -63,7 +63,7 @@ export class SimProcess implements Runtime {
     this.#fault = options.clock ?? { offsetUs: 0, driftPpm: 0 };
   }
 
-  /** Nothing happens to it any more. */
+  /** Whether the process has ended and gets no more events. */
   get isEnded(): boolean {
     return this.#isEnded;
   }
@@ -72,18 +72,18 @@ export class SimProcess implements Runtime {
     return this.#held !== undefined;
   }
 
-  /** From one moment to the next nothing of it is left but what it wrote and sent. */
+  /** Kills the process instantly. Only what it has already written and sent remains. */
   end(): void {
     this.#isEnded = true;
     this.#held = undefined;
   }
 
-  /** It stands still; what comes for it waits. */
+  /** Pauses the process; its events are held. */
   freeze(): void {
     this.#held ??= [];
   }
 
-  /** It goes on: first the timers that it missed, as Node does it, then all the rest. */
+  /** Resumes the process: missed timers run first, as in Node, then all other events. */
   thaw(): void {
     const held = this.#held ?? [];
     this.#held = undefined;
@@ -92,7 +92,7 @@ export class SimProcess implements Runtime {
     for (const event of held.filter((one) => !isTimer(one))) this.#loop.resume(event);
   }
 
-  /** An event that waits for the thaw. */
+  /** Holds an event until the process resumes. */
   hold(event: SimEvent): void {
     this.#held?.push(event);
   }
@@ -116,7 +116,7 @@ export class SimProcess implements Runtime {
     };
   }
 
-  /** In order, and behind input that comes while the turn still runs. */
+  /** Deferred callbacks run in order, after any input that arrives during the current tick. */
   #defer(callback: () => void): void {
     const { nowUs } = this.#loop;
     this.#deferredUntilUs = Math.max(this.#deferredUntilUs, nowUs + this.random.below(TURN_US));

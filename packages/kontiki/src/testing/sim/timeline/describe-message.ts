@@ -66,7 +66,7 @@ function clientReply(bytes: Uint8Array): string {
   return `reply ${callId}: ${outcome}`;
 }
 
-/** By method: how requests and replies are told. */
+/** The formatters of requests and replies, by method. */
 const METHODS: Readonly<Record<string, readonly [Describe, Describe]>> = {
   appendEntries: [appendRequest, appendReply],
   requestVote: [voteRequest, voteReply],
@@ -75,7 +75,7 @@ const METHODS: Readonly<Record<string, readonly [Describe, Describe]>> = {
   unordered: [clientRequest, clientReply],
 };
 
-/** A message in words, by the path of its method. */
+/** Formats a message, given the path of its method. */
 export function describeMessage(path: string, isRequest: boolean, bytes: Uint8Array): string {
   const method = path.slice(path.lastIndexOf('/') + 1);
   const describe = METHODS[method]?.[isRequest ? 0 : 1];

@@ -1,6 +1,6 @@
 import { lastEntries, type TimelineEntry } from './timeline.js';
 
-/** More than these would be too many to look at, and to draw. */
+/** The maximum number of entries; more would be too many to read or render. */
 const DRAWN = 4_000;
 
 const STYLE = `
@@ -14,7 +14,7 @@ const STYLE = `
   pre { white-space: pre-wrap } header { position: sticky; top: 0; background: #fff }
 `;
 
-/** Runs in the page: rows instead of true time, so that quiet stretches take no room. */
+/** The page's script. It uses rows instead of a time scale, so idle periods take no space. */
 const SCRIPT = `
   const { hosts, entries } = JSON.parse(document.getElementById('data').textContent);
   const ROW = 16, COLUMN = 190, TOP = 30;
@@ -64,8 +64,8 @@ const SCRIPT = `
 `;
 
 /**
- * A space-time diagram of a run as one HTML file: what was sent, and each change of state. Of more
- * than 4,000 entries it has the last ones, or those until a moment if one is given.
+ * Renders a run as a space-time diagram in one HTML file, with messages and state changes. Shows at
+ * most the last 4,000 entries, up to the given time if there is one.
  */
 export function drawDiagram(
   title: string,

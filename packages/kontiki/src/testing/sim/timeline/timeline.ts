@@ -1,18 +1,18 @@
 import { roleName } from '../../../protocol/peer.js';
 import type { SimMember } from '../sim-member.js';
 
-/** Something that happened at one machine. */
+/** An event at one machine. */
 export interface TimelineEntry {
   readonly atMs: number;
   readonly host: string;
   readonly kind: 'message' | 'state' | 'fault' | 'log';
   readonly text: string;
-  /** Of a message: who sent it, and when. */
+  /** For a message: its sender and the time it was sent. */
   readonly from?: string;
   readonly sentMs?: number;
 }
 
-/** The last `count` of the entries, or of those until a moment; entries are in order of time. */
+/** The last `count` of the time-ordered entries, optionally only those up to a given time. */
 export function lastEntries(
   entries: readonly TimelineEntry[],
   count: number,
@@ -23,7 +23,7 @@ export function lastEntries(
   return entries.slice(Math.max(0, end - count), end);
 }
 
-/** What of a server's state is told when it changes. */
+/** The parts of a server's state whose changes are recorded. */
 function stateOf({ division }: SimMember): Readonly<Record<string, string | number>> {
   const life = division?.inspection;
   if (division === undefined || life === undefined) return {};
@@ -39,7 +39,7 @@ function stateOf({ division }: SimMember): Readonly<Record<string, string | numb
   };
 }
 
-/** Writes down what happens, in words, for people who look into one run. */
+/** Records a human-readable account of a run, for debugging. */
 export class Timeline {
   readonly entries: TimelineEntry[] = [];
   readonly #states = new Map<string, Readonly<Record<string, string | number>>>();
@@ -48,7 +48,7 @@ export class Timeline {
     this.entries.push(entry);
   }
 
-  /** Notes what an event has changed at a server. */
+  /** Records the changes that an event made to a server. */
   look(member: SimMember, atMs: number): void {
     const before = this.#states.get(member.id) ?? {};
     const state = stateOf(member);
@@ -60,7 +60,7 @@ export class Timeline {
     this.add({ atMs, host: member.id, kind: 'state', text: changes.join(', ') });
   }
 
-  /** The last `count` entries as lines, of those until a moment if one is given. */
+  /** Formats the last `count` entries as lines, optionally only those up to `untilMs`. */
   describe(count: number, untilMs?: number): string {
     return lastEntries(this.entries, count, untilMs)
       .map(({ atMs, host, kind, text, from, sentMs }) => {
