@@ -3,12 +3,12 @@ import { messageOf } from '#src/common/errors.js';
 
 export const print = (text: string): void => void process.stdout.write(`${text}\n`);
 
-/** A command of this folder; `--help` tells its options. */
+/** Creates a test command; `--help` lists its options. */
 export function testCommand(name: string, description: string): Command {
   return new Command(`npm run ${name} --`).description(description).allowExcessArguments(false);
 }
 
-/** A whole number of at least `min`. */
+/** An integer option of at least `min`. */
 export function wholeNumber(
   flags: string,
   description: string,
@@ -23,7 +23,7 @@ export function wholeNumber(
   return otherwise === undefined ? option : option.default(otherwise);
 }
 
-/** How long a command goes on. */
+/** The option for a command's duration. */
 export function minutes(otherwise: number): Option {
   return new Option('--minutes <number>', 'how long')
     .argParser((text) => {
@@ -34,7 +34,7 @@ export function minutes(otherwise: number): Option {
     .default(otherwise);
 }
 
-/** What chance is made from; another one each time when absent. */
+/** The option for the random seed. Default: a different one each time. */
 export function seedOption(): Option {
   return wholeNumber('--seed <number>', 'what chance is made from; any when absent');
 }
@@ -43,7 +43,7 @@ export function anySeed(): number {
   return Date.now() % 1_000_000;
 }
 
-/** Ends the process with what `run` says: 0 for true, 1 for false, 2 for an error. */
+/** Exits with the result of `run`: 0 for true, 1 for false, 2 for an error. */
 export function runCommand(name: string, run: () => Promise<boolean>): void {
   run().then(
     (isWell) => process.exit(isWell ? 0 : 1),

@@ -7,7 +7,7 @@ function lengthOf(ranges: readonly Range[]): number {
   return ranges.reduce((sum, [from, to]) => sum + to - from, 0);
 }
 
-/** What both lists cover; each is ascending and without overlaps. */
+/** The intersection of two ascending lists of non-overlapping ranges. */
 export function intersectionOf(a: readonly Range[], b: readonly Range[]): Range[] {
   const common: Range[] = [];
   for (let i = 0, j = 0; i < a.length && j < b.length; ) {
@@ -43,14 +43,11 @@ export function notRun(ranges: readonly Profiler.CoverageRange[]): Range[] {
   return without.sort(([a], [b]) => a - b);
 }
 
-/**
- * Which blocks of the code ran, as V8 counts them. Taking the counts costs milliseconds, so inputs
- * are run in batches.
- */
+/** Tracks V8's block coverage. Reading the counts takes milliseconds, so inputs run in batches. */
 export class Coverage {
   readonly #session = new Session();
   readonly #isOurs: (url: string) => boolean;
-  /** What never ran, of each function that did. */
+  /** The ranges that never ran, for each function that did. */
   readonly #missing = new Map<string, readonly Range[]>();
 
   constructor(isOurs: (url: string) => boolean) {
@@ -65,7 +62,7 @@ export class Coverage {
     return this.#missing.size;
   }
 
-  /** Whether something ran since the last call that never did before; with `keep`, it counts. */
+  /** Whether new code has run since the last call. With `keep`, records that code as covered. */
   take(keep: boolean): boolean {
     let hasNew = false;
     for (const { url, functions } of this.#counts()) {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Gate } from './gate.js';
 
-test('who comes to a closed gate waits until it opens, and all are counted', async () => {
+test('callers wait at a closed gate until it opens, and all are counted', async () => {
   const gate = new Gate();
   assert.equal(gate.pass(), undefined);
   gate.close();

@@ -14,7 +14,7 @@ import { TestStateMachine } from './test-state-machine.js';
 
 const SHORTLY = { timeoutMs: 30 };
 
-test('what is in the logs of a cluster can be said, and is checked', async () => {
+test('assertions check the contents of the logs of a cluster', async () => {
   await using cluster = await MiniCluster.start({ stateMachine: () => new TestStateMachine() });
   const leader = await cluster.waitForLeader();
   for (const one of ['a', 'b', 'c']) await cluster.write(bytes(one));
@@ -48,7 +48,7 @@ test('what is in the logs of a cluster can be said, and is checked', async () =>
   });
 });
 
-test('a minority that has a write is not enough, and its log is another one', async () => {
+test('a write on a minority is not on a majority, and its log differs', async () => {
   await using cluster = await MiniCluster.start({ stateMachine: () => new TestStateMachine() });
   const leader = await cluster.waitForLeader();
   await cluster.waitForAgreement();
@@ -65,7 +65,7 @@ test('a minority that has a write is not enough, and its log is another one', as
   assert.equal((await write).success, false);
 });
 
-test('logs are compared until the one that is behind has caught up', async () => {
+test('logs are compared until the lagging one has caught up', async () => {
   await using cluster = await MiniCluster.start({ stateMachine: () => new TestStateMachine() });
   const leader = await cluster.waitForLeader();
   await cluster.waitForAgreement();

@@ -21,7 +21,7 @@ function machineOf(cluster: MiniCluster, id = 'n0'): TestStateMachine {
 }
 
 for (const method of ['startTransaction', 'dataApi.write', 'applyTransaction'] as const) {
-  test(`a write waits for ${method} while that is held`, async () => {
+  test(`a write waits while ${method} is held`, async () => {
     await using cluster = await start(true);
     const leader = await cluster.waitForLeader();
     const gate = machineOf(cluster).hold(method);
@@ -39,7 +39,7 @@ for (const method of ['startTransaction', 'dataApi.write', 'applyTransaction'] a
   });
 }
 
-test('a method fails until it is told not to', async () => {
+test('a method fails until its error is cleared', async () => {
   await using cluster = await start(false);
   const machine = machineOf(cluster);
   await cluster.write(bytes('a'));
@@ -50,7 +50,7 @@ test('a method fails until it is told not to', async () => {
   assert.equal(text((await cluster.read(bytes('all'))).message), 'a');
 });
 
-test('its snapshots bring back what was written', async () => {
+test('snapshots restore the written strings', async () => {
   await using cluster = await start(false);
   for (const one of ['a', 'b,c']) await cluster.write(bytes(one));
   await cluster.division('n0').takeSnapshot(1, WAIT_MS);
@@ -62,7 +62,7 @@ test('its snapshots bring back what was written', async () => {
   assert.deepEqual(machineOf(cluster).calls.slice(0, 1), ['initialize']);
 });
 
-test('it keeps what it is told of leaders, of slow followers, and of none', async () => {
+test('notifications of a ready leader, a slow follower and no leader are recorded', async () => {
   await using cluster = await start(
     false,
     {

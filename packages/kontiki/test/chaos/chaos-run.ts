@@ -31,27 +31,27 @@ export interface ChaosOptions {
   readonly members: number;
   readonly seed: number;
   readonly tls: boolean;
-  /** The last part goes on until the run has had so many. */
+  /** The last part continues until the run reaches these counts. */
   readonly atLeast: { readonly serverFaults: number; readonly writes: number };
-  /** Throws where no disk can be made that loses unsynced writes. */
+  /** Throws if a disk that loses unsynced writes is not available. */
   readonly requiresLossyDisk?: boolean;
   readonly onPart: (part: ChaosPart) => void;
-  /** What this system cannot do, and why. */
+  /** Called for each feature that this system lacks, with the reason. */
   readonly onSkipped: (what: string, why: string) => void;
 }
 
-/** The outcome of one part of a run, about a minute long. */
+/** The result of one part of a run, about a minute long. */
 export interface ChaosPart {
   readonly answered: number;
   readonly unknown: number;
   readonly failed: number;
   /** Acknowledged writes of the exactly-once check. */
   readonly records: number;
-  /** Since the start, by kind. */
+  /** Fault counts since the start, by kind. */
   readonly faults: ReadonlyMap<string, number>;
-  /** Of each server, when all was quiet. */
+  /** The state of each server's process when idle. */
   readonly states: ReadonlyMap<RaftPeerId, ProcessState>;
-  /** Empty when all is well. */
+  /** Empty if no problem was found. */
   readonly findings: readonly string[];
   /** Where the files of a failed run are. */
   readonly directory: string;
@@ -66,7 +66,7 @@ const KEYS = 6;
 const SMALL_DISK_MB = 48;
 const RECOVERY_MS = 90_000;
 const CHECK_MS = 60_000;
-/** Longer than a busy machine lets a process wait for its turn. */
+/** Longer than the scheduling delays of a busy machine. */
 const TIMEOUTS = {
   'raft.server.rpc.timeout.min': '1s',
   'raft.server.rpc.timeout.max': '2s',
@@ -81,7 +81,7 @@ const PROPERTIES = {
   'raft.server.log.purge.gap': '500',
 };
 
-/** Servers with real disks, behind faulty proxies, and all that disturbs them. */
+/** Servers with real disks behind faulty proxies, and their fault injectors. */
 class ChaosRun {
   readonly #options: ChaosOptions;
   readonly #folder = mkdtempSync(join(tmpdir(), 'kontiki-chaos-'));
@@ -150,9 +150,7 @@ class ChaosRun {
     rmSync(this.#folder, { recursive: true, force: true });
   }
 
-  /**
-   * The first server has a small disk of its own, which is not in the way when files are deleted.
-   */
+  /** Gives the first server its own small disk, mounted where it does not obstruct cleanup. */
   #prepare(id: RaftPeerId, folder: string): Readonly<Record<string, string>> {
     const storage = join(folder, 'storage');
     const mounted = join(this.#folder, `disk-${id}`);
@@ -200,7 +198,7 @@ class ChaosRun {
     };
   }
 
-  /** What the run has not had enough of. */
+  /** The minimum counts that the run has not reached yet. */
   #lacking({ serverFaults }: Nemesis, { acknowledged }: Writers): string[] {
     const { atLeast } = this.#options;
     const writes = this.#records + acknowledged;
@@ -211,7 +209,7 @@ class ChaosRun {
   }
 }
 
-/** Kills all servers at once: what they know afterwards, they know from their disks alone. */
+/** Kills all servers at once, so that the checked state comes from their disks alone. */
 async function judgeFromDisks(cluster: ProcessCluster, writers: Writers): Promise<string[]> {
   const ids = cluster.peers.map(({ id }) => id);
   await Promise.all(ids.map((id) => cluster.killServer(id)));
@@ -219,7 +217,7 @@ async function judgeFromDisks(cluster: ProcessCluster, writers: Writers): Promis
   return (await writers.judge()).map((finding) => `after the restart of all: ${finding}`);
 }
 
-/** Has every server tell every key, once the faults are over: what was lost is missed here. */
+/** Reads every key from every server after the faults end, to expose lost writes. */
 async function readAll(cluster: ProcessCluster, keys: readonly string[]): Promise<ChaosHistory> {
   const recorder = new HistoryRecorder<KeyValueInput, KeyValueOutput>(nodeRuntime().clock);
   await using client = cluster.client();
@@ -242,7 +240,7 @@ function judge(history: ChaosHistory): string[] {
   return findings;
 }
 
-/** Drops all keys, and asks every server what its process holds then. */
+/** Deletes all keys, then collects the resource usage of every server. */
 async function processStates(cluster: ProcessCluster): Promise<Map<RaftPeerId, ProcessState>> {
   await using client = cluster.client();
   const { logIndex } = await client.io().send(encodeJson({ kind: 'clear' }));
@@ -260,10 +258,9 @@ async function processStates(cluster: ProcessCluster): Promise<Map<RaftPeerId, P
 }
 
 /**
- * Servers in processes of their own take reads and writes of clients in others, while processes,
- * disks and connections fail. True when all that clients saw is linearizable, every acknowledged
- * record is applied exactly once, and no server ended but by a fault. The files of a failed run
- * stay.
+ * Runs server and client processes while processes, disks and connections fail. Returns true if the
+ * clients' history is linearizable, every acknowledged record was applied exactly once, and no
+ * server exited without a fault. The files of a failed run are kept.
  */
 export async function runChaos(options: ChaosOptions): Promise<boolean> {
   const run = new ChaosRun(options);

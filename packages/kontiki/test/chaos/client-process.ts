@@ -1,4 +1,4 @@
-/** A process of clients; the one that forked it says when to begin and when to stop. */
+/** A process that runs clients. Its parent starts and stops them. */
 import { RaftClient } from '#src/client/index.js';
 import { SeededRandom } from '#src/common/seeded-random.js';
 import { createGroup } from '#src/protocol/group.js';
@@ -33,7 +33,7 @@ let stop: () => void = () => undefined;
 
 async function runLanes(command: BeginCommand): Promise<ChaosHistory> {
   const { groupUuid, keys, lanes, name, peers, seed, tls } = command;
-  // Its clock is the system's monotonic one, which all processes share.
+  // Uses the system's monotonic clock, which all processes share.
   const recorder = new HistoryRecorder<KeyValueInput, KeyValueOutput>(nodeRuntime().clock);
   const group = createGroup(RaftGroupId.parse(groupUuid), peers);
   let isOver = false;

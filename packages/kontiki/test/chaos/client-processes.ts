@@ -4,14 +4,14 @@ import type { BeginCommand, ChaosHistory, ClientCommand } from './client-process
 
 const PROGRAM = fileURLToPath(new URL('./client-process.js', import.meta.url));
 
-/** Clients in processes of their own, whose histories are joined. */
+/** Client processes, whose histories are merged. */
 export class ClientProcesses {
   readonly #children: readonly ChildProcess[];
   #histories: Promise<ChaosHistory[]> = Promise.resolve([]);
 
   constructor(count: number) {
     this.#children = Array.from({ length: count }, () =>
-      // Histories hold `undefined`, which JSON has not.
+      // Histories contain `undefined`, which JSON cannot represent.
       fork(PROGRAM, { serialization: 'advanced' }),
     );
   }
@@ -28,11 +28,11 @@ export class ClientProcesses {
         return historyOf(child);
       }),
     );
-    // Whoever stops them hears of a failure.
+    // A failure is reported by `stop`.
     this.#histories.catch(() => undefined);
   }
 
-  /** Has them end their calls; the history of all. Rejects when a process is gone. */
+  /** Stops the clients and returns the merged history. Rejects if a process has died. */
   async stop(): Promise<ChaosHistory> {
     for (const child of this.#children) this.#send(child, { kind: 'stop' });
     return (await this.#histories).flat().sort((a, b) => a.invokedMs - b.invokedMs);

@@ -17,7 +17,7 @@ function holds(pid: number, inode: string): boolean {
       try {
         return readlinkSync(`${folder}/${fd}`) === `socket:[${inode}]`;
       } catch {
-        // It was closed meanwhile.
+        // The descriptor was closed in the meantime.
         return false;
       }
     });
@@ -28,8 +28,8 @@ function holds(pid: number, inode: string): boolean {
 }
 
 /**
- * Which of the processes made the connection that comes from this port; undefined when none did, or
- * the system has no `/proc`. What travels is encrypted, so nothing in it tells.
+ * Finds which process opened the connection from this port; undefined if none did or there is no
+ * `/proc`. The traffic is encrypted, so it cannot identify the sender.
  */
 export function processOfConnection(port: number, pids: readonly number[]): number | undefined {
   if (process.platform !== 'linux') return undefined;

@@ -6,18 +6,18 @@ import type { FaultyDisks } from './faulty-disk.js';
 import type { FaultyNetwork } from './proxy.js';
 import type { SmallDisk } from './small-disk.js';
 
-/** What faults are made with. Disks are missing where the system cannot have them. */
+/** The means of injecting faults. Disks are absent if the system does not support them. */
 export interface FaultTools {
   readonly cluster: ProcessCluster;
   readonly network: FaultyNetwork;
   readonly random: SeededRandom;
   readonly disks: FaultyDisks | undefined;
   readonly smallDisks: ReadonlyMap<RaftPeerId, SmallDisk>;
-  /** A server may end by itself from now on, until it was started again. */
+  /** Allows a server to exit by itself until it is restarted. */
   expectEnd(id: RaftPeerId): void;
 }
 
-/** Makes a fault, lets it last, and ends it. */
+/** Injects a fault, waits, and ends it. */
 export type Fault = (tools: FaultTools, server: RaftPeerId, lastingMs: number) => Promise<void>;
 
 async function whileDisturbed(lastingMs: number, ...ends: (() => void)[]): Promise<void> {
@@ -25,7 +25,7 @@ async function whileDisturbed(lastingMs: number, ...ends: (() => void)[]): Promi
   for (const end of ends) end();
 }
 
-/** Faults of the network, which may come together with others. */
+/** Network faults, which may overlap with other faults. */
 export const NETWORK_FAULTS: Readonly<Record<string, Fault>> = {
   'slow links': ({ network, random }, server, lastingMs) =>
     whileDisturbed(lastingMs, network.disturb({ to: server, delayMs: random.between(5, 300) })),
@@ -35,7 +35,7 @@ export const NETWORK_FAULTS: Readonly<Record<string, Fault>> = {
     whileDisturbed(lastingMs, network.disturb({ to: server, drops: 'requests' })),
   'replies lost': ({ network }, server, lastingMs) =>
     whileDisturbed(lastingMs, network.disturb({ to: server, drops: 'replies' })),
-  /** It hears the others, and they do not hear it. */
+  /** The server receives messages, but its own are dropped. */
   'server mute': ({ network }, server, lastingMs) =>
     whileDisturbed(lastingMs, network.disturb({ from: server, drops: 'requests' })),
   'server isolated': ({ network }, server, lastingMs) =>
@@ -46,7 +46,7 @@ export const NETWORK_FAULTS: Readonly<Record<string, Fault>> = {
     ),
 };
 
-/** Those of some servers that run: one whose disk failed may have ended in the meantime. */
+/** Filters for running servers: one whose disk failed may have exited in the meantime. */
 function running({ cluster }: FaultTools, servers: readonly RaftPeerId[]): RaftPeerId[] {
   return servers.filter((id) => cluster.isRunning(id));
 }
@@ -55,7 +55,7 @@ async function kill(tools: FaultTools, servers: readonly RaftPeerId[]): Promise<
   await Promise.all(running(tools, servers).map((id) => tools.cluster.killServer(id)));
 }
 
-/** Kills the leader or another server; `server` is the choice where it has that role. */
+/** Kills the leader or a non-leader, preferring `server` if it has that role. */
 function killByRole(isLeader: boolean): Fault {
   return async (tools, server, lastingMs) => {
     const leader = (await tools.cluster.leader())?.id ?? server;
@@ -105,7 +105,7 @@ async function failingDisk(
   disks?.fail(server, what, 0);
 }
 
-/** The faults that these tools can make. */
+/** The faults that these tools can inject. */
 export function possibleServerFaults({ disks, smallDisks }: FaultTools): string[] {
   return Object.keys(SERVER_FAULTS).filter((name) => {
     if (name === 'disk full') return smallDisks.size > 0;

@@ -27,7 +27,7 @@ async function run(id: string, program: string): Promise<[ChildProcess, string]>
   return [child, output.toString()];
 }
 
-test('what was not synced is lost with the process, and what was stays', options, async () => {
+test('unsynced writes are lost with the process, and synced ones are kept', options, async () => {
   const [child] = await run(
     'n0',
     `import { constants, open } from 'node:fs/promises';
@@ -45,7 +45,7 @@ test('what was not synced is lost with the process, and what was stays', options
   assert.equal(readFileSync(join(folder, 'n0/storage/a'), 'utf8'), 'synced through ');
 });
 
-test('who reads sees what was written, and syncs and writes fail on demand', options, async () => {
+test('reads see earlier writes, and syncs and writes fail on demand', options, async () => {
   const [child, output] = await run(
     'n1',
     `import { open } from 'node:fs/promises';
@@ -77,7 +77,7 @@ test('who reads sees what was written, and syncs and writes fail on demand', opt
   assert.equal(readFileSync(join(folder, 'n1/storage/a'), 'utf8'), 'abce');
 });
 
-test('a full disk shows in the next sync, whoever had the file written', options, async (t) => {
+test('a full disk fails the next sync, whichever call flushed the file', options, async (t) => {
   const storage = join(folder, 'n2/storage');
   const disk = SmallDisk.mount(storage, 1);
   if (typeof disk === 'string') {
@@ -93,7 +93,7 @@ test('a full disk shows in the next sync, whoever had the file written', options
      await filler.write(Buffer.alloc(1 << 20), 0, 1 << 20, 0);
      await filler.datasync();
      await files[0].write(Buffer.from('held'), 0, 4, 0);
-     // By its whole path, as servers do: what is held is written then.
+     // Open by absolute path, as servers do, which flushes the held writes.
      await open(process.cwd() + '/another', 'w');
      const codeOf = (action) => action.then(() => 'ok', (error) => error.code);
      const codes = [await codeOf(files[0].datasync()), await codeOf(files[1].datasync())];

@@ -19,7 +19,7 @@ export class FaultyDisks {
     this.#library = library;
   }
 
-  /** Compiles the library; returns why it cannot be had, where that is so. */
+  /** Compiles the library, or returns the reason why it is unavailable. */
   static compile(folder: string): FaultyDisks | string {
     if (process.platform !== 'linux') return 'it needs Linux';
     const library = join(folder, 'faulty-disk.so');
@@ -29,7 +29,7 @@ export class FaultyDisks {
     return status === 0 ? new FaultyDisks(library) : `gcc failed: ${stderr}`;
   }
 
-  /** The environment of a server whose disk is `storage`, without links in its path. */
+  /** The environment of a server whose disk is `storage`, a path without symbolic links. */
   environmentOf(id: RaftPeerId, folder: string, storage: string): Readonly<Record<string, string>> {
     const control = join(folder, 'disk-faults');
     writeFileSync(control, new Uint8Array(2 * COUNTER_BYTES));
@@ -42,7 +42,7 @@ export class FaultyDisks {
     };
   }
 
-  /** So many of the next syncs and writes fail; 0 ends it. */
+  /** Fails the next `count` syncs or writes; 0 ends the fault. */
   fail(id: RaftPeerId, what: 'sync' | 'write', count: number): void {
     const control = this.#controls.get(id);
     if (control === undefined) return;

@@ -6,7 +6,7 @@ import type { KeyValueInput, KeyValueOutput } from '#src/testing/linearizability
 import { keyValueModel } from '#src/testing/linearizability/index.js';
 import { Ledger } from './exactly-once/ledger.js';
 
-/** What a server process holds, after a collection. */
+/** The resources of a server process after garbage collection. */
 export interface ProcessState {
   readonly heapBytes: number;
   readonly residentBytes: number;
@@ -15,14 +15,14 @@ export interface ProcessState {
   readonly fileDescriptors: number;
 }
 
-/** What the clients of a chaos run ask: an operation, to forget all keys, or for a report. */
+/** A request in a chaos run: an operation, deleting all keys, or a report. */
 export type ChaosRequest =
   | KeyValueInput
   | { readonly kind: 'clear' }
   | { readonly kind: 'process' }
   | { readonly kind: 'ledger' };
 
-/** What JSON requests begin with, and records never do. */
+/** The first byte of JSON requests, and never of records. */
 const OPENING_BRACE = 0x7b;
 
 const encoder = new TextEncoder();
@@ -32,7 +32,7 @@ export function encodeJson(value: unknown): Uint8Array {
   return encoder.encode(JSON.stringify(value));
 }
 
-/** The answer to an operation; JSON has no undefined. */
+/** Decodes the reply to an operation; JSON has no undefined. */
 export function decodeAnswer(message: Uint8Array | undefined): KeyValueOutput {
   const answer = JSON.parse(decoder.decode(message)) as { readonly output?: KeyValueOutput };
   return answer.output;
@@ -61,7 +61,7 @@ function processState(): ProcessState {
   };
 }
 
-/** The model of the checker and the ledger of records as a state machine, with snapshots. */
+/** A state machine with snapshots that combines the checker's model and the ledger of records. */
 export default class KeyValueMachine extends BaseStateMachine {
   #values = new Map<string, string>();
   #ledger = new Ledger();

@@ -19,11 +19,11 @@ export interface LaneOptions {
   readonly isOver: () => boolean;
 }
 
-/** After this the outcome of a write counts as unknown, and a read as not made. */
+/** After this timeout a write counts as indeterminate, and a read as never made. */
 const GIVE_UP_MS = 8_000;
 const PAUSE_MAX_MS = 40;
 
-/** One call after the other: writes, and reads of every kind. */
+/** Makes sequential calls: writes, and reads of every kind. */
 export class Lane {
   readonly #options: LaneOptions;
   #written = 0;
@@ -59,7 +59,7 @@ export class Lane {
       this.#lastIndex = Math.max(this.#lastIndex, reply.logIndex);
       call.ok(decodeAnswer(reply.message), reply.logIndex);
     } catch {
-      // Whatever went wrong, the write may be on its way.
+      // Whatever the error, the write may still take effect.
       call.unknown();
     }
   }

@@ -1,7 +1,7 @@
 /**
- * Servers under real faults: kills, frozen processes, failing and full disks, slow, one-way and
- * lost connections. Clients read and write meanwhile, and checkers judge what they saw:
- * `npm run chaos -- --help`. `npm run test:kill` is the profile `kill`.
+ * Runs servers under real faults: kills, frozen processes, failing and full disks, and slow,
+ * one-way and lost connections. Clients read and write meanwhile, and their history is checked:
+ * `npm run chaos -- --help`. `npm run test:kill` runs the profile `kill`.
  */
 import { writeFileSync } from 'node:fs';
 import { Option } from 'commander';
@@ -112,6 +112,6 @@ async function main(): Promise<boolean> {
   return failed === 0;
 }
 
-// Ending through `exit` takes the servers along.
+// Exiting through `exit` also kills the servers.
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
 runCommand('chaos', main);

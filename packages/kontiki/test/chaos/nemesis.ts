@@ -5,16 +5,16 @@ import type { Profile } from './profiles.js';
 
 const LASTING_MIN_MS = 300;
 const LASTING_MAX_MS = 5_000;
-/** So long a server may take to end after its disk has failed. */
+/** How long a server may take to exit after its disk has failed. */
 const ENDING_MS = 2_000;
 
-/** Makes fault after fault for as long as it is let. */
+/** Injects one fault after another until it is stopped. */
 export class Nemesis {
-  /** How many there were of each. */
+  /** The number of faults of each kind. */
   readonly counts = new Map<string, number>();
-  /** Servers that ended without a reason. */
+  /** Servers that exited unexpectedly. */
   readonly unexpected: string[] = [];
-  /** How many faults of processes and disks there were. */
+  /** The number of process and disk faults. */
   serverFaults = 0;
   readonly #profile: Profile;
   readonly #tools: FaultTools;
@@ -57,7 +57,7 @@ export class Nemesis {
     await this.#startThoseThatEnded();
   }
 
-  /** A server whose log failed ends by itself, perhaps a little later. */
+  /** A server whose log failed exits by itself, possibly a little later. */
   async #startThoseThatEnded(): Promise<void> {
     const { cluster } = this.#tools;
     for (const { id } of cluster.peers) {

@@ -1,14 +1,14 @@
 import type { WriteLoad } from './exactly-once/writers.js';
 
-/** What goes wrong in a run, and under which load. */
+/** The faults and the load of a run. */
 export interface Profile {
-  /** Names in `SERVER_FAULTS`; all that the system can make when absent. */
+  /** Names in `SERVER_FAULTS`. Default: all that the system supports. */
   readonly serverFaults?: readonly string[];
   /** Servers are reached through proxies that delay, drop and reset. */
   readonly hasNetworkFaults: boolean;
   /** The longest pause between two faults. */
   readonly calmMaxMs: number;
-  /** Processes of clients that read and write keys, for the linearizability check. */
+  /** The number of client processes that read and write keys for the linearizability check. */
   readonly clientProcesses: number;
   readonly load: WriteLoad;
 }
@@ -28,7 +28,7 @@ export const PROFILES = {
       mayFail: true,
     },
   },
-  /** Kills only, under as many writes as the group takes; none of them may fail. */
+  /** Only kills, under maximum write load; no write may fail. */
   kill: {
     serverFaults: ['leader killed', 'follower killed'],
     hasNetworkFaults: false,

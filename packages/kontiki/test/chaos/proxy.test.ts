@@ -4,7 +4,7 @@ import { connect, createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { FaultyNetwork } from './proxy.js';
 
-/** A server that echoes, behind a faulty network that takes this process for server n9. */
+/** An echo server behind a faulty network that treats this process as server n9. */
 async function withEcho(body: (network: FaultyNetwork, port: number) => Promise<void>) {
   const server = createServer((socket) => {
     socket.on('error', () => undefined);
@@ -34,7 +34,7 @@ async function echo(socket: Socket, text: string): Promise<string> {
   return answer.toString();
 }
 
-test('bytes pass, and come late when links are slow', () =>
+test('bytes pass through, and arrive late on slow links', () =>
   withEcho(async (network, port) => {
     const socket = await open(port);
     assert.equal(await echo(socket, 'a'), 'a');
@@ -47,7 +47,7 @@ test('bytes pass, and come late when links are slow', () =>
     socket.destroy();
   }));
 
-test('lost bytes end with the connection', () =>
+test('a connection that lost bytes is closed', () =>
   withEcho(async (network, port) => {
     const socket = await open(port);
     socket.on('error', () => undefined);
@@ -70,7 +70,7 @@ test('lost bytes end with the connection', () =>
   }));
 
 const isLinux = process.platform === 'linux';
-test('connections are known by the process that made them', { skip: !isLinux }, () =>
+test('connections are identified by the process that opened them', { skip: !isLinux }, () =>
   withEcho(async (network, port) => {
     const socket = await open(port);
     socket.on('error', () => undefined);

@@ -2,13 +2,13 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 import type { RaftPeerId } from '#src/protocol/ids.js';
 import { processOfConnection } from './connections.js';
 
-/** What happens to the bytes of a connection on their way. */
+/** A fault on the bytes of matching connections. */
 export interface LinkFault {
-  /** Who connected; undefined: anybody, clients too. */
+  /** The connecting server; undefined matches any server or client. */
   readonly from?: RaftPeerId;
-  /** Whom to; undefined: any server. */
+  /** The target server; undefined matches any. */
   readonly to?: RaftPeerId;
-  /** Nothing arrives in these directions, as if the network had swallowed it. */
+  /** The directions in which bytes are silently dropped. */
   readonly drops?: 'requests' | 'replies' | 'both';
   readonly delayMs?: number;
 }
@@ -19,7 +19,9 @@ interface Link {
   readonly sockets: readonly [incoming: Socket, outgoing: Socket];
 }
 
-/** TCP proxies before the servers of a cluster, which delay, swallow and cut. */
+/**
+ * TCP proxies in front of a cluster's servers, which delay and drop bytes and reset connections.
+ */
 export class FaultyNetwork {
   readonly #servers: Server[] = [];
   readonly #links = new Set<Link>();
@@ -27,12 +29,12 @@ export class FaultyNetwork {
   readonly #processId: (id: RaftPeerId) => number | undefined;
   readonly #ids: RaftPeerId[] = [];
 
-  /** `processId` tells the present process of a server: connections are known by it. */
+  /** `processId` returns a server's current process id, which identifies its connections. */
   constructor(processId: (id: RaftPeerId) => number | undefined) {
     this.#processId = processId;
   }
 
-  /** Opens the way to a server that listens at `port`; returns the port to reach it at. */
+  /** Opens a proxy for the server that listens on `port`, and returns the proxy's port. */
   async route(id: RaftPeerId, port: number): Promise<number> {
     const options = { allowHalfOpen: true };
     const server = createServer(options, (socket) => this.#accept(id, port, socket));
@@ -45,17 +47,17 @@ export class FaultyNetwork {
     return (server.address() as { readonly port: number }).port;
   }
 
-  /** Disturbs present and later connections until the function that it returns is called. */
+  /** Applies a fault to current and future connections until the returned function is called. */
   disturb(fault: LinkFault): () => void {
     this.#faults.add(fault);
     return () => {
       if (!this.#faults.delete(fault)) return;
-      // A connection that has lost bytes is of no use: nothing comes after a gap.
+      // A connection that has lost bytes is unusable, since TCP delivers nothing after a gap.
       if (fault.drops !== undefined) this.reset(fault);
     };
   }
 
-  /** Ends connections at once, by a reset. */
+  /** Resets connections immediately. */
   reset(which: Pick<LinkFault, 'from' | 'to'> = {}): void {
     for (const link of this.#links) {
       if (!concerns(which, link)) continue;
@@ -101,7 +103,7 @@ export class FaultyNetwork {
       const faults = [...this.#faults].filter((fault) => concerns(fault, link));
       if (faults.some(({ drops }) => drops === direction || drops === 'both')) return;
       const delayMs = Math.max(0, ...faults.map((fault) => fault.delayMs ?? 0));
-      // Bytes never overtake others.
+      // Bytes are never reordered.
       const atMs = Math.max(lastMs, performance.now() + delayMs);
       const isLate = delayMs > 0 || lastMs > performance.now();
       lastMs = isLate ? atMs : 0;

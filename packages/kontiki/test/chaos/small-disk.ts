@@ -5,7 +5,7 @@ import { systemCodeOf } from '#src/runtime/vfs/errors.js';
 
 const BLOCK = new Uint8Array(64 * 1024);
 
-/** A small file system of its own, in memory, that can be filled up. */
+/** A small in-memory file system that can be filled up. */
 export class SmallDisk {
   readonly #folder: string;
 
@@ -13,7 +13,7 @@ export class SmallDisk {
     this.#folder = folder;
   }
 
-  /** Makes the folder and mounts it; returns why it cannot, where that is so. */
+  /** Creates and mounts the directory, or returns the reason why it cannot. */
   static mount(folder: string, sizeMb: number): SmallDisk | string {
     if (process.platform !== 'linux' || process.getuid?.() !== 0) return 'it needs root on Linux';
     mkdirSync(folder, { recursive: true });
@@ -25,7 +25,7 @@ export class SmallDisk {
     return disk;
   }
 
-  /** Leaves no room for another block. */
+  /** Uses up all free blocks. */
   fill(): void {
     const file = openSync(join(this.#folder, 'filler'), 'a');
     try {

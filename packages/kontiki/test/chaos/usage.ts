@@ -3,7 +3,7 @@ import type { ProcessState } from './key-value-machine.js';
 
 type States = ReadonlyMap<RaftPeerId, ProcessState>;
 
-/** Before this many parts a process has not seen all of its work. */
+/** The number of parts that a process needs to warm up. */
 const SETTLED_PARTS = 15;
 const GROWTH_MAX = 1.1;
 const HANDLES_MAX_MORE = 5;
@@ -18,8 +18,8 @@ function mostHandles(states: States): number {
 }
 
 /**
- * What grew over a run, given the states of the servers after each part: memory after a collection
- * by more than a tenth, or open files. A short run says nothing.
+ * Reports leaks, given the servers' states after each part: memory after garbage collection that
+ * grew by more than a tenth, or more open files. Reports nothing for a short run.
  */
 export function checkUsage(parts: readonly States[]): string[] {
   const settled = parts[SETTLED_PARTS - 1];

@@ -1,4 +1,4 @@
-/** Reads an input as a series of choices, so that its mutations are other courses of events. */
+/** Reads an input as a series of choices, so that mutating it changes the sequence of events. */
 export class Choices {
   readonly #input: Uint8Array;
   #at = 0;
@@ -11,7 +11,7 @@ export class Choices {
     return this.#at >= this.#input.length;
   }
 
-  /** 0 to 255; 0 when there is no more. */
+  /** 0 to 255; 0 when the input is exhausted. */
   byte(): number {
     return this.#input[this.#at++] ?? 0;
   }
@@ -32,7 +32,7 @@ export class Choices {
     return Array.from({ length: this.below(countMax + 1) }, (_, i) => make(i));
   }
 
-  /** Mostly near one of the numbers, sometimes an edge of what the wire can carry. */
+  /** Usually a value near one of the numbers, sometimes a boundary value of the wire format. */
   near(...numbers: readonly [number, ...number[]]): number {
     const choice = this.byte();
     if (choice >= 0xf0) return EDGES[choice & 7] ?? 0;

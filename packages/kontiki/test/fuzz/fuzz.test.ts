@@ -9,7 +9,7 @@ const RUNS = 256;
 
 describe('Hostile input', () => {
   for (const target of TARGETS) {
-    it(`is read or refused, and harms nothing: ${target.name}`, async () => {
+    it(`is parsed or rejected without harm: ${target.name}`, async () => {
       const enough = target.seeds.length + RUNS;
       const report = await fuzz(target, { seed: 1, isEnough: (runs) => runs >= enough });
       assert.ok(report.runs >= enough || report.finding !== undefined);
@@ -19,7 +19,7 @@ describe('Hostile input', () => {
   }
 });
 
-/** Fails for a text that is found only step by step. */
+/** Fails for a string that can only be found incrementally. */
 const NESTED: FuzzTarget = {
   name: 'nested',
   seeds: [textBytes('....')],
@@ -32,7 +32,7 @@ const NESTED: FuzzTarget = {
 };
 
 describe('The search', () => {
-  it('goes on from inputs that reached new code, and makes what it finds small', async () => {
+  it('mutates inputs that reached new code, and shrinks its findings', async () => {
     const coverage = new Coverage((url) => url.includes('fuzz.test'));
     const report = await fuzz(NESTED, {
       seed: 1,
@@ -44,7 +44,7 @@ describe('The search', () => {
     assert.equal(Buffer.from(await shrink(NESTED, input)).toString(), 'fuz');
   });
 
-  it('takes what throws where nobody waits for a finding', async () => {
+  it('reports an uncaught exception as a finding', async () => {
     const report = await fuzz(
       {
         name: 'later',

@@ -18,14 +18,14 @@ export interface FuzzOptions {
   readonly seed: number;
   /** Guides the search; without it inputs are derived from the seeds alone. */
   readonly coverage?: Coverage;
-  /** Asked after each batch. */
+  /** Called after each batch. */
   readonly isEnough: (runs: number) => boolean;
 }
 
 export interface FuzzReport {
   readonly runs: number;
   readonly corpus: readonly Uint8Array[];
-  /** The first one ends the search. */
+  /** The first finding ends the search. */
   readonly finding: Finding | undefined;
 }
 
@@ -54,7 +54,7 @@ class Fuzzer {
   }
 
   async run(): Promise<FuzzReport> {
-    // What is thrown where no caller is left was caused by the input before.
+    // An uncaught exception is attributed to the most recent input.
     process.setUncaughtExceptionCaptureCallback((error) => this.#fail(this.#input, error));
     try {
       this.#corpus.push(...((await this.#target.open?.()) ?? []));
@@ -80,7 +80,7 @@ class Fuzzer {
     this.#finding ??= { target: this.#target.name, input, error };
   }
 
-  /** Newer inputs reach further, so that they are taken more often. */
+  /** Prefers newer inputs, which reach further. */
   #nextInput(): Uint8Array {
     const { random } = this.#material;
     const newest = this.#corpus.slice(-16);
@@ -106,7 +106,7 @@ class Fuzzer {
     }
   }
 
-  /** Finds the inputs of a batch that reached new code, by halves, and keeps them. */
+  /** Bisects a batch to find the inputs that reached new code, and keeps them. */
   async #learn(batch: readonly Uint8Array[]): Promise<void> {
     const { coverage } = this.#options;
     if (coverage === undefined || !coverage.take(batch.length === 1)) return;
@@ -127,7 +127,7 @@ export function fuzz(target: FuzzTarget, options: FuzzOptions): Promise<FuzzRepo
   return new Fuzzer(target, options).run();
 }
 
-/** A failing input with as few bytes as possible. */
+/** Shrinks a failing input to as few bytes as possible. */
 export async function shrink(target: FuzzTarget, input: Uint8Array): Promise<Uint8Array> {
   const fails = async (candidate: Uint8Array): Promise<boolean> => {
     try {

@@ -1,9 +1,8 @@
 /**
- * Feeds parsers and readers with hostile input, guided by the code that it reaches: `npm run fuzz
- * -- --help`.
+ * A coverage-guided fuzzer for parsers and readers: `npm run fuzz -- --help`.
  *
- * Without targets, all get an equal share of the time. A finding is printed with its input, made
- * small, and ends the run of its target.
+ * If no targets are given, all get an equal share of the time. A finding is printed with its shrunk
+ * input, and ends the run of its target.
  */
 import { inspect } from 'node:util';
 import { anySeed, minutes, print, runCommand, seedOption, testCommand } from '../command.js';

@@ -1,14 +1,14 @@
 import type { SeededRandom } from '#src/common/seeded-random.js';
 
-/** Bytes at which formats turn: ends of ranges, signs, line ends. */
+/** Bytes with special meaning in formats: range boundaries, signs and line ends. */
 const EDGES = [0, 1, 0x0a, 0x0d, 0x20, 0x5c, 0x7f, 0x80, 0xff];
-/** Varints that are limits: 2^31, 2^32, 2^53, 2^63, -1. */
+/** Boundary varints: 2^31, 2^32, 2^53, 2^63, -1. */
 const NUMBERS = ['8080808008', '8080808010', '8080808080808010', '80808080808080808001'].map(
   (hex) => Uint8Array.from(Buffer.from(hex, 'hex')),
 );
 const MINUS_ONE = new Uint8Array(10).fill(0xff, 0, 9).fill(1, 9);
 
-/** What mutations take their pieces from. */
+/** The sources of the fragments that mutations insert. */
 export interface Material {
   readonly random: SeededRandom;
   readonly corpus: readonly Uint8Array[];
@@ -63,7 +63,7 @@ const MUTATIONS: readonly Mutation[] = [
   },
 ];
 
-/** Another input, one to some steps away from this one. */
+/** Applies one or a few mutations to an input. */
 export function mutate(input: Uint8Array, material: Material): Uint8Array {
   const { random, sizeMaxBytes } = material;
   let result = input;

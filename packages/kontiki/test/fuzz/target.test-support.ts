@@ -3,16 +3,15 @@ export interface FuzzTarget {
   readonly name: string;
   /** Valid inputs to start from: recorded ones where there are any. */
   readonly seeds: readonly Uint8Array[];
-  /** Pieces that mean something to the code. */
+  /** A dictionary of tokens that are meaningful to the code. */
   readonly words?: readonly (string | Uint8Array)[];
-  /** Longest input; 4 KiB when absent. */
+  /** The maximum input size. Default: 4 KiB. */
   readonly sizeMaxBytes?: number;
-  /** Starts what it needs; gives more seeds. */
+  /** Sets up the target and returns additional seeds. */
   open?(): Promise<readonly Uint8Array[]>;
   close?(): Promise<void>;
   /**
-   * Feeds one input. What it throws or rejects with is a finding: errors that the code is allowed
-   * to raise are caught here.
+   * Runs one input. Any throw or rejection is a finding, so permitted errors must be caught here.
    */
   run(input: Uint8Array): void | Promise<void>;
 }
@@ -20,8 +19,8 @@ export interface FuzzTarget {
 type ErrorClass = abstract new (...args: never[]) => Error;
 
 /**
- * The result, or undefined when the code refuses its input with an error that it may raise. All
- * others are thrown on.
+ * The result, or undefined if the code rejects its input with a permitted error. Other errors are
+ * rethrown.
  */
 export function orRefused<T>(code: () => T, ...allowed: readonly ErrorClass[]): T | undefined {
   try {
@@ -36,7 +35,7 @@ export function textBytes(text: string): Uint8Array {
   return Uint8Array.from(Buffer.from(text, 'utf8'));
 }
 
-/** The text of an input; what is no UTF-8 is read byte by byte. */
+/** Decodes an input as text; invalid UTF-8 is decoded byte by byte. */
 export function textOf(input: Uint8Array): string {
   const buffer = Buffer.from(input);
   const text = buffer.toString('utf8');

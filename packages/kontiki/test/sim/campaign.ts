@@ -8,18 +8,18 @@ import { printFailure, stopwatch } from './seeds.js';
 import { addReport, describeTotals, noTotals, type Totals } from './totals.js';
 
 export interface CampaignOptions {
-  /** The ledger: JSON, made when it is not there. */
+  /** The JSON ledger file, created if it does not exist. */
   readonly path: string;
   readonly minutes: number;
   readonly steps: number;
-  /** Where a new file begins; one that is there says itself where it goes on. */
+  /** The first seed of a new file; an existing file records where to continue. */
   readonly from: number | undefined;
-  /** Processes at work at once. */
+  /** The number of worker processes. */
   readonly workers: number;
   print(text: string): void;
 }
 
-/** What one version of the code has stood. */
+/** The results for one version of the code. */
 interface Chapter {
   readonly version: string;
   readonly steps: number;
@@ -36,7 +36,7 @@ interface Ledger {
 
 const SAVE_SECONDS = 20;
 
-/** Throws when there is something else in the file. */
+/** Throws if the file is not a ledger. */
 function load(path: string): Ledger {
   if (!existsSync(path)) return { chapters: [] };
   try {
@@ -51,22 +51,22 @@ function load(path: string): Ledger {
   }
 }
 
-/** The commit that this was made from, as far as anybody can tell. */
+/** The commit that this build came from, as far as it can be determined. */
 function commit(): string {
   const cwd = dirname(fileURLToPath(import.meta.url));
   const { stdout, status } = spawnSync('git', ['rev-parse', '--short', 'HEAD'], { cwd });
   return status === 0 ? stdout.toString().trim() : 'unnamed';
 }
 
-/** A break in the midst of it leaves the old file. */
+/** Atomic: an interruption leaves the old file. */
 function save(path: string, ledger: Ledger): void {
   writeFileSync(`${path}.tmp`, `${JSON.stringify(ledger, undefined, 2)}\n`);
   renameSync(`${path}.tmp`, path);
 }
 
 /**
- * Runs new seeds for so many minutes, and keeps in a file what they came to: by version (the
- * commit, or what KONTIKI_VERSION says) and number of steps. True: none failed.
+ * Runs new seeds for the given minutes and records the totals in a file, by version (the commit, or
+ * KONTIKI_VERSION) and number of steps. Returns true if none failed.
  */
 export async function runCampaign(options: CampaignOptions): Promise<boolean> {
   const { path, minutes, steps, from, workers, print } = options;
@@ -87,7 +87,7 @@ export async function runCampaign(options: CampaignOptions): Promise<boolean> {
   const current = chapter;
   // An older file may lack some of the sums.
   current.totals = { ...noTotals(), ...current.totals };
-  // Whether it can be written shows now, not after the first runs.
+  // Find out now whether the file is writable, not after the first runs.
   save(path, ledger);
   const { runs } = current.totals;
   print(

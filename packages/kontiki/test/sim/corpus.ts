@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 
-/** Seeds of which each reaches code that those before it do not. */
+/** Seeds that each reach code that the preceding ones do not. */
 export interface Corpus {
-  /** Events of each run. */
+  /** The number of events per run. */
   readonly steps: number;
   readonly seeds: readonly number[];
 }

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { Scenario } from '#src/testing/sim/scenario.js';
 import { simulate } from '#src/testing/sim/simulate.js';
 
-/** Each file is a bug that the simulator found: what it was, and the scenario that showed it. */
+/** Each file describes a bug that the simulator found, with the scenario that exposed it. */
 const FOLDER = new URL('./testdata/found/', import.meta.url);
 
 for (const name of readdirSync(FOLDER)) {
@@ -12,7 +12,7 @@ for (const name of readdirSync(FOLDER)) {
     readonly found: string;
     readonly scenario: Scenario;
   };
-  test(`no more: ${found}`, async () => {
+  test(`regression: ${found}`, async () => {
     const { failure } = await simulate(scenario);
     assert.equal(failure, undefined);
   });

@@ -1,9 +1,8 @@
 /**
- * Looks for seeds that reach code of the consensus engine or the storage that no other one does,
- * and keeps them for `npm run sim -- --corpus`.
+ * Searches for seeds that reach new code in the consensus engine or the storage, and saves them for
+ * `npm run sim -- --corpus`.
  *
- * The seeds that are kept already run first, the newest ones before the others: who reaches nothing
- * new any more goes.
+ * The saved seeds run first, newest first. Those that no longer reach new code are dropped.
  */
 import { writeFileSync } from 'node:fs';
 import { drawScenario } from '#src/testing/sim/scenario.js';
@@ -13,7 +12,7 @@ import { Coverage } from '../coverage.test-support.js';
 import { type Corpus, readCorpus } from './corpus.js';
 import { seedsFrom } from './seed-worker.js';
 
-/** The file that is built from, not the copy beside this program. */
+/** The source file, not the built copy next to this program. */
 const FILE = new URL('../../test/sim/testdata/corpus.json', import.meta.url);
 
 const command = testCommand(

@@ -1,8 +1,8 @@
 /**
- * Runs the simulator over many seeds, and says what it found: `npm run sim -- --help`. A seed that
- * failed is run again with `--seed`. `--shrink` looks for the smallest scenario that fails in the
- * same way, and prints it; saved to a file, `--scenario` runs it. The corpus are few seeds that
- * reach much; `npm run sim:corpus` looks for them.
+ * Runs the simulator over many seeds and reports the results: `npm run sim -- --help`. Replay a
+ * failed seed with `--seed`. `--shrink` prints the smallest scenario that fails in the same way;
+ * save it to a file and run it with `--scenario`. The corpus is a small set of seeds with high
+ * coverage; `npm run sim:corpus` searches for them.
  */
 import { availableParallelism } from 'node:os';
 import { Option } from 'commander';

@@ -7,7 +7,7 @@ import { drawScenario, type Scenario } from '#src/testing/sim/scenario.js';
 import { replay } from './replay.js';
 import { readScenario } from './scenario-file.js';
 
-/** What a replay prints. */
+/** The output of a replay. */
 async function printedBy(scenario: Scenario): Promise<string[]> {
   const lines: string[] = [];
   const print = (text: string): void => void lines.push(...text.split('\n'));
@@ -15,7 +15,7 @@ async function printedBy(scenario: Scenario): Promise<string[]> {
   return lines;
 }
 
-test('a scenario that a run has printed gives the same run', async (t) => {
+test('a printed scenario reproduces the same run', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'kontiki-replay-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const first = await printedBy(drawScenario(42, 500));
@@ -24,7 +24,7 @@ test('a scenario that a run has printed gives the same run', async (t) => {
   assert.deepEqual(await printedBy(readScenario(file)), first);
 });
 
-test('bugs that are kept can be run by the names of their files', () => {
+test('saved regression scenarios can be run by file name', () => {
   const path = new URL('./testdata/found/late-configuration.json', import.meta.url).pathname;
   assert.equal(readScenario(path).servers, 3);
 });

@@ -12,16 +12,16 @@ export interface ReplayOptions {
   /** Looks for a smaller scenario that fails in the same way. */
   readonly shrink: boolean;
   readonly timeline: boolean;
-  /** Where the diagram goes. */
+  /** The path of the HTML diagram. */
   readonly html: string | undefined;
   print(text: string): void;
 }
 
 const LINES = 400;
-/** What is shown of the time after a failure. */
+/** How much time after a failure is shown. */
 const AFTERMATH_MS = 5;
 
-/** Runs one scenario and tells what happened in it. True: it did not fail. */
+/** Runs one scenario and prints what happened. Returns true if it passed. */
 export async function replay(options: ReplayOptions): Promise<boolean> {
   const { print } = options;
   let { scenario } = options;
@@ -39,7 +39,7 @@ export async function replay(options: ReplayOptions): Promise<boolean> {
   }
   const timeline = new Timeline();
   const { failure, events, virtualMs, disturbedMs, hash } = await simulate(scenario, { timeline });
-  // What went wrong long before it was seen is what people look for.
+  // If a violation was detected late, show the time at which it happened.
   const seenMs = failure instanceof InvariantViolation ? failure.atMs : undefined;
   const untilMs = seenMs === undefined ? undefined : seenMs + AFTERMATH_MS;
   if (options.timeline) {

@@ -3,8 +3,8 @@ import { messageOf } from '#src/common/errors.js';
 import { checkScenario, type Scenario } from '#src/testing/sim/scenario.js';
 
 /**
- * Reads what a replay has printed, with or without the word before it, or a bug that is kept in
- * `testdata/found`. Throws what is wrong.
+ * Reads a scenario printed by a replay, with or without its label, or one saved in
+ * `testdata/found`. Throws if the file is invalid.
  */
 export function readScenario(path: string): Scenario {
   const text = readFileSync(path, 'utf8').replace(/^\s*scenario:/, '');

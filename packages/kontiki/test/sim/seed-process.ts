@@ -1,7 +1,4 @@
-/**
- * Runs seeds for the process that forked it, one at a time: an order is answered by what the run
- * has come to.
- */
+/** Runs seeds for its parent process, one at a time, and replies with the report of each run. */
 import { drawScenario } from '#src/testing/sim/scenario.js';
 import { simulate } from '#src/testing/sim/simulate.js';
 import type { SeedReport } from './totals.js';

@@ -4,14 +4,14 @@ import { fileURLToPath } from 'node:url';
 import type { SeedOrder } from './seed-process.js';
 import type { SeedReport } from './totals.js';
 
-/** Nobody has seen a run that took a hundredth of it. */
+/** More than a hundred times the longest run observed. */
 const ENDLESS_MS = 600_000;
 const PROGRAM = fileURLToPath(new URL('./seed-process.js', import.meta.url));
 
 /**
- * Every run goes through nearly all of the library, each piece of it seldom, so V8 is at work on it
- * for a hundred runs. With less put into one function that takes less, and the code is as fast.
- * Later versions have a quick optimizer, and other flags.
+ * Every run executes nearly all of the library, but each part only rarely, so V8 keeps optimizing
+ * for about a hundred runs. Less inlining shortens that without slowing the code. Later versions
+ * have a fast optimizer and different flags.
  */
 const FOR_MUCH_CODE =
   Number.parseInt(process.versions.v8, 10) > 11
@@ -25,12 +25,12 @@ const FOR_MUCH_CODE =
 /** A process that runs one seed after the other. */
 class SeedWorker {
   readonly #child: ChildProcess = fork(PROGRAM, {
-    // Nobody reads where the errors of a thousand runs were made: `--seed` tells it of one.
+    // Stack traces are useless in bulk runs; `--seed` shows them for a single run.
     execArgv: [...process.execArgv, '--stack-trace-limit=0', ...FOR_MUCH_CODE],
     serialization: 'advanced',
   });
 
-  /** Rejects when the process ends without an answer, or does not end at all. */
+  /** Rejects if the process exits without a reply, or if the run never ends. */
   run(order: SeedOrder): Promise<SeedReport> {
     const child = this.#child;
     return new Promise((resolve, reject) => {
@@ -59,22 +59,22 @@ class SeedWorker {
 }
 
 export interface SeedsToRun {
-  /** Asked for the next one whenever a process is free. */
+  /** The next seed is taken whenever a process is free. */
   readonly seeds: Iterable<number>;
   readonly steps: number;
   readonly dataStreams?: boolean;
-  /** Processes at work at once, as long as there are seeds for them. */
+  /** The maximum number of worker processes. */
   readonly workers: number;
-  /** Is told of each run, in the order of the seeds, whoever was ready first. */
+  /** Called for each run in seed order, regardless of which finished first. */
   onReport(report: SeedReport): void;
 }
 
-/** All seeds from one on, as long as more are wanted. */
+/** Consecutive seeds from `first`, while `isWanted` returns true. */
 export function* seedsFrom(first: number, isWanted: (seed: number) => boolean): Generator<number> {
   for (let seed = first; isWanted(seed); seed++) yield seed;
 }
 
-/** Runs seeds in several processes. Rejects when one of them ends by itself. */
+/** Runs seeds in several processes. Rejects if one of them exits unexpectedly. */
 export async function runInProcesses(run: SeedsToRun): Promise<void> {
   const { steps, workers, onReport, dataStreams = false } = run;
   const seeds = run.seeds[Symbol.iterator]();

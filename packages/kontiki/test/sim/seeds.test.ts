@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runSeeds } from './seeds.js';
 
-/** What is printed, but for the lines that tell how long it took. */
+/** The output, without the timing lines. */
 async function printedBy(workers: number): Promise<string[]> {
   const lines: string[] = [];
   const print = (text: string): void => void lines.push(...text.split('\n'));
@@ -12,7 +12,7 @@ async function printedBy(workers: number): Promise<string[]> {
   return kept;
 }
 
-test('seeds come to the same, however many processes run it', async () => {
+test('seeds give the same results with any number of processes', async () => {
   const alone = await printedBy(1);
   assert.match(alone[0] ?? '', /^5 runs, \d{4,} events/);
   assert.deepEqual(await printedBy(3), alone);

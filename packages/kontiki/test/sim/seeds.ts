@@ -5,7 +5,7 @@ export interface SeedsRun {
   readonly seeds: Iterable<number>;
   readonly steps: number;
   readonly dataStreams?: boolean;
-  /** Processes at work at once; they change nothing but the time that it takes. */
+  /** The number of worker processes, which affects only the duration. */
   readonly workers: number;
   print(text: string): void;
 }
@@ -16,7 +16,7 @@ export function stopwatch(): () => number {
   return () => (performance.now() - startMs) / 1000;
 }
 
-/** Tells of a seed that failed. */
+/** Prints a failed seed. */
 export function printFailure(
   { seed, events, failure }: SeedReport,
   { steps, print, dataStreams }: Pick<SeedsRun, 'steps' | 'print' | 'dataStreams'>,
@@ -27,7 +27,7 @@ export function printFailure(
   print(`  again: npm run sim -- --seed ${seed} --steps ${steps}${streams} --shrink --timeline`);
 }
 
-/** Runs seeds and prints a report. True: none failed. */
+/** Runs seeds and prints a report. Returns true if none failed. */
 export async function runSeeds(run: SeedsRun): Promise<boolean> {
   const { seeds, steps, workers, print, dataStreams = false } = run;
   const totals = noTotals();

@@ -7,10 +7,10 @@ import { simulate } from '#src/testing/sim/simulate.js';
 
 const MAIN = fileURLToPath(new URL('./main.js', import.meta.url));
 const STEPS = 1_500;
-/** Short runs before one that is repeated. */
+/** The number of short runs before the repeated one. */
 const OTHERS = 100;
 
-/** The hash of a run that has a process of its own. */
+/** The hash of a run in a fresh process. */
 function hashAlone(node: string, seed: number): number {
   const args = [MAIN, '--seed', String(seed), '--steps', String(STEPS)];
   const { stdout, stderr } = spawnSync(node, args, { encoding: 'utf8' });
@@ -19,8 +19,8 @@ function hashAlone(node: string, seed: number): number {
   return Number(hash);
 }
 
-test('something goes wrong in each run', async () => {
-  // Its only kind of fault needs more servers than it has.
+test('every run has at least one fault', async () => {
+  // This seed's only kind of fault needs more servers than it has.
   const { faults } = await simulate(drawScenario(825, STEPS));
   assert.ok(faults.size > 0);
 });
@@ -35,7 +35,7 @@ test('equal seeds give equal runs, whatever ran before, and whichever Node runs 
   assert.deepEqual(again.eventsByKind, first.eventsByKind);
   assert.notEqual(other.hash, first.hash);
   assert.ok(first.operations > 10);
-  // Continuous integration names another version here.
+  // CI sets this to another Node version.
   for (const node of [process.execPath, process.env['KONTIKI_OTHER_NODE'] ?? '']) {
     if (node !== '') assert.equal(hashAlone(node, 3), other.hash, node);
   }

@@ -3,34 +3,34 @@ import { BEHAVIOUR_NAMES } from '#src/testing/sim/behaviours.js';
 import { FAULTS } from '#src/testing/sim/faults/index.js';
 import type { SimulationResult } from '#src/testing/sim/simulate.js';
 
-/** What a run came to, as it travels from one process to another. */
+/** The result of a run, in a form that can be sent between processes. */
 export interface SeedReport extends Omit<SimulationResult, 'failure'> {
   readonly failure: string | undefined;
-  /** What it took of the processor. */
+  /** The CPU time of the run. */
   readonly cpuSeconds: number;
 }
 
 /** Sums over many runs. */
 export interface Totals {
   runs: number;
-  /** Those in which nothing was made to go wrong. */
+  /** The number of runs without any fault. */
   undisturbed: number;
   events: number;
   virtualMs: number;
   operations: number;
   leaders: number;
   longestRecoveryMs: number;
-  /** Of all runs in their order. */
+  /** The combined hash of all runs, in order. */
   hash: number;
-  /** Of the runs whose clients got at least `BUSY` answers in a virtual second. */
+  /** Totals of the runs whose clients got at least `BUSY` replies per virtual second. */
   readonly busy: { runs: number; events: number; cpuSeconds: number };
   readonly faults: Record<string, number>;
   readonly behaviours: Record<string, number>;
-  /** Seeds that failed, with the first line of why. */
+  /** The failed seeds, with the first line of each error. */
   readonly failed: { readonly seed: number; readonly reason: string }[];
 }
 
-/** Answers in a virtual second: a group that has little to do is mostly timers and heartbeats. */
+/** Replies per virtual second. A group with less load is mostly timers and heartbeats. */
 const BUSY = 50;
 
 export function noTotals(): Totals {
@@ -83,7 +83,7 @@ function list(counts: Readonly<Record<string, number>>, all: readonly string[]):
   return never.length === 0 ? lines : [...lines, `      never  ${never.join(', ')}`];
 }
 
-/** The report of a command; `cpuSeconds` is what it took of the processor. */
+/** Formats a command's report; `cpuSeconds` is the CPU time that it used. */
 export function describeTotals(totals: Totals, cpuSeconds: number, wallSeconds: number): string {
   const { runs, events, virtualMs, operations, leaders, longestRecoveryMs, failed } = totals;
   const perSecond = (count: number, digits = 0, seconds = cpuSeconds): string =>

@@ -5,8 +5,8 @@ import { eventually } from '../eventually.js';
 import type { MiniCluster } from '../mini-cluster.js';
 
 /**
- * For tests whose leader is to stay: the first one comes soon, and no follower misses it, however
- * busy the machine is.
+ * Settings for a stable leader: the first election is quick, and no follower times out on a busy
+ * machine.
  */
 export const LASTING_LEADER: RaftOptions = {
   'raft.server.rpc.first-election.timeout.min': 150,
@@ -16,7 +16,7 @@ export const LASTING_LEADER: RaftOptions = {
   'raft.server.leaderelection.leader.step-down.wait-time': 60_000,
 };
 
-/** An admin request to the leader, and to the next one when that has lost its office meanwhile. */
+/** Sends an admin request to the leader, and retries at the next leader if it steps down. */
 export function adminAtLeader(
   cluster: MiniCluster,
   operation: AdminOperation,

@@ -15,7 +15,7 @@ function idsOf(cluster: MiniCluster, divisions: readonly Division[]): string[] {
   return divisions.map((division) => cluster.idOf(division)).sort();
 }
 
-test('a cluster knows who leads, follows and listens', async () => {
+test('a cluster reports its leader, followers and listeners', async () => {
   await using cluster = await start({ listeners: 1, options: LASTING_LEADER });
   const leader = cluster.idOf(await cluster.waitForLeader());
   await cluster.waitForAgreement();
@@ -26,7 +26,7 @@ test('a cluster knows who leads, follows and listens', async () => {
   assert.deepEqual(idsOf(cluster, cluster.listeners()), ['n3']);
 });
 
-test('two leaders of one term are an error, one of an older term is not the leader', async () => {
+test('two leaders in one term are an error, and a leader of an older term is ignored', async () => {
   const division = (id: string, currentTerm: number) =>
     ({ memberId: `${id}@group`, isLeader: true, currentTerm }) as Division;
   await using cluster = await MiniCluster.create({ stateMachine: () => new TestStateMachine() });
@@ -43,7 +43,7 @@ test('two leaders of one term are an error, one of an older term is not the lead
   assert.equal(cluster.leader(), undefined);
 });
 
-test('the leader changes on demand, to any server, and the old one hears of it', async () => {
+test('leadership can be forced to any server, and the old leader steps down', async () => {
   await using cluster = await start();
   const first = cluster.idOf(await cluster.waitForLeader());
   const second = cluster.idOf(await cluster.changeLeader());
@@ -56,9 +56,9 @@ test('the leader changes on demand, to any server, and the old one hears of it',
   await cluster.waitForAgreement();
 });
 
-test('a try to make a server the leader succeeds as a rule, among five, too', async () => {
+test('tryEnforceLeader usually succeeds, even with five servers', async () => {
   await using cluster = await start({ servers: 5 });
-  // On a busy machine the time of some tries is over too soon.
+  // On a busy machine some attempts time out.
   await eventually('three of four tries succeed', async () => {
     let successes = 0;
     for (const id of ['n4', 'n0', 'n3', 'n1']) {
@@ -68,7 +68,7 @@ test('a try to make a server the leader succeeds as a rule, among five, too', as
   });
 });
 
-test('a server whose log is behind does not become leader by force', async () => {
+test('a server whose log is behind cannot be forced to become leader', async () => {
   await using cluster = await start();
   const leader = cluster.idOf(await cluster.waitForLeader());
   const [behind = ''] = ['n0', 'n1', 'n2'].filter((id) => id !== leader);
@@ -77,7 +77,7 @@ test('a server whose log is behind does not become leader by force', async () =>
   assert.equal(await cluster.tryEnforceLeader(behind), false);
 });
 
-test('without a majority nobody leads, and none comes to', async () => {
+test('without a majority there is no leader and none is elected', async () => {
   await using cluster = await start();
   const killed = await cluster.killLeader();
   const [second = '', last = ''] = ['n0', 'n1', 'n2'].filter((id) => id !== killed);
@@ -91,7 +91,7 @@ test('without a majority nobody leads, and none comes to', async () => {
   });
 });
 
-test('a side with a majority goes on, the other one does not, and both agree again', async () => {
+test('only the majority side of a partition makes progress, and both converge later', async () => {
   await using cluster = await start({ servers: 5 });
   const old = cluster.idOf(await cluster.waitForLeader());
   const ids = cluster.peers.map(({ id }) => id).filter((id) => id !== old);
@@ -107,7 +107,7 @@ test('a side with a majority goes on, the other one does not, and both agree aga
   await cluster.waitForAgreement();
 });
 
-test('requests from and to a server wait while they are blocked', async () => {
+test('blocked requests from and to a server are held', async () => {
   await using cluster = await start({
     options: {
       ...LASTING_LEADER,

@@ -17,7 +17,7 @@ function appliedAt(cluster: MiniCluster, id: string): readonly string[] {
   return (cluster.division(id).stateMachine as TestStateMachine).applied;
 }
 
-test('servers are added, others removed with the leader, and all of them can restart', async () => {
+test('servers are added, others including the leader are removed, and all can restart', async () => {
   await using cluster = await start(3);
   await cluster.write(bytes('a'));
   const { peersInNewConf, addedPeers } = await cluster.members.prepareToAdd(2);
@@ -38,7 +38,7 @@ test('servers are added, others removed with the leader, and all of them can res
   await assert.rejects(cluster.members.prepareToRemove(4), { code: 'KONTIKI_INVALID_ARGUMENT' });
 });
 
-test('members that nobody of the present ones stays among are reached in steps', async () => {
+test('setInSteps replaces all members', async () => {
   await using cluster = await start(2);
   const { addedPeers } = await cluster.members.prepareToAdd(4);
   const before = new Set(cluster.serverIds);
@@ -48,7 +48,7 @@ test('members that nobody of the present ones stays among are reached in steps',
   assert.equal(before.size, 6);
 });
 
-test('a peer that is made to listen becomes a listener', async () => {
+test('a peer with the listener role becomes a listener', async () => {
   await using cluster = await start(1);
   const { peersInNewConf } = await cluster.members.prepareToAdd(1);
   await cluster.members.set(
@@ -61,7 +61,7 @@ test('a peer that is made to listen becomes a listener', async () => {
   assert.deepEqual(idsOf(cluster.listeners().map((one) => ({ id: cluster.idOf(one) }))), ['n1']);
 });
 
-test('a wait for members ends in an error when they are others', async () => {
+test('waitFor rejects when the members differ', async () => {
   await using cluster = await start(3);
   await cluster.waitForAgreement();
   await cluster.members.waitFor(cluster.peers);
@@ -71,7 +71,7 @@ test('a wait for members ends in an error when they are others', async () => {
   });
 });
 
-test('the priorities of members make one of them the leader', async () => {
+test('member priorities determine the leader', async () => {
   await using cluster = await start(3);
   const leader = cluster.idOf(await cluster.waitForLeader());
   const wanted = cluster.peers.find(({ id }) => id !== leader)?.id ?? '';

@@ -30,7 +30,7 @@ for (const tls of [false, true]) {
   });
 }
 
-test('a cluster has listeners from the start, and a leader of the priority given', async () => {
+test('a cluster starts with listeners, and its leader follows the given priorities', async () => {
   const priority = (id: string) => (id === 'n1' ? 1 : 0);
   await using cluster = await MiniCluster.start({ stateMachine, listeners: 1, priority });
   await cluster.write(bytes('a'));
@@ -42,7 +42,7 @@ test('a cluster has listeners from the start, and a leader of the priority given
   );
 });
 
-test('the parts that are made before the start are started on demand', async () => {
+test('a created cluster starts its servers on demand', async () => {
   await using cluster = await MiniCluster.create({ stateMachine });
   assert.equal(cluster.servers.size, 0);
   await Promise.all(['n0', 'n1'].map((id) => cluster.startServer(id)));
@@ -53,7 +53,7 @@ test('the parts that are made before the start are started on demand', async () 
   assert.deepEqual(appliedAt(cluster, 'n2'), ['a']);
 });
 
-test('a cluster of which one server does not start leaves none, nor files', async () => {
+test('a cluster whose server fails to start leaves no servers or files', async () => {
   let directory = '';
   await assert.rejects(
     MiniCluster.start({
@@ -74,7 +74,7 @@ test('a cluster of which one server does not start leaves none, nor files', asyn
   assert.equal(existsSync(directory), false);
 });
 
-test('a server that was killed or stopped has what it wrote, a formatted one nothing', async () => {
+test('a killed or stopped server keeps its data, and a formatted one loses it', async () => {
   await using cluster = await MiniCluster.start({ stateMachine, servers: 1 });
   await cluster.write(bytes('a'));
   await cluster.killServer('n0');
@@ -89,13 +89,13 @@ test('a server that was killed or stopped has what it wrote, a formatted one not
   assert.deepEqual(appliedAt(cluster, 'n0'), []);
 });
 
-test('a killed server says nothing more and writes nothing more', async () => {
+test('a killed server sends and writes nothing more', async () => {
   await using cluster = await MiniCluster.start({ stateMachine });
   const leader = await cluster.waitForLeader();
   const id = cluster.idOf(leader);
   await using client = cluster.client({ leaderId: id });
   await client.io().send(bytes('a'));
-  // What it is about to write when it is killed never gets to the disk.
+  // A write that is pending at the kill never reaches the disk.
   cluster.disk(id).hold({ operation: 'write', path: '/current/log_' });
   cluster.links.hold({ from: id });
   const own = leader.submitClientRequest(cluster.request(bytes('unwritten')));
@@ -113,7 +113,7 @@ test('a killed server says nothing more and writes nothing more', async () => {
   assert.deepEqual(appliedAt(cluster, id), ['a', 'b']);
 });
 
-test('messages of clients can be disturbed by the name of their transport', async () => {
+test('faults can select client messages by transport name', async () => {
   await using cluster = await MiniCluster.start({ stateMachine, servers: 1 });
   await using client = cluster.client({ transport: cluster.transport('a client') });
   await client.io().send(bytes('a'));
@@ -125,7 +125,7 @@ test('messages of clients can be disturbed by the name of their transport', asyn
   assert.deepEqual(seen, ['a client>n0 request', 'n0>a client reply']);
 });
 
-test('the close of a cluster rejects with what an interceptor threw', async () => {
+test('closing a cluster rejects with the error that an interceptor threw', async () => {
   const cluster = await MiniCluster.start({ stateMachine, servers: 1 });
   cluster.links.intercept({ from: 'client' }, () => {
     throw new TypeError('a fault of the test');

@@ -14,7 +14,7 @@ export const PURGING = {
   'raft.server.log.appender.snapshot.chunk.size.max': '1KB',
 };
 
-/** Snapshots of one file with an MD5 beside it. */
+/** Takes single-file snapshots with an MD5 file. */
 export class OneFileStateMachine extends RecordingStateMachine {
   override takeSnapshot(): Promise<number> {
     return this.saveSnapshot(bytes(this.applied.join(',')));
@@ -48,7 +48,7 @@ export async function followerOf(
   return [leader, follower];
 }
 
-/** Stops a follower, and has the others purge what it will lack: whoever leads sends a snapshot. */
+/** Stops a follower and purges the other logs, so that any leader must send it a snapshot. */
 export async function leaveBehind(
   cluster: MiniCluster,
   options: { wipe: boolean },
@@ -63,7 +63,7 @@ export async function leaveBehind(
   return follower;
 }
 
-/** Has a server take a snapshot, and waits until its log begins behind `beyond`. */
+/** Makes a server take a snapshot, and waits until its log starts after `beyond`. */
 export async function snapshotAndPurge(
   cluster: MiniCluster,
   id: string,

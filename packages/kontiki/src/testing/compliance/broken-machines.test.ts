@@ -1,4 +1,4 @@
-/** Each promise is broken by machines that are made for it, and the check says which it is. */
+/** Each rule is violated by purpose-built state machines, and the check must name that rule. */
 import assert from 'node:assert/strict';
 import { appendFileSync, openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -24,7 +24,7 @@ type MachineClass = new (options: BaseStateMachineOptions) => RegisterMachine;
 
 const SHORT = { runs: 1, transactions: 12, settleTimeoutMs: 60_000 };
 
-/** A test that machines of a class break a promise, at a place and with words that fit. */
+/** Tests that a state machine class violates a rule, with the expected index and message. */
 function breaks(
   promise: MachinePromise,
   how: string,
@@ -45,20 +45,20 @@ function breaks(
     assert.ok(Number.isInteger(failure.index) && failure.index >= -1);
     assert.match(failure.message, message);
     assert.match(failure.message, /The run: \{ seed: 1, runs: 1 \}/);
-    // The same run again breaks at the same place.
+    // Repeating the run fails at the same index.
     const again = await checkStateMachine(subjectOf(machine), options).catch((error) => error);
     assert.deepEqual([again.promise, again.index], [promise, failure.index]);
   });
 }
 
-test('machines that keep their promises pass, with and without data beside the log', async () => {
+test('correct state machines pass, with and without state machine data', async () => {
   const plain = await checkStateMachine(subjectOf(RegisterMachine), SHORT);
   assert.deepEqual([plain.hasSnapshots, plain.hasData], [true, false]);
   const data = await checkStateMachine(subjectOf(DataMachine), SHORT);
   assert.deepEqual([data.hasSnapshots, data.hasData], [true, true]);
 });
 
-test('a machine without snapshots is checked for the rest', async () => {
+test('a state machine without snapshots is checked against the remaining rules', async () => {
   class Forgetful extends RegisterMachine {
     override takeSnapshot(): number {
       return -1;
@@ -67,7 +67,7 @@ test('a machine without snapshots is checked for the rest', async () => {
   assert.equal((await checkStateMachine(subjectOf(Forgetful), SHORT)).hasSnapshots, false);
 });
 
-test('a test whose transactions are all refused says so', async () => {
+test('a subject whose transactions are all rejected is reported', async () => {
   const subject = { ...subjectOf(RegisterMachine), transactions: () => [bytes('no')] };
   await assert.rejects(checkStateMachine(subject, SHORT), {
     code: 'KONTIKI_INVALID_ARGUMENT',
@@ -505,7 +505,8 @@ breaks(
     }
 
     override close(): void {
-      // More than once, as a slow process looks late; not for ever, as the folder is to be removed.
+      // Repeats, since a slow process may check late; but stops, since the directory must be
+      // removed.
       let left = 20;
       const writing = setInterval(() => {
         try {

@@ -20,7 +20,7 @@ export function refuse(message: string): StateMachineException {
   return new StateMachineException(undefined, 'RangeError', message);
 }
 
-/** Sums by name: `add a 3`. Keeps every promise; the tests break one at a time. */
+/** Keeps sums by name: `add a 3`. Follows every rule; the tests break one at a time. */
 export class RegisterMachine extends BaseStateMachine {
   protected sums = new Map<string, number>();
 
@@ -60,7 +60,7 @@ export class RegisterMachine extends BaseStateMachine {
   }
 }
 
-/** The same, whose commands lie in files beside the log. */
+/** A RegisterMachine that stores its commands as state machine data. */
 export class DataMachine extends RegisterMachine {
   protected directory = '';
   protected readonly written = new Map<number, string>();
@@ -120,7 +120,7 @@ export class DataMachine extends RegisterMachine {
 
 type MachineClass = new (options: BaseStateMachineOptions) => BaseStateMachine;
 
-/** A subject of machines of a class that takes the commands of RegisterMachine. */
+/** A subject for a class that accepts the commands of RegisterMachine. */
 export function subjectOf(machine: MachineClass): StateMachineSubject {
   return {
     create: ({ fileSystem }) => new machine({ fs: fileSystem }),

@@ -43,7 +43,7 @@ export const arithmetic: StateMachineSubject = {
   queries: NAMES.map((name) => encodeExpression(variable(name))),
 };
 
-/** Files that grow, start anew and are deleted; some requests do not fit what is there. */
+/** Appends to, overwrites and deletes files. Some requests conflict with the current state. */
 function* fileTransactions(random: SeededRandom): Iterable<Uint8Array> {
   const sizes = new Map<string, number>();
   for (;;) {

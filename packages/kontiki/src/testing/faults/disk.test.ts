@@ -35,7 +35,7 @@ async function put(name: string, ...texts: readonly string[]): Promise<void> {
   }
 }
 
-/** Whether a promise is settled after all that can happen has happened. */
+/** Whether a promise has settled once all pending work has run. */
 async function isSettled(promise: Promise<unknown>): Promise<boolean> {
   let settled = false;
   const note = (): void => {
@@ -46,7 +46,7 @@ async function isSettled(promise: Promise<unknown>): Promise<boolean> {
   return settled;
 }
 
-test('an undisturbed disk does what it is asked', async () => {
+test('a disk without faults works normally', async () => {
   await put('a', 'one', 'two');
   assert.equal(readFileSync(path('a'), 'utf8'), 'onetwo');
   await fs.rename(path('a'), path('b'));
@@ -55,7 +55,7 @@ test('an undisturbed disk does what it is asked', async () => {
   assert.equal(await fs.exists(path('b')), false);
 });
 
-test('uses that a filter names fail with the code that is given', async () => {
+test('operations that match a filter fail with the given code', async () => {
   const failing = disk.fail({ operation: 'sync', path: 'bad' }, 'EROFS');
   await put('good', 'x');
   await assert.rejects(put('bad', 'x'), { code: 'EROFS' });
@@ -70,7 +70,7 @@ test('uses that a filter names fail with the code that is given', async () => {
   await assert.rejects(put('bad', 'y'), { code: 'EIO' });
 });
 
-test('a full disk takes what fits, and then nothing', async () => {
+test('a full disk writes what fits and then fails', async () => {
   const full = disk.fill(5);
   await assert.rejects(put('full', 'one', 'two'), { code: 'ENOSPC' });
   assert.equal(readFileSync(path('full'), 'utf8'), 'onetw');
@@ -84,7 +84,7 @@ test('a full disk takes what fits, and then nothing', async () => {
   assert.ok((await fs.freeBytes(folder)) > 0);
 });
 
-test('held uses wait, other ones do not', async () => {
+test('held operations wait and others do not', async () => {
   const held = disk.hold({ operation: 'write', path: 'held' });
   const writing = put('held', 'x');
   await put('free', 'x');
@@ -93,14 +93,14 @@ test('held uses wait, other ones do not', async () => {
   await writing;
 });
 
-test('a delayed use takes longer', async () => {
+test('a delayed operation takes longer', async () => {
   disk.delay(30, { operation: 'sync' });
   const startMs = performance.now();
   await put('late', 'x');
   assert.ok(performance.now() - startMs >= 29);
 });
 
-test('an interceptor is asked first; taken away, it is waited for no longer', async () => {
+test('an interceptor runs first, and is no longer awaited once removed', async () => {
   const seen: string[] = [];
   const never = disk.intercept({ operation: 'write' }, ({ operation, sizeBytes }) => {
     seen.push(`${operation} ${sizeBytes}`);
@@ -114,7 +114,7 @@ test('an interceptor is asked first; taken away, it is waited for no longer', as
   assert.deepEqual(seen, ['write 4']);
 });
 
-test('an abandoned disk does nothing more, nor what waits', async () => {
+test('an abandoned disk fails pending and new operations', async () => {
   await put('kept', 'before');
   const file = await fs.open(path('kept'), 'r+');
   disk.hold({ operation: 'write' });
@@ -129,7 +129,7 @@ test('an abandoned disk does nothing more, nor what waits', async () => {
   assert.equal(text(await fs.readFile(path('kept'))), 'before');
 });
 
-test('a crash point lets so many changes through', async () => {
+test('a crash point allows the given number of changes', async () => {
   const counted = new CrashPoint(disk, { from: (one) => one.includes('step') });
   await put('other', 'x');
   await put('step', 'x');

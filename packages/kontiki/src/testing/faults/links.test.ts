@@ -21,7 +21,7 @@ import { Links } from './links.js';
 const runtime = nodeRuntime();
 const memory = new MemoryTransport({ runtime });
 
-/** A stream of a channel, and what it was told. */
+/** A client stream that records its events. */
 class Probe {
   readonly got: string[] = [];
   end: RpcStatus | undefined;
@@ -54,14 +54,14 @@ class Probe {
   }
 }
 
-/** Whoever had something to say has said it. */
+/** Waits until all pending messages are delivered. */
 async function quiet(): Promise<void> {
   for (let turn = 0; turn < 20; turn++) await new Promise((resolve) => setImmediate(resolve));
 }
 
 describe('links', () => {
   const links = new Links(runtime);
-  /** What the server got from a. */
+  /** The messages that the server received from a. */
   const arrived: string[] = [];
   let atServer: ServerStream | undefined;
   let server: RpcServer;
@@ -114,7 +114,7 @@ describe('links', () => {
     });
   }
 
-  test('a cut link fails open streams and new calls, until it is mended', async () => {
+  test('a cut link fails open streams and new calls until it is restored', async () => {
     const probe = new Probe(channel);
     probe.send('1');
     await probe.echoes('1');
@@ -126,7 +126,7 @@ describe('links', () => {
     assert.equal(await call('x'), 'x');
   });
 
-  test('a cut is for the calls that it names: other ends, other kinds', async () => {
+  test('a cut does not affect other endpoints or message kinds', async () => {
     const probe = new Probe(channel);
     links.cut({ from: 'b', to: 'a' });
     links.cut({ from: 'a', to: ['c', 'd'] });
@@ -137,7 +137,7 @@ describe('links', () => {
     assert.equal(await call('x'), 'status 14');
   });
 
-  test('held requests wait, and arrive in order at the end of the disturbance', async () => {
+  test('held requests arrive in order when the fault ends', async () => {
     const probe = new Probe(channel);
     const held = links.hold({ from: 'a', phase: 'request' });
     probe.send('1', '2');
@@ -149,7 +149,7 @@ describe('links', () => {
     assert.deepEqual(probe.got, ['1', '2']);
   });
 
-  test('held replies wait, and so does the end that the server gives', async () => {
+  test('held replies wait, and so does the final status', async () => {
     const probe = new Probe(channel);
     const held = links.hold({ from: 'b', to: 'a' });
     probe.send('1');
@@ -164,7 +164,7 @@ describe('links', () => {
     assert.equal(await failing, 'status 10');
   });
 
-  test('a time limit runs on while messages are held', async () => {
+  test('a timeout keeps running while messages are held', async () => {
     links.hold();
     assert.equal(await call('x', 30), 'status 4');
   });
@@ -180,7 +180,7 @@ describe('links', () => {
     assert.deepEqual(arrived, []);
   });
 
-  test('what is lost stays lost: the stream loses the rest, then fails', async () => {
+  test('a stream that loses a message loses all later ones, then fails', async () => {
     const probe = new Probe(channel);
     const lost = links.lose({ phase: 'request' });
     probe.send('1');
@@ -194,7 +194,7 @@ describe('links', () => {
     assert.deepEqual(arrived, []);
   });
 
-  test('lost replies leave the requests alone', async () => {
+  test('losing replies does not affect requests', async () => {
     const lost = links.lose({ from: 'b' });
     const called = call('x');
     await eventually('it arrives', () => arrived.length === 1);
@@ -202,7 +202,7 @@ describe('links', () => {
     assert.equal(await called, 'status 14');
   });
 
-  test('delayed messages come later, in order, and not one after the other', async () => {
+  test('delayed messages arrive later and in order, and delays do not add up', async () => {
     const delayMs = 40;
     links.delay(delayMs, { phase: 'request' });
     const probe = new Probe(channel);
@@ -214,7 +214,7 @@ describe('links', () => {
     assert.ok(tookMs >= delayMs - 1 && tookMs < 50 * delayMs, `${tookMs} ms`);
   });
 
-  test('an interceptor sees messages, and lets each go when its promise is kept', async () => {
+  test('an interceptor sees each message, which is delivered when its promise resolves', async () => {
     const seen: string[] = [];
     let letGo = (): void => undefined;
     links.intercept({ kind: 'appendEntries' }, ({ from, to, phase, bytes: content }) => {
@@ -233,7 +233,7 @@ describe('links', () => {
     assert.deepEqual(seen.sort(), ['a>b request 1', 'a>b request 2', 'b>a reply 1', 'b>a reply 2']);
   });
 
-  test('an interceptor sees the error that a reply is', async () => {
+  test('an interceptor sees error replies', async () => {
     const codes: unknown[] = [];
     links.intercept({ phase: 'reply' }, ({ bytes: content, status }) => {
       codes.push(content === undefined ? status?.code : text(content));
@@ -243,7 +243,7 @@ describe('links', () => {
     assert.deepEqual(codes, [StatusCode.ABORTED, 'x']);
   });
 
-  test('what an interceptor waits for is waited for no longer when it is taken away', async () => {
+  test('removing an interceptor releases the messages that wait for it', async () => {
     const waiting = links.intercept({ phase: 'request' }, () => new Promise(() => undefined));
     const called = call('x');
     await quiet();
@@ -252,7 +252,7 @@ describe('links', () => {
     assert.equal(await called, 'x');
   });
 
-  test('an interceptor can lose a message', async () => {
+  test('an interceptor can drop a message', async () => {
     let count = 0;
     const lossy = links.intercept({ phase: 'reply' }, () => (++count === 2 ? 'lose' : undefined));
     const probe = new Probe(channel);
@@ -264,7 +264,7 @@ describe('links', () => {
     assert.equal((await probe.ended()).code, StatusCode.UNAVAILABLE);
   });
 
-  test('what an interceptor throws fails the RPC, and is told', async () => {
+  test('an error thrown by an interceptor fails the RPC and is reported', async () => {
     for (const fault of [
       () => {
         throw new TypeError('sync');
@@ -279,7 +279,7 @@ describe('links', () => {
     links.throwFailure();
   });
 
-  test('a sender is told to wait when much is held, and told when there is room', async () => {
+  test('held messages apply back-pressure to the sender until they drain', async () => {
     let drained = 0;
     const held = links.hold({ phase: 'request' });
     const stream = channel.openStream(Paths.appendEntries, {
@@ -298,7 +298,7 @@ describe('links', () => {
     stream.cancel();
   });
 
-  test('a reader far behind slows its peer while replies are held', async () => {
+  test('a slow reader applies back-pressure to its peer while replies are held', async () => {
     const held = links.hold({ phase: 'reply' });
     const probe = new Probe(channel);
     const large = 'x'.repeat(TEST_LIMITS.sendBufferBytes / 4);
@@ -306,7 +306,7 @@ describe('links', () => {
     await eventually('they arrive', () => arrived.length === 40);
     await quiet();
     assert.equal(probe.got.length, 0);
-    // What it does not read waits at the server.
+    // Unread replies are buffered at the server.
     assert.ok((atServer?.bufferedBytes ?? 0) > 0);
     held.end();
     await eventually('all come back', () => probe.got.length === 40);

@@ -1,4 +1,4 @@
-/** What the wrapped transports promise is what they promise by themselves. */
+/** Wrapped transports must meet the same contract as unwrapped ones. */
 import { describeTransport } from '../../rpc/conformance/transport-suite.test-support.js';
 import { GrpcTransport } from '../../rpc/grpc/index.js';
 import { MemoryTransport } from '../../rpc/memory/index.js';

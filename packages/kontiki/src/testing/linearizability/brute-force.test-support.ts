@@ -1,7 +1,7 @@
 import type { AnsweredOperation, History, Operation } from './history.js';
 import type { Model } from './model.js';
 
-/** Whether `b` must come before `a`, by the words of the definitions. */
+/** Whether `b` must precede `a`, taken directly from the definitions. */
 function mustPrecede<Input, Output>(
   b: AnsweredOperation<Input, Output>,
   a: Operation<Input, Output>,
@@ -18,7 +18,7 @@ function mustPrecede<Input, Output>(
   return b.logIndex < a.logIndex;
 }
 
-/** Tries every order of every choice of operations. For histories of a few operations only. */
+/** Tries every order of every subset of operations. Only for very small histories. */
 export function isLinearizableByForce<State, Input, Output>(
   model: Model<State, Input, Output>,
   history: History<Input, Output>,

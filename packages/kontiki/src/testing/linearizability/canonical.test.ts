@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { InvalidArgumentError } from '../../common/errors.js';
 import { canonical, isSameValue } from './canonical.js';
 
-test('equal values have one text, and others another', () => {
+test('equal values have the same canonical string, and different values do not', () => {
   const groups = [
     [
       { a: 1, b: [2, 3] },
@@ -43,7 +43,7 @@ test('equal values have one text, and others another', () => {
   }
 });
 
-test('what has no value to compare is refused', () => {
+test('values that cannot be compared are rejected', () => {
   for (const value of [() => 1, Symbol('a'), new Date(0), [new (class Account {})()]]) {
     assert.throws(() => canonical(value), InvalidArgumentError);
   }

@@ -41,7 +41,9 @@ const drawKeyValue = (random: SeededRandom): KeyValueInput => {
   ]);
 };
 
-/** It is a contradiction in each state, whatever the others did, and none of it is too much. */
+/**
+ * Checks that a contradiction holds in every state regardless of other operations, and is minimal.
+ */
 function checkContradiction<State, Input, Output>(
   model: Model<State, Input, Output>,
   stuck: AnsweredOperation<Input, Output>,
@@ -59,7 +61,7 @@ function checkContradiction<State, Input, Output>(
   }
 }
 
-/** Shrinks also with windows of a few answers: the states before them must be all there can be. */
+/** Also shrinks with small windows, whose initial states must include all possible ones. */
 function checkShrinking<State, Input, Output>(
   model: Model<State, Input, Output>,
   history: History<Input, Output>,
@@ -78,7 +80,7 @@ function checkShrinking<State, Input, Output>(
   }
 }
 
-/** Compares both checkers on histories as they are and damaged. */
+/** Compares both checkers on intact and corrupted histories. */
 function compare<State, Input, Output>(
   model: Model<State, Input, Output>,
   draw: (random: SeededRandom) => Input,
@@ -120,13 +122,13 @@ for (const [name, options] of [
     { logIndices: true, stale: 0.5, readAfterWrite: 0.5 },
   ],
 ] as const) {
-  test(`small histories of a register are judged as by trying all orders, ${name}`, () => {
+  test(`small register histories get the same verdict as by brute force, ${name}`, () => {
     compare(registerModel(0), drawRegister, options);
   });
-  test(`small histories of a counter are judged as by trying all orders, ${name}`, () => {
+  test(`small counter histories get the same verdict as by brute force, ${name}`, () => {
     compare(counterModel(), drawCounter, options);
   });
-  test(`small histories of keys are judged as by trying all orders, ${name}`, () => {
+  test(`small key-value histories get the same verdict as by brute force, ${name}`, () => {
     compare(keyValueModel, drawKeyValue, options);
   });
 }

@@ -18,13 +18,13 @@ const register = registerModel(0);
 const stale = (minIndex: number) => ({ kind: 'stale', minIndex }) as const;
 const afterWrite = { kind: 'readAfterWrite' } as const;
 const anyState = { kind: 'nonLinearizable' } as const;
-/** A read of the client that writes 2. */
+/** A read by the client that writes 2. */
 const ownRead = (value: number, from: number, to: number) => ({
   ...read(value, from, to, afterWrite),
   client: 'w2',
 });
 
-describe('a history of a register is linearizable', () => {
+describe('a register history is linearizable', () => {
   const histories: readonly [string, RegisterHistory][] = [
     ['that is empty', []],
     ['in which all come one after the other', [write(1, 0, 1), read(1, 2, 3), write(2, 4, 5)]],
@@ -46,7 +46,7 @@ describe('a history of a register is linearizable', () => {
   }
 });
 
-describe('a history of a register is refused', () => {
+describe('a register history is rejected', () => {
   const histories: readonly [string, RegisterHistory][] = [
     ['with a stale answer to a linearizable read', [write(1, 0, 1), read(0, 2, 3)]],
     ['with reads that go back', [write(1, 0, 9), read(1, 1, 2), read(0, 3, 4)]],
@@ -90,7 +90,7 @@ describe('a history of a register is refused', () => {
   }
 });
 
-describe('a history of keys is refused', () => {
+describe('a key-value history is rejected', () => {
   const get = (key: string): KeyValueInput => ({ kind: 'get', key });
   const put = (key: string, value: string): KeyValueInput => ({ kind: 'put', key, value });
   const swap = (expected: string | undefined, value: string): KeyValueInput => {
@@ -130,7 +130,7 @@ describe('a history of keys is refused', () => {
   }
 });
 
-test('a counter that repeats an increment is refused', () => {
+test('a counter that repeats an increment is rejected', () => {
   const add = (output: number, from: number, to: number) =>
     ({
       client: 'c',
@@ -151,7 +151,7 @@ test('a counter that repeats an increment is refused', () => {
   );
 });
 
-test("a model of one's own needs a name, a state and a function", () => {
+test('a custom model needs only a name, a state and a function', () => {
   type Input = { readonly push: string } | 'pop';
   const queue: Model<readonly string[], Input, string | undefined> = {
     name: 'queue',
@@ -169,7 +169,7 @@ test("a model of one's own needs a name, a state and a function", () => {
   assert.equal(checkLinearizability(queue, twice).result, 'violation');
 });
 
-test('a violation is told with the longest prefix, the answer that fits nowhere, and why', () => {
+test('a violation reports the longest prefix, the impossible reply and the reason', () => {
   const history = [
     write(1, 0, 1),
     read(1, 2, 3),
@@ -205,7 +205,7 @@ test('a violation is told with the longest prefix, the answer that fits nowhere,
   });
 });
 
-test('the first of several violations is told, with its part', () => {
+test('the first of several violations is reported, with its partition', () => {
   const wrong = (key: string, fromMs: number) =>
     keyed({ kind: 'get', key }, 'never written', fromMs, fromMs + 1);
   const verdict = checkLinearizability(keyValueModel, [wrong('late', 10), wrong('early', 5)]);
@@ -213,7 +213,7 @@ test('the first of several violations is told, with its part', () => {
   assert.equal(verdict.explanation.partition, 'early');
 });
 
-test('one of many writes of unknown outcome explains an answer', () => {
+test('one of many indeterminate writes explains a reply', () => {
   const unknown = Array.from({ length: 60 }, (_, i) => {
     const value = String(i);
     const inputs: readonly KeyValueInput[] = [
@@ -234,7 +234,7 @@ describe('a check', () => {
   const model = counterModel();
   const history = randomHistory({ model, random, operations: 3_000, clients: 8, draw });
 
-  it('ends with no verdict when it reaches the limit of steps', () => {
+  it('ends without a verdict at the step limit', () => {
     const verdict = checkLinearizability(model, history, { maxSteps: 100 });
     assert.ok(verdict.result === 'unknown' && verdict.limit === 'steps');
     assert.throws(() => assertLinearizable(model, history, { maxSteps: 100 }), {
@@ -243,7 +243,7 @@ describe('a check', () => {
     });
   });
 
-  it('ends with no verdict when it reaches the limit of time', () => {
+  it('ends without a verdict at the time limit', () => {
     let nowMs = 0;
     const clock = { nowMs: () => nowMs++ };
     const verdict = checkLinearizability(model, history, { timeLimitMs: 3, clock });
@@ -251,7 +251,7 @@ describe('a check', () => {
     assert.ok(verdict.steps < 10_000);
   });
 
-  it('refuses what cannot be a history', () => {
+  it('rejects a malformed history', () => {
     const refused: readonly [RegisterHistory, RegExp][] = [
       [[write(1, 2, 1)], /w1: its answer came before its call/],
       [[read(1, Number.NaN, 1)], /its call has no time/],
@@ -281,7 +281,7 @@ test('10,000 operations of 30 clients on one register have a verdict, good or ba
   const history = randomHistory(options);
   const endMs = history.reduce((last, one) => Math.max(last, one.invokedMs), 0) + 1_000;
   const late = [write(-1, endMs, endMs + 1), read(written, endMs + 2, endMs + 3)];
-  // A busy machine must not keep it from the shortest explanation.
+  // A busy machine must not prevent finding the shortest explanation.
   const limits = { timeLimitMs: 600_000 };
   const verdict = checkLinearizability(register, [...history, ...late], limits);
   assert.ok('explanation' in verdict);

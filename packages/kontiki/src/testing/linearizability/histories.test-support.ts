@@ -4,7 +4,7 @@ import type { RegisterInput } from './models/register.js';
 
 type Register = AnsweredOperation<RegisterInput<number>, number | undefined>;
 
-/** Operations of a register as short words: what, from when, until when. */
+/** Shorthands for register operations: value, call time and reply time. */
 export function write(value: number, from: number, to: number, logIndex?: number): Register {
   const call = { client: `w${value}`, input: { kind: 'write', value }, invokedMs: from } as const;
   const place = logIndex === undefined ? {} : { logIndex };

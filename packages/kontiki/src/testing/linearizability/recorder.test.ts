@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { RegisterInput } from './models/register.js';
 import { HistoryRecorder } from './recorder.js';
 
-test('a recorder writes down calls in their order, and the first outcome of each', () => {
+test('a recorder keeps calls in order, with the first result of each', () => {
   let nowMs = 0;
   const recorder = new HistoryRecorder<RegisterInput<number>, number | undefined>({
     nowMs: () => nowMs++,

@@ -37,7 +37,7 @@ describe('a level', () => {
     ['ALL_COMMITTED', ALL_COMMITTED, 6],
   ] as const;
   for (const [name, level, atMs] of levels) {
-    it(`${name} may be acknowledged from the moment on when it holds`, () => {
+    it(`${name} may be acknowledged as soon as it holds`, () => {
       assert.deepEqual(checkWatches(FACTS, [watch(level, 5, atMs), watch(level, 3, 9)]), []);
       const soon = watch(level, 5, atMs - 1);
       const [fault] = checkWatches(FACTS, [soon]);
@@ -46,7 +46,7 @@ describe('a level', () => {
     });
   }
 
-  it('must hold for the index of the answer, too', () => {
+  it('must also hold for the index in the reply', () => {
     const acknowledged = { ...watch(MAJORITY, 4, 9), answeredIndex: 6 };
     assert.deepEqual(checkWatches(FACTS, [acknowledged]), [{ acknowledged, heldIndex: 5 }]);
   });
@@ -55,7 +55,7 @@ describe('a level', () => {
     assert.deepEqual(checkWatches([...FACTS, server(7, 'a', -1, -1)], [watch(ALL, 5, 9)]), []);
   });
 
-  it('is not reached by others than voters', () => {
+  it('counts only voters', () => {
     const facts = [voters(0, 'abc'), server(1, 'a', 5, 5), server(1, 'l', 5, 5)];
     assert.equal(checkWatches(facts, [watch(MAJORITY, 5, 9)]).length, 1);
   });

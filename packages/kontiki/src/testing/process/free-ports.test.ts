@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { findFreePorts } from './free-ports.js';
 
-test('gives different ports that can be listened on', async () => {
+test('returns distinct ports that can be bound', async () => {
   const ports = await findFreePorts(6);
   assert.equal(new Set(ports).size, 6);
   const servers = await Promise.all(
@@ -20,7 +20,7 @@ test('gives different ports that can be listened on', async () => {
   await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
 });
 
-test('gives no port twice, in this process or another, though nobody listens on it', async () => {
+test('never returns a port twice, in this or another process, even if it is unbound', async () => {
   const module = new URL('free-ports.js', import.meta.url).href;
   const script = `import { findFreePorts } from '${module}';
     const calls = await Promise.all([findFreePorts(40), findFreePorts(40)]);
@@ -30,7 +30,7 @@ test('gives no port twice, in this process or another, though nobody listens on 
   const others = Array.from({ length: 3 }, () =>
     run(process.execPath, ['--input-type=module', '--eval', script]),
   );
-  // They hold what they found until all have found theirs.
+  // Each process keeps its ports until all have found theirs.
   const found = others.map(
     ({ child }) =>
       new Promise<number[]>((resolve) =>

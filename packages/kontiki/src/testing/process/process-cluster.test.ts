@@ -25,7 +25,7 @@ test('a cluster of processes loses leaders, grows, and loses no write', async ()
   const first = await cluster.waitForLeader();
   assert.equal((await cluster.leader())?.id, first);
 
-  // The client finds the leader that takes the place of a frozen one, which gives in when it thaws.
+  // The client finds the successor of a frozen leader, which steps down when it resumes.
   cluster.freezeServer(first);
   const second = await write();
   assert.notEqual(second, first);
@@ -52,7 +52,7 @@ test('a cluster of processes loses leaders, grows, and loses no write', async ()
   assert.equal(existsSync(cluster.directory), false);
 });
 
-test('a process that ends by itself is told of, and a cluster of such is not started', async () => {
+test('an unexpected exit is reported, and a cluster of failing servers does not start', async () => {
   const broken = fileURLToPath(new URL('./no-such-machine.js', import.meta.url));
   await assert.rejects(ProcessCluster.start({ stateMachine: broken, size: 1, tls: false }), {
     code: 'KONTIKI_TESTING_SERVER_PROCESS',

@@ -20,7 +20,7 @@ function serverOf(program: string): RestartableServer {
 
 const READY = "console.log('ready n0'); setInterval(() => {}, 1000);";
 
-test('a server is started again after it was killed, not while it runs', async () => {
+test('a server can be restarted after a kill, but not while it is running', async () => {
   const server = serverOf(READY);
   assert.equal(server.isRunning, false);
   assert.throws(() => server.process, { code: 'KONTIKI_INVALID_ARGUMENT' });
@@ -34,7 +34,7 @@ test('a server is started again after it was killed, not while it runs', async (
   await server.kill();
 });
 
-test('the end of a process by itself is told, another one is not', async () => {
+test('only an unexpected exit is reported', async () => {
   const errors: Error[] = [];
   const server = serverOf(READY);
   server.onUnexpectedExit = (error) => errors.push(error);
@@ -47,7 +47,7 @@ test('the end of a process by itself is told, another one is not', async () => {
   assert.match(errors[0]?.message ?? '', /^server n0 ended with SIGKILL; its log ends with:/);
 });
 
-test('a server that is still being started can be killed', async () => {
+test('a server that is still starting can be killed', async () => {
   const server = serverOf('setInterval(() => {}, 1000)');
   const starting = assert.rejects(server.start(), { code: 'KONTIKI_TESTING_SERVER_PROCESS' });
   await server.kill();

@@ -42,13 +42,13 @@ test('waits for the ready line, and ends the process as a crash would', async ()
   assert.equal(server.hasFailed, false);
 });
 
-test('stops a process that closes orderly', async () => {
+test('stops a process that closes gracefully', async () => {
   const server = await start(`process.on('SIGTERM', () => process.exit(0)); ${READY}`);
   await server.stop(20_000);
   assert.equal(server.isRunning, false);
 });
 
-test('says so when a process ends with another code than 0', async () => {
+test('reports a non-zero exit code', async () => {
   const server = await start(`process.on('SIGTERM', () => process.exit(3)); ${READY}`);
   await assert.rejects(server.stop(20_000), /n0 ended with 3/);
 });
@@ -59,7 +59,7 @@ test('kills a process that does not close', async () => {
   assert.equal(server.isRunning, false);
 });
 
-test('a process that ends before it is ready is an error with the end of its log', async () => {
+test('an exit before the ready line is an error with the tail of the log', async () => {
   await assert.rejects(start("console.error('the port is taken'); process.exit(1)"), (error) => {
     assert.match(String(error), /n0: ended with 1; its log ends with:\nthe port is taken/);
     return true;
@@ -70,7 +70,7 @@ test('a process that is not ready in time is killed', async () => {
   await assert.rejects(start('setInterval(() => {}, 1000)', 300), /not ready within 300 ms/);
 });
 
-test('no process outlives one that is told to end', async () => {
+test('no server outlives a parent that is terminated by a signal', async () => {
   const program = `
     const { ServerProcess } = await import(${JSON.stringify(MODULE)});
     const server = await ServerProcess.start({
@@ -91,7 +91,7 @@ test('no process outlives one that is told to end', async () => {
   await eventually('the server is gone', () => !isRunning(pid));
 });
 
-test('a program that listens for one signal ends in its own way', async () => {
+test('a parent that handles a signal once decides how it exits', async () => {
   const child = `process.on('SIGTERM', () => process.exit(0)); ${READY}`;
   const program = `
     process.once('SIGTERM', async () => {
@@ -114,7 +114,7 @@ test('a program that listens for one signal ends in its own way', async () => {
   assert.deepEqual(await once(parent, 'exit'), [0, null]);
 });
 
-test('notes that a process ended by itself', async () => {
+test('records an unexpected exit', async () => {
   const server = await start(
     "console.log('ready n0'); console.error('failed'); process.exitCode = 1",
   );
@@ -123,7 +123,7 @@ test('notes that a process ended by itself', async () => {
   assert.match(server.logTail, /failed/);
 });
 
-test('reads what a process uses', { skip: process.platform !== 'linux' }, () => {
+test('reads the resource usage of a process', { skip: process.platform !== 'linux' }, () => {
   const usage = readProcessUsage(process.pid);
   assert.ok(usage !== undefined && usage.cpuSeconds > 0);
   assert.ok(usage.memoryBytes > 1e6 && usage.peakMemoryBytes >= usage.memoryBytes);

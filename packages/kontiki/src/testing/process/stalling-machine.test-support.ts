@@ -2,8 +2,8 @@ import { BaseStateMachine } from '../../statemachine/index.js';
 import type { TransactionContext } from '../../statemachine/types.js';
 
 /**
- * Counts writes. A write or a query that is a number blocks the thread for so many milliseconds:
- * writes at every member, queries at the member that answers them.
+ * Counts writes. A numeric write or query blocks the thread for that many milliseconds: a write on
+ * every member, a query on the member that serves it.
  */
 export default class StallingMachine extends BaseStateMachine {
   #count = 0;

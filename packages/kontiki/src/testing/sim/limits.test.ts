@@ -3,19 +3,19 @@ import { test } from 'node:test';
 import { LIMITS } from '../../config/limits.test-support.js';
 import { simulate } from './simulate.js';
 
-/** The simulation has no ports and threads; without its own time-outs nobody is elected. */
+/** The simulation has no ports or threads, and needs its own timeouts to elect a leader. */
 const LEFT_OUT =
   /port$|worker-group|rpc\.timeout|first-election.*max|lease.*ratio|gap\.ratio|free-space|log-app/;
 
-/** What a limit has to be instead, mostly for the sake of another one. */
+/** Higher minimums for some limits, mostly because other limits depend on them. */
 const LEAST: Readonly<Record<string, string>> = {
   'raft.server.data-stream.async.request.thread.pool.size': '1',
   'raft.server.close.threshold': '21ms',
   'raft.server.log.write.buffer.size': '4104',
   'raft.grpc.message.size.max': '1052672',
-  // With less, repeated writes are applied again, as the key says.
+  // With less, retried writes are applied again, as the setting documents.
   'raft.server.retrycache.expirytime': '60s',
-  // What is asked takes some time.
+  // Requests take some time.
   'raft.client.rpc.request.timeout': '50ms',
   'raft.client.rpc.watch.request.timeout': '1s',
   'raft.server.read.timeout': '1s',

@@ -9,7 +9,7 @@ import { drawScenario } from './scenario.js';
 import { simulate } from './simulate.js';
 import type { SimMachineContext } from './workload.js';
 
-/** What a state machine must not do, and how the failure names it. */
+/** Forbidden calls, each with the name that the failure reports. */
 const TRESPASSES: readonly (readonly [string, () => unknown])[] = [
   ['Date.now', () => Date.now()],
   ['new Date()', () => new Date()],

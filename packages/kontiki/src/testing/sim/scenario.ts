@@ -95,7 +95,7 @@ const LIMITS: readonly (readonly [string, readonly (string | number | boolean)[]
   ['raft.server.read.read-index.type', ['COMMIT_INDEX', 'APPLIED_INDEX', 'REPLIED_INDEX']],
   ['raft.server.write.element-limit', [2, 16, 4096]],
   ['raft.grpc.server.heartbeat.channel', [true, false]],
-  // A lease as long as the election timeout that it relies on leaves no margin to hide a bug.
+  // A lease as long as the leader stickiness that it relies on leaves no margin to hide a bug.
   ['raft.server.read.leader.lease.timeout.ratio', [1]],
 ];
 
@@ -142,7 +142,7 @@ function drawLimits(random: SeededRandom, limits: typeof LIMITS, percent: number
   return drawn;
 }
 
-/** A timeout short enough that clients abandon their calls long before the servers forget them. */
+/** A short retry cache expiry is safe only with clients that time out long before it. */
 const SHORT_PATIENCE_MS = 300;
 const SHORT_MEMORY = { 'raft.server.retrycache.expirytime': '2s' };
 

@@ -8,7 +8,7 @@ import { drawScenario } from './scenario.js';
 import { simulate } from './simulate.js';
 import type { Workload } from './workload.js';
 
-/** Seats that can be booked once; one that is taken is refused by an exception. */
+/** Seats that can be booked once; booking a taken seat throws. */
 class Seats extends BaseStateMachine {
   protected taken = new Set<string>();
 
@@ -48,7 +48,7 @@ interface Asked {
   readonly seat: string;
 }
 
-/** Its model says nothing of what changes the state: `isRead` does. */
+/** The model does not declare read-only operations; `isRead` does. */
 function workload(
   Machine: typeof Seats,
   changes: Partial<Workload<boolean, Asked, string>> = {},
@@ -79,7 +79,7 @@ function workload(
 const run = (seed: number, one: Workload<boolean, Asked, string>) =>
   simulate(drawScenario(seed, 1_000), { workload: one });
 
-test('what a state machine refuses is judged, too', async () => {
+test('rejections by the state machine are checked too', async () => {
   for (let seed = 1; seed <= 3; seed++) {
     assert.equal((await run(seed, workload(Seats))).failure, undefined);
   }
@@ -87,14 +87,14 @@ test('what a state machine refuses is judged, too', async () => {
   assert.match(failure?.message ?? '', /I-19.*(violation|cannot be true)/s);
 });
 
-test('a mistake in the workload is the failure of the run', async () => {
+test('a bug in the workload fails the run', async () => {
   const decode = (): string => {
     throw new Error('decode is wrong');
   };
   assert.equal((await run(1, workload(Seats, { decode }))).failure?.message, 'decode is wrong');
 });
 
-test('a scenario that means nothing is refused', () => {
+test('an invalid scenario is rejected', () => {
   const scenario = drawScenario(1, 1_000);
   const [fault] = scenario.faults;
   assert.ok(fault !== undefined);

@@ -1,9 +1,9 @@
 import { KontikiError } from '#src/common/errors.js';
 
 /**
- * A value is not what a chaos run wrote.
+ * A value differs from what the chaos run wrote.
  *
- * What to do: keep the directories: something was lost or damaged.
+ * What to do: keep the directories; data was lost or corrupted.
  */
 export class InvalidRecordError extends KontikiError {
   readonly code = 'KONTIKI_TESTING_INVALID_RECORD';

@@ -27,7 +27,7 @@ function judgeStates(states: readonly MachineState[], acknowledged: readonly num
   return judge(named, [account(...acknowledged)]);
 }
 
-test('finds nothing where all servers have all writes once', () => {
+test('finds no problem when all servers have every write once', () => {
   const verdict = judgeStates([stateAfter(0, 1, 2), stateAfter(0, 1, 2)], [0, 1, 2]);
   assert.deepEqual(verdict, {
     lost: 0,
@@ -38,12 +38,12 @@ test('finds nothing where all servers have all writes once', () => {
   });
 });
 
-test('does not miss a write that nobody acknowledged', () => {
+test('does not count an unacknowledged write as lost', () => {
   assert.equal(judgeStates([stateAfter(0, 2)], [0, 2]).lost, 0);
   assert.equal(judgeStates([stateAfter(0, 1, 2)], [0, 2]).lost, 0);
 });
 
-test('counts an acknowledged write that a server has not', () => {
+test('counts an acknowledged write that a server lacks', () => {
   const verdict = judgeStates([stateAfter(0, 1, 2), stateAfter(0, 2)], [0, 1, 2]);
   assert.equal(verdict.lost, 1);
   assert.equal(verdict.equal, false);
@@ -60,16 +60,16 @@ test('counts a write that was applied twice', () => {
   assert.equal(verdict.lost, 0);
 });
 
-test('counts a write that came after a later one', () => {
+test('counts a write that was applied out of order', () => {
   assert.equal(judgeStates([stateAfter(0, 2, 1)], [0, 1, 2]).outOfOrder, 1);
 });
 
-test('tells servers apart that applied the same writes in another order', () => {
+test('detects servers that applied the same writes in different orders', () => {
   assert.equal(sameStates([stateAfter(0, 1), stateAfter(0, 1)]), true);
   assert.equal(sameStates([stateAfter(0, 1), stateAfter(1, 0)]), false);
 });
 
-test('a machine refuses a damaged write', () => {
+test('a state machine rejects a corrupt write', () => {
   const logData = encodeRecord({ writer: 1, sequence: 5 });
   logData[20] = (logData[20] ?? 0) ^ 1;
   assert.throws(() => new Ledger().apply(logData), /damaged/);

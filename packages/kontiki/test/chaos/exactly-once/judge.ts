@@ -2,18 +2,18 @@ import type { MachineState } from './machine-state.js';
 import type { SequenceSet } from './sequence-set.js';
 import type { WriterKind } from './writer.js';
 
-/** What a writer was told. */
+/** The acknowledgements that a writer received. */
 export interface WriterAccount {
   readonly writer: number;
   readonly kind: WriterKind;
   readonly acknowledged: SequenceSet;
 }
 
-/** How far the servers keep what they promised. All counts must be 0. */
+/** The violations of the exactly-once guarantee. All counts must be 0. */
 export interface Verdict {
-  /** Acknowledged writes that a server has not, over all servers. */
+  /** Acknowledged writes that are missing, summed over all servers. */
   readonly lost: number;
-  /** Writes that a server has applied once more, over all servers. */
+  /** Writes that were applied more than once, summed over all servers. */
   readonly appliedTwice: number;
   /** Writes of ordered writers that were applied after a later one. */
   readonly outOfOrder: number;

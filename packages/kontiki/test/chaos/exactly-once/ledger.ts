@@ -4,23 +4,25 @@ import { decodeState, encodeState } from './machine-state.js';
 import { decodeRecord, encodeAnswer } from './records.js';
 import { SequenceSet } from './sequence-set.js';
 
-/** What was applied of one writer. */
+/** The applied writes of one writer. */
 export interface AppliedWrites {
   readonly applied: SequenceSet;
-  /** Applications of something that was applied before. */
+  /** The number of writes that were applied again. */
   duplicates: number;
-  /** Applications of something older than what was applied before. */
+  /** The number of writes that were applied after a later one. */
   disorders: number;
 }
 
-/** The part of a state machine that notes which records were applied, how often, in which order. */
+/**
+ * The part of a state machine that records which records were applied, how often and in what order.
+ */
 export class Ledger {
   readonly #writers = new Map<number, AppliedWrites>();
   #writes = 0;
-  /** Depends on every write and its place. */
+  /** Depends on every write and its position. */
   #digest = 0;
 
-  /** The opposite of `encode`. */
+  /** The inverse of `encode`. */
   static decode(bytes: Uint8Array): Ledger {
     const { writes, digest, writers } = decodeState(bytes);
     const ledger = new Ledger();
@@ -46,7 +48,7 @@ export class Ledger {
     return encodeAnswer(record);
   }
 
-  /** Everything that is known; see `decodeState`. */
+  /** Encodes the whole state; see `decodeState`. */
   encode(): Uint8Array {
     return encodeState(this.#writes, this.#digest, this.#writers);
   }

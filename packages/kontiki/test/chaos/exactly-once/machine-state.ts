@@ -2,14 +2,14 @@ import { InvalidRecordError } from './errors.js';
 import type { AppliedWrites } from './ledger.js';
 import { SequenceSet } from './sequence-set.js';
 
-/** What one server has applied of one writer. */
+/** The writes of one writer that one server has applied. */
 export interface WriterState {
   readonly applied: SequenceSet;
   readonly duplicates: number;
   readonly disorders: number;
 }
 
-/** What one server has applied. */
+/** The writes that one server has applied. */
 export interface MachineState {
   readonly writes: number;
   /** Equal when the same writes were applied in the same order. */
@@ -48,7 +48,7 @@ export function encodeState(
   return new TextEncoder().encode(JSON.stringify(state));
 }
 
-/** The answer of a machine. Throws InvalidRecordError when there is none. */
+/** Decodes a state machine's reply. Throws InvalidRecordError if there is none. */
 export function decodeState(bytes: Uint8Array | undefined): MachineState {
   if (bytes === undefined) throw new InvalidRecordError('the machine gave no state');
   const state = JSON.parse(new TextDecoder().decode(bytes)) as EncodedState;

@@ -1,19 +1,16 @@
 import { mix } from '#src/common/seeded-random.js';
 
-/**
- * The values of the exactly-once check: each is unique, and tells whether it was damaged on its
- * way.
- */
+/** A value of the exactly-once check. Each is unique, and corruption of it is detectable. */
 export interface WriteRecord {
   readonly writer: number;
-  /** From 0 on, without gaps, for each writer. */
+  /** Consecutive from 0 for each writer. */
   readonly sequence: number;
 }
 
 const WORD_BYTES = 4;
 const RECORD_WORDS = 16;
 export const RECORD_BYTES = RECORD_WORDS * WORD_BYTES;
-/** What the machine answers: the writer and the sequence. */
+/** The size of a reply: the writer and the sequence number. */
 export const ANSWER_BYTES = 2 * WORD_BYTES;
 
 function view(bytes: Uint8Array): DataView {
@@ -32,7 +29,7 @@ export function encodeRecord({ writer, sequence }: WriteRecord): Uint8Array {
   return bytes;
 }
 
-/** The record of a message, or undefined when a bit of it is wrong. */
+/** Decodes a record; undefined if it is corrupt. */
 export function decodeRecord(bytes: Uint8Array): WriteRecord | undefined {
   if (bytes.length !== RECORD_BYTES) return undefined;
   const words = view(bytes);
@@ -45,7 +42,7 @@ export function decodeRecord(bytes: Uint8Array): WriteRecord | undefined {
   return { writer, sequence };
 }
 
-/** The answer to a write. */
+/** Encodes the reply to a write. */
 export function encodeAnswer({ writer, sequence }: WriteRecord): Uint8Array {
   const bytes = new Uint8Array(ANSWER_BYTES);
   view(bytes).setUint32(0, writer);
@@ -53,7 +50,7 @@ export function encodeAnswer({ writer, sequence }: WriteRecord): Uint8Array {
   return bytes;
 }
 
-/** Whether an answer is the one to this write. */
+/** Whether a reply belongs to this write. */
 export function isAnswerTo(answer: Uint8Array | undefined, record: WriteRecord): boolean {
   return (
     answer?.length === ANSWER_BYTES &&

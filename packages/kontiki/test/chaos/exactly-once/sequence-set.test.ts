@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SequenceSet } from './sequence-set.js';
 
-test('a set knows what was added, however far apart', () => {
+test('a set contains the added numbers, however far apart', () => {
   const set = new SequenceSet();
   for (const sequence of [0, 7, 8, 100_000]) assert.equal(set.add(sequence), true);
   assert.equal(set.add(8), false);
@@ -14,7 +14,7 @@ test('a set knows what was added, however far apart', () => {
   );
 });
 
-test('a set comes back from its bytes', () => {
+test('a set round-trips through its bytes', () => {
   const set = new SequenceSet();
   for (const sequence of [3, 4, 77]) set.add(sequence);
   const copy = new SequenceSet(set.toBytes());

@@ -43,7 +43,7 @@ export class SequenceSet {
     return true;
   }
 
-  /** What this set has and `other` has not. */
+  /** The numbers in this set that are not in `other`. */
   *missingIn(other: SequenceSet): Generator<number> {
     for (let sequence = 0; sequence <= this.#highest; sequence++) {
       if (this.has(sequence) && !other.has(sequence)) yield sequence;

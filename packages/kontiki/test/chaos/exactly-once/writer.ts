@@ -11,20 +11,18 @@ export interface WriterOptions {
   readonly kind: WriterKind;
   readonly inFlight: number;
   readonly client: RaftClient;
-  /** Between a reply and the next write. */
+  /** The pause between a reply and the next write. */
   readonly pauseMs: number;
-  /** A write that fails ends the writer; without this it is a complaint, too. */
+  /** A failed write always stops the writer. Unless this is set, it is also reported. */
   readonly mayFail: boolean;
 }
 
-/**
- * Writes unique values through a client, a number of them at once, and notes what was acknowledged.
- */
+/** Writes unique values concurrently through a client, and records which were acknowledged. */
 export class Writer {
   readonly writer: number;
   readonly kind: WriterKind;
   readonly acknowledged = new SequenceSet();
-  /** What went wrong though a client that goes on for ever must not fail; the first few. */
+  /** The first few unexpected errors. A client that retries forever must not fail. */
   readonly complaints: string[] = [];
   readonly #options: WriterOptions;
   #next = 0;
@@ -38,7 +36,7 @@ export class Writer {
     this.kind = options.kind;
   }
 
-  /** How many writes have no answer. */
+  /** The number of writes without a reply. */
   get unanswered(): number {
     return this.#next - this.acknowledged.count - this.#failed;
   }
@@ -48,7 +46,7 @@ export class Writer {
     this.#finished = Promise.all(lanes);
   }
 
-  /** Starts no more writes; resolves when all are answered. */
+  /** Starts no more writes, and resolves when all have a reply. */
   async stop(): Promise<void> {
     this.#stopped = true;
     await this.#finished;

@@ -9,7 +9,7 @@ import { Writer, type WriterKind } from './writer.js';
 /** How records are written. */
 export interface WriteLoad {
   readonly writers: readonly { readonly kind: WriterKind; readonly inFlight: number }[];
-  /** Between a reply and the next write. */
+  /** The pause between a reply and the next write. */
   readonly pauseMs: number;
   /** Whether a write may fail, as it may when a disk does. */
   readonly mayFail: boolean;
@@ -26,7 +26,7 @@ export class Writers {
   readonly #clients: RaftClient[] = [];
   readonly #writers: readonly Writer[];
 
-  /** Starts to write. `part` keeps their numbers apart from those of earlier writers. */
+  /** Starts writing. `part` keeps the writers' numbers distinct from those of earlier parts. */
   constructor(cluster: ProcessCluster, load: WriteLoad, part: number) {
     this.#cluster = cluster;
     this.#writers = load.writers.map((options, i) => {
@@ -41,7 +41,7 @@ export class Writers {
     return this.#writers.reduce((sum, { acknowledged }) => sum + acknowledged.count, 0);
   }
 
-  /** Waits for the last replies, and returns what went wrong for the writers. */
+  /** Waits for the last replies, and returns the writers' errors. */
   async stop(): Promise<string[]> {
     const stopped = Promise.all(this.#writers.map((writer) => writer.stop()));
     await Promise.race([stopped, sleep(REPLY_TIMEOUT_MS, undefined, { ref: false })]);
@@ -57,7 +57,7 @@ export class Writers {
     return judge(await this.#states(), this.#writers).findings;
   }
 
-  /** What the servers have applied once they agree, or what they have when they never do. */
+  /** The servers' states once they agree, or their last states if they never do. */
   async #states(): Promise<Map<string, MachineState>> {
     await using client = this.#cluster.client();
     const startMs = performance.now();
@@ -66,7 +66,8 @@ export class Writers {
       const isLate = performance.now() - startMs > AGREE_TIMEOUT_MS;
       const options = () => ({ signal: AbortSignal.timeout(AGREE_TIMEOUT_MS) });
       try {
-        // Linearizable: it sees everything acknowledged, so all must come at least as far.
+        // A linearizable read sees every acknowledged write, so all servers must get at least this
+        // far.
         const { writes } = decodeState((await client.io().sendReadOnly(QUERY, options())).message);
         for (const { id } of this.#cluster.peers) {
           const reply = await client.io().sendStaleRead(QUERY, 0, id, options());

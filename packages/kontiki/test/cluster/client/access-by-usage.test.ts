@@ -1,4 +1,4 @@
-/** What certificates may do by what they are for, as long as no key names anybody. */
+/** Authorization by a certificate's extended key usage, when no setting lists allowed names. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { Logger } from '#src/common/logger.js';
@@ -14,7 +14,7 @@ const FOR_CLIENTS: readonly CertificateUsage[] = ['client'];
 const FOR_BOTH: readonly CertificateUsage[] = ['server', 'client'];
 const FOR_ANYTHING: readonly CertificateUsage[] = [];
 
-/** What a server answers to a call and to a stream of another one with this certificate. */
+/** A server's status for a call and a stream from a peer with this certificate. */
 async function asPeer(
   t: TestContext,
   address: string,
@@ -31,7 +31,7 @@ async function asPeer(
 
 for (const threads of [0, 1]) {
   const where = threads === 0 ? 'in the calling thread' : 'in a thread';
-  test(`certificates for clients make no peers or administrators, ${where}`, async (t) => {
+  test(`client certificates do not authorize peers or administrators, ${where}`, async (t) => {
     const warnings: string[] = [];
     const logger: Logger = {
       isEnabled: (level) => level === 'warn',
@@ -61,10 +61,10 @@ for (const threads of [0, 1]) {
       const codes = await asPeer(t, address, usages);
       assert.ok(!codes.includes(PERMISSION_DENIED) && !codes.includes(UNAVAILABLE), String(codes));
     }
-    // Who is no client by its certificate does not get past TLS.
+    // A certificate without client usage fails the TLS handshake.
     assert.deepEqual(await asPeer(t, address, ['server']), [UNAVAILABLE, UNAVAILABLE]);
 
-    // A key alone decides, whatever the certificate is for.
+    // A setting, once given, decides regardless of the certificate's usage.
     const set = (names: string | undefined) =>
       servers[0]?.reconfiguration.reconfigureProperty('kontiki.access.administrators', names);
     for (const names of ['app', '*']) {

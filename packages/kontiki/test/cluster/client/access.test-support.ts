@@ -1,4 +1,4 @@
-/** Groups with mutual TLS, to see who may do what. */
+/** Groups with mutual TLS, for authorization tests. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ import { RecordingStateMachine } from '#src/testing/recording-state-machine.js';
 
 export const issue = createTlsIssuer();
 
-/** Where what was opened gets closed. */
+/** Registers cleanup functions. */
 export interface Cleanups {
   after(cleanup: () => Promise<unknown>): void;
 }

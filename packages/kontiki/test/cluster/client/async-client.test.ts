@@ -30,7 +30,7 @@ import { MiniCluster } from '#src/testing/mini-cluster.js';
 import { bytes, RecordingStateMachine, text } from '#src/testing/recording-state-machine.js';
 import { TestStateMachine } from '#src/testing/test-state-machine.js';
 
-/** Without the client's own first request, which would fail first. */
+/** Disables the client's dummy request, which would fail first. */
 const NO_DUMMY = { 'raft.client.async.experimental.send-dummy-request': false };
 
 const OTHER_GROUP_ID = RaftGroupId.parse('11111111-2222-4333-8444-555555555555');
@@ -60,7 +60,7 @@ function clientOf(
   });
 }
 
-/** What each of the promises is rejected with. */
+/** The rejection reason of each promise. */
 async function failuresOf(promises: readonly Promise<unknown>[]): Promise<Error[]> {
   const outcomes = await Promise.allSettled(promises);
   return outcomes.map((one) => {
@@ -82,7 +82,7 @@ async function followersOf(cluster: MiniCluster): Promise<string[]> {
   return cluster.peers.map(({ id }) => id).filter((id) => id !== leader);
 }
 
-test('when no server is there the first write tells so; others are not sent', async () => {
+test('with no server running, the first write fails and later ones are not sent', async () => {
   const runtime = nodeRuntime();
   const transport = new MemoryTransport({ runtime, network: new MemoryNetwork() });
   await using cluster = await start(1);
@@ -104,7 +104,7 @@ test('when no server is there the first write tells so; others are not sent', as
   assert.ok(last instanceof RaftRetryFailureException, 'it was tried');
 });
 
-test('ordered writes go on while a follower is away and comes back', async () => {
+test('ordered writes continue while a follower goes down and comes back', async () => {
   await using cluster = await start(5);
   for (const { id } of cluster.peers) await cluster.restartServer(id);
   await using client = clientOf(cluster);
@@ -118,12 +118,12 @@ test('ordered writes go on while a follower is away and comes back', async () =>
   for (const { id } of cluster.peers) assert.deepEqual(machineOf(cluster, id).applied, texts);
 });
 
-test('writes of five clients are applied once, in order of each, over new leaders', async (t) => {
+test('writes of five clients are applied once and in client order across leader changes', async (t) => {
   await using cluster = await MiniCluster.start({
     stateMachine: () => new RecordingStateMachine(),
   });
   const clients = textsOf(5, 'c').map((name) => ({ name, client: clientOf(cluster) }));
-  // Else they would try for ever after a failure.
+  // Otherwise they would retry forever after a failure.
   t.after(() => Promise.all(clients.map(({ client }) => client.close())));
   const writes = clients.map(async ({ name, client }) => {
     await Promise.all(sendAll(client, textsOf(500, name)));
@@ -149,7 +149,7 @@ test('writes of five clients are applied once, in order of each, over new leader
   }
 });
 
-test('a stale read asks one server, and waits for nothing', async () => {
+test('a stale read queries one server and does not wait', async () => {
   await using cluster = await start(3);
   await using client = clientOf(cluster);
   await Promise.all(sendAll(client, textsOf(10)));
@@ -167,7 +167,7 @@ test('a stale read asks one server, and waits for nothing', async () => {
   }
 });
 
-test('a write that all have committed says so in its commit infos', async () => {
+test('a write committed by all servers reports that in its commit infos', async () => {
   await using cluster = await start(3);
   await using client = clientOf(cluster);
   const options = { replication: ReplicationLevel.ALL_COMMITTED };
@@ -178,7 +178,7 @@ test('a write that all have committed says so in its commit infos', async () => 
   }
 });
 
-test('a write waits for followers that store nothing, over many attempts', async () => {
+test('a write keeps retrying while followers store nothing', async () => {
   await using cluster = await start(3, LASTING_LEADER);
   await using client = clientOf(cluster, {}, { 'raft.client.rpc.request.timeout': '100ms' });
   await client.async().send(bytes('a'));
@@ -201,7 +201,7 @@ test('a write waits for followers that store nothing, over many attempts', async
   for (const { id } of cluster.peers) assert.deepEqual(machineOf(cluster, id).applied, ['a', 'b']);
 });
 
-test('a client that a follower tells of the leader goes there without a pause', async () => {
+test('a client redirected by a follower goes to the leader without a delay', async () => {
   await using cluster = await start(3, LASTING_LEADER);
   const [leaderId] = await followersOf(cluster);
   assert.ok(leaderId !== undefined);
@@ -211,7 +211,7 @@ test('a client that a follower tells of the leader goes there without a pause', 
   assert.equal(client.leaderId, cluster.idOf(await cluster.waitForLeader()));
 });
 
-test('a client of another group is told so, and its window is closed', async () => {
+test('a client of another group gets a group mismatch, and its window is closed', async () => {
   await using cluster = await start(3);
   await cluster.waitForLeader();
   const group = createGroup(OTHER_GROUP_ID, cluster.peers);
@@ -242,7 +242,7 @@ test('requests of another group are refused on every path', async () => {
   for (const error of failures) assert.ok(error instanceof GroupMismatchException, String(error));
 });
 
-test('a write that is held up before the log is tried again, and succeeds in the end', async () => {
+test('a write that stalls before the log is retried and eventually succeeds', async () => {
   await using cluster = await start(3, LASTING_LEADER);
   await using client = clientOf(cluster, {}, { 'raft.client.rpc.request.timeout': '100ms' });
   await client.async().send(bytes('a'));
@@ -259,7 +259,7 @@ test('a write that is held up before the log is tried again, and succeeds in the
   assert.deepEqual([...applied].sort(), ['a', 'b', 'c']);
 });
 
-test('a policy for timeouts counts the attempts that ended so', async () => {
+test('a retry policy for timeouts counts the attempts that timed out', async () => {
   await using cluster = await start(1);
   const retryPolicy = new ExceptionDependentRetry({
     defaultPolicy: RETRY_FOREVER_NO_SLEEP,
@@ -278,7 +278,7 @@ test('a policy for timeouts counts the attempts that ended so', async () => {
   machineOf(cluster, 'n0').gate('dataApi.write').open();
 });
 
-test('a single attempt that is not answered in time ends with a timeout', async () => {
+test('a single attempt without a timely reply fails with a timeout', async () => {
   await using cluster = await start(1);
   const options = { 'raft.client.rpc.request.timeout': '100ms' };
   await using client = clientOf(cluster, { retryPolicy: NO_RETRY }, options);
@@ -289,7 +289,7 @@ test('a single attempt that is not answered in time ends with a timeout', async 
   machineOf(cluster, 'n0').gate('startTransaction').open();
 });
 
-test('a message stream is one write for each end of a request', async () => {
+test('a message stream produces one write per end of request', async () => {
   await using cluster = await start(3);
   await using client = clientOf(cluster);
   const stream = client.messageStream().stream();

@@ -20,7 +20,7 @@ test('a client writes in order and reads what it wrote', async () => {
   assert.equal(text(read.message), texts.join(','));
 });
 
-test('a client goes on with the next leader, and every write is applied once', async () => {
+test('a client fails over to the next leader, and every write is applied once', async () => {
   await using cluster = await start();
   await using client = RaftClient.create({ group: cluster.group, transport: cluster.transport() });
   await client.async().send(bytes('first'));
@@ -38,7 +38,7 @@ test('a client goes on with the next leader, and every write is applied once', a
   }
 });
 
-test('admin requests tell of the groups and roles', async () => {
+test('admin requests report groups and roles', async () => {
   await using cluster = await start(LASTING_LEADER);
   await using client = RaftClient.create({ group: cluster.group, transport: cluster.transport() });
   await client.async().send(bytes('a'));

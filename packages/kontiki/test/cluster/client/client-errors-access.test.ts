@@ -19,7 +19,7 @@ function attempts(client: RaftClient): Promise<unknown>[] {
   return [client.io().send('b'), calls.send('b'), calls.sendReadOnlyUnordered('all')];
 }
 
-test('only the named may administer, and only the named be clients', async (t) => {
+test('only listed names may act as administrators or clients', async (t) => {
   const warnings: string[] = [];
   const options: RaftOptions = {
     'kontiki.access.administrators': ['ops-*', 'alice'],
@@ -58,7 +58,7 @@ test('only the named may administer, and only the named be clients', async (t) =
   assert.equal((await alice.io().send('b')).success, true, 'rules change while the server runs');
 });
 
-test('servers whose certificates are not named take no part', async (t) => {
+test('servers whose certificate names are not listed cannot take part', async (t) => {
   const { servers } = await startServers(t, 3, () => ({
     options: {
       'kontiki.access.peers': ['n0', 'n1'],
@@ -102,7 +102,7 @@ raises(
   },
 );
 
-test('names without mutual TLS are refused at once, also while the server runs', async () => {
+test('name lists without mutual TLS are rejected, at start and on reconfiguration', async () => {
   const create = (names: string, tls: TlsSlots) =>
     RaftServer.create({
       id: 'n0',
@@ -112,7 +112,7 @@ test('names without mutual TLS are refused at once, also while the server runs',
     });
   const refusal = /kontiki\.access\.clients needs mutual TLS/;
   assert.throws(() => create('app', {}), refusal);
-  // Clients come to the listener of the servers here.
+  // Here clients connect to the same listener as servers.
   const shared = { server: issue('n0') };
   assert.throws(() => create('app', { client: issue('n0') }), refusal);
   await create('app', shared).close();

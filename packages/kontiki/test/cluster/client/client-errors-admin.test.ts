@@ -1,4 +1,4 @@
-/** What a client sees of the errors of administration (spec: client 14, 15), over gRPC. */
+/** Admin errors as a client sees them over gRPC (spec: client 14, 15). */
 import assert from 'node:assert/strict';
 import {
   AlreadyExistsException,

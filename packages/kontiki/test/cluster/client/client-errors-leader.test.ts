@@ -1,4 +1,4 @@
-/** What a client sees of the leader's errors (spec: client 14), over gRPC. */
+/** Leader errors as a client sees them over gRPC (spec: client 14). */
 import assert from 'node:assert/strict';
 import {
   LeaderNotReadyException,
@@ -97,7 +97,7 @@ raises(
     });
     await using client = clientOf(cluster);
     await cluster.stopServer('n1');
-    // Of equal priority, so that the transfer is taken.
+    // Equal priorities, so that the transfer is accepted.
     const equal = cluster.group.peers.map((peer) => ({ ...peer, priority: 1 }));
     await client.admin().setConfiguration(equal);
     const transfer = failureOf(client.admin().transferLeadership('n1', 4000));

@@ -1,4 +1,4 @@
-/** What a client sees of the errors of its requests (spec: client 14), over gRPC. */
+/** Request errors as a client sees them over gRPC (spec: client 14). */
 import assert from 'node:assert/strict';
 import { TimeDuration } from '#src/config/time-duration.js';
 import {

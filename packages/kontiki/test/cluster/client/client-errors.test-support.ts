@@ -13,7 +13,7 @@ import { TestStateMachine } from '#src/testing/test-state-machine.js';
 
 /** Misbehaves as the message says. */
 export class MisbehavingStateMachine extends TestStateMachine {
-  /** Ends what is held. */
+  /** Functions that release the held calls. */
   readonly gates: (() => void)[] = [];
   /** Texts whose apply is held. */
   readonly held: Set<string>;
@@ -49,7 +49,7 @@ export class MisbehavingStateMachine extends TestStateMachine {
     return new Promise((resolve) => this.gates.push(() => resolve(-1)));
   }
 
-  /** Lets go what is held, and holds nothing from now on. */
+  /** Releases all held calls and holds no more. */
   override release(): void {
     super.release();
     this.held.clear();
@@ -57,7 +57,7 @@ export class MisbehavingStateMachine extends TestStateMachine {
   }
 }
 
-/** Long enough that a busy machine changes no leader. */
+/** Long enough that a busy machine causes no leader change. */
 const TIMES: RaftOptions = {
   'raft.server.rpc.timeout.min': '1500ms',
   'raft.server.rpc.timeout.max': '3s',
@@ -66,8 +66,8 @@ const TIMES: RaftOptions = {
 };
 
 /**
- * Servers that talk over gRPC, so that everything takes its form on the wire; one when `servers`
- * does not say more. The first has the highest priority, and leads.
+ * Starts servers over gRPC, so that errors pass through their wire format. There is one server
+ * unless `servers` is given. The first has the highest priority and becomes leader.
  */
 export async function startCluster(
   options: Partial<MiniClusterOptions> = {},
@@ -93,7 +93,7 @@ export function clientOf(
     leaderId: 'n0',
     retryPolicy: NO_RETRY,
     ...options,
-    // The only attempt is to be answered, however busy the machine is.
+    // The single attempt must not time out, however busy the machine is.
     options: { 'raft.client.rpc.request.timeout': '60s', ...options.options },
   });
 }
@@ -102,7 +102,7 @@ export function machineOf(cluster: MiniCluster, id = 'n0'): MisbehavingStateMach
   return cluster.division(id).stateMachine as MisbehavingStateMachine;
 }
 
-/** What a promise rejects with. */
+/** The rejection reason of a promise. */
 export async function failureOf(promise: Promise<unknown>): Promise<unknown> {
   try {
     await promise;
@@ -115,8 +115,8 @@ export async function failureOf(promise: Promise<unknown>): Promise<unknown> {
 type ExceptionClass<E extends RaftException> = abstract new (...args: never[]) => E;
 
 /**
- * A test that an exception of a class reaches a program through the public API with its code;
- * `check` sees its fields. `client-errors.test.ts` finds these calls in the sources.
+ * Tests that an exception class reaches a program through the public API with its code; `check`
+ * inspects its fields. `client-errors.test.ts` finds these calls in the sources.
  */
 export function raises<E extends RaftException>(
   type: ExceptionClass<E>,

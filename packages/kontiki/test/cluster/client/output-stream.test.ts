@@ -34,7 +34,7 @@ async function leaderEntries(cluster: MiniCluster): Promise<Uint8Array[]> {
   return entriesAt(cluster, cluster.idOf(await cluster.waitForLeader()));
 }
 
-/** Four bytes that tell which number they are. */
+/** Encodes a number in four bytes. */
 function numbered(value: number): Uint8Array {
   return Uint8Array.of(value >>> 24, value >>> 16, value >>> 8, value);
 }
@@ -43,7 +43,7 @@ function noise(sizeBytes: number): Uint8Array {
   return new Uint8Array(sizeBytes).map((_, i) => (i * 31 + (i >> 8)) & 0xff);
 }
 
-test('five thousand small writes are as many entries, in order, on all servers', async () => {
+test('five thousand small writes become as many entries, in order, on all servers', async () => {
   await using cluster = await start();
   const stream = streamOf(cluster, 4);
   for (let i = 0; i < 5000; i++) stream.write(numbered(i));
@@ -57,7 +57,7 @@ test('five thousand small writes are as many entries, in order, on all servers',
   }
 });
 
-test('what was flushed is applied, in entries of one buffer each', async () => {
+test('flushed data is applied, one buffer per entry', async () => {
   await using cluster = await start();
   const stream = streamOf(cluster, 1024);
   let count = 0;
@@ -75,7 +75,7 @@ test('what was flushed is applied, in entries of one buffer each', async () => {
   assert.throws(() => stream.write(noise(1)), AlreadyClosedException);
 });
 
-test('slices of any size are put together to whole buffers', async () => {
+test('slices of any size are combined into full buffers', async () => {
   await using cluster = await start();
   const stream = streamOf(cluster, 1024);
   const bytes = noise(8 * 1024);
@@ -92,7 +92,7 @@ test('slices of any size are put together to whole buffers', async () => {
   assert.ok(Buffer.from(bytes).equals(Buffer.concat(entries)));
 });
 
-test('a stream whose leader is killed goes on, and nothing is lost or repeated', async () => {
+test('a stream survives a killed leader, and nothing is lost or repeated', async () => {
   await using cluster = await start();
   const stream = streamOf(cluster, 4);
   let written = 0;

@@ -76,7 +76,7 @@ function causeOf(exception: RaftException | undefined): [string, string] {
   return [exception.causeClass, exception.causeMessage];
 }
 
-test('a refused transaction is a reply, is cancelled and can be tried again', async () => {
+test('a rejected transaction gets a reply, is cancelled and can be retried', async () => {
   await using cluster = await start();
   const request = cluster.request(bytes('refuse'));
   const leader = await cluster.waitForLeader();
@@ -87,7 +87,7 @@ test('a refused transaction is a reply, is cancelled and can be tried again', as
   assert.deepEqual(machineOf(cluster).cancelled, ['refuse', 'refuse']);
 });
 
-test('H-30: a throw of startTransaction is a reply, and a retry is not stuck', async () => {
+test('H-30: an exception in startTransaction becomes a reply, and a retry does not hang', async () => {
   await using cluster = await start();
   const leader = await cluster.waitForLeader();
   for (const asked of ['throw', 'slow throw']) {
@@ -100,7 +100,7 @@ test('H-30: a throw of startTransaction is a reply, and a retry is not stuck', a
   assert.deepEqual(machineOf(cluster).cancelled, ['throw', 'throw', 'slow throw', 'slow throw']);
 });
 
-test('what a state machine in plain JavaScript makes of a write hurts nobody else', async () => {
+test('invalid results from an untyped state machine do not affect other requests', async () => {
   await using cluster = await start();
   assert.equal((await cluster.write(bytes('null'))).success, true);
   const { exception } = await cluster.write(bytes('text'));
@@ -123,7 +123,7 @@ test('H-8: writes whose transactions are starting count as pending', async () =>
   await assert.rejects(refused, ResourceUnavailableException);
 });
 
-test('whatever a query throws is a reply, and holds nobody up', async () => {
+test('anything that a query throws becomes a reply and blocks no other request', async () => {
   await using cluster = await start();
   await cluster.waitForLeader();
   await using client = RaftClient.create({ group: cluster.group, transport: cluster.transport() });
@@ -135,7 +135,7 @@ test('whatever a query throws is a reply, and holds nobody up', async () => {
   assert.equal(written.status, 'fulfilled');
 });
 
-test('a write that waits for its start is not carried out when its stream has ended', async () => {
+test('a write waiting to start is not executed after its stream has ended', async () => {
   await using cluster = await start();
   const leader = await cluster.waitForLeader();
   const request = cluster.request(bytes('slow start'));
@@ -149,12 +149,12 @@ test('a write that waits for its start is not carried out when its stream has en
   assert.equal((await leader.submitClientRequest(request)).success, true);
 });
 
-test('a write that waits for its turn does not overtake one that was sent back', async () => {
+test('a queued write does not overtake one that was rejected', async () => {
   await using cluster = await start();
   const leader = await cluster.waitForLeader();
   const sink = { isAbandoned: false };
   const outcome = new Promise((onReply, onFailure) => {
-    // Replies leave in the middle of a turn, in which nothing else begins.
+    // Replies are sent in the middle of a driver step, during which nothing else starts.
     const onFirst = () => {
       leader.submit(cluster.request(bytes('b')), Object.assign(sink, { onReply, onFailure }));
       sink.isAbandoned = true;
@@ -165,7 +165,7 @@ test('a write that waits for its turn does not overtake one that was sent back',
   assert.deepEqual(machineOf(cluster).applied, ['a']);
 });
 
-test('H-8: permits of refused writes come back', async () => {
+test('H-8: permits of rejected writes are released', async () => {
   await using cluster = await start({ 'raft.server.write.element-limit': 2 });
   const leader = await cluster.waitForLeader();
   for (let i = 0; i < 5; i++) {
@@ -175,7 +175,7 @@ test('H-8: permits of refused writes come back', async () => {
   assert.equal((await cluster.write(bytes('a'))).success, true);
 });
 
-test('an apply that rejects is the reply of the write, and later writes go on', async () => {
+test('a rejected apply becomes the reply of its write, and later writes continue', async () => {
   await using cluster = await start({}, 3);
   const reply = await cluster.write(bytes('reject'));
   assert.deepEqual(causeOf(reply.exception), ['RangeError', 'rejected']);
@@ -210,7 +210,7 @@ test('pending writes above the limit are refused, and those below are served', a
   assert.equal((await cluster.write(bytes('a'))).success, true);
 });
 
-test('H-4: a read waits for earlier applies that are still under way', async () => {
+test('H-4: a read waits for earlier applies that are still in flight', async () => {
   await using cluster = await start();
   const leader = await cluster.waitForLeader();
   const gated = leader.submitClientRequest(cluster.request(bytes('gated')));
@@ -248,7 +248,7 @@ test('writes of one client stay in order when transactions start slowly', async 
   assert.deepEqual(machineOf(cluster).applied, texts);
 });
 
-test('a server that closes answers what is pending with NotLeader, naming nobody', async () => {
+test('a closing server fails pending requests with NotLeader and suggests no leader', async () => {
   await using cluster = await start({}, 3);
   const leader = await cluster.waitForLeader();
   cluster.isolate(cluster.idOf(leader));
@@ -272,7 +272,7 @@ test('a follower names the leader, and serves linearizable reads itself', async 
   assert.equal(text((await cluster.read(bytes('all'), follower)).message), 'a');
 });
 
-test('watches are answered when their level is reached, and time out otherwise', async () => {
+test('watches complete when their level is reached, and time out otherwise', async () => {
   await using cluster = await start(
     {
       ...LASTING_LEADER,
@@ -296,7 +296,7 @@ test('watches are answered when their level is reached, and time out otherwise',
   assert.ok(late.exception instanceof NotReplicatedException);
 });
 
-test('the dummy watch is answered at once by any server', async () => {
+test('any server replies to the dummy watch immediately', async () => {
   await using cluster = await start({}, 3);
   const type: RequestType = { kind: 'watch', index: 0, replication: 0 };
   for (const division of cluster.divisions()) {
@@ -342,7 +342,7 @@ test('a message stream becomes one write', async () => {
   assert.deepEqual(machineOf(cluster).applied, ['abcdef']);
 });
 
-test('two groups with machines of their own live side by side', async () => {
+test('two groups with separate state machines run side by side', async () => {
   await using cluster = await MiniCluster.start({
     groups: 2,
     stateMachine: () => new FaultyStateMachine(),

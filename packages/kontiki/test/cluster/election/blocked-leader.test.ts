@@ -13,18 +13,18 @@ const MACHINE = fileURLToPath(
 );
 const TIMEOUT_MIN_MS = 1000;
 const BLOCK_MS = 0.8 * TIMEOUT_MIN_MS;
-/** A heartbeat follows half a time-out after the last request. */
+/** A heartbeat is sent half a timeout after the last request. */
 const PAUSE_MS = 0.4 * TIMEOUT_MIN_MS;
-/** Blocks in a row that cost no leader. */
+/** The number of consecutive blocks that must not cause a leader change. */
 const ROUNDS = 8;
 const ATTEMPTS_MAX = 40;
-/** Beyond this a thread waits for the processor longer than heartbeats allow. */
+/** A scheduling delay above this is longer than heartbeats can tolerate. */
 const BUSY_MS = 0.1 * TIMEOUT_MIN_MS;
 const WRITE = bytes('write');
 const READ = bytes('');
 const FOR_EVER = bytes(String(3_600_000));
 
-/** Servers whose connections to others are in threads, or not. */
+/** Starts servers with or without I/O threads for their peer connections. */
 function start(threads: number, properties: Readonly<Record<string, string>> = {}) {
   return ProcessCluster.start({
     stateMachine: MACHINE,
@@ -39,7 +39,7 @@ function start(threads: number, properties: Readonly<Record<string, string>> = {
   });
 }
 
-/** A client that asks one server only, and gives up at its first error. */
+/** A client that contacts only one server and does not retry. */
 function pinned(cluster: ProcessCluster, id: RaftPeerId): RaftClient {
   const peers = cluster.peers.filter((peer) => peer.id === id);
   return cluster.client({
@@ -55,13 +55,14 @@ function logsOf(cluster: ProcessCluster, marks: readonly number[] = []): string[
 }
 
 /**
- * Blocks the leader's thread once, shortly before its next heartbeat. `campaigned`: a follower did
- * meanwhile. `wasBusy`: the machine stopped others, too, which proves nothing.
+ * Blocks the leader's thread once, shortly before its next heartbeat. `campaigned`: a follower
+ * started an election meanwhile. `wasBusy`: the machine stalled other threads too, so the round is
+ * inconclusive.
  */
 async function block(cluster: ProcessCluster, client: RaftClient) {
   const { serverId: leader } = await client.io().send(WRITE);
   const marks = logsOf(cluster).map(({ length }) => length);
-  // This process has nothing to do meanwhile: what holds it up holds up the I/O threads, too.
+  // This process is idle meanwhile, so any delay that it sees also affects the I/O threads.
   const delays = monitorEventLoopDelay({ resolution: 5 });
   delays.enable();
   await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
@@ -80,7 +81,7 @@ async function block(cluster: ProcessCluster, client: RaftClient) {
   };
 }
 
-test('a leader whose thread is blocked again and again keeps its office by a thread', async () => {
+test('an I/O thread keeps leadership while the main thread is repeatedly blocked', async () => {
   await using cluster = await start(1);
   await using client = cluster.client();
   let kept = 0;
@@ -91,7 +92,7 @@ test('a leader whose thread is blocked again and again keeps its office by a thr
   }
 });
 
-test('without I/O threads such blocks cost the office', async () => {
+test('without I/O threads the same blocks cause a leader change', async () => {
   await using cluster = await start(0);
   await using client = cluster.client();
   for (let attempt = 0; !(await block(cluster, client)).campaigned; attempt++) {
@@ -99,13 +100,13 @@ test('without I/O threads such blocks cost the office', async () => {
   }
 });
 
-test('an I/O thread does not keep the office for a thread that hangs', async () => {
+test('an I/O thread does not keep leadership for a hung main thread', async () => {
   await using cluster = await start(1);
   await using client = cluster.client();
   const { serverId: leader } = await client.io().send(WRITE);
   await using direct = pinned(cluster, leader);
   const hanging = direct.async().sendReadOnly(FOR_EVER);
-  // It never ends by itself: the cluster is killed.
+  // The call never ends until the cluster is killed.
   const failed = assert.rejects(hanging);
   let { serverId } = await client.io().send(WRITE);
   while (serverId === leader) serverId = (await client.io().send(WRITE)).serverId;
@@ -113,7 +114,7 @@ test('an I/O thread does not keep the office for a thread that hangs', async () 
   await failed;
 });
 
-test('answers to heartbeats of an I/O thread extend no lease: no old value is read', async () => {
+test('replies to I/O thread heartbeats do not extend the lease: no stale read', async () => {
   await using cluster = await start(1, {
     'raft.grpc.server.worker-group.size': '1',
     'raft.server.rpc.timeout.min': '200ms',
@@ -128,7 +129,7 @@ test('answers to heartbeats of an I/O thread extend no lease: no old value is re
     await direct.io().sendReadOnly(READ);
     const block = direct.async().sendStaleRead(bytes('1500'), 0, old);
     const written = await client.io().send(WRITE);
-    // They wait for the old leader beside the answers that its thread has gathered.
+    // These reads queue at the old leader, along with the replies that its I/O thread collected.
     const reads = Array.from({ length: 5 }, () =>
       direct
         .async()

@@ -18,7 +18,7 @@ import { eventually } from '#src/testing/eventually.js';
 import { MiniCluster } from '#src/testing/mini-cluster.js';
 import { bytes, RecordingStateMachine, text } from '#src/testing/recording-state-machine.js';
 
-/** Its start takes until the gate opens. */
+/** Blocks in its initialization until the gate opens. */
 class GatedStateMachine extends RecordingStateMachine {
   static gate: Promise<void> = Promise.resolve();
   readonly #gate = GatedStateMachine.gate;
@@ -41,7 +41,7 @@ class GatedStateMachine extends RecordingStateMachine {
   }
 }
 
-/** State machines that are made from now on wait in their start until the result is called. */
+/** Blocks the initialization of new state machines until the returned function is called. */
 function closeGate(): () => void {
   let open = () => {};
   GatedStateMachine.gate = new Promise((resolve) => {
@@ -85,7 +85,7 @@ async function change(
   });
 }
 
-test('a server campaigns and leads when its start is complete, and not before', async () => {
+test('a server campaigns and becomes leader only after its start is complete', async () => {
   await using cluster = await start(1);
   await cluster.stopServer('n0');
   const open = closeGate();
@@ -93,7 +93,7 @@ test('a server campaigns and leads when its start is complete, and not before', 
   const division = await eventually('it starts', () =>
     cluster.divisions().find((one) => one.lifeCycleState === 'STARTING'),
   );
-  // Longer than any election time-out.
+  // Longer than any election timeout.
   await new Promise((resolve) => setTimeout(resolve, 400));
   assert.equal(division.role, RaftPeerRole.FOLLOWER);
   assert.equal(division.currentTerm, 0);
@@ -102,7 +102,7 @@ test('a server campaigns and leads when its start is complete, and not before', 
   assert.equal(await cluster.waitForLeader(), division);
 });
 
-test('new members that are still starting are added once they are there', async () => {
+test('new members that are still starting are added once they are up', async () => {
   await using cluster = await start();
   for (let i = 0; i < 10; i++) await cluster.write(bytes(`w${i}`));
   const open = closeGate();
@@ -112,7 +112,7 @@ test('new members that are still starting are added once they are there', async 
   const first = add();
   setTimeout(open, 50);
   await Promise.all(starting);
-  // On a busy machine the first attempts may be over before the new members are heard.
+  // On a busy machine the first attempts may time out before the new members reply.
   let reply = await first;
   for (let attempt = 0; attempt < 5 && reply instanceof Error; attempt++) {
     assert.ok(reply instanceof ReconfigurationTimeoutException, String(reply));
@@ -127,7 +127,7 @@ test('new members that are still starting are added once they are there', async 
   assert.equal(machineOf(cluster, 'n4').applied.length, 10);
 });
 
-test('each time that the leader is cut off, another one leads and writes go on', async () => {
+test('each time the leader is isolated, another is elected and writes continue', async () => {
   await using cluster = await start();
   const written: string[] = [];
   let leader = cluster.idOf(await cluster.waitForLeader());
@@ -149,7 +149,7 @@ test('each time that the leader is cut off, another one leads and writes go on',
   }
 });
 
-test('a listener that hears of no leader stays a listener', async () => {
+test('a listener without a leader stays a listener', async () => {
   await using cluster = await start();
   const listener = await cluster.startNewServer();
   assert.equal((await change(cluster, cluster.peers, { listeners: [listener] })).success, true);
@@ -157,7 +157,7 @@ test('a listener that hears of no leader stays a listener', async () => {
   await eventually('it listens', () => division.role === RaftPeerRole.LISTENER);
   cluster.isolate(listener.id);
   const term = division.currentTerm;
-  // Time for everybody else to elect somebody else.
+  // Allow time for the others to elect a different leader.
   const leader = cluster.idOf(await cluster.waitForLeader());
   await cluster.stopServer(leader);
   await cluster.waitForOtherLeader(leader);
@@ -168,7 +168,7 @@ test('a listener that hears of no leader stays a listener', async () => {
   await cluster.waitForAgreement();
 });
 
-test('a member that starts late and with nothing learns who leads', async () => {
+test('a member that starts late with an empty disk learns the leader', async () => {
   await using cluster = await start(3, LASTING_LEADER);
   const leader = cluster.idOf(await cluster.waitForLeader());
   const [late] = others(cluster, leader) as [RaftPeer];
@@ -180,7 +180,7 @@ test('a member that starts late and with nothing learns who leads', async () => 
   assert.equal(cluster.idOf(await cluster.waitForLeader()), leader);
 });
 
-test('the client of a leader that is cut off is answered by another server', async () => {
+test('the client of an isolated leader gets its reply from another server', async () => {
   await using cluster = await start();
   await using client = RaftClient.create({ group: cluster.group, transport: cluster.transport() });
   const { serverId: leader } = await client.async().send(bytes('a'));
@@ -190,7 +190,7 @@ test('the client of a leader that is cut off is answered by another server', asy
   assert.notEqual(second.serverId, leader);
 });
 
-test('a listener that is no longer named is gone, and the voters stay', async () => {
+test('a listener left out of the configuration is removed, and the voters stay', async () => {
   await using cluster = await start();
   const listener = await cluster.startNewServer();
   await change(cluster, cluster.peers, { listeners: [listener] });
@@ -217,7 +217,7 @@ test('a leader leaves, and a follower becomes a listener, in one change', async 
   });
 });
 
-test('a server that hears of no leader for long tells its state machine so', async () => {
+test('a server notifies its state machine of an extended period without a leader', async () => {
   const noLeaderMs = 300;
   await using cluster = await start(3, {
     'raft.server.notification.no-leader.timeout': noLeaderMs,
@@ -228,7 +228,7 @@ test('a server that hears of no leader for long tells its state machine so', asy
   await cluster.stopServer(gone.id);
   await cluster.stopServer(leader);
   const machine = machineOf(cluster, left.id);
-  // There may have been nobody for as long before the first leader.
+  // The notification may also have been sent before the first election.
   machine.roleWhenLeaderless = undefined;
   const told = await eventually('it is told', () => machine.roleWhenLeaderless);
   assert.equal(told.role, RaftPeerRole.CANDIDATE);
@@ -236,7 +236,7 @@ test('a server that hears of no leader for long tells its state machine so', asy
   assert.ok(elapsedMs >= noLeaderMs, `the leader is gone for ${elapsedMs} ms`);
 });
 
-test('a refusal in preAppendTransaction makes the leader step down when it says so', async () => {
+test('a rejection in preAppendTransaction can make the leader step down', async () => {
   await using cluster = await start();
   const leader = await cluster.waitForLeader();
   const term = leader.currentTerm;
@@ -253,7 +253,7 @@ test('a refusal in preAppendTransaction makes the leader step down when it says 
   );
 });
 
-test('a leader that is asked to step down, for nobody, follows', async () => {
+test('a leader asked to step down without a successor becomes a follower', async () => {
   await using cluster = await start(3, LASTING_LEADER);
   const leader = await cluster.waitForLeader();
   const operation = { kind: 'transferLeadership', newLeader: undefined } as const;

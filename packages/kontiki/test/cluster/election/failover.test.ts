@@ -20,7 +20,7 @@ function applied(cluster: MiniCluster, id: string): string[] {
   return (cluster.division(id).stateMachine as RecordingStateMachine).applied;
 }
 
-test('when the leader goes, another takes over and nothing acknowledged is lost', async () => {
+test('when the leader stops, another takes over and no acknowledged write is lost', async () => {
   await using cluster = await MiniCluster.start(options());
   for (const one of ['a', 'b', 'c']) await cluster.write(bytes(one));
   const old = cluster.idOf(await cluster.waitForLeader());
@@ -33,7 +33,7 @@ test('when the leader goes, another takes over and nothing acknowledged is lost'
     assert.deepEqual(applied(cluster, peer.id), ['a', 'b', 'c', 'd']);
 });
 
-test('all servers restart with what was written', async () => {
+test('all servers restart with their data', async () => {
   await using cluster = await MiniCluster.start(options());
   const texts = Array.from({ length: 50 }, (_, i) => `w${i}`);
   for (const one of texts) await cluster.write(bytes(one));
@@ -44,7 +44,7 @@ test('all servers restart with what was written', async () => {
   for (const peer of cluster.peers) assert.deepEqual(applied(cluster, peer.id), texts);
 });
 
-test('a follower that was away catches up', async () => {
+test('a follower that was down catches up', async () => {
   await using cluster = await MiniCluster.start(options());
   const leader = await cluster.waitForLeader();
   const away = cluster.peers.find((peer) => peer.id !== cluster.idOf(leader))?.id ?? '';
@@ -56,7 +56,7 @@ test('a follower that was away catches up', async () => {
   assert.deepEqual(applied(cluster, away), texts);
 });
 
-test('a leader that is cut off steps down; what it did not finish is cut', async () => {
+test('an isolated leader steps down, and its uncommitted entries are truncated', async () => {
   await using cluster = await MiniCluster.start(options());
   await cluster.write(bytes('a'));
   const old = await cluster.waitForLeader();
@@ -81,7 +81,7 @@ test('R-2: a retry gets the same reply, after a failover or restart too', async 
   const request = cluster.request(bytes('once'));
   const first = await (await cluster.waitForLeader()).submitClientRequest(request);
   const again = await (await cluster.waitForLeader()).submitClientRequest(request);
-  // How far the servers are goes on.
+  // The commit infos may have advanced.
   assert.deepEqual({ ...again, commitInfos: first.commitInfos }, first);
   await cluster.waitForAgreement();
   await cluster.stopServer(cluster.idOf(await cluster.waitForLeader()));
@@ -95,7 +95,7 @@ test('R-2: a retry gets the same reply, after a failover or restart too', async 
   for (const id of cluster.servers.keys()) assert.deepEqual(applied(cluster, id), ['once']);
 });
 
-test('R-2: a retry of a write under way waits for the same outcome', async () => {
+test('R-2: a retry of a pending write waits for the same result', async () => {
   await using cluster = await MiniCluster.start(options());
   const leader = await cluster.waitForLeader();
   const request = cluster.request(bytes('once'));

@@ -35,7 +35,7 @@ function start(properties: Readonly<Record<string, string>>): Promise<ProcessClu
   });
 }
 
-/** A client that asks one server only, and gives up at its first error. */
+/** A client that contacts only one server and does not retry. */
 function pinned(cluster: ProcessCluster, id: string): RaftClient {
   const peers = cluster.peers.filter((peer) => peer.id === id);
   return RaftClient.create({
@@ -46,8 +46,8 @@ function pinned(cluster: ProcessCluster, id: string): RaftClient {
 }
 
 /**
- * A write that all servers have. Without an entry a server can elect nobody, as if its disk had
- * been wiped: the others need the first leader then.
+ * Replicates a write to all servers. A server with an empty log cannot help elect a leader, since
+ * it looks wiped, so the others would depend on the first leader.
  */
 function writeEverywhere(client: RaftClient): Promise<RaftClientReply> {
   return client.async().send(WRITE, { replication: ReplicationLevel.ALL });
@@ -55,7 +55,7 @@ function writeEverywhere(client: RaftClient): Promise<RaftClientReply> {
 
 for (const isLease of [true, false]) {
   const how = isLease ? 'lease' : 'read index';
-  test(`a leader that was stopped serves no read from the past (${how})`, async () => {
+  test(`a leader that was frozen serves no stale read (${how})`, async () => {
     const cluster = await start({
       ...SHORT,
       'raft.server.read.leader.lease.enabled': String(isLease),
@@ -69,7 +69,7 @@ for (const isLease of [true, false]) {
         cluster.server(old).suspend();
         const written = await client.io().send(WRITE);
         assert.notEqual(written.serverId, old);
-        // They wait in the socket's buffer until the process goes on.
+        // These reads wait in the socket buffer until the process resumes.
         const reads = Array.from({ length: 5 }, () =>
           direct
             .async()
@@ -110,9 +110,8 @@ describe('stalls', () => {
   }
 
   /**
-   * Checks that the leader stays while servers stand still for less than a time-out, or, as
-   * `frozen`, longer. A busy machine stops servers, too: what happens then proves nothing, and is
-   * tried again.
+   * Checks that the leader stays while servers stall for less than a timeout or, with `frozen`,
+   * longer. A busy machine stalls servers too; such an attempt is inconclusive and is repeated.
    */
   async function keepsLeader(stall: (leader: RaftPeerId) => Promise<void>, frozen = '') {
     for (let attempt = 1; ; attempt++) {
@@ -131,12 +130,12 @@ describe('stalls', () => {
     }
   }
 
-  test('a follower that was stopped reads what waits first, and does not campaign', async () => {
+  test('a follower that was frozen reads its pending messages and does not campaign', async () => {
     const { serverId: first } = await writeEverywhere(client);
     const follower = cluster.peers.find(({ id }) => id !== first)?.id ?? '';
     for (let round = 0; round < 3; round++) {
       await keepsLeader(async (leader) => {
-        // Another leader may have come in an attempt that proved nothing.
+        // An inconclusive attempt may have changed the leader.
         if (leader === follower) await client.admin().transferLeadership(first, 10_000);
         cluster.server(follower).suspend();
         await new Promise((resolve) => setTimeout(resolve, 2.5 * TIMEOUT_MIN_MS));
@@ -145,7 +144,7 @@ describe('stalls', () => {
     }
   });
 
-  test('a leader blocked by its state machine for less than a time-out stays leader', async () => {
+  test('a leader blocked by its state machine for less than a timeout stays leader', async () => {
     const blockMs = bytes(String(0.7 * TIMEOUT_MIN_MS));
     let blocked = '';
     for (let round = 0; round < 4; round++) {
@@ -158,7 +157,7 @@ describe('stalls', () => {
     );
   });
 
-  test('a write that blocks every member costs no leader either', async () => {
+  test('a write that blocks every member causes no leader change', async () => {
     await keepsLeader(async () => {
       await client.io().send(bytes(String(0.7 * TIMEOUT_MIN_MS)));
     });

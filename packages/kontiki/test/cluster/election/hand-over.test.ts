@@ -5,7 +5,7 @@ import { eventually } from '#src/testing/eventually.js';
 import { MiniCluster } from '#src/testing/mini-cluster.js';
 import { bytes, RecordingStateMachine, text } from '#src/testing/recording-state-machine.js';
 
-/** Only the first election begins by itself. */
+/** Only the first election starts on its own. */
 const OPTIONS = {
   'raft.server.rpc.timeout.min': '40s',
   'raft.server.rpc.timeout.max': '50s',
@@ -13,7 +13,7 @@ const OPTIONS = {
   'raft.server.rpc.first-election.timeout.max': '1s',
 };
 
-test('a server that is about to close hands over what it leads, and leads no more', async () => {
+test('a closing server transfers its leadership and does not take it back', async () => {
   const stateMachine = () => new RecordingStateMachine();
   await using cluster = await MiniCluster.start({ stateMachine, options: OPTIONS });
   const first = await cluster.waitForLeader();
@@ -24,11 +24,11 @@ test('a server that is about to close hands over what it leads, and leads no mor
   assert.notEqual(second, first);
   assert.equal(text((await cluster.write(bytes('b'))).message), '2');
 
-  // The first one does not want it back, so the third gets it.
+  // The first server no longer accepts leadership, so the third gets it.
   await cluster.server(cluster.idOf(second)).handOver();
   const third = await cluster.waitForLeader();
   assert.ok(third !== first && third !== second);
-  // Nobody is left: it goes on, and the call ends all the same.
+  // With no candidate left the server stays leader, and the call still resolves.
   await cluster.server(cluster.idOf(third)).handOver();
   await eventually('it takes writes again', () => third.isLeaderReady);
   assert.equal(text((await cluster.write(bytes('c'))).message), '3');

@@ -1,4 +1,4 @@
-/** Faults of the Java server that must not be here (spec: consensus 11.2), on whole servers. */
+/** Known Ratis bugs that Kontiki must not have (spec: consensus 11.2), tested on whole servers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
@@ -26,7 +26,7 @@ import { eventually, WAIT_MS } from '#src/testing/eventually.js';
 import { MiniCluster } from '#src/testing/mini-cluster.js';
 import { bytes, RecordingStateMachine, text } from '#src/testing/recording-state-machine.js';
 
-/** Refuses some writes, counts queries, and fetches snapshots for as long as the test wants. */
+/** Rejects some writes, counts queries, and fetches snapshots under the test's control. */
 class HazardMachine extends RecordingStateMachine {
   queries = 0;
   fetched: (snapshot: TermIndex | undefined) => void = () => undefined;
@@ -59,7 +59,7 @@ function machineOf(cluster: MiniCluster, id = 'n0'): HazardMachine {
   return cluster.division(id).stateMachine as HazardMachine;
 }
 
-/** A follower that nobody disturbs, in notification mode; the test plays its leaders. */
+/** A lone follower in notification mode; the test acts as its leaders. */
 function startLonely(options = {}): Promise<MiniCluster> {
   return start(3, {
     'raft.server.rpc.timeout.min': '20s',
@@ -94,7 +94,7 @@ function announce(
 
 const READ = { kind: 'read', preferNonLinearizable: false } as const;
 
-test('H-7: a change that is not valid does not stand in the way of the next one', async () => {
+test('H-7: an invalid configuration change does not block the next one', async () => {
   await using cluster = await start(2, LASTING_LEADER);
   const added = await cluster.startNewServer();
   const leader = cluster.idOf(await cluster.waitForLeader());
@@ -111,7 +111,7 @@ test('H-7: a change that is not valid does not stand in the way of the next one'
   assert.equal((await cluster.admin(leader, change)).success, true);
 });
 
-test('H-9: refused pieces and announcements of snapshots are outstanding no longer', async () => {
+test('H-9: rejected snapshot chunks and notifications are no longer outstanding', async () => {
   await using cluster = await startLonely({
     'raft.server.log.appender.install.snapshot.enabled': true,
   });
@@ -134,7 +134,7 @@ test('H-9: refused pieces and announcements of snapshots are outstanding no long
   await eventually('nothing is outstanding', () => outstanding() === 0);
 });
 
-test('H-11: a write that was cut here and applied later answers its retries', async () => {
+test('H-11: retries get the result of a write that was truncated here but applied later', async () => {
   await using cluster = await start(3);
   const first = await cluster.waitForLeader();
   const id = cluster.idOf(first);
@@ -155,7 +155,7 @@ test('H-11: a write that was cut here and applied later answers its retries', as
   assert.deepEqual(machineOf(cluster, id).applied, ['a']);
 });
 
-test('H-11: retries of a forwarded write are answered by either of its ids', async () => {
+test('H-11: a forwarded write can be retried under either of its ids', async () => {
   await using cluster = await start(1);
   const leader = await cluster.waitForLeader();
   const inner = cluster.request(bytes('a'));
@@ -172,8 +172,8 @@ test('H-11: retries of a forwarded write are answered by either of its ids', asy
   assert.deepEqual(machineOf(cluster).applied, ['a']);
 });
 
-test('H-13: a write that was not appended holds up no read after it', async () => {
-  // No entry follows by itself that could make up for the one that is missing.
+test('H-13: a write that was not appended does not block later reads', async () => {
+  // No automatic entry may follow and take the index of the missing one.
   await using cluster = await start(1, { 'raft.server.log.log-metadata.enabled': false });
   await cluster.write(bytes('a'));
   const refused = await cluster.write(bytes('refuse'));
@@ -184,7 +184,7 @@ test('H-13: a write that was not appended holds up no read after it', async () =
   assert.equal(text(reply.message), 'a');
 });
 
-test('H-14: a new leader that has more of the log is told to wait, then the outcome', async () => {
+test('H-14: a new leader with more of the log gets IN_PROGRESS, then the result', async () => {
   await using cluster = await startLonely();
   const { IN_PROGRESS, SNAPSHOT_UNAVAILABLE } = InstallSnapshotResult;
   assert.equal((await announce(cluster, 20)).result, IN_PROGRESS);
@@ -195,7 +195,7 @@ test('H-14: a new leader that has more of the log is told to wait, then the outc
   assert.equal((await announce(cluster, 10, newer)).result, IN_PROGRESS);
 });
 
-test('H-21: a read with the dummy flag, or content, is checked and asks nobody', async () => {
+test('H-21: a read with the dummy flag or content is checked without a query', async () => {
   await using cluster = await start(1);
   const leader = await cluster.waitForLeader();
   const dummy: RequestType = { ...READ, readAfterWriteConsistent: false, dummy: true };
@@ -213,14 +213,14 @@ test('H-21: a read with the dummy flag, or content, is checked and asks nobody',
   assert.equal(machineOf(cluster).queries, 0);
 });
 
-test('H-22: a snapshot that is asked for during an installation ends the RPC', async () => {
+test('H-22: a snapshot request during an installation fails the RPC', async () => {
   await using cluster = await startLonely();
   await announce(cluster, 20);
   const create = cluster.admin('n0', { kind: 'snapshotCreate', creationGap: 1 }, 1000);
   await assert.rejects(create, (error) => {
     assert.ok(error instanceof RaftIOException);
     assert.match(error.message, /is being installed/);
-    // No reply could carry it.
+    // A reply has no field for this exception.
     assert.equal(exceptionCaseOf(error), 0);
     return true;
   });

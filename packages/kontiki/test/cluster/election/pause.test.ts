@@ -19,7 +19,7 @@ function machineOf(division: Division): TestStateMachine {
   return division.stateMachine as TestStateMachine;
 }
 
-test('a follower that is paused takes no part, and catches up when it resumes', async () => {
+test('a paused follower takes no part, and catches up when it resumes', async () => {
   await using cluster = await start(3, LASTING_LEADER);
   const [leaderId, id] = await followerOf(cluster);
   const division = cluster.division(id);
@@ -44,7 +44,7 @@ test('a follower that is paused takes no part, and catches up when it resumes', 
   assert.deepEqual(applied, machineOf(cluster.division(leaderId)).applied);
 });
 
-test('what a snapshot does not hold is applied again after a pause', async () => {
+test('entries after the snapshot are applied again after a pause', async () => {
   await using cluster = await start(1);
   await writeTexts(cluster, 0, 5);
   const division = cluster.division('n0');
@@ -64,7 +64,7 @@ test('what a snapshot does not hold is applied again after a pause', async () =>
   assert.equal(machineOf(division).applied.length, 9);
 });
 
-test('reads show no less after two pauses than before', async () => {
+test('reads do not go back in time after two pauses', async () => {
   class Slow extends TestStateMachine {
     override applyTransaction(...args: Parameters<TestStateMachine['applyTransaction']>) {
       for (const untilMs = performance.now() + delayMs; performance.now() < untilMs; );
@@ -88,7 +88,7 @@ test('reads show no less after two pauses than before', async () => {
   assert.equal(text(reply.message), '20');
 });
 
-test('a pause waits for applies that are under way, and holds back the next ones', async () => {
+test('a pause waits for applies in flight and holds back later ones', async () => {
   await using cluster = await start(1);
   const division = await cluster.waitForLeader();
   const gate = machineOf(division).hold('applyTransaction');
@@ -103,14 +103,14 @@ test('a pause waits for applies that are under way, and holds back the next ones
   assert.equal(division.role, RaftPeerRole.LEADER);
 });
 
-test('a server that is paused does not campaign', async () => {
+test('a paused server does not campaign', async () => {
   await using cluster = await start();
   const [leader, id] = await followerOf(cluster);
   const division = cluster.division(id);
   await division.pause();
   const term = division.currentTerm;
   await cluster.stopServer(leader);
-  // The third one asks for votes over and over, and the paused one answers nothing.
+  // The third server keeps requesting votes, and the paused one never replies.
   const other = cluster.divisions().find((one) => one !== division);
   await eventually('the third one campaigns', () => other?.role === RaftPeerRole.CANDIDATE);
   await new Promise((resolve) => setTimeout(resolve, 1000));
@@ -121,7 +121,7 @@ test('a server that is paused does not campaign', async () => {
   await cluster.waitForLeader();
 });
 
-test('a division that is paused closes without applying or saving anything', async () => {
+test('a paused division closes without applying or saving anything', async () => {
   await using cluster = await start(3, LASTING_LEADER);
   const [, id] = await followerOf(cluster);
   const division = cluster.division(id);
@@ -134,7 +134,7 @@ test('a division that is paused closes without applying or saving anything', asy
   assert.equal(await division.resume(), false);
 });
 
-test('a close ends a pause and a resume that are under way', async () => {
+test('a close ends a pending pause or resume', async () => {
   for (const method of ['pause', 'reinitialize'] as const) {
     await using cluster = await start(1);
     const division = await cluster.waitForLeader();

@@ -36,7 +36,7 @@ const READ: RequestType = {
 };
 const write = (replication: ReplicationLevel): RequestType => ({ kind: 'write', replication });
 
-/** Leaders keep their office for a while when they are cut off. */
+/** Isolated leaders keep their leadership for a while. */
 const SLOW = { ...LASTING_LEADER, 'raft.server.rpc.request.timeout': '60s' };
 
 function start(options = {}): Promise<MiniCluster> {
@@ -52,7 +52,7 @@ async function endOf(answer: Promise<RaftClientReply>): Promise<string> {
   try {
     const { success, exception } = await answer;
     if (exception instanceof NotLeaderException) {
-      // A server that shuts down names nobody.
+      // A server that is shutting down suggests no leader.
       assert.equal(exception.suggestedLeader, undefined);
       assert.deepEqual(exception.peers, []);
     }
@@ -62,7 +62,7 @@ async function endOf(answer: Promise<RaftClientReply>): Promise<string> {
   }
 }
 
-/** Requests that wait, with the ends that they are to have. */
+/** Pending requests, with their expected results. */
 class Pending {
   readonly #ends: Promise<[what: string, end: string]>[] = [];
   readonly #expected: [what: string, end: string][] = [];
@@ -112,7 +112,7 @@ for (const admin of ['setConfiguration', 'transferLeadership'] as const) {
     pending.add('read after write', after, notLeader);
     for (const level of [0, 1, 2, 3] as const) {
       const watch = submit({ kind: 'watch', index: 1000, replication: level }, DUMMY_CONTENT);
-      // A DUMMY one is answered at once, others wait.
+      // A DUMMY watch completes at once; others wait.
       pending.add(`dummy watch ${level}`, watch, 'reply false');
       const real = submit({ kind: 'watch', index: 1000, replication: level });
       pending.add(`watch ${level}`, real, notLeader);
@@ -160,7 +160,7 @@ test("requests end when a follower's group is removed", async () => {
   const ending = [endOf(read), endOf(stale)];
   await follower.close(true);
   const ends = await Promise.all(ending);
-  // The transport may have told of the cut before.
+  // The transport may already have reported the cut.
   assert.ok([notReady, 'reply ReadIndexException'].includes(ends[0] ?? ''), ends[0]);
   assert.equal(ends[1], notReady);
 });
@@ -176,7 +176,7 @@ test('a server without a majority closes in the middle of an election', async ()
   assert.equal(last?.failure, undefined);
 });
 
-test('a server closes while a snapshot is put in place, and starts again', async () => {
+test('a server closes while a snapshot is being installed, and restarts', async () => {
   let isHeld = false;
   await using cluster = await MiniCluster.start({
     stateMachine: () => {
@@ -204,7 +204,7 @@ test('a server closes while a snapshot is put in place, and starts again', async
   assert.equal(machineOf(cluster.division(id)).applied.length, 100);
 });
 
-test('starts and closes may be repeated; a server that is closed does not start', async () => {
+test('start and close are idempotent, and a closed server does not start', async () => {
   await using cluster = await start();
   const server = cluster.server('n0');
   assert.equal(server.start(), server.start());
@@ -215,7 +215,7 @@ test('starts and closes may be repeated; a server that is closed does not start'
   assert.equal(division.lifeCycleState, 'CLOSED');
   await division.close();
   assert.equal(machineOf(division).calls.filter((call) => call === 'close').length, 1);
-  // Its start is over; another server that is closed first never begins.
+  // This server has already started; one that is closed first never starts.
   await server.start();
   cluster.servers.delete('n0');
   const starting = cluster.startServer('n0');

@@ -34,7 +34,7 @@ function machineOf(division: Division): TestStateMachine {
   return division.stateMachine as TestStateMachine;
 }
 
-/** Waits until somebody came to the gate of a method. */
+/** Waits until a call reaches the gate of a method. */
 async function held(division: Division, method: MachineMethod): Promise<void> {
   const { calls } = machineOf(division);
   await eventually(`${method} is called`, () => calls.includes(method));
@@ -43,7 +43,7 @@ async function held(division: Division, method: MachineMethod): Promise<void> {
 interface Case {
   readonly method: MachineMethod;
   readonly type: RequestType;
-  /** What the close is kept from, and tells; undefined: it does not wait for it. */
+  /** The unfinished work that the close reports; undefined if the close does not wait for it. */
   readonly open: readonly [string, number][] | undefined;
   readonly outcome: RegExp;
 }
@@ -71,7 +71,7 @@ const CASES: readonly Case[] = [
 ];
 
 for (const { method, type, open, outcome } of CASES) {
-  test(`a server closes, and answers, though ${method} never ends`, async () => {
+  test(`a server closes and replies even if ${method} never finishes`, async () => {
     await using cluster = await start();
     const division = await cluster.waitForLeader();
     machineOf(division).hold(method);
@@ -96,7 +96,7 @@ for (const { method, type, open, outcome } of CASES) {
   });
 }
 
-test('a server closes though its state machine never does', async () => {
+test('a server closes even if its state machine never does', async () => {
   await using cluster = await start();
   const division = await cluster.waitForLeader();
   machineOf(division).hold('close');
@@ -104,7 +104,7 @@ test('a server closes though its state machine never does', async () => {
   assert.deepEqual((division.failure as StateMachineUnresponsiveError).openCalls.get('close'), 1);
 });
 
-test('a server closes though its state machine never ends to write data', async () => {
+test('a server closes even if its state machine never finishes writing data', async () => {
   await using cluster = await start({}, true);
   const division = await cluster.waitForLeader();
   machineOf(division).hold('dataApi.write');
@@ -115,7 +115,7 @@ test('a server closes though its state machine never ends to write data', async 
   assert.ok(division.failure instanceof StateMachineUnresponsiveError);
 });
 
-test('a server closes though a snapshot is never written, and tells who waits', async () => {
+test('a server closes even if a snapshot hangs, and notifies those waiting for it', async () => {
   await using cluster = await start();
   await cluster.write(bytes('a'));
   const division = await cluster.waitForLeader();
@@ -127,7 +127,7 @@ test('a server closes though a snapshot is never written, and tells who waits', 
   assert.ok(division.failure instanceof StateMachineUnresponsiveError);
 });
 
-test('a server closes though the disk of a group hangs, which stays locked', async () => {
+test('a server closes even if the disk of a group hangs, which stays locked', async () => {
   await using cluster = await start();
   await cluster.write(bytes('a'));
   const division = await cluster.waitForLeader();
@@ -147,7 +147,7 @@ test('a server closes though the disk of a group hangs, which stays locked', asy
   await cluster.startServer('n0');
 });
 
-test('a close waits for what ends in time, and cancels what was starting', async () => {
+test('a close waits for work that finishes in time, and cancels starting transactions', async () => {
   await using cluster = await start({ 'kontiki.server.close.timeout': '60s' });
   const division = await cluster.waitForLeader();
   const starts = machineOf(division).hold('startTransaction');
@@ -166,7 +166,7 @@ test('a close waits for what ends in time, and cancels what was starting', async
   assert.equal(division.failure, undefined);
 });
 
-test('an answer that comes after the close changes nothing', async () => {
+test('a result that arrives after the close changes nothing', async () => {
   await using cluster = await start();
   const division = await cluster.waitForLeader();
   const applies = machineOf(division).hold('applyTransaction');
@@ -180,7 +180,7 @@ test('an answer that comes after the close changes nothing', async () => {
   assert.equal(division.appliedIndex, before);
 });
 
-test('a server closes while a group that is added never initializes', async () => {
+test('a server closes even if a group being added never initializes', async () => {
   const machines: TestStateMachine[] = [];
   await using cluster = await MiniCluster.start({
     servers: 1,
@@ -211,7 +211,7 @@ test('a group that fails to start closes the state machine that it initialized',
   assert.deepEqual(machine.calls, ['initialize', 'close']);
 });
 
-test('no snapshot at the stop has the state of a machine that failed to apply', async () => {
+test('the shutdown snapshot is skipped if the state machine failed to apply', async () => {
   class FailingMachine extends TestStateMachine {
     override applyTransaction(): never {
       throw new TypeError('cannot');

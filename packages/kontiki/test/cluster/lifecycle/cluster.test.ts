@@ -34,7 +34,7 @@ test('a single server elects itself and serves', async () => {
   assert.equal(text((await cluster.read(bytes('all'))).message), 'a');
 });
 
-test('many writes in one turn are applied in the order of their submission', async () => {
+test('many writes in one event-loop tick are applied in submission order', async () => {
   await using cluster = await MiniCluster.start(options({ options: LASTING_LEADER }));
   const leader = await cluster.waitForLeader();
   const texts = Array.from({ length: 500 }, (_, i) => `w${i}`);

@@ -78,7 +78,7 @@ function recorder(): { readonly logger: Logger; readonly warnings: string[] } {
   return { logger, warnings };
 }
 
-test('a server warns of unknown keys with the nearest known one', () => {
+test('a server warns of unknown settings and suggests the closest known one', () => {
   const { logger, warnings } = recorder();
   createServer({ 'raft.server.rpc.timout.min': '1s' } as RaftOptions, logger);
   assert.equal(warnings.length, 1);
@@ -88,7 +88,7 @@ test('a server warns of unknown keys with the nearest known one', () => {
   );
 });
 
-test('a client warns of unknown keys, once for all that share a configuration', async () => {
+test('clients that share a configuration warn of unknown settings once', async () => {
   const { logger, warnings } = recorder();
   const properties = RaftProperties.fromEntries([['raft.client.rpc.request.timeot', '1s']]);
   for (let i = 0; i < 2; i++) {
@@ -114,7 +114,7 @@ test('options of servers and clients may refer to the environment and to each ot
   await RaftClient.create({ group: GROUP, options: requestTimeout }).close();
 });
 
-test('options go over the properties given with them, and leave those as they are', async () => {
+test('options override the given properties without modifying them', async () => {
   const properties = RaftProperties.from({ 'raft.client.rpc.request.timeout': '1s' });
   const options = { 'raft.client.rpc.request.timeout': 2000 };
   await RaftClient.create({ group: GROUP, properties, options }).close();
@@ -126,7 +126,7 @@ test('options go over the properties given with them, and leave those as they ar
   });
 });
 
-test('another transport than GRPC must be given by the program', () => {
+test('a transport other than GRPC must be supplied by the program', () => {
   const options = { 'raft.rpc.type': 'netty' };
   const refusal = { code: 'KONTIKI_CONFIG_INVALID', key: 'raft.rpc.type', message: /= NETTY: / };
   const create = () =>
@@ -137,7 +137,7 @@ test('another transport than GRPC must be given by the program', () => {
   assert.doesNotThrow(() => createServer(options));
 });
 
-/** Adds the group, has an entry applied, removes it; the names of its snapshot files. */
+/** Adds the group, applies an entry, removes the group, and returns its snapshot file names. */
 async function snapshotsAfterRemoval(options: RaftOptions): Promise<string[]> {
   const directory = await mkdtemp(join(tmpdir(), 'kontiki-configured-'));
   const removed = join(directory, 'removed');
@@ -160,14 +160,14 @@ async function snapshotsAfterRemoval(options: RaftOptions): Promise<string[]> {
   }
 }
 
-test('the removal of a group takes a snapshot, as its own key says', async () => {
+test('removing a group takes a snapshot according to its own setting', async () => {
   const stop = 'raft.server.snapshot.trigger-when-stop.enabled';
   const remove = 'raft.server.snapshot.trigger-when-remove.enabled';
   assert.equal((await snapshotsAfterRemoval({ [stop]: false })).length, 1);
   assert.deepEqual(await snapshotsAfterRemoval({ [remove]: false }), []);
 });
 
-test('a log in memory refuses a state machine that keeps data beside the log', async () => {
+test('an in-memory log rejects a state machine that uses state machine data', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'kontiki-configured-'));
   const server = RaftServer.create({
     id: 'n0',

@@ -10,7 +10,7 @@ import { bytes, RecordingStateMachine } from '#src/testing/recording-state-machi
 const ROUNDS = 4;
 const WRITES_A_ROUND = 10;
 
-test('event-loop threads that die lose no acknowledged write, and double none', async () => {
+test('dying event-loop threads neither lose nor duplicate acknowledged writes', async () => {
   const { transport, kill } = mortalTransport({ clientThreads: 1, serverThreads: 1 });
   const cluster = await MiniCluster.start({
     stateMachine: () => new RecordingStateMachine(),
@@ -25,7 +25,7 @@ test('event-loop threads that die lose no acknowledged write, and double none', 
       const texts = Array.from({ length: WRITES_A_ROUND }, (_, i) => `w${round}.${i}`);
       const writes = texts.map((text) => client.async().send(bytes(text)));
       await writes[0];
-      // The others are under way: sent, taken, or answered and not yet heard of.
+      // The other writes are in flight: sent, received, or with a reply in transit.
       await kill(round % 2 === 0 ? 'rpc-server-0' : 'rpc-client-0');
       await Promise.all(writes);
       written.push(...texts);
@@ -42,7 +42,7 @@ test('event-loop threads that die lose no acknowledged write, and double none', 
   }
 });
 
-test('who catches up over event-loop threads gets each large entry as it was', async () => {
+test('a follower catching up over event-loop threads gets large entries intact', async () => {
   const { transport } = mortalTransport({ clientThreads: 1, serverThreads: 1 });
   const cluster = await MiniCluster.start({
     stateMachine: () => new RecordingStateMachine(),
@@ -57,7 +57,7 @@ test('who catches up over event-loop threads gets each large entry as it was', a
     cluster.isolate(late);
     for (const entry of entries.slice(0, 16)) await cluster.write(entry);
     cluster.heal();
-    // Old entries for one follower now leave beside new ones for the other.
+    // Old entries for one follower are now sent alongside new ones for the other.
     for (const entry of entries.slice(16)) await cluster.write(entry);
     await cluster.waitForAgreement();
     for (const { id } of cluster.peers) await assertWrites(cluster.division(id), entries);

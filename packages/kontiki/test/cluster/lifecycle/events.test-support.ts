@@ -6,13 +6,13 @@ import type { TermIndex } from '#src/protocol/term-index.js';
 import type { TransactionContext } from '#src/statemachine/types.js';
 import { bytes, RecordingStateMachine, text } from '#src/testing/recording-state-machine.js';
 
-/** Writes down what it is called for, in order, as `name details`. */
+/** Records its calls in order, as `name details`. */
 export class EventfulStateMachine extends RecordingStateMachine {
   readonly events_: string[] = [];
-  /** Throws in each of its event methods that are no part of applying entries. */
+  /** Makes every event method throw, except those that apply entries. */
   isFaulty = false;
 
-  /** Those that begin with one of the names. */
+  /** The events that start with one of the names. */
   named(...names: readonly string[]): string[] {
     return this.events_.filter((event) => names.includes(event.split(' ')[0] ?? ''));
   }

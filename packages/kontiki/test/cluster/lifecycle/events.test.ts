@@ -22,7 +22,7 @@ class Fixture {
       stateMachine: () => Object.assign(new EventfulStateMachine(), { isFaulty }),
       options: {
         ...PURGING,
-        // The first leader is to stay until it is cut off.
+        // The first leader must stay until it is isolated.
         'raft.server.rpc.first-election.timeout.min': 150,
         'raft.server.rpc.first-election.timeout.max': 300,
         'raft.server.rpc.timeout.min': 1_000,
@@ -45,7 +45,7 @@ class Fixture {
   }
 }
 
-/** The order of events that each match one of the patterns, which must occur in this order. */
+/** Asserts that events matching the patterns occur in this order. */
 function assertOrder(events: readonly string[], ...patterns: readonly RegExp[]): void {
   let from = 0;
   for (const pattern of patterns) {
@@ -55,7 +55,7 @@ function assertOrder(events: readonly string[], ...patterns: readonly RegExp[]):
   }
 }
 
-/** What becomes of the entries of one write, or of one configuration, stands together. */
+/** Asserts that the events of one write or one configuration are adjacent. */
 function assertApplies(events: readonly string[]): void {
   events.forEach((event, i) => {
     const [name, what] = event.split(' ');
@@ -71,7 +71,7 @@ function assertApplies(events: readonly string[]): void {
   );
 }
 
-/** Servers by what becomes of them. */
+/** The servers, by their role in the test. */
 interface Cast {
   readonly first: string;
   readonly second: string;
@@ -137,7 +137,10 @@ async function checkChange(fixture: Fixture, { first, second, removed }: Cast): 
   assert.deepEqual(leaving, [`shutdown ${removed} false`, 'close']);
 }
 
-/** Who is cut off is slow, hears from no leader, lacks what is purged, and has nothing to fetch. */
+/**
+ * An isolated follower is slow, has no leader, lacks purged entries, and finds no snapshot to
+ * fetch.
+ */
 async function checkSlowFollower(fixture: Fixture, { first, second }: Cast): Promise<void> {
   const { cluster } = fixture;
   cluster.isolate(second);
@@ -152,7 +155,7 @@ async function checkSlowFollower(fixture: Fixture, { first, second }: Cast): Pro
   for (const id of [second, first]) await fixture.told(id, unavailable);
 }
 
-/** The office is lost with a write that waits. Returns the next leader. */
+/** The leader steps down with a pending write. Returns the next leader. */
 async function checkLostLeadership(fixture: Fixture, { first, third }: Cast): Promise<string> {
   const { cluster } = fixture;
   cluster.isolate(first);
@@ -179,7 +182,7 @@ for (const isFaulty of [false, true]) {
     await checkSlowFollower(fixture, ids);
     const next = await checkLostLeadership(fixture, ids);
 
-    // A log that fails closes its division; the others go on.
+    // A log failure closes its division; the others continue.
     const failing = [first, third].find((id) => id !== next) ?? '';
     cluster.disk(failing).fail({ path: '/current/log_', changesOnly: true });
     const written = cluster.division(next).submitClientRequest(cluster.request(bytes('last')));
@@ -187,7 +190,8 @@ for (const isFaulty of [false, true]) {
     const failed = fixture.machine(failing).named('logFailed', 'close');
     assert.match(failed.join(), /^logFailed \w+ \d*,close$/);
 
-    // The end: of the leader, which has a majority until then, and of the group at another server.
+    // Finally, close the leader while it still has a majority, and remove the group on another
+    // server.
     const machines = [first, second, next].map((id) => fixture.machine(id));
     const last = fixture.machine(next);
     await cluster.server(next).close();

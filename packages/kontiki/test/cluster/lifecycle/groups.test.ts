@@ -56,7 +56,7 @@ async function restartAll(cluster: MiniCluster): Promise<void> {
   await Promise.all(cluster.peers.map((peer) => cluster.startServer(peer.id)));
 }
 
-test('servers that are given no group find theirs on disk (M-2)', async () => {
+test('servers started without a group find their groups on disk (M-2)', async () => {
   await using cluster = await start(3, 0);
   const group = groupOf(cluster.peers);
   await using client = clientOf(cluster, group);
@@ -72,7 +72,7 @@ test('servers that are given no group find theirs on disk (M-2)', async () => {
   assert.deepEqual((leader.stateMachine as RecordingStateMachine).applied, ['a', 'b']);
 });
 
-test('a group that is added keeps its members, also when it has not elected anybody', async () => {
+test('an added group keeps its members even before its first election', async () => {
   await using cluster = await start(3, 0);
   const group = groupOf(cluster.peers.map((peer, priority) => ({ ...peer, priority })));
   await cluster.server('n0').addGroup(group, true);
@@ -82,7 +82,7 @@ test('a group that is added keeps its members, also when it has not elected anyb
   await cluster.waitForLeader(group);
 });
 
-test('a second group keeps its priorities over a restart', async () => {
+test('a second group keeps its priorities across a restart', async () => {
   await using cluster = await start(3, 1);
   const group = groupOf(cluster.peers.map((peer, priority) => ({ ...peer, priority })));
   await using client = clientOf(cluster, group);
@@ -102,7 +102,7 @@ test('a second group keeps its priorities over a restart', async () => {
 });
 
 /**
- * Groups of these sizes, each on servers of its own; all but one give their servers to that one.
+ * Creates groups of these sizes on separate servers, then moves all servers into the chosen one.
  */
 async function gather(sizes: readonly number[], chosen: number): Promise<void> {
   const servers = sizes.reduce((sum, size) => sum + size, 0);
@@ -134,7 +134,7 @@ async function gather(sizes: readonly number[], chosen: number): Promise<void> {
   }
   const joining = free.flatMap((group) => group.peers);
   while (joining.length > 0) {
-    // As many as are no majority of the members that there will be.
+    // Add as many as remain a minority of the resulting members.
     const step = joining.splice(0, Math.max(1, members.length - 1));
     members = [...members, ...step];
     assert.equal((await client.admin().setConfiguration(members)).success, true);
@@ -157,7 +157,7 @@ for (const sizes of [
   }
 }
 
-test('a group that exists is not added again, and stays as it is', async () => {
+test('adding an existing group fails and leaves it unchanged', async () => {
   await using cluster = await start(1, 1);
   await using client = clientOf(cluster, cluster.group);
   await client.io().send(bytes('a'));
@@ -177,7 +177,7 @@ async function removedGroups(t: TestContext): Promise<string> {
   return directory;
 }
 
-test('a group that is removed may be deleted, moved away or left', async (t) => {
+test('the directory of a removed group can be deleted, moved or kept', async (t) => {
   const removed = await removedGroups(t);
   await using cluster = await start(1, 1, { 'raft.server.removed.groups.dir': removed });
   await using client = clientOf(cluster, cluster.group);
@@ -202,7 +202,7 @@ test('a group that is removed may be deleted, moved away or left', async (t) => 
   assert.deepEqual(more, []);
   assert.ok(moved?.startsWith(renamed.groupId.uuid), moved);
   await restartAll(cluster);
-  // What is on disk is served again.
+  // A group left on disk is served again.
   assert.deepEqual(await listAt(client, 'n0'), uuids(cluster.group, left));
 });
 
@@ -218,7 +218,7 @@ test('a group that is removed while it is being added leaves nothing behind', as
   assert.equal(existsSync(division.storageDirectory ?? assert.fail('it was not opened')), false);
 });
 
-test('a group that is added while it is removed waits until its directory is gone', async () => {
+test('adding a group that is being removed waits until its directory is gone', async () => {
   const stateMachine = () => new TestStateMachine();
   await using cluster = await MiniCluster.start({ servers: 1, groups: 1, stateMachine });
   const server = cluster.server('n0');
@@ -237,7 +237,7 @@ test('a group that is added while it is removed waits until its directory is gon
   assert.ok(existsSync(cluster.division('n0', group).storageDirectory ?? ''));
 });
 
-test('each server tells of its groups, and how far it knows the others to be', async () => {
+test('each server reports its groups and the commit indices of its peers', async () => {
   await using cluster = await start(3, 1);
   await using client = clientOf(cluster, cluster.group);
   const second = groupOf(cluster.peers);
@@ -264,7 +264,7 @@ test('each server tells of its groups, and how far it knows the others to be', a
   for (let i = 0; i < 5; i++) await client.io().send(bytes(`b${i}`));
   await cluster.waitForAgreement();
   for (const id of cluster.servers.keys()) {
-    // Servers hear of each other's commits by the traffic that they have anyway.
+    // Servers learn each other's commit indices from their normal traffic.
     const known = await eventually(`${id} knows how far the others are`, async () => {
       const now = await infos(id);
       return [...cluster.servers.keys()].every((live) => (now.get(live) ?? -1) > oldMaximum) && now;
@@ -273,7 +273,7 @@ test('each server tells of its groups, and how far it knows the others to be', a
   }
 });
 
-test('a group whose addition the disk fails leaves nothing, and can be added again', async () => {
+test('a disk error while adding a group leaves nothing, and the add can be retried', async () => {
   await using cluster = await start(1, 1);
   const group = groupOf(cluster.peers);
   const server = cluster.server('n0');
@@ -299,7 +299,7 @@ test('a group whose addition the disk fails leaves nothing, and can be added aga
   assert.deepEqual(server.groupIds, [cluster.group.groupId]);
 });
 
-test('a removal that the disk refuses can be tried again', async () => {
+test('a removal that fails on a disk error can be retried', async () => {
   let told = 0;
   class Removed extends RecordingStateMachine {
     notifyGroupRemove(): void {
@@ -326,7 +326,7 @@ test('a removal that the disk refuses can be tried again', async () => {
   assert.equal(told, 1);
 });
 
-test('a state machine that has served a group before serves none again', async () => {
+test('a state machine instance cannot be reused for another group', async () => {
   const machines = new Map<string, RecordingStateMachine>();
   const stateMachine = (_id: string, { uuid }: RaftGroupId) => {
     const machine = machines.get(uuid) ?? new RecordingStateMachine();
@@ -336,7 +336,7 @@ test('a state machine that has served a group before serves none again', async (
   await using cluster = await MiniCluster.start({ servers: 1, stateMachine });
   const server = cluster.server('n0');
   const group = groupOf(cluster.peers);
-  // What failed before the state machine heard of it counts as nothing.
+  // A failure before the state machine was initialized does not count as a use.
   const outage = cluster.disk('n0').fail({ operation: 'mkdir', path: group.groupId.uuid });
   await assert.rejects(server.addGroup(group, true), { code: 'KONTIKI_STORAGE_UNAVAILABLE' });
   outage.end();
@@ -349,7 +349,7 @@ test('a state machine that has served a group before serves none again', async (
   await assert.rejects(server.addGroup(group, true), /has served a group before/);
 });
 
-test('a state machine may close the server when it hears that it closes', async () => {
+test('a state machine may close the server from its shutdown notification', async () => {
   let told = 0;
   class Closing extends RecordingStateMachine {
     notifyServerShutdown(): void {
@@ -365,7 +365,7 @@ test('a state machine may close the server when it hears that it closes', async 
   assert.equal(told, 1);
 });
 
-/** A server whose second group is being opened: `open` lets its state machine go on. */
+/** A server that is still opening its second group; `open` releases that state machine. */
 async function startingSlowly(options = {}) {
   let isSlow = false;
   let open = (): void => undefined;
@@ -392,7 +392,7 @@ async function startingSlowly(options = {}) {
   return { cluster, other, directory, started, open };
 }
 
-test('a group that is removed while its server starts takes nobody along', async () => {
+test('removing a group while its server starts does not affect other groups', async () => {
   const { cluster, other, directory, started, open } = await startingSlowly();
   await using _ = cluster;
   const how = { deleteDirectory: true, renameDirectory: false };
@@ -405,7 +405,7 @@ test('a group that is removed while its server starts takes nobody along', async
   assert.equal((await cluster.write(bytes('x'))).success, true);
 });
 
-test('nor does one whose state machine takes longer than a close may', async () => {
+test('removing a starting group whose state machine hangs does not affect others', async () => {
   const options = { 'kontiki.server.close.timeout': 300 };
   const { cluster, other, directory, started, open } = await startingSlowly(options);
   await using _ = cluster;

@@ -31,7 +31,7 @@ async function watch(cluster: MiniCluster) {
   return { heartbeats, entries, elapsedMs: performance.now() - beganMs };
 }
 
-test('a hundred groups are led, idle with one heartbeat a group, and stop', async () => {
+test('a hundred groups elect leaders, idle with one heartbeat per group, and stop', async () => {
   await using cluster = await MiniCluster.start({
     groups: GROUPS,
     stateMachine: () => new RecordingStateMachine(),
@@ -46,7 +46,7 @@ test('a hundred groups are led, idle with one heartbeat a group, and stop', asyn
     ).length;
   await eventually('all groups have leaders', () => leaders() === GROUPS, 3 * WAIT_MS);
 
-  // A busy machine may disturb a while in which heartbeats are counted, not all of them.
+  // A busy machine may spoil one measurement of heartbeats, but not all of them.
   const terms = () =>
     [...cluster.servers.values()].flatMap((server) =>
       cluster.groups.map(({ groupId }) => server.getDivision(groupId).currentTerm),
@@ -58,14 +58,14 @@ test('a hundred groups are led, idle with one heartbeat a group, and stop', asyn
     if (!isQuiet && attempt < ATTEMPTS_MAX) continue;
     assert.ok(isQuiet, `${entries} requests with entries in an idle group`);
     assert.equal(heartbeats.size, 2 * GROUPS);
-    // Every half of the time-out, a little earlier, and one more where an interval ends.
+    // A heartbeat slightly before every half timeout, plus one at the interval's boundary.
     const most = Math.ceil(elapsedMs / (TIMEOUT_MIN_MS * (1 / 2 - 1 / 16))) + 1;
     const sum = [...heartbeats.values()].reduce((a, b) => a + b, 0);
     assert.ok(sum <= heartbeats.size * most, `${sum} heartbeats in ${elapsedMs} ms`);
     break;
   }
 
-  // Each group works by itself.
+  // Each group works independently.
   for (const group of cluster.groups.slice(0, 10)) {
     await using client = cluster.client({ group });
     assert.ok((await client.async().send('x')).success);

@@ -16,7 +16,7 @@ import { TestStateMachine } from '#src/testing/test-state-machine.js';
 
 const OPTIONS = { 'kontiki.monitoring.host': '127.0.0.1', 'kontiki.monitoring.port': 0 };
 
-/** The first leader comes soon, and stays however busy the machine is. */
+/** The first leader is elected quickly, and stays however busy the machine is. */
 const LASTING = {
   'raft.server.rpc.first-election.timeout.min': 150,
   'raft.server.rpc.first-election.timeout.max': 300,
@@ -40,7 +40,7 @@ function get(server: RaftServer, path: string): Promise<Response> {
   return fetch(`http://${host}:${port}${path}`);
 }
 
-test('a write is measured on its way, under the names of Ratis', async () => {
+test('each stage of a write is measured, under the metric names of Ratis', async () => {
   await using cluster = await start(LASTING);
   const leader = await cluster.waitForLeader();
   for (let i = 0; i < 20; i++) await cluster.write(bytes('x'));
@@ -83,7 +83,7 @@ test('a client counts its calls by their status', async () => {
   assert.match(started.labels['service'] ?? '', /^ratis\.grpc\./);
 });
 
-test('what fails is counted: a write to a follower', async () => {
+test('a failed write to a follower is counted', async () => {
   await using cluster = await start(LASTING);
   await cluster.waitForLeader();
   const [follower] = cluster.followers();
@@ -95,7 +95,7 @@ test('what fails is counted: a write to a follower', async () => {
   assert.ok(sample !== undefined && 'value' in sample && sample.value === 1);
 });
 
-test('a server tells of its health, and that it has no leader', async () => {
+test('a server reports its health, including the lack of a leader', async () => {
   await using cluster = await start();
   await cluster.waitForLeader();
   await cluster.write(bytes('x'));
@@ -111,12 +111,12 @@ test('a server tells of its health, and that it has no leader', async () => {
   assert.equal((await get(server, '/livez')).status, 200);
 });
 
-test('a server that was away is ready when it has applied what it missed', async () => {
+test('a restarted server is ready once it has applied the entries that it missed', async () => {
   const machines: TestStateMachine[] = [];
   const stateMachine = () => {
     const machine = new TestStateMachine();
     machines.push(machine);
-    // Only the one that is made after the others, at the new start.
+    // Hold only the state machine that is created at the restart.
     if (machines.length > 3) machine.hold('applyTransaction');
     return machine;
   };
@@ -135,7 +135,7 @@ test('a server that was away is ready when it has applied what it missed', async
   assert.ok((server.findDivision(cluster.group.groupId)?.appliedIndex ?? 0) >= 5);
 });
 
-test('a group that a server left counts no more for its health', async () => {
+test('a group that a server has left no longer affects its health', async () => {
   class Fragile extends RecordingStateMachine {
     override applyTransaction(...args: Parameters<RecordingStateMachine['applyTransaction']>) {
       if (isBroken) throw new Error('broken');
@@ -143,7 +143,7 @@ test('a group that a server left counts no more for its health', async () => {
     }
   }
   let isBroken = false;
-  // The others live on: they have to tell it what is committed.
+  // The others must survive to send n2 the commit index.
   const stateMachine = (id: string) => (id === 'n2' ? new Fragile() : new RecordingStateMachine());
   await using cluster = await MiniCluster.start({ stateMachine, groups: 2, options: OPTIONS });
   const server = cluster.server('n2');
@@ -186,7 +186,7 @@ test('a server is not ready when one of its groups is closed', async () => {
   assert.match(await reply.text(), /is CLOSED/);
 });
 
-test('a server whose port for health is taken does not start, and leaves nothing', async () => {
+test('a server whose health port is taken fails to start and leaves nothing behind', async () => {
   await using other = await MiniCluster.start({
     servers: 1,
     stateMachine: () => new RecordingStateMachine(),
@@ -218,7 +218,7 @@ test('no series appears twice in a scrape', async () => {
   );
 });
 
-/** What `promtool check metrics` says of a scrape; undefined where there is no such program. */
+/** The output of `promtool check metrics` for a scrape; undefined if promtool is not installed. */
 function complaints(input: string): string | undefined {
   const { PROMTOOL } = process.env;
   const { error, status, stdout, stderr } = spawnSync(
@@ -233,7 +233,7 @@ function complaints(input: string): string | undefined {
 
 const NO_PROMTOOL = 'promtool is missing (Debian package prometheus)';
 
-test('promtool finds nothing to complain of in a scrape', async (t) => {
+test('promtool accepts a scrape', async (t) => {
   await using cluster = await start(LASTING);
   const leader = await cluster.waitForLeader();
   await cluster.write(bytes('x'));
@@ -245,7 +245,7 @@ test('promtool finds nothing to complain of in a scrape', async (t) => {
   else assert.equal(found, '');
 });
 
-test('promtool finds nothing to complain of in any metric that there may be', (t) => {
+test('promtool accepts every defined metric', (t) => {
   const registries = new MetricRegistries();
   for (const set of METRIC_SETS) {
     const registry = registries.acquireSet(set, 'n0');
@@ -260,7 +260,7 @@ test('promtool finds nothing to complain of in any metric that there may be', (t
   else assert.equal(found, '');
 });
 
-test('a gauge that fails costs its scrape an answer, and nobody else anything', async () => {
+test('a failing gauge fails only its scrape', async () => {
   await using cluster = await start(LASTING);
   const leader = await cluster.waitForLeader();
   const server = cluster.server(cluster.idOf(leader));

@@ -1,4 +1,6 @@
-/** State machines that are slow, hang, or answer anything, and disks that fail for a moment. */
+/**
+ * State machines that are slow, hang or return invalid results, and disks with transient errors.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -13,7 +15,7 @@ import { eventually } from '#src/testing/eventually.js';
 import { MiniCluster } from '#src/testing/mini-cluster.js';
 import { bytes, text } from '#src/testing/recording-state-machine.js';
 
-/** Counts its writes; how long its calls take can be set. */
+/** Counts its writes, with configurable call durations. */
 class SlowCounter extends BaseStateMachine {
   count = 0;
   applyMs = 0;
@@ -43,7 +45,7 @@ class SlowCounter extends BaseStateMachine {
   override async takeSnapshot(captured?: () => void): Promise<number> {
     const saved = this.saveSnapshot(bytes(`${this.count}`));
     captured?.();
-    // An operator's; one at the stop has nobody to wait for.
+    // Delay only requested snapshots; the shutdown snapshot has nothing to wait for.
     if (captured !== undefined) await sleep(this.snapshotMs);
     return saved;
   }
@@ -56,7 +58,7 @@ class SlowCounter extends BaseStateMachine {
 const machineOf = (cluster: MiniCluster, id: string) =>
   cluster.division(id).stateMachine as SlowCounter;
 
-test('the snapshot at a stop has all that was applied, however late', async () => {
+test('the shutdown snapshot includes everything applied, however late', async () => {
   await using cluster = await MiniCluster.start({
     stateMachine: () => new SlowCounter(),
     options: { ...LASTING_LEADER, 'raft.server.snapshot.auto.trigger.enabled': true },
@@ -77,7 +79,7 @@ test('the snapshot at a stop has all that was applied, however late', async () =
   await eventually('it has all writes', () => machineOf(cluster, id).count === 7);
 });
 
-test('a leader that cannot read an old entry for a moment stays, and reads it then', async () => {
+test('a leader survives a transient error reading an old entry, and reads it later', async () => {
   await using cluster = await MiniCluster.start({
     stateMachine: () => new SlowCounter(),
     options: LASTING_LEADER,
@@ -86,7 +88,7 @@ test('a leader that cannot read an old entry for a moment stays, and reads it th
   const lost = cluster.idOf(cluster.followers()[0] ?? assert.fail());
   await cluster.stopServer(lost);
   for (let i = 0; i < 5; i++) await cluster.write(bytes('x'));
-  // What they wrote is in no cache after that.
+  // The restart empties the entry caches.
   for (const id of [...cluster.servers.keys()]) await cluster.restartServer(id);
   const leader = cluster.idOf(await cluster.waitForLeader());
   let failures = 0;
@@ -101,7 +103,7 @@ test('a leader that cannot read an old entry for a moment stays, and reads it th
   assert.equal(cluster.division(leader).lifeCycleState, 'RUNNING');
 });
 
-test('a query that answers anything but bytes costs its caller only', async () => {
+test('a query that returns something other than bytes fails only its caller', async () => {
   class Careless extends SlowCounter {
     override query(message: Uint8Array): Uint8Array {
       const answers = new Map<string, unknown>([
@@ -139,7 +141,7 @@ for (const [what, type, replication] of [
   ['in batches', 'REPLIED_INDEX', ReplicationLevel.MAJORITY],
   ['when all servers have the write', 'COMMIT_INDEX', ReplicationLevel.ALL],
 ] as const) {
-  test(`answers given in one buffer are told apart, told ${what}`, async () => {
+  test(`replies returned in a reused buffer stay distinct, returned ${what}`, async () => {
     class Thrifty extends BaseStateMachine {
       readonly #answer = new Uint8Array(1);
 
@@ -171,7 +173,7 @@ for (const [what, type, replication] of [
   });
 }
 
-test('a group whose start hangs can be removed, and holds up no other', async () => {
+test('a group whose start hangs can be removed, and blocks no other group', async () => {
   const hanging = RaftGroupId.of(new Uint8Array(16).fill(1));
   class Hanging extends SlowCounter {
     readonly #groupId: RaftGroupId;
@@ -200,7 +202,7 @@ test('a group whose start hangs can be removed, and holds up no other', async ()
   await assert.rejects(adding);
 });
 
-test('no read reaches a machine that is paused, or behind what it showed', async () => {
+test('no read reaches a state machine that is paused or behind an earlier read', async () => {
   await using cluster = await MiniCluster.start({
     servers: 1,
     stateMachine: () => new SlowCounter(),

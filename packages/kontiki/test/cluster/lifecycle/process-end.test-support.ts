@@ -1,6 +1,6 @@
 /**
- * A program that starts servers and clients, closes them in the way that its argument names, prints
- * what is open then, and ends by itself if nothing is.
+ * A program that starts servers and clients, closes them in the way that its argument names, and
+ * prints the resources that are still open. It exits by itself if there are none.
  */
 import { readdirSync, readlinkSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -21,10 +21,10 @@ function machineOf(group: MiniCluster, id: string): TestStateMachine {
   return group.division(id).stateMachine as TestStateMachine;
 }
 
-/** What is open for longer stays open. */
+/** A resource that is open for longer counts as leaked. */
 const GONE_MS = 20_000;
 
-/** Requests of many kinds; their ends do not matter here. */
+/** Sends requests of many kinds; their results do not matter here. */
 function requestAll(client: RaftClient): Promise<unknown> {
   const requests: Promise<unknown>[] = [];
   for (let i = 0; i < 20; i++) {
@@ -107,7 +107,7 @@ const WAYS: Readonly<Record<string, () => Promise<unknown>>> = {
     const gate = machineOf(group, 'n0').hold('applyTransaction');
     const ended = requestAll(client);
     await eventually('it applies', () => gate.passes > 0);
-    // By itself: the close of the cluster would let it answer.
+    // Close the server directly, since closing the cluster would release its state machine.
     await group.server('n0').close();
     await group.close();
     await client.close();
@@ -148,7 +148,7 @@ function openThings(): string[] {
       try {
         target = readlinkSync(`/proc/self/fd/${fd}`);
       } catch {
-        // It was the folder's own.
+        // This was the descriptor of the listing itself.
         continue;
       }
       const isOurs = target.includes('kontiki-') || target.startsWith('socket:');
@@ -165,7 +165,7 @@ if (way !== undefined) {
   const before = new Set(openThings());
   await way();
   let open: string[];
-  // What was closed goes with one of the next turns of the event loop.
+  // Closed handles are released within the next few event-loop ticks.
   const untilMs = performance.now() + GONE_MS;
   do {
     await new Promise((resolve) => setImmediate(resolve));
@@ -174,5 +174,5 @@ if (way !== undefined) {
   process.stdout.write(JSON.stringify(open));
 }
 
-/** Names of the ways. */
+/** The names of the shutdown variants. */
 export const WAY_NAMES = Object.keys(WAYS);

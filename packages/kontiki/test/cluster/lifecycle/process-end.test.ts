@@ -6,11 +6,11 @@ import { fileURLToPath } from 'node:url';
 import { WAY_NAMES } from './process-end.test-support.js';
 
 const PROGRAM = fileURLToPath(new URL('./process-end.test-support.js', import.meta.url));
-/** Far longer than any of them takes. */
+/** Far longer than any variant takes. */
 const KILL_AFTER_MS = 120_000;
 
 for (const way of WAY_NAMES) {
-  test(`a process ends by itself when it closes ${way}`, async () => {
+  test(`a process exits by itself after closing ${way}`, async () => {
     const child = spawn(process.execPath, [PROGRAM, way], { stdio: ['ignore', 'pipe', 'pipe'] });
     const timer = setTimeout(() => child.kill('SIGKILL'), KILL_AFTER_MS);
     const ended = new Promise<[number | null, NodeJS.Signals | null]>((resolve) => {

@@ -32,12 +32,12 @@ function ids(peers: readonly { readonly id: string }[] | undefined): string {
   return (peers ?? []).map(({ id }) => id).join();
 }
 
-/** Milliseconds that a message tells. */
+/** Whether an elapsed time in a reply is short. */
 function isShort(elapsedMs: number | undefined): boolean {
   return elapsedMs !== undefined && elapsedMs >= 0 && elapsedMs < 60_000;
 }
 
-/** What each kind of server says of the same group. */
+/** Checks the group info that servers of every role have in common. */
 function checkCommon(cluster: MiniCluster, info: GroupInfoReply, serverId: string): void {
   assert.equal(info.success, true);
   assert.equal(info.serverId, serverId);
@@ -63,7 +63,7 @@ function byId(a: { readonly id: string }, b: { readonly id: string }): number {
   return a.id < b.id ? -1 : 1;
 }
 
-test('group info tells everything of a leader, a follower and a listener', async () => {
+test('group info is complete for a leader, a follower and a listener', async () => {
   await using cluster = await start(LASTING_LEADER);
   const listener = await cluster.startNewServer();
   await using client = clientOf(cluster);
@@ -93,7 +93,7 @@ test('group info tells everything of a leader, a follower and a listener', async
   }
 });
 
-test('a candidate tells how long it has had no leader, not how long it has been one', async () => {
+test('a candidate reports the time without a leader, not its time as candidate', async () => {
   const times = ['min', 'max'].map((end) => `raft.server.rpc.first-election.timeout.${end}`);
   const options = Object.fromEntries(times.map((key) => [key, '500ms']));
   await using cluster = await start(options, 2);
@@ -107,7 +107,7 @@ test('a candidate tells how long it has had no leader, not how long it has been 
   assert.ok(candidateInfo.lastLeaderElapsedMs >= roleElapsedMs + 300, JSON.stringify(role));
 });
 
-test('a snapshot that takes longer than its client waits is taken once', async () => {
+test('a snapshot that outlasts the client timeout is taken only once', async () => {
   let taken = 0;
   await using cluster = await MiniCluster.start({
     servers: 1,
@@ -134,12 +134,12 @@ test('a snapshot that takes longer than its client waits is taken once', async (
   assert.equal(taken, 1);
 });
 
-test('snapshots: by gap, by force, of a server that is named, and told by group info', async () => {
+test('snapshots are taken by gap, by force or on a named server, and appear in group info', async () => {
   await using cluster = await start();
   await using client = clientOf(cluster);
   const { logIndex } = await client.async().send('a');
   await cluster.waitForAgreement();
-  // The gap of the configuration is 1024 entries.
+  // The configured gap is 1024 entries.
   assert.equal((await client.snapshotManagement().create(5000)).logIndex, 0);
   const few = await client.snapshotManagement().create(5000, { creationGap: 1000 });
   assert.equal(few.logIndex, 0);
@@ -198,7 +198,7 @@ test('a server whose elections are paused does not campaign until they are resum
   // The leader that stepped down is the only one that may campaign.
   assert.equal(cluster.idOf(await cluster.waitForLeader()), leader);
   await client.leaderElectionManagement(first).resume();
-  // Nobody could win against the other one if that had more.
+  // A server cannot win an election against one with a longer log.
   await eventually('all logs are the same', () => {
     const logs = cluster.divisions().map(({ logInfo }) => logInfo.lastEntry?.index);
     return new Set(logs).size === 1;

@@ -16,7 +16,7 @@ import {
 const THREE = 'n0 n1 n2';
 const OTHER_HISTORY = /have different histories.*--join/;
 
-/** The identity that all these members come to have. */
+/** Waits until all these members have the same identity, and returns it. */
 async function identityOf(members: readonly LooseServer[]): Promise<string> {
   const all = () => new Set(members.map(({ division }) => division.identity));
   await eventually('all have an identity', () => !all().has(undefined));
@@ -54,7 +54,7 @@ test('a group keeps the identity that it was formed with; a wiped member learns 
   await eventually('n2 has the write', () => again[2]!.applied.includes('a'));
 });
 
-test('a member that began alone and the two that list it refuse each other', async () => {
+test('a member that started alone and the two that list it refuse each other', async () => {
   await using servers = await LooseServers.create();
   const n0 = await servers.start('n0', 'n0');
   await servers.write([n0], 'alone');
@@ -88,7 +88,7 @@ test('a directory of a group with the same ids and addresses changes no term', a
   assert.ok(!n2.applied.includes('own'));
 });
 
-test('an empty member waits for its own peers, not for the first leader that calls', async () => {
+test('an empty member waits for its own peers, not for the first leader to contact it', async () => {
   await using servers = await LooseServers.create();
   const first = await servers.startAll('n0@a0 n1@a1 n2@x', 'n0@a0 n1@a1');
   await servers.write(first, 'first');
@@ -132,7 +132,7 @@ test('a group without an identity gets one from a majority', async () => {
   await identityOf([...two, await servers.start('n2', THREE)]);
 });
 
-test('a minority that knows identities establishes none', async () => {
+test('a minority that supports identities does not establish one', async () => {
   await using servers = await LooseServers.create();
   servers.rewrite = withoutClaims('n1', 'n2');
   const members = await servers.startAll(THREE);

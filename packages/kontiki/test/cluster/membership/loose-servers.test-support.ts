@@ -40,11 +40,11 @@ export interface LooseServer {
 export type Rewrite = (message: Buffer, from: string, to: string) => void;
 
 /**
- * Servers with one group id on a network in memory, each started with the id, the peers and the
- * directory that a test gives it, however wrong these are.
+ * Servers with one group id on an in-memory network, each started with the id, peers and directory
+ * that a test gives it, however wrong these are.
  */
 export class LooseServers implements AsyncDisposable {
-  /** Host names that lead to another host. Like DNS, it affects only new connections. */
+  /** Host names that resolve to another host. Like DNS, this affects only new connections. */
   readonly names = new Map<string, string>();
   rewrite: Rewrite | undefined;
   readonly #runtime = nodeRuntime();
@@ -122,7 +122,7 @@ export class LooseServers implements AsyncDisposable {
     });
   }
 
-  /** Rejects with the exception of the reply, too. */
+  /** Also rejects if the reply holds an exception. */
   async setPeers(members: readonly LooseServer[], peers: string): Promise<void> {
     const { server } = await this.leaderOf(members);
     const operation: AdminOperation = {

@@ -12,7 +12,7 @@ import { MiniCluster } from '#src/testing/mini-cluster.js';
 import { bytes, RecordingStateMachine } from '#src/testing/recording-state-machine.js';
 import { TestStateMachine } from '#src/testing/test-state-machine.js';
 
-/** Remembers the configurations that it was told of. */
+/** Records the configurations that it is notified of. */
 class WatchingStateMachine extends RecordingStateMachine {
   readonly configurations: RaftConfiguration[] = [];
 
@@ -43,7 +43,7 @@ async function startNewServers(cluster: MiniCluster, count: number): Promise<Raf
   return peers;
 }
 
-/** The present leader, and the peers that follow it. */
+/** The current leader and its followers. */
 async function rolesOf(cluster: MiniCluster): Promise<[RaftPeer, RaftPeer[]]> {
   const id = cluster.idOf(await cluster.waitForLeader());
   const leader = cluster.peers.find((peer) => peer.id === id) as RaftPeer;
@@ -96,7 +96,7 @@ for (const leaderGoes of [false, true]) {
   });
 }
 
-test('each server hears of the same configurations, in the order of the log', async () => {
+test('each server is notified of the same configurations, in log order', async () => {
   await using cluster = await start(3);
   await using client = clientOf(cluster);
   await write(client, 20);
@@ -127,7 +127,7 @@ test('each server hears of the same configurations, in the order of the log', as
       return first.length >= 5 && areSame && [first];
     },
   );
-  // First entry of each office; old and new together and new alone, twice.
+  // Each leader's no-op entry, plus a joint and a new configuration for each of two changes.
   const offices = Math.max(...left.map((peer) => cluster.division(peer.id).currentTerm));
   assert.ok(all.length <= 4 + offices, String(all));
 });
@@ -136,7 +136,7 @@ for (const [servers, count] of [
   [1, 1],
   [3, 2],
 ] as const) {
-  test(`${count} of ${servers + count} servers restart while they are brought up`, async () => {
+  test(`${count} of ${servers + count} servers restart while they are staged`, async () => {
     await using cluster = await start(servers);
     await using client = clientOf(cluster);
     const texts = await write(client, 20);
@@ -188,13 +188,13 @@ test('a change of priorities survives a restart of all servers', async () => {
   await eventually('the highest one leads', () => cluster.division('n2').isLeaderReady);
 });
 
-test('a leader that is not ready says so, and is asked again (L-2, L-3)', async () => {
+test('a leader that is not ready reports it, and the client retries (L-2, L-3)', async () => {
   const machines: TestStateMachine[] = [];
   await using cluster = await MiniCluster.start({
     servers: 1,
     stateMachine: () => {
       const machine = new TestStateMachine({ data: true });
-      // What the log holds is applied anew after a restart, and that takes a while then.
+      // Make the replay of the log after the restart slow.
       if (machines.length > 0) machine.gate('applyTransaction').close();
       machines.push(machine);
       return machine;

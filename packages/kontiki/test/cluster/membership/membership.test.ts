@@ -57,7 +57,7 @@ function applied(cluster: MiniCluster, id: string): readonly string[] {
   return (cluster.division(id).stateMachine as RecordingStateMachine).applied;
 }
 
-/** Sends a request until it is answered with success. */
+/** Retries a request until it succeeds. */
 async function retried(cluster: MiniCluster, request: RaftClientRequest): Promise<void> {
   const untilMs = performance.now() + WAIT_MS;
   for (;;) {
@@ -70,7 +70,7 @@ async function retried(cluster: MiniCluster, request: RaftClientRequest): Promis
   }
 }
 
-/** Writes one after the other until it is told to stop; every one must be acknowledged. */
+/** Writes sequentially until stopped. Every write must be acknowledged. */
 function load(cluster: MiniCluster): { stop(): Promise<string[]> } {
   const acknowledged: string[] = [];
   let stopped = false;
@@ -143,7 +143,7 @@ test('H-6: a new listener runs, is promoted, and a voter is demoted', async () =
   await cluster.waitForAgreement();
 });
 
-test('H-6: a leader that becomes a listener hands over', async () => {
+test('H-6: a leader that becomes a listener transfers leadership', async () => {
   await using cluster = await start(3);
   const leader = await cluster.waitForLeader();
   const id = cluster.idOf(leader);
@@ -154,7 +154,7 @@ test('H-6: a leader that becomes a listener hands over', async () => {
   await cluster.waitForAgreement();
 });
 
-test('a removed leader closes its division, and the server goes on', async () => {
+test('a removed leader closes its division, and the server keeps running', async () => {
   await using cluster = await start(3);
   const leader = await cluster.waitForLeader();
   const id = cluster.idOf(leader);
@@ -198,7 +198,7 @@ test('COMPARE_AND_SET changes only what the caller has seen', async () => {
   await cluster.members.waitFor(['n0', 'n1']);
 });
 
-test('a new peer that is dead fails the change; another change is refused meanwhile', async () => {
+test('a dead new peer fails the change, and a concurrent change is refused', async () => {
   await using cluster = await start(3);
   const dead = createPeer({ id: 'dead', address: 'dead:1' });
   const leader = cluster.idOf(await cluster.waitForLeader());
@@ -210,7 +210,7 @@ test('a new peer that is dead fails the change; another change is refused meanwh
   await change(cluster, cluster.peers.slice(0, 2));
 });
 
-test('a member that moves is reached at its new address; no other one restarts', async () => {
+test('a moved member is reached at its new address without restarting the others', async () => {
   await using cluster = await start(3);
   await cluster.write(bytes('a'));
   const [{ id }] = await followerOf(cluster);
@@ -221,7 +221,7 @@ test('a member that moves is reached at its new address; no other one restarts',
   await change(cluster, members);
   await cluster.waitForAgreement();
   assert.deepEqual(applied(cluster, id), ['a', 'b']);
-  // It can lead: the others find it, too.
+  // The server can become leader, which shows that the others reach it too.
   await cluster.enforceLeader(id);
   assert.equal((await cluster.write(bytes('c'))).success, true);
   await cluster.waitForAgreement();
@@ -239,7 +239,7 @@ test('a client finds the members when all have moved, one after the other', asyn
     const moved = await cluster.moveServer(id);
     members = members.map((peer) => (peer.id === id ? moved : peer));
     await change(cluster, members);
-    // It looks now and then where the members are.
+    // The client refreshes the members' addresses periodically.
     aheadMs += 1_000;
   }
   for (const api of [client.io(), client.async()]) {
@@ -247,7 +247,7 @@ test('a client finds the members when all have moved, one after the other', asyn
   }
 });
 
-test('the same members again are no change', async () => {
+test('setting the same members again changes nothing', async () => {
   await using cluster = await start(3, LASTING_LEADER);
   const leader = await cluster.waitForLeader();
   const before = leader.configuration;
@@ -255,7 +255,7 @@ test('the same members again are no change', async () => {
   assert.equal(leader.configuration, before);
 });
 
-test('leadership goes to the target; its refusals are told', async () => {
+test('leadership is transferred to the target, and refusals are reported', async () => {
   await using cluster = await start(3, LASTING_LEADER);
   await cluster.write(bytes('a'));
   const [target] = await followerOf(cluster);
@@ -300,7 +300,7 @@ test('a voter of higher priority takes over, under load (P-2, H-5)', async () =>
   assert.deepEqual(applied(cluster, peer.id), acknowledged);
 });
 
-test('H-12: while its elections are paused it does not take over', async () => {
+test('H-12: a voter of higher priority does not take over while its elections are paused', async () => {
   await using cluster = await start(3, LASTING_LEADER);
   const [peer, division] = await followerOf(cluster);
   await cluster.admin(peer.id, { kind: 'electionPause' });
@@ -311,7 +311,7 @@ test('H-12: while its elections are paused it does not take over', async () => {
     refusals++;
   });
   await change(cluster, peers);
-  // The leader asks, is refused, and takes writes again.
+  // The leader attempts a transfer, is refused, and accepts writes again.
   await eventually('it is refused', () => refusals > 0);
   await retried(cluster, cluster.request(bytes('a')));
   assert.equal(leader.isLeader, true);
@@ -320,7 +320,7 @@ test('H-12: while its elections are paused it does not take over', async () => {
   await eventually('it leads', () => division.isLeaderReady);
 });
 
-test('an admin request for a group that is not here is refused', async () => {
+test('an admin request for an unknown group is refused', async () => {
   await using cluster = await start(1);
   const stranger = await cluster.startNewServer();
   const server = cluster.server(stranger.id);
@@ -331,7 +331,7 @@ test('an admin request for a group that is not here is refused', async () => {
   await assert.rejects(cluster.admin(stranger.id, changeOf(cluster.peers)), GroupMismatchException);
 });
 
-test('nobody becomes a member with an address that nothing can have', async () => {
+test('a peer with an invalid address cannot become a member', async () => {
   await using cluster = await MiniCluster.start({
     rpc: 'grpc',
     stateMachine: () => new RecordingStateMachine(),

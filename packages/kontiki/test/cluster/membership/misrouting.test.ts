@@ -6,7 +6,7 @@ import { type LooseServer, LooseServers, type Rewrite } from './loose-servers.te
 const FIVE = 'n0 n1 n2 n3 n4';
 const MISROUTED = /the address of n2 leads to the server n1/;
 
-/** Makes n1 answer what was meant for n2 under its own id, as a Ratis server does. */
+/** Makes n1 reply under its own id to requests meant for n2, as a Ratis server does. */
 const answerAsRatis: Rewrite = (message, _from, to) => {
   const at = message.indexOf('\x12\x02n2');
   if (to === 'n1' && at >= 0 && at < 8) message.write('n1', at + 2);
@@ -25,7 +25,7 @@ for (const [kind, rewrite] of [
     const [n0, n1] = await servers.startAll(FIVE, 'n0 n1');
     await eventually('n0 notices', () => linesOf(n0!).length > 0);
     if (rewrite === undefined) assert.match(linesOf(n1!).join(), /refused a request of n[01]/);
-    // Both have needed a third pre-vote to raise the term.
+    // Both would have needed a third pre-vote to raise the term.
     assert.deepEqual([n0!.division.currentTerm, n1!.division.currentTerm], [0, 0]);
   });
 
@@ -60,6 +60,6 @@ test('two peers with one address are refused, in a new group and in a change', a
   const n0 = await servers.start('n0@a', 'n0@a');
   await assert.rejects(servers.setPeers([n0], 'n0@a n1@a'), shared);
   await n0.server.close();
-  // What is stored opens, whatever the list says.
+  // A stored group opens regardless of the peer list.
   await servers.write([await servers.start('n0@a', 'n0@a n1@a')], 'a');
 });

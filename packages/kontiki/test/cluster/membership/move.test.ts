@@ -47,7 +47,7 @@ async function run(folder: string, peers: string, ids = IDS) {
   };
 }
 
-test('a group names new addresses at start, and works at them after a move', async (t) => {
+test('a group warns of changed addresses at start, and uses them after a move', async (t) => {
   const folder = await temporaryFolder(t);
   const ports = await findFreePorts(6);
   const peersFrom = (first: number) => IDS.map((id, i) => `${id}:127.0.0.1:${ports[first + i]}`);
@@ -65,7 +65,7 @@ test('a group names new addresses at start, and works at them after a move', asy
   const planned = await move('n0');
   assert.match(planned.out, new RegExp(`^n1 moves from .*:${ports[1]} to .*:${ports[4]}$`, 'm'));
   assert.match(planned.err, /nothing was changed/);
-  // The directory of n2 is missed.
+  // Leave out the directory of n2.
   for (const id of ['n0', 'n1']) assert.equal((await move(id, '--yes')).code, 0);
   {
     await using group = await run(folder, after);

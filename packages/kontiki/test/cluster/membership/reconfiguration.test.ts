@@ -12,7 +12,7 @@ function changed(properties: RaftProperties, name: string, value: string): RaftP
   return properties.copy().setRaw(name, value);
 }
 
-test('a server takes new limits and triggers while it runs (spec: config 11)', async () => {
+test('a running server applies new limits and triggers (spec: config 11)', async () => {
   const stateMachine = () => new TestStateMachine();
   const options = { 'raft.server.snapshot.auto.trigger.enabled': false };
   await using cluster = await MiniCluster.start({ servers: 1, stateMachine, options });
@@ -73,7 +73,7 @@ test('one reconfiguration runs at a time, and none after the shutdown', async ()
   assert.throws(() => task.start(), /stopped/);
 });
 
-test('a configuration that cannot be loaded is not in the way of the next one', async () => {
+test('a configuration that fails to load does not block the next one', async () => {
   const stateMachine = () => new RecordingStateMachine();
   await using cluster = await MiniCluster.start({ servers: 1, stateMachine });
   const { reconfiguration, properties } = cluster.server('n0');

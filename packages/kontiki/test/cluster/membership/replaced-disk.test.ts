@@ -8,7 +8,7 @@ import { TestStateMachine } from '#src/testing/test-state-machine.js';
 
 const WRITES = 20;
 
-test('disks that are replaced in turn are filled again, though nobody writes', async () => {
+test('disks replaced one by one are refilled even without new writes', async () => {
   await using cluster = await MiniCluster.start({ stateMachine: () => new TestStateMachine() });
   await writeTexts(cluster, 0, WRITES);
   const leader = cluster.idOf(await cluster.waitForLeader());

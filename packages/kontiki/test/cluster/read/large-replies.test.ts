@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { StateMachineException } from '#src/protocol/exceptions.js';
 import { clientOf, failureOf, startCluster } from '../client/client-errors.test-support.js';
 
-test('an answer beyond the size of messages fails its request, and no other', async () => {
+test('a reply above the message size limit fails only its own request', async () => {
   await using cluster = await startCluster({
     options: {
       'raft.server.log.appender.buffer.byte-limit': '1MB',

@@ -16,14 +16,14 @@ const READ_AFTER_WRITE: RequestType = {
   dummy: false,
 };
 
-/** Followers hear nothing for 17 seconds unless something is to be told. */
+/** Followers get no heartbeat for 17 seconds unless there is something to send. */
 const QUIET: RaftOptions = {
   ...LASTING_LEADER,
   'raft.server.rpc.timeout.min': 40_000,
   'raft.server.rpc.timeout.max': 41_000,
   'raft.server.log.log-metadata.enabled': false,
 };
-/** Less than a heartbeat of a quiet group takes to come, more than a busy machine needs. */
+/** Shorter than the heartbeat interval of a quiet group, but long enough for a busy machine. */
 const SOON_MS = 15_000;
 const ATTEMPTS_MAX = 20;
 
@@ -83,7 +83,7 @@ test('a read at a follower does not wait for the next heartbeat (RATIS-2392)', a
   }
 });
 
-test('followers of a quiet group learn soon what is committed', async () => {
+test('followers of a quiet group learn the commit index promptly', async () => {
   await using cluster = await start(QUIET);
   await cluster.waitForLeader();
   await cluster.write(bytes('a'));
@@ -91,7 +91,7 @@ test('followers of a quiet group learn soon what is committed', async () => {
 });
 
 for (const type of ['COMMIT_INDEX', 'APPLIED_INDEX', 'REPLIED_INDEX'] as const) {
-  test(`H-28: ALL_COMMITTED of an entry that is no write is reached: ${type}`, async () => {
+  test(`H-28: an entry that is not a write reaches ALL_COMMITTED: ${type}`, async () => {
     await using cluster = await start({ ...QUIET, 'raft.server.read.read-index.type': type });
     const leader = await cluster.waitForLeader();
     const index = leader.commitIndex;
@@ -103,7 +103,7 @@ for (const type of ['COMMIT_INDEX', 'APPLIED_INDEX', 'REPLIED_INDEX'] as const) 
   });
 }
 
-test('REPLIED_INDEX: later reads show what one at the leader showed', async () => {
+test('REPLIED_INDEX: later reads see what a read at the leader saw', async () => {
   await using cluster = await start({
     ...QUIET,
     'raft.server.read.read-index.type': 'REPLIED_INDEX',
@@ -112,7 +112,7 @@ test('REPLIED_INDEX: later reads show what one at the leader showed', async () =
   const leader = await cluster.waitForLeader();
   const follower = cluster.peers.find(({ id }) => id !== cluster.idOf(leader))?.id;
   const { applied } = leader.stateMachine as SlowStart;
-  // A machine that is so busy that the reply is out before it can be looked at proves nothing.
+  // Repeat if a busy machine sent the reply before the test could observe it held.
   for (let attempt = 1, isHeld = false; !isHeld; attempt++) {
     assert.ok(attempt <= ATTEMPTS_MAX, 'no reply is held');
     let isReplied = false;
@@ -142,7 +142,7 @@ test('a read after a write of the same client waits for it at every member', asy
   }
 });
 
-test('a read after a write that was tried again waits for it, too', async () => {
+test('a read after a retried write also waits for it', async () => {
   await using cluster = await start(LASTING_LEADER);
   const leader = await cluster.waitForLeader();
   const write = cluster.request(bytes('slow'));
@@ -152,7 +152,7 @@ test('a read after a write that was tried again waits for it, too', async () => 
   for (const reply of await Promise.all(writing)) assert.equal(text(reply.message), '1');
 });
 
-test('a read after writes that were cut off the log of their leader waits for none', async () => {
+test('a read does not wait for writes that were truncated from the log of their leader', async () => {
   await using cluster = await MiniCluster.start({
     stateMachine: () => new SlowStart(),
     priority: (id) => (id === 'n0' ? 1 : 0),

@@ -36,7 +36,7 @@ async function rolesOf(cluster: MiniCluster): Promise<[leader: string, followers
   return [leader, cluster.peers.map(({ id }) => id).filter((id) => id !== leader)];
 }
 
-/** Leaves a server without anybody to elect it. */
+/** Leaves a server without a quorum. */
 async function loseMajority(cluster: MiniCluster, id: string): Promise<void> {
   for (const peer of cluster.peers) if (peer.id !== id) await cluster.stopServer(peer.id);
 }
@@ -74,7 +74,7 @@ for (const option of ['DEFAULT', 'LINEARIZABLE']) {
   });
 }
 
-test('a server that has heard of nobody since its start names the members', async () => {
+test('a server that has had no contact since its start suggests the members', async () => {
   await using cluster = await start({ 'raft.server.read.option': 'LINEARIZABLE' });
   await cluster.write(bytes('a'));
   await loseMajority(cluster, 'n0');
@@ -97,7 +97,7 @@ for (const index of ['COMMIT_INDEX', 'APPLIED_INDEX', 'REPLIED_INDEX']) {
     };
     const title = `${index}, ${lease ? 'with' : 'without'} leases`;
 
-    test(`followers read what was written and answered (${title})`, async () => {
+    test(`followers read acknowledged writes (${title})`, async () => {
       await using cluster = await start(options);
       await using client = clientOf(cluster);
       const [leader, followers] = await rolesOf(cluster);
@@ -113,7 +113,7 @@ for (const index of ['COMMIT_INDEX', 'APPLIED_INDEX', 'REPLIED_INDEX']) {
       await Promise.all(reads);
     });
 
-    test(`a client reads its own writes, answered or not (${title})`, async () => {
+    test(`a client reads its own writes, acknowledged or not (${title})`, async () => {
       await using cluster = await start(options);
       await using client = clientOf(cluster);
       const read = async (written: number): Promise<void> => {
@@ -156,13 +156,14 @@ for (const index of ['COMMIT_INDEX', 'APPLIED_INDEX', 'REPLIED_INDEX']) {
   }
 }
 
-test('H-4: a linearizable read waits for a write under way, a stale read does not', async () => {
+test('H-4: a linearizable read waits for a write in flight, a stale read does not', async () => {
   await using cluster = await start(LASTING_LEADER);
   await using client = clientOf(cluster);
   await client.async().send(bytes('a'));
   const [leader] = await rolesOf(cluster);
   const machine = machineOf(cluster, leader);
-  // Its state is changed at once here, so that both reads see two: what counts is who waits.
+  // This state machine changes its state at once, so both reads see two; the test is which one
+  // waits.
   machine.gate('applyTransaction').close();
   const write = client.async().send(bytes('b'));
   await eventually('it is being applied', () => machine.applied.length === 2);
@@ -204,7 +205,7 @@ test('a stale read waits until the asynchronous apply of its minIndex has finish
   assert.match(String(early), new RegExp(`index ${minIndex} was not applied in time`));
 });
 
-test('a read that waits too long for what it must see fails', async () => {
+test('a read times out while waiting for its read index', async () => {
   await using cluster = await start({ ...LASTING_LEADER, 'raft.server.read.timeout': '200ms' });
   await using client = clientOf(cluster, { retryPolicy: NO_RETRY });
   await cluster.waitForLeader();
@@ -220,7 +221,7 @@ test('a read that waits too long for what it must see fails', async () => {
   assert.equal((await write).success, true);
 });
 
-/** Fetches snapshots for as long as the test wants. */
+/** Fetches snapshots under the test's control. */
 class FetchingStateMachine extends TestStateMachine {
   fetched: (() => void) | undefined;
 
@@ -231,7 +232,7 @@ class FetchingStateMachine extends TestStateMachine {
   }
 }
 
-/** What the leader sends while it believes that the follower needs a snapshot. */
+/** Sends the notification that a leader sends when a follower needs a snapshot. */
 function notify(cluster: MiniCluster, leader: string, follower: Division, index: number) {
   const request: InstallSnapshotRequest = {
     requestorId: leader,
@@ -250,7 +251,7 @@ function notify(cluster: MiniCluster, leader: string, follower: Division, index:
   });
 }
 
-test('while a follower fetches a snapshot its reads fail, also those that wait', async () => {
+test('while a follower fetches a snapshot its reads fail, including pending ones', async () => {
   await using cluster = await MiniCluster.start({
     stateMachine: () => new FetchingStateMachine({ data: true }),
     options: { ...LASTING_LEADER, 'raft.server.log.appender.install.snapshot.enabled': false },
@@ -271,7 +272,7 @@ test('while a follower fetches a snapshot its reads fail, also those that wait',
   );
   await eventually('it waits', () => follower.appliedIndex < follower.commitIndex);
   const result = async () => (await notify(cluster, leader, follower, 1000)).result;
-  // The read asks the leader first; whether it waits already or is new then, it fails.
+  // The read contacts the leader first. It fails whether it is already pending or arrives later.
   assert.equal(await result(), InstallSnapshotResult.IN_PROGRESS);
   await waiting;
   await assert.rejects(reader.io().sendReadOnly(count, { serverId: id }), failed);

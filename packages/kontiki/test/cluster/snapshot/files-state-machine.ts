@@ -8,14 +8,14 @@ import { RecordingStateMachine } from '#src/testing/recording-state-machine.js';
 const NAME = /^state\.(\d+)_(\d+)$/;
 
 /**
- * A state machine for tests whose snapshots are several files in a folder of their own: one with
- * the texts, one that is large, and an empty one. None has a digest.
+ * A test state machine whose snapshots are directories of three files: the strings, a large file
+ * and an empty one. None has a digest.
  */
 export class FilesStateMachine extends RecordingStateMachine {
   /** Size of the large file. */
   static readonly LARGE_BYTES = 100_000;
   readonly calls: string[] = [];
-  /** Where its snapshots are. */
+  /** The directory of the snapshots. */
   directory = '';
   #latest: SnapshotInfo | undefined;
 

@@ -54,7 +54,7 @@ test('a follower killed at any step of an installation comes back and catches up
     await writeTexts(cluster, count, count + 40);
     count += 40;
     await cluster.waitForAgreement();
-    // Whoever leads then has to send a snapshot.
+    // Any leader must then send a snapshot.
     for (const id of cluster.servers.keys()) await snapshotAndPurge(cluster, id, reached);
   }
 });

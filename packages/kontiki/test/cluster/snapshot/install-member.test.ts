@@ -29,7 +29,7 @@ async function purgedGroup(options: RaftOptions = {}): Promise<MiniCluster> {
   return cluster;
 }
 
-test('a new member and a new listener are brought up by snapshot', async () => {
+test('a new member and a new listener catch up by snapshot', async () => {
   await using cluster = await purgedGroup();
   const member = await cluster.startNewServer();
   const listener = await cluster.startNewServer();

@@ -29,7 +29,7 @@ const TERM = 50;
 const CONTENT = bytes('a,b,c');
 const DIGEST = new Uint8Array(createHash('md5').update(CONTENT).digest());
 
-/** Takes its time to load a snapshot, and has no answers before it is done. */
+/** Loads snapshots slowly, and serves no queries until it is done. */
 class SlowStateMachine extends SavingStateMachine {
   readonly loading = new Gate();
   isWhole = true;
@@ -51,7 +51,7 @@ class SlowStateMachine extends SavingStateMachine {
   }
 }
 
-/** The last server of a cluster: it hears from nobody but the test, which plays its leader n1. */
+/** The last server of a cluster, contacted only by the test, which acts as its leader n1. */
 async function lonelyFollower(
   t: TestContext,
   options = {},
@@ -80,7 +80,7 @@ function ask(division: Division, request: InstallSnapshotRequest): Promise<Insta
   });
 }
 
-/** Entries of the leader that the test plays. */
+/** Sends entries as the leader. */
 function append(
   division: Division,
   entries: LogEntry[],
@@ -121,7 +121,7 @@ function request(
   };
 }
 
-/** One byte of the file a piece. */
+/** Each chunk holds one byte of the file. */
 function piece(requestIndex: number, requestId = 'r1', snapshotIndex = 30): SnapshotChunk {
   const done = requestIndex === CONTENT.length - 1;
   return {
@@ -153,7 +153,7 @@ async function sendAll(cluster: MiniCluster, division: Division, requestId: stri
   return answers;
 }
 
-test('pieces in order are answered one by one, and the last one installs', async (t) => {
+test('chunks in order are acknowledged one by one, and the last one installs', async (t) => {
   const [cluster, division] = await lonelyFollower(t);
   const answers = await sendAll(cluster, division, 'r1');
   answers.forEach((answer, i) => {
@@ -164,7 +164,7 @@ test('pieces in order are answered one by one, and the last one installs', async
   assert.deepEqual((division.stateMachine as SavingStateMachine).applied, ['a', 'b', 'c']);
   assert.equal(division.appliedIndex, 30);
   assert.equal(division.commitIndex, 30);
-  // The term of the reply is the one before the leader's was taken over.
+  // The reply has the follower's term from before it adopted the leader's.
   assert.equal(answers[0]?.term, 0);
   const again = await sendAll(cluster, division, 'r2');
   for (const answer of again) {
@@ -172,7 +172,7 @@ test('pieces in order are answered one by one, and the last one installs', async
   }
 });
 
-test('a piece out of order ends the transfer, and the next one starts over', async (t) => {
+test('a chunk out of order ends the transfer, and the next transfer starts over', async (t) => {
   const [cluster, division] = await lonelyFollower(t);
   await ask(division, request(cluster, piece(0)));
   await assert.rejects(ask(division, request(cluster, piece(2))), { code: 'RAFT_IO' });
@@ -184,7 +184,7 @@ test('a piece out of order ends the transfer, and the next one starts over', asy
   assert.equal(division.appliedIndex, 30);
 });
 
-test('H-24: pieces of an older transfer or term do not mix with the present one', async (t) => {
+test('H-24: chunks of an older transfer or term do not mix with the current one', async (t) => {
   const [cluster, division] = await lonelyFollower(t);
   const { SNAPSHOT_EXPIRED, SUCCESS } = InstallSnapshotResult;
   await ask(division, request(cluster, piece(0, 'old')));
@@ -200,7 +200,7 @@ test('H-24: pieces of an older transfer or term do not mix with the present one'
   }
 });
 
-test('H-10: the configuration of a deposed leader is not taken over', async (t) => {
+test('H-10: the configuration of a deposed leader is not adopted', async (t) => {
   const [cluster, division] = await lonelyFollower(t);
   const { peers } = cluster;
   const cur = { voters: peers.slice(0, 2), listeners: [] };
@@ -217,7 +217,7 @@ test('H-10: the configuration of a deposed leader is not taken over', async (t) 
   assert.deepEqual(cluster.division('n0').configuration?.index, 25);
 });
 
-test('CONF_MISMATCH answers the other mode; and asked by none, what is taken here', async (t) => {
+test('the other mode gets CONF_MISMATCH, and a request without a mode gets the local one', async (t) => {
   const [cluster, division] = await lonelyFollower(t);
   const notice = { kind: 'notification', firstAvailable: { term: 1, index: 5 } } as const;
   for (const body of [notice, undefined]) {
@@ -232,7 +232,7 @@ test('CONF_MISMATCH answers the other mode; and asked by none, what is taken her
   }
 });
 
-test('request ids and file names that lead elsewhere are refused', async (t) => {
+test('request ids and file names that escape the directory are refused', async (t) => {
   const [cluster, division] = await lonelyFollower(t);
   await assert.rejects(ask(division, request(cluster, piece(0, '../x'))), { code: 'RAFT_IO' });
   const fileChunks = piece(0).fileChunks.map((one) => ({ ...one, filename: 'sm/../../x' }));
@@ -243,7 +243,7 @@ test('request ids and file names that lead elsewhere are refused', async (t) => 
 
 const NOTIFIED = { 'raft.server.log.appender.install.snapshot.enabled': false };
 
-test('a state machine that knows of no snapshot to fetch says so', async (t) => {
+test('a state machine with no snapshot to fetch reports that', async (t) => {
   const [cluster, division] = await lonelyFollower(t, NOTIFIED);
   const notice = (index: number) =>
     ask(division, request(cluster, { kind: 'notification', firstAvailable: { term: 1, index } }));
@@ -252,7 +252,7 @@ test('a state machine that knows of no snapshot to fetch says so', async (t) => 
   assert.deepEqual(answer.body, { kind: 'snapshotIndex', snapshotIndex: 0 });
 });
 
-test('whatever a state machine answers, it is told of the next snapshot', async (t) => {
+test('a state machine is notified of the next snapshot, whatever it returned before', async (t) => {
   class Careless extends SavingStateMachine {
     readonly answers: unknown[] = [null, 'none', { index: 5 }, undefined];
 
@@ -271,7 +271,7 @@ test('whatever a state machine answers, it is told of the next snapshot', async 
   assert.equal(division.failure, undefined);
 });
 
-test('a follower that loads what it has fetched says so to a leader that asks', async (t) => {
+test('a follower that is loading a fetched snapshot reports that to the leader', async (t) => {
   class Fetching extends SlowStateMachine {
     async notifyInstallSnapshotFromLeader(): Promise<TermIndex> {
       const termIndex = { term: TERM, index: 20 };
@@ -295,7 +295,7 @@ test('a follower that loads what it has fetched says so to a leader that asks', 
   assert.deepEqual(machine.applied, ['a', 'b', 'c']);
 });
 
-test('a division that closes during a transfer answers, and removes the files', async (t) => {
+test('a division that closes during a transfer replies and removes the files', async (t) => {
   const [cluster, division] = await lonelyFollower(t);
   await ask(division, request(cluster, piece(0)));
   const root = division.storageDirectory ?? '';
@@ -308,7 +308,7 @@ test('a division that closes during a transfer answers, and removes the files', 
   await assert.rejects(ask(division, request(cluster, piece(2))), /not ready|state|NEW|CLOS/);
 });
 
-test('a read while a snapshot is put in place sees the state of the snapshot', async (t) => {
+test('a read during an installation sees the state of the snapshot', async (t) => {
   const [cluster, division] = await lonelyFollower(t, {}, () => new SlowStateMachine());
   const machine = division.stateMachine as SlowStateMachine;
   const installed = sendAll(cluster, division, 'r1');
@@ -323,7 +323,7 @@ test('a read while a snapshot is put in place sees the state of the snapshot', a
   assert.equal((await installed).at(-1)?.result, InstallSnapshotResult.SUCCESS);
 });
 
-test('a follower that loads a snapshot says so before another one is sent', async (t) => {
+test('a follower that is loading a snapshot reports that before another one is sent', async (t) => {
   const [cluster, division] = await lonelyFollower(t, {}, () => new SlowStateMachine());
   const machine = division.stateMachine as SlowStateMachine;
   const installed = sendAll(cluster, division, 'r1');
@@ -336,12 +336,12 @@ test('a follower that loads a snapshot says so before another one is sent', asyn
   assert.equal(after.result, InstallSnapshotResult.CONF_MISMATCH);
 });
 
-test('the members of a snapshot are there after a restart, whatever the log had', async (t) => {
+test('the configuration of a snapshot survives a restart, whatever the log had', async (t) => {
   const [cluster, division] = await lonelyFollower(t);
   const three = createConfiguration({ voters: cluster.peers, listeners: [] }, undefined, 0);
   const cur = { voters: cluster.peers.slice(0, 2), listeners: [] };
   const two = createConfiguration(cur, undefined, 1);
-  // It has the change, and has not heard that it is committed.
+  // The follower has the change but does not know that it is committed.
   const entries = [three, two].map((one) => createConfigurationEntry(TERM, one));
   await append(division, entries, 0);
   const fields = { lastConfiguration: two };
@@ -354,7 +354,7 @@ test('the members of a snapshot are there after a restart, whatever the log had'
   assert.deepEqual([configuration?.index, configuration?.cur.voters.length], [1, 2]);
 });
 
-test('what came of a snapshot is removed once the log has brought more', async (t) => {
+test('a partial snapshot is removed once the log has passed it', async (t) => {
   const [cluster, division] = await lonelyFollower(t);
   const sides = { voters: cluster.peers, listeners: [] };
   await ask(division, request(cluster, piece(0, 'r1', 2)));
@@ -371,14 +371,14 @@ test('what came of a snapshot is removed once the log has brought more', async (
     await next();
     return readdirSync(temporary).length === 0;
   });
-  // The leader goes on sending, and is to hear that this is no failure.
+  // The leader keeps sending chunks, and must not get a failure.
   const { result } = await ask(division, request(cluster, piece(1, 'r1', 2)));
   assert.equal(result, InstallSnapshotResult.ALREADY_INSTALLED);
 });
 
 for (const isComplete of [false, true]) {
   const what = isComplete ? 'a snapshot' : 'a part of a snapshot';
-  test(`members that came with ${what}, and were lost, do not come back`, async (t) => {
+  test(`a configuration that came with ${what} and was lost does not come back`, async (t) => {
     const [cluster, division] = await lonelyFollower(t);
     const [first, second, third] = cluster.peers;
     assert.ok(first !== undefined && second !== undefined && third !== undefined);
@@ -391,12 +391,12 @@ for (const isComplete of [false, true]) {
       await ask(division, request(cluster, piece(i), { lastConfiguration: others }));
     }
     assert.equal(division.configuration?.index, 35);
-    // The next leader never had that change: it has something else there.
+    // The next leader never had that change, and has a different entry at its index.
     const previous = isComplete ? { term: 4, index: 30 } : { term: TERM, index: 0 };
     const entry = createConfigurationEntry(TERM + 1, all(previous.index + 1));
     await append(division, [entry], 0, { leaderTerm: TERM + 1, previous });
     assert.equal(division.configuration?.cur.voters.length, 3);
-    // Nor has the one after it, and nothing in the log speaks against them any more.
+    // Nor has the leader after it, and nothing in the log contradicts that configuration any more.
     const write = createStateMachineEntry({
       term: TERM + 2,
       index: previous.index + 1,

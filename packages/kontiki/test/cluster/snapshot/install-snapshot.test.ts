@@ -24,7 +24,7 @@ import { FilesStateMachine } from './files-state-machine.js';
 
 for (const wipe of [false, true]) {
   const what = wipe ? 'an empty' : 'a lagging';
-  test(`${what} follower is brought up by a snapshot of several files, in chunks`, async () => {
+  test(`${what} follower catches up by a snapshot of several files, in chunks`, async () => {
     await using cluster = await MiniCluster.start({
       stateMachine: () => new FilesStateMachine(),
       options: { ...PURGING, ...LASTING_LEADER },
@@ -39,7 +39,7 @@ for (const wipe of [false, true]) {
     const root = cluster.division(follower).storageDirectory ?? '';
     assert.deepEqual(await readdir(join(root, 'tmp')).catch(() => []), []);
     assert.equal((await readdir(root)).includes('sm.replaced'), false);
-    // What was installed is there after a restart, too.
+    // The installed snapshot survives a restart.
     await cluster.restartServer(follower);
     await cluster.waitForAgreement();
     assert.deepEqual(machineOf(cluster, follower).applied, textsUpTo(120));
@@ -72,13 +72,13 @@ test('a file whose MD5 differs is refused and kept aside; the leader makes anoth
     return temporaryFiles(cluster, follower).some((name) => /\.corrupt\d{8}-/.test(name));
   });
   assert.equal(cluster.division(follower).failure, undefined);
-  // Nobody writes, and no snapshot is due.
+  // There are no writes, and no snapshot is due.
   await cluster.waitForAgreement();
   assert.deepEqual(machineOf(cluster, follower).applied, textsUpTo(100));
   assert.equal(temporaryFiles(cluster, follower).filter((one) => one.endsWith('.md5')).length, 0);
 });
 
-test('a transfer that is cut off starts over, and leaves nothing behind', async () => {
+test('an interrupted transfer starts over and leaves nothing behind', async () => {
   await using cluster = await MiniCluster.start({
     stateMachine: () => new FilesStateMachine(),
     options: {
@@ -105,7 +105,7 @@ test('a transfer that is cut off starts over, and leaves nothing behind', async 
   assert.deepEqual(temporaryFiles(cluster, follower), []);
 });
 
-test('writes go on, and heartbeats keep the follower quiet, while a snapshot is sent', async () => {
+test('writes continue, and heartbeats prevent an election, while a snapshot is sent', async () => {
   await using cluster = await MiniCluster.start({
     stateMachine: () => new FilesStateMachine(),
     options: {
@@ -130,7 +130,7 @@ test('writes go on, and heartbeats keep the follower quiet, while a snapshot is 
   assert.deepEqual(machineOf(cluster, follower).applied, textsUpTo(160));
 });
 
-/** Fetches the snapshot of whoever has one. */
+/** Fetches a snapshot from any server that has one. */
 class FetchingStateMachine extends FilesStateMachine {
   static cluster: MiniCluster;
   readonly installed: string[] = [];
@@ -156,7 +156,7 @@ class FetchingStateMachine extends FilesStateMachine {
   }
 }
 
-test('H-14: a state machine fetches a snapshot when told, and again after a failure', async () => {
+test('H-14: a state machine fetches a snapshot when notified, and again after a failure', async () => {
   let fail = 0;
   await using cluster = await MiniCluster.start({
     stateMachine: () => Object.assign(new FetchingStateMachine(), { fail }),
@@ -182,7 +182,7 @@ test('H-14: a state machine fetches a snapshot when told, and again after a fail
   assert.deepEqual(told, [`SUCCESS ${follower}`]);
 });
 
-test('a log is purged up to what all members have, unless told otherwise', async () => {
+test('by default a log is purged only up to the index that all members have', async () => {
   const options = {
     ...PURGING,
     ...LASTING_LEADER,
@@ -223,7 +223,7 @@ test('entries that contradict a fetched snapshot are not applied after a crash',
 
 for (const isOver of [true, false]) {
   const when = isOver ? 'is fetched' : 'arrives, and goes on being fetched,';
-  test(`a snapshot that ${when} in a pause is in place when that is over`, async () => {
+  test(`a snapshot that ${when} during a pause is installed when the pause ends`, async () => {
     let pauses = async (): Promise<void> => undefined;
     class Paused extends FetchingStateMachine {
       override async notifyInstallSnapshotFromLeader(): Promise<TermIndex | undefined> {

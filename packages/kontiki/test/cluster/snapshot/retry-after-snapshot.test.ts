@@ -39,7 +39,7 @@ function start(options: Partial<MiniClusterOptions> = {}): Promise<MiniCluster> 
   });
 }
 
-/** Sends a write again; it must answer as before, and be there once. */
+/** Retries a write, which must get the same reply and be applied only once. */
 async function assertAnsweredAgain(
   cluster: MiniCluster,
   callId: number | bigint,
@@ -64,7 +64,7 @@ async function leadBy(cluster: MiniCluster, newLeader: string): Promise<void> {
   await eventually('it leads', () => cluster.division(newLeader).isLeaderReady);
 }
 
-test('a retry is answered after snapshot, purge and restart of all servers', async () => {
+test('a retry gets its cached reply after snapshot, purge and restart of all servers', async () => {
   await using cluster = await start();
   const first = await cluster.write(bytes('once'), { callId: CALL });
   await writeTexts(cluster, 0, 60);
@@ -75,7 +75,7 @@ test('a retry is answered after snapshot, purge and restart of all servers', asy
   await assertAnsweredAgain(cluster, CALL, first);
 });
 
-test('a failed write is answered with its error after snapshot and restart', async () => {
+test('a retry of a failed write gets its error after snapshot and restart', async () => {
   class Failing extends SavingStateMachine {
     override applyTransaction(context: Parameters<SavingStateMachine['applyTransaction']>[0]) {
       const result = super.applyTransaction(context);
@@ -96,7 +96,7 @@ test('a failed write is answered with its error after snapshot and restart', asy
   assert.equal(machineOf(cluster, 'n0').applied.filter((one) => one === 'once').length, 1);
 });
 
-test('a follower brought up by snapshot answers a retry once it leads', async () => {
+test('a follower that caught up by snapshot serves a retry once it is leader', async () => {
   await using cluster = await start();
   await cluster.waitForLeader();
   const first = await cluster.write(bytes('once'), { callId: CALL });
@@ -114,7 +114,7 @@ test('a follower brought up by snapshot answers a retry once it leads', async ()
   await assertAnsweredAgain(cluster, CALL, first);
 });
 
-test('a snapshot of one small file brings the outcomes, too', async () => {
+test('a snapshot of one small file also carries the retry cache', async () => {
   const small = {
     ...PURGING,
     ...LASTING_LEADER,
@@ -125,7 +125,7 @@ test('a snapshot of one small file brings the outcomes, too', async () => {
   const follower = await leaveBehind(cluster, { wipe: true });
   await cluster.startServer(follower);
   await cluster.waitForAgreement();
-  // Installed outcomes survive a restart like own ones.
+  // Installed results survive a restart, like the server's own.
   await cluster.restartServer(follower);
   await cluster.waitForAgreement();
   const [leader] = await followerOf(cluster);
@@ -134,7 +134,7 @@ test('a snapshot of one small file brings the outcomes, too', async () => {
   await assertAnsweredAgain(cluster, CALL, first);
 });
 
-test('outcomes go from member to member with one snapshot after the other', async () => {
+test('cached results pass from member to member through successive snapshots', async () => {
   await using cluster = await start();
   await cluster.waitForLeader();
   const first = await cluster.write(bytes('once'), { callId: CALL });
@@ -142,7 +142,7 @@ test('outcomes go from member to member with one snapshot after the other', asyn
   await cluster.startServer(second);
   await cluster.waitForAgreement();
   await leadBy(cluster, second);
-  // It has never seen the write itself, and sends what it got.
+  // This server never saw the write itself, and forwards the results that it received.
   const third = await leaveBehind(cluster, { wipe: true });
   await cluster.startServer(third);
   await cluster.waitForAgreement();
@@ -154,7 +154,7 @@ for (const [what, options] of [
   ['at the stop', { 'raft.server.snapshot.trigger-when-stop.enabled': true }],
   ['beside a log in memory', { 'raft.server.log.use.memory': true }],
 ] as const) {
-  test(`a retry is answered after a snapshot ${what}, and a restart`, async () => {
+  test(`a retry gets its cached reply after a snapshot ${what}, and a restart`, async () => {
     const auto = { 'raft.server.snapshot.auto.trigger.enabled': true };
     await using cluster = await start({ servers: 1, options: { ...PURGING, ...auto, ...options } });
     const first = await cluster.write(bytes('once'), { callId: CALL });
@@ -170,8 +170,8 @@ for (const [what, goesOn] of [
   ['while a snapshot is written', false],
   ['by a state machine that goes on', true],
 ] as const) {
-  test(`what is applied ${what} is answered after a restart`, async () => {
-    /** Its snapshot is of the time before the writes that come while it is written, or after. */
+  test(`a write applied ${what} keeps its cached reply after a restart`, async () => {
+    /** Captures its state before the writes that arrive during or after the snapshot. */
     class Capturing extends SavingStateMachine {
       readonly writing = new Gate();
 
@@ -208,7 +208,7 @@ for (const [what, goesOn] of [
   });
 }
 
-/** Copies its state when it is let, after applies went on; may answer one write late. */
+/** Copies its state when released, after further applies. May return one write's result late. */
 class LateCopying extends SavingStateMachine {
   readonly copying = new Gate();
   readonly answering = new Gate();
@@ -236,7 +236,7 @@ async function startLateCopying(): Promise<[MiniCluster, LateCopying, Promise<nu
   return [cluster, machine, taken];
 }
 
-test('a write whose snapshot was there before its outcome is not applied again', async () => {
+test('a write that is in a snapshot before its result is ready is not applied again', async () => {
   const [cluster, machine, taken] = await startLateCopying();
   await using _ = cluster;
   const first = await cluster.write(bytes('once'), { callId: CALL });
@@ -253,7 +253,7 @@ test('a write whose snapshot was there before its outcome is not applied again',
   }
 });
 
-test('a snapshot waits for the answers to the writes that it covers', async () => {
+test('a snapshot waits for the results of the writes that it covers', async () => {
   const [cluster, machine, taken] = await startLateCopying();
   await using _ = cluster;
   machine.answering.close();
@@ -264,13 +264,13 @@ test('a snapshot waits for the answers to the writes that it covers', async () =
   await new Promise((resolve) => setTimeout(resolve, 100));
   machine.answering.open();
   const first = await write;
-  // The server may have noted by then what is committed.
+  // The server may have appended a metadata entry by then.
   assert.ok((await taken) >= (first.logIndex ?? 0));
   await cluster.restartServer('n0');
   await assertAnsweredAgain(cluster, CALL, first);
 });
 
-test('whatever step of a snapshot a server is killed at, a retry is answered', async () => {
+test('a retry gets its cached reply, whichever snapshot step the server is killed at', async () => {
   await using cluster = await start({ servers: 1 });
   let count = 0;
   for (let crashAt = 1; ; crashAt++) {
@@ -306,7 +306,7 @@ for (const [what, spoil] of [
   ['missing', (path: string) => rmSync(path)],
   ['damaged', (path: string) => writeFileSync(path, 'kontiki retries\x01damaged')],
 ] as const) {
-  test(`with a file of outcomes that is ${what} a server starts, and says so`, async () => {
+  test(`a server starts with a retry cache file that is ${what}, and reports it`, async () => {
     const warnings: string[] = [];
     const logger: Logger = {
       isEnabled: () => true,
@@ -329,7 +329,7 @@ for (const [what, spoil] of [
   });
 }
 
-test('a leader that lost its office answers for its own write after an installation', async () => {
+test('a deposed leader serves a retry of its own write after an installation', async () => {
   await using cluster = await start({
     stateMachine: () => new TestStateMachine({ data: true }),
     options: PURGING,
@@ -363,7 +363,7 @@ test('a leader that lost its office answers for its own write after an installat
   await assertAnsweredAgain(cluster, CALL, first);
 });
 
-/** One server that knows many outcomes, and has begun a snapshot that waits for their draft. */
+/** One server with many cached results, whose snapshot is waiting for them to be prewritten. */
 async function startDrafting(cluster: MiniCluster) {
   const first = await cluster.write(bytes('once'), { callId: CALL });
   for (let round = 0; round < 17; round++) {
@@ -377,7 +377,7 @@ async function startDrafting(cluster: MiniCluster) {
   return { first, gate, snapshot };
 }
 
-test('writes go on while many outcomes are written for a snapshot', async () => {
+test('writes continue while many cached results are written for a snapshot', async () => {
   await using cluster = await start({ servers: 1, options: LASTING_LEADER });
   const { first, gate, snapshot } = await startDrafting(cluster);
   const meanwhile = await cluster.write(bytes('meanwhile'), { callId: CALL + 1 });
@@ -390,7 +390,7 @@ test('writes go on while many outcomes are written for a snapshot', async () => 
   assert.equal(again.logIndex, meanwhile.logIndex);
 });
 
-test('a server that is killed while it writes outcomes ahead answers retries', async () => {
+test('a server killed while it prewrites cached results still serves retries', async () => {
   const options = { ...LASTING_LEADER, 'raft.server.retrycache.expirytime': '1h' };
   await using cluster = await start({ servers: 1, options });
   const { first, gate, snapshot } = await startDrafting(cluster);
@@ -398,7 +398,7 @@ test('a server that is killed while it writes outcomes ahead answers retries', a
   let crash = new CrashPoint(cluster.disk('n0'), { at: 1 });
   gate.open();
   await assert.rejects(snapshot);
-  // Then at each step of the snapshots that follow, with what those before have left behind.
+  // Then crash at each step of the following snapshots, keeping the leftovers of earlier ones.
   const from = (path: string): boolean => path.includes('retry-cache');
   for (let at = 1; crash.hasCrashed; at++) {
     await cluster.stopServer('n0');
@@ -419,7 +419,7 @@ test('a server that is killed while it writes outcomes ahead answers retries', a
 });
 
 for (const action of ['pause', 'close'] as const) {
-  test(`a ${action} does not overtake a snapshot whose outcomes are written`, async () => {
+  test(`a ${action} does not overtake a snapshot whose cached results are being written`, async () => {
     await using cluster = await start({ servers: 1, options: LASTING_LEADER });
     const { gate, snapshot } = await startDrafting(cluster);
     const division = cluster.division('n0');

@@ -24,7 +24,7 @@ import { MiniCluster } from '#src/testing/mini-cluster.js';
 import { bytes, RecordingStateMachine, text } from '#src/testing/recording-state-machine.js';
 import { FilesStateMachine } from './files-state-machine.js';
 
-/** Snapshots of one file; notes who leads. */
+/** Takes single-file snapshots and records leader changes. */
 class OneFileStateMachine extends RecordingStateMachine {
   readonly leaders: string[] = [];
 
@@ -61,7 +61,7 @@ function createSnapshot(cluster: MiniCluster, id: string): Promise<RaftClientRep
   return cluster.admin(id, { kind: 'snapshotCreate', creationGap: 0 }, WAIT_MS);
 }
 
-/** Stops n0, and reads how its log ends. */
+/** Stops n0 and reads the end of its log. */
 async function stopAndRead(cluster: MiniCluster) {
   const division = cluster.division('n0');
   const snapshotIndex = division.stateMachine.getLatestSnapshot()?.termIndex.index ?? -1;
@@ -75,7 +75,7 @@ async function stopAndRead(cluster: MiniCluster) {
   return { lastIndex, kind, recorded };
 }
 
-test('a restart from a snapshot has everything, and hears who leads', async () => {
+test('a server restarted from a snapshot has all data and is notified of the leader', async () => {
   await using cluster = await MiniCluster.start({
     servers: 1,
     stateMachine: () => new OneFileStateMachine(),
@@ -94,14 +94,14 @@ test('a restart from a snapshot has everything, and hears who leads', async () =
   assert.deepEqual(machine.applied, textsUpTo(19));
   assert.ok(machine.positions.length < 19, 'the rest came from the snapshot');
   assert.deepEqual(machine.leaders, ['n0']);
-  // The entry of the new office is followed by a record that it is committed.
+  // The new leader's no-op entry is followed by a metadata entry that records its commit.
   const last = before.lastIndex + 2;
   await eventually('the record is there', () => division.commitIndex === last);
   const after = await stopAndRead(cluster);
   assert.deepEqual(after, { lastIndex: last, kind: EntryKind.METADATA, recorded: last - 1 });
 });
 
-test('a snapshot is made on request on the server that is asked, listeners included', async () => {
+test('a requested snapshot is taken on the addressed server, including a listener', async () => {
   await using cluster = await MiniCluster.start({
     servers: 2,
     stateMachine: () => new OneFileStateMachine(),
@@ -127,13 +127,13 @@ test('a snapshot is made on request on the server that is asked, listeners inclu
     const [name] = snapshotFiles(cluster, id);
     assert.equal(Number(name?.split('_')[1]), created.logIndex);
     assert.ok(created.logIndex >= 20);
-    // Not enough has happened since: the answer is the one that there is.
+    // Too few entries have been applied since, so the reply names the existing snapshot.
     assert.equal((await createSnapshot(cluster, id)).logIndex, created.logIndex);
     assert.equal(snapshotFiles(cluster, id).length, 1);
   }
 });
 
-/** Fetches the snapshot of one server when it is told to. */
+/** Fetches the snapshot of one server when notified. */
 class FetchingStateMachine extends FilesStateMachine {
   static cluster: MiniCluster;
   static source = 'n0';
@@ -159,7 +159,7 @@ class FetchingStateMachine extends FilesStateMachine {
 
 for (const isRestarted of [false, true]) {
   const whose = isRestarted ? 'a leader that has only its snapshot left' : 'a leader';
-  test(`new members of ${whose} fetch its snapshot when told`, async () => {
+  test(`new members of ${whose} fetch its snapshot when notified`, async () => {
     await using cluster = await MiniCluster.start({
       servers: 1,
       stateMachine: () => new FetchingStateMachine(),
@@ -207,7 +207,7 @@ for (const isRestarted of [false, true]) {
   });
 }
 
-test('a snapshot that was fetched for a leader is put in place without it, too', async () => {
+test('a fetched snapshot is installed even if the notifying leader is gone', async () => {
   let fetched = (): void => undefined;
   const isFetched = new Promise<void>((resolve) => {
     fetched = resolve;
@@ -242,7 +242,7 @@ test('a snapshot that was fetched for a leader is put in place without it, too',
   assert.deepEqual(machine.applied, textsUpTo(61));
 });
 
-test('a follower without its log goes on from a snapshot put there by hand', async () => {
+test('a follower without its log continues from a manually copied snapshot', async () => {
   await using cluster = await MiniCluster.start({
     stateMachine: () => new CounterStateMachine(),
     options: LASTING_LEADER,

@@ -16,7 +16,7 @@ class SavingStateMachine extends RecordingStateMachine {
   }
 }
 
-/** Copies its texts, and writes them while a gate lets it. */
+/** Copies its strings, and writes them when a gate opens. */
 class CopyingStateMachine extends SavingStateMachine {
   readonly gate = new Gate();
 
@@ -60,7 +60,7 @@ test('snapshots are taken by trigger, and a restart starts from there', async ()
   assert.ok(machine.positions.length < 101, 'the restart replayed everything');
 });
 
-test('a snapshot on request tells the index that it covers', async () => {
+test('a requested snapshot reports the index that it covers', async () => {
   await using cluster = await MiniCluster.start({
     servers: 1,
     stateMachine: () => new SavingStateMachine(),

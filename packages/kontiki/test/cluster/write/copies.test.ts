@@ -7,7 +7,7 @@ import ForgetfulMachine from './forgetful-machine.test-support.js';
 
 const PAYLOAD_BYTES = 1 << 20;
 
-/** Counts the bytes that JavaScript copies from one buffer to another, large pieces only. */
+/** Counts the bytes that JavaScript copies between buffers, in large copies only. */
 class CopyMeter {
   bytes = 0;
   readonly #set = Uint8Array.prototype.set;
@@ -15,7 +15,7 @@ class CopyMeter {
 
   start(): void {
     const note = (count: number): void => {
-      // Pieces of a payload; heads and small messages are copied as it suits.
+      // Count only payload chunks; headers and small messages may be copied freely.
       if (count >= 1024) this.bytes += count;
     };
     const { set, slice } = { set: this.#set, slice: this.#slice };
@@ -36,7 +36,7 @@ class CopyMeter {
   }
 }
 
-/** How often 1 MiB was copied, over all processes' parts, while `write` was carried out. */
+/** How often 1 MiB was copied, by the client and all servers, while `write` ran. */
 async function copiesOf(write: () => Promise<unknown>): Promise<number> {
   const meter = new CopyMeter();
   meter.start();
@@ -63,8 +63,8 @@ test('state machine data is copied once by each process that it passes', async (
     await files.send(message);
     await cluster.waitForAgreement();
   });
-  // The client's request, which its caller may not change any more; and each of the three servers
-  // joins what it receives. Files and further messages are written from there.
+  // One copy for the client's request, so that its caller cannot change it, and one as each of the
+  // three servers joins the received chunks. Files and forwarded messages use that buffer.
   assert.ok(copies > 3.9 && copies < 4.1, `${copies} copies of a payload`);
 });
 

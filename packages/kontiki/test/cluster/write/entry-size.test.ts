@@ -4,7 +4,7 @@ import { StateMachineException } from '#src/protocol/exceptions.js';
 import { MiniCluster } from '#src/testing/mini-cluster.js';
 import { RecordingStateMachine } from '#src/testing/recording-state-machine.js';
 
-test('H-29: a write of any size near the limit is carried out or refused', async () => {
+test('H-29: a write of any size near the limit is executed or refused', async () => {
   await using cluster = await MiniCluster.start({
     servers: 1,
     stateMachine: () => new RecordingStateMachine(),

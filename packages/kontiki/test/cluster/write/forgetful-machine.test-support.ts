@@ -1,6 +1,6 @@
 import { BaseStateMachine, type TransactionContext } from '#src/statemachine/index.js';
 
-/** Keeps nothing of what is written. */
+/** Discards all writes. */
 export default class ForgetfulMachine extends BaseStateMachine {
   override applyTransaction(_context: TransactionContext): Uint8Array {
     return new Uint8Array(0);

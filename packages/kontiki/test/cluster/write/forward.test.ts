@@ -7,7 +7,7 @@ import { MiniCluster } from '#src/testing/mini-cluster.js';
 import { bytes, RecordingStateMachine, text } from '#src/testing/recording-state-machine.js';
 import { TestStateMachine } from '#src/testing/test-state-machine.js';
 
-test('a forwarded write that is tried again at the next leader is applied once', async () => {
+test('a forwarded write that is retried at the next leader is applied once', async () => {
   await using cluster = await MiniCluster.start({
     stateMachine: () => new RecordingStateMachine(),
   });
@@ -44,14 +44,14 @@ for (const [what, withPlain] of [
       assert.equal(reply.callId, requests[i]?.callId);
       assert.equal(text(reply.message), '1');
     }
-    // The log holds the call of the inner request: that one is answered, too.
+    // The log holds the call id of the inner request, so a retry of that one gets the reply too.
     const again = await leader.submitClientRequest(plain);
     assert.equal(text(again.message), '1');
     assert.deepEqual(machine.applied, ['a']);
   });
 }
 
-test('a forward that was refused can be tried again, by either of its ids', async () => {
+test('a refused forward can be retried under either of its ids', async () => {
   const machine = new TestStateMachine({ data: true });
   await using cluster = await MiniCluster.start({
     servers: 1,

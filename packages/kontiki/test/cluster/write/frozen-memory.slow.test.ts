@@ -9,7 +9,7 @@ const WARMUP_WRITES = 300;
 const WRITES = 600;
 const IN_FLIGHT = 4;
 const CACHE_BYTES = 32 << 20;
-/** What may come on top of the configured limits. */
+/** The allowance on top of the configured limits. */
 const ROOM_BYTES = 64 << 20;
 
 test('a frozen follower costs the leader no more memory than is configured', async (t) => {
@@ -26,7 +26,7 @@ test('a frozen follower costs the leader no more memory than is configured', asy
     await using client = cluster.client();
     const value = new Uint8Array(ENTRY_BYTES).fill(0x5a);
     let leader = '';
-    /** Writes, and gives the most memory that the leader had meanwhile. */
+    /** Writes, and returns the leader's peak memory during that time. */
     const load = async (count: number): Promise<number> => {
       let left = count;
       let mostBytes = 0;

@@ -21,7 +21,7 @@ test('with raft.server.log.use.memory a group works, and no log file is written'
   );
 });
 
-test('a restarted member with a log in memory gets everything from the leader again', async () => {
+test('a restarted member with an in-memory log gets everything from the leader again', async () => {
   await using cluster = await MiniCluster.start({
     servers: 3,
     stateMachine: () => new RecordingStateMachine(),

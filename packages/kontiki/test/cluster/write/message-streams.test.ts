@@ -1,4 +1,4 @@
-/** Message streams across changes of the leader (spec: client 11, consensus 7.6). */
+/** Message streams across leader changes (spec: client 11, consensus 7.6). */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RaftClient } from '#src/client/index.js';
@@ -43,7 +43,7 @@ for (const back of [false, true]) {
     const outcomes = await Promise.allSettled(parts);
     const last = outcomes.at(-1);
     assert.ok(last?.status === 'rejected' && last.reason instanceof StreamException);
-    // The client's other calls go on, and the message can be sent again.
+    // The client's other calls continue, and the message can be sent again.
     await client.async().send('between');
     await client.messageStream().streamAsync('aabbcc', { submessageBytes: 2 });
     await cluster.waitForAgreement();
@@ -54,7 +54,7 @@ for (const back of [false, true]) {
   });
 }
 
-test('nor when its only server restarts between the parts', async () => {
+test('a message is not written if its only server restarts between the parts', async () => {
   const stateMachine = () => new RecordingStateMachine();
   await using cluster = await MiniCluster.start({ servers: 1, stateMachine });
   await using client = clientOf(cluster);
@@ -70,7 +70,7 @@ test('nor when its only server restarts between the parts', async () => {
   assert.deepEqual(applied, ['before', 'aabbcc']);
 });
 
-test('a leader that tries to hand over takes the parts of a message', async () => {
+test('a leader that is transferring leadership accepts the parts of a message', async () => {
   await using cluster = await start();
   await using client = clientOf(cluster);
   const leader = await cluster.waitForLeader();
@@ -91,7 +91,7 @@ test('a leader that tries to hand over takes the parts of a message', async () =
   await transfer;
 });
 
-test('R-6: the last part of a message that comes again gets the same answer', async () => {
+test('R-6: a retry of the last part of a message gets the same reply', async () => {
   await using cluster = await start();
   const part = (message: string, messageId: number, endOfRequest: boolean) => {
     const type = { kind: 'messageStream', streamId: 1, messageId, endOfRequest } as const;
@@ -108,7 +108,7 @@ test('R-6: the last part of a message that comes again gets the same answer', as
   assert.deepEqual((next.stateMachine as RecordingStateMachine).applied, ['abcd']);
 });
 
-test('a message that the server refuses for the moment is written once it can be', async () => {
+test('a temporarily refused message is written on retry', async () => {
   const stateMachine = () => new TestStateMachine();
   await using cluster = await MiniCluster.start({ servers: 1, stateMachine });
   await using client = clientOf(cluster);
@@ -123,7 +123,7 @@ test('a message that the server refuses for the moment is written once it can be
   assert.deepEqual(machine.applied, ['before', 'aabbcc']);
 });
 
-test('the end of a message without a part is refused, and later calls go on', async () => {
+test('ending a message without any part is refused, and later calls continue', async () => {
   await using cluster = await start();
   await using client = clientOf(cluster);
   const stream = client.messageStream().stream();

@@ -81,7 +81,7 @@ for (const elementLimit of [1, 0]) {
   });
 }
 
-/** Applies end when the test says so. */
+/** Applies finish when the test releases them. */
 class HeldStateMachine extends RecordingStateMachine {
   readonly held: { readonly asked: string; readonly finish: () => void }[] = [];
   holds = false;
@@ -155,7 +155,7 @@ test('a server that closes finishes all applies of committed entries first', asy
   assert.ok(division.appliedIndex >= Math.max(...replies.map((reply) => reply.logIndex)));
 });
 
-/** Notes what it gets back of what it attached. */
+/** Records the contexts that it gets back with its transactions. */
 class ContextStateMachine extends RecordingStateMachine {
   started = 0;
   readonly contexts: unknown[] = [];
@@ -174,7 +174,7 @@ class ContextStateMachine extends RecordingStateMachine {
 
 for (const inMemory of [false, true]) {
   const which = inMemory ? 'a log in memory' : 'a log on disk';
-  test(`the leader's machine gets its contexts back, others none, with ${which}`, async () => {
+  test(`only the leader's state machine gets its contexts back, with ${which}`, async () => {
     await using cluster = await MiniCluster.start({
       stateMachine: () => new ContextStateMachine(),
       options: { ...LASTING_LEADER, 'raft.server.log.use.memory': inMemory },
@@ -196,7 +196,7 @@ for (const inMemory of [false, true]) {
   });
 }
 
-test('each group that is added gets the state machine that the registry has for it', async () => {
+test('each added group gets its state machine from the registry', async () => {
   const machines = new Map<string, RecordingStateMachine>();
   await using cluster = await MiniCluster.start({
     servers: 1,

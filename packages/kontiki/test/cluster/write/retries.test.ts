@@ -16,7 +16,7 @@ import { MiniCluster } from '#src/testing/mini-cluster.js';
 import { bytes, RecordingStateMachine, text } from '#src/testing/recording-state-machine.js';
 import { TestStateMachine } from '#src/testing/test-state-machine.js';
 
-/** Refuses in its way what is written. */
+/** Rejects writes in the configured way. */
 class RefusingStateMachine extends RecordingStateMachine {
   readonly cancelled: string[] = [];
   readonly started: string[] = [];
@@ -64,7 +64,7 @@ async function send(cluster: MiniCluster, request: RaftClientRequest): Promise<R
   return leader.submitClientRequest({ ...request, serverId: cluster.idOf(leader) });
 }
 
-test('R-2: a leader that hands over answers a retry, and refuses new writes', async () => {
+test('R-2: a leader that is transferring leadership serves retries and refuses new writes', async () => {
   await using cluster = await MiniCluster.start({
     stateMachine: () => new RecordingStateMachine(),
   });
@@ -74,7 +74,7 @@ test('R-2: a leader that hands over answers a retry, and refuses new writes', as
   const target = cluster.idOf(first);
   const request = cluster.request(bytes('a'), { callId: 999 });
   const reply = await send(cluster, request);
-  // It would take over at once otherwise.
+  // Otherwise the target would take over at once.
   await cluster.stopServer(target);
   await using client = cluster.client();
   const transfer = client.admin().transferLeadership(target, 60_000);
@@ -110,7 +110,7 @@ test('R-2: a call that is sent six times is one entry, with one reply', async ()
   }
 });
 
-test('R-6: an attempt that comes after the client has a reply is not applied', async () => {
+test('R-6: an attempt that arrives after the client has its reply is not applied', async () => {
   await using cluster = await MiniCluster.start({
     stateMachine: () => new RecordingStateMachine(),
     options: LASTING_LEADER,
@@ -125,7 +125,7 @@ test('R-6: an attempt that comes after the client has a reply is not applied', a
   }
 });
 
-test('R-3: a write that was refused for want of room succeeds when it is sent again', async () => {
+test('R-3: a write that was refused for lack of capacity succeeds on retry', async () => {
   await using cluster = await startGated({
     ...LASTING_LEADER,
     'raft.server.write.element-limit': 1,
@@ -150,7 +150,7 @@ test('R-3: a write that was refused for want of room succeeds when it is sent ag
   }
 });
 
-test('a refusal when applied is kept, and comes back from the next leader, too', async () => {
+test('a rejection during apply is cached, and the next leader returns it too', async () => {
   await using cluster = await startRefusing(LASTING_LEADER);
   await cluster.waitForLeader();
   const request = cluster.request(bytes('when applied'), { callId: 999 });
@@ -173,7 +173,7 @@ test('a refusal when applied is kept, and comes back from the next leader, too',
 
 for (const stepsDown of [false, true]) {
   const title = `a refusal before the log ${stepsDown ? 'ends' : 'does not end'} the office`;
-  test(`W-2: ${title}, cancels nothing, and is not kept for a retry`, async () => {
+  test(`W-2: ${title}, cancels nothing, and is not cached for a retry`, async () => {
     await using cluster = await startRefusing(stepsDown ? {} : LASTING_LEADER);
     const leader = await cluster.waitForLeader();
     const term = leader.currentTerm;
@@ -200,13 +200,13 @@ for (const stepsDown of [false, true]) {
   });
 }
 
-test('a deposed leader names the next one, and its client finds that one', async () => {
+test('a deposed leader suggests the new leader, and its client finds it', async () => {
   await using cluster = await startRefusing();
   await using client = RaftClient.create({ group: cluster.group, transport: cluster.transport() });
   await client.async().send(bytes('a'));
   const old = await cluster.waitForLeader();
   const oldId = cluster.idOf(old);
-  // Cut off until there is another one.
+  // Isolate the leader until another is elected.
   cluster.isolate(oldId);
   const next = await eventually('another one leads', () =>
     cluster.divisions().find((one) => one !== old && one.isLeaderReady),
@@ -221,7 +221,7 @@ test('a deposed leader names the next one, and its client finds that one', async
   assert.equal(reply.serverId, cluster.idOf(next));
 });
 
-test('I-17: a write that another leader had while it was starting is not appended', async () => {
+test('I-17: a write that another leader appended while it was starting is not appended', async () => {
   await using cluster = await startGated(LASTING_LEADER);
   const first = await cluster.waitForLeader();
   const id = cluster.idOf(first);

@@ -6,14 +6,14 @@ import ForgetfulMachine from './forgetful-machine.test-support.js';
 const ENTRY_BYTES = 200_000;
 const WRITES = 60;
 const REQUEST_BYTES = 1 << 20;
-/** A stream is full from this size on (`transportLimits`). */
+/** The high-water mark of a stream (`transportLimits`). */
 const MARK_BYTES = 1 << 20;
 
-test('the leader holds little for a follower that reads nothing', async () => {
+test('the leader buffers little for a follower that reads nothing', async () => {
   await using cluster = await MiniCluster.start({
     stateMachine: () => new ForgetfulMachine(),
     options: {
-      // The leader is to stay, however busy the machine is.
+      // The leader must stay, however busy the machine is.
       'raft.server.rpc.timeout.min': 2000,
       'raft.server.rpc.timeout.max': 4000,
       'raft.server.log.appender.buffer.byte-limit': REQUEST_BYTES,
@@ -24,7 +24,7 @@ test('the leader holds little for a follower that reads nothing', async () => {
   const slow = cluster.peers.find(({ id }) => id !== leader);
   assert.ok(slow);
   const held = cluster.links.hold({ kind: 'appendEntries', to: slow.id, phase: 'request' });
-  /** Bytes for the follower that the leader has taken for sending. */
+  /** The bytes that the leader has queued for the follower. */
   const queuedBytes = () =>
     [...cluster.servers.values()]
       .flatMap((server) => server.metrics.list().flatMap((registry) => registry.snapshot()))

@@ -41,7 +41,7 @@ function reached(
   });
 }
 
-test('with a server away, levels of a majority are reached and levels of all are not', async () => {
+test('with a server down, the majority levels are reached and the ALL levels are not', async () => {
   await using cluster = await start(SHORT);
   const [, follower] = await followerOf(cluster);
   await cluster.stopServer(follower);
@@ -60,7 +60,7 @@ test('with a server away, levels of a majority are reached and levels of all are
   }
 });
 
-test('the blocking path watches again after a time-out, until the level is reached', async () => {
+test('the blocking API retries a watch after a timeout until the level is reached', async () => {
   await using cluster = await start(SHORT);
   const [, follower] = await followerOf(cluster);
   await cluster.stopServer(follower);
@@ -72,7 +72,7 @@ test('the blocking path watches again after a time-out, until the level is reach
   assert.ok((await watch).logIndex >= logIndex);
 });
 
-test('a retried write waits for the replication that was asked for (RATIS-270)', async () => {
+test('a retried write waits for the requested replication level (RATIS-270)', async () => {
   await using cluster = await start({ ...SHORT, ...LASTING_LEADER });
   const [leader, follower] = await followerOf(cluster);
   await cluster.stopServer(follower);
@@ -91,7 +91,7 @@ test('a retried write waits for the replication that was asked for (RATIS-270)',
   assert.deepEqual(applied, ['a']);
 });
 
-test('a leader that stops sends its watches away, and the client watches at the next', async () => {
+test('a stopping leader rejects its watches, and the client retries at the next leader', async () => {
   await using cluster = await start();
   await using client = RaftClient.create({ group: cluster.group, transport: cluster.transport() });
   const { logIndex } = await client.async().send('a');
@@ -108,7 +108,7 @@ test('a leader that stops sends its watches away, and the client watches at the 
   assert.ok((await watch).logIndex >= logIndex + 20);
 });
 
-test('listeners count in no level', async () => {
+test('listeners do not count toward any level', async () => {
   await using cluster = await start();
   const listener = await cluster.startNewServer();
   await using client = RaftClient.create({ group: cluster.group, transport: cluster.transport() });
@@ -121,7 +121,7 @@ test('listeners count in no level', async () => {
   }
 });
 
-test('while members change, a watch waits for what both sides hold', async () => {
+test('during a configuration change, a watch waits for both sets of voters', async () => {
   await using cluster = await start();
   const added = await cluster.startNewServer();
   await using client = RaftClient.create({ group: cluster.group, transport: cluster.transport() });
@@ -137,7 +137,7 @@ test('while members change, a watch waits for what both sides hold', async () =>
   }
 });
 
-test('a watch that its caller gives up leaves the others of its stream alone', async () => {
+test('an aborted watch does not affect the others on its stream', async () => {
   await using cluster = await start();
   await using client = RaftClient.create({ group: cluster.group, transport: cluster.transport() });
   const { logIndex } = await client.async().send('a');

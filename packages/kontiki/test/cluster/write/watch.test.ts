@@ -51,7 +51,7 @@ function writeAndWatch(client: RaftClient, count: number): Watched[] {
 }
 
 for (const count of [1, 20]) {
-  test(`watches of ${count} writes end in the order in which servers come so far`, async () => {
+  test(`watches of ${count} writes complete in the order in which their levels are reached`, async () => {
     await using cluster = await start(3, LASTING_LEADER);
     await using client = RaftClient.create({
       group: cluster.group,
@@ -92,7 +92,7 @@ for (const count of [1, 20]) {
   });
 }
 
-test('a watch that the client is tired of ends with a timeout', async () => {
+test('a watch that exceeds the client timeout fails with a timeout', async () => {
   await using cluster = await start(3, { ...LASTING_LEADER, 'raft.server.watch.timeout': '100s' });
   const leaderId = cluster.idOf(await cluster.waitForLeader());
   await using client = RaftClient.create({
@@ -106,13 +106,13 @@ test('a watch that the client is tired of ends with a timeout', async () => {
   await assert.rejects(watch, TimeoutIOException);
 });
 
-test('watches above the limit are refused, and the others have their time', async () => {
+test('watches above the limit are refused, and the others run until they time out', async () => {
   await using cluster = await start(1, {
     'raft.server.watch.element-limit': 10,
     'raft.server.watch.timeout': '4s',
   });
   await cluster.waitForLeader();
-  // A client for each: a refusal ends the stream, and with it the attempts of all its watches.
+  // One client per watch, because a refusal ends the stream and all watches on it.
   const clients = Array.from({ length: 11 }, () =>
     RaftClient.create({
       group: cluster.group,

@@ -19,8 +19,8 @@ const KINDS = [
 ] as const;
 
 /**
- * One server among peers that send whatever the types of the protocol allow. It may follow them, it
- * may refuse them; it must not fail, and what it holds for committed must stay as it is.
+ * One server among peers that send anything the protocol's types allow. It may follow or reject
+ * them, but it must not fail, and its committed entries must not change.
  */
 class AmongHostilePeers {
   readonly #choices: Choices;
@@ -84,7 +84,7 @@ class AmongHostilePeers {
     else this.#restart();
   }
 
-  /** Lets writes wait, or carries out those that do. */
+  /** Holds writes, or executes the held ones. */
   #hold(): void {
     const node = this.#node;
     node.holdFlush = this.#choices.flag();
@@ -97,7 +97,8 @@ class AmongHostilePeers {
     const node = this.#node;
     node.crash(this.#choices.below(4));
     node.restart();
-    // It knows what its log tells of commits, and no more: a false leader may replace the rest.
+    // After a restart only commits recorded in the log are known; a false leader may replace the
+    // rest.
     this.#committed = node.disk.log.slice(0, node.engine.commitIndex + 1);
     this.#term = node.disk.term;
   }
@@ -122,7 +123,7 @@ class AmongHostilePeers {
   #termIndex(): TermIndex {
     const { engine } = this.#node;
     const index = this.#choices.near(engine.lastIndex, engine.commitIndex);
-    // Mostly one that fits the log.
+    // Usually a term that matches the log.
     const known = engine.termAt(index) ?? engine.currentTerm;
     return { index, term: this.#choices.flag() ? known : this.#anyTerm() };
   }
@@ -167,7 +168,10 @@ class AmongHostilePeers {
     return { ...position, kind, configuration: this.#configuration(position.index) };
   }
 
-  /** Contradictory ones too: without voters, without this server, with others than before. */
+  /**
+   * Includes inconsistent configurations: without voters, without this server, or with different
+   * peers.
+   */
   #configuration(index: number): RaftConfiguration {
     const side = () => {
       const mask = this.#choices.byte();
@@ -199,7 +203,7 @@ class AmongHostilePeers {
     return { kind: 'invite', ...this.#ids(), transferId: 1, leaderLastEntry };
   }
 
-  /** To a message that this server sent, true or not. */
+  /** A reply, truthful or not, to a message that this server sent. */
   #answer(): Message {
     const choices = this.#choices;
     const asked = this.#sent.at(-1 - choices.below(6));
@@ -241,7 +245,7 @@ class AmongHostilePeers {
   }
 }
 
-/** Answers: a vote, another, an append: enough to make it lead. */
+/** Two vote replies and an append reply: enough to make the server leader. */
 const LEADING = Uint8Array.from([0, 0, 9, 4, 0, 1, 0, 0, 9, 4, 0, 1, 0, 0, 4, 0, 1, 8, 4, 0, 1, 8]);
 const FOLLOWING = Uint8Array.from([0, 0, 0, 0, 0x30, 1, 3, 0, 0, 1, 0, 2, 0, 0x10, 1, 0, 0]);
 

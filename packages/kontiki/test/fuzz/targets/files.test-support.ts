@@ -16,7 +16,7 @@ const CONFIGURATIONS = readdirSync(`${TEST_DATA}conf`).map((name) =>
   readTestData(`storage/conf/${name}/raft-meta.conf`),
 );
 
-/** The result, or undefined when the code refuses with an error of a name. */
+/** The result, or undefined if the code rejects its input with a typed error. */
 async function orNamedError<T>(code: Promise<T>): Promise<T | undefined> {
   try {
     return await code;
@@ -27,8 +27,8 @@ async function orNamedError<T>(code: Promise<T>): Promise<T | undefined> {
 }
 
 /**
- * Opens a log with one segment file. It is refused, and left as it is; or it opens, takes entries,
- * and has them all after the next start.
+ * Opens a log with one segment file. Either the file is rejected and left unchanged, or the log
+ * opens, accepts entries, and has them all after a restart.
  */
 async function openSegment(name: string, content: Uint8Array): Promise<void> {
   const fs = new MemoryFileSystem();
@@ -74,7 +74,7 @@ const SEGMENT: FuzzTarget = {
   },
 };
 
-/** Entries in the form of the target `records`: each with its length in two bytes before it. */
+/** Packs entries for the target `records`, each with a two-byte length prefix. */
 function packed(entries: readonly Uint8Array[]): Uint8Array {
   return Uint8Array.from(
     Buffer.concat(entries.flatMap((e) => [Buffer.from([e.length >> 8, e.length & 0xff]), e])),

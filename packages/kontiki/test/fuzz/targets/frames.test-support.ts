@@ -10,7 +10,7 @@ function frame(length: number): Uint8Array {
   return bytes;
 }
 
-/** What a stream gives when it arrives in pieces of these sizes, in turn. */
+/** Decodes a stream that arrives in chunks of these sizes, used cyclically. */
 function decode(bytes: Uint8Array, pieceBytes: readonly number[]) {
   const decoder = new FrameDecoder(MESSAGE_MAX_BYTES);
   const messages: Uint8Array[] = [];
@@ -23,7 +23,7 @@ function decode(bytes: Uint8Array, pieceBytes: readonly number[]) {
   return { messages, failure: decoder.failure?.code, isPartial: decoder.isPartial };
 }
 
-/** The frames of a gRPC stream are the same however the network cuts it. */
+/** The frames of a gRPC stream must not depend on how the network splits it. */
 const FRAMES: FuzzTarget = {
   name: 'grpc-frames',
   seeds: [

@@ -40,8 +40,8 @@ function recorded(...types: string[]): Uint8Array[] {
 }
 
 /**
- * What a message means to the generated code; undefined when it refuses, because it parses parts
- * that the hand codec hands on as they are.
+ * A message as the generated code decodes it. Undefined if that code rejects it, which it may
+ * because it parses parts that the hand-written codec passes through.
  */
 function meaningOf(hot: HotMessage, bytes: Uint8Array): unknown {
   try {
@@ -54,8 +54,8 @@ function meaningOf(hot: HotMessage, bytes: Uint8Array): unknown {
 }
 
 /**
- * The hand codec against the generated one: what both take means the same to both, also after the
- * hand codec has written it.
+ * Compares the hand-written codec with the generated one: a message that both accept must mean the
+ * same to both, also after the hand-written codec has re-encoded it.
  */
 function hotTarget(hot: HotMessage): FuzzTarget {
   return {
@@ -114,7 +114,7 @@ const CONVERSIONS: Readonly<Record<string, (bytes: Uint8Array) => unknown>> = {
   GroupInfoReplyProto: decodeGroupInfoReply,
 };
 
-/** Every message that a server or a client reads, whatever it was sent as. */
+/** Every message that a server or client decodes, regardless of the type it was sent as. */
 const CONVERSION: FuzzTarget = {
   name: 'messages',
   seeds: recorded(...Object.keys(CONVERSIONS)),

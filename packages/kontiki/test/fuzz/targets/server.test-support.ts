@@ -22,17 +22,17 @@ import { RaftServer } from '#src/server/raft-server.js';
 import { bytes, RecordingStateMachine, text } from '#src/testing/recording-state-machine.js';
 import type { FuzzTarget } from '../target.test-support.js';
 
-/** Group and servers as the recorded messages name them. */
+/** The group and server ids that the recorded messages use. */
 const ATTACKED = RaftGroupId.parse('02511d47-d67c-49a3-9011-abb3109a44c1');
 const OTHER = RaftGroupId.parse('the other group!');
 const SELF = 's2';
 const SEPARATOR = bytes('\u0000>>');
-/** What a call may take; reads and watches may well wait for ever. */
+/** How long to wait for a call; reads and watches may legitimately wait forever. */
 const ANSWER_MS = 100;
-/** Groups that were added and the like go with the server. */
+/** The server is replaced after this many inputs, which discards added groups and similar state. */
 const INPUTS_A_SERVER = 400;
 
-/** Where each type of message goes; the first byte of a message chooses among them. */
+/** The method for each message type, selected by the first byte of a message. */
 const METHODS = [
   { path: Paths.appendEntries, type: 'AppendEntriesRequestProto', isStream: true },
   { path: Paths.installSnapshot, type: 'InstallSnapshotRequestProto', isStream: true },
@@ -71,14 +71,14 @@ function split(input: Uint8Array): Uint8Array[] {
   return parts;
 }
 
-/** Takes any snapshot. */
+/** Accepts any snapshot. */
 class RestoringMachine extends RecordingStateMachine {
   protected override restore(content: Uint8Array): void {
     this.applied.splice(0, this.applied.length, text(content));
   }
 }
 
-/** A server of two groups, one of which hears from hostile peers and clients. */
+/** A server with two groups, one of which receives input from hostile peers and clients. */
 class AttackedServer {
   readonly #directory = mkdtempSync(join(tmpdir(), 'kontiki-fuzz-'));
   readonly #network = new MemoryNetwork();
@@ -176,13 +176,15 @@ class AttackedServer {
     return stream;
   }
 
-  /** Whoever is refused is told by which exception (spec: wire-grpc 4.3). */
+  /** A rejection must name its exception (spec: wire-grpc 4.3). */
   #hear({ code, message, metadata }: RpcStatus): void {
     if (code !== StatusCode.INTERNAL || metadata['exception-type'] !== undefined) return;
     this.#errors.push(new Error(`refused without an exception: ${message}`));
   }
 
-  /** The other group serves, and has all that was written; the attacked one has not failed. */
+  /**
+   * The other group must still serve and have all writes, and the fuzzed one must not have failed.
+   */
   async #check(): Promise<void> {
     const failure = this.#server.findDivision(ATTACKED)?.failure;
     if (failure !== undefined) throw new Error('the attacked group closed', { cause: failure });

@@ -18,8 +18,9 @@ function isTypeOf(field: DescField, wireType: WireType): boolean {
 }
 
 /**
- * Whether all known fields have their own wire type, also in nested messages. Java takes others for
- * unknown fields, as the hand codec does; the generated code misreads what follows them.
+ * Whether all known fields have their declared wire type, including in nested messages. Ratis and
+ * the hand-written codec treat mismatches as unknown fields; the generated code misreads what
+ * follows them.
  */
 export function isWellTyped(desc: DescMessage, bytes: Uint8Array): boolean {
   const reader = new BinaryReader(bytes);

@@ -34,7 +34,7 @@ function machine(seed: number): Machine {
   return { world, disk, process: world.startProcess('machine'), until };
 }
 
-test('what was synced outlives a loss of power, what was not may be there in part', async () => {
+test('synced data survives a power failure, and unsynced data may survive in part', async () => {
   const found = new Set<string>();
   for (let seed = 0; seed < 60; seed++) {
     const { disk, process, until } = machine(seed);
@@ -52,11 +52,11 @@ test('what was synced outlives a loss of power, what was not may be there in par
     assert.ok(content.startsWith('kept'), content);
     found.add(`${names[0]} ${content.length}`);
   }
-  // Both names, and each length from nothing to all.
+  // Both names, and every length from empty to complete.
   assert.ok(found.size >= 8, [...found].join());
 });
 
-test('a file lasts as programs see it once all is synced, also what a failed sync gave up', () => {
+test('a fully synced file is durable as seen, including data lost by a failed fsync', () => {
   const file = SimInode.of(bytes('first'));
   assert.equal(file.isLasting, true);
   file.change(bytes(' second'), 5);
@@ -70,7 +70,7 @@ test('a file lasts as programs see it once all is synced, also what a failed syn
   assert.equal(file.isLasting, true, 'zeros at the end tell nothing');
 });
 
-test('a file that was cut before a durable write is not cut again by a loss of power', async () => {
+test('a power failure does not repeat a truncation that preceded a durable write', async () => {
   for (let seed = 0; seed < 20; seed++) {
     const { disk, process, until } = machine(seed);
     const fs = disk.mount(process);
@@ -85,7 +85,7 @@ test('a file that was cut before a durable write is not cut again by a loss of p
   }
 });
 
-test('a group that was just made outlives a loss of power, with all folders above it', async () => {
+test('a newly created group and its parent directories survive a power failure', async () => {
   const groupUuid = '00000000-0000-4000-8000-000000000001';
   for (let seed = 0; seed < 20; seed++) {
     const { disk, process, until } = machine(seed);
@@ -106,7 +106,7 @@ test('a group that was just made outlives a loss of power, with all folders abov
   }
 });
 
-test('a group whose directory cannot be seen for a moment is not made anew', async () => {
+test('a group whose directory is briefly unreadable is not recreated', async () => {
   const { disk, process, until } = machine(1);
   const options = {
     volumes: ['/volume'],
@@ -130,7 +130,7 @@ test('a group whose directory cannot be seen for a moment is not made anew', asy
   assert.deepEqual((await open()).metadata, { term: 7, votedFor: 'n1' });
 });
 
-/** A disk that fails one sync when it is told to, and a log on it. */
+/** A log on a disk that fails one fsync on demand. */
 async function logOn({ disk, process, until }: Machine) {
   const fs = disk.mount(process);
   await until(fs.mkdir('/log', { recursive: true }));
@@ -159,7 +159,7 @@ async function logOn({ disk, process, until }: Machine) {
   return { open, failOnce };
 }
 
-test('what a failed sync gave up is not taken for durable by the next start', async () => {
+test('the next start does not treat data lost by a failed fsync as durable', async () => {
   const on = machine(1);
   const { disk, until } = on;
   const { open, failOnce } = await logOn(on);
@@ -178,7 +178,7 @@ test('what a failed sync gave up is not taken for durable by the next start', as
   assert.equal(third.log.lastIndex, 1);
 });
 
-test('what could neither be synced nor cut is written again by the next start', async () => {
+test('the next start rewrites data that could be neither synced nor truncated', async () => {
   const on = machine(3);
   const { disk, until } = on;
   const { open } = await logOn(on);
@@ -195,7 +195,7 @@ test('what could neither be synced nor cut is written again by the next start', 
   assert.equal((await open()).log.lastIndex, lastIndex);
 });
 
-test('a kill right after a failed sync leaves nothing that a loss of power takes', async () => {
+test('a kill right after a failed fsync leaves nothing that a power failure can lose', async () => {
   for (const before of [0, 1, 20]) {
     const on = machine(4);
     const { disk, until, world, process } = on;
@@ -217,7 +217,7 @@ test('a kill right after a failed sync leaves nothing that a loss of power takes
   }
 });
 
-test('what a start could not sync is written again by the next one', async () => {
+test('data that one start could not fsync is rewritten by the next', async () => {
   const on = machine(2);
   const { disk, until, world, process } = on;
   const { open, failOnce } = await logOn(on);

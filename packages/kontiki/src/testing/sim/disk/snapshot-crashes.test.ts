@@ -17,11 +17,11 @@ const OLD = { term: 1, index: 1 };
 const NEW = { term: 1, index: 2 };
 const SPEED = { accessUs: [1, 2], syncUs: [1, 2] } as const;
 
-/** A disk, and lives of a process on it that end after so many events. */
+/** A disk, with processes that are killed after a given number of events. */
 function machine(seed: number) {
   const world = new SimWorld(seed, [1, 1]);
   const disk = new SimDisk(world.loop, world.random('disk'), SPEED);
-  /** True when the work came to its end before. */
+  /** Returns true if the work finished before the kill. */
   const live = async (work: (fs: VirtualFileSystem) => Promise<unknown>, events = 1_000) => {
     const process = world.startProcess('machine');
     let isOver = false;
@@ -50,7 +50,7 @@ async function prepare(fs: VirtualFileSystem): Promise<void> {
   for (const directory of ['/g/tmp', '/g', '/']) await fs.syncDirectory(directory);
 }
 
-/** The swap is broken off, and so is a start; the next one works until the power is lost. */
+/** Interrupts the swap and then a start; the next start runs until a power failure. */
 async function indexAfter(
   swapEvents: number,
   startEvents: number,
@@ -74,7 +74,7 @@ async function indexAfter(
   return isSwapped ? undefined : found;
 }
 
-test('no loss of power takes back the snapshot that a start has found', async () => {
+test('a snapshot found at a start survives any later power failure', async () => {
   const found = new Set<number | undefined>();
   for (let swapEvents = 0; !found.has(undefined); swapEvents++) {
     for (let startEvents = 0; startEvents < 6; startEvents++) {
@@ -86,7 +86,7 @@ test('no loss of power takes back the snapshot that a start has found', async ()
   assert.deepEqual([...found].sort(), [OLD.index, NEW.index, undefined]);
 });
 
-test('no loss of power takes back a snapshot whose writing was broken off', async () => {
+test('no power failure rolls back a snapshot whose write was interrupted', async () => {
   for (let events = 0, isWritten = false; !isWritten; events++) {
     for (let seed = 0; seed < 6; seed++) {
       const { disk, live } = machine(seed);

@@ -33,10 +33,10 @@ const CONFIGURED = {
   preallocatedSizeBytes: 2_048,
   purgeGap: 1,
 };
-/** Longer than any life takes that nothing disturbs. */
+/** Longer than any incarnation takes without faults. */
 const PATIENCE_US = 60_000_000;
 
-/** What one life of a server has open. */
+/** The storage that one incarnation has open. */
 interface Opened {
   readonly process: SimProcess;
   readonly fs: VirtualFileSystem;
@@ -47,9 +47,9 @@ interface Opened {
 }
 
 /**
- * The files of one group over many lives of its server, without the server: it writes all that a
- * server writes, while the disk fails, and is killed, or loses its power, at any moment. Each start
- * has to find what was acknowledged, and a start on a well disk has to succeed.
+ * Exercises one group's storage over many restarts, without a server. It makes all the writes that
+ * a server makes, with disk errors, kills and power failures at any point. Every start must find
+ * all acknowledged data, and a start on a healthy disk must succeed.
  */
 export class StorageLives {
   readonly #world: SimWorld;
@@ -60,7 +60,7 @@ export class StorageLives {
   #term = 1;
   #generation = 0;
   #failure: unknown;
-  /** How many starts came to their end, and how many the disk failed. */
+  /** The numbers of starts that succeeded, and that failed on a disk error. */
   readonly starts = { good: 0, failed: 0 };
 
   constructor(seed: number) {
@@ -79,7 +79,7 @@ export class StorageLives {
     }
   }
 
-  /** One life, that ends by itself or after so many events. */
+  /** Runs one incarnation until it ends or is killed after `events` events. */
   async #live(failingPercent: number, events: number | undefined): Promise<void> {
     const { loop } = this.#world;
     const disk = this.#disk;
@@ -122,7 +122,7 @@ export class StorageLives {
       for (let left = this.#random.below(20); left > 0; left--) await this.#act(opened);
     } catch (error) {
       if (error instanceof InvariantViolation) throw error;
-      // What the disk refuses ends this life, as it ends a division.
+      // A disk error ends this incarnation, just as it closes a division.
       if (!(error instanceof KontikiError) && systemCodeOf(error) === undefined) throw error;
       check(!isDiskWell, 'I-3', () => `a well disk fails: ${messageOf(error)}`);
     }
@@ -225,7 +225,7 @@ export class StorageLives {
     log.append(entries, this.#generation);
   }
 
-  /** Only what is not committed; a server commits nothing that it has not on disk. */
+  /** Truncates only uncommitted entries; a server commits only what it has on disk. */
   #truncate(log: RaftLog): void {
     const { committed } = this.#model;
     if (log.lastIndex <= committed) return;
@@ -249,7 +249,7 @@ export class StorageLives {
     log.purge(index, true);
   }
 
-  /** A snapshot of a leader that is further. */
+  /** Installs a snapshot from a leader that is ahead. */
   async #install(opened: Opened): Promise<void> {
     const { log, storage, fs, snapshots, retries, process } = opened;
     const termIndex = { term: this.#term, index: log.lastIndex + 1 + this.#random.below(9) };

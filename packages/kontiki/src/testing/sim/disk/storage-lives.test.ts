@@ -6,7 +6,7 @@ import { StorageLives } from './storage-lives.test-support.js';
 const SEEDS = caseCount(15, 60);
 const LIVES = 12;
 
-test('on a disk that fails at any use, each start finds what was acknowledged', async () => {
+test('every start finds all acknowledged data, whichever disk operation fails', async () => {
   let good = 0;
   let failed = 0;
   for (let seed = 1; seed <= SEEDS; seed++) {
@@ -17,6 +17,6 @@ test('on a disk that fails at any use, each start finds what was acknowledged', 
     good += lives.starts.good;
     failed += lives.starts.failed;
   }
-  // Both have to be common, or nothing was tried.
+  // Both results must be common, or the test proves nothing.
   assert.ok(good > SEEDS * 3 && failed > SEEDS, `${good} starts, ${failed} failed`);
 });

@@ -2,7 +2,7 @@ import type { TermIndex } from '../../../protocol/term-index.js';
 import type { RaftLog } from '../../../storage/types.js';
 import { check } from '../invariants/violation.js';
 
-/** A number that only grows: what is written may be found later, what is acknowledged must be. */
+/** A monotonic value: a written value may be found later, and an acknowledged one must be. */
 class Growing {
   readonly #name: string;
   #acknowledged = -1;
@@ -22,7 +22,7 @@ class Growing {
     this.#acknowledged = Math.max(this.#acknowledged, value);
   }
 
-  /** A start found it: others may count on it from now on. */
+  /** A start found this value, so others may rely on it from now on. */
   found(value: number): void {
     check(value >= this.#acknowledged && value <= Math.max(0, this.#tried), 'I-3', () => {
       return `the ${this.#name} is ${value}, not ${this.#acknowledged} to ${this.#tried}`;
@@ -31,14 +31,14 @@ class Growing {
   }
 }
 
-/** What the files of a group have to hold. */
+/** A model of what a group's files must contain. */
 export class StorageModel {
   readonly terms = new Growing('term');
   readonly configurations = new Growing('configuration');
   readonly snapshots = new Growing('snapshot');
   /** Terms of the entries that were handed to the log, the last one for each index. */
   readonly #terms = new Map<number, Set<number>>();
-  /** What must be there, up to the last one. */
+  /** The last entry that must be present. */
   #durable: TermIndex = { term: 0, index: -1 };
   #committed = -1;
 
@@ -46,7 +46,7 @@ export class StorageModel {
     return this.#committed;
   }
 
-  /** Whatever is durable is committed now; its index. */
+  /** Commits everything that is durable and returns the commit index. */
   commit(): number {
     this.#committed = Math.max(this.#committed, this.#durable.index);
     return this.#committed;
@@ -62,7 +62,7 @@ export class StorageModel {
     if (flushed.index > this.#durable.index) this.#durable = flushed;
   }
 
-  /** A removal may happen, or not before a crash. */
+  /** A crash may or may not undo the truncation. */
   truncated(index: number): void {
     if (index <= this.#durable.index) this.#durable = { term: 0, index: index - 1 };
   }

@@ -6,7 +6,7 @@ import type { Fault } from './fault.js';
 /** The files that have checksums: segments and snapshots. */
 const CHECKED = /\/log_\w+(-\d+)?$|\/snapshot\.\d+_\d+$/;
 
-/** The operations that the kernel can fail with errors other than EIO, by cause. */
+/** The only operations that the kernel can fail for lack of space or of descriptors. */
 const CAN_LACK_ROOM = new Set(['write', 'allocate', 'sync', 'create', 'mkdir', 'rename']);
 const CAN_LACK_DESCRIPTORS = new Set(['open', 'create', 'list', 'syncDirectory']);
 

@@ -6,7 +6,7 @@ const ENTRIES = [1, 2, 2, 3, 9].map(
   (atMs): TimelineEntry => ({ atMs, host: 's1', kind: 'fault', text: 'kill' }),
 );
 
-test('the last entries are those before a moment, if one is given', () => {
+test('lastEntries stops at the given time', () => {
   const times = (count: number, untilMs?: number) =>
     lastEntries(ENTRIES, count, untilMs).map(({ atMs }) => atMs);
   assert.deepEqual(times(2), [3, 9]);
