@@ -36,7 +36,7 @@ export function minutes(otherwise: number): Option {
 
 /** The option for the random seed. Default: a different one each time. */
 export function seedOption(): Option {
-  return wholeNumber('--seed <number>', 'what chance is made from; any when absent');
+  return wholeNumber('--seed <number>', 'the random seed; a new one by default');
 }
 
 export function anySeed(): number {

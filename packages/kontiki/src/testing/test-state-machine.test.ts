@@ -76,7 +76,7 @@ test('notifications of a ready leader, a slow follower and no leader are recorde
   const id = cluster.idOf(await cluster.waitForLeader());
   const [slow = '', other = ''] = ['n0', 'n1', 'n2'].filter((one) => one !== id);
   const leader = machineOf(cluster, id);
-  await eventually('it is told', () => leader.leaderReadyCount === 1);
+  await eventually('the notification arrives', () => leader.leaderReadyCount === 1);
   const blocked = cluster.blockRequestsTo(slow);
   await eventually('a follower is slow', () => leader.slowFollower?.peer.id === slow);
   blocked.end();

@@ -19,7 +19,7 @@ import type { ChaosHistory } from './client-process.js';
 import { ClientProcesses } from './client-processes.js';
 import { Writers } from './exactly-once/writers.js';
 import { FaultyDisks } from './faulty-disk.js';
-import { decodeAnswer, encodeJson, type ProcessState } from './key-value-machine.js';
+import { decodeReply, encodeJson, type ProcessState } from './key-value-machine.js';
 import { Nemesis } from './nemesis.js';
 import type { Profile } from './profiles.js';
 import { FaultyNetwork } from './proxy.js';
@@ -101,7 +101,7 @@ class ChaosRun {
     const disks = FaultyDisks.compile(this.#folder);
     if (typeof disks === 'string' && options.requiresLossyDisk === true) {
       rmSync(this.#folder, { recursive: true });
-      throw new Error(`no disk can be made that loses unsynced writes: ${disks}`);
+      throw new Error(`a disk that loses unsynced writes is unavailable: ${disks}`);
     }
     if (typeof disks === 'string') options.onSkipped('lost and failing writes', disks);
     this.#clients = new ClientProcesses(options.profile.clientProcesses);
@@ -227,7 +227,7 @@ async function readAll(cluster: ProcessCluster, keys: readonly string[]): Promis
       const input = { kind: 'get', key } as const;
       const call = recorder.invoke('last', input);
       const reply = await client.io().sendReadOnly(encodeJson(input), { serverId, signal });
-      call.ok(decodeAnswer(reply.message));
+      call.ok(decodeReply(reply.message));
     }
   }
   return recorder.history;

@@ -18,29 +18,29 @@ export interface FaultTools {
 }
 
 /** Injects a fault, waits, and ends it. */
-export type Fault = (tools: FaultTools, server: RaftPeerId, lastingMs: number) => Promise<void>;
+export type Fault = (tools: FaultTools, server: RaftPeerId, durationMs: number) => Promise<void>;
 
-async function whileDisturbed(lastingMs: number, ...ends: (() => void)[]): Promise<void> {
-  await sleep(lastingMs);
+async function whileDisturbed(durationMs: number, ...ends: (() => void)[]): Promise<void> {
+  await sleep(durationMs);
   for (const end of ends) end();
 }
 
 /** Network faults, which may overlap with other faults. */
 export const NETWORK_FAULTS: Readonly<Record<string, Fault>> = {
-  'slow links': ({ network, random }, server, lastingMs) =>
-    whileDisturbed(lastingMs, network.disturb({ to: server, delayMs: random.between(5, 300) })),
+  'slow links': ({ network, random }, server, durationMs) =>
+    whileDisturbed(durationMs, network.disturb({ to: server, delayMs: random.between(5, 300) })),
   'connections reset': async ({ network }, server) => network.reset({ to: server }),
   'all connections reset': async ({ network }) => network.reset(),
-  'requests lost': ({ network }, server, lastingMs) =>
-    whileDisturbed(lastingMs, network.disturb({ to: server, drops: 'requests' })),
-  'replies lost': ({ network }, server, lastingMs) =>
-    whileDisturbed(lastingMs, network.disturb({ to: server, drops: 'replies' })),
+  'requests lost': ({ network }, server, durationMs) =>
+    whileDisturbed(durationMs, network.disturb({ to: server, drops: 'requests' })),
+  'replies lost': ({ network }, server, durationMs) =>
+    whileDisturbed(durationMs, network.disturb({ to: server, drops: 'replies' })),
   /** The server receives messages, but its own are dropped. */
-  'server mute': ({ network }, server, lastingMs) =>
-    whileDisturbed(lastingMs, network.disturb({ from: server, drops: 'requests' })),
-  'server isolated': ({ network }, server, lastingMs) =>
+  'server mute': ({ network }, server, durationMs) =>
+    whileDisturbed(durationMs, network.disturb({ from: server, drops: 'requests' })),
+  'server isolated': ({ network }, server, durationMs) =>
     whileDisturbed(
-      lastingMs,
+      durationMs,
       network.disturb({ from: server, drops: 'both' }),
       network.disturb({ to: server, drops: 'both' }),
     ),
@@ -57,12 +57,12 @@ async function kill(tools: FaultTools, servers: readonly RaftPeerId[]): Promise<
 
 /** Kills the leader or a non-leader, preferring `server` if it has that role. */
 function killByRole(isLeader: boolean): Fault {
-  return async (tools, server, lastingMs) => {
+  return async (tools, server, durationMs) => {
     const leader = (await tools.cluster.leader())?.id ?? server;
     const others = tools.cluster.peers.map(({ id }) => id).filter((id) => id !== leader);
     const follower = server === leader ? (tools.random.pick(others) ?? server) : server;
     await kill(tools, [isLeader ? leader : follower]);
-    await sleep(lastingMs / 2);
+    await sleep(durationMs / 2);
   };
 }
 
@@ -76,19 +76,19 @@ export const SERVER_FAULTS: Readonly<Record<string, Fault>> = {
       tools.cluster.peers.map(({ id }) => id),
     );
   },
-  frozen: async (tools, server, lastingMs) => {
+  frozen: async (tools, server, durationMs) => {
     const { cluster } = tools;
     for (const id of running(tools, [server])) cluster.freezeServer(id);
-    await sleep(lastingMs);
+    await sleep(durationMs);
     if (cluster.isRunning(server)) cluster.thawServer(server);
   },
-  'syncs fail': (tools, server, lastingMs) => failingDisk(tools, server, 'sync', lastingMs),
-  'writes fail': (tools, server, lastingMs) => failingDisk(tools, server, 'write', lastingMs),
-  'disk full': async ({ expectEnd, smallDisks }, server, lastingMs) => {
+  'syncs fail': (tools, server, durationMs) => failingDisk(tools, server, 'sync', durationMs),
+  'writes fail': (tools, server, durationMs) => failingDisk(tools, server, 'write', durationMs),
+  'disk full': async ({ expectEnd, smallDisks }, server, durationMs) => {
     expectEnd(server);
     const disk = smallDisks.get(server);
     disk?.fill();
-    await sleep(lastingMs);
+    await sleep(durationMs);
     disk?.free();
   },
 };
@@ -97,11 +97,11 @@ async function failingDisk(
   { disks, expectEnd }: FaultTools,
   server: RaftPeerId,
   what: 'sync' | 'write',
-  lastingMs: number,
+  durationMs: number,
 ): Promise<void> {
   expectEnd(server);
   disks?.fail(server, what, 1);
-  await sleep(lastingMs);
+  await sleep(durationMs);
   disks?.fail(server, what, 0);
 }
 

@@ -1,10 +1,11 @@
 /*
- * Preloaded into a server process: its disk loses what was not synced when the process is killed, as a machine loses
- * it when the power goes, and fails on demand.
+ * Preloaded into a server process. Its disk loses unsynced writes when the process is killed, as in
+ * a power failure, and fails on demand.
  *
- * Writes at a position below KONTIKI_DISK (KONTIKI_DISK_LINK is another path to it) are held in memory until a sync of their file, or until somebody could see
- * that they are missing. KONTIKI_DISK_FAULTS names a file of two 32-bit counters that another process sets: so many of
- * the next syncs, and of the next writes, fail with EIO.
+ * Positional writes to files under KONTIKI_DISK (or its alias KONTIKI_DISK_LINK) are held in memory
+ * until the file is synced, or until their absence could be observed. KONTIKI_DISK_FAULTS names a
+ * file of two 32-bit counters, set by another process: the numbers of upcoming syncs and writes
+ * that fail with EIO.
  */
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -31,7 +32,7 @@ struct held {
 };
 
 static struct held *first[DESCRIPTORS], *last[DESCRIPTORS];
-/* Why something that was held could not be written; the next sync of the file says so, as that of the kernel does. */
+/* The error of a failed held write; the file's next sync reports it, as the kernel would. */
 static int lost[DESCRIPTORS];
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static _Atomic unsigned *faults;
@@ -53,7 +54,7 @@ static int is_below(const char *parent, const char *path) {
   return parent != NULL && strncmp(path, parent, strlen(parent)) == 0;
 }
 
-/* Takes one of the failures that are ordered. */
+/* Consumes one of the requested failures. */
 static int fails(int which) {
   if (faults == NULL) return 0;
   unsigned left = atomic_load(&faults[which]);
@@ -78,7 +79,7 @@ static int is_ours(int fd) {
   return is_below(folder, path);
 }
 
-/* Carries out what is held for a file; the caller has the lock. */
+/* Executes a file's held writes; the caller holds the lock. */
 static int let_go(int fd) {
   int outcome = 0;
   if (fd < 0 || fd >= DESCRIPTORS) return 0;
@@ -104,7 +105,7 @@ static void settle(int fd) {
   pthread_mutex_unlock(&lock);
 }
 
-/* Also what was let go before this may have been lost. */
+/* Writes that were released earlier may also have failed. */
 static int settle_for_sync(int fd) {
   pthread_mutex_lock(&lock);
   let_go(fd);
@@ -121,7 +122,7 @@ static void settle_all(void) {
     if (first[fd] != NULL) settle(fd);
 }
 
-/* Carries out what is held for the file of `fd` under any descriptor, for a write that syncs it. */
+/* Executes the held writes of all descriptors of `fd`'s file, before a synchronous write. */
 static int settle_file(int fd) {
   struct stat wanted, other;
   int outcome = 0;
@@ -157,7 +158,7 @@ static ssize_t hold(int fd, const struct iovec *parts, int count, off_t position
 ssize_t pwritev(int fd, const struct iovec *parts, int count, off_t position) {
   if (!is_ours(fd)) return REAL(pwritev)(fd, parts, count, position);
   if ((fcntl(fd, F_GETFL) & O_DSYNC) == 0) return hold(fd, parts, count, position);
-  /* Each write to this one is synced: nothing is held, and what was written before comes first. */
+  /* This descriptor is synchronous: hold nothing, and execute earlier writes first. */
   if (fails(0) || fails(1)) {
     errno = EIO;
     return -1;
@@ -185,7 +186,7 @@ static int sync_file(int fd, int (*sync)(int)) {
 int fdatasync(int fd) { return sync_file(fd, REAL(fdatasync)); }
 int fsync(int fd) { return sync_file(fd, REAL(fsync)); }
 
-/* Whatever reads a file, or closes it, sees all that was written. */
+/* Reading or closing a file first executes its held writes. */
 #define SETTLED(type, name, parameters, arguments) \
   type name parameters {                           \
     settle(fd);                                    \

@@ -33,7 +33,7 @@ export function encodeJson(value: unknown): Uint8Array {
 }
 
 /** Decodes the reply to an operation; JSON has no undefined. */
-export function decodeAnswer(message: Uint8Array | undefined): KeyValueOutput {
+export function decodeReply(message: Uint8Array | undefined): KeyValueOutput {
   const answer = JSON.parse(decoder.decode(message)) as { readonly output?: KeyValueOutput };
   return answer.output;
 }

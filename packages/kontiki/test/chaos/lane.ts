@@ -7,7 +7,7 @@ import type {
   KeyValueOutput,
   ReadGuarantee,
 } from '#src/testing/linearizability/index.js';
-import { decodeAnswer, encodeJson } from './key-value-machine.js';
+import { decodeReply, encodeJson } from './key-value-machine.js';
 
 export interface LaneOptions {
   readonly name: string;
@@ -20,7 +20,7 @@ export interface LaneOptions {
 }
 
 /** After this timeout a write counts as indeterminate, and a read as never made. */
-const GIVE_UP_MS = 8_000;
+const CALL_TIMEOUT_MS = 8_000;
 const PAUSE_MAX_MS = 40;
 
 /** Makes sequential calls: writes, and reads of every kind. */
@@ -50,14 +50,14 @@ export class Lane {
     const { client, name, random, recorder } = this.#options;
     const input = this.#writeInput();
     const call = recorder.invoke(name, input);
-    const signal = AbortSignal.timeout(GIVE_UP_MS);
+    const signal = AbortSignal.timeout(CALL_TIMEOUT_MS);
     try {
       const message = encodeJson(input);
       const reply = await (random.fraction() < 0.5
         ? client.async().send(message, { signal })
         : client.io().send(message, { signal }));
       this.#lastIndex = Math.max(this.#lastIndex, reply.logIndex);
-      call.ok(decodeAnswer(reply.message), reply.logIndex);
+      call.ok(decodeReply(reply.message), reply.logIndex);
     } catch {
       // Whatever the error, the write may still take effect.
       call.unknown();
@@ -77,11 +77,11 @@ export class Lane {
   async #read(): Promise<void> {
     const { name, recorder } = this.#options;
     const input: KeyValueInput = { kind: 'get', key: this.#key() };
-    const signal = AbortSignal.timeout(GIVE_UP_MS);
+    const signal = AbortSignal.timeout(CALL_TIMEOUT_MS);
     const { guarantee, send } = this.#chooseRead(encodeJson(input), signal);
     const call = recorder.invoke(name, input, guarantee);
     try {
-      call.ok(decodeAnswer((await send()).message));
+      call.ok(decodeReply((await send()).message));
     } catch {
       call.failed();
     }

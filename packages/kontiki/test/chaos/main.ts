@@ -34,7 +34,7 @@ interface Options {
 
 const command = testCommand(
   'chaos',
-  'Injects faults into a group of server processes on real disks, and judges what clients saw.',
+  'Injects faults into a group of server processes on real disks, and checks the client history.',
 )
   .addOption(
     new Option('--profile <name>', 'all faults, or kills under heavy writes')
@@ -50,7 +50,7 @@ const command = testCommand(
   .addOption(seedOption())
   .option('--json <file>', 'writes the results as JSON, too')
   .option('--plain', 'goes without TLS')
-  .option('--require-lossy-disk', 'fails where no disk can be made that loses unsynced writes')
+  .option('--require-lossy-disk', 'fails if a disk that loses unsynced writes is unavailable')
   .option('--keep', 'has no effect: the files of a run that failed always stay');
 
 function describe(part: ChaosPart): string {

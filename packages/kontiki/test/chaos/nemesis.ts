@@ -3,8 +3,8 @@ import type { RaftPeerId } from '#src/protocol/ids.js';
 import { type FaultTools, NETWORK_FAULTS, possibleServerFaults, SERVER_FAULTS } from './faults.js';
 import type { Profile } from './profiles.js';
 
-const LASTING_MIN_MS = 300;
-const LASTING_MAX_MS = 5_000;
+const FAULT_MIN_MS = 300;
+const FAULT_MAX_MS = 5_000;
 /** How long a server may take to exit after its disk has failed. */
 const ENDING_MS = 2_000;
 
@@ -36,7 +36,7 @@ export class Nemesis {
     while (!isOver()) {
       const name = this.#tools.random.pick(Object.keys(NETWORK_FAULTS)) ?? '';
       this.#count(name);
-      await NETWORK_FAULTS[name]?.(this.#tools, this.#anyServer(), this.#lastingMs());
+      await NETWORK_FAULTS[name]?.(this.#tools, this.#anyServer(), this.#durationMs());
       await this.#pause();
     }
   }
@@ -49,7 +49,7 @@ export class Nemesis {
       const server = name === 'disk full' ? this.#smallDiskServer() : this.#anyServer();
       this.#count(name);
       this.serverFaults++;
-      await SERVER_FAULTS[name]?.(this.#tools, server, this.#lastingMs());
+      await SERVER_FAULTS[name]?.(this.#tools, server, this.#durationMs());
       await this.#startThoseThatEnded();
       await this.#pause();
     }
@@ -78,8 +78,8 @@ export class Nemesis {
     return this.#tools.random.pick([...this.#tools.smallDisks.keys()]) ?? '';
   }
 
-  #lastingMs(): number {
-    return this.#tools.random.between(LASTING_MIN_MS, LASTING_MAX_MS);
+  #durationMs(): number {
+    return this.#tools.random.between(FAULT_MIN_MS, FAULT_MAX_MS);
   }
 
   #pause(): Promise<void> {

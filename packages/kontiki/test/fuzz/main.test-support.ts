@@ -23,7 +23,7 @@ function chosenTargets(names: readonly string[]): readonly FuzzTarget[] {
   return names.length === 0 ? TARGETS : TARGETS.filter(({ name }) => names.includes(name));
 }
 
-async function tell(target: FuzzTarget, finding: Finding): Promise<void> {
+async function printFinding(target: FuzzTarget, finding: Finding): Promise<void> {
   const small = await shrink(target, finding.input);
   const error = await Promise.resolve()
     .then(() => target.run(small.slice()))
@@ -58,7 +58,7 @@ async function main(): Promise<boolean> {
     );
     if (report.finding === undefined) continue;
     findings++;
-    await tell(target, report.finding);
+    await printFinding(target, report.finding);
   }
   print(`seed ${seed}: ${findings} of ${targets.length} targets failed`);
   return findings === 0;

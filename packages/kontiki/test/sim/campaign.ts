@@ -47,7 +47,7 @@ function load(path: string): Ledger {
     }
     return ledger;
   } catch (error) {
-    throw new Error(`${path} is no file of a campaign: ${messageOf(error)}`);
+    throw new Error(`${path} is not a campaign file: ${messageOf(error)}`);
   }
 }
 
@@ -74,7 +74,7 @@ export async function runCampaign(options: CampaignOptions): Promise<boolean> {
   const version = process.env['KONTIKI_VERSION'] ?? commit();
   const { chapters } = ledger;
   if (from !== undefined && chapters.length > 0) {
-    throw new Error(`--from ${from}: ${path} says itself where it goes on`);
+    throw new Error(`--from ${from}: ${path} already records the next seed`);
   }
   const nextSeed =
     chapters.length === 0 ? (from ?? 1) : Math.max(...chapters.map((chapter) => chapter.nextSeed));

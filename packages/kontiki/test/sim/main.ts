@@ -36,7 +36,7 @@ const MANY_RUNS = ['seeds', 'from', 'corpus', 'campaign', 'workers'];
 
 const command = testCommand(
   'sim',
-  'Runs whole groups in virtual time, with faults, and says what went wrong.',
+  'Runs whole groups in virtual time, with faults, and reports failures.',
 )
   .addOption(wholeNumber('--seeds <count>', 'how many runs', { min: 1, otherwise: 500 }))
   .addOption(wholeNumber('--from <seed>', 'the first seed', { otherwise: 1 }))
@@ -47,12 +47,12 @@ const command = testCommand(
     }),
   )
   .addOption(
-    wholeNumber('--workers <count>', 'processes at work at once', {
+    wholeNumber('--workers <count>', 'number of worker processes', {
       min: 1,
       otherwise: availableParallelism(),
     }),
   )
-  .addOption(new Option('--corpus', 'runs the seeds that are kept since they reach much'))
+  .addOption(new Option('--corpus', 'runs the saved high-coverage seeds'))
   .addOption(
     new Option(
       '--campaign <file>',
@@ -60,9 +60,9 @@ const command = testCommand(
     ).conflicts(['seeds', 'corpus']),
   )
   .addOption(minutes(10))
-  .addOption(wholeNumber('--seed <number>', 'runs this one, and tells of it').conflicts(MANY_RUNS))
+  .addOption(wholeNumber('--seed <number>', 'runs one seed and describes the run').conflicts(MANY_RUNS))
   .addOption(
-    new Option('--scenario <file>', 'runs what a run has printed').conflicts([
+    new Option('--scenario <file>', 'runs a printed scenario').conflicts([
       'seed',
       ...MANY_RUNS,
     ]),
@@ -75,20 +75,20 @@ const command = testCommand(
     ]),
   )
   .addOption(new Option('--shrink', 'looks for the smallest scenario that fails in the same way'))
-  .addOption(new Option('--timeline', 'prints what happened last'))
-  .addOption(new Option('--html <file>', 'draws all of it for a browser'));
+  .addOption(new Option('--timeline', 'prints the last events'))
+  .addOption(new Option('--html <file>', 'writes an HTML diagram of the run'));
 
 async function main(): Promise<boolean> {
   const options = command.parse().opts<SimOptions>();
   const { steps, workers, from, seed, campaign } = options;
   const { shrink = false, timeline = false, html } = options;
-  const tells = { shrink, timeline, html, print };
+  const replayOptions = { shrink, timeline, html, print };
   if (options.scenario !== undefined) {
-    return replay({ scenario: readScenario(options.scenario), ...tells });
+    return replay({ scenario: readScenario(options.scenario), ...replayOptions });
   }
   const streams = options.streams && { dataStreams: true };
   if (seed !== undefined) {
-    return replay({ scenario: { ...drawScenario(seed, steps), ...streams }, ...tells });
+    return replay({ scenario: { ...drawScenario(seed, steps), ...streams }, ...replayOptions });
   }
   if (shrink || timeline || html !== undefined) {
     throw new Error(`--shrink, --timeline and --html need one of --${ONE_RUN.join(' and --')}`);

@@ -31,7 +31,7 @@ export async function replay(options: ReplayOptions): Promise<boolean> {
     faults: reachedFaults(one.faults, ms),
   });
   if (options.shrink) {
-    if (first.failure === undefined) print('it does not fail: there is nothing to make smaller');
+    if (first.failure === undefined) print('it does not fail: there is nothing to shrink');
     else {
       const { disturbedMs } = first;
       scenario = await shrinkScenario(reached(scenario, disturbedMs), (one) => simulate(one));

@@ -38,7 +38,7 @@ class SeedWorker {
       const onExit = (): void => {
         clearTimeout(timer);
         const text = `the process that ran seed ${order.seed} has ended`;
-        reject(new Error(child.killed ? `${text}: it was not ready in ${ENDLESS_MS} ms` : text));
+        reject(new Error(child.killed ? `${text}: it did not finish in ${ENDLESS_MS} ms` : text));
       };
       child.once('exit', onExit);
       child.once('message', (report: SeedReport) => {

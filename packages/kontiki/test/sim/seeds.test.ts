@@ -7,7 +7,7 @@ async function printedBy(workers: number): Promise<string[]> {
   const lines: string[] = [];
   const print = (text: string): void => void lines.push(...text.split('\n'));
   assert.equal(await runSeeds({ seeds: [1, 2, 3, 4, 5], steps: 200, workers, print }), true);
-  const kept = lines.filter((line) => !line.includes('processor time'));
+  const kept = lines.filter((line) => !line.includes('CPU time'));
   assert.equal(kept.length, lines.length - 3);
   return kept;
 }

@@ -93,10 +93,10 @@ export function describeTotals(totals: Totals, cpuSeconds: number, wallSeconds: 
   const cpu = cpuSeconds.toFixed(0);
   return [
     `${runs} runs, ${events} events, ${operations} answers to clients, ${leaders} leaders`,
-    `${perSecond(runs, 1)} runs/s and ${perSecond(events)} events/s of processor time`,
-    `${perSecond(busy.events, 0, busy.cpuSeconds)} events/s of processor time in the ` +
-      `${busy.runs} runs with at least ${BUSY} answers in a virtual second`,
-    `${hours} virtual hours in ${wallSeconds.toFixed(0)} s; ${cpu} s of processor time`,
+    `${perSecond(runs, 1)} runs/s and ${perSecond(events)} events/s of CPU time`,
+    `${perSecond(busy.events, 0, busy.cpuSeconds)} events/s of CPU time in the ` +
+      `${busy.runs} runs with at least ${BUSY} replies per virtual second`,
+    `${hours} virtual hours in ${wallSeconds.toFixed(0)} s; ${cpu} s of CPU time`,
     `longest recovery ${(longestRecoveryMs / 1000).toFixed(1)} virtual s`,
     `hash ${totals.hash}`,
     totals.undisturbed === 0 ? 'faults:' : `faults, of which ${totals.undisturbed} runs had none:`,

@@ -11,7 +11,7 @@ export class MultipleLeadersError extends KontikiError {
   readonly leaders: readonly string[];
 
   constructor(term: number, leaders: readonly string[]) {
-    super(`${leaders.join(' and ')} lead in the same term ${term}`);
+    super(`${leaders.join(' and ')} are leaders in the same term ${term}`);
     this.term = term;
     this.leaders = leaders;
   }

@@ -95,11 +95,11 @@ export class ServersWithRoles extends ServerSet {
     await eventually(`${group.groupId} has no leader`, isNone, timeoutMs);
     const untilMs = this.runtime.clock.nowMs() + forMs;
     await eventually(
-      'nobody leads',
+      'there is no leader',
       () => {
         const leader = this.leader(group);
         if (leader === undefined) return this.runtime.clock.nowMs() >= untilMs;
-        throw new ClusterAssertionError(`${leader.memberId} leads, and nobody should`);
+        throw new ClusterAssertionError(`${leader.memberId} is leader, but none was expected`);
       },
       forMs + timeoutMs,
     );
@@ -156,7 +156,7 @@ export class ServersWithRoles extends ServerSet {
     const isReady = (): boolean =>
       this.isLeader(id, group) && this.division(id, group).isLeaderReady;
     await eventually(
-      `${id} leads, or the time is over`,
+      `${id} is leader, or the attempt has timed out`,
       () => isReady() || this.runtime.clock.nowMs() >= untilMs,
       2 * ATTEMPT_MS,
     );

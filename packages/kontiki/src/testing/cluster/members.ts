@@ -68,7 +68,7 @@ export class Members {
     const choice = [...first, ...others].filter(({ id }) => !excluded.includes(id));
     const removedPeers = choice.slice(0, count);
     if (removedPeers.length < count) {
-      throw new InvalidArgumentError(`there are not ${count} members that could be removed`);
+      throw new InvalidArgumentError(`fewer than ${count} members can be removed`);
     }
     const peersInNewConf = this.#cluster.peers.filter((peer) => !removedPeers.includes(peer));
     return { peersInNewConf, addedPeers: [], removedPeers };

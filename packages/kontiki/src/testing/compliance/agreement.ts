@@ -27,7 +27,7 @@ export async function follow(
     await appendAll(host, run.entries.slice(Math.max(next, appended), until));
     const outcomes = await host.apply(burst);
     for (const [i, outcome] of outcomes.entries()) {
-      checkOutcome(environment, host, run, next + i, outcome, promise);
+      checkResult(environment, host, run, next + i, outcome, promise);
     }
     next = until;
   }
@@ -46,7 +46,7 @@ export async function appendAll(host: MachineHost, entries: readonly RunEntry[])
 }
 
 /** Checks that a machine's result for the entry at a position matches the run's. */
-export function checkOutcome(
+export function checkResult(
   environment: Environment,
   host: MachineHost,
   run: Run,
@@ -57,7 +57,7 @@ export function checkOutcome(
   const expected = run.outcomes[place];
   if (outcome === expected) return;
   const index = run.entries[place]?.position.index ?? -1;
-  const text = `${host.name} gives ${shown(outcome)}, where ${shown(expected)} was given before`;
+  const text = `${host.name} returned ${shown(outcome)}, expected ${shown(expected)}`;
   environment.broken(promise, index, text);
 }
 
@@ -75,8 +75,8 @@ export async function checkState(
   for (const [i, answer] of answers.entries()) {
     if (answer === expected[i]) continue;
     const text =
-      `${host.name} answers query ${i} with ${shown(answer)}, ` +
-      `where ${shown(expected[i])} was answered before`;
+      `${host.name} replied to query ${i} with ${shown(answer)}, ` +
+      `expected ${shown(expected[i])}`;
     environment.broken(promise, indexAfter(run, count), text);
   }
 }

@@ -84,7 +84,7 @@ breaks(
       return bytes(String(Math.random()));
     }
   },
-  /gives "0\.\d+", where "0\.\d+" was given/,
+  /returned "0\.\d+", expected "0\.\d+"/,
 );
 
 breaks(
@@ -97,7 +97,7 @@ breaks(
       return bytes('done');
     }
   },
-  /answers query 0 with/,
+  /replied to query 0 with/,
 );
 
 breaks(
@@ -109,7 +109,7 @@ breaks(
       return bytes(`${sum} ${context.clientRequest?.callId}`);
     }
   },
-  /gives "\d+ undefined", where "\d+ \d+" was given/,
+  /returned "\d+ undefined", expected "\d+ \d+"/,
 );
 
 let shared = 0;
@@ -121,7 +121,7 @@ breaks(
       return bytes(String(++shared));
     }
   },
-  /was given before/,
+  /returned .*, expected /,
 );
 
 breaks(
@@ -144,7 +144,7 @@ breaks(
       return bytes(String(this.#asked++));
     }
   },
-  /answers query 0/,
+  /replied to query 0/,
 );
 
 breaks(
@@ -169,13 +169,13 @@ breaks(
 
 breaks(
   'snapshot',
-  'takeSnapshot gives an index that it is not at',
+  'takeSnapshot returned an index that it is not at',
   class extends RegisterMachine {
     override async takeSnapshot(): Promise<number> {
       return (await super.takeSnapshot()) + 1;
     }
   },
-  /takeSnapshot gives \d+ when \d+ entries are applied/,
+  /takeSnapshot returned \d+ when \d+ entries are applied/,
 );
 
 breaks(
@@ -221,7 +221,7 @@ breaks(
       return latest && { ...latest, files: latest.files.map((file) => ({ ...file, digest })) };
     }
   },
-  /entries change the snapshot at \d+ afterwards/,
+  /later entries changed the snapshot at \d+/,
 );
 
 breaks(
@@ -237,7 +237,7 @@ breaks(
       return this.saveSnapshot(content(this as unknown as { content(): string }));
     }
   },
-  /answers query \d/,
+  /replied to query \d/,
 );
 
 breaks(
@@ -248,7 +248,7 @@ breaks(
       return JSON.stringify([...this.sums].filter(([name]) => name !== 'b').sort());
     }
   },
-  /answers query 1 with error RangeError: no such name/,
+  /replied to query 1 with error RangeError: no such name/,
 );
 
 breaks(
@@ -268,7 +268,7 @@ breaks(
       writeFileSync(this.#file, this.content());
     }
   },
-  /was (given|answered) before/,
+  /, expected /,
 );
 
 breaks(
@@ -283,7 +283,7 @@ breaks(
       for (const [name, sum] of before) this.sums.set(name, sum);
     }
   },
-  /answers query \d/,
+  /replied to query \d/,
 );
 
 breaks(
@@ -292,7 +292,7 @@ breaks(
   class extends RegisterMachine {
     override async reinitialize(): Promise<void> {}
   },
-  /getLatestSnapshot is at|says it is at/,
+  /getLatestSnapshot is at|reports index/,
 );
 
 breaks(
@@ -313,7 +313,7 @@ breaks(
       return latest && { ...latest, files: [...latest.files, file] };
     }
   },
-  /other servers cannot be sent its files/,
+  /its files cannot be sent to other servers/,
 );
 
 breaks(
@@ -325,7 +325,7 @@ breaks(
       await super.reinitialize();
     }
   },
-  /was (given|answered) before/,
+  /, expected /,
 );
 
 breaks(
@@ -366,7 +366,7 @@ breaks(
       return (await super.read(entry)).fill(0);
     }
   },
-  /dataApi\.read gives other bytes/,
+  /dataApi\.read returned different bytes/,
 );
 
 breaks(
@@ -377,7 +377,7 @@ breaks(
       return Promise.resolve(new Uint8Array(0));
     }
   },
-  /dataApi\.read gives 0 bytes/,
+  /dataApi\.read returned 0 bytes/,
 );
 
 breaks(
@@ -389,7 +389,7 @@ breaks(
       return Promise.resolve();
     }
   },
-  /was (given|answered) before/,
+  /, expected /,
 );
 
 breaks(
@@ -438,7 +438,7 @@ breaks(
       if (context.exception !== undefined) this.sums.set('a', -1);
     }
   },
-  /changes the answer to query 0/,
+  /changed the reply to query 0/,
 );
 
 breaks(
@@ -449,7 +449,7 @@ breaks(
       throw new RangeError('too much');
     }
   },
-  /applyTransaction throws RangeError: too much, which ends a server/,
+  /applyTransaction throws RangeError: too much, which stops a server/,
 );
 
 breaks(
@@ -460,7 +460,7 @@ breaks(
       throw refuse('no');
     }
   },
-  /context\.exception is how a request is refused/,
+  /set context\.exception to reject a request/,
 );
 
 breaks(

@@ -30,7 +30,7 @@ export async function checkData(environment: Environment, run: Run): Promise<voi
     await follow(environment, host, run, count, point, 'data', point);
     await checkReads(environment, host, run, point, point);
     await environment.discard(host);
-    for (const isKilled of [false, true]) await checkCut(environment, run, count, isKilled);
+    for (const isKilled of [false, true]) await checkTruncation(environment, run, count, isKilled);
   }
 }
 
@@ -69,14 +69,14 @@ async function checkRead(
     api?.read(stored, context),
   );
   if (read === undefined || read.length !== data.length) {
-    const text = `dataApi.read gives ${read?.length} bytes of an entry with ${data.length}`;
+    const text = `dataApi.read returned ${read?.length} bytes for an entry with ${data.length}`;
     environment.broken('data', index, text);
   }
   if (isWhole && Buffer.compare(read, data) !== 0) {
     environment.broken(
       'data',
       index,
-      'dataApi.read gives other bytes than dataApi.write was given',
+      'dataApi.read returned different bytes than dataApi.write received',
     );
   }
 }
@@ -85,7 +85,7 @@ async function checkRead(
  * Replaces entries with others: either a deposed leader's entries are truncated, or the process is
  * killed after their data is written but before they reach the log.
  */
-async function checkCut(
+async function checkTruncation(
   environment: Environment,
   run: Run,
   count: number,

@@ -20,7 +20,7 @@ export function messagesOf(environment: Environment, count: number): Uint8Array[
  * Produces the run: one machine leads, and others must reach the same replies and states from its
  * log.
  */
-export async function checkAnswers(environment: Environment, count: number): Promise<Run> {
+export async function checkReplies(environment: Environment, count: number): Promise<Run> {
   const messages = messagesOf(environment, count);
   const leader = await environment.newHost();
   const run = await new Leading(environment, leader).run(messages);

@@ -18,7 +18,7 @@ export async function checkRestarts(environment: Environment, run: Run): Promise
     const host = await environment.newHost();
     const appended = await followAhead(environment, host, run, count);
     await host.restart(environment.below(2) === 0);
-    await goOn(environment, host, run, { count, appended, promise: 'restart' });
+    await replayAndContinue(environment, host, run, { count, appended, promise: 'restart' });
     await environment.discard(host);
   }
 }
@@ -36,7 +36,7 @@ export async function checkPauses(
     const { machine } = host;
     await host.call('pause', 'reinitialize', () => machine.reinitialize());
     host.startAfter(machine.lastAppliedTermIndex);
-    await goOn(environment, host, run, { count, appended, promise: 'pause' });
+    await replayAndContinue(environment, host, run, { count, appended, promise: 'pause' });
     await environment.discard(host);
     if (hasSnapshots) await checkInstall(environment, run, count);
   }
@@ -67,7 +67,7 @@ async function checkInstall(environment: Environment, run: Run, count: number): 
   }
   host.startAfter(loaded);
   const from = Math.max(count, appended);
-  await goOn(environment, host, run, { count, appended: from, promise: 'install' });
+  await replayAndContinue(environment, host, run, { count, appended: from, promise: 'install' });
   await environment.discard(host);
 }
 
@@ -106,7 +106,7 @@ interface Continuation {
 }
 
 /** Replays the entries that the machine lacks, then applies a few more. */
-async function goOn(
+async function replayAndContinue(
   environment: Environment,
   host: MachineHost,
   run: Run,
@@ -114,7 +114,7 @@ async function goOn(
 ): Promise<void> {
   const from = countAt(run, host.index);
   if (from > count) {
-    const text = `the machine says it is at ${host.index}, beyond what was applied`;
+    const text = `the machine reports index ${host.index}, beyond what was applied`;
     environment.broken(promise, host.index, text);
   }
   await follow(environment, host, run, from, count, promise, appended);

@@ -1,5 +1,5 @@
 import { takeSnapshotOf } from '../../statemachine/take-snapshot.js';
-import { appendAll, checkOutcome, checkState, countAt, follow } from './agreement.js';
+import { appendAll, checkResult, checkState, countAt, follow } from './agreement.js';
 import type { Outcome, Run } from './entries.js';
 import type { Environment } from './environment.js';
 import type { MachineHost } from './machine-host.js';
@@ -92,7 +92,7 @@ async function checkKept(
   const isSame = (file: SnapshotBytes, i: number): boolean =>
     kept[i]?.name === file.name && Buffer.compare(kept[i].content, file.content) === 0;
   if (files.length === kept.length && files.every(isSame)) return;
-  environment.broken('snapshot', index, `entries change the snapshot at ${taken} afterwards`);
+  environment.broken('snapshot', index, `later entries changed the snapshot at ${taken}`);
 }
 
 /** A machine restored from the snapshot must behave like one that never stopped. */
@@ -106,7 +106,7 @@ async function checkRestored(
   const { index } = host;
   await host.restart(false);
   if (host.index !== index) {
-    const text = `a machine that starts with the snapshot at ${index} says it is at ${host.index}`;
+    const text = `a machine restored from the snapshot at ${index} reports index ${host.index}`;
     environment.broken('restore', index, text);
   }
   await checkState(environment, host, run, count, 'restore');
@@ -140,7 +140,7 @@ async function checkMeanwhile(environment: Environment, run: Run, count: number)
   await host.call('snapshot', 'takeSnapshot', () => takeSnapshotOf(machine, captured));
   for (const [i, end] of ends.entries()) {
     const outcome = await host.settled('applyTransaction', end);
-    checkOutcome(environment, host, run, count + i, outcome, 'snapshot');
+    checkResult(environment, host, run, count + i, outcome, 'snapshot');
   }
   await host.restart(false);
   await checkState(environment, host, run, countAt(run, host.index), 'snapshot');

@@ -1,7 +1,7 @@
 import { InvalidArgumentError } from '../../common/errors.js';
 import { checkCloses } from './check-close.js';
 import { checkData, hasData } from './check-data.js';
-import { checkAnswers } from './check-replies.js';
+import { checkReplies } from './check-replies.js';
 import { checkPauses, checkRestarts } from './check-restarts.js';
 import { checkSnapshots } from './check-snapshots.js';
 import { checkUnknown } from './check-unknown.js';
@@ -48,7 +48,7 @@ async function checkOnce(
 ): Promise<MachineCheckReport> {
   const environment = await Environment.create(subject, seed, settleTimeoutMs);
   try {
-    const run = await checkAnswers(environment, transactions);
+    const run = await checkReplies(environment, transactions);
     if (!run.entries.some(({ kind }) => kind === 'write')) {
       throw new InvalidArgumentError(
         `the state machine accepts none of ${run.refused} transactions of the test`,

@@ -41,7 +41,7 @@ export async function checkUnknown(environment: Environment, run: Run): Promise<
       const after = await leader.ask();
       const i = before.findIndex((answer, at) => answer !== after[at]);
       if (i < 0) continue;
-      const text = `a request that was refused changes the answer to query ${i}`;
+      const text = `a rejected request changed the reply to query ${i}`;
       environment.broken('unknown-input', leader.index, text);
     }
     // This machine accepts the message, so all replicas must treat it the same way.
@@ -57,13 +57,13 @@ export async function checkUnknown(environment: Environment, run: Run): Promise<
     await follow(environment, follower, accepted, 0, 1, 'unknown-input');
     await checkState(environment, follower, accepted, 1, 'unknown-input');
   }
-  await checkGoesOn(environment, leader, follower, run, count, accepted);
+  await checkContinues(environment, leader, follower, run, count, accepted);
   await environment.discard(leader);
   await environment.discard(follower);
 }
 
 /** After rejected messages, the run must continue as if they had never been sent. */
-async function checkGoesOn(
+async function checkContinues(
   environment: Environment,
   leader: MachineHost,
   follower: MachineHost,
@@ -86,7 +86,7 @@ async function checkQuery(
   const { error } = await host.query(message);
   if (error === undefined || isRefusal(error)) return;
   const text =
-    `query throws ${thrownText(error)}, which a client cannot tell from a fault of the server; ` +
-    'a StateMachineException is told to it';
+    `query throws ${thrownText(error)}, which looks like a server failure to a client; ` +
+    'throw a StateMachineException instead';
   environment.broken('unknown-input', host.index, text, error);
 }

@@ -18,18 +18,18 @@ export type MachinePromise =
   | 'settles';
 
 const MEANING: Readonly<Record<MachinePromise, string>> = {
-  accepts: 'what the test writes has an answer',
-  deterministic: 'the same entries make the same answers and the same state everywhere',
-  'cancel-changes-nothing': 'a transaction that is cancelled leaves nothing behind',
+  accepts: 'every write gets a reply',
+  deterministic: 'the same entries produce the same replies and state on every server',
+  'cancel-changes-nothing': 'a cancelled transaction has no effect',
   'query-changes-nothing': 'a query changes nothing',
   'applied-index': 'lastAppliedTermIndex is that of the last entry',
-  snapshot: 'a snapshot is whole, and says what it is',
-  restore: 'a snapshot brings the state back',
-  restart: 'a snapshot and the entries behind it bring the state back',
-  install: "a snapshot of another server's takes the place of the state",
-  pause: 'pause lets go of the files, and reinitialize brings the state back',
-  data: 'data beside the log is kept, given back, and cut with the log',
-  'unknown-input': 'input that means nothing is refused, and changes nothing',
+  snapshot: 'a snapshot is complete and matches its description',
+  restore: 'a snapshot restores the state',
+  restart: 'a snapshot and the entries after it restore the state',
+  install: "another server's snapshot replaces the state",
+  pause: 'pause releases the files, and reinitialize restores the state',
+  data: 'state machine data is stored, read back, and truncated with the log',
+  'unknown-input': 'invalid input is rejected and changes nothing',
   close: 'after close nothing is open and nothing is written',
   settles: 'every promise is settled',
 };

@@ -111,7 +111,7 @@ export class Leading {
   async cancel(message: Uint8Array): Promise<void> {
     const transaction = await this.#begin(message);
     if (transaction.exception !== undefined) return;
-    transaction.exception = new Error('the leader lost its office');
+    transaction.exception = new Error('the leader stepped down');
     const { machine } = this.#host;
     await this.#host.call('cancel-changes-nothing', 'cancelTransaction', () =>
       machine.cancelTransaction(transaction),
@@ -126,8 +126,8 @@ export class Leading {
     } catch (error) {
       if (error instanceof Error && error.name === 'StateMachineCheckError') throw error;
       const text =
-        `startTransaction throws ${thrownText(error)}, which is an error of the server; ` +
-        'context.exception is how a request is refused';
+        `startTransaction throws ${thrownText(error)}, which is treated as a server error; ` +
+        'set context.exception to reject a request';
       const promise = this.#options.promise ?? 'accepts';
       this.#environment.broken(promise, this.#position.index + 1, text, error);
     }

@@ -92,7 +92,7 @@ export class MachineHost {
     this.#environment.broken(
       'applied-index',
       position.index,
-      `a machine with the state of index ${position.index} says it is at ${applied.index}`,
+      `a machine with the state of index ${position.index} reports index ${applied.index}`,
     );
   }
 
@@ -193,8 +193,8 @@ export class MachineHost {
     } catch (error) {
       if (isOfApplication(error)) return failed(error);
       const text =
-        `applyTransaction throws ${thrownText(error)}, which ends a server; ` +
-        'a StateMachineException, or a promise that is rejected, is told to the client';
+        `applyTransaction throws ${thrownText(error)}, which stops a server; ` +
+        'to fail only the request, throw a StateMachineException or reject the promise';
       return this.#environment.broken('accepts', index, text, error);
     }
   }

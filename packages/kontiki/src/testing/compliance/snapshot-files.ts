@@ -30,12 +30,12 @@ export async function takeSnapshot(
   );
   if (taken < 0) return undefined;
   if (taken !== index) {
-    const text = `takeSnapshot gives ${taken} when ${index} entries are applied`;
+    const text = `takeSnapshot returned ${taken} when ${index} entries are applied`;
     environment.broken('snapshot', index, text);
   }
   const info = machine.getLatestSnapshot();
   if (info?.termIndex.index === taken) return info;
-  const text = `getLatestSnapshot is at ${info?.termIndex.index}, takeSnapshot gave ${taken}`;
+  const text = `getLatestSnapshot is at ${info?.termIndex.index}, takeSnapshot returned ${taken}`;
   return environment.broken('snapshot', index, text);
 }
 
@@ -62,7 +62,7 @@ export async function readSnapshot(
     content = content.subarray(0, sizeBytes);
     const md5 = createHash('md5').update(content).digest();
     if (digest !== undefined && Buffer.compare(digest, md5) !== 0) {
-      broken(`the MD5 of ${path} is another one than the snapshot says`);
+      broken(`the MD5 of ${path} does not match the snapshot's digest`);
     }
     const name = relative(host.storage.stateMachineDirectory, path).split(sep).join('/');
     read.push({ name, content });
@@ -103,7 +103,7 @@ export async function placeSnapshot(
     }
     await incoming.complete();
   } catch (error) {
-    const text = `other servers cannot be sent its files: ${toError(error).message}`;
+    const text = `its files cannot be sent to other servers: ${toError(error).message}`;
     environment.broken('install', index, text, error);
   }
   await swapSnapshot({ storage: host.storage, fs, logger: NULL_LOGGER }, directory);

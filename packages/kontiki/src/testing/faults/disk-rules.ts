@@ -61,6 +61,6 @@ export function appliesTo({ operation, path, changesOnly }: DiskFilter, use: Dis
 
 /** Creates an error shaped like a Node.js system error. */
 export function systemError(code: string, use: Pick<DiskUse, 'operation' | 'path'>): Error {
-  const text = `${code}: ${use.operation} '${use.path}' (disturbed by a test)`;
+  const text = `${code}: ${use.operation} '${use.path}' (injected by a test)`;
   return Object.assign(new Error(text), { code, path: use.path });
 }

@@ -60,7 +60,7 @@ export class DisturbedClientStream implements ClientStream, DisturbedStream {
         this.#replies.push({ what: 'message', content });
         this.#updateReading();
       },
-      onDrain: () => this.#tellDrain(),
+      onDrain: () => this.#notifyDrain(),
       onEnd: (end) => this.#onInnerEnd(end),
     });
   }
@@ -121,7 +121,7 @@ export class DisturbedClientStream implements ClientStream, DisturbedStream {
     else if (item.what === 'message' && this.#inner?.send(item.content) === false) {
       this.#isFull = true;
     }
-    if (this.#isFull && this.#requests.isEmpty) this.#options.links.later(() => this.#tellDrain());
+    if (this.#isFull && this.#requests.isEmpty) this.#options.links.later(() => this.#notifyDrain());
   }
 
   #receive(item: Item): void {
@@ -152,7 +152,7 @@ export class DisturbedClientStream implements ClientStream, DisturbedStream {
     else this.#inner?.pause();
   }
 
-  #tellDrain(): void {
+  #notifyDrain(): void {
     if (!this.#isFull || this.#isOver || !this.#requests.isEmpty) return;
     if ((this.#inner?.bufferedBytes ?? 0) > this.#options.markBytes) return;
     this.#isFull = false;

@@ -189,13 +189,13 @@ test('a violation reports the longest prefix, the impossible reply and the reaso
   assert.throws(() => assertLinearizable(register, history), {
     message: [
       'register: violation after 3 steps',
-      'this answer cannot be true:',
+      'this reply is impossible:',
       '  r: read -> 1 [6, 7]',
-      'the longest prefix that has an order, 3 operations, leads to 2:',
+      'the longest linearizable prefix, 3 operations, leads to 2:',
       '  w1: write(1) [0, 1]',
       '  r: read -> 1 [2, 3]',
       '  w2: write(2) [4, 5]',
-      'under way then:',
+      'in flight at that time:',
       '  w3: write(3) [6, 20]',
       'these contradict each other:',
       '  r: read -> 1 [2, 3]',
@@ -253,10 +253,10 @@ describe('a check', () => {
 
   it('rejects a malformed history', () => {
     const refused: readonly [RegisterHistory, RegExp][] = [
-      [[write(1, 2, 1)], /w1: its answer came before its call/],
+      [[write(1, 2, 1)], /w1: its reply precedes its call/],
       [[read(1, Number.NaN, 1)], /its call has no time/],
       [[{ ...write(1, 0, 1), read: stale(1) }], /a read guarantee on an operation that changes/],
-      [[{ ...read(1, 0, 1, stale(1)), logIndex: 3 }], /a place in the log for a read/],
+      [[{ ...read(1, 0, 1, stale(1)), logIndex: 3 }], /a read has a log index/],
     ];
     for (const [bad, message] of refused) {
       assert.throws(

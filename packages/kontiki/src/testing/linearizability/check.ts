@@ -41,7 +41,7 @@ function partsOf<State, Input, Output>(
   return [...parts].sort(([, a], [, b]) => a.length - b.length);
 }
 
-function isUnderWayAt<Input, Output>(
+function isInFlightAt<Input, Output>(
   operation: Operation<Input, Output>,
   atMs: number,
 ): operation is AnsweredOperation<Input, Output> {
@@ -76,7 +76,7 @@ function explain<State, Input, Output>(
     state: String(keyOf(state)).replace('\u0000', ''),
     stuck,
     underWay: history
-      .filter((one) => isUnderWayAt(one, stuck.returnedMs))
+      .filter((one) => isInFlightAt(one, stuck.returnedMs))
       .filter((one) => one !== stuck),
     contradiction: shrinkContradiction(model, operations, { clock, timeLimitMs }).answers,
   };

@@ -39,11 +39,11 @@ function describeExplanation<State, Input, Output>(
 ): string[] {
   const { partition, linearized, state, stuck, underWay, contradiction } = explanation;
   const of = partition === undefined ? '' : ` of ${JSON.stringify(partition)}`;
-  const others = underWay.length === 0 ? [] : ['under way then:', ...list(model, underWay)];
+  const others = underWay.length === 0 ? [] : ['in flight at that time:', ...list(model, underWay)];
   return [
-    `this answer${of} cannot be true:`,
+    `this reply${of} is impossible:`,
     `  ${describeOperation(model, stuck)}`,
-    `the longest prefix that has an order, ${linearized.length} operations, leads to ${state}:`,
+    `the longest linearizable prefix, ${linearized.length} operations, leads to ${state}:`,
     ...list(model, linearized),
     ...others,
     'these contradict each other:',

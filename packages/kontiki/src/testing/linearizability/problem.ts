@@ -38,10 +38,10 @@ function check<Input, Output>(operation: Operation<Input, Output>, isReader: boo
   }
   if (operation.outcome !== 'ok') return;
   if (!(operation.returnedMs >= operation.invokedMs)) {
-    refuse(operation, 'its answer came before its call');
+    refuse(operation, 'its reply precedes its call');
   }
   if (operation.logIndex !== undefined && operation.read !== undefined) {
-    refuse(operation, 'a place in the log for a read');
+    refuse(operation, 'a read has a log index');
   }
 }
 

@@ -20,7 +20,7 @@ export interface RandomHistoryOptions<State, Input, Output> {
   readonly readAfterWrite?: number;
 }
 
-interface UnderWay<Input, Output> {
+interface InFlight<Input, Output> {
   readonly at: number;
   readonly client: string;
   readonly input: Input;
@@ -38,9 +38,9 @@ class RandomRun<State, Input, Output> {
   readonly #options: RandomHistoryOptions<State, Input, Output>;
   readonly #history: Operation<Input, Output>[] = [];
   /** The operations in flight; each client has two adjacent slots. */
-  readonly #clients: (UnderWay<Input, Output> | undefined)[];
+  readonly #clients: (InFlight<Input, Output> | undefined)[];
   /** Writes whose clients gave up. */
-  readonly #abandoned: UnderWay<Input, Output>[] = [];
+  readonly #abandoned: InFlight<Input, Output>[] = [];
   /** Per partition: all past states, each with the log index of the write that produced it. */
   readonly #states = new Map<string, { readonly state: State; readonly logIndex: number }[]>();
   #logIndex = 0;
@@ -84,7 +84,7 @@ class RandomRun<State, Input, Output> {
     return random.fraction() < readAfterWrite ? { kind: 'readAfterWrite' } : undefined;
   }
 
-  #waitsForOwnWrite({ read, client, at }: UnderWay<Input, Output>): boolean {
+  #waitsForOwnWrite({ read, client, at }: InFlight<Input, Output>): boolean {
     if (read?.kind !== 'readAfterWrite') return false;
     return this.#clients.some(
       (other) =>
@@ -92,7 +92,7 @@ class RandomRun<State, Input, Output> {
     );
   }
 
-  #invoke(client: string): UnderWay<Input, Output> | undefined {
+  #invoke(client: string): InFlight<Input, Output> | undefined {
     const { random, draw, model, unknown = 0, failed = 0 } = this.#options;
     const input = draw(random);
     const isRead = model.changesNothing?.(input, undefined) ?? false;
@@ -115,7 +115,7 @@ class RandomRun<State, Input, Output> {
     if (late !== undefined && random.fraction() < 0.7) this.#takeEffect(late);
   }
 
-  #takeEffect(operation: UnderWay<Input, Output>): void {
+  #takeEffect(operation: InFlight<Input, Output>): void {
     const { model, random } = this.#options;
     const part = model.partition?.(operation.input) ?? '';
     const states = this.#states.get(part) ?? [{ state: model.initial, logIndex: 0 }];
@@ -136,16 +136,16 @@ class RandomRun<State, Input, Output> {
     operation.answer = { output: step.output, logIndex };
   }
 
-  #return({ at, client, input, invokedMs, read, answer }: UnderWay<Input, Output>): void {
+  #return({ at, client, input, invokedMs, read, answer }: InFlight<Input, Output>): void {
     if (answer === undefined) return;
     const guarantee = read === undefined ? {} : { read };
-    const told = this.#options.logIndices === true && answer.logIndex !== undefined;
+    const hasIndex = this.#options.logIndices === true && answer.logIndex !== undefined;
     this.#history[at] = {
       ...{ client, input, invokedMs, ...guarantee },
       outcome: 'ok',
       output: answer.output,
       returnedMs: this.#nowMs,
-      ...(told ? { logIndex: answer.logIndex as number } : {}),
+      ...(hasIndex ? { logIndex: answer.logIndex as number } : {}),
     };
   }
 }

@@ -30,7 +30,7 @@ interface Frame<State> {
    */
   readonly choices: readonly number[];
   /** An indeterminate operation may come next only if it was called by this time. */
-  readonly answeredMs: number;
+  readonly repliedMs: number;
   isNew: boolean;
   /** Whether an unobserved write has been tried; such writes are interchangeable. */
   triedUnseen: boolean;
@@ -67,13 +67,13 @@ export class Search<State, Input, Output> {
   readonly #frames: Frame<State>[] = [];
   readonly #isSameOutput: (expected: Output, answered: Output) => boolean;
   readonly #stateKey: (state: State) => unknown;
-  readonly #byAnswer = (a: number, b: number) => this.#rankOf(a) - this.#rankOf(b);
+  readonly #byReply = (a: number, b: number) => this.#rankOf(a) - this.#rankOf(b);
   readonly #initials: readonly State[];
   readonly #unknownsMax: number;
   #indexed = 0;
   #state: State;
   /** Per operation: the rank of its reply among all replies. */
-  readonly #answerRank: Int32Array;
+  readonly #replyRank: Int32Array;
   #best: SearchResult<State>;
   #bestRank = -1;
   #bestDepth = -1;
@@ -95,7 +95,7 @@ export class Search<State, Input, Output> {
     this.#head = 2 * this.#count;
     this.#next = new Int32Array(this.#head + 1);
     this.#previous = new Int32Array(this.#head + 1);
-    this.#answerRank = new Int32Array(this.#count);
+    this.#replyRank = new Int32Array(this.#count);
     this.#set = new LinearizedSet(this.#count);
     this.#used = new UsedUnknowns(problem.unknown.length);
     this.#isSameOutput = model.isSameOutput ?? isSameValue;
@@ -112,7 +112,7 @@ export class Search<State, Input, Output> {
     for (const event of this.#problem.events) {
       this.#next[last] = event;
       this.#previous[event] = last;
-      if (event >= this.#count) this.#answerRank[event - this.#count] = rank++;
+      if (event >= this.#count) this.#replyRank[event - this.#count] = rank++;
       last = event;
     }
     this.#next[last] = this.#head;
@@ -165,20 +165,20 @@ export class Search<State, Input, Output> {
 
   #snapshot(kind: SearchResult<State>['kind']): SearchResult<State> {
     const order = [...this.#trail];
-    const answer = this.#firstAnswer();
+    const answer = this.#firstReply();
     const stuck = answer === this.#head ? -1 : answer - this.#count;
     return { kind, order, state: this.#state, stuck };
   }
 
   /** The node of the earliest reply to an operation that is not yet linearized. */
-  #firstAnswer(): number {
+  #firstReply(): number {
     let node = this.#next[this.#head] as number;
     while (node < this.#count) node = this.#next[node] as number;
     return node;
   }
 
   #rankOf(operation: number): number {
-    return this.#answerRank[operation] as number;
+    return this.#replyRank[operation] as number;
   }
 
   #enter(trailStart: number): void {
@@ -187,13 +187,13 @@ export class Search<State, Input, Output> {
     for (; node < this.#count; node = this.#next[node] as number) {
       if (this.#problem.isReader[node] === 0) choices.push(node);
     }
-    choices.sort(this.#byAnswer);
+    choices.sort(this.#byReply);
     const due = node === this.#head ? undefined : this.#problem.known[node - this.#count];
     this.#frames.push({
       state: this.#state,
       trailStart,
       choices,
-      answeredMs: due?.returnedMs ?? Number.POSITIVE_INFINITY,
+      repliedMs: due?.returnedMs ?? Number.POSITIVE_INFINITY,
       isNew: true,
       triedUnseen: false,
       nextChoice: 0,
@@ -222,7 +222,7 @@ export class Search<State, Input, Output> {
   /** Linearizes the next choice. Returns false if none is left. */
   #placeNext(frame: Frame<State>): boolean {
     const trailStart = this.#trail.length;
-    const { choices, answeredMs } = frame;
+    const { choices, repliedMs } = frame;
     while (frame.nextChoice < choices.length) {
       const operation = choices[frame.nextChoice++] as number;
       if (!this.#isInLogOrder(operation)) continue;
@@ -234,7 +234,7 @@ export class Search<State, Input, Output> {
     while (frame.nextClass < this.#problem.unknown.length) {
       const unknownClass = frame.nextClass++;
       if (this.#sources.isUnseenClass(unknownClass)) continue;
-      if (this.#placeUnknown(unknownClass, answeredMs, trailStart)) return true;
+      if (this.#placeUnknown(unknownClass, repliedMs, trailStart)) return true;
     }
     return false;
   }
@@ -272,11 +272,11 @@ export class Search<State, Input, Output> {
     return isIndexed[operation] === 0 || byLogIndex[this.#indexed] === operation;
   }
 
-  #placeUnknown(unknownClass: number, answeredMs: number, trailStart: number): boolean {
+  #placeUnknown(unknownClass: number, repliedMs: number, trailStart: number): boolean {
     if (this.#used.total >= this.#unknownsMax) return false;
     const { input, operations } = this.#problem.unknown[unknownClass] as UnknownClass<Input>;
     const next = operations[this.#used.countOf(unknownClass)];
-    if (next === undefined || next.invokedMs > answeredMs) return false;
+    if (next === undefined || next.invokedMs > repliedMs) return false;
     this.#budget.steps++;
     const step = this.#model.apply(this.#state, input);
     if (!this.#mayGoTo(step.state)) return false;
@@ -338,10 +338,10 @@ export class Search<State, Input, Output> {
     this.#set.add(operation);
     this.#indexed += this.#problem.isIndexed[operation] as number;
     this.#trail.push(operation);
-    this.#tellSources(operation, -1);
+    this.#updateSources(operation, -1);
   }
 
-  #tellSources(operation: number, count: 1 | -1): void {
+  #updateSources(operation: number, count: 1 | -1): void {
     if (this.#problem.isReader[operation] === 1) this.#sources.reader(operation, count);
     else this.#sources.write(operation, count);
   }
@@ -357,7 +357,7 @@ export class Search<State, Input, Output> {
       this.#relink(operation + this.#count);
       this.#relink(operation);
       this.#set.remove(operation);
-      this.#tellSources(operation, 1);
+      this.#updateSources(operation, 1);
       this.#indexed -= this.#problem.isIndexed[operation] as number;
     }
   }

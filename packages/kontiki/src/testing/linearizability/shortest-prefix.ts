@@ -102,7 +102,7 @@ export function whereItStuck<State, Input, Output>(
   { order, state, stuck }: SearchResult<State>,
 ): BadPrefix<State, Input, Output> {
   const operation = problem.known[stuck];
-  assert(operation !== undefined, 'a search that found no order is stuck somewhere');
+  assert(operation !== undefined, 'a failed search must have a stuck operation');
   const operations = [...problem.known, ...problem.unknown.flatMap((one) => one.operations)];
   return { operations, stuck: operation, linearized: inOrder(problem, order), state };
 }

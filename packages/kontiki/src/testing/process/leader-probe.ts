@@ -11,7 +11,7 @@ export interface FoundLeader {
 }
 
 /** A frozen server never replies. */
-const ANSWER_MS = 1_000;
+const REPLY_TIMEOUT_MS = 1_000;
 
 /**
  * Asks servers for their role and returns the leader with the highest term, or undefined if there
@@ -35,7 +35,7 @@ export async function findLeader(
 
 /** Undefined unless the server is leader. */
 async function roleOf(client: RaftClient, id: RaftPeerId): Promise<FoundLeader | undefined> {
-  const signal = AbortSignal.timeout(ANSWER_MS);
+  const signal = AbortSignal.timeout(REPLY_TIMEOUT_MS);
   try {
     const { role } = await client.groupManagement(id).info(client.groupId, { signal });
     if (role.role !== RaftPeerRole.LEADER || role.leaderInfo === undefined) return undefined;

@@ -42,7 +42,7 @@ test('only an unexpected exit is reported', async () => {
   await server.kill();
   await server.start();
   process.kill(server.process.pid, 'SIGKILL');
-  await eventually('it is told', () => errors.length > 0);
+  await eventually('the notification arrives', () => errors.length > 0);
   assert.equal(errors.length, 1);
   assert.match(errors[0]?.message ?? '', /^server n0 ended with SIGKILL; its log ends with:/);
 });

@@ -58,34 +58,34 @@ export class BehaviourLogger implements Logger {
   }
 
   isEnabled(level: LogLevel): boolean {
-    return isTelling(level) || this.#next?.isEnabled(level) === true;
+    return isReportedLevel(level) || this.#next?.isEnabled(level) === true;
   }
 
   log(level: LogLevel, message: string, fields?: Readonly<Record<string, unknown>>): void {
     if (this.#next?.isEnabled(level) === true) this.#next.log(level, message, fields);
     // Every start logs all settings.
-    if (!isTelling(level) || message.startsWith('raft.')) return;
+    if (!isReportedLevel(level) || message.startsWith('raft.')) return;
     for (const [name, pattern] of BEHAVIOURS) {
       if (pattern.test(message)) this.reach(name);
     }
     const error = fields?.['error'];
-    if (isMistake(error)) {
+    if (isProgrammingError(error)) {
       this.violation ??= new InvariantViolation('own acts', message, { cause: error });
     }
   }
 }
 
-function isTelling(level: LogLevel): boolean {
+function isReportedLevel(level: LogLevel): boolean {
   return level === 'info' || level === 'warn' || level === 'error';
 }
 
 /** Whether an error indicates a bug in the program rather than an injected fault. */
-export function isMistake(error: unknown): error is Error {
+export function isProgrammingError(error: unknown): error is Error {
   if (!(error instanceof Error)) return false;
   return (
     error instanceof AssertionFailedError ||
     error instanceof TypeError ||
     error instanceof RangeError ||
-    isMistake(error.cause)
+    isProgrammingError(error.cause)
   );
 }

@@ -17,8 +17,8 @@ function checkEnd({ id, endedBy, hadFault }: SimMember, isRotten: boolean): void
   if (endedBy === undefined) return;
   const isNamed = endedBy instanceof KontikiError;
   if (isNamed && (hadFault || isRotten)) return;
-  const what = isNamed ? 'though nothing has failed' : 'by an error that nobody has caught';
-  const text = `${id} has ended its part in the group ${what}: ${messageOf(endedBy)}`;
+  const what = isNamed ? 'without an injected fault' : 'with an uncaught error';
+  const text = `${id} closed its division ${what}: ${messageOf(endedBy)}`;
   throw new InvariantViolation('own acts', text, { cause: endedBy });
 }
 

@@ -10,7 +10,7 @@ import { simulate } from './simulate.js';
 import type { SimMachineContext } from './workload.js';
 
 /** Forbidden calls, each with the name that the failure reports. */
-const TRESPASSES: readonly (readonly [string, () => unknown])[] = [
+const FORBIDDEN_CALLS: readonly (readonly [string, () => unknown])[] = [
   ['Date.now', () => Date.now()],
   ['new Date()', () => new Date()],
   ['performance.now', () => performance.now()],
@@ -28,9 +28,9 @@ const TRESPASSES: readonly (readonly [string, () => unknown])[] = [
   ['fs/promises stat', () => stat('/dev/null')],
 ];
 
-for (const [name, trespass] of TRESPASSES) {
+for (const [name, trespass] of FORBIDDEN_CALLS) {
   test(`a simulation fails when simulated code calls ${name}`, async () => {
-    class Trespasser extends KeyValueStateMachine {
+    class ImpureMachine extends KeyValueStateMachine {
       override applyTransaction(
         context: Parameters<KeyValueStateMachine['applyTransaction']>[0],
       ): Uint8Array {
@@ -40,7 +40,7 @@ for (const [name, trespass] of TRESPASSES) {
     }
     const workload = {
       ...keyValueWorkload,
-      stateMachine: ({ fileSystem }: SimMachineContext) => new Trespasser({ fs: fileSystem }),
+      stateMachine: ({ fileSystem }: SimMachineContext) => new ImpureMachine({ fs: fileSystem }),
     };
     const scenario = { ...drawScenario(1, 100), faults: [] };
     const { failure } = await simulate(scenario, { workload });

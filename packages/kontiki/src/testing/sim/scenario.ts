@@ -54,7 +54,7 @@ export function checkScenario(scenario: Scenario): void {
   const fault = faults.find(({ kind }) => !Object.hasOwn(FAULTS, kind));
   if (fault !== undefined) throw new InvalidArgumentError(`there is no fault ${fault.kind}`);
   const [unknown] = RaftProperties.from(options).unknownKeys();
-  if (unknown !== undefined) throw new InvalidArgumentError(`there is no key ${unknown.key}`);
+  if (unknown !== undefined) throw new InvalidArgumentError(`there is no setting ${unknown.key}`);
 }
 
 /** The time span for which faults are planned; most runs end sooner. */
@@ -77,7 +77,7 @@ const MISTAKEN_PERCENT = 30;
 const MISTAKE_MS = 1_500;
 
 /** Reads served from the current state, which may include unacknowledged writes. */
-const SEES_UNANSWERED: readonly ClientWay[] = ['stale', 'nonLinearizable'];
+const SEES_UNACKNOWLEDGED: readonly ClientWay[] = ['stale', 'nonLinearizable'];
 
 /** Limits from which each run draws a subset. */
 const LIMITS: readonly (readonly [string, readonly (string | number | boolean)[]])[] = [
@@ -143,8 +143,8 @@ function drawLimits(random: SeededRandom, limits: typeof LIMITS, percent: number
 }
 
 /** A short retry cache expiry is safe only with clients that time out long before it. */
-const SHORT_PATIENCE_MS = 300;
-const SHORT_MEMORY = { 'raft.server.retrycache.expirytime': '2s' };
+const SHORT_TIMEOUT_MS = 300;
+const SHORT_RETRY_CACHE = { 'raft.server.retrycache.expirytime': '2s' };
 
 /** Purges the log early, so that followers that were down need a snapshot. */
 const SHORT_LOG = {
@@ -177,9 +177,9 @@ export function drawScenario(seed: number, events = 5_000): Scenario {
   // With this setting, linearizable reads miss applied but unacknowledged writes that other reads
   // see.
   const isHiding = options['raft.server.read.read-index.type'] === 'REPLIED_INDEX';
-  const ways = isHiding ? drawn.filter((way) => !SEES_UNANSWERED.includes(way)) : drawn;
+  const ways = isHiding ? drawn.filter((way) => !SEES_UNACKNOWLEDGED.includes(way)) : drawn;
   if (ways.length === 0) ways.push('ordered');
-  const patienceMs = random.pick([undefined, undefined, SHORT_PATIENCE_MS, 2_000]);
+  const patienceMs = random.pick([undefined, undefined, SHORT_TIMEOUT_MS, 2_000]);
   const syncUs = random.pick([100, 1_000, 10_000]) ?? 100;
   const delayUs = random.pick([100, 1_000, 10_000]) ?? 100;
   const scenario: Scenario = {
@@ -207,10 +207,10 @@ export function drawScenario(seed: number, events = 5_000): Scenario {
     idleMs: random.chance(10) ? IDLE_MS : 0,
     events,
   };
-  const isShort = patienceMs === SHORT_PATIENCE_MS && isPunctual(scenario) && random.chance(50);
+  const isShort = patienceMs === SHORT_TIMEOUT_MS && hasBoundedDelays(scenario) && random.chance(50);
   return {
     ...scenario,
-    options: isShort ? { ...options, ...SHORT_MEMORY } : options,
+    options: isShort ? { ...options, ...SHORT_RETRY_CACHE } : options,
     faults: [...scenario.faults, ...drawMistakes(seed, servers)].sort((a, b) => a.atMs - b.atMs),
   };
 }
@@ -233,7 +233,7 @@ function drawMistakes(seed: number, servers: number): PlannedFault[] {
 }
 
 /** Whether no message can be so late that its request has expired from the retry cache. */
-function isPunctual({ lostPerMille, faults }: Scenario): boolean {
+function hasBoundedDelays({ lostPerMille, faults }: Scenario): boolean {
   const isLate = ({ kind }: PlannedFault) =>
     kind === 'freeze' || Object.hasOwn(NETWORK_FAULTS, kind);
   return lostPerMille === 0 && !faults.some(isLate);

@@ -9,7 +9,7 @@ import { loadDataStreams } from './data-streams.js';
 import { FaultRunner } from './fault-runner.js';
 import { GroupWatch } from './invariants/group-watch.js';
 import { checkNothingLeaks, waitingIn } from './invariants/leaks.js';
-import { SoundGroup } from './invariants/sound-group.js';
+import { RecoveredGroup } from './invariants/recovered-group.js';
 import { check, InvariantViolation } from './invariants/violation.js';
 import { keyValueWorkload } from './key-value-workload.js';
 import type { Delivery } from './network/sim-stream.js';
@@ -25,7 +25,7 @@ import type { Workload } from './workload.js';
 /** The virtual time within which the group must recover after the faults end. */
 const RECOVERY_US = 60_000_000;
 /** Time for closed servers and clients to notify their peers. */
-const LAST_WORDS_US = 1_000_000;
+const CLOSE_GRACE_US = 1_000_000;
 /** The maximum number of timers per second on an idle server. */
 const IDLE_TIMERS_MAX = 100;
 /** The maximum number of model steps for checking a history. */
@@ -91,7 +91,7 @@ export function simulate(
 }
 
 /** The time of the first impossible reply. */
-function answeredMs(verdict: Violation): number {
+function repliedMs(verdict: Violation): number {
   const answer = 'logOrder' in verdict ? verdict.logOrder.later : verdict.explanation.stuck;
   return answer.returnedMs;
 }
@@ -215,20 +215,20 @@ class Simulation {
     const fromUs = loop.nowUs;
     this.#disturbedMs = fromUs / 1000;
     const before = clients.map(({ answered }) => answered);
-    await this.#until('clients get answers again', () =>
+    await this.#until('clients get replies again', () =>
       clients.every(({ answered }, i) => answered > (before[i] ?? 0)),
     );
     for (const client of clients) client.stop();
     this.#askedMs = loop.nowUs / 1000;
-    await this.#until('all calls have an outcome, and all servers agree', () => this.#isAtRest());
+    await this.#until('all calls have completed, and all servers agree', () => this.#isAtRest());
     this.#recoveryMs = (loop.nowUs - fromUs) / 1000;
-    const group = new SoundGroup(this.#cluster, this.#workload);
-    const order = 'the voter of the highest priority leads, and listeners have all';
+    const group = new RecoveredGroup(this.#cluster, this.#workload);
+    const order = 'the highest-priority voter is leader, and listeners have caught up';
     await this.#until(order, () => group.isInOrder);
     await group.checkCalls();
     await this.#until('all servers agree once more', () => this.#isAtRest() && group.isInOrder);
     await group.checkAgreement();
-    await this.#until('all who were removed have left', () => !this.#isAnyoneLeaving(), 'I-15');
+    await this.#until('all removed servers have left', () => !this.#isAnyoneLeaving(), 'I-15');
   }
 
   /**
@@ -298,7 +298,7 @@ class Simulation {
     const state = [
       this.#cluster.describe(),
       `voters: ${voters.map(({ id }) => id).join(', ')}`,
-      `calls under way: ${calls.join(', ')}, operator: ${operating}`,
+      `calls in flight: ${calls.join(', ')}, operator: ${operating}`,
       ...this.#cluster.clients.flatMap((client) => client.describeFailures()),
     ].join('\n');
     throw new InvariantViolation(
@@ -325,7 +325,7 @@ class Simulation {
       throw new InvariantViolation('I-22', `a close failed: ${messageOf(failure)}`);
     }
     const { loop } = this.#cluster.world;
-    const endUs = loop.nowUs + LAST_WORDS_US;
+    const endUs = loop.nowUs + CLOSE_GRACE_US;
     await loop.run(() => loop.nowUs > endUs);
     checkNothingLeaks(this.#cluster);
   }
@@ -344,7 +344,7 @@ class Simulation {
     });
     if (verdict.result === 'linearizable') return;
     const text = describeVerdict(model, verdict);
-    if (verdict.result === 'unknown') throw new Error(`the answers could not be judged: ${text}`);
-    throw new InvariantViolation('I-19', text, { atMs: answeredMs(verdict) });
+    if (verdict.result === 'unknown') throw new Error(`the history could not be checked: ${text}`);
+    throw new InvariantViolation('I-19', text, { atMs: repliedMs(verdict) });
   }
 }

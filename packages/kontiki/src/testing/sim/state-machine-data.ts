@@ -14,7 +14,7 @@ class DataFiles implements StateMachineDataApi {
   }
 
   write(entry: LogEntry): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       await this.#fs.mkdir(FOLDER, { recursive: true });
       const file = await this.#fs.open(`${FOLDER}/${entry.index}`, 'w');
       try {
@@ -27,18 +27,18 @@ class DataFiles implements StateMachineDataApi {
   }
 
   read(entry: LogEntry): Promise<Uint8Array> {
-    return this.#inTurn(() => this.#fs.readFile(`${FOLDER}/${entry.index}`));
+    return this.#enqueue(() => this.#fs.readFile(`${FOLDER}/${entry.index}`));
   }
 
   flush(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       await this.#fs.syncDirectory('/');
       if (await this.#fs.exists(FOLDER)) await this.#fs.syncDirectory(FOLDER);
     });
   }
 
   truncate(index: number): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       if (!(await this.#fs.exists(FOLDER))) return;
       for (const { name } of await this.#fs.list(FOLDER)) {
         if (Number(name) >= index) await this.#fs.unlink(`${FOLDER}/${name}`);
@@ -46,7 +46,7 @@ class DataFiles implements StateMachineDataApi {
     });
   }
 
-  #inTurn<T>(action: () => Promise<T>): Promise<T> {
+  #enqueue<T>(action: () => Promise<T>): Promise<T> {
     const result = this.#last.then(action);
     this.#last = result.catch(() => undefined);
     return result;

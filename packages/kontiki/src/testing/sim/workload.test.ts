@@ -84,7 +84,7 @@ test('rejections by the state machine are checked too', async () => {
     assert.equal((await run(seed, workload(Seats))).failure, undefined);
   }
   const { failure } = await run(1, workload(Stingy));
-  assert.match(failure?.message ?? '', /I-19.*(violation|cannot be true)/s);
+  assert.match(failure?.message ?? '', /I-19.*(violation|is impossible)/s);
 });
 
 test('a bug in the workload fails the run', async () => {
@@ -100,7 +100,7 @@ test('an invalid scenario is rejected', () => {
   assert.ok(fault !== undefined);
   for (const [change, message] of [
     [{ faults: [{ ...fault, kind: 'earthquake' }] }, 'there is no fault earthquake'],
-    [{ options: { 'raft.nope': 1 } as object }, 'there is no key raft.nope'],
+    [{ options: { 'raft.nope': 1 } as object }, 'there is no setting raft.nope'],
     [{ servers: 0 }, 'servers is 0, not a whole number of at least 1'],
   ] as const) {
     assert.throws(() => simulate({ ...scenario, ...change }), { message });

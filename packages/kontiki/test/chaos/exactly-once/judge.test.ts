@@ -72,5 +72,5 @@ test('detects servers that applied the same writes in different orders', () => {
 test('a state machine rejects a corrupt write', () => {
   const logData = encodeRecord({ writer: 1, sequence: 5 });
   logData[20] = (logData[20] ?? 0) ^ 1;
-  assert.throws(() => new Ledger().apply(logData), /damaged/);
+  assert.throws(() => new Ledger().apply(logData), /corrupted/);
 });

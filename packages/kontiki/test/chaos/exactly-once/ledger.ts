@@ -1,7 +1,7 @@
 import { mix } from '#src/common/seeded-random.js';
 import { InvalidRecordError } from './errors.js';
 import { decodeState, encodeState } from './machine-state.js';
-import { decodeRecord, encodeAnswer } from './records.js';
+import { decodeRecord, encodeReply } from './records.js';
 import { SequenceSet } from './sequence-set.js';
 
 /** The applied writes of one writer. */
@@ -35,7 +35,7 @@ export class Ledger {
   /** Returns the reply. Throws InvalidRecordError for a record that is corrupt. */
   apply(message: Uint8Array): Uint8Array {
     const record = decodeRecord(message);
-    if (record === undefined) throw new InvalidRecordError('a write was damaged on its way');
+    if (record === undefined) throw new InvalidRecordError('a write was corrupted in transit');
     let writes = this.#writers.get(record.writer);
     if (writes === undefined) {
       writes = { applied: new SequenceSet(), duplicates: 0, disorders: 0 };
@@ -45,7 +45,7 @@ export class Ledger {
     if (!writes.applied.add(record.sequence)) writes.duplicates++;
     this.#writes++;
     this.#digest = mix(this.#digest, mix(record.writer, record.sequence));
-    return encodeAnswer(record);
+    return encodeReply(record);
   }
 
   /** Encodes the whole state; see `decodeState`. */

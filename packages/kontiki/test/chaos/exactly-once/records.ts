@@ -11,7 +11,7 @@ const WORD_BYTES = 4;
 const RECORD_WORDS = 16;
 export const RECORD_BYTES = RECORD_WORDS * WORD_BYTES;
 /** The size of a reply: the writer and the sequence number. */
-export const ANSWER_BYTES = 2 * WORD_BYTES;
+export const REPLY_BYTES = 2 * WORD_BYTES;
 
 function view(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -43,17 +43,17 @@ export function decodeRecord(bytes: Uint8Array): WriteRecord | undefined {
 }
 
 /** Encodes the reply to a write. */
-export function encodeAnswer({ writer, sequence }: WriteRecord): Uint8Array {
-  const bytes = new Uint8Array(ANSWER_BYTES);
+export function encodeReply({ writer, sequence }: WriteRecord): Uint8Array {
+  const bytes = new Uint8Array(REPLY_BYTES);
   view(bytes).setUint32(0, writer);
   view(bytes).setUint32(WORD_BYTES, sequence);
   return bytes;
 }
 
 /** Whether a reply belongs to this write. */
-export function isAnswerTo(answer: Uint8Array | undefined, record: WriteRecord): boolean {
+export function isReplyTo(answer: Uint8Array | undefined, record: WriteRecord): boolean {
   return (
-    answer?.length === ANSWER_BYTES &&
+    answer?.length === REPLY_BYTES &&
     view(answer).getUint32(0) === record.writer &&
     view(answer).getUint32(WORD_BYTES) === record.sequence
   );

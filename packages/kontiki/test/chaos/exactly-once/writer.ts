@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RaftClient } from '#src/client/index.js';
 import { messageOf } from '#src/common/errors.js';
-import { encodeRecord, isAnswerTo } from './records.js';
+import { encodeRecord, isReplyTo } from './records.js';
 import { SequenceSet } from './sequence-set.js';
 
 export type WriterKind = 'ordered' | 'unordered';
@@ -68,7 +68,7 @@ export class Writer {
       const reply = await (this.kind === 'ordered'
         ? client.async().send(message)
         : client.io().send(message));
-      if (!isAnswerTo(reply.message, record)) this.#complain(sequence, 'has the answer of another');
+      if (!isReplyTo(reply.message, record)) this.#complain(sequence, 'got the reply of another write');
       this.acknowledged.add(sequence);
     } catch (error) {
       this.#failed++;

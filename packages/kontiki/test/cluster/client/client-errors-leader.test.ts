@@ -60,7 +60,7 @@ raises(
 raises(
   LeaderNotReadyException,
   'RAFT_LEADER_NOT_READY',
-  'a leader that has not applied what came before its office',
+  'a leader that has not yet applied the entries of earlier terms',
   async (check) => {
     let held = 'nothing';
     const stateMachine = () => new MisbehavingStateMachine([held]);
@@ -124,7 +124,7 @@ raises(
 raises(
   TransferLeadershipException,
   'RAFT_TRANSFER_LEADERSHIP',
-  'to a peer of lower priority, and to nobody that is known',
+  'to a peer of lower priority, and to an unknown peer',
   async (check) => {
     await using cluster = await startCluster({ servers: 3 });
     await using client = clientOf(cluster, { retryPolicy: RETRY_FOREVER_NO_SLEEP });

@@ -217,7 +217,7 @@ raises(
 raises(
   TimeoutIOException,
   'RAFT_TIMEOUT',
-  'no answer in time: found by the client, or told by the server',
+  'no timely reply: detected by the client or reported by the server',
   async (check) => {
     await using cluster = await startCluster();
     await using client = clientOf(cluster, {

@@ -13,7 +13,7 @@ const CALL = /\braises\(\s*(\w+),/g;
 const NOT_RAISED: Readonly<Record<string, string>> = {
   RaftException: 'the base of all, abstract',
   DataStreamException: 'data streams are not built yet',
-  NumberOutOfRangeException: 'only a damaged or hostile peer sends such a number',
+  NumberOutOfRangeException: 'only a faulty or hostile peer sends such a number',
 };
 
 const EXCEPTIONS = Object.entries(library)

@@ -230,9 +230,9 @@ test('a server notifies its state machine of an extended period without a leader
   const machine = machineOf(cluster, left.id);
   // The notification may also have been sent before the first election.
   machine.roleWhenLeaderless = undefined;
-  const told = await eventually('it is told', () => machine.roleWhenLeaderless);
-  assert.equal(told.role, RaftPeerRole.CANDIDATE);
-  const elapsedMs = told.candidateInfo?.lastLeaderElapsedMs ?? -1;
+  const notified = await eventually('the notification arrives', () => machine.roleWhenLeaderless);
+  assert.equal(notified.role, RaftPeerRole.CANDIDATE);
+  const elapsedMs = notified.candidateInfo?.lastLeaderElapsedMs ?? -1;
   assert.ok(elapsedMs >= noLeaderMs, `the leader is gone for ${elapsedMs} ms`);
 });
 

@@ -25,7 +25,7 @@ export class EventfulStateMachine extends RecordingStateMachine {
     this.events_.push(words.join(' '));
   }
 
-  #tell(...words: readonly (string | number | undefined)[]): void {
+  #noteEvent(...words: readonly (string | number | undefined)[]): void {
     this.#note(...words);
     if (this.isFaulty) throw new RangeError('an event method throws');
   }
@@ -78,31 +78,31 @@ export class EventfulStateMachine extends RecordingStateMachine {
   }
 
   notifyLeaderChanged(memberId: string, leaderId: string): void {
-    this.#tell('leader', leaderId, memberId.startsWith(`${leaderId}@`) ? 'self' : '');
+    this.#noteEvent('leader', leaderId, memberId.startsWith(`${leaderId}@`) ? 'self' : '');
   }
 
   notifyLeaderReady(): void {
-    this.#tell('ready');
+    this.#noteEvent('ready');
   }
 
   notifyNotLeader(pending: readonly TransactionContext[]): void {
-    this.#tell('notLeader', ...pending.map(({ logData }) => text(logData)));
+    this.#noteEvent('notLeader', ...pending.map(({ logData }) => text(logData)));
   }
 
   notifyExtendedNoLeader(roleInfo: RoleInfo): void {
-    this.#tell('noLeader', roleInfo.self.id);
+    this.#noteEvent('noLeader', roleInfo.self.id);
   }
 
   notifyFollowerSlowness(roleInfo: RoleInfo, peer: RaftPeer): void {
-    this.#tell('slow', roleInfo.self.id, peer.id);
+    this.#noteEvent('slow', roleInfo.self.id, peer.id);
   }
 
   notifyLogFailed(cause: Error, entry: LogEntry | undefined): void {
-    this.#tell('logFailed', cause.name, entry?.index);
+    this.#noteEvent('logFailed', cause.name, entry?.index);
   }
 
   notifySnapshotInstalled(result: string, index: number, peer: RaftPeer): void {
-    this.#tell('installed', result, index, peer.id);
+    this.#noteEvent('installed', result, index, peer.id);
   }
 
   notifyInstallSnapshotFromLeader(
@@ -114,10 +114,10 @@ export class EventfulStateMachine extends RecordingStateMachine {
   }
 
   notifyGroupRemove(): void {
-    this.#tell('removed');
+    this.#noteEvent('removed');
   }
 
   notifyServerShutdown(roleInfo: RoleInfo, allServers: boolean): void {
-    this.#tell('shutdown', roleInfo.self.id, String(allServers));
+    this.#noteEvent('shutdown', roleInfo.self.id, String(allServers));
   }
 }

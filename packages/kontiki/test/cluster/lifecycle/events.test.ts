@@ -39,7 +39,7 @@ class Fixture {
     return this.cluster.division(id).stateMachine as EventfulStateMachine;
   }
 
-  told(id: string, pattern: RegExp): Promise<true> {
+  waitForEvent(id: string, pattern: RegExp): Promise<true> {
     const machine = this.machine(id);
     return eventually(`${id} hears ${pattern}`, () => machine.has(pattern) || undefined);
   }
@@ -125,14 +125,14 @@ async function checkChange(fixture: Fixture, { first, second, removed }: Cast): 
   });
   assert.equal(success, true);
   for (const id of [first, second]) {
-    await fixture.told(id, new RegExp(`^configuration \\d+ ${ids} stable$`));
+    await fixture.waitForEvent(id, new RegExp(`^configuration \\d+ ${ids} stable$`));
     assertOrder(
       fixture.machine(id).events_,
       new RegExp(`^configuration \\d+ ${ids} joint$`),
       new RegExp(`^configuration \\d+ ${ids} stable$`),
     );
   }
-  await fixture.told(removed, /^close$/);
+  await fixture.waitForEvent(removed, /^close$/);
   const leaving = fixture.machine(removed).named('shutdown', 'close');
   assert.deepEqual(leaving, [`shutdown ${removed} false`, 'close']);
 }
@@ -144,15 +144,15 @@ async function checkChange(fixture: Fixture, { first, second, removed }: Cast): 
 async function checkSlowFollower(fixture: Fixture, { first, second }: Cast): Promise<void> {
   const { cluster } = fixture;
   cluster.isolate(second);
-  await fixture.told(first, new RegExp(`^slow ${first} ${second}$`));
-  await fixture.told(second, new RegExp(`^noLeader ${second}$`));
+  await fixture.waitForEvent(first, new RegExp(`^slow ${first} ${second}$`));
+  await fixture.waitForEvent(second, new RegExp(`^noLeader ${second}$`));
   await writeTexts(cluster, 3, 60);
   await snapshotAndPurge(cluster, first, 20);
   assertOrder(fixture.machine(first).events_, /^apply w59$/, /^snapshot \d+$/);
   cluster.rejoin(second);
-  await fixture.told(second, /^fetch \d+$/);
+  await fixture.waitForEvent(second, /^fetch \d+$/);
   const unavailable = new RegExp(`^installed SNAPSHOT_UNAVAILABLE -1 ${second}$`);
-  for (const id of [second, first]) await fixture.told(id, unavailable);
+  for (const id of [second, first]) await fixture.waitForEvent(id, unavailable);
 }
 
 /** The leader steps down with a pending write. Returns the next leader. */
@@ -165,8 +165,8 @@ async function checkLostLeadership(fixture: Fixture, { first, third }: Cast): Pr
   assertOrder(fixture.machine(first).events_, /^preAppend lost$/, /^notLeader lost$/);
   cluster.rejoin(first);
   const next = cluster.idOf(await cluster.waitForLeader());
-  await fixture.told(next, new RegExp(`^leader ${next} self$`));
-  for (const id of [first, third]) await fixture.told(id, new RegExp(`^leader ${next}`));
+  await fixture.waitForEvent(next, new RegExp(`^leader ${next} self$`));
+  for (const id of [first, third]) await fixture.waitForEvent(id, new RegExp(`^leader ${next}`));
   return next;
 }
 
@@ -186,7 +186,7 @@ for (const isFaulty of [false, true]) {
     const failing = [first, third].find((id) => id !== next) ?? '';
     cluster.disk(failing).fail({ path: '/current/log_', changesOnly: true });
     const written = cluster.division(next).submitClientRequest(cluster.request(bytes('last')));
-    await fixture.told(failing, /^close$/);
+    await fixture.waitForEvent(failing, /^close$/);
     const failed = fixture.machine(failing).named('logFailed', 'close');
     assert.match(failed.join(), /^logFailed \w+ \d*,close$/);
 

@@ -300,10 +300,10 @@ test('a disk error while adding a group leaves nothing, and the add can be retri
 });
 
 test('a removal that fails on a disk error can be retried', async () => {
-  let told = 0;
+  let notifications = 0;
   class Removed extends RecordingStateMachine {
     notifyGroupRemove(): void {
-      told++;
+      notifications++;
     }
   }
   await using cluster = await MiniCluster.start({ servers: 1, stateMachine: () => new Removed() });
@@ -323,7 +323,7 @@ test('a removal that fails on a disk error can be retried', async () => {
   await server.removeGroup(group.groupId, how);
   assert.equal(existsSync(directory), false);
   assert.deepEqual(server.groupIds, [cluster.group.groupId]);
-  assert.equal(told, 1);
+  assert.equal(notifications, 1);
 });
 
 test('a state machine instance cannot be reused for another group', async () => {
@@ -350,10 +350,10 @@ test('a state machine instance cannot be reused for another group', async () => 
 });
 
 test('a state machine may close the server from its shutdown notification', async () => {
-  let told = 0;
+  let notifications = 0;
   class Closing extends RecordingStateMachine {
     notifyServerShutdown(): void {
-      told++;
+      notifications++;
       void cluster.server('n0').close();
     }
   }
@@ -362,7 +362,7 @@ test('a state machine may close the server from its shutdown notification', asyn
     stateMachine: () => new Closing(),
   });
   await cluster.close();
-  assert.equal(told, 1);
+  assert.equal(notifications, 1);
 });
 
 /** A server that is still opening its second group; `open` releases that state machine. */

@@ -128,8 +128,8 @@ test('a restarted server is ready once it has applied the entries that it missed
   for (let i = 0; i < 5; i++) await cluster.write(bytes('x'));
   await cluster.startServer(id);
   const server = cluster.server(id);
-  const tell = async () => (await get(server, '/readyz')).text();
-  await eventually('it tells what it lacks', async () => /lacks \d+ entries/.test(await tell()));
+  const readiness = async () => (await get(server, '/readyz')).text();
+  await eventually('the lag is reported', async () => /lacks \d+ entries/.test(await readiness()));
   machines.at(-1)?.release();
   await eventually('it is ready', async () => (await get(server, '/readyz')).ok);
   assert.ok((server.findDivision(cluster.group.groupId)?.appliedIndex ?? 0) >= 5);

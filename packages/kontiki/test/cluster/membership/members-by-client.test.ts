@@ -128,8 +128,8 @@ test('each server is notified of the same configurations, in log order', async (
     },
   );
   // Each leader's no-op entry, plus a joint and a new configuration for each of two changes.
-  const offices = Math.max(...left.map((peer) => cluster.division(peer.id).currentTerm));
-  assert.ok(all.length <= 4 + offices, String(all));
+  const leaderTerms = Math.max(...left.map((peer) => cluster.division(peer.id).currentTerm));
+  assert.ok(all.length <= 4 + leaderTerms, String(all));
 });
 
 for (const [servers, count] of [

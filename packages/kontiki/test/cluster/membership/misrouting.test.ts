@@ -7,7 +7,7 @@ const FIVE = 'n0 n1 n2 n3 n4';
 const MISROUTED = /the address of n2 leads to the server n1/;
 
 /** Makes n1 reply under its own id to requests meant for n2, as a Ratis server does. */
-const answerAsRatis: Rewrite = (message, _from, to) => {
+const replyAsRatis: Rewrite = (message, _from, to) => {
   const at = message.indexOf('\x12\x02n2');
   if (to === 'n1' && at >= 0 && at < 8) message.write('n1', at + 2);
 };
@@ -16,7 +16,7 @@ const linesOf = ({ lines }: LooseServer) => lines.filter((line) => MISROUTED.tes
 
 for (const [kind, rewrite] of [
   ['Kontiki', undefined],
-  ['Ratis', answerAsRatis],
+  ['Ratis', replyAsRatis],
 ] as const) {
   test(`a ${kind} server under two names gives one vote`, async () => {
     await using servers = await LooseServers.create();

@@ -122,7 +122,7 @@ function request(
 }
 
 /** Each chunk holds one byte of the file. */
-function piece(requestIndex: number, requestId = 'r1', snapshotIndex = 30): SnapshotChunk {
+function chunk(requestIndex: number, requestId = 'r1', snapshotIndex = 30): SnapshotChunk {
   const done = requestIndex === CONTENT.length - 1;
   return {
     kind: 'chunk',
@@ -148,7 +148,7 @@ function piece(requestIndex: number, requestId = 'r1', snapshotIndex = 30): Snap
 async function sendAll(cluster: MiniCluster, division: Division, requestId: string) {
   const answers: InstallSnapshotAnswer[] = [];
   for (let i = 0; i < CONTENT.length; i++) {
-    answers.push(await ask(division, request(cluster, piece(i, requestId))));
+    answers.push(await ask(division, request(cluster, chunk(i, requestId))));
   }
   return answers;
 }
@@ -174,9 +174,9 @@ test('chunks in order are acknowledged one by one, and the last one installs', a
 
 test('a chunk out of order ends the transfer, and the next transfer starts over', async (t) => {
   const [cluster, division] = await lonelyFollower(t);
-  await ask(division, request(cluster, piece(0)));
-  await assert.rejects(ask(division, request(cluster, piece(2))), { code: 'RAFT_IO' });
-  const answer = await ask(division, request(cluster, piece(1)));
+  await ask(division, request(cluster, chunk(0)));
+  await assert.rejects(ask(division, request(cluster, chunk(2))), { code: 'RAFT_IO' });
+  const answer = await ask(division, request(cluster, chunk(1)));
   assert.equal(answer.result, InstallSnapshotResult.SNAPSHOT_EXPIRED);
   assert.equal(answer.success, false);
   const answers = await sendAll(cluster, division, 'r2');
@@ -187,15 +187,15 @@ test('a chunk out of order ends the transfer, and the next transfer starts over'
 test('H-24: chunks of an older transfer or term do not mix with the current one', async (t) => {
   const [cluster, division] = await lonelyFollower(t);
   const { SNAPSHOT_EXPIRED, SUCCESS } = InstallSnapshotResult;
-  await ask(division, request(cluster, piece(0, 'old')));
-  await ask(division, request(cluster, piece(0, 'new')));
-  const late = await ask(division, request(cluster, piece(1, 'old')));
+  await ask(division, request(cluster, chunk(0, 'old')));
+  await ask(division, request(cluster, chunk(0, 'new')));
+  const late = await ask(division, request(cluster, chunk(1, 'old')));
   assert.equal(late.result, SNAPSHOT_EXPIRED);
   const other = { leaderTerm: TERM + 1 };
-  const newer = await ask(division, request(cluster, piece(1, 'new'), other));
+  const newer = await ask(division, request(cluster, chunk(1, 'new'), other));
   assert.equal(newer.result, SNAPSHOT_EXPIRED);
   for (let i = 0; i < CONTENT.length; i++) {
-    const answer = await ask(division, request(cluster, piece(i, 'third'), other));
+    const answer = await ask(division, request(cluster, chunk(i, 'third'), other));
     assert.equal(answer.result, SUCCESS);
   }
 });
@@ -205,13 +205,13 @@ test('H-10: the configuration of a deposed leader is not adopted', async (t) => 
   const { peers } = cluster;
   const cur = { voters: peers.slice(0, 2), listeners: [] };
   const lastConfiguration = createConfiguration(cur, undefined, 25);
-  await ask(division, request(cluster, piece(0)));
+  await ask(division, request(cluster, chunk(0)));
   const old = { leaderTerm: TERM - 1, lastConfiguration };
-  const refused = await ask(division, request(cluster, piece(0, 'r2'), old));
+  const refused = await ask(division, request(cluster, chunk(0, 'r2'), old));
   assert.equal(refused.result, InstallSnapshotResult.NOT_LEADER);
   assert.deepEqual(refused.body, { kind: 'requestIndex', requestIndex: 0 });
   assert.equal(division.configuration?.cur.voters.length, 3);
-  await ask(division, request(cluster, piece(0, 'r3'), { lastConfiguration }));
+  await ask(division, request(cluster, chunk(0, 'r3'), { lastConfiguration }));
   assert.equal(division.configuration?.cur.voters.length, 2);
   await cluster.restartServer('n0');
   assert.deepEqual(cluster.division('n0').configuration?.index, 25);
@@ -234,9 +234,9 @@ test('the other mode gets CONF_MISMATCH, and a request without a mode gets the l
 
 test('request ids and file names that escape the directory are refused', async (t) => {
   const [cluster, division] = await lonelyFollower(t);
-  await assert.rejects(ask(division, request(cluster, piece(0, '../x'))), { code: 'RAFT_IO' });
-  const fileChunks = piece(0).fileChunks.map((one) => ({ ...one, filename: 'sm/../../x' }));
-  const evil = { ...piece(0), fileChunks };
+  await assert.rejects(ask(division, request(cluster, chunk(0, '../x'))), { code: 'RAFT_IO' });
+  const fileChunks = chunk(0).fileChunks.map((one) => ({ ...one, filename: 'sm/../../x' }));
+  const evil = { ...chunk(0), fileChunks };
   const refused = { code: 'KONTIKI_SNAPSHOT_TRANSFER' };
   await assert.rejects(ask(division, request(cluster, evil)), refused);
 });
@@ -297,15 +297,15 @@ test('a follower that is loading a fetched snapshot reports that to the leader',
 
 test('a division that closes during a transfer replies and removes the files', async (t) => {
   const [cluster, division] = await lonelyFollower(t);
-  await ask(division, request(cluster, piece(0)));
+  await ask(division, request(cluster, chunk(0)));
   const root = division.storageDirectory ?? '';
   assert.equal(readdirSync(join(root, 'tmp')).length, 1);
-  const pending = ask(division, request(cluster, piece(1)));
+  const pending = ask(division, request(cluster, chunk(1)));
   const closed = division.close();
   await pending.catch((error: Error) => assert.match(error.message, /closing/));
   await closed;
   assert.deepEqual(readdirSync(join(root, 'tmp')), []);
-  await assert.rejects(ask(division, request(cluster, piece(2))), /not ready|state|NEW|CLOS/);
+  await assert.rejects(ask(division, request(cluster, chunk(2))), /not ready|state|NEW|CLOS/);
 });
 
 test('a read during an installation sees the state of the snapshot', async (t) => {
@@ -346,7 +346,7 @@ test('the configuration of a snapshot survives a restart, whatever the log had',
   await append(division, entries, 0);
   const fields = { lastConfiguration: two };
   for (let i = 0; i < CONTENT.length; i++) {
-    await ask(division, request(cluster, piece(i), fields));
+    await ask(division, request(cluster, chunk(i), fields));
   }
   assert.equal(division.appliedIndex, 30);
   await cluster.restartServer('n0');
@@ -357,7 +357,7 @@ test('the configuration of a snapshot survives a restart, whatever the log had',
 test('a partial snapshot is removed once the log has passed it', async (t) => {
   const [cluster, division] = await lonelyFollower(t);
   const sides = { voters: cluster.peers, listeners: [] };
-  await ask(division, request(cluster, piece(0, 'r1', 2)));
+  await ask(division, request(cluster, chunk(0, 'r1', 2)));
   const temporary = join(division.storageDirectory ?? '', 'tmp');
   assert.equal(readdirSync(temporary).length, 1);
   let index = 0;
@@ -372,7 +372,7 @@ test('a partial snapshot is removed once the log has passed it', async (t) => {
     return readdirSync(temporary).length === 0;
   });
   // The leader keeps sending chunks, and must not get a failure.
-  const { result } = await ask(division, request(cluster, piece(1, 'r1', 2)));
+  const { result } = await ask(division, request(cluster, chunk(1, 'r1', 2)));
   assert.equal(result, InstallSnapshotResult.ALREADY_INSTALLED);
 });
 
@@ -386,9 +386,9 @@ for (const isComplete of [false, true]) {
       createConfiguration({ voters: cluster.peers, listeners: [] }, undefined, index);
     const others = createConfiguration({ voters: [first], listeners: [] }, undefined, 35);
     await append(division, [createConfigurationEntry(TERM, all(0))], 0);
-    const pieces = isComplete ? CONTENT.length : 1;
-    for (let i = 0; i < pieces; i++) {
-      await ask(division, request(cluster, piece(i), { lastConfiguration: others }));
+    const chunks = isComplete ? CONTENT.length : 1;
+    for (let i = 0; i < chunks; i++) {
+      await ask(division, request(cluster, chunk(i), { lastConfiguration: others }));
     }
     assert.equal(division.configuration?.index, 35);
     // The next leader never had that change, and has a different entry at its index.

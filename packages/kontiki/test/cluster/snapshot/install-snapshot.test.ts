@@ -68,7 +68,7 @@ test('a file whose MD5 differs is refused and kept aside; the leader makes anoth
   content[3] = (content[3] ?? 0) ^ 1;
   await writeFile(file, content);
   await cluster.startServer(follower);
-  await eventually('the damaged file is kept', () => {
+  await eventually('the corrupt file is kept', () => {
     return temporaryFiles(cluster, follower).some((name) => /\.corrupt\d{8}-/.test(name));
   });
   assert.equal(cluster.division(follower).failure, undefined);
@@ -91,7 +91,7 @@ test('an interrupted transfer starts over and leaves nothing behind', async () =
   await cluster.startServer(follower);
   for (let i = 0; i < 3; i++) {
     const before = temporaryFiles(cluster, follower)[0];
-    await eventually('a transfer is under way', () => {
+    await eventually('a transfer is in progress', () => {
       const [now] = temporaryFiles(cluster, follower);
       return now !== undefined && now !== before;
     });
@@ -178,8 +178,8 @@ test('H-14: a state machine fetches a snapshot when notified, and again after a 
   assert.equal(machine.asked, 3);
   const events = [`SNAPSHOT_INSTALLED ${follower}`, `SUCCESS ${follower}`];
   assert.deepEqual(machine.installed, events);
-  const told = (machineOf(cluster, leader) as FetchingStateMachine).installed;
-  assert.deepEqual(told, [`SUCCESS ${follower}`]);
+  const notified = (machineOf(cluster, leader) as FetchingStateMachine).installed;
+  assert.deepEqual(notified, [`SUCCESS ${follower}`]);
 });
 
 test('by default a log is purged only up to the index that all members have', async () => {

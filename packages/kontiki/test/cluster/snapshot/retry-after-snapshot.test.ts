@@ -40,7 +40,7 @@ function start(options: Partial<MiniClusterOptions> = {}): Promise<MiniCluster> 
 }
 
 /** Retries a write, which must get the same reply and be applied only once. */
-async function assertAnsweredAgain(
+async function assertCachedReply(
   cluster: MiniCluster,
   callId: number | bigint,
   first: { readonly logIndex: number; readonly message: Uint8Array | undefined },
@@ -72,7 +72,7 @@ test('a retry gets its cached reply after snapshot, purge and restart of all ser
   for (const { id } of cluster.peers) await snapshotAndPurge(cluster, id);
   for (const { id } of cluster.peers) await cluster.stopServer(id);
   await Promise.all(cluster.peers.map(({ id }) => cluster.startServer(id)));
-  await assertAnsweredAgain(cluster, CALL, first);
+  await assertCachedReply(cluster, CALL, first);
 });
 
 test('a retry of a failed write gets its error after snapshot and restart', async () => {
@@ -111,7 +111,7 @@ test('a follower that caught up by snapshot serves a retry once it is leader', a
   );
   assert.equal(moved.exception, undefined);
   assert.equal(cluster.idOf(await cluster.waitForLeader()), follower);
-  await assertAnsweredAgain(cluster, CALL, first);
+  await assertCachedReply(cluster, CALL, first);
 });
 
 test('a snapshot of one small file also carries the retry cache', async () => {
@@ -131,7 +131,7 @@ test('a snapshot of one small file also carries the retry cache', async () => {
   const [leader] = await followerOf(cluster);
   await cluster.admin(leader, { kind: 'transferLeadership', newLeader: follower }, WAIT_MS);
   assert.equal(cluster.idOf(await cluster.waitForLeader()), follower);
-  await assertAnsweredAgain(cluster, CALL, first);
+  await assertCachedReply(cluster, CALL, first);
 });
 
 test('cached results pass from member to member through successive snapshots', async () => {
@@ -147,7 +147,7 @@ test('cached results pass from member to member through successive snapshots', a
   await cluster.startServer(third);
   await cluster.waitForAgreement();
   await leadBy(cluster, third);
-  await assertAnsweredAgain(cluster, CALL, first);
+  await assertCachedReply(cluster, CALL, first);
 });
 
 for (const [what, options] of [
@@ -162,7 +162,7 @@ for (const [what, options] of [
     if (!isAtStop) await cluster.division('n0').takeSnapshot(1, WAIT_MS);
     await cluster.restartServer('n0');
     assert.equal(machineOf(cluster, 'n0').positions.length, 0, 'nothing is applied again');
-    await assertAnsweredAgain(cluster, CALL, first);
+    await assertCachedReply(cluster, CALL, first);
   });
 }
 
@@ -204,7 +204,7 @@ for (const [what, goesOn] of [
     machine.writing.open();
     await taken;
     await cluster.restartServer('n0');
-    await assertAnsweredAgain(cluster, CALL, first);
+    await assertCachedReply(cluster, CALL, first);
   });
 }
 
@@ -267,7 +267,7 @@ test('a snapshot waits for the results of the writes that it covers', async () =
   // The server may have appended a metadata entry by then.
   assert.ok((await taken) >= (first.logIndex ?? 0));
   await cluster.restartServer('n0');
-  await assertAnsweredAgain(cluster, CALL, first);
+  await assertCachedReply(cluster, CALL, first);
 });
 
 test('a retry gets its cached reply, whichever snapshot step the server is killed at', async () => {
@@ -360,11 +360,11 @@ test('a deposed leader serves a retry of its own write after an installation', a
   const to = { kind: 'transferLeadership', newLeader: leader } as const;
   await cluster.admin(cluster.idOf(await cluster.waitForLeader()), to, WAIT_MS);
   await eventually('it leads again', () => cluster.division(leader).isLeaderReady);
-  await assertAnsweredAgain(cluster, CALL, first);
+  await assertCachedReply(cluster, CALL, first);
 });
 
 /** One server with many cached results, whose snapshot is waiting for them to be prewritten. */
-async function startDrafting(cluster: MiniCluster) {
+async function startPrewriting(cluster: MiniCluster) {
   const first = await cluster.write(bytes('once'), { callId: CALL });
   for (let round = 0; round < 17; round++) {
     await Promise.all(Array.from({ length: 1_000 }, () => cluster.write(bytes('w'))));
@@ -379,13 +379,13 @@ async function startDrafting(cluster: MiniCluster) {
 
 test('writes continue while many cached results are written for a snapshot', async () => {
   await using cluster = await start({ servers: 1, options: LASTING_LEADER });
-  const { first, gate, snapshot } = await startDrafting(cluster);
+  const { first, gate, snapshot } = await startPrewriting(cluster);
   const meanwhile = await cluster.write(bytes('meanwhile'), { callId: CALL + 1 });
   gate.open();
   assert.ok((await snapshot) >= meanwhile.logIndex);
   await cluster.stopServer('n0');
   await cluster.startServer('n0');
-  await assertAnsweredAgain(cluster, CALL, first);
+  await assertCachedReply(cluster, CALL, first);
   const again = await cluster.write(bytes('meanwhile'), { callId: CALL + 1 });
   assert.equal(again.logIndex, meanwhile.logIndex);
 });
@@ -393,7 +393,7 @@ test('writes continue while many cached results are written for a snapshot', asy
 test('a server killed while it prewrites cached results still serves retries', async () => {
   const options = { ...LASTING_LEADER, 'raft.server.retrycache.expirytime': '1h' };
   await using cluster = await start({ servers: 1, options });
-  const { first, gate, snapshot } = await startDrafting(cluster);
+  const { first, gate, snapshot } = await startPrewriting(cluster);
   const meanwhile = await cluster.write(bytes('meanwhile'), { callId: CALL + 1 });
   let crash = new CrashPoint(cluster.disk('n0'), { at: 1 });
   gate.open();
@@ -404,7 +404,7 @@ test('a server killed while it prewrites cached results still serves retries', a
     await cluster.stopServer('n0');
     crash.end();
     await cluster.startServer('n0');
-    await assertAnsweredAgain(cluster, CALL, first);
+    await assertCachedReply(cluster, CALL, first);
     const again = await cluster.write(bytes('meanwhile'), { callId: CALL + 1 });
     assert.equal(again.logIndex, meanwhile.logIndex, `before step ${at}`);
     await cluster.write(bytes('w'));
@@ -421,7 +421,7 @@ test('a server killed while it prewrites cached results still serves retries', a
 for (const action of ['pause', 'close'] as const) {
   test(`a ${action} does not overtake a snapshot whose cached results are being written`, async () => {
     await using cluster = await start({ servers: 1, options: LASTING_LEADER });
-    const { gate, snapshot } = await startDrafting(cluster);
+    const { gate, snapshot } = await startPrewriting(cluster);
     const division = cluster.division('n0');
     const done = division[action]();
     await turn();

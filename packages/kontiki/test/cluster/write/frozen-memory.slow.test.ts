@@ -10,7 +10,7 @@ const WRITES = 600;
 const IN_FLIGHT = 4;
 const CACHE_BYTES = 32 << 20;
 /** The allowance on top of the configured limits. */
-const ROOM_BYTES = 64 << 20;
+const ALLOWANCE_BYTES = 64 << 20;
 
 test('a frozen follower costs the leader no more memory than is configured', async (t) => {
   const cluster = await ProcessCluster.start({
@@ -53,7 +53,7 @@ test('a frozen follower costs the leader no more memory than is configured', asy
     t.diagnostic(`leader: at most ${text(before)} before, ${text(after)} with a frozen follower`);
     assert.ok(before > 0, 'the system does not tell the memory of processes');
     assert.ok(
-      after - before < CACHE_BYTES + ROOM_BYTES,
+      after - before < CACHE_BYTES + ALLOWANCE_BYTES,
       `grew from ${text(before)} to ${text(after)}`,
     );
   } finally {

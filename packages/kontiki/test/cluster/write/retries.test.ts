@@ -172,7 +172,7 @@ test('a rejection during apply is cached, and the next leader returns it too', a
 });
 
 for (const stepsDown of [false, true]) {
-  const title = `a refusal before the log ${stepsDown ? 'ends' : 'does not end'} the office`;
+  const title = `a refusal before the log ${stepsDown ? 'ends' : 'does not end'} leadership`;
   test(`W-2: ${title}, cancels nothing, and is not cached for a retry`, async () => {
     await using cluster = await startRefusing(stepsDown ? {} : LASTING_LEADER);
     const leader = await cluster.waitForLeader();

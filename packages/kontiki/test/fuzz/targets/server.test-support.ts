@@ -28,7 +28,7 @@ const OTHER = RaftGroupId.parse('the other group!');
 const SELF = 's2';
 const SEPARATOR = bytes('\u0000>>');
 /** How long to wait for a call; reads and watches may legitimately wait forever. */
-const ANSWER_MS = 100;
+const REPLY_TIMEOUT_MS = 100;
 /** The server is replaced after this many inputs, which discards added groups and similar state. */
 const INPUTS_A_SERVER = 400;
 
@@ -148,7 +148,7 @@ class AttackedServer {
 
   #call(path: string, message: Uint8Array): Promise<unknown> {
     return new Promise((resolve) => {
-      this.#channel.call(path, message, { timeoutMs: ANSWER_MS }, (status) => {
+      this.#channel.call(path, message, { timeoutMs: REPLY_TIMEOUT_MS }, (status) => {
         this.#hear(status);
         resolve(status);
       });
@@ -171,7 +171,7 @@ class AttackedServer {
         onEnd(status);
       },
     };
-    const stream = this.#channel.openStream(path, listener, { timeoutMs: ANSWER_MS });
+    const stream = this.#channel.openStream(path, listener, { timeoutMs: REPLY_TIMEOUT_MS });
     open.set(path, stream);
     return stream;
   }

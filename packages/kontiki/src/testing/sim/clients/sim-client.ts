@@ -41,11 +41,11 @@ export interface ClientObserver {
   replicated(level: ReplicationLevel, index: number): void;
 }
 
-const PATIENCE_MS = 5_000;
+const DEFAULT_TIMEOUT_MS = 5_000;
 const TOO_EARLY = new StaleReadException('').javaClass;
 const LEVELS = Object.values(ReplicationLevel);
 /** Writes that ordered calls need not see until they are acknowledged. */
-const BESIDE: readonly ClientWay[] = ['unordered', 'parts'];
+const UNORDERED_WRITES: readonly ClientWay[] = ['unordered', 'parts'];
 
 export const CLIENT_WAYS = [
   'ordered',
@@ -60,7 +60,7 @@ export const CLIENT_WAYS = [
 export type ClientWay = (typeof CLIENT_WAYS)[number];
 
 /** The client and the timeout of one call. */
-interface Asking {
+interface CallContext {
   readonly way: ClientWay;
   readonly signal?: AbortSignal;
 }
@@ -168,7 +168,7 @@ export class SimClient<State, Input, Output> {
     const { peers } = this.#group;
     const isStreamed = peers[0]?.dataStreamAddress !== '' && this.#random.chance(50);
     // A read-after-write need not see unacknowledged writes outside its ordered stream.
-    const call = this.#history.invoke(this.#session(isStreamed || BESIDE.includes(way)), input);
+    const call = this.#history.invoke(this.#session(isStreamed || UNORDERED_WRITES.includes(way)), input);
     const message = this.#workload.encode(input);
     const replication =
       way === 'watch' && !isStreamed ? (this.#random.pick(LEVELS) ?? 0) : ReplicationLevel.MAJORITY;
@@ -208,7 +208,7 @@ export class SimClient<State, Input, Output> {
     const message = this.#workload.encode(input);
     this.#send(
       way,
-      (asking) => this.#sendRead(asking, message, minIndex),
+      (callContext) => this.#sendRead(callContext, message, minIndex),
       (reply) => {
         call.ok(this.#workload.decode(reply.message ?? new Uint8Array(0), input));
         if (guarantee.kind === 'linearizable') this.observer?.read(reply);
@@ -245,14 +245,14 @@ export class SimClient<State, Input, Output> {
   }
 
   /** The client name in the history, by which a read-after-write finds its client's writes. */
-  #session(isBeside: boolean): string {
+  #session(isUnordered: boolean): string {
     const session = `${this.name}.${this.process.number}`;
-    return isBeside ? `${session}-unordered` : session;
+    return isUnordered ? `${session}-unordered` : session;
   }
 
   #send(
     way: ClientWay,
-    send: (asking: Asking) => Promise<RaftClientReply>,
+    send: (callContext: CallContext) => Promise<RaftClientReply>,
     done: (reply: RaftClientReply) => void,
     failed: (error: unknown) => void,
   ): void {
@@ -293,7 +293,7 @@ export class SimClient<State, Input, Output> {
   }
 
   #sendRead(
-    { way, signal }: Asking,
+    { way, signal }: CallContext,
     message: Uint8Array,
     minIndex: number,
   ): Promise<RaftClientReply> {
@@ -319,7 +319,7 @@ export class SimClient<State, Input, Output> {
   /** A call to one specific server needs a timeout, because that server may have left the group. */
   #patience(way: ClientWay): { readonly signal: AbortSignal; end(): void } | undefined {
     const asksOne = way === 'stale' || way === 'follower';
-    const patienceMs = this.#habits.patienceMs ?? (asksOne ? PATIENCE_MS : undefined);
+    const patienceMs = this.#habits.patienceMs ?? (asksOne ? DEFAULT_TIMEOUT_MS : undefined);
     if (patienceMs === undefined) return undefined;
     const controller = new AbortController();
     const timer = this.process.timers.schedule(patienceMs, () => controller.abort());

@@ -113,7 +113,7 @@ export class DurableState {
     const { tree } = this.#disk;
     const node = tree.find(path);
     if (node === undefined || node !== tree.findDurable(path)) return false;
-    return !(node instanceof SimInode) || node.isLasting;
+    return !(node instanceof SimInode) || node.isFullyDurable;
   }
 
   get #names(): ReadonlyMap<string, SimNode> | undefined {

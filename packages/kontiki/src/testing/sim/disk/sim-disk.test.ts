@@ -58,16 +58,16 @@ test('synced data survives a power failure, and unsynced data may survive in par
 
 test('a fully synced file is durable as seen, including data lost by a failed fsync', () => {
   const file = SimInode.of(bytes('first'));
-  assert.equal(file.isLasting, true);
+  assert.equal(file.isFullyDurable, true);
   file.change(bytes(' second'), 5);
-  assert.equal(file.isLasting, false);
+  assert.equal(file.isFullyDurable, false);
   file.failSync(file.changeCount);
   file.sync(file.changeCount);
-  assert.equal(file.isLasting, false);
+  assert.equal(file.isFullyDurable, false);
   file.change(bytes(' second'), 5);
   file.change(undefined, 512);
   file.sync(file.changeCount - 1);
-  assert.equal(file.isLasting, true, 'zeros at the end tell nothing');
+  assert.equal(file.isFullyDurable, true, 'zeros at the end tell nothing');
 });
 
 test('a power failure does not repeat a truncation that preceded a durable write', async () => {

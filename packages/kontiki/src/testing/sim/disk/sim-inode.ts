@@ -80,7 +80,7 @@ export class SimInode {
   }
 
   /** Whether all visible content, except trailing zeros, survives any power failure. */
-  get isLasting(): boolean {
+  get isFullyDurable(): boolean {
     let end = this.content.length;
     while (end > 0 && this.content[end - 1] === 0) end--;
     return Buffer.compare(this.content.subarray(0, end), this.durable.subarray(0, end)) === 0;
@@ -108,14 +108,14 @@ export class SimInode {
     for (let at = 0; at <= last; at++) {
       const change = this.#changes[at];
       if (change === undefined || (change.bytes !== undefined && at < last)) continue;
-      if (change.bytes === undefined) this.#cutBefore(at, change.position);
+      if (change.bytes === undefined) this.#truncateEarlierWrites(at, change.position);
       this.#durable.apply(change);
       this.#changes[at] = NOTHING;
     }
   }
 
   /** Discards the parts of earlier writes that lie beyond the file's new end. */
-  #cutBefore(end: number, sizeBytes: number): void {
+  #truncateEarlierWrites(end: number, sizeBytes: number): void {
     for (let at = 0; at < end; at++) {
       const { bytes, position } = this.#changes[at] ?? NOTHING;
       if (bytes === undefined || position + bytes.length <= sizeBytes) continue;

@@ -34,7 +34,7 @@ const CONFIGURED = {
   purgeGap: 1,
 };
 /** Longer than any incarnation takes without faults. */
-const PATIENCE_US = 60_000_000;
+const TIMEOUT_US = 60_000_000;
 
 /** The storage that one incarnation has open. */
 interface Opened {
@@ -94,7 +94,7 @@ export class StorageLives {
       this.#failure ??= error;
       end();
     });
-    const untilUs = loop.nowUs + PATIENCE_US;
+    const untilUs = loop.nowUs + TIMEOUT_US;
     const lastEvent = loop.eventCount + (events ?? Number.POSITIVE_INFINITY);
     await loop.run(() => isOver || loop.eventCount >= lastEvent || loop.nowUs > untilUs);
     check(isOver || loop.nowUs <= untilUs, 'I-22', () => 'a life of a minute has no end');

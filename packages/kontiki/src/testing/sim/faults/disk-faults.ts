@@ -7,13 +7,13 @@ import type { Fault } from './fault.js';
 const CHECKED = /\/log_\w+(-\d+)?$|\/snapshot\.\d+_\d+$/;
 
 /** The only operations that the kernel can fail for lack of space or of descriptors. */
-const CAN_LACK_ROOM = new Set(['write', 'allocate', 'sync', 'create', 'mkdir', 'rename']);
+const CAN_LACK_SPACE = new Set(['write', 'allocate', 'sync', 'create', 'mkdir', 'rename']);
 const CAN_LACK_DESCRIPTORS = new Set(['open', 'create', 'list', 'syncDirectory']);
 
 /** Draws an error code that the kernel could return for this operation. */
 function drawCode(random: SeededRandom, { operation }: DiskUse): string {
   const codes = ['EIO'];
-  if (CAN_LACK_ROOM.has(operation)) codes.push('ENOSPC');
+  if (CAN_LACK_SPACE.has(operation)) codes.push('ENOSPC');
   if (CAN_LACK_DESCRIPTORS.has(operation)) codes.push('EMFILE');
   return random.pick(codes) ?? 'EIO';
 }
@@ -34,8 +34,8 @@ function failing({ disk }: SimMember, faults: DiskFaults): () => void {
 export const DISK_FAULTS = {
   syncFailsOnce: {
     expected:
-      'The system forgets what it could not write, and says so once. The server believes no ' +
-      'later success: its part in the group ends until it is started again.',
+      'The kernel drops the pages that it could not write, and reports that once. The server ' +
+      'trusts no later fsync: its division closes until it is restarted.',
     begin: ({ target }) => {
       let isOver = false;
       return failing(target, ({ operation, path }) => {
@@ -46,15 +46,15 @@ export const DISK_FAULTS = {
     },
   },
   syncFails: {
-    expected: 'Nothing that the server could not sync is acknowledged; the others go on.',
+    expected: 'Nothing that the server could not fsync is acknowledged; the others continue.',
     begin: ({ target }) =>
       failing(target, ({ operation }) => (operation === 'sync' ? 'EIO' : undefined)),
   },
   failsOnce: {
     expected:
-      'One use fails, whatever it is, and all others do not. It is tried again, or the request ' +
-      'that needed it is refused, or this part in the group ends with an error that names it; ' +
-      'the next start finds all that was acknowledged.',
+      'A single operation of any kind fails. It is retried, or the request that needed it is ' +
+      'refused, or the division closes with an error that names it. The next start finds all ' +
+      'acknowledged data.',
     begin: ({ target, random }) => {
       let left = random.below(60);
       return failing(target, (use) => (left-- === 0 ? drawCode(random, use) : undefined));
@@ -62,14 +62,15 @@ export const DISK_FAULTS = {
   },
   flakyDisk: {
     expected:
-      'One use in some fails, whatever it is. As with one; a start that fails leaves what the ' +
-      'next one needs, and nothing is made anew. The server is back once the disk is well.',
+      'Random operations of any kind fail, each handled like a single failure. A failed start ' +
+      'keeps what the next one needs, and nothing is reformatted. The server returns once the ' +
+      'disk is healthy.',
     begin: ({ target, random }) => failing(target, flaky(random, random.pick([2, 10, 40]) ?? 2)),
   },
   lostDisk: {
     expected:
-      'A server and its disk are gone for good, never those of a majority. Another one, with ' +
-      'another name, takes its place; nothing is lost.',
+      'A server and its disk are lost permanently, but never a majority. A server with a new id ' +
+      'replaces it; no data is lost.',
     begin: ({ cluster, target }) => {
       if (!cluster.canLose(target)) return false;
       cluster.lose(target);
@@ -78,9 +79,9 @@ export const DISK_FAULTS = {
   },
   rot: {
     expected:
-      'A bit flips in what was written, never at a majority. Whoever reads it notices; ' +
-      'nobody is given anything wrong. A leader makes a snapshot anew that it cannot send; a ' +
-      'server without a whole log is replaced.',
+      'A stored bit flips, but never on a majority. The reader detects it and serves no wrong ' +
+      'data. A leader retakes a snapshot that it cannot send; a server with a corrupt log is ' +
+      'replaced.',
     begin: ({ cluster, target, random }) => {
       const old = [...target.disk.tree.files()].filter(([path]) => CHECKED.test(path));
       const [, file] = random.pick(old) ?? [];
@@ -91,7 +92,7 @@ export const DISK_FAULTS = {
     },
   },
   diskFull: {
-    expected: 'A server without room stops to take part; it goes on when it is started with room.',
+    expected: 'A server with a full disk stops taking part until it is restarted with free space.',
     begin: ({ target }) =>
       failing(target, ({ sizeBytes }) => (sizeBytes > 0 ? 'ENOSPC' : undefined)),
   },

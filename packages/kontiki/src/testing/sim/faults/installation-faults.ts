@@ -66,7 +66,7 @@ export const INSTALLATION_FAULTS = {
   },
   otherDirectory: {
     expected:
-      'A member is started with the directory of its namesake in another installation. It is ' +
+      'A member is started with the directory of its twin in another installation. It is ' +
       'refused, and refuses the others, until it has its own directory again.',
     begin: (context) => replace(context, context.cluster.otherInstallation()),
   },

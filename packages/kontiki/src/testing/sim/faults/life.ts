@@ -8,7 +8,7 @@ const PRIORITY_MAX = 3;
 /** Operator actions on a running group. */
 export const LIFE = {
   transfer: {
-    expected: 'The office goes to the server that was named, or stays; nothing is lost meanwhile.',
+    expected: 'Leadership moves to the named server or stays; nothing is lost meanwhile.',
     begin: ({ cluster, target }) => {
       const atUs = cluster.world.loop.nowUs;
       cluster.operate(async (admin) => {
@@ -19,14 +19,14 @@ export const LIFE = {
     },
   },
   stepDown: {
-    expected: 'A leader that is asked to goes, and somebody else leads, or it leads again.',
+    expected: 'The leader steps down on request, and it or another server is elected.',
     begin: ({ cluster }) => {
       cluster.operate((admin) => admin.admin().transferLeadership(undefined, 1_000));
       return undefined;
     },
   },
   handOver: {
-    expected: 'A leader hands its office to the best voter, before its server is closed in order.',
+    expected: 'The leader transfers leadership to the best voter before a graceful shutdown.',
     begin: ({ target }) => {
       const { server } = target;
       if (server === undefined) return false;
@@ -41,7 +41,7 @@ export const LIFE = {
     },
   },
   noElections: {
-    expected: 'A server that may not campaign votes, follows, and goes on leading if it does.',
+    expected: 'A server with paused elections still votes, follows, and keeps any leadership.',
     begin: ({ cluster, target }) => {
       if (target.isHeldBack) return false;
       target.isHeldBack = true;
@@ -52,7 +52,7 @@ export const LIFE = {
     },
   },
   priorities: {
-    expected: 'The voter of the highest priority comes to lead, once it has all entries.',
+    expected: 'The voter with the highest priority becomes leader once it has all entries.',
     begin: ({ cluster, random }) => {
       cluster.change(({ voters, listeners }) => ({
         servers: voters.map((peer) => ({ ...peer, priority: random.below(PRIORITY_MAX) })),
@@ -62,7 +62,7 @@ export const LIFE = {
     },
   },
   addMember: {
-    expected: 'One more voter, if the members are still those that the operator knows.',
+    expected: 'A voter is added if the configuration is still the one that the operator saw.',
     begin: ({ cluster, target, random }) => {
       if (cluster.damaged.length > 0 || target.isLost) return false;
       cluster.change(({ voters, listeners }) =>
@@ -90,8 +90,8 @@ export const LIFE = {
   },
   members: {
     expected:
-      'Other members, by a joint configuration or not at all. Who is new gets all there is; ' +
-      'who has left disturbs nobody.',
+      'The membership changes through a joint configuration or not at all. New members catch up; ' +
+      'removed ones do not disrupt the group.',
     begin: ({ cluster, random }) => {
       if (cluster.damaged.length > 0) return false;
       const peers = cluster.present.map(({ peer }) => peer);
@@ -102,7 +102,7 @@ export const LIFE = {
     },
   },
   listener: {
-    expected: 'A voter becomes a listener: it gets all there is, and counts for nothing.',
+    expected: 'A voter becomes a listener: it receives all entries and counts in no quorum.',
     begin: ({ cluster, target, random }) => {
       if (cluster.damaged.length > 0 || target.isLost) return false;
       const peers = random.shuffle(cluster.present.map(({ peer }) => peer));
@@ -112,7 +112,7 @@ export const LIFE = {
     },
   },
   otherGroup: {
-    expected: 'Another group comes to the servers, and leaves them. This one does not notice.',
+    expected: 'Another group is added to the servers and removed; this group is unaffected.',
     begin: ({ cluster, random }) => {
       const { peers } = cluster.group;
       const group = createGroup(OTHER_GROUP, peers);

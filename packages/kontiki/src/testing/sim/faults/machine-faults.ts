@@ -3,8 +3,8 @@ import type { Fault } from './fault.js';
 export const MACHINE_FAULTS = {
   slowMachine: {
     expected:
-      'Writes are answered as slowly as the state machine works; whoever does not wait for it, ' +
-      'such as heartbeats and elections, goes on.',
+      'Replies to writes wait for the slow state machine; heartbeats, elections and other work ' +
+      'that does not depend on it continue.',
     begin: ({ target: { machine }, random }) => {
       machine.slowMs = 1 + random.below(300);
       return () => {
@@ -14,8 +14,8 @@ export const MACHINE_FAULTS = {
   },
   failingMachine: {
     expected:
-      'The part of this server in the group ends, and nothing is taken for applied. The others ' +
-      'go on; the next start applies the entry again.',
+      'The division closes, and the entry does not count as applied. The other servers continue; ' +
+      'the next start applies the entry again.',
     begin: ({ target: { machine } }) => {
       machine.isToFail = true;
       return () => {

@@ -7,8 +7,8 @@ import { INSTALLATION_FAULTS } from './installation-faults.js';
 export const MISTAKES = {
   misroute: {
     expected:
-      'The name of a server leads to another member. That one is not counted twice, for a ' +
-      'commit, an election or a read, and the right one is found again afterwards.',
+      'The host name of a server resolves to another member. That member is not counted twice ' +
+      'for a commit, an election or a read, and the right one is found again afterwards.',
     begin: ({ cluster, target, random }) => {
       const { network } = cluster.world;
       const other = random.pick(cluster.present.filter((member) => member !== target));
@@ -24,8 +24,8 @@ export const MISTAKES = {
   },
   otherPeers: {
     expected:
-      'A member is restarted with other peers: itself alone, or some that never were members. ' +
-      'The configuration on its disk counts; it forms no group of its own.',
+      'A member is restarted with a wrong peer list: itself alone, or servers that never were ' +
+      'members. The configuration on its disk wins; it forms no group of its own.',
     begin: ({ cluster, target, random }) => {
       if ((target.division?.commitIndex ?? -1) < 0) return false;
       const unknown = createPeer({ id: 'unknown', address: 'unknown:1' });

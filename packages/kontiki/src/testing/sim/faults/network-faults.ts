@@ -12,7 +12,7 @@ function cutBetween(cluster: SimCluster, isCut: (from: string, to: string) => bo
   }
   for (const link of links) link.cut();
   return () => {
-    for (const link of links) link.mend();
+    for (const link of links) link.restore();
   };
 }
 
@@ -28,8 +28,8 @@ function drawLost({ cluster, random }: FaultContext): (host: string) => boolean 
 export const NETWORK_FAULTS = {
   isolate: {
     expected:
-      'A leader that reaches nobody steps down, and answers no linearizable read; the ' +
-      'others elect one. What was on its way comes late and does no harm.',
+      'An isolated leader steps down and serves no linearizable read; the others elect a new ' +
+      'one. Messages in flight arrive late and do no harm.',
     begin: (context) => {
       const { cluster, target } = context;
       const isLost = drawLost(context);
@@ -40,8 +40,7 @@ export const NETWORK_FAULTS = {
   },
   deaf: {
     expected:
-      'A server that hears nobody, but is heard, raises no term (pre-vote) and cannot go on ' +
-      'leading.',
+      'A server that can send but not receive raises no term (pre-vote) and cannot stay leader.',
     begin: (context) => {
       const { cluster, target } = context;
       const isLost = drawLost(context);
@@ -49,7 +48,8 @@ export const NETWORK_FAULTS = {
     },
   },
   mute: {
-    expected: 'A server that nobody hears leads no longer; it takes what it is sent.',
+    expected:
+      'A server that can receive but not send loses leadership, and accepts what it receives.',
     begin: (context) => {
       const { cluster, target } = context;
       const isLost = drawLost(context);
@@ -58,15 +58,15 @@ export const NETWORK_FAULTS = {
   },
   patchy: {
     expected:
-      'Some hear a server, and it hears some, not always the same. Whoever is elected meanwhile ' +
-      'has a majority; no leader that has lost it answers reads.',
+      'A server reaches some peers and is reached by some, not always the same ones. Any new ' +
+      'leader has a majority; a leader that has lost its majority serves no reads.',
     begin: ({ cluster, target, random }) =>
       cutBetween(cluster, (from, to) => {
         return (from === target.id || to === target.id) && random.chance(50);
       }),
   },
   halves: {
-    expected: 'Only the side with a majority of the voters goes on; writes to the other wait.',
+    expected: 'Only the side with a majority of voters makes progress; writes to the other wait.',
     begin: ({ cluster, random }) => {
       const side = new Map(cluster.hosts.map((host) => [host, random.chance(50)]));
       return cutBetween(cluster, (from, to) => side.get(from) !== side.get(to));
@@ -74,8 +74,8 @@ export const NETWORK_FAULTS = {
   },
   ring: {
     expected:
-      'Each server reaches its neighbours only. Somebody may lead, or leaders change; ' +
-      'nothing is lost.',
+      'Each server reaches only its neighbours. Leadership may be stable or change; nothing is ' +
+      'lost.',
     begin: ({ cluster }) => {
       const ids = cluster.members.map(({ id }) => id);
       if (ids.length < 4) return false;
@@ -87,7 +87,7 @@ export const NETWORK_FAULTS = {
     },
   },
   bridge: {
-    expected: 'Two sides that only one server reaches: it decides who leads; nothing is lost.',
+    expected: 'Only one server reaches both sides, and its vote decides; nothing is lost.',
     begin: ({ cluster, target }) => {
       const ids = cluster.members.map(({ id }) => id).filter((id) => id !== target.id);
       const left = ids.slice(0, ids.length / 2);
@@ -98,7 +98,7 @@ export const NETWORK_FAULTS = {
     },
   },
   slowLinks: {
-    expected: 'A server that is reached slowly lags behind, and disturbs nobody.',
+    expected: 'A server behind slow links lags without disrupting the others.',
     begin: ({ cluster, target, random }) => {
       const { network } = cluster.world;
       const links = cluster.hosts
@@ -112,7 +112,7 @@ export const NETWORK_FAULTS = {
     },
   },
   resetOne: {
-    expected: 'Streams of one server break; what was on its way is lost in part, and sent again.',
+    expected: 'The streams of one server break; messages in flight may be lost and are resent.',
     begin: ({ cluster, target, random }) => {
       const { network } = cluster.world;
       network.reset(
@@ -124,8 +124,8 @@ export const NETWORK_FAULTS = {
   },
   halfOpen: {
     expected:
-      'The connections of one server are dead, and neither end hears of it for long. What was ' +
-      'sent is lost, and sent again over others.',
+      'The connections of one server are dead, and neither end notices for a long time. Messages ' +
+      'are lost, and resent over new connections.',
     begin: ({ cluster, target, random, forMs }) => {
       const { network } = cluster.world;
       network.reset(

@@ -5,7 +5,7 @@ const HOUR_MS = 3_600_000;
 export const PROCESS_FAULTS = {
   kill: {
     expected:
-      'The process ends at once; its files stay as they are. It comes back with all it said.',
+      'The process dies and its files stay as they are. It restarts with all that it promised.',
     begin: ({ target }) => {
       if (!target.isUp) return false;
       target.kill();
@@ -13,7 +13,7 @@ export const PROCESS_FAULTS = {
     },
   },
   powerLoss: {
-    expected: 'What was not synced is lost, wholly or in part; what was acknowledged is there.',
+    expected: 'Some or all unsynced data is lost; all acknowledged data survives.',
     begin: ({ target }) => {
       if (!target.isUp) return false;
       target.losePower();
@@ -21,7 +21,7 @@ export const PROCESS_FAULTS = {
     },
   },
   blackout: {
-    expected: 'All servers lose their power in the same moment; what was acknowledged is there.',
+    expected: 'All servers lose power at the same moment; all acknowledged data survives.',
     begin: ({ cluster }) => {
       const members = cluster.members.filter(({ isUp }) => isUp);
       for (const member of members) member.losePower();
@@ -31,7 +31,7 @@ export const PROCESS_FAULTS = {
     },
   },
   restart: {
-    expected: 'An orderly close loses nothing, and everybody who waits is told.',
+    expected: 'A graceful shutdown loses nothing, and every pending request gets a reply.',
     begin: ({ target }) => {
       if (!target.isUp) return false;
       target.stopLater();
@@ -40,8 +40,8 @@ export const PROCESS_FAULTS = {
   },
   freeze: {
     expected:
-      'A process that stood still finds its timers late and its messages old. A leader that ' +
-      'slept answers no read by a lease that has run out.',
+      'A paused process resumes with late timers and old messages. A paused leader serves no ' +
+      'read under an expired lease.',
     begin: ({ target }) => {
       const { process } = target;
       if (process === undefined || process.isFrozen) return false;
@@ -50,7 +50,7 @@ export const PROCESS_FAULTS = {
     },
   },
   clockJump: {
-    expected: 'The time of day jumps by up to an hour. Only what people read depends on it.',
+    expected: 'The wall clock jumps by up to an hour. Only displayed times depend on it.',
     begin: ({ target: { process }, random }) => {
       if (process === undefined) return false;
       process.wallShiftMs += random.below(2 * HOUR_MS) - HOUR_MS;
@@ -59,8 +59,8 @@ export const PROCESS_FAULTS = {
   },
   clientCrash: {
     expected:
-      'A client ends with all its calls. What was on its way may be carried out; servers keep ' +
-      'nothing of it.',
+      'A client dies with all its calls. Requests in flight may be executed; servers leak ' +
+      'nothing for them.',
     begin: ({ cluster, random }) => {
       random.pick(cluster.clients)?.crash();
       return undefined;

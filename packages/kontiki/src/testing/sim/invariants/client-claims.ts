@@ -62,7 +62,7 @@ export class ClientClaims implements ClientObserver {
     this.#claims.push(() => {
       const index = this.#agreed.indexOf(callKey(clientId.bytes, callId));
       const { last } = this.#agreed;
-      const text = `a client is told that its write is at ${logIndex}`;
+      const text = `a reply to a client puts its write at ${logIndex}`;
       check(index === undefined || index === logIndex, 'I-18', () => `${text}: it is at ${index}`);
       check(logIndex <= last.index, 'I-18', () => `${text}: only ${last.index} is committed`);
     });
@@ -75,7 +75,7 @@ export class ClientClaims implements ClientObserver {
       const isOfCommit = level === ReplicationLevel.MAJORITY;
       const reached = isOfCommit ? this.#agreed.last.index : this.#reached.get(level);
       check(index <= (reached ?? NONE), 'I-20', () => {
-        return `a client is told that level ${level} has reached ${index}: it is at ${reached}`;
+        return `a reply claims that level ${level} has reached ${index}: it is at ${reached}`;
       });
     });
   }

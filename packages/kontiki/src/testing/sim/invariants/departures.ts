@@ -38,7 +38,7 @@ export class Departures {
     const members = this.#members === undefined ? [] : allPeers(this.#members);
     const isMember = members.some((peer) => peer.id === id);
     check(!isMember || this.#everRemoved.has(id), 'I-15', () => {
-      return `${id} leaves the group, which never went on without it`;
+      return `${id} leaves the group, but was never removed`;
     });
   }
 

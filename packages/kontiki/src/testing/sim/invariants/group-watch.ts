@@ -10,7 +10,7 @@ import { ClientClaims } from './client-claims.js';
 import { Departures } from './departures.js';
 import { mixedHistories } from './histories.js';
 import { MemberWatch } from './member-watch.js';
-import { Office, voterSets } from './office.js';
+import { LeaderWatch, voterSets } from './leader-watch.js';
 import type { ReadTruth } from './read-beliefs.js';
 import type { GroupKnowledge } from './replication-watch.js';
 import { check, type InvariantViolation } from './violation.js';
@@ -21,12 +21,12 @@ import { check, type InvariantViolation } from './violation.js';
  */
 export class GroupWatch implements GroupKnowledge, ReadTruth {
   readonly agreed = new AgreedLog();
-  readonly claims = new ClientClaims(this.agreed, (id) => this.#answeredRead(id));
+  readonly claims = new ClientClaims(this.agreed, (id) => this.#servedRead(id));
   readonly departures = new Departures();
   readonly #watches = new Map<string, MemberWatch>();
   readonly #watchNamed = (id: string): MemberWatch | undefined => this.#watches.get(id);
   /** The checkers of the current leaders. */
-  readonly #offices = new Map<MemberWatch, Office>();
+  readonly #leaders = new Map<MemberWatch, LeaderWatch>();
   readonly #leaders = new Map<number, string>();
   #lastLeaderTerm = 0;
   /** When each server was last seen as leader. */
@@ -48,13 +48,13 @@ export class GroupWatch implements GroupKnowledge, ReadTruth {
       // A frozen leader still counts as leader.
       const leads = this.#watches.get(id)?.leaderTerm !== undefined;
       check(leads || led >= sinceMs, 'own acts', () => {
-        return `an operator is told that ${id} has taken over, which it has not`;
+        return `a reply claims a transfer to ${id}, which never became leader`;
       });
     });
   }
 
   /** Called when this server has served a linearizable read. */
-  #answeredRead(id: string): void {
+  #servedRead(id: string): void {
     const { member } = this.#watches.get(id) ?? {};
     const engine = member?.division?.inspection?.engine;
     const nowMs = member?.process?.clock.nowMs();
@@ -77,17 +77,17 @@ export class GroupWatch implements GroupKnowledge, ReadTruth {
     if (division?.lifeCycleState === 'CLOSED' && member.hasLeft) this.departures.left(member.id);
     // Also covers a leader that steps down in this event, after replying to its clients.
     if (watch.changes !== changes) this.#noteLevels();
-    if (watch.leaderTerm === undefined) this.#offices.delete(watch);
+    if (watch.leaderTerm === undefined) this.#leaders.delete(watch);
     else {
       this.#lastLedMs.set(member.id, nowMs);
       if (this.agreed.last.index > this.#checkedCommit) this.#lookAtCommit(watch);
-      if (life !== undefined) this.#offices.get(watch)?.look(life.engine);
-      if (this.#offices.size > 1) this.#lookAtLeases();
+      if (life !== undefined) this.#leaders.get(watch)?.look(life.engine);
+      if (this.#leaders.size > 1) this.#lookAtLeases();
     }
   }
 
   #noteLevels(): void {
-    for (const leader of this.#offices.keys()) {
+    for (const leader of this.#leaders.keys()) {
       const configuration = leader.member.division?.configuration;
       if (configuration !== undefined) this.claims.note(configuration, this.#watchNamed);
     }
@@ -102,7 +102,7 @@ export class GroupWatch implements GroupKnowledge, ReadTruth {
   ended(member: SimMember): void {
     const watch = this.#watchOf(member);
     watch.ended();
-    this.#offices.delete(watch);
+    this.#leaders.delete(watch);
   }
 
   /** Called when any process sends a message. */
@@ -155,7 +155,7 @@ export class GroupWatch implements GroupKnowledge, ReadTruth {
   /** Spec: I-1, I-6. */
   #lookAtLeader(watch: MemberWatch): void {
     const { member, leaderTerm = 0 } = watch;
-    this.#offices.set(watch, new Office(watch, this.agreed, this.#watchNamed));
+    this.#leaders.set(watch, new LeaderWatch(watch, this.agreed, this.#watchNamed));
     const other = this.#leaders.get(leaderTerm);
     check(other === undefined || other === member.id, 'I-1', () => {
       return `${other} and ${member.id} both lead in term ${leaderTerm}`;
@@ -174,7 +174,7 @@ export class GroupWatch implements GroupKnowledge, ReadTruth {
    * later leader may exist (spec: I-19, I-21).
    */
   #lookAtLeases(): void {
-    const holders = [...this.#offices.keys()].filter(({ member }) => {
+    const holders = [...this.#leaders.keys()].filter(({ member }) => {
       const nowMs = member.process?.clock.nowMs();
       const engine = member.division?.inspection?.engine;
       return nowMs !== undefined && engine?.hasLease(nowMs) === true;

@@ -2,7 +2,7 @@ import type { RaftConfiguration } from '../../../protocol/configuration.js';
 import { RaftPeerRole } from '../../../protocol/peer.js';
 import type { TermIndex } from '../../../protocol/term-index.js';
 import type { Division, DivisionInspection } from '../../../server/division/division.js';
-import { isMistake } from '../behaviours.js';
+import { isProgrammingError } from '../behaviours.js';
 import { DurableState } from '../disk/durable-state.js';
 import type { Departure } from '../network/sim-stream.js';
 import type { SimMember } from '../sim-member.js';
@@ -95,7 +95,7 @@ export class MemberWatch {
    */
   look(division: Division, life: DivisionInspection, nowMs: number): boolean {
     const { failure } = division;
-    if (isMistake(failure)) {
+    if (isProgrammingError(failure)) {
       throw new InvariantViolation('own acts', failure.message, { cause: failure });
     }
     if (this.#brokenPromise !== undefined) throw this.#brokenPromise;
@@ -141,8 +141,8 @@ export class MemberWatch {
   #lookAtDisk(groupUuid: string): void {
     for (const [path, file] of this.member.disk.tree.files()) {
       if (!SEGMENT.test(path) || !path.includes(groupUuid)) continue;
-      check(file.isLasting, 'I-3', () => {
-        return `${this.member.id} counts on entries in ${path} that a loss of power would take`;
+      check(file.isFullyDurable, 'I-3', () => {
+        return `${this.member.id} relies on entries in ${path} that a power failure would lose`;
       });
     }
   }
@@ -230,7 +230,7 @@ export class MemberWatch {
       this.#group.reached('conflict truncated');
       check(this.leaderTerm !== engine.currentTerm, 'I-4', () => {
         return (
-          `${this.member.id} cuts its log at ${last.index} while it leads term ` +
+          `${this.member.id} truncates its log at ${last.index} as leader of term ` +
           `${this.leaderTerm}`
         );
       });

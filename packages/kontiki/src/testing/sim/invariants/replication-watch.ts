@@ -82,7 +82,7 @@ export class ReplicationWatch {
   #lookForProof(commitIndex: number): void {
     this.#settle();
     this.#check(commitIndex <= this.#provenIndex, 'I-12', () => {
-      return `takes ${commitIndex} for committed; its leaders have proven ${this.#provenIndex}`;
+      return `treats ${commitIndex} as committed; its leaders have proven ${this.#provenIndex}`;
     });
   }
 
@@ -98,7 +98,7 @@ export class ReplicationWatch {
     engine.onAppendRequest = (requestId, request, nowMs) => {
       const { leaderId, leaderTerm, entries, previous, leaderCommit } = request;
       this.#check(!this.#group.isSentTooLate(leaderId, leaderTerm), 'I-25', () => {
-        return `hears from ${leaderId} as leader of term ${leaderTerm}, which it was no more`;
+        return `hears from ${leaderId} as leader of term ${leaderTerm}, who had stepped down`;
       });
       const last = entries.at(-1);
       if (last !== undefined) this.#arrived.push(last);
@@ -141,7 +141,7 @@ export class ReplicationWatch {
       // A data stream that could not be fetched was never durable here, so never acknowledged.
       const isUnlinked = index > log.flushIndex && streams.get(index) === log.termAt(index);
       this.#check(term < engine.currentTerm || index > log.lastIndex || isUnlinked, 'I-24', () => {
-        return `cuts entries of term ${term} at ${index}, while its leader adds to them`;
+        return `truncates entries of term ${term} at ${index} while their leader appends`;
       });
       // Evidence from one leader stays valid when the next leader replaces the entries it rested
       // on.
@@ -173,7 +173,7 @@ export class ReplicationWatch {
       return term === last.term && index === last.index;
     });
     this.#check(at >= 0, 'I-24', () => {
-      return `appends (${last.term}, ${last.index}) behind what came after it`;
+      return `appends (${last.term}, ${last.index}) after entries that arrived later`;
     });
     this.#arrived.splice(0, at + 1);
   }

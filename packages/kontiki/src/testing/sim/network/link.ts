@@ -1,9 +1,9 @@
 import type { SeededRandom } from '../../../common/seeded-random.js';
 
 /** Traffic on a link, which waits while the link is cut. */
-export interface Traveller {
+export interface LinkWaiter {
   /** Called when the link is restored. */
-  goOn(): void;
+  onLinkRestored(): void;
 }
 
 /** Message latencies. */
@@ -26,7 +26,7 @@ export class Link {
   readonly slowUs = new Set<{ readonly us: number }>();
   readonly #delays: Delays;
   readonly #random: SeededRandom;
-  readonly #waiting = new Set<Traveller>();
+  readonly #waiting = new Set<LinkWaiter>();
   #cuts = 0;
 
   constructor(random: SeededRandom, delays: Delays) {
@@ -54,16 +54,16 @@ export class Link {
     this.#cuts++;
   }
 
-  mend(): void {
+  restore(): void {
     this.#cuts--;
     if (this.#cuts > 0) return;
     const waiting = [...this.#waiting];
     this.#waiting.clear();
-    for (const traveller of waiting) traveller.goOn();
+    for (const waiter of waiting) waiter.onLinkRestored();
   }
 
-  /** Calls the traveller's `goOn` once the link is restored. */
-  wait(traveller: Traveller): void {
-    this.#waiting.add(traveller);
+  /** Calls the waiter's `onLinkRestored` once the link is restored. */
+  wait(waiter: LinkWaiter): void {
+    this.#waiting.add(waiter);
   }
 }

@@ -129,13 +129,13 @@ export class SimNetwork {
     let isOver = false;
     const timer = stream.clientProcess.timers.schedule(how.connectTimeoutMs, () => {
       isOver = true;
-      how.refuse(`connect failed: no answer in ${how.connectTimeoutMs} ms`);
+      how.refuse(`connect failed: no reply in ${how.connectTimeoutMs} ms`);
     });
     stream.ends.client.whenOver(() => timer.cancel());
     const arrive = (): void => {
       if (isOver || stream.isClientOver) return;
       if (there.isCut) {
-        there.wait({ goOn: () => this.loop.after(there.drawDelayUs(), 'turn', undefined, arrive) });
+        there.wait({ onLinkRestored: () => this.loop.after(there.drawDelayUs(), 'turn', undefined, arrive) });
         return;
       }
       const server = this.find(target);

@@ -1,9 +1,9 @@
 import type { PipeItem } from '../../../rpc/memory/pipe.js';
 import type { EventLoop } from '../time/event-loop.js';
 import type { SimProcess } from '../time/sim-process.js';
-import type { Link, Traveller } from './link.js';
+import type { Link, LinkWaiter } from './link.js';
 
-interface OnItsWay {
+interface InFlight {
   readonly sentUs: number;
   readonly atUs: number;
   readonly item: PipeItem;
@@ -23,11 +23,11 @@ export interface SimPipeOptions {
 }
 
 /** One direction of a stream: messages arrive in order, each as an event of its receiver. */
-export class SimPipe implements Traveller {
+export class SimPipe implements LinkWaiter {
   from: SimProcess | undefined;
   to: SimProcess | undefined;
   readonly #options: SimPipeOptions;
-  readonly #queue: OnItsWay[] = [];
+  readonly #queue: InFlight[] = [];
   #bufferedBytes = 0;
   #isOpen = false;
   #isPaused = false;
@@ -87,7 +87,7 @@ export class SimPipe implements Traveller {
     this.#bufferedBytes = 0;
   }
 
-  goOn(): void {
+  onLinkRestored(): void {
     this.#arm();
   }
 

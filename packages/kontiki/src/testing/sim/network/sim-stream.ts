@@ -99,7 +99,7 @@ export class SimStream {
       from: client,
       to: undefined,
       onItem: (item, sentUs) => {
-        this.#tell(item, true, sentUs);
+        this.#notifyObserver(item, true, sentUs);
         this.#onServerItem(item);
       },
       onDrain: () => this.#guardClient((to) => to.onDrain?.()),
@@ -111,7 +111,7 @@ export class SimStream {
       from: undefined,
       to: client,
       onItem: (item, sentUs) => {
-        this.#tell(item, false, sentUs);
+        this.#notifyObserver(item, false, sentUs);
         this.#onClientItem(item);
       },
       onDrain: () => this.#guardServer((to) => to.onDrain?.()),
@@ -223,7 +223,7 @@ export class SimStream {
         },
         terminate: (status) => {
           this.#endServer(status);
-          this.#tellServerEnd(status);
+          this.#notifyServerEnd(status);
         },
       },
     };
@@ -248,7 +248,7 @@ export class SimStream {
     const refusal = tooLarge(bytes.length, this.#serverLimits.maxOutboundMessageBytes, 'sending ');
     if (refusal === undefined) return this.#send(this.#toClient, bytes);
     this.#endServer(refusal);
-    this.#options.loop.after(0, 'turn', this.serverProcess, () => this.#tellServerEnd(refusal));
+    this.#options.loop.after(0, 'turn', this.serverProcess, () => this.#notifyServerEnd(refusal));
     return true;
   }
 
@@ -291,7 +291,7 @@ export class SimStream {
   #loseServer(status: RpcStatus): void {
     if (!this.#isServed) return;
     this.#stopServing();
-    this.#tellServerEnd(status);
+    this.#notifyServerEnd(status);
   }
 
   #stopServing(): void {
@@ -300,13 +300,13 @@ export class SimStream {
     for (const callback of this.#onServerOver.splice(0)) callback();
   }
 
-  #tellServerEnd(status: RpcStatus): void {
+  #notifyServerEnd(status: RpcStatus): void {
     const listener = this.#serverListener;
     this.#serverListener = undefined;
     listener?.onEnd(status);
   }
 
-  #tell(item: PipeItem, isRequest: boolean, sentUs: number): void {
+  #notifyObserver(item: PipeItem, isRequest: boolean, sentUs: number): void {
     const { observe, path } = this.#options;
     if (observe === undefined || item.kind !== 'message') return;
     const client = this.clientProcess.host;
@@ -325,7 +325,7 @@ export class SimStream {
       return;
     }
     this.#endServer(refusal);
-    this.#tellServerEnd(refusal);
+    this.#notifyServerEnd(refusal);
   }
 
   #onClientItem(item: PipeItem): void {
@@ -361,6 +361,6 @@ export class SimStream {
     this.#onHandlerError?.(toError(error));
     const status = local(StatusCode.UNKNOWN, 'Application error processing RPC');
     this.#endServer(status);
-    this.#tellServerEnd(status);
+    this.#notifyServerEnd(status);
   }
 }

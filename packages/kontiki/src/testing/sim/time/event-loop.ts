@@ -32,7 +32,7 @@ export interface SimEvent {
 const BATCH = 256;
 
 /** Captured before the real-world guard can forbid it. */
-const nextTurn = setImmediate;
+const realSetImmediate = setImmediate;
 
 /**
  * Runs the events of all simulated processes one at a time, in virtual time. No time passes during
@@ -129,7 +129,7 @@ export class EventLoop {
       };
       const schedule = (): void => {
         waiting = BATCH;
-        for (let i = 0; i < BATCH; i++) nextTurn(turn);
+        for (let i = 0; i < BATCH; i++) realSetImmediate(turn);
       };
       schedule();
     });

@@ -8,7 +8,7 @@ const LONGEST_TIMER_MS = 2 ** 31 - 1;
 /** The maximum lateness of a timer. */
 const TIMER_LATE_US = 400;
 /** The maximum duration of an event-loop tick. */
-const TURN_US = 60;
+const TICK_US = 60;
 /** 2026-01-01, when all simulations begin. */
 const WALL_START_MS = 1_767_225_600_000;
 
@@ -119,7 +119,7 @@ export class SimProcess implements Runtime {
   /** Deferred callbacks run in order, after any input that arrives during the current tick. */
   #defer(callback: () => void): void {
     const { nowUs } = this.#loop;
-    this.#deferredUntilUs = Math.max(this.#deferredUntilUs, nowUs + this.random.below(TURN_US));
+    this.#deferredUntilUs = Math.max(this.#deferredUntilUs, nowUs + this.random.below(TICK_US));
     this.#loop.after(this.#deferredUntilUs - nowUs, 'turn', this, callback);
   }
 }

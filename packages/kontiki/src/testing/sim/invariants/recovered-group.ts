@@ -18,15 +18,15 @@ import type { Workload } from '../workload.js';
 import { check } from './violation.js';
 
 /** Longer than any call takes when nothing is wrong. */
-const PATIENCE_US = 10_000_000;
+const CALL_TIMEOUT_US = 10_000_000;
 /** The maximum number of draws to get a read or a write; some workloads lack one of the two. */
 const DRAWS = 1_000;
 /** The number of queries used to compare the members' states. */
-const QUESTIONS = 20;
+const QUERY_COUNT = 20;
 const LEVELS = Object.values(ReplicationLevel);
 
 /** Checks the liveness and agreement of a group after all faults have ended. */
-export class SoundGroup {
+export class RecoveredGroup {
   readonly #cluster: SimCluster;
   readonly #workload: Workload<unknown, unknown, unknown>;
   readonly #random: SeededRandom;
@@ -105,7 +105,7 @@ export class SoundGroup {
       'a read that need not be linearizable': () => api.sendReadOnlyNonLinearizable(message),
     };
     for (const [name, read] of Object.entries(reads)) {
-      calls[name] = () => patiently(read, ReadIndexException);
+      calls[name] = () => retryOnLeaderChange(read, ReadIndexException);
     }
     const { peers } = this.#cluster.group;
     for (const { id } of this.#cluster.voters) {
@@ -114,7 +114,7 @@ export class SoundGroup {
       const read = () => api.sendReadOnlyUnordered(message, { serverId: id });
       // A state machine may still be busy with a snapshot that it fetched but did not need.
       calls[`a read at ${id}`] = () =>
-        patiently(read, ReadIndexException, NotLeaderException, ReadException);
+        retryOnLeaderChange(read, ReadIndexException, NotLeaderException, ReadException);
     }
     return calls;
   }
@@ -127,9 +127,9 @@ export class SoundGroup {
     const refused = (name: string, error: unknown): void => {
       open.delete(name);
       // A rejection by the state machine also counts as a reply.
-      const isAnswer =
+      const isReply =
         error instanceof StateMachineException && this.#workload.refused !== undefined;
-      if (!isAnswer) refusal ??= `${name} fails: ${messageOf(error)}`;
+      if (!isReply) refusal ??= `${name} fails: ${messageOf(error)}`;
     };
     for (const [name, call] of Object.entries(calls)) {
       call().then(
@@ -140,10 +140,10 @@ export class SoundGroup {
         (error: unknown) => refused(name, error),
       );
     }
-    const endUs = loop.nowUs + PATIENCE_US;
+    const endUs = loop.nowUs + CALL_TIMEOUT_US;
     await loop.run(() => open.size === 0 || loop.nowUs > endUs);
     check(refusal === undefined, 'I-22', () => `nothing is wrong, and ${refusal}`);
-    check(open.size === 0, 'I-22', () => `nothing is wrong, and no answer: ${[...open].join()}`);
+    check(open.size === 0, 'I-22', () => `no reply although no fault is active: ${[...open].join()}`);
   }
 
   /**
@@ -152,10 +152,10 @@ export class SoundGroup {
    */
   async checkAgreement(): Promise<void> {
     const members = this.#all;
-    for (let i = 0; i < QUESTIONS; i++) {
+    for (let i = 0; i < QUERY_COUNT; i++) {
       const message = this.#draw(true);
       if (message === undefined) break;
-      const answers = await Promise.all(members.map((member) => answerOf(member, message)));
+      const answers = await Promise.all(members.map((member) => replyOf(member, message)));
       const other = answers.findIndex((answer) => !isDeepStrictEqual(answer, answers[0]));
       check(other < 0, 'I-7', () => {
         return `the states of ${members[0]?.id} and ${members[other]?.id} differ`;
@@ -181,7 +181,7 @@ export class SoundGroup {
           Buffer.compare(other.record.body, body) === 0;
         check(isSame, 'I-17', () => {
           const who = `${other.of} and ${member.id}`;
-          return `${who} answer a retry of the write at ${logIndex} differently`;
+          return `${who} reply to a retry of the write at ${logIndex} differently`;
         });
       }
     }
@@ -196,7 +196,7 @@ function writes(client: RaftClient, message: Uint8Array | undefined): Calls {
   const inParts = () => client.messageStream().streamAsync(message, options);
   const calls: Calls = {
     'a blocking write': () => client.io().send(message),
-    'a message in parts': () => patiently(inParts, StreamException),
+    'a message in parts': () => retryOnLeaderChange(inParts, StreamException),
   };
   for (const replication of LEVELS) {
     calls[`a write of level ${replication}`] = () => client.async().send(message, { replication });
@@ -208,7 +208,7 @@ function writes(client: RaftClient, message: Uint8Array | undefined): Calls {
  * Messages are occasionally late, so the leader may change at any time. These calls then fail with
  * errors that the caller is expected to retry.
  */
-async function patiently(
+async function retryOnLeaderChange(
   call: () => Promise<RaftClientReply>,
   ...failures: readonly (new (
     ...parameters: never[]
@@ -223,7 +223,7 @@ async function patiently(
   }
 }
 
-async function answerOf({ division }: SimMember, message: Uint8Array): Promise<unknown> {
+async function replyOf({ division }: SimMember, message: Uint8Array): Promise<unknown> {
   try {
     return Buffer.from((await division?.stateMachine.query(message)) ?? []);
   } catch (error) {

@@ -13,7 +13,7 @@ export function voterSets({ cur, old }: RaftConfiguration): string[][] {
 }
 
 /** Checks a leader's actions from its election until it steps down. */
-export class Office {
+export class LeaderWatch {
   readonly #watch: MemberWatch;
   readonly #agreed: AgreedLog;
   readonly #watchOf: (id: string) => MemberWatch | undefined;
@@ -71,7 +71,7 @@ export class Office {
       check(
         votes || next.index > commitIndex,
         'I-14',
-        () => `${id} leads, and is no voter of ${allPeers(next).length}`,
+        () => `${id} is leader, but not a voter among ${allPeers(next).length}`,
       );
       return;
     }
@@ -79,7 +79,7 @@ export class Office {
     if (before.old !== undefined && next.old !== undefined) return;
     if (before.old === undefined && next.old === undefined) return;
     check(before.index <= this.#agreed.last.index, 'I-13', () => {
-      return `${change}, before the change under way is committed`;
+      return `${change}, before the pending change is committed`;
     });
     const from = before.cur;
     const to = next.old ?? next.cur;
