@@ -60,12 +60,11 @@ const command = testCommand(
     ).conflicts(['seeds', 'corpus']),
   )
   .addOption(minutes(10))
-  .addOption(wholeNumber('--seed <number>', 'runs one seed and describes the run').conflicts(MANY_RUNS))
   .addOption(
-    new Option('--scenario <file>', 'runs a printed scenario').conflicts([
-      'seed',
-      ...MANY_RUNS,
-    ]),
+    wholeNumber('--seed <number>', 'runs one seed and describes the run').conflicts(MANY_RUNS),
+  )
+  .addOption(
+    new Option('--scenario <file>', 'runs a printed scenario').conflicts(['seed', ...MANY_RUNS]),
   )
   .addOption(
     new Option('--streams', 'sends half of the writes as data streams').conflicts([

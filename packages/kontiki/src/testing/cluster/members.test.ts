@@ -17,7 +17,7 @@ function appliedAt(cluster: MiniCluster, id: string): readonly string[] {
   return (cluster.division(id).stateMachine as TestStateMachine).applied;
 }
 
-test('servers are added, others including the leader are removed, and all can restart', async () => {
+test('servers are added, others and the leader are removed, and all can restart', async () => {
   await using cluster = await start(3);
   await cluster.write(bytes('a'));
   const { peersInNewConf, addedPeers } = await cluster.members.prepareToAdd(2);

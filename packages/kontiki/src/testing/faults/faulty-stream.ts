@@ -121,7 +121,8 @@ export class DisturbedClientStream implements ClientStream, DisturbedStream {
     else if (item.what === 'message' && this.#inner?.send(item.content) === false) {
       this.#isFull = true;
     }
-    if (this.#isFull && this.#requests.isEmpty) this.#options.links.later(() => this.#notifyDrain());
+    if (this.#isFull && this.#requests.isEmpty)
+      this.#options.links.later(() => this.#notifyDrain());
   }
 
   #receive(item: Item): void {

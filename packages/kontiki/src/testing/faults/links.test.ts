@@ -214,7 +214,7 @@ describe('links', () => {
     assert.ok(tookMs >= delayMs - 1 && tookMs < 50 * delayMs, `${tookMs} ms`);
   });
 
-  test('an interceptor sees each message, which is delivered when its promise resolves', async () => {
+  test('an interceptor sees each message, and its promise delays delivery', async () => {
     const seen: string[] = [];
     let letGo = (): void => undefined;
     links.intercept({ kind: 'appendEntries' }, ({ from, to, phase, bytes: content }) => {

@@ -52,7 +52,7 @@ test('a cluster of processes loses leaders, grows, and loses no write', async ()
   assert.equal(existsSync(cluster.directory), false);
 });
 
-test('an unexpected exit is reported, and a cluster of failing servers does not start', async () => {
+test('an unexpected exit is reported, and a failing cluster does not start', async () => {
   const broken = fileURLToPath(new URL('./no-such-machine.js', import.meta.url));
   await assert.rejects(ProcessCluster.start({ stateMachine: broken, size: 1, tls: false }), {
     code: 'KONTIKI_TESTING_SERVER_PROCESS',

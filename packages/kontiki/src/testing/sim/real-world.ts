@@ -98,7 +98,7 @@ class RealWorldGuard {
   }
 
   #refuse(what: string): never {
-    const text = `${what} was called: simulated code must use the runtime and file system it is given`;
+    const text = `${what} was called: simulated code must use its context instead`;
     const error = new InvariantViolation('determinism', text);
     this.trespass ??= error;
     throw error;

@@ -207,7 +207,8 @@ export function drawScenario(seed: number, events = 5_000): Scenario {
     idleMs: random.chance(10) ? IDLE_MS : 0,
     events,
   };
-  const isShort = patienceMs === SHORT_TIMEOUT_MS && hasBoundedDelays(scenario) && random.chance(50);
+  const isShort =
+    patienceMs === SHORT_TIMEOUT_MS && hasBoundedDelays(scenario) && random.chance(50);
   return {
     ...scenario,
     options: isShort ? { ...options, ...SHORT_RETRY_CACHE } : options,

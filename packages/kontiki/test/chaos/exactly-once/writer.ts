@@ -68,7 +68,8 @@ export class Writer {
       const reply = await (this.kind === 'ordered'
         ? client.async().send(message)
         : client.io().send(message));
-      if (!isReplyTo(reply.message, record)) this.#complain(sequence, 'got the reply of another write');
+      if (!isReplyTo(reply.message, record))
+        this.#complain(sequence, 'got the reply of another write');
       this.acknowledged.add(sequence);
     } catch (error) {
       this.#failed++;

@@ -118,7 +118,7 @@ test('ordered writes continue while a follower goes down and comes back', async 
   for (const { id } of cluster.peers) assert.deepEqual(machineOf(cluster, id).applied, texts);
 });
 
-test('writes of five clients are applied once and in client order across leader changes', async (t) => {
+test('writes of five clients are applied once and in order across leader changes', async (t) => {
   await using cluster = await MiniCluster.start({
     stateMachine: () => new RecordingStateMachine(),
   });

@@ -87,7 +87,7 @@ test('a rejected transaction gets a reply, is cancelled and can be retried', asy
   assert.deepEqual(machineOf(cluster).cancelled, ['refuse', 'refuse']);
 });
 
-test('H-30: an exception in startTransaction becomes a reply, and a retry does not hang', async () => {
+test('H-30: an exception in startTransaction is a reply, and a retry does not hang', async () => {
   await using cluster = await start();
   const leader = await cluster.waitForLeader();
   for (const asked of ['throw', 'slow throw']) {

@@ -134,7 +134,7 @@ test('H-9: rejected snapshot chunks and notifications are no longer outstanding'
   await eventually('nothing is outstanding', () => outstanding() === 0);
 });
 
-test('H-11: retries get the result of a write that was truncated here but applied later', async () => {
+test('H-11: retries get the result of a write truncated here but applied later', async () => {
   await using cluster = await start(3);
   const first = await cluster.waitForLeader();
   const id = cluster.idOf(first);

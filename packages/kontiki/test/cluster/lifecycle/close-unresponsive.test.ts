@@ -147,7 +147,7 @@ test('a server closes even if the disk of a group hangs, which stays locked', as
   await cluster.startServer('n0');
 });
 
-test('a close waits for work that finishes in time, and cancels starting transactions', async () => {
+test('a close waits for timely work, and cancels starting transactions', async () => {
   await using cluster = await start({ 'kontiki.server.close.timeout': '60s' });
   const division = await cluster.waitForLeader();
   const starts = machineOf(division).hold('startTransaction');

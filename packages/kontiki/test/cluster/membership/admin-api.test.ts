@@ -134,7 +134,7 @@ test('a snapshot that outlasts the client timeout is taken only once', async () 
   assert.equal(taken, 1);
 });
 
-test('snapshots are taken by gap, by force or on a named server, and appear in group info', async () => {
+test('snapshots by gap, by force or on a named server appear in group info', async () => {
   await using cluster = await start();
   await using client = clientOf(cluster);
   const { logIndex } = await client.async().send('a');

@@ -88,7 +88,7 @@ test('a directory of a group with the same ids and addresses changes no term', a
   assert.ok(!n2.applied.includes('own'));
 });
 
-test('an empty member waits for its own peers, not for the first leader to contact it', async () => {
+test('an empty member waits for its own peers, not for the first leader that calls', async () => {
   await using servers = await LooseServers.create();
   const first = await servers.startAll('n0@a0 n1@a1 n2@x', 'n0@a0 n1@a1');
   await servers.write(first, 'first');

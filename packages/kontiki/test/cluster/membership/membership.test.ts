@@ -300,7 +300,7 @@ test('a voter of higher priority takes over, under load (P-2, H-5)', async () =>
   assert.deepEqual(applied(cluster, peer.id), acknowledged);
 });
 
-test('H-12: a voter of higher priority does not take over while its elections are paused', async () => {
+test('H-12: a higher-priority voter with paused elections does not take over', async () => {
   await using cluster = await start(3, LASTING_LEADER);
   const [peer, division] = await followerOf(cluster);
   await cluster.admin(peer.id, { kind: 'electionPause' });

@@ -152,7 +152,7 @@ test('a read after a retried write also waits for it', async () => {
   for (const reply of await Promise.all(writing)) assert.equal(text(reply.message), '1');
 });
 
-test('a read does not wait for writes that were truncated from the log of their leader', async () => {
+test('a read does not wait for writes that their leader has truncated', async () => {
   await using cluster = await MiniCluster.start({
     stateMachine: () => new SlowStart(),
     priority: (id) => (id === 'n0' ? 1 : 0),

@@ -217,7 +217,7 @@ test('H-10: the configuration of a deposed leader is not adopted', async (t) => 
   assert.deepEqual(cluster.division('n0').configuration?.index, 25);
 });
 
-test('the other mode gets CONF_MISMATCH, and a request without a mode gets the local one', async (t) => {
+test('the other mode gets CONF_MISMATCH, and no mode means the local one', async (t) => {
   const [cluster, division] = await lonelyFollower(t);
   const notice = { kind: 'notification', firstAvailable: { term: 1, index: 5 } } as const;
   for (const body of [notice, undefined]) {

@@ -156,7 +156,7 @@ class FetchingStateMachine extends FilesStateMachine {
   }
 }
 
-test('H-14: a state machine fetches a snapshot when notified, and again after a failure', async () => {
+test('H-14: a state machine fetches a snapshot when notified, and after a failure', async () => {
   let fail = 0;
   await using cluster = await MiniCluster.start({
     stateMachine: () => Object.assign(new FetchingStateMachine(), { fail }),

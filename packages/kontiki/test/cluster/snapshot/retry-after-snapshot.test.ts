@@ -419,7 +419,7 @@ test('a server killed while it prewrites cached results still serves retries', a
 });
 
 for (const action of ['pause', 'close'] as const) {
-  test(`a ${action} does not overtake a snapshot whose cached results are being written`, async () => {
+  test(`a ${action} does not overtake a snapshot that is writing cached results`, async () => {
     await using cluster = await start({ servers: 1, options: LASTING_LEADER });
     const { gate, snapshot } = await startPrewriting(cluster);
     const division = cluster.division('n0');

@@ -64,7 +64,7 @@ async function send(cluster: MiniCluster, request: RaftClientRequest): Promise<R
   return leader.submitClientRequest({ ...request, serverId: cluster.idOf(leader) });
 }
 
-test('R-2: a leader that is transferring leadership serves retries and refuses new writes', async () => {
+test('R-2: during a transfer the leader serves retries and refuses new writes', async () => {
   await using cluster = await MiniCluster.start({
     stateMachine: () => new RecordingStateMachine(),
   });
@@ -221,7 +221,7 @@ test('a deposed leader suggests the new leader, and its client finds it', async 
   assert.equal(reply.serverId, cluster.idOf(next));
 });
 
-test('I-17: a write that another leader appended while it was starting is not appended', async () => {
+test('I-17: a write that another leader had while it was starting is not appended', async () => {
   await using cluster = await startGated(LASTING_LEADER);
   const first = await cluster.waitForLeader();
   const id = cluster.idOf(first);

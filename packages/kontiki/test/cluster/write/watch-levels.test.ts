@@ -91,7 +91,7 @@ test('a retried write waits for the requested replication level (RATIS-270)', as
   assert.deepEqual(applied, ['a']);
 });
 
-test('a stopping leader rejects its watches, and the client retries at the next leader', async () => {
+test('a stopping leader rejects its watches, and the client retries at the next', async () => {
   await using cluster = await start();
   await using client = RaftClient.create({ group: cluster.group, transport: cluster.transport() });
   const { logIndex } = await client.async().send('a');

@@ -51,7 +51,7 @@ function writeAndWatch(client: RaftClient, count: number): Watched[] {
 }
 
 for (const count of [1, 20]) {
-  test(`watches of ${count} writes complete in the order in which their levels are reached`, async () => {
+  test(`watches of ${count} writes complete in the order of their levels`, async () => {
     await using cluster = await start(3, LASTING_LEADER);
     await using client = RaftClient.create({
       group: cluster.group,

@@ -9,8 +9,8 @@ import { ApplyWatch } from './apply-watch.js';
 import { ClientClaims } from './client-claims.js';
 import { Departures } from './departures.js';
 import { mixedHistories } from './histories.js';
-import { MemberWatch } from './member-watch.js';
 import { LeaderWatch, voterSets } from './leader-watch.js';
+import { MemberWatch } from './member-watch.js';
 import type { ReadTruth } from './read-beliefs.js';
 import type { GroupKnowledge } from './replication-watch.js';
 import { check, type InvariantViolation } from './violation.js';
@@ -26,7 +26,7 @@ export class GroupWatch implements GroupKnowledge, ReadTruth {
   readonly #watches = new Map<string, MemberWatch>();
   readonly #watchNamed = (id: string): MemberWatch | undefined => this.#watches.get(id);
   /** The checkers of the current leaders. */
-  readonly #leaders = new Map<MemberWatch, LeaderWatch>();
+  readonly #leaderWatches = new Map<MemberWatch, LeaderWatch>();
   readonly #leaders = new Map<number, string>();
   #lastLeaderTerm = 0;
   /** When each server was last seen as leader. */
@@ -77,17 +77,17 @@ export class GroupWatch implements GroupKnowledge, ReadTruth {
     if (division?.lifeCycleState === 'CLOSED' && member.hasLeft) this.departures.left(member.id);
     // Also covers a leader that steps down in this event, after replying to its clients.
     if (watch.changes !== changes) this.#noteLevels();
-    if (watch.leaderTerm === undefined) this.#leaders.delete(watch);
+    if (watch.leaderTerm === undefined) this.#leaderWatches.delete(watch);
     else {
       this.#lastLedMs.set(member.id, nowMs);
       if (this.agreed.last.index > this.#checkedCommit) this.#lookAtCommit(watch);
-      if (life !== undefined) this.#leaders.get(watch)?.look(life.engine);
-      if (this.#leaders.size > 1) this.#lookAtLeases();
+      if (life !== undefined) this.#leaderWatches.get(watch)?.look(life.engine);
+      if (this.#leaderWatches.size > 1) this.#lookAtLeases();
     }
   }
 
   #noteLevels(): void {
-    for (const leader of this.#leaders.keys()) {
+    for (const leader of this.#leaderWatches.keys()) {
       const configuration = leader.member.division?.configuration;
       if (configuration !== undefined) this.claims.note(configuration, this.#watchNamed);
     }
@@ -102,7 +102,7 @@ export class GroupWatch implements GroupKnowledge, ReadTruth {
   ended(member: SimMember): void {
     const watch = this.#watchOf(member);
     watch.ended();
-    this.#leaders.delete(watch);
+    this.#leaderWatches.delete(watch);
   }
 
   /** Called when any process sends a message. */
@@ -155,7 +155,7 @@ export class GroupWatch implements GroupKnowledge, ReadTruth {
   /** Spec: I-1, I-6. */
   #lookAtLeader(watch: MemberWatch): void {
     const { member, leaderTerm = 0 } = watch;
-    this.#leaders.set(watch, new LeaderWatch(watch, this.agreed, this.#watchNamed));
+    this.#leaderWatches.set(watch, new LeaderWatch(watch, this.agreed, this.#watchNamed));
     const other = this.#leaders.get(leaderTerm);
     check(other === undefined || other === member.id, 'I-1', () => {
       return `${other} and ${member.id} both lead in term ${leaderTerm}`;
@@ -174,7 +174,7 @@ export class GroupWatch implements GroupKnowledge, ReadTruth {
    * later leader may exist (spec: I-19, I-21).
    */
   #lookAtLeases(): void {
-    const holders = [...this.#leaders.keys()].filter(({ member }) => {
+    const holders = [...this.#leaderWatches.keys()].filter(({ member }) => {
       const nowMs = member.process?.clock.nowMs();
       const engine = member.division?.inspection?.engine;
       return nowMs !== undefined && engine?.hasLease(nowMs) === true;

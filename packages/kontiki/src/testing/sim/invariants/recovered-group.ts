@@ -143,7 +143,11 @@ export class RecoveredGroup {
     const endUs = loop.nowUs + CALL_TIMEOUT_US;
     await loop.run(() => open.size === 0 || loop.nowUs > endUs);
     check(refusal === undefined, 'I-22', () => `nothing is wrong, and ${refusal}`);
-    check(open.size === 0, 'I-22', () => `no reply although no fault is active: ${[...open].join()}`);
+    check(
+      open.size === 0,
+      'I-22',
+      () => `no reply although no fault is active: ${[...open].join()}`,
+    );
   }
 
   /**

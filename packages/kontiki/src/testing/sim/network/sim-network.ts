@@ -135,7 +135,9 @@ export class SimNetwork {
     const arrive = (): void => {
       if (isOver || stream.isClientOver) return;
       if (there.isCut) {
-        there.wait({ onLinkRestored: () => this.loop.after(there.drawDelayUs(), 'turn', undefined, arrive) });
+        there.wait({
+          onLinkRestored: () => this.loop.after(there.drawDelayUs(), 'turn', undefined, arrive),
+        });
         return;
       }
       const server = this.find(target);
