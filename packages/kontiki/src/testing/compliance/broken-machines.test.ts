@@ -188,7 +188,7 @@ breaks(
       return latest && { ...latest, files: latest.files.map((file) => ({ ...file, digest })) };
     }
   },
-  /the MD5 of .* is another one/,
+  /the MD5 of .* does not match/,
 );
 
 breaks(
