@@ -168,7 +168,10 @@ export class SimClient<State, Input, Output> {
     const { peers } = this.#group;
     const isStreamed = peers[0]?.dataStreamAddress !== '' && this.#random.chance(50);
     // A read-after-write need not see unacknowledged writes outside its ordered stream.
-    const call = this.#history.invoke(this.#session(isStreamed || UNORDERED_WRITES.includes(way)), input);
+    const call = this.#history.invoke(
+      this.#session(isStreamed || UNORDERED_WRITES.includes(way)),
+      input,
+    );
     const message = this.#workload.encode(input);
     const replication =
       way === 'watch' && !isStreamed ? (this.#random.pick(LEVELS) ?? 0) : ReplicationLevel.MAJORITY;

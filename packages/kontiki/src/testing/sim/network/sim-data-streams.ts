@@ -70,11 +70,11 @@ export class SimDataStreams {
       carry: (direction, arrive) => {
         const [from, to] = direction === 'request' ? [client, server] : [server, client];
         const link = this.#link(from.host, to.host);
-        const goOn = (): void => {
-          if (link.isCut) link.wait({ goOn });
+        const proceed = (): void => {
+          if (link.isCut) link.wait({ onLinkRestored: proceed });
           else this.#loop.after(link.drawDelayUs(), 'message', to, arrive);
         };
-        goOn();
+        proceed();
       },
     };
   }
