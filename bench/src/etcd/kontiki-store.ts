@@ -2,7 +2,7 @@ import { type RaftClient, StateMachineException } from 'kontiki';
 import {
   type HeldLock,
   LeaseLostError,
-  type Office,
+  type Leadership,
   StoreClient,
   type StoreItem,
   type StoreLease,
@@ -28,7 +28,7 @@ interface Session {
   readonly ttlMs: number;
   readonly lease: StoreLease;
   readonly locks: Map<string, HeldLock>;
-  readonly leaderships: Map<string, Office>;
+  readonly leaderships: Map<string, Leadership>;
 }
 
 type SessionStep = Extract<Step, { readonly session: string; readonly name: string }>;
@@ -188,7 +188,7 @@ export class KontikiStore implements PlayedStore {
     const client = this.#cluster.client();
     const store = new StoreClient(client);
     const lease = await store.lease(ttlMs);
-    const held = { locks: new Map<string, HeldLock>(), leaderships: new Map<string, Office>() };
+    const held = { locks: new Map<string, HeldLock>(), leaderships: new Map<string, Leadership>() };
     this.#sessions.set(session, { client, store, ttlMs, lease, ...held });
     return {};
   }

@@ -8,9 +8,9 @@ export const ExitCode = { OK: 0, FAILURE: 1, BAD_ARGUMENT: 2 } as const;
 export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode];
 
 /**
- * The `kontiki` command cannot do what it was asked for.
+ * The `kontiki` command failed.
  *
- * What to do: read the one line that it prints.
+ * What to do: see the one-line message that it prints.
  */
 export class CliError extends KontikiError {
   readonly code = 'KONTIKI_CLI';
@@ -26,7 +26,7 @@ export class CliError extends KontikiError {
   }
 }
 
-/** A program that was run for the user ended like this, and has said why itself. */
+/** A child command exited with this status, and has printed its own error. */
 export class CommandEnded extends Error {
   readonly status: number;
 
@@ -36,7 +36,7 @@ export class CommandEnded extends Error {
   }
 }
 
-/** An argument is not acceptable. */
+/** The error for an invalid argument. */
 export function badArgument(message: string, cause?: unknown): CliError {
   return new CliError(message, ExitCode.BAD_ARGUMENT, cause === undefined ? {} : { cause });
 }
@@ -49,7 +49,7 @@ export function exitCodeOf(thrown: unknown): ExitCode {
   return isSetting ? ExitCode.BAD_ARGUMENT : ExitCode.FAILURE;
 }
 
-/** One line for anything that was thrown. What others wrote into it cannot steer the terminal. */
+/** Formats a thrown value as one line, with control characters escaped. */
 export function lineOf(thrown: unknown): string {
   return printable(
     messageOf(thrown)
@@ -58,7 +58,7 @@ export function lineOf(thrown: unknown): string {
   );
 }
 
-/** What a failed file operation means, without the path that the message names already. */
+/** The reason why a file operation failed, without the path, which the caller's message has. */
 export function reasonOf(error: unknown): string {
   const reasons: Readonly<Record<string, string>> = {
     ENOENT: 'no such file',

@@ -18,7 +18,7 @@ import {
   tlsOf,
 } from './options.js';
 
-/** A word on why nothing is answered comes after so long, or after half of the time-out. */
+/** A hint is printed after this long without a reply, or after half the timeout if sooner. */
 const HINT_MS = 3_000;
 
 /** Options of every command that is a client. */
@@ -36,14 +36,14 @@ export function addClientOptions(command: Command, groupId: RaftGroupId, text: s
         .default(groupId, text),
     )
     .addOption(
-      new Option('--timeout <seconds>', 'gives up when the servers do not answer for so long')
+      new Option('--timeout <seconds>', 'give up after this long without a reply')
         .argParser(secondsFrom(1))
         .default(30),
     );
   return addCommonOptions(command, 'client');
 }
 
-/** The servers do not have the group that they were asked for: which ones they have. */
+/** The error for a group that the servers do not serve. It lists the groups that they do serve. */
 async function otherGroup(
   client: RaftClient,
   { raftGroup, peers }: ClientOptions,
@@ -54,34 +54,33 @@ async function otherGroup(
   );
   const served = lists.flatMap((list) => (list.status === 'fulfilled' ? list.value.groupIds : []));
   const names = [...new Set(served.map(({ uuid }) => uuid))].join(', ');
-  // Who is no administrator is not told.
-  const isTold = lists.some(({ status }) => status === 'fulfilled');
-  const others = isTold ? `, but ${names === '' ? 'none' : names}` : '';
+  // Only administrators may list groups.
+  const isListed = lists.some(({ status }) => status === 'fulfilled');
+  const others = isListed ? ` (they serve ${names === '' ? 'none' : names})` : '';
   return new CliError(
     `the servers do not serve group ${raftGroup.uuid}${others}; ` +
-      'name the group by --raftGroup, or ask other --peers',
+      'pass the group id with --raftGroup, or use other --peers',
   );
 }
 
-/** Who judges whether the servers are silent. */
-export interface Silence {
-  /** How long one attempt waits for its answer. */
+/** Controls the inactivity timeout of a client command. */
+export interface InactivityTimeout {
+  /** How long one attempt waits for its reply. */
   readonly requestTimeoutMs: number;
-  /** Something was answered: the time begins anew. */
+  /** Reports a reply, which restarts the timeout. */
   readonly alive: () => void;
-  /** From now on the work judges by itself. */
+  /** Disables the timeout; the caller detects outages itself from now on. */
   readonly ignore: () => void;
 }
 
 /**
- * Runs `work` with a client and closes it. `work` calls `alive` when something was answered; when
- * nothing was for the time that the user gave, everything is given up with a CliError that says
- * what happened last.
+ * Runs `work` with a client, then closes the client. `work` calls `alive` on each reply. After
+ * `--timeout` without one, this rejects with a CliError that names the last failure.
  */
 export async function withClient<T>(
   options: ClientOptions,
   io: ConsoleIo,
-  work: (client: RaftClient, alive: Silence['alive'], silence: Silence) => Promise<T>,
+  work: (client: RaftClient, alive: InactivityTimeout['alive'], inactivity: InactivityTimeout) => Promise<T>,
 ): Promise<T> {
   let lastFailure = '';
   const logger = loggerOf(options, io);
@@ -93,7 +92,7 @@ export async function withClient<T>(
     logger,
     retryPolicy: {
       handle: (event) => {
-        // The state machine does not know the request, and never will.
+        // The state machine does not understand the request; a retry cannot help.
         if (event.cause instanceof IllegalArgumentException) return NO_RETRY.handle(event);
         lastFailure = event.cause === undefined ? lastFailure : lineOf(event.cause);
         return RETRY_FOREVER_NO_SLEEP.handle(event);
@@ -102,28 +101,28 @@ export async function withClient<T>(
     },
     ...(tls === undefined ? {} : { tls: { default: tls } }),
   });
-  const silence = createDeferred<never>();
-  const giveUp = () => {
-    // A TLS port hangs up on plain text without a word.
-    const isMute = tls === undefined && /does not speak HTTP\/2/.test(lastFailure);
-    const advice = isMute ? '; if it is a TLS port, --tls-ca is missing' : '';
+  const inactivity = createDeferred<never>();
+  const onTimeout = () => {
+    // A TLS port closes a plaintext connection without an error message.
+    const mayBeTls = tls === undefined && /does not speak HTTP\/2/.test(lastFailure);
+    const advice = mayBeTls ? '; if it is a TLS port, --tls-ca is missing' : '';
     const reason = lastFailure === '' ? '' : `: ${lastFailure}${advice}`;
-    silence.reject(new CliError(`no answer within ${options.timeout} s${reason}`));
+    inactivity.reject(new CliError(`no reply within ${options.timeout} s${reason}`));
   };
-  // Who mistyped a port should not have to wait for the end to hear of it.
+  // Report early, so that a mistyped port is noticed before the timeout.
   const hint = setTimeout(
     () => {
       const reason = lastFailure === '' ? '' : `: ${lastFailure}`;
-      io.err.write(escaped`no answer yet, trying for ${options.timeout} s${reason}\n`);
+      io.err.write(escaped`no reply yet, trying for ${options.timeout} s${reason}\n`);
     },
     Math.min(HINT_MS, options.timeout * 500),
   );
-  let timer = setTimeout(giveUp, options.timeout * 1000);
+  let timer = setTimeout(onTimeout, options.timeout * 1000);
   let isIgnored = false;
   const alive = () => {
     clearTimeout(hint);
     clearTimeout(timer);
-    if (!isIgnored) timer = setTimeout(giveUp, options.timeout * 1000);
+    if (!isIgnored) timer = setTimeout(onTimeout, options.timeout * 1000);
   };
   const ignore = () => {
     isIgnored = true;
@@ -131,10 +130,10 @@ export async function withClient<T>(
   };
   const requestTimeoutMs = properties.get('raft.client.rpc.request.timeout');
   const result = work(client, alive, { requestTimeoutMs, alive, ignore });
-  // When it is given up, what is outstanding fails as the client closes.
+  // After a timeout, pending requests fail when the client closes.
   result.catch(() => undefined);
   try {
-    return await Promise.race([result, silence.promise]);
+    return await Promise.race([result, inactivity.promise]);
   } catch (error) {
     throw error instanceof GroupMismatchException ? await otherGroup(client, options) : error;
   } finally {

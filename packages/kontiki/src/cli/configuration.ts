@@ -12,7 +12,7 @@ import { systemCodeOf } from '../runtime/vfs/errors.js';
 import { CliError } from './cli-error.js';
 import type { ConsoleIo } from './console-io.js';
 
-/** Which value each key has is worth a line for those who look for it only. */
+/** Lowers info to debug: the value of each setting is only of interest when debugging. */
 function quieter(logger: Logger): Logger {
   return {
     isEnabled: (level) => logger.isEnabled(level === 'info' ? 'debug' : level),
@@ -28,7 +28,7 @@ export interface ConfigurationSources {
 }
 
 export interface ServerSources extends ConfigurationSources {
-  /** The directories of `--storage`: no file may have the data go elsewhere. */
+  /** The directories of `--storage`, which override any configuration file. */
   readonly storage?: readonly string[];
 }
 
@@ -40,7 +40,7 @@ function readFile(file: string, warnings: Warnings): Setting[] {
   try {
     return readSettings(file, warnings);
   } catch (error) {
-    // A file that is missing may be there soon, so the exit status is not that of a bad argument.
+    // A missing file may appear soon, so this does not exit as a bad argument.
     const isIo = error instanceof ConfigurationFileError && isSystemError(error.cause);
     if (!isIo) throw error;
     throw new CliError(`cannot read --conf ${error.message}`, undefined, { cause: error });
@@ -58,7 +58,7 @@ function settingsOf(sources: ConfigurationSources, warnings: Warnings): Setting[
   ];
 }
 
-/** Prints the warnings of `read`, also those that came before a refusal. */
+/** Prints the warnings of `read`, even if it throws. */
 function reportingTo<T>(io: ConsoleIo, read: (warnings: Warnings) => T): T {
   const warnings = new Warnings();
   try {
@@ -89,7 +89,7 @@ export function loadConfiguration(
   });
 }
 
-/** Other programs read `KONTIKI_ACCESS_CLIENTS` as a key; this one does not, and says so. */
+/** Warns that variables such as `KONTIKI_ACCESS_CLIENTS` are not read as settings. */
 function checkEnvironment({ settings }: MergedSettings, warnings: Warnings): void {
   for (const [name, value] of Object.entries(process.env)) {
     const key = /^(kontiki|raft)[._]/i.test(name) && value !== '' ? keyWrittenAs(name) : undefined;
@@ -123,7 +123,7 @@ function refuseLostAccessRules(
     const whole = { file, line: undefined };
     const isEmptied = !next.some((setting) => setting.file === file);
     if (isEmptied || warnings.messages.some((message) => message.includes(key))) {
-      const cause = isEmptied ? 'the file has no settings' : 'its key seems to be misspelled';
+      const cause = isEmptied ? 'the file has no settings' : 'its name seems to be misspelled';
       throw refusal(whole, `${key} would be lifted, as ${cause}; set it, or restart the server`);
     }
     warnings.add(whole, `${key} is no longer set, so its default applies`);
@@ -150,7 +150,7 @@ export function loadServerConfiguration(
     const merged = merge(settings, logger, warnings);
     checkEnvironment(merged, warnings);
     if (previous !== undefined) refuseLostAccessRules(previous, settings, warnings);
-    // A reload compares raw text, and must notice a change in what `${name}` stands for.
+    // A reload compares raw text, and must notice a change in the value of `${name}`.
     const { properties } = merged;
     for (const key of merged.settings.keys()) {
       if (isKeyName(key)) properties.setRaw(key, properties.getExpanded(key) ?? '');
@@ -159,7 +159,7 @@ export function loadServerConfiguration(
   });
 }
 
-/** Runs `work`, and adds file and line to the error of a setting that it refuses. */
+/** Runs `work`, and adds the file and line to an error about an invalid setting. */
 export async function locatingErrors<T>(
   { settings }: MergedSettings,
   work: () => T | Promise<T>,

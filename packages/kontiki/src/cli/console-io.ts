@@ -15,7 +15,7 @@ export function processIo(): ConsoleIo {
   return { out: process.stdout, err: process.stderr };
 }
 
-/** Writes past `escapingIo`: for raw values, and for our own colours and cursor movements. */
+/** Bypasses `escapingIo`: for raw values, and for our own colours and cursor movements. */
 export function writeVerbatim(stream: OutputStream, text: string): void {
   stream.write(Buffer.from(text));
 }

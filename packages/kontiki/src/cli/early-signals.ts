@@ -1,14 +1,14 @@
 import { constants } from 'node:os';
 
 /**
- * A server takes its new configuration at SIGHUP. One that is asked to before it listens for that
- * is about to read its configuration anyway; without a listener, the signal would end it.
+ * A server reloads its configuration on SIGHUP. Until that handler is installed, ignore the signal:
+ * it would end the process, which is about to read its configuration anyway.
  */
 if (process.argv[2] === 'server') process.on('SIGHUP', () => undefined);
 
 /**
- * The first process of a container is not ended by signals that it does not listen for: neither by
- * Ctrl-C nor, while it still loads, by a stop.
+ * PID 1 in a container ignores signals that have no handler, so neither Ctrl-C nor a stop during
+ * loading would end it.
  */
 if (process.pid === 1) {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const) {

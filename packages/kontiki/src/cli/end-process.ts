@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** Somebody may hold the other end of a pipe without reading it. */
+/** The reader of a pipe may never drain it. */
 const FLUSH_MAX_MS = 2_000;
 
 /**
- * Ends the process with the status that it has, once its output is written. What a user's state
- * machine leaves open, such as a timer or a connection, would keep it up for ever.
+ * Flushes the output and exits with the current status. Otherwise a timer or connection left open
+ * by a user's state machine would keep the process alive.
  */
 export async function endProcess(): Promise<never> {
   const flushed = [process.stdout, process.stderr].map(

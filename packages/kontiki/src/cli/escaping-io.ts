@@ -15,9 +15,9 @@ function escaping(stream: OutputStream): OutputStream {
 }
 
 /**
- * What commands get to write to: no string can steer the terminal, whichever command forgot to
- * escape it. JSON keeps its value, since the escapes are JSON's own. Only the command knows which
- * line ends are its own, so it still writes users' text with `escaped` or `printable`.
+ * The streams that commands write to. Control characters in strings are escaped, even if a command
+ * forgot to. JSON keeps its value, since the escapes are valid JSON. Newlines pass through, so
+ * commands must still write users' text with `escaped` or `printable`.
  */
 export function escapingIo(io: ConsoleIo): ConsoleIo {
   return { out: escaping(io.out), err: escaping(io.err) };

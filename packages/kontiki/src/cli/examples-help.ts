@@ -4,7 +4,7 @@ const PEERS = '-r n0:host0:6000,n1:host1:6000,n2:host2:6000';
 const GROUP = '02511d47-d67c-49a3-9011-abb3109a44c1';
 const SERVER = `kontiki server --id n0 ${PEERS} --storage /data`;
 
-/** Examples for the help of each command, by its words; those above show what stands below them. */
+/** Help examples by command path. A parent command shows those of its sub-commands. */
 export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   server: [`${SERVER} -m counter`, `${SERVER} -m ./machine.js -D kontiki.monitoring.port=9464`],
   demo: ['kontiki demo'],
@@ -49,7 +49,7 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   'arithmetic assign': [`kontiki arithmetic assign --name a --value 1+2 ${PEERS}`],
 };
 
-/** Puts the examples behind the help of each command. */
+/** Appends the examples to the help of each command. */
 export function addExamples(command: Command, path = ''): void {
   for (const one of command.commands) {
     const words = path === '' ? one.name() : `${path} ${one.name()}`;

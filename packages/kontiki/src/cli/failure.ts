@@ -2,7 +2,7 @@ import { type Command, CommanderError } from 'commander';
 import { CommandEnded, ExitCode, exitCodeOf, lineOf } from './cli-error.js';
 import type { ConsoleIo } from './console-io.js';
 
-/** `kontiki server`, from what the user typed. */
+/** The command path in the arguments, such as `kontiki server`. */
 function commandPath(program: Command, args: readonly string[]): string {
   let command = program;
   let path = program.name();
@@ -15,7 +15,7 @@ function commandPath(program: Command, args: readonly string[]): string {
   return path;
 }
 
-/** What the parser does not take, and the next step: the word that was meant, or the help. */
+/** The parser's error with a next step: a spelling suggestion, or a pointer to the help. */
 function refusalOf({ message }: CommanderError, path: string): string {
   const reason = lineOf(message.replace(/^error: /, ''));
   const [, what, suggestion] = /^(.*?)[;,]? \(Did you mean (.*)\?\)$/.exec(reason) ?? [];
@@ -36,7 +36,7 @@ export function reportFailure(
     io.err.write(`${path}: ${lineOf(error)}\n`);
     return exitCodeOf(error);
   }
-  // Help was asked for by leaving the sub-command out.
+  // Without a sub-command, the parser has already printed the help.
   if (error.code !== 'commander.help') io.err.write(`${path}: ${refusalOf(error, path)}\n`);
   return ExitCode.BAD_ARGUMENT;
 }

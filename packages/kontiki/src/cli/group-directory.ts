@@ -5,9 +5,9 @@ import { badArgument } from './cli-error.js';
 const isOfGroup = (path: string) => existsSync(join(path, 'current'));
 
 /**
- * The directory of a group: the one that is given, or the only one in the storage directory of a
- * server. Throws CliError when there are several, and names them. Whatever has none is left as it
- * is, for who reads it to refuse.
+ * Resolves a group directory: the given path, or the only group in a storage directory. Throws a
+ * CliError that lists the groups if there are several. A path without a group is returned as is,
+ * for the caller to reject.
  */
 export function groupDirectoryOf(path: string): string {
   const named = resolve(path);

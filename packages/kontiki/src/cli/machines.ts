@@ -11,15 +11,18 @@ import { StoreStateMachine } from '../recipes/index.js';
 import type { StateMachine } from '../statemachine/types.js';
 import { badArgument, CliError } from './cli-error.js';
 
-/** Group id of arithmetic, of the file store, and of machines of one's own (spec: examples 1). */
+/**
+ * The group id of the arithmetic and file store examples and of custom state machines (spec:
+ * examples 1).
+ */
 export const DEMO_GROUP_ID = RaftGroupId.parse('demoRaftGroup123');
 
-/** Machines that ship with the command. */
+/** The state machines that ship with the command. */
 const BUILT_IN = ['counter', 'filestore', 'arithmetic', 'store'] as const;
 
 /**
- * Makes the state machine of one group: a new one each time, since a group that is removed and
- * added again begins without its old state.
+ * Creates a new state machine on each call, since a group that is removed and added again must
+ * start without its old state.
  */
 export type MachineFactory = () => StateMachine;
 
@@ -36,10 +39,7 @@ function isClass(value: (...args: never[]) => unknown): boolean {
   return METHODS.some((name) => name in prototype);
 }
 
-/**
- * The machine of a module's default export: a class, a function that makes machines, or one
- * machine.
- */
+/** Gets a state machine from a module's default export: a class, a factory or an instance. */
 function fromExport(exported: unknown, groupId: RaftGroupId): unknown {
   if (typeof exported !== 'function') return exported;
   if (isClass(exported as () => unknown)) return new (exported as new () => unknown)();
@@ -55,13 +55,13 @@ async function importModule(path: string): Promise<unknown> {
     const module: unknown = await import(pathToFileURL(resolve(path)).href);
     return (module as { default?: unknown }).default;
   } catch (error) {
-    const text = `cannot load --stateMachine ${path}: ${messageOf(error)}${placeOf(error, path)}`;
+    const text = `cannot load --stateMachine ${path}: ${messageOf(error)}${locationOf(error, path)}`;
     throw new CliError(text, undefined, { cause: error });
   }
 }
 
-/** Where in the user's code a module failed; Node keeps the place of some errors to itself. */
-function placeOf(error: unknown, path: string): string {
+/** Where in the user's code a module failed. Node omits the location of syntax errors. */
+function locationOf(error: unknown, path: string): string {
   const own = new URL('..', import.meta.url).href;
   const places = error instanceof Error ? (error.stack?.match(/file:\/\/[^\s)]+:\d+/g) ?? []) : [];
   const place = places.find((one) => !one.startsWith(own));
@@ -71,12 +71,12 @@ function placeOf(error: unknown, path: string): string {
 
 async function ofModule(path: string, groupId: RaftGroupId): Promise<MachineFactory> {
   const exported = await importModule(path);
-  // Before anything starts: whether it is one is told at once.
+  // Create the first instance now, so that a bad export fails before anything starts.
   const first = await fromExport(exported, groupId);
   if (!isStateMachine(first)) {
     throw badArgument(
-      `the default export of --stateMachine ${path} is no state machine, ` +
-        'nor a class or function that makes one',
+      `the default export of --stateMachine ${path} is not a state machine, ` +
+        'nor a class or function that creates one',
     );
   }
   let isTaken = false;
@@ -85,7 +85,7 @@ async function ofModule(path: string, groupId: RaftGroupId): Promise<MachineFact
     isTaken = true;
     if (isStateMachine(machine)) return machine;
     throw badArgument(
-      `--stateMachine ${path} makes no other machine at once: start the server again to add ` +
+      `--stateMachine ${path} cannot create another instance synchronously: restart to add ` +
         `${groupId} again`,
     );
   };
@@ -104,15 +104,12 @@ export async function machineFactory(
   return ofModule(name, groupId);
 }
 
-/** The group that a machine serves when none is given. */
+/** The group id of a state machine when none is given. */
 export function defaultGroupId(name: string): RaftGroupId {
   return name === 'counter' ? COUNTER_GROUP_ID : DEMO_GROUP_ID;
 }
 
-/**
- * Pairs groups with machines in the order in which they were given. Throws CliError when they do
- * not pair up.
- */
+/** Pairs groups with state machines in the given order. Throws CliError if they do not pair up. */
 export function pairGroups(
   groupIds: readonly RaftGroupId[],
   machines: readonly string[],

@@ -2,14 +2,14 @@
 import { type ConsoleIo, processIo } from './console-io.js';
 import { createProgram, isCleanExit } from './program.js';
 
-/** These print no text of others, so they need not load the library for its escaping. */
+/** These print only our own text, so they need not load the library for its escaping. */
 const OWN_TEXT = /^(-h|-V|(--)?(help|version))$/;
 
-/** Runs one command and gives its exit status. What goes wrong is told in one line on `err`. */
+/** Runs one command and returns its exit status. A failure is reported in one line on `err`. */
 export async function runCli(args: readonly string[], streams: ConsoleIo): Promise<number> {
   const isOwnText = OWN_TEXT.test(args[0] ?? 'help');
   const io = isOwnText ? streams : (await import('./escaping-io.js')).escapingIo(streams);
-  // Its words follow Ratis' rules, not ours.
+  // The shell's arguments follow Ratis' rules.
   if (args.includes('sh') && (await import('./shell/generic-options.js')).isShell(args)) {
     const { runShell } = await import('./shell/shell.js');
     return await runShell(args, io);
@@ -26,8 +26,8 @@ export async function runCli(args: readonly string[], streams: ConsoleIo): Promi
 }
 
 /**
- * Who reads the output may have seen enough, as in `kontiki config | head`: the command ends then,
- * without a word. A server goes on serving, whatever becomes of its log.
+ * Exits quietly when the reader closes the pipe, as in `kontiki config | head`. A server keeps
+ * running even if its output cannot be written.
  */
 function endWithReader(isServer: boolean): void {
   process.stderr.on('error', () => undefined);

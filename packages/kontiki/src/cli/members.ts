@@ -8,7 +8,7 @@ export const MEMBER_FORM = `host:port, or ${PEER_FORM}`;
 
 const ADDRESS = /^(?:\[[^\]]+\]|[^:[\]\s]+):\d{1,5}$/;
 
-/** Members as clients may name them: by address alone, too, as in Ratis' shell. */
+/** Parses a client's peer list, which may also contain bare addresses, as in Ratis' shell. */
 export function parseMembers(text: string): RaftPeer[] {
   return text.split(',').map((part) => {
     const member = part.trim();

@@ -20,7 +20,7 @@ export interface CommonOptions extends TlsFiles {
   readonly logLevel: LogLevel;
 }
 
-/** Makes an option's text a value; the parser names option and text in front of the message. */
+/** Wraps an option parser. Commander prefixes its error with the option and the given text. */
 export function parsedBy<T>(parse: (text: string) => T): (text: string) => T {
   return (text) => {
     try {
@@ -42,7 +42,7 @@ export function integerFrom(min: number): (text: string) => number {
   };
 }
 
-/** Node's timers wait no longer. */
+/** The longest delay that Node's timers support. */
 const SECONDS_MAX = Math.floor((2 ** 31 - 1) / 1000);
 
 /** Whole seconds that a timer can wait. */
@@ -68,9 +68,9 @@ function parseDefinition(text: string): readonly [string, string] {
 
 export const parseGroupId = parsedBy((text) => RaftGroupId.parse(text));
 
-/** Of a server, which must know its members by name. */
+/** A server needs the ids of its peers. */
 const SERVER_PEERS = [PEER_FORM, parsePeers] as const;
-/** Of a client, which can ask for the names. */
+/** A client can discover the ids. */
 const CLIENT_PEERS = [MEMBER_FORM, parseMembers] as const;
 
 /** Adds the options that servers and clients share. */
@@ -92,16 +92,16 @@ export function addCommonOptions(command: Command, kind: 'server' | 'client'): C
   );
 }
 
-/** Adds the options that give a configuration. */
+/** Adds `--conf` and `-D`. */
 export function addConfigurationOptions(command: Command): Command {
   return command
     .option(
       '--conf <file>',
-      'configuration: Java properties or Hadoop XML; repeatable',
+      'configuration file: Java properties or Hadoop XML; repeatable',
       collect((file) => file),
     )
     .addOption(
-      new Option('-D, --define <key=value>', 'sets a configuration key; repeatable')
+      new Option('-D, --define <key=value>', 'override a setting; repeatable')
         .argParser(collect(parseDefinition))
         .default([], 'none'),
     );

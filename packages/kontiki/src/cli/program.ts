@@ -15,12 +15,12 @@ interface CommandEntry {
 }
 
 /**
- * In the order of the help. A short command spends most of its time on loading, so each is loaded
- * when it is asked for, and the help lists them without loading any.
+ * The commands, in help order. Loading dominates the run time of a short command, so each is loaded
+ * on demand, and the help lists them without loading any.
  */
 const COMMANDS: Readonly<Record<string, CommandEntry>> = {
   server: {
-    description: 'run a server; it formats an empty storage directory and recovers a filled one',
+    description: 'run a server; formats an empty storage directory, or recovers an existing one',
     load: async () => (await import('./commands/server.js')).addServerCommand,
   },
   demo: {
@@ -30,15 +30,15 @@ const COMMANDS: Readonly<Record<string, CommandEntry>> = {
     load: async () => (await import('./commands/demo.js')).addDemoCommand,
   },
   counter: {
-    description: 'talk to the counter example',
+    description: 'client for the counter example',
     load: async () => (await import('./commands/counter.js')).addCounterCommand,
   },
   filestore: {
-    description: 'talk to the file store example',
+    description: 'client for the file store example',
     load: async () => (await import('./commands/filestore.js')).addFilestoreCommand,
   },
   arithmetic: {
-    description: 'talk to the arithmetic example',
+    description: 'client for the arithmetic example',
     load: async () => (await import('./commands/arithmetic.js')).addArithmeticCommand,
   },
   kv: {
@@ -50,35 +50,35 @@ const COMMANDS: Readonly<Record<string, CommandEntry>> = {
     load: async () => (await import('./commands/lock.js')).addLockCommand,
   },
   storage: {
-    description: 'look into the directories of servers, mend them, copy them',
+    description: 'inspect, repair, back up and restore storage directories',
     load: async () => (await import('./commands/storage.js')).addStorageCommand,
   },
   sh: {
-    description: "Ratis' shell: its commands, options, output and exit status",
+    description: "the Ratis shell, with the same commands, options, output and exit status",
     load: async () => (await import('./commands/shell.js')).addShellCommand,
   },
   config: {
-    description: 'print the configuration keys: value, where it came from, and what it means',
+    description: 'print the settings with their values, origins and descriptions',
     load: async () => (await import('./commands/config.js')).addConfigCommand,
   },
   status: {
-    description: 'print the members of a group: role, term, how far they are, what they lack',
+    description: 'print the role, term, log indices and lag of each member of a group',
     load: async () => (await import('./commands/status.js')).addStatusCommand,
   },
   top: {
-    description: 'show requests a second, and the stages of a write, again and again',
+    description: 'show live request rates and the latency of each write stage',
     load: async () => (await import('./commands/top.js')).addTopCommand,
   },
   doctor: {
-    description: 'ask all members what is wrong, and say what to do next; status 1 on errors',
+    description: 'diagnose a group and suggest next steps; exits with 1 on errors',
     load: async () => (await import('./commands/doctor.js')).addDoctorCommand,
   },
   bench: {
-    description: 'try a cluster with writes, or reads: requests a second and their latency',
+    description: 'measure the write or read throughput and latency of a cluster',
     load: async () => (await import('./commands/bench.js')).addBenchCommand,
   },
   completion: {
-    description: 'print the completion for a shell',
+    description: 'print a shell completion script',
     load: async () => (await import('./commands/completion.js')).addCompletionCommand,
   },
   version: {
@@ -87,7 +87,7 @@ const COMMANDS: Readonly<Record<string, CommandEntry>> = {
   },
 };
 
-/** What a sub-command of another one takes; the list of all commands has their names alone. */
+/** The arguments shown beside a sub-command. The top-level list shows only names. */
 function argumentsOf(command: Command): string {
   const isTop = command.parent?.parent == null;
   return isTop || command.commands.length > 0 ? '' : command.usage().replace(/^\[options\] ?/, '');
@@ -95,19 +95,19 @@ function argumentsOf(command: Command): string {
 
 function namesFor(word: string): readonly string[] {
   if (word === '-V' || word === '--version') return [];
-  // What shells complete are the others.
+  // Completion needs all the other commands.
   const isAlone = Object.hasOwn(COMMANDS, word) && word !== 'completion';
   return isAlone ? [word] : Object.keys(COMMANDS);
 }
 
-/** Whether the words ask for the list of commands and nothing else. */
+/** Whether the arguments ask only for the list of commands. */
 function isOverview([word = 'help', ...rest]: readonly string[]): boolean {
   return rest.length === 0 && ['help', '--help', '-h'].includes(word);
 }
 
 /**
- * The commands, as far as `args` need them: the one that they begin with, their names alone for the
- * overview, or all for words that are no command.
+ * Builds the program with only the commands that `args` need: the named command, just the names for
+ * the overview, or all of them if the first argument is not a command.
  */
 export async function createProgram(args: readonly string[], io: ConsoleIo): Promise<Command> {
   const program = new commander.Command('kontiki');
@@ -115,7 +115,7 @@ export async function createProgram(args: readonly string[], io: ConsoleIo): Pro
     .description('Raft consensus for Node.js')
     .version(versionText(), '-V, --version', 'print the version')
     .showSuggestionAfterError(true)
-    // Short enough for what each command does to stand beside it.
+    // Keep the terms short, so that each description fits beside its command.
     .configureHelp({
       subcommandTerm: (command) => `${command.name()} ${argumentsOf(command)}`.trimEnd(),
       optionDescription: (option) =>
@@ -124,7 +124,7 @@ export async function createProgram(args: readonly string[], io: ConsoleIo): Pro
     .exitOverride()
     .configureOutput({
       writeOut: (text) => io.out.write(text),
-      // Errors of the parser arrive as exceptions, too: they are printed once, in our form.
+      // Parser errors are also thrown; they are printed once, in our format.
       writeErr: (text) => {
         if (!text.startsWith('error:')) io.err.write(text);
       },
@@ -140,7 +140,7 @@ export async function createProgram(args: readonly string[], io: ConsoleIo): Pro
   return program;
 }
 
-/** Whether the parser threw this to end after printing the help or the version. */
+/** Whether the parser threw this to exit after printing the help or the version. */
 export function isCleanExit(thrown: unknown): boolean {
   return thrown instanceof commander.CommanderError && thrown.exitCode === 0;
 }

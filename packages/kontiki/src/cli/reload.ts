@@ -10,14 +10,14 @@ import { lineOf } from './cli-error.js';
 
 const LEVEL_KEY = 'kontiki.log.level';
 
-/** The level that the configuration names, if it does; else that of the command line. */
+/** The log level from the configuration if it is set there, otherwise from the command line. */
 export function levelOf(properties: RaftProperties, otherwise: LogLevel): LogLevel {
   return properties.getRaw(LEVEL_KEY) === undefined
     ? otherwise
     : properties.get('kontiki.log.level');
 }
 
-/** What a server process can change while it runs: keys of the server, and the log's level. */
+/** The settings that a running server process can change: the server's, and the log level. */
 class ProcessReconfiguration implements Reconfigurable {
   readonly properties: RaftProperties;
   readonly #server: RaftServer;
@@ -48,8 +48,8 @@ class ProcessReconfiguration implements Reconfigurable {
 }
 
 /**
- * Reads the configuration again at SIGHUP, and applies what can be changed; the log tells of each
- * change, at level warn when it has to wait for a new start. Returns how to stop it.
+ * Reloads the configuration on SIGHUP and applies the reconfigurable settings. Each change is
+ * logged, as a warning if it needs a restart. Returns a function that removes the handler.
  */
 export function reloadOnHangup(
   server: RaftServer,
@@ -65,11 +65,11 @@ export function reloadOnHangup(
     return loaded.properties;
   });
   const onSignal = async (): Promise<void> => {
-    // One signal after the other is one reading more.
+    // Each signal causes one more reload, after the previous one.
     await task.settled();
     task.start();
     const { results, error } = await task.settled();
-    if (error !== undefined) logger.log('error', `no new configuration: ${lineOf(error)}`);
+    if (error !== undefined) logger.log('error', `reload failed: ${lineOf(error)}`);
     for (const result of results) {
       const setting = loaded.settings.get(result.change.name);
       const where = setting === undefined ? '' : `${locationText(setting)}: `;
@@ -82,7 +82,7 @@ export function reloadOnHangup(
   let last = Promise.resolve();
   const queue = () => {
     last = last.then(onSignal).catch((error: unknown) => {
-      logger.log('error', `no new configuration: ${lineOf(toError(error))}`);
+      logger.log('error', `reload failed: ${lineOf(toError(error))}`);
     });
   };
   process.on('SIGHUP', queue);

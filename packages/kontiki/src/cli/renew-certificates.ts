@@ -8,7 +8,7 @@ import { TLS_FILE_OPTIONS, tlsOf } from './tls-files.js';
 
 const CHECK_MS = 5_000;
 
-/** What tells a replaced file from the one before; a link counts as what it points to. */
+/** A fingerprint that changes when the file is replaced. Follows symbolic links. */
 function stampOf(path: string): string {
   try {
     const { ino, size, mtimeMs } = statSync(path);
@@ -31,39 +31,39 @@ export function renewCertificates(
 ): () => void {
   const paths = TLS_FILE_OPTIONS.flatMap(([key]) => options[key] ?? []);
   if (paths.length === 0) return () => undefined;
-  const look = () => paths.map(stampOf).join();
-  let taken = look();
-  let seen = taken;
+  const stamps = () => paths.map(stampOf).join();
+  let loaded = stamps();
+  let seen = loaded;
   let failure: string | undefined;
-  const take = () => {
-    const found = look();
+  const reload = () => {
+    const found = stamps();
     try {
       const tls = tlsOf(options);
       if (tls !== undefined) server.updateTls({ default: tls });
-      taken = found;
+      loaded = found;
       failure = undefined;
-      logger.log('info', 'new connections use the certificates that are there now');
+      logger.log('info', 'reloaded the certificates; new connections use them');
     } catch (error) {
       const reason = lineOf(error);
       if (reason !== failure) {
-        logger.log('error', `the certificates stay as they were: ${reason}`);
+        logger.log('error', `keeping the previous certificates: ${reason}`);
       }
       failure = reason;
     }
   };
-  const takeAtSignal = () => {
+  const reloadOnSignal = () => {
     failure = undefined;
-    take();
+    reload();
   };
   const timer = setInterval(() => {
-    const now = look();
-    if (now === seen && now !== taken) take();
+    const now = stamps();
+    if (now === seen && now !== loaded) reload();
     seen = now;
   }, checkMs);
   timer.unref();
-  process.on('SIGHUP', takeAtSignal);
+  process.on('SIGHUP', reloadOnSignal);
   return () => {
     clearInterval(timer);
-    process.off('SIGHUP', takeAtSignal);
+    process.off('SIGHUP', reloadOnSignal);
   };
 }

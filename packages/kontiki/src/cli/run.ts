@@ -1,5 +1,5 @@
 import './early-signals.js';
 
-/** What a process runs that is to be a `kontiki` command; most of its start goes into loading. */
+/** The entry script of a `kontiki` process. Most of its start-up time is module loading. */
 const { main } = await import('./main.js');
 await main(process.argv.slice(2));

@@ -1,13 +1,13 @@
 /**
- * A terminal or service manager signals all processes of a group, and npm, which is one of them,
- * passes on what it gets: so one request to stop can come twice.
+ * A terminal or service manager signals a whole process group, and npm forwards the signals that it
+ * gets, so one stop request can arrive twice.
  */
 const ECHO_MS = 1_000;
 
 /**
- * Has the first SIGINT or SIGTERM call `stop`. A second one ends the process, unless it comes
- * within a second. Returns how to stop listening; after a signal that does nothing, as the process
- * is about to end, and has yet to say how.
+ * Calls `stop` on the first SIGINT or SIGTERM. A second signal exits the process, unless it comes
+ * within a second. Returns a function that removes the handlers; after a signal it does nothing, so
+ * that a duplicate cannot kill the process before it sets its exit status.
  */
 export function onStopSignal(stop: (signal: NodeJS.Signals) => void): () => void {
   let firstMs: number | undefined;

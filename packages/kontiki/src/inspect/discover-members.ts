@@ -16,7 +16,7 @@ export async function discoverMembers(options: SurveyorOptions): Promise<Surveyo
   return new Surveyor({ ...options, peers: namedMembers(await seeds.look()) });
 }
 
-/** The members with the names that they gave themselves, at the addresses that we know to work. */
+/** The members with the ids that they report, at the addresses that are known to work. */
 export function namedMembers(survey: Survey): RaftPeer[] {
   const sets = configurationOf(survey);
   const members = sets.flatMap(({ voters, listeners }) => [...voters, ...listeners]);

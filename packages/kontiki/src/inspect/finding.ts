@@ -1,4 +1,4 @@
-/** What `kontiki doctor` can find. */
+/** The kinds of problem that `kontiki doctor` detects. */
 export type Cause =
   | 'noMajority'
   | 'noLeader'
@@ -21,12 +21,12 @@ export type Cause =
   | 'slowWrites'
   | 'error';
 
-/** One thing that is wrong, and the next step. */
+/** A problem (`what`) and the recommended next step (`next`). */
 export interface Finding {
-  /** An error keeps the group or a member from working; a warning makes it slow or fragile. */
+  /** An error stops the group or a member from working; a warning makes it slow or fragile. */
   readonly severity: 'error' | 'warning';
   readonly cause: Cause;
-  /** The member that it is about; null for the group. */
+  /** The id of the affected member; null if the finding concerns the whole group. */
   readonly member: string | null;
   readonly what: string;
   readonly next: string;

@@ -10,11 +10,11 @@ import {
   type Survey,
 } from './survey.js';
 
-/** Entries that a follower may lack in passing. */
+/** A follower may lag by this many entries without being reported. */
 const LAG_MAX = 1_000;
 const COMMIT_MAX_MS = 100;
 
-/** `id=address` of the voters that a member knows, in order. */
+/** The voters in a member's configuration, as sorted `id=address` pairs. */
 function votersOf({ info }: MemberView): string {
   const voters = info?.conf?.cur.voters ?? info?.group.peers ?? [];
   return voters
@@ -24,13 +24,13 @@ function votersOf({ info }: MemberView): string {
 }
 
 /**
- * A majority of the voters must answer, or nothing can be decided; while the configuration changes,
- * one of the old voters and one of the new ones.
+ * Nothing commits without a majority of the voters. A configuration change needs a majority of both
+ * the old and the new voters.
  */
 function majorityFinding(survey: Survey): Finding | undefined {
   const serving = survey.members.filter(({ info }) => isServing(info)).map(({ peer }) => peer.id);
   const sets = configurationOf(survey).map(({ voters }) => voters.map(({ id }) => id));
-  // Nobody tells who votes: all that were given may.
+  // No member reported a configuration: assume that all given peers are voters.
   if (sets.length === 0) sets.push(survey.members.map(({ peer }) => peer.id));
   for (const voters of sets) {
     const missing = voters.filter((id) => !serving.includes(id));
@@ -44,7 +44,7 @@ function majorityFinding(survey: Survey): Finding | undefined {
       what:
         `there is no majority: ${alive} of ${voters.length} voters serve the group, ` +
         `${needed} are needed`,
-      next: `bring back ${needed - alive} of ${missing.join(', ')}; why is below`,
+      next: `bring back ${needed - alive} of ${missing.join(', ')}; see the findings below`,
     };
   }
   return undefined;
@@ -59,19 +59,19 @@ function leaderFinding(survey: Survey): Finding | undefined {
     severity: 'error',
     cause: 'noLeader',
     member: null,
-    what: `there is no leader, so nothing is written: ${roles.join(', ') || 'nobody answers'}`,
+    what: `there is no leader, so writes cannot commit: ${roles.join(', ') || 'no replies'}`,
     next:
-      'mend what is listed with it; if there is nothing, ask again after some seconds, and see ' +
+      'fix the other findings; if there are none, try again in a few seconds, and check ' +
       'whether elections are paused (`kontiki sh election resume`)',
   };
 }
 
-/** Members that were started with other lists than most, or never heard of a change. */
+/** Members that were started with a different peer list than most, or missed a change. */
 function peersFindings(survey: Survey): Finding[] {
   const leader = leaderOf(survey);
   const views = survey.members.filter(({ info }) => isServing(info));
   const countOf = (voters: string) => views.filter((view) => votersOf(view) === voters).length;
-  // Of as many, what the leader knows counts.
+  // On a tie, the leader's configuration is the reference.
   const [reference] = views.toSorted(
     (a, b) =>
       countOf(votersOf(b)) - countOf(votersOf(a)) || Number(b === leader) - Number(a === leader),
@@ -86,18 +86,18 @@ function peersFindings(survey: Survey): Finding[] {
       cause: 'mismatchedPeers',
       member: view.peer.id,
       what:
-        `${view.peer.id} knows other members than ${reference.peer.id}: ` +
+        `${view.peer.id} has a different peer list than ${reference.peer.id}: ` +
         `${votersOf(view)}, not ${expected}`,
-      next: `${adviceFor(view)}; a member that only lags learns of a change by itself`,
+      next: `${adviceFor(view)}; a member that only lags catches up by itself`,
     }));
 }
 
-/** A member that begins anew has forgotten its votes and what it acknowledged. */
+/** A member with entries must rejoin: emptying its storage loses its votes and acknowledgements. */
 function adviceFor({ peer: { id }, info }: MemberView): string {
   const { lastEntry, lastSnapshot } = info?.logInfo ?? {};
   return lastEntry === undefined && lastSnapshot === undefined
     ? `it has no entries yet: start ${id} with the same --peers on an empty storage directory`
-    : `remove ${id} from the group if that has it, empty its storage directory, start it with ` +
+    : `remove ${id} from the group if listed, empty its storage directory, start it with ` +
         '--join, and add it again (`kontiki sh peer remove` and `add`)';
 }
 
@@ -121,24 +121,24 @@ function lagReason(member: MemberView, leader: MemberView, others: readonly Find
   const { id } = member.peer;
   const unreached = leader.info?.diagnostics?.notes[`peer.${id}`];
   if (unreached !== undefined) {
-    return { why: `the leader does not reach it: ${unreached}`, next: 'mend the way between them' };
+    return { why: `the leader cannot reach it: ${unreached}`, next: 'fix the network between them' };
   }
   const { committed, applied } = member.info?.logInfo ?? {};
   if ((committed?.index ?? 0) - (applied?.index ?? 0) > LAG_MAX) {
     return {
       why: 'it has the entries, but its state machine applies them slowly',
-      next: `see what keeps the process of ${id} busy; a snapshot spares others the replay`,
+      next: `check what keeps the process of ${id} busy; a snapshot shortens the replay`,
     };
   }
   const known = others.find((one) => one.member === id && one.cause === 'slowDisk');
   if (known !== undefined) return { why: known.what, next: known.next };
   return {
-    why: 'entries or a snapshot are still on their way',
-    next: 'watch LAG in `kontiki status --watch`: when it does not shrink, the network is too slow',
+    why: 'entries or a snapshot are still being transferred',
+    next: 'watch LAG in `kontiki status --watch`: if it does not shrink, the network is too slow',
   };
 }
 
-/** Where the leader's writes wait, by the stage that takes the most. */
+/** Reports slow writes on the leader, and names the slowest stage. */
 function slowWritesFinding(survey: Survey): Finding | undefined {
   const leader = leaderOf(survey);
   const values = leader?.info?.diagnostics?.values ?? {};
@@ -149,11 +149,11 @@ function slowWritesFinding(survey: Survey): Finding | undefined {
   const [flushed, committed, applied] = [mean('flushed'), mean('committed'), mean('applied')];
   if (leader === undefined || applied <= COMMIT_MAX_MS) return undefined;
   const stages = [
-    { ms: flushed, what: 'its own disk', next: 'see the disk of the leader' },
+    { ms: flushed, what: 'its own disk', next: 'check the disk of the leader' },
     {
       ms: committed - flushed,
       what: 'the majority of the followers',
-      next: 'see disks and network of the followers',
+      next: 'check the disks and the network of the followers',
     },
     { ms: applied - committed, what: 'the state machine', next: 'profile applyTransaction' },
   ].sort((a, b) => b.ms - a.ms);
@@ -163,19 +163,19 @@ function slowWritesFinding(survey: Survey): Finding | undefined {
     cause: 'slowWrites',
     member: leader.peer.id,
     what:
-      `writes take ${applied.toFixed(0)} ms on the average, most of it for ${first?.what}: ` +
+      `writes take ${applied.toFixed(0)} ms on average, mostly waiting for ${first?.what}: ` +
       `${(first?.ms ?? 0).toFixed(0)} ms`,
     next: first?.next ?? '',
   };
 }
 
-/** What is wrong with the group as a whole; `others` are the findings of its members. */
+/** Problems of the group as a whole. `others` are the findings from `memberFindings`. */
 export function groupFindings(survey: Survey, others: readonly Finding[]): Finding[] {
   const splits = splitFindings(survey);
   return [
     ...splits,
     ...(isAccessDenied(survey) ? [] : [majorityFinding(survey), leaderFinding(survey)]),
-    // Across a split the members differ too, but the advice for that would be wrong.
+    // In a split group the peer lists differ too, but the advice for that would be wrong.
     ...(splits.length > 0 ? [] : peersFindings(survey)),
     slowWritesFinding(survey),
     ...lagFindings(survey, others),

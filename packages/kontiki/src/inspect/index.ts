@@ -1,6 +1,6 @@
 /**
- * Inspects a running group, of Kontiki or Java servers: what `kontiki status`, `top` and `doctor`
- * report, as data.
+ * Inspects a running group of Kontiki or Ratis servers: the reports of `kontiki status`, `top` and
+ * `doctor`, as data.
  *
  * @module kontiki/inspect
  */

@@ -5,14 +5,14 @@ import { isServing, type MemberView, silenceOf } from './survey.js';
 
 const CLOCK_MAX_MS = 5_000;
 const FREE_MIN_BYTES = 100 * 2 ** 20;
-/** A disk that needs longer for one sync in a hundred, or for all on the average, is slow. */
+/** A disk is slow if the 99th percentile or the mean of its sync time exceeds these limits. */
 const SYNC_P99_MAX_MS = 100;
 const SYNC_MEAN_MAX_MS = 50;
 
 const REROUTE =
-  'make each name and address lead to the server with that id; members reconnect by themselves';
+  'make each host name and address point to the server with that id; members then reconnect';
 
-function silentFinding(view: MemberView): Finding | undefined {
+function noReplyFinding(view: MemberView): Finding | undefined {
   const { peer, silence, reason = '', groups } = view;
   const base = { severity: 'error', member: peer.id } as const;
   const at = `${peer.id} at ${peer.address}`;
@@ -25,40 +25,40 @@ function silentFinding(view: MemberView): Finding | undefined {
         cause: 'unreachable',
         what: `${at} can't be reached: ${reason}`,
         next:
-          `start ${peer.id}, or look why it ended: the end of its log says so, and ` +
-          '`kontiki doctor --storage DIR` on its machine reads its files',
+          `start ${peer.id}, or find out why it stopped: check the end of its log output, or run ` +
+          '`kontiki doctor --storage DIR` on its machine',
       };
     case 'frozen':
       return {
         ...base,
         cause: 'frozen',
-        what: `${at} takes connections, but its process does not answer`,
+        what: `${at} accepts connections, but its process does not reply`,
         next:
-          'see whether it is stopped (SIGSTOP, a debugger) or busy with one long computation; ' +
-          'else start it anew',
+          'check whether it is paused (SIGSTOP, a debugger) or blocked by a long computation; ' +
+          'otherwise restart it',
       };
     case 'certificateExpired':
       return {
         ...base,
         cause: 'certificateExpired',
-        what: `a certificate between here and ${at} has expired: ${reason}`,
-        next: `renew the certificate of ${peer.id}, or the one that you gave by --tls-cert`,
+        what: `a certificate on the connection to ${at} has expired: ${reason}`,
+        next: `renew the certificate of ${peer.id}, or the one passed with --tls-cert`,
       };
     case 'tls':
       return {
         ...base,
         cause: 'tls',
         what: `no secure connection to ${at}: ${reason}`,
-        next: 'compare --tls-ca, --tls-cert and --tls-key with what the server was started with',
+        next: 'compare --tls-ca, --tls-cert and --tls-key with the TLS settings of the server',
       };
     case 'accessDenied':
       return {
         ...base,
         cause: 'accessDenied',
-        what: `${at} does not let this certificate look: ${reason}`,
+        what: `${at} denies access to this certificate: ${reason}`,
         next:
-          'give the certificate of an administrator by --tls-cert and --tls-key, or have ' +
-          'kontiki.access.administrators name yours in the --conf of the servers, and send them ' +
+          'pass the certificate of an administrator with --tls-cert and --tls-key, or add yours to ' +
+          'kontiki.access.administrators in the --conf of the servers, and send them ' +
           'SIGHUP',
       };
     case 'otherGroup': {
@@ -67,7 +67,7 @@ function silentFinding(view: MemberView): Finding | undefined {
         ...base,
         cause: 'wrongGroup',
         what: `${at} does not serve this group; its groups: ${others}`,
-        next: 'give the right id by --raftGroup, or add the group there',
+        next: 'pass the right id with --raftGroup, or add the group to that server',
       };
     }
     case 'misrouted':
@@ -76,20 +76,20 @@ function silentFinding(view: MemberView): Finding | undefined {
       return {
         ...base,
         cause: 'error',
-        what: `${at} answers with an error: ${reason}`,
-        next: 'its log says more',
+        what: `${at} replies with an error: ${reason}`,
+        next: 'check its log output for details',
       };
   }
 }
 
-/** The group of the member closed itself there. */
+/** The member shut its division down after a failure. */
 function failureFinding({ peer, info }: MemberView): Finding | undefined {
   const failure = info?.diagnostics?.notes['failure'];
   if (failure === undefined) return undefined;
   const base = { severity: 'error', member: peer.id } as const;
-  const what = `${peer.id} gave the group up: ${failure}`;
+  const what = `${peer.id} stopped serving the group: ${failure}`;
   if (/ENOSPC|EDQUOT|no space/i.test(failure)) {
-    const next = `make room on the disk of ${peer.id}, then start it anew`;
+    const next = `free disk space on ${peer.id}, then restart it`;
     return { ...base, cause: 'fullDisk', what, next };
   }
   if (/corrupt|unreadable|damage|checksum/i.test(failure)) {
@@ -98,7 +98,7 @@ function failureFinding({ peer, info }: MemberView): Finding | undefined {
       'add it again: the others have its entries';
     return { ...base, cause: 'damagedLog', what, next };
   }
-  return { ...base, cause: 'failed', what, next: `its log says more; start ${peer.id} anew` };
+  return { ...base, cause: 'failed', what, next: `check its log output, then restart ${peer.id}` };
 }
 
 function diskFindings({ peer, info }: MemberView): Finding[] {
@@ -111,7 +111,7 @@ function diskFindings({ peer, info }: MemberView): Finding[] {
       ...base,
       cause: 'fullDisk',
       what: `the disk of ${peer.id} is nearly full: ${bytesText(free)} are free`,
-      next: 'make room, or take a snapshot (`kontiki sh snapshot create`) so that the log shrinks',
+      next: 'free disk space, or take a snapshot (`kontiki sh snapshot create`) to shrink the log',
     });
   }
   const count = values['sync.count'] ?? 0;
@@ -122,10 +122,10 @@ function diskFindings({ peer, info }: MemberView): Finding[] {
       ...base,
       cause: 'slowDisk',
       what:
-        `the disk of ${peer.id} is slow: a write takes ${mean.toFixed(0)} ms on the average` +
-        // What happened in the last moment has no percentiles.
-        (p99 === 0 ? '' : `, one in a hundred ${p99.toFixed(0)} ms`),
-      next: 'see what else uses the disk, and move raft.server.storage.dir to a faster one',
+        `the disk of ${peer.id} is slow: a write takes ${mean.toFixed(0)} ms on average` +
+        // Values measured between two surveys have no percentiles.
+        (p99 === 0 ? '' : `, 99th percentile ${p99.toFixed(0)} ms`),
+      next: 'check what else uses the disk, or move raft.server.storage.dir to a faster one',
     });
   }
   return findings;
@@ -140,17 +140,17 @@ function clockFinding({ peer, info, askedAtMs }: MemberView): Finding | undefine
     severity: 'warning',
     cause: 'clock',
     member: peer.id,
-    what: `the clock of ${peer.id} is ${seconds} s ${direction} the one here`,
-    next: 'set both by NTP: certificates are judged by these clocks, and logs are compared by them',
+    what: `the clock of ${peer.id} is ${seconds} s ${direction} the local clock`,
+    next: 'synchronize both with NTP: certificate checks and log timestamps depend on them',
   };
 }
 
-/** A member answers here at another address than the one at which its group calls it in vain. */
+/** A member replies to us at one address, while its group tries in vain to reach it at another. */
 function movedFinding(caller: MemberView, callee: MemberView): Finding | undefined {
   const { id, address } = callee.peer;
   const stored = caller.info?.group.peers.find((peer) => peer.id === id)?.address;
   if (stored === undefined || stored === address) return undefined;
-  // One that leads or follows is reached by somebody: the address here is just another way to it.
+  // A leader, or a follower with a leader, is reachable: our address is just a second route.
   const role = callee.info?.role;
   if (role?.leaderInfo !== undefined || role?.followerInfo?.leader.peer !== undefined) {
     return undefined;
@@ -159,24 +159,24 @@ function movedFinding(caller: MemberView, callee: MemberView): Finding | undefin
     severity: 'error',
     cause: 'mismatchedPeers',
     member: caller.peer.id,
-    what: `${caller.peer.id} calls ${id} at ${stored}, but ${id} answers at ${address}`,
+    what: `${caller.peer.id} calls ${id} at ${stored}, but ${id} replies at ${address}`,
     next:
-      'the addresses stored on disk count, not --peers: start the servers at those, or stop ' +
+      'the addresses stored on disk override --peers: start the servers at those, or stop ' +
       'them all and run `kontiki storage move` on each directory',
   };
 }
 
-/** Members that this one cannot reach, though they may answer us. */
-function linkFindings(member: MemberView, answering: ReadonlyMap<string, MemberView>): Finding[] {
+/** Peers that this member cannot reach, although they may reply to us. */
+function linkFindings(member: MemberView, serving: ReadonlyMap<string, MemberView>): Finding[] {
   const { peer, info } = member;
   return Object.entries(info?.diagnostics?.notes ?? {}).flatMap(([name, reason]): Finding[] => {
     const other = name.startsWith('peer.') ? name.slice('peer.'.length) : '';
     if (other !== '' && isMisrouted(reason)) {
-      const what = `${peer.id} reaches another server than ${other}: ${reason}`;
+      const what = `${peer.id} reaches a different server than ${other}: ${reason}`;
       return [{ severity: 'error', cause: 'misrouted', member: peer.id, what, next: REROUTE }];
     }
-    // Whoever answers nobody, or gave the group up, has a finding of its own.
-    const callee = answering.get(other);
+    // A peer that is unreachable or has failed gets its own finding.
+    const callee = serving.get(other);
     if (callee === undefined || isOtherGroup(reason)) return [];
     const moved = movedFinding(member, callee);
     if (moved !== undefined) return [moved];
@@ -186,27 +186,27 @@ function linkFindings(member: MemberView, answering: ReadonlyMap<string, MemberV
         severity: 'error',
         cause: isExpired ? 'certificateExpired' : 'cutOff',
         member: peer.id,
-        what: `${peer.id} does not reach ${other}, which answers here: ${reason}`,
+        what: `${peer.id} cannot reach ${other}, which is reachable from here: ${reason}`,
         next: isExpired
           ? `renew the certificates of ${peer.id} and ${other}`
-          : `try the way from ${peer.id} to the address of ${other}: firewall, names, TLS`,
+          : `check the connection from ${peer.id} to ${other}: firewall, DNS, TLS`,
       } as const,
     ];
   });
 }
 
-/** What is wrong with single members. */
+/** Problems of individual members. */
 export function memberFindings(members: readonly MemberView[]): Finding[] {
-  const answering = new Map(
+  const serving = new Map(
     members.filter(({ info }) => isServing(info)).map((member) => [member.peer.id, member]),
   );
   return members.flatMap((member) =>
     [
-      silentFinding(member),
+      noReplyFinding(member),
       failureFinding(member),
       clockFinding(member),
       ...diskFindings(member),
-      ...linkFindings(member, answering),
+      ...linkFindings(member, serving),
     ].filter((finding) => finding !== undefined),
   );
 }

@@ -2,17 +2,17 @@ import { roleName } from '../protocol/peer.js';
 import { tableText } from './status.js';
 import { groupOf, headLine, type MemberView, type Survey } from './survey.js';
 
-/** One member in `kontiki top --json`; rates are of the time between two looks. */
+/** One member in `kontiki top --json`. Rates cover the interval between two surveys. */
 export interface MemberRates {
   readonly id: string;
   readonly role: string | null;
-  /** Java servers tell nothing but this one. */
+  /** The only rate that is available for Ratis servers. */
   readonly appliedPerSecond: number | null;
   readonly writesPerSecond: number | null;
   readonly readsPerSecond: number | null;
   readonly syncsPerSecond: number | null;
   readonly syncMs: number | null;
-  /** Mean time of a write, and when in it each stage was reached; null when there was none. */
+  /** Mean duration of a write, then mean time to reach each stage; null if there were no writes. */
   readonly writeMs: number | null;
   readonly flushedMs: number | null;
   readonly committedMs: number | null;
@@ -30,12 +30,12 @@ export interface GroupRates {
 function ratesOfMember(before: MemberView | undefined, now: MemberView, seconds: number) {
   const values = now.info?.diagnostics?.values;
   const earlier = before?.info?.diagnostics?.values;
-  const grown = (name: string) => (values?.[name] ?? 0) - (earlier?.[name] ?? 0);
+  const increase = (name: string) => (values?.[name] ?? 0) - (earlier?.[name] ?? 0);
   const isKnown = values !== undefined && earlier !== undefined;
-  const rate = (name: string) => (isKnown ? Math.max(0, grown(`${name}.count`)) / seconds : null);
+  const rate = (name: string) => (isKnown ? Math.max(0, increase(`${name}.count`)) / seconds : null);
   const mean = (name: string) => {
-    const count = isKnown ? grown(`${name}.count`) : 0;
-    return count > 0 ? grown(`${name}.ms`) / count : null;
+    const count = isKnown ? increase(`${name}.count`) : 0;
+    return count > 0 ? increase(`${name}.ms`) / count : null;
   };
   const applied = now.info?.logInfo.applied?.index;
   const appliedBefore = before?.info?.logInfo.applied?.index;
@@ -77,7 +77,7 @@ export function ratesText(rates: GroupRates): string {
   const time = (value: number | null) => (value === null ? '-' : `${value.toFixed(1)}ms`);
   const rows = rates.members.map((one) => [
     one.id,
-    one.role ?? 'no answer',
+    one.role ?? 'no reply',
     perSecond(one.appliedPerSecond),
     perSecond(one.writesPerSecond),
     perSecond(one.readsPerSecond),

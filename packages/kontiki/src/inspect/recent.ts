@@ -9,7 +9,7 @@ function recentMember(before: MemberView | undefined, now: MemberView): MemberVi
   const values = { ...info.diagnostics.values };
   for (const name of TIMERS) {
     const count = (values[`${name}.count`] ?? 0) - (earlier[`${name}.count`] ?? 0);
-    // Nothing happened, or the server started anew: what it has is all there is.
+    // No activity, or the server restarted: keep its totals.
     if (count <= 0) continue;
     values[`${name}.ms`] = (values[`${name}.ms`] ?? 0) - (earlier[`${name}.ms`] ?? 0);
     values[`${name}.count`] = count;
@@ -18,7 +18,7 @@ function recentMember(before: MemberView | undefined, now: MemberView): MemberVi
   return { ...now, info: { ...info, diagnostics: { ...info.diagnostics, values } } };
 }
 
-/** The later of two looks, with the times of what happened between them where something did. */
+/** The later of two surveys. Timers that saw activity cover only the interval between the two. */
 export function recent(before: Survey, now: Survey): Survey {
   const members = now.members.map((member, i) => recentMember(before.members[i], member));
   return { ...now, members };

@@ -1,12 +1,12 @@
 import type { Finding } from './finding.js';
 import type { MemberView, Survey } from './survey.js';
 
-/** The established identity of a member's group; undefined if it has none, or tells none. */
+/** The established identity of a member's group; undefined if it has none or reports none. */
 function identityOf({ info }: MemberView): string | undefined {
   return info?.diagnostics?.notes['identity'];
 }
 
-/** Members whose identity is not that of most. */
+/** Members whose identity differs from the most common one. */
 function identityFindings({ members }: Survey): Finding[] {
   const known = members.filter((member) => identityOf(member) !== undefined);
   const sameAs = (member: MemberView) =>
@@ -22,16 +22,16 @@ function identityFindings({ members }: Survey): Finding[] {
       cause: 'splitGroup',
       member: member.peer.id,
       what:
-        `${member.peer.id} has another history than ${names}: its identity is ` +
+        `${member.peer.id} has a different history than ${names}: its identity is ` +
         `${identityOf(member)}, not ${identityOf(reference)}`,
       next:
-        'if these are separate installations, correct the addresses; else decide whose data to ' +
+        'if these are separate installations, correct the addresses; otherwise decide whose data to ' +
         'keep, stop the other members, move their storage directories away, start them with ' +
         '--join, and add those that the group does not list (`kontiki sh peer add`)',
     }));
 }
 
-/** Servers that a member refuses or is refused by, which need not be among those asked. */
+/** Servers that a member refuses or is refused by. They need not be among the surveyed peers. */
 function refusalFindings({ peer, info }: MemberView): Finding[] {
   return Object.entries(info?.diagnostics?.notes ?? {})
     .filter(([name]) => name.startsWith('refused.'))

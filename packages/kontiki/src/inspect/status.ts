@@ -8,7 +8,7 @@ import { groupOf, headLine, leaderOf, type MemberView, type Survey } from './sur
 export interface MemberStatus {
   readonly id: string;
   readonly address: string;
-  /** LEADER, CANDIDATE, FOLLOWER or LISTENER; null when it did not answer. */
+  /** LEADER, CANDIDATE, FOLLOWER or LISTENER; null if the member did not reply. */
   readonly role: string | null;
   readonly term: number | null;
   readonly commitIndex: number | null;
@@ -17,7 +17,7 @@ export interface MemberStatus {
   readonly lag: number | null;
   readonly lastIndex: number | null;
   readonly snapshotIndex: number | null;
-  /** Java servers do not tell the last two. */
+  /** Ratis servers report neither `logBytes` nor `uptimeMs`. */
   readonly logBytes: number | null;
   readonly uptimeMs: number | null;
   readonly error: string | null;
@@ -26,7 +26,7 @@ export interface MemberStatus {
 /** `kontiki status --json`, version 1 of its schema. */
 export interface GroupStatus {
   readonly schema: 'kontiki.status/1';
-  /** Null when it was not given, and nobody answered. */
+  /** The group id; null if none was given and no member replied. */
   readonly group: string | null;
   readonly leader: string | null;
   readonly members: readonly MemberStatus[];
@@ -73,7 +73,7 @@ export function statusOf(survey: Survey): GroupStatus {
   };
 }
 
-/** Columns as wide as their widest cell; numbers stand at the right. */
+/** Formats a table. Each column is as wide as its widest cell; numbers are right-aligned. */
 export function tableText(cells: readonly (readonly string[])[]): string {
   const rows = cells.map((row) => row.map(printable));
   const widths = (rows[0] ?? []).map((_cell, i) =>
@@ -119,7 +119,7 @@ function rowOf(member: MemberStatus): string[] {
   const number = (value: number | null) => (value === null ? '-' : String(value));
   return [
     member.id,
-    member.role ?? 'no answer',
+    member.role ?? 'no reply',
     number(member.term),
     number(member.commitIndex),
     number(member.appliedIndex),

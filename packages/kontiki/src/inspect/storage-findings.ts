@@ -4,8 +4,8 @@ import { scanSegments } from '../storage/log/scan-log.js';
 import type { Finding } from './finding.js';
 
 /**
- * Reads the log of a member that does not start, without changing anything: `directory` is that of
- * the group, `<storage directory>/<group id>`.
+ * Checks the log of a member that does not start, without modifying it. `directory` is the group
+ * directory, `<storage directory>/<group id>`.
  */
 export async function storageFindings(directory: string): Promise<Finding[]> {
   const base = { severity: 'error', cause: 'damagedLog', member: null } as const;
@@ -14,12 +14,12 @@ export async function storageFindings(directory: string): Promise<Finding[]> {
     if (corruption === undefined) return [];
     const next =
       'remove the member from the group, move the directory away, start it with --join, and add ' +
-      'it again: the leader sends it all. Just started on an empty one, it would have forgotten ' +
+      'it again: the leader resends everything. Do not just restart it empty: it would forget ' +
       'its votes. ' +
-      'When no other member has the entries, keep a copy before you try anything';
-    return [{ ...base, what: `the log is damaged: ${corruption.message}`, next }];
+      'If no other member has the entries, make a copy before you try anything';
+    return [{ ...base, what: `the log is corrupt: ${corruption.message}`, next }];
   } catch (error) {
     const what = `the log in ${directory} can't be read: ${messageOf(error)}`;
-    return [{ ...base, cause: 'error', what, next: 'check the path and who may read it' }];
+    return [{ ...base, cause: 'error', what, next: 'check the path and its permissions' }];
   }
 }

@@ -11,46 +11,46 @@ import { adminAddressOf, type RaftPeer } from '../protocol/peer.js';
 import type { GroupInfoReply } from '../protocol/requests.js';
 import { NO_RETRY } from '../protocol/retry/simple-policies.js';
 
-/** Why a member said nothing of the group. */
+/** Why a member returned no information about the group. */
 export type Silence =
-  /** Nobody listens there, or the way is cut. */
+  /** Nothing listens at the address, or the network path is down. */
   | 'unreachable'
-  /** The connection is taken, and then nothing comes. */
+  /** The connection is accepted, but no reply arrives. */
   | 'frozen'
   | 'certificateExpired'
   | 'tls'
-  /** It runs, but does not take our certificate for an administrator's. */
+  /** The server runs, but our certificate is not an administrator's. */
   | 'accessDenied'
-  /** It serves, but not this group. */
+  /** The server runs, but does not serve this group. */
   | 'otherGroup'
-  /** Another server answers at its address. */
+  /** A different server replies at the member's address. */
   | 'misrouted'
   | 'error';
 
-/** What one member answered. */
+/** One member's reply, or the reason why there was none. */
 export interface MemberView {
   readonly peer: RaftPeer;
   readonly info: GroupInfoReply | undefined;
   readonly silence: Silence | undefined;
-  /** The error, in its own words. */
+  /** The error message, including its causes. */
   readonly reason: string | undefined;
-  /** The groups that it does serve, when it is another than was asked for. */
+  /** The groups that the server does serve, if `silence` is `otherGroup`. */
   readonly groups: readonly RaftGroupId[];
-  /** Our wall clock in the middle of the call. */
+  /** The local wall-clock time at the midpoint of the call. */
   readonly askedAtMs: number;
 }
 
-/** One look at a group: every member was asked, those of Java included. */
+/** The result of querying every member of a group once, Ratis servers included. */
 export interface Survey {
   readonly groupId: RaftGroupId;
   readonly members: readonly MemberView[];
-  /** Monotonic, for rates between two looks. */
+  /** Monotonic time of the survey, for rates between two surveys. */
   readonly atMs: number;
 }
 
 /**
- * The member that leads in the greatest term. Two lead in the same one when they were started with
- * different lists of members: it is the one with more followers then.
+ * The leader with the highest term. Members started with different peer lists can elect two leaders
+ * in one term; then the one with more followers is chosen.
  */
 export function leaderOf({ members }: Survey): MemberView | undefined {
   const termOf = ({ info }: MemberView) => info?.role.leaderInfo?.term ?? -1;
@@ -63,8 +63,8 @@ export function leaderOf({ members }: Survey): MemberView | undefined {
 }
 
 /**
- * The newest configuration that a member tells: one set of members, or two while it changes. Empty
- * when nobody tells any.
+ * The newest configuration that any member reports: one peer set, or two during a change. Empty if
+ * no member reports one.
  */
 export function configurationOf(survey: Survey): readonly PeerSet[] {
   const leader = leaderOf(survey);
@@ -73,7 +73,7 @@ export function configurationOf(survey: Survey): readonly PeerSet[] {
     .toSorted(
       (a, b) =>
         (b.info?.conf?.index ?? -1) - (a.info?.conf?.index ?? -1) ||
-        // Started with different lists, they all have a first configuration.
+        // Members started with different peer lists have the same index: prefer the leader.
         Number(b === leader) - Number(a === leader),
     );
   return setsOf(newest?.info);
@@ -82,12 +82,12 @@ export function configurationOf(survey: Survey): readonly PeerSet[] {
 function setsOf(info: MemberView['info']): readonly PeerSet[] {
   if (info === undefined) return [];
   const { conf, group } = info;
-  // Some Java servers tell only who is in the group.
+  // Some Ratis servers report only the peers of the group.
   if (conf === undefined) return [{ voters: group.peers, listeners: [] }];
   return conf.old === undefined ? [conf.cur] : [conf.cur, conf.old];
 }
 
-/** Whether a member answered, and has not given the group up. */
+/** Whether a member replied and its division has not failed. */
 export function isServing(info: MemberView['info']): boolean {
   return info !== undefined && info.diagnostics?.notes['failure'] === undefined;
 }
@@ -96,12 +96,12 @@ const EXPIRED = /certificate[ _]has[ _]expired|CERT_HAS_EXPIRED|certificate[ _]e
 const TLS = /certificate|\bTLS\b|\bSSL\b|does not speak HTTP\/2|self.signed/i;
 const TIMED_OUT = /time.?out|timed out|aborted|deadline|no answer within/i;
 
-/** Some did not let us look: nobody can tell what is missing. */
+/** Whether any member denied access, in which case the survey is incomplete. */
 export function isAccessDenied({ members }: Survey): boolean {
   return members.some(({ silence }) => silence === 'accessDenied');
 }
 
-/** What the text of an error says of the connection. */
+/** Classifies a connection failure by its error message. */
 export function silenceOf(
   text: string,
 ): Exclude<Silence, 'frozen' | 'accessDenied' | 'otherGroup' | 'misrouted'> {
@@ -112,21 +112,21 @@ export function silenceOf(
     : 'error';
 }
 
-/** Stands for the group until it is known. */
+/** Placeholder until the group id is known. */
 const SOME_GROUP = RaftGroupId.parse('00000000-0000-4000-8000-000000000000');
 
-/** The id of the group; null when it was not given, and no member told any. */
+/** The group id; null if none was given and no member reported one. */
 export function groupOf({ groupId }: Survey): string | null {
   return groupId.equals(SOME_GROUP) ? null : groupId.uuid;
 }
 
-/** How a text about a group begins. */
+/** The first line of a report on a group. */
 export function headLine(group: string | null, leader: string | null): string {
   const name = group === null ? 'unknown group' : `group ${group}`;
   return escaped`${name}, ${leader === null ? 'no leader' : `leader ${leader}`}\n`;
 }
 
-/** Whom a {@link Surveyor} asks, and how it connects. */
+/** The peers that a {@link Surveyor} queries, and how it connects to them. */
 export interface SurveyorOptions extends Pick<RaftClientOptions, 'properties' | 'logger' | 'tls'> {
   readonly peers: readonly RaftPeer[];
   /** May be left out when the members serve one group. */
@@ -135,7 +135,7 @@ export interface SurveyorOptions extends Pick<RaftClientOptions, 'properties' | 
   readonly timeoutMs: number;
 }
 
-/** Asks members again and again over the same connections. */
+/** Queries the members of a group repeatedly, reusing its connections. */
 export class Surveyor implements AsyncDisposable {
   readonly #client: RaftClient;
   #groupId: RaftGroupId | undefined;
@@ -153,10 +153,13 @@ export class Surveyor implements AsyncDisposable {
     });
   }
 
-  /** Rejects with InvalidArgumentError when no group was given and the members serve several. */
+  /**
+   * Queries every member once. Rejects with InvalidArgumentError if no group was given and the
+   * members serve several.
+   */
   async look(): Promise<Survey> {
     const groupId = this.#groupId ?? (await this.#onlyGroup());
-    // Who was silent may tell the next time.
+    // If no member named the group, discovery runs again next time.
     if (!groupId.equals(SOME_GROUP)) this.#groupId = groupId;
     const members = await Promise.all(this.#peers.map((peer) => this.#ask(peer, groupId)));
     return { groupId, members, atMs: performance.now() };
@@ -166,19 +169,19 @@ export class Surveyor implements AsyncDisposable {
     const lists = await Promise.all(this.#peers.map(({ id }) => this.#groupsOf(id)));
     const groups = lists.flat();
     const found = [...new Map(groups.map((groupId) => [groupId.uuid, groupId])).values()];
-    // Whoever asks why nobody answers is told so by the survey.
+    // The survey itself reports why no member replied.
     if (found.length === 0) return SOME_GROUP;
     const only = found.find(
       (groupId) =>
         found.length === 1 ||
-        // A member that serves nothing but another group was started with a wrong one.
+        // A minority that serves only another group was started with the wrong group id.
         (lists.every(({ length }) => length <= 1) &&
           groups.filter((one) => one.equals(groupId)).length > this.#peers.length / 2),
     );
     if (only !== undefined) return only;
     const names = found.map(({ uuid }) => uuid).join(', ');
     throw new InvalidArgumentError(
-      `the members serve several groups; name one by --raftGroup: ${names}`,
+      `the members serve several groups; choose one with --raftGroup: ${names}`,
     );
   }
 
@@ -193,7 +196,7 @@ export class Surveyor implements AsyncDisposable {
       const signal = AbortSignal.timeout(this.#timeoutMs);
       const info = await this.#client.groupManagement(peer.id).info(groupId, { signal });
       const { id } = info.role.self;
-      // The given ids may mean nothing to the group: only that of a member can be wrong.
+      // The given ids may be placeholders: only the id of an actual member can be misrouted.
       if (id !== peer.id && info.group.peers.some((member) => member.id === peer.id)) {
         const reason = misroutedError(peer.id, id).message;
         return { ...view, silence: 'misrouted', reason, askedAtMs: fromMs };
@@ -209,7 +212,7 @@ export class Surveyor implements AsyncDisposable {
     peer: RaftPeer,
     error: Error,
   ): Promise<Pick<MemberView, 'silence' | 'reason' | 'groups'>> {
-    const reason = wholeText(error);
+    const reason = messageWithCauses(error);
     if (error instanceof GroupMismatchException) {
       return { silence: 'otherGroup', reason, groups: await this.#groupsOf(peer.id) };
     }
@@ -217,7 +220,7 @@ export class Surveyor implements AsyncDisposable {
       return { silence: 'accessDenied', reason: error.message, groups: [] };
     }
     const silence = silenceOf(reason);
-    // Whoever stands still gives no answer to the first words of TLS or HTTP/2 either.
+    // A paused process does not complete the TLS or HTTP/2 handshake either.
     if (silence !== 'certificateExpired' && TIMED_OUT.test(reason)) {
       const isOpen = await accepts(adminAddressOf(peer), this.#timeoutMs);
       return { silence: isOpen ? 'frozen' : 'unreachable', reason, groups: [] };
@@ -230,25 +233,25 @@ export class Surveyor implements AsyncDisposable {
       const signal = AbortSignal.timeout(this.#timeoutMs);
       return (await this.#client.groupManagement(peerId).list({ signal })).groupIds;
     } catch {
-      // It is known already that something is wrong with it; this would only have named the groups.
+      // The member's failure is reported elsewhere; this call only adds the group ids.
       return [];
     }
   }
 }
 
-/** The message, and those of its causes: the reason is often the last of them. */
-function wholeText(error: Error): string {
+/** The message of an error and of its causes; the last cause is often the real reason. */
+function messageWithCauses(error: Error): string {
   const texts: string[] = [];
   for (let one: unknown = error; one instanceof Error && texts.length < 5; one = one.cause) {
     const { message, code } = one as NodeJS.ErrnoException;
-    const isTold = (text: string) =>
+    const isIncluded = (text: string) =>
       text.includes(message) || (code != null && text.includes(code));
-    if (!texts.some(isTold)) texts.push(message);
+    if (!texts.some(isIncluded)) texts.push(message);
   }
   return texts.join(': ').replace(/\s*\n\s*/g, '; ');
 }
 
-/** Whether the system at an address takes connections, whatever its program does. */
+/** Whether the address accepts TCP connections, even if the process behind it is paused. */
 function accepts(address: string, timeoutMs: number): Promise<boolean> {
   const at = address.lastIndexOf(':');
   const host = address.slice(0, at).replace(/^\[|\]$/g, '');

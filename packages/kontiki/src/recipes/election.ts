@@ -8,15 +8,13 @@ import { firstOf, followFirst, type Place, prefixOf } from './wait-queue.js';
 import type { WatchOptions } from './watch.js';
 
 export interface ElectionOptions {
-  /**
-   * The next one takes over so long after the leader died or lost its connection. Default: 10 s.
-   */
+  /** How long after the leader crashes or disconnects the next one takes over. Default: 10 s. */
   readonly ttlMs?: number;
 }
 
-/** The office of the one who was elected. */
-export class Office {
-  /** Larger than that of every earlier leader: see `HeldLock.token`. */
+/** Leadership won in an {@link Election}. It lasts until it is resigned or its lease is lost. */
+export class Leadership {
+  /** The fencing token, larger than that of every earlier leader: see `HeldLock.token`. */
   readonly token: number;
   readonly #store: StoreClient;
   readonly #lease: StoreLease;
@@ -30,7 +28,7 @@ export class Office {
     this.#place = place;
   }
 
-  /** Aborted when the office is lost or given up. */
+  /** Aborted when leadership is lost or resigned. */
   get signal(): AbortSignal {
     return this.#lease.signal;
   }
@@ -39,20 +37,18 @@ export class Office {
     return this.#lease.isValid;
   }
 
-  /**
-   * Changes what others read of the leader. Rejects with LeaseLostError when it is none any more.
-   */
+  /** Changes the value that observers see. Rejects with LeaseLostError if leadership is lost. */
   async proclaim(value: StoreValue): Promise<void> {
     const { key, token } = this.#place;
-    // A place that was deleted must not come back: somebody else may lead.
+    // A deleted item must not be recreated: another candidate may be the leader by now.
     const { succeeded } = await this.#store.transaction({
       if: [{ key, createdRevision: token }],
       do: [{ put: key, value, lease: this.#lease }],
     });
-    if (!succeeded) throw new LeaseLostError('the office is lost: its item was deleted');
+    if (!succeeded) throw new LeaseLostError('leadership is lost: its item was deleted');
   }
 
-  /** Gives the office to whoever waits next. */
+  /** Passes leadership to the next candidate. */
   async resign(): Promise<void> {
     await this.#lease.end();
   }
@@ -62,7 +58,12 @@ export class Office {
   }
 }
 
-/** One leader at a time among all who campaign under a name. */
+/** @deprecated Use {@link Leadership}, which is the same class. */
+export const Office = Leadership;
+/** @deprecated Use {@link Leadership}, which is the same class. */
+export type Office = Leadership;
+
+/** Elects one leader at a time among all candidates that campaign under a name. */
 export class Election {
   readonly name: string;
   readonly #store: StoreClient;
@@ -76,25 +77,25 @@ export class Election {
     this.#prefix = prefixOf('elections', name);
   }
 
-  /** Waits until this process is elected. `value` is what others read: an address, for example. */
+  /** Waits until this process is elected. Observers see `value`, for example an address. */
   async campaign(
     value: StoreValue,
     options: { readonly signal?: AbortSignal } = {},
-  ): Promise<Office> {
+  ): Promise<Leadership> {
     const all = { ...this.#options, ...options, value };
     const { lease, place } = await holdFirstPlace(this.#store, this.#prefix, all);
-    return new Office(this.#store, lease, place);
+    return new Leadership(this.#store, lease, place);
   }
 
-  /** Who leads now, with what was proclaimed last; undefined when nobody does. */
+  /** The current leader's item, with its latest value; undefined if there is no leader. */
   leader(): Promise<StoreItem | undefined> {
     return firstOf(this.#store, this.#prefix);
   }
 
   /**
-   * Tells who leads, now and whenever that changes; undefined while nobody does. It tells of every
-   * leader and of all that is proclaimed, in order, as long as it is asked before the servers have
-   * forgotten the change: see `StoreClient.watch`.
+   * Yields the leader's item now and after every change; undefined while there is no leader. Every
+   * leader and every proclaimed value is yielded in order, provided that the caller keeps up with
+   * the servers' change history: see `StoreClient.watch`.
    */
   observe(
     options: Pick<WatchOptions, 'signal'> = {},

@@ -1,43 +1,43 @@
 import { KontikiError } from '../common/errors.js';
 
 /**
- * A lease of the store ended, or could not be renewed in time: a lock or an office held by it may
- * be somebody else's.
+ * A store lease ended or could not be renewed in time. A lock or leadership that depended on it may
+ * now belong to another client.
  *
- * What to do: stop what needed it; ask for the lock again.
+ * What to do: stop the work that needed the lease, then acquire the lock again.
  */
 export class LeaseLostError extends KontikiError {
   readonly code = 'KONTIKI_LEASE_LOST';
 }
 
 /**
- * A transaction would find, write or delete more than fits into an answer. It changed nothing.
+ * A transaction would read, write or delete more than fits in one reply. Nothing was changed.
  *
- * What to do: do less at a time, or read without values (`keysOnly`).
+ * What to do: use smaller transactions, or read without values (`keysOnly`).
  */
 export class AnswerTooLargeError extends KontikiError {
   readonly code = 'KONTIKI_ANSWER_TOO_LARGE';
 }
 
 /**
- * A watch asks for changes that the store has forgotten, or never had: the group was restored from
- * a backup, or recovered without its majority.
+ * A watch asked for changes that the store has compacted, or never had because the group was
+ * restored from a backup or recovered without its majority.
  *
- * What to do: list the items anew, and watch from that revision.
+ * What to do: list the items again, and watch from the revision of that list.
  */
 export class HistoryCompactedError extends KontikiError {
   readonly code = 'KONTIKI_HISTORY_COMPACTED';
-  /** Changes up to this revision are not known any more. */
+  /** Changes up to this revision are no longer available. */
   readonly compactedRevision: number;
 
   constructor(compactedRevision: number) {
-    super(`changes up to revision ${compactedRevision} are not known any more`);
+    super(`changes up to revision ${compactedRevision} are no longer available`);
     this.compactedRevision = compactedRevision;
   }
 }
 
 /**
- * A queue gave the message to another consumer, because the lease of this one ended.
+ * A queue redelivered the message to another consumer, because this consumer's lease ended.
  *
  * What to do: undo the work if it must not be done twice, or give consumers a longer `ttlMs`.
  */

@@ -1,11 +1,11 @@
 /**
- * What services want a consensus group for: a key-value store with transactions, watches and
- * leases, and locks, elections and queues on top of it. Servers run a `StoreStateMachine`; a
- * `StoreClient` talks to them.
+ * Coordination recipes: a key-value store with transactions, watches and leases, and locks,
+ * elections and queues built on it. Servers run a `StoreStateMachine`; a `StoreClient` talks to
+ * them.
  *
  * @module kontiki/recipes
  */
-export { Election, type ElectionOptions, Office } from './election.js';
+export { Election, type ElectionOptions, Leadership, Office } from './election.js';
 export {
   AnswerTooLargeError,
   DeliveryLostError,

@@ -4,24 +4,23 @@ import { LeaseLostError } from './errors.js';
 import { Problem } from './store/gen/store_pb.js';
 import type { StoreCallOptions, StoreClient } from './store-client.js';
 
-/** A lease is renewed so many times before it ends. */
+/** Renewals per TTL. */
 const RENEWALS = 3;
-/** A part of its time that lies between two attempts at least. */
-const LEAST_PAUSE = 100;
-/** It ends here a little before its time: clocks do not run equally fast. */
-const SAFE_PART = 0.99;
-/** After the machine was suspended, the end is noticed so late at most. */
+/** Renewal attempts are at least the TTL divided by this apart. */
+const MIN_PAUSE_DIVISOR = 100;
+/** The client treats a lease as expired slightly early, to allow for clock drift. */
+const SAFE_FRACTION = 0.99;
+/** Maximum delay until expiry is noticed after the machine resumes from suspension. */
 const CHECK_MS = 1_000;
 
 /**
- * Holds items for as long as this process lives and reaches the group. It is renewed by itself;
- * when that does not succeed in time, `signal` is aborted: before the servers take the lease for
- * ended, unless this process or its machine stands still. Work that must not overlap uses fencing
- * tokens.
+ * Keeps items alive while this process runs and can reach the group. The lease renews itself. If a
+ * renewal does not succeed in time, `signal` is aborted before the servers expire the lease, unless
+ * this process or its machine is paused. Use fencing tokens for work that must not overlap.
  */
 export class StoreLease {
   readonly id: number;
-  /** How long it lives without being renewed. */
+  /** How long the lease lasts without a renewal. */
   readonly ttlMs: number;
   readonly #store: StoreClient;
   readonly #ending = new AbortController();
@@ -51,39 +50,39 @@ export class StoreLease {
     return new StoreLease(store, revision, ttlMs, sentAt);
   }
 
-  /** Aborted when the lease is over, with LeaseLostError unless it was ended here. */
+  /** Aborted, with a LeaseLostError as the reason, when the lease is lost or ended. */
   get signal(): AbortSignal {
     return this.#ending.signal;
   }
 
-  /** Looks at the clocks, too: after a process stood still, its timers are late. */
+  /** Whether the lease is still held. Checks the clocks too, as timers fire late after a pause. */
   get isValid(): boolean {
     return !this.signal.aborted && this.#leftMs() > 0;
   }
 
-  /** Throws LeaseLostError when it is over. */
+  /** Throws LeaseLostError if the lease is no longer held. */
   assertValid(): void {
     this.signal.throwIfAborted();
     if (!this.isValid) throw new LeaseLostError(`the lease ${this.id} was not renewed in time`);
   }
 
   /**
-   * It has an item by now, and is of no use without one: when that is deleted, the lease is lost at
-   * its next renewal. For the recipes.
+   * Marks the lease as existing only for its item: if the item is deleted, the lease is lost at its
+   * next renewal. Used by the recipes.
    */
   holdsItem(): void {
     this.#isForItem = true;
   }
 
   /**
-   * Ends the lease: its items are deleted. Rejects with LeaseLostError when no server says so in
-   * the time after which they end it by themselves.
+   * Revokes the lease, which deletes its items. Rejects with LeaseLostError if no server confirms
+   * this within the TTL, after which the servers expire the lease anyway.
    */
   async end(): Promise<void> {
     this.#stop(new LeaseLostError(`the lease ${this.id} was ended`));
     const { timers } = this.#store.runtime;
     const late = new AbortController();
-    const giveUp = () => late.abort(new LeaseLostError(`nobody ended the lease ${this.id}`));
+    const giveUp = () => late.abort(new LeaseLostError(`revoking the lease ${this.id} timed out`));
     const timer = timers.schedule(this.ttlMs, giveUp, true);
     try {
       const { signal } = late;
@@ -98,14 +97,14 @@ export class StoreLease {
   }
 
   /**
-   * The monotonic clock stands still while the machine is suspended, and the wall clock may be set
-   * back: what has passed on either of them counts.
+   * The monotonic clock stops while the machine is suspended, and the wall clock may be set back,
+   * so the larger of the two elapsed times counts.
    */
   #leftMs(): number {
     const now = momentOf(this.#store);
     const { monotonicMs, wallMs } = this.#renewedAt;
-    const passedMs = Math.max(now.monotonicMs - monotonicMs, now.wallMs - wallMs);
-    return this.ttlMs * SAFE_PART - passedMs;
+    const elapsedMs = Math.max(now.monotonicMs - monotonicMs, now.wallMs - wallMs);
+    return this.ttlMs * SAFE_FRACTION - elapsedMs;
   }
 
   #checkLater(): void {
@@ -117,10 +116,10 @@ export class StoreLease {
     this.#check = this.#store.runtime.timers.schedule(delayMs, check, true);
   }
 
-  /** Soon after an answer that was slow: the lease counts from when its renewal was sent. */
+  /** Renews sooner after a slow reply: the TTL counts from when the renewal was sent. */
   #renewLater(): void {
     const sinceMs = this.#store.runtime.clock.nowMs() - this.#renewedAt.monotonicMs;
-    const delayMs = Math.max(this.ttlMs / RENEWALS - sinceMs, this.ttlMs / LEAST_PAUSE);
+    const delayMs = Math.max(this.ttlMs / RENEWALS - sinceMs, this.ttlMs / MIN_PAUSE_DIVISOR);
     const { timers } = this.#store.runtime;
     this.#renewal = timers.schedule(delayMs, () => void this.#renew(), true);
   }
@@ -128,14 +127,14 @@ export class StoreLease {
   async #renew(): Promise<void> {
     const sentAt = momentOf(this.#store);
     const { signal } = this;
-    // The item may come while the answer is on its way.
+    // The item may be created while the renewal is in flight.
     const isForItem = this.#isForItem;
     try {
       const keep = { case: 'keepLease', value: this.id } as const;
       const { problem, leaseItems } = await this.#store.writeAtOnce(keep, { signal });
       if (signal.aborted) return;
-      if (problem !== Problem.NONE) this.#lose('the servers do not know it any more');
-      else if (isForItem && leaseItems === 0) this.#lose('somebody deleted its item');
+      if (problem !== Problem.NONE) this.#lose('the servers no longer have it');
+      else if (isForItem && leaseItems === 0) this.#lose('its item was deleted');
       else {
         this.#renewedAt = sentAt;
         this.#renewLater();
@@ -158,7 +157,7 @@ export class StoreLease {
   }
 }
 
-/** A time on both clocks. */
+/** A reading of both clocks. */
 interface Moment {
   readonly monotonicMs: number;
   readonly wallMs: number;

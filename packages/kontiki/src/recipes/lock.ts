@@ -2,28 +2,26 @@ import { LeaseLostError } from './errors.js';
 import type { StoreLease } from './lease.js';
 import type { StoreClient } from './store-client.js';
 import type { StoreValue } from './transaction.js';
-import { enqueue, type Place, placeOf, prefixOf, waitForTurn } from './wait-queue.js';
+import { enqueue, type Place, placeOf, prefixOf, waitUntilFirst } from './wait-queue.js';
 
 const DEFAULT_TTL_MS = 10_000;
 
 export interface LockOptions {
-  /**
-   * The lock is free again so long after its holder died or lost its connection. Default: 10 s.
-   */
+  /** How long after its holder crashes or disconnects the lock is released. Default: 10 s. */
   readonly ttlMs?: number;
-  /** Ends the waiting. */
+  /** Aborts the wait for the lock. */
   readonly signal?: AbortSignal;
-  /** Others can read it: who holds the lock. */
+  /** A value that other clients can read, for example to identify the holder. */
   readonly value?: StoreValue;
 }
 
-/** A lock that this process has. */
+/** A lock that this process holds. */
 export class HeldLock {
   readonly name: string;
   /**
-   * The fencing token: larger than that of every earlier holder. Hand it to what the lock protects,
-   * and have it refuse lower ones: only that is safe when a process stands still while its lock
-   * ends.
+   * The fencing token: larger than that of every earlier holder. Pass it to the protected resource,
+   * which must reject lower tokens. Nothing else is safe if a process is paused while its lock
+   * expires.
    */
   readonly token: number;
   readonly #lease: StoreLease;
@@ -43,7 +41,7 @@ export class HeldLock {
     return this.#lease.isValid;
   }
 
-  /** Gives the lock to whoever waits next. */
+  /** Releases the lock to the next waiter. */
   async release(): Promise<void> {
     await this.#lease.end();
   }
@@ -54,8 +52,8 @@ export class HeldLock {
 }
 
 /**
- * Stands in a line with a lease of its own until it is first. A place that is lost meanwhile, as by
- * servers that were away for too long, held nothing: it lines up again.
+ * Joins the wait queue with a new lease and waits to be first. If the position is lost meanwhile,
+ * for example in a long outage, nothing was held yet, so it enqueues again.
  */
 export async function holdFirstPlace(
   store: StoreClient,
@@ -66,7 +64,7 @@ export async function holdFirstPlace(
     try {
       return await withLease(store, options, async (lease, signal) => {
         const last = await enqueue(store, prefix, options.value ?? '', lease, signal);
-        const place = await waitForTurn(store, prefix, last, lease, signal);
+        const place = await waitUntilFirst(store, prefix, last, lease, signal);
         return { place, lease };
       });
     } catch (error) {
@@ -77,8 +75,8 @@ export async function holdFirstPlace(
 }
 
 /**
- * Does something with a new lease, until that is over or the caller's signal is aborted. A lease
- * that ended meanwhile holds nothing, whatever the servers said last.
+ * Runs `action` with a new lease, until the lease ends or the caller's signal is aborted. Throws if
+ * the lease ended meanwhile, whatever the servers last replied.
  */
 async function withLease<T>(
   store: StoreClient,

@@ -8,28 +8,28 @@ import { prefixOf } from './wait-queue.js';
 import { nextChange } from './watch.js';
 
 const DEFAULT_TTL_MS = 30_000;
-/** Consumers choose among so many, so that they seldom want the same one. */
-const CHOICE = 8;
+/** A consumer picks at random among this many messages, to reduce contention. */
+const CANDIDATE_COUNT = 8;
 
 export interface ReceiveOptions {
-  /** Ends the waiting. */
+  /** Aborts the wait. */
   readonly signal?: AbortSignal;
 }
 
-/** Consumers of a queue. */
+/** Options of a queue consumer. */
 export interface ConsumerOptions {
   /**
-   * Messages go to others so long after their consumer died or lost its connection. Default: 30 s.
+   * How long after a consumer crashes or disconnects its messages are redelivered. Default: 30 s.
    */
   readonly ttlMs?: number;
 }
 
-/** A message that this consumer has, until it says that it is done. */
+/** A message that this consumer holds until it acknowledges or releases it. */
 export class Delivery {
-  /** Grows with the order in which messages were sent. */
+  /** Increases in the order in which messages were sent. */
   readonly id: number;
   readonly value: Uint8Array;
-  /** 1 at the first delivery. */
+  /** The delivery count, starting at 1. */
   readonly attempt: number;
   readonly #message: StoreItem;
   readonly #claim: StoreItem;
@@ -46,20 +46,23 @@ export class Delivery {
     this.attempt = message.version - 1;
   }
 
-  /** Aborted when the message may go to somebody else. */
+  /** Aborted when the message may be redelivered to another consumer. */
   get signal(): AbortSignal {
     return this.#lease.signal;
   }
 
   /**
-   * The message is done, and deleted. Rejects with DeliveryLostError when it was given to another
-   * consumer meanwhile.
+   * Marks the message as done and deletes it. Rejects with DeliveryLostError if it was redelivered
+   * to another consumer meanwhile.
    */
   acknowledge(): Promise<void> {
     return this.#end([{ delete: this.#message.key }, { delete: this.#claim.key }]);
   }
 
-  /** Gives the message back: it is delivered again at once. Rejects with DeliveryLostError. */
+  /**
+   * Returns the message to the queue for immediate redelivery. Rejects with DeliveryLostError if
+   * this consumer no longer holds it.
+   */
   release(): Promise<void> {
     return this.#end([{ delete: this.#claim.key }]);
   }
@@ -71,18 +74,18 @@ export class Delivery {
       do: operations,
     });
     if (!succeeded)
-      throw new DeliveryLostError(`message ${this.id} is not this consumer's any more`);
+      throw new DeliveryLostError(`message ${this.id} is no longer held by this consumer`);
   }
 }
 
-/** Takes messages of a queue, one after the other or many at a time. */
+/** Receives messages from a queue, one at a time or concurrently. */
 export class QueueConsumer {
   readonly #store: StoreClient;
   readonly #prefix: string;
   readonly #ttlMs: number;
   readonly #closing = new AbortController();
   #lease: StoreLease | undefined;
-  /** Another one, for all who wait for it. */
+  /** The pending lease grant, shared by concurrent callers. */
   #granting: Promise<StoreLease> | undefined;
 
   constructor(store: StoreClient, prefix: string, options: ConsumerOptions = {}) {
@@ -92,7 +95,7 @@ export class QueueConsumer {
   }
 
   /**
-   * Waits for a message that nobody else works on. Rejects with AlreadyClosedException after
+   * Waits for a message that no other consumer holds. Rejects with AlreadyClosedException after
    * `close`.
    */
   async receive({ signal }: ReceiveOptions = {}): Promise<Delivery> {
@@ -123,7 +126,7 @@ export class QueueConsumer {
     }
   }
 
-  /** Endless; leave the loop, or close the consumer, to end it. */
+  /** Yields deliveries until the loop is left or the consumer is closed. */
   async *[Symbol.asyncIterator](): AsyncGenerator<Delivery, void, undefined> {
     for (;;) {
       let delivery: Delivery;
@@ -137,10 +140,10 @@ export class QueueConsumer {
     }
   }
 
-  /** What was not acknowledged goes to others at once. */
+  /** Closes the consumer. Unacknowledged messages are redelivered immediately. */
   async close(): Promise<void> {
     this.#closing.abort(new AlreadyClosedException('the consumer of the queue is closed'));
-    // Whoever waits for it is told of a failure.
+    // The callers that await the grant receive its error.
     await this.#granting?.catch(() => undefined);
     const lease = this.#lease;
     this.#lease = undefined;
@@ -151,7 +154,7 @@ export class QueueConsumer {
     await this.close();
   }
 
-  /** The first messages that nobody has; the revision at which there were no others. */
+  /** The first unclaimed messages, and the revision at which the scan began. */
   async #free(options: ReceiveOptions): Promise<{ free: string[]; revision: number }> {
     const messages = `${this.#prefix}messages/`;
     const claims = `${this.#prefix}claims/`;
@@ -159,24 +162,24 @@ export class QueueConsumer {
     let revision: number | undefined;
     for (;;) {
       const page = { prefix: true, keysOnly: true };
-      const answer = await this.#store.readRanges(
+      const reply = await this.#store.readRanges(
         [
           { ...page, key: messages, after: after === '' ? '' : messages + after, limit: 1_000 },
           { ...page, key: claims, after: after === '' ? '' : claims + after },
         ],
         options,
       );
-      const [items, claimed] = answer.ranges;
-      revision ??= answer.revision;
+      const [items, claimed] = reply.ranges;
+      revision ??= reply.revision;
       const taken = new Set(claimed?.items.map(({ key }) => key.slice(claims.length)));
       const names = items?.items.map(({ key }) => key.slice(messages.length)) ?? [];
-      const free = names.filter((name) => !taken.has(name)).slice(0, CHOICE);
+      const free = names.filter((name) => !taken.has(name)).slice(0, CANDIDATE_COUNT);
       if (free.length > 0 || items?.more !== true) return { free, revision };
       after = names.at(-1) ?? '';
     }
   }
 
-  /** Undefined when another consumer was faster, or the lease ended: others may have it now. */
+  /** Undefined if another consumer was faster, or if the lease ended and the claim with it. */
   async #claim(name: string): Promise<Delivery | undefined> {
     const lease = await this.#currentLease();
     this.#closing.signal.throwIfAborted();
@@ -189,41 +192,41 @@ export class QueueConsumer {
       ],
       do: [{ touch: message }, { put: claim, value: '', lease }],
     });
-    const outcome = await claiming.catch((error: unknown) => {
-      this.#giveUp(lease);
+    const result = await claiming.catch((error: unknown) => {
+      this.#abandon(lease);
       if (!(error instanceof LeaseLostError)) throw error;
     });
-    if (!lease.isValid) this.#giveUp(lease);
-    if (outcome?.succeeded !== true || !lease.isValid) return undefined;
-    const [item, own] = outcome.results.map(({ items }) => items[0]);
+    if (!lease.isValid) this.#abandon(lease);
+    if (result?.succeeded !== true || !lease.isValid) return undefined;
+    const [item, own] = result.results.map(({ items }) => items[0]);
     if (item === undefined || own === undefined) return undefined;
     return new Delivery(this.#store, lease, item, own);
   }
 
-  /** What was claimed too late for its caller goes to others. */
+  /** Releases a message that was claimed after its caller aborted. */
   async #giveBack(late: Delivery | undefined): Promise<void> {
     try {
       await late?.release();
     } catch (error) {
       const lease = this.#lease;
       const isHeld = lease !== undefined && lease.signal === late?.signal;
-      if (isHeld && !(error instanceof DeliveryLostError)) this.#giveUp(lease);
+      if (isHeld && !(error instanceof DeliveryLostError)) this.#abandon(lease);
     }
   }
 
   /**
-   * A claim whose answer was lost may hold a message that nobody knows of: it would do so for as
-   * long as the lease is renewed. All that was taken with the lease goes to others.
+   * Abandons the lease, so that all its messages are redelivered. Otherwise a claim whose reply was
+   * lost would block its message for as long as the lease is renewed.
    */
-  #giveUp(lease: StoreLease): void {
+  #abandon(lease: StoreLease): void {
     if (this.#lease === lease) this.#lease = undefined;
     if (!lease.signal.aborted) this.#store.abandon(lease);
   }
 
-  /** One for all messages that are taken at a time: `close` ends no other. */
+  /** All concurrent claims share one lease, because `close` ends only one. */
   async #currentLease(): Promise<StoreLease> {
     if (this.#lease?.isValid === true) return this.#lease;
-    if (this.#lease !== undefined) this.#giveUp(this.#lease);
+    if (this.#lease !== undefined) this.#abandon(this.#lease);
     this.#granting ??= this.#grantLease();
     return this.#granting;
   }
@@ -239,8 +242,8 @@ export class QueueConsumer {
 }
 
 /**
- * What an action gives, or the signal's reason at once. An action that succeeds after all is undone
- * behind the caller's back.
+ * Resolves with the action's result, or rejects as soon as the signal is aborted. An action that
+ * succeeds after the abort is undone in the background.
  */
 async function unlessAborted<T>(
   action: Promise<T>,
@@ -264,8 +267,8 @@ async function unlessAborted<T>(
 }
 
 /**
- * Messages in the order in which they were sent. Each is delivered to one consumer at a time, and
- * again when that one dies before it has acknowledged: at least once.
+ * A queue of messages in send order, with at-least-once delivery. Each message goes to one consumer
+ * at a time, and is redelivered if that consumer crashes before acknowledging it.
  */
 export class StoreQueue {
   readonly name: string;
@@ -278,7 +281,7 @@ export class StoreQueue {
     this.#prefix = prefixOf('queues', name);
   }
 
-  /** Adds a message; its id. */
+  /** Adds a message and returns its id. */
   async send(value: StoreValue, options?: ReceiveOptions): Promise<number> {
     const put = `${this.#prefix}messages/`;
     const operations = [{ put, value, sequential: true }];

@@ -37,38 +37,38 @@ import {
 } from './transaction.js';
 import { type WatchOptions, watchStore } from './watch.js';
 
-const DELETED_AT_ONCE = 1_000;
+const DELETE_BATCH_SIZE = 1_000;
 /** The default of `raft.client.rpc.request.timeout`. */
 const REQUEST_TIMEOUT_MS = 3_000;
 
-/** Ends a call early; what it asked for may still be carried out. */
+/** `signal` aborts a call; the request may still be executed. */
 export interface StoreCallOptions {
   readonly signal?: AbortSignal;
 }
 
 export interface StoreClientOptions {
-  /** Clock and timers of leases. */
+  /** The clock and timers that leases use. */
   readonly runtime?: Runtime;
-  /** Called whenever the group has answered: what waits for long is told from silence by it. */
+  /** Called on every reply from the group, so that a long wait can be told apart from an outage. */
   readonly onAnswer?: () => void;
   /**
-   * The client's `raft.client.rpc.request.timeout`, where that is shorter than 3 s, its default.
-   * Who waits for a change, a lock or a message asks again after half of it.
+   * The client's `raft.client.rpc.request.timeout`, if shorter than the default of 3 s. A wait for
+   * a change, a lock or a message polls again after half of this time.
    */
   readonly requestTimeoutMs?: number;
 }
 
-/** A page of items, all as they were at one revision. */
+/** A page of items, all read at one revision. */
 export interface StoreList extends StoreItems {
-  /** Watch from here, and nothing is missed. */
+  /** Watch from this revision to miss no change. */
   readonly revision: number;
 }
 
-/** Servers do not send back what was written. */
+/** Fills in the value of a put, which servers do not send back. */
 function withWritten(result: OperationResult, asked: Operation | undefined): OperationResult {
   const operation = asked?.operation;
   if (operation?.case !== 'put' || operation.value.touch) return result;
-  // A copy: the caller may use its own bytes again.
+  // Copy, because the caller may reuse its buffer.
   for (const item of result.items) item.value = new Uint8Array(operation.value.value);
   return result;
 }
@@ -78,17 +78,17 @@ function itemsOf({ items, more }: OperationResult): StoreItems {
 }
 
 /**
- * Talks to a group whose state machine is a `StoreStateMachine`. Every write is carried out once
- * and every read is linearizable, unless the servers are configured otherwise. Calls reject as
- * those of the RaftClient do, which stays its owner's to close.
+ * A client for a group that runs a `StoreStateMachine`. Every write is executed once and every read
+ * is linearizable, unless the servers are configured otherwise. Calls reject with the errors of the
+ * RaftClient, which the caller remains responsible for closing.
  */
 export class StoreClient {
   readonly runtime: Runtime;
-  /** How long a server keeps a question for changes open. For the recipes. */
+  /** How long a server holds a watch request open. Used by the recipes. */
   readonly watchMs: number;
   readonly #client: RaftClient;
   readonly #onAnswer: (() => void) | undefined;
-  /** Ends of leases that nobody waits for. */
+  /** Lease revocations that run in the background. */
   readonly #ending = new Set<Promise<void>>();
 
   constructor(client: RaftClient, options: StoreClientOptions = {}) {
@@ -99,14 +99,14 @@ export class StoreClient {
     this.watchMs = Math.ceil(Math.min(requestTimeoutMs, REQUEST_TIMEOUT_MS) / 2);
   }
 
-  /** The item, if there is one. */
+  /** Reads an item; undefined if it does not exist. */
   async get(key: string, options?: StoreCallOptions): Promise<StoreItem | undefined> {
     const { ranges } = await this.readRanges([{ key: keyOf(key) }], options);
     const item = ranges[0]?.items[0];
     return item === undefined ? undefined : new StoreItem(item);
   }
 
-  /** The first page of all items whose key begins with `prefix`, in the order of their keys. */
+  /** Reads the first page of the items whose key starts with `prefix`, in key order. */
   async list(prefix: string, options?: ListOptions & StoreCallOptions): Promise<StoreList> {
     const { ranges, revision } = await this.readRanges([rangeOf(prefix, options)], options);
     return {
@@ -115,7 +115,7 @@ export class StoreClient {
     };
   }
 
-  /** All items of a prefix, page after page. What changes meanwhile is seen or not. */
+  /** Yields all items with a prefix, page by page. Concurrent changes may or may not be seen. */
   async *entries(
     prefix: string,
     options: ListOptions & StoreCallOptions = {},
@@ -133,7 +133,7 @@ export class StoreClient {
     }
   }
 
-  /** Stores a value; the item as it is then. Rejects with LeaseLostError when its lease is over. */
+  /** Stores a value and returns the item. Rejects with LeaseLostError if its lease has ended. */
   async put(
     key: string,
     value: StoreValue,
@@ -142,7 +142,7 @@ export class StoreClient {
     return itemIn(await this.transaction({ do: [{ ...options, put: key, value }] }, options));
   }
 
-  /** Stores a value when there is none yet; undefined when there is one. */
+  /** Stores a value only if the key does not exist; otherwise returns undefined. */
   async create(
     key: string,
     value: StoreValue,
@@ -151,7 +151,10 @@ export class StoreClient {
     return this.compareAndSet(key, 0, value, options);
   }
 
-  /** Stores a value when the item still has this revision (0: none exists); else undefined. */
+  /**
+   * Stores a value only if the item has this revision (0: it does not exist); otherwise returns
+   * undefined.
+   */
   async compareAndSet(
     key: string,
     revision: number,
@@ -159,11 +162,11 @@ export class StoreClient {
     options: PutOptions & StoreCallOptions = {},
   ): Promise<StoreItem | undefined> {
     const operations: readonly StoreOperation[] = [{ ...options, put: key, value }];
-    const outcome = await this.transaction({ if: [{ key, revision }], do: operations }, options);
-    return outcome.succeeded ? itemIn(outcome) : undefined;
+    const result = await this.transaction({ if: [{ key, revision }], do: operations }, options);
+    return result.succeeded ? itemIn(result) : undefined;
   }
 
-  /** Deletes an item, only at `revision` when that is given. Whether there was one. */
+  /** Deletes an item, only at `revision` if that is given. Returns whether it was deleted. */
   async delete(
     key: string,
     options: StoreCallOptions & { readonly revision?: number } = {},
@@ -176,11 +179,11 @@ export class StoreClient {
   }
 
   /**
-   * Deletes all items whose key begins with `prefix`, 1,000 at a time, so that other requests are
-   * answered in between; how many there were. A transaction deletes them as one step.
+   * Deletes all items whose key starts with `prefix` and returns their number. Deletes 1,000 at a
+   * time, so that other requests are served in between; use a transaction to delete atomically.
    */
   async deletePrefix(prefix: string, options?: StoreCallOptions): Promise<number> {
-    const step = { deletePrefix: prefix, limit: DELETED_AT_ONCE };
+    const step = { deletePrefix: prefix, limit: DELETE_BATCH_SIZE };
     let count = 0;
     for (;;) {
       const { results } = await this.transaction({ do: [step] }, options);
@@ -190,17 +193,17 @@ export class StoreClient {
     }
   }
 
-  /** Checks and changes several items as one step. */
+  /** Checks and changes several items atomically. */
   async transaction(
     transaction: StoreTransaction,
     options?: StoreCallOptions,
   ): Promise<TransactionOutcome> {
     const value = encodeTransaction(transaction);
     const result = await this.write({ case: 'transaction', value }, options);
-    if (result.problem === Problem.LEASE_NOT_FOUND) throw new LeaseLostError('the lease is over');
+    if (result.problem === Problem.LEASE_NOT_FOUND) throw new LeaseLostError('the lease has ended');
     if (result.problem === Problem.ANSWER_TOO_LARGE) {
       throw new AnswerTooLargeError(
-        'the transaction would find, write or delete too much: nothing was changed',
+        'the transaction would read, write or delete too much: nothing was changed',
       );
     }
     const { succeeded = false, results = [] } = result.transaction ?? {};
@@ -210,30 +213,30 @@ export class StoreClient {
   }
 
   /**
-   * Tells of every change of an item, or of all items of a prefix, in order, from now on or from
-   * behind a revision. It goes on across changes of leaders and restarts without missing any, and
-   * ends when `signal` is aborted. Throws HistoryCompactedError when the changes are forgotten.
+   * Yields every change of an item, or of all items with a prefix, in order, from now on or after a
+   * revision. The watch survives leader changes and restarts without missing a change, and ends
+   * when `signal` is aborted. Throws HistoryCompactedError if the changes are no longer available.
    */
   watch(key: string, options?: WatchOptions): AsyncGenerator<StoreChange, void, undefined> {
     return watchStore(this, key, options);
   }
 
-  /** A lease that is kept alive until it is ended or lost. */
+  /** Grants a lease that renews itself until it is ended or lost. */
   lease(ttlMs: number, options?: StoreCallOptions): Promise<StoreLease> {
     return StoreLease.grant(this, ttlMs, options);
   }
 
-  /** Waits until this process has the lock, and holds it until it is released or lost. */
+  /** Waits for the lock, then holds it until it is released or lost. */
   lock(name: string, options?: LockOptions): Promise<HeldLock> {
     return lock(this, name, options);
   }
 
-  /** The lock if nobody has it, or waits for it; else undefined. */
+  /** Acquires the lock if no client holds it or waits for it; otherwise returns undefined. */
   tryLock(name: string, options?: LockOptions): Promise<HeldLock | undefined> {
     return tryLock(this, name, options);
   }
 
-  /** An election among all who take part in the one with this name. */
+  /** The election with this name. */
   election(name: string, options?: ElectionOptions): Election {
     return new Election(this, name, options);
   }
@@ -244,17 +247,16 @@ export class StoreClient {
   }
 
   /**
-   * Resolves when what was given up has ended: a lock, for example, whose `signal` was aborted
-   * while it was waited for. Await it before the client is closed, or others wait for the lease's
-   * end.
+   * Resolves when all abandoned leases are revoked, for example that of a lock whose wait was
+   * aborted. Await it before closing the client, or other clients wait for those leases to expire.
    */
   async settled(): Promise<void> {
     while (this.#ending.size > 0) await Promise.all(this.#ending);
   }
 
   /**
-   * Ends a lease that nobody wants any more, while another error is on its way to the caller. What
-   * is not ended now ends by itself. For the recipes.
+   * Revokes an unneeded lease in the background, while another error propagates to the caller. If
+   * that fails, the lease expires anyway. Used by the recipes.
    */
   abandon(lease: StoreLease): void {
     const end = lease.end().catch(() => undefined);
@@ -263,7 +265,7 @@ export class StoreClient {
   }
 
   /**
-   * Sends one command. For the recipes.
+   * Sends one command. Used by the recipes.
    *
    * @internal
    */
@@ -272,7 +274,7 @@ export class StoreClient {
   }
 
   /**
-   * Like `write`, without waiting for the client's other writes. For leases.
+   * Like `write`, but not ordered after the client's other writes. Used by leases.
    *
    * @internal
    */
@@ -281,7 +283,7 @@ export class StoreClient {
   }
 
   /**
-   * Asks one question. For the recipes.
+   * Sends one query. Used by the recipes.
    *
    * @internal
    */
@@ -302,7 +304,7 @@ export class StoreClient {
   }
 
   /**
-   * Several ranges as they are at one revision. For the recipes.
+   * Reads several ranges at one revision. Used by the recipes.
    *
    * @internal
    */
@@ -326,13 +328,13 @@ export class StoreClient {
 
   #present(message: Uint8Array | undefined): Uint8Array {
     this.#onAnswer?.();
-    if (message === undefined) throw new RaftIOException('the answer of the store is empty');
+    if (message === undefined) throw new RaftIOException('the store returned an empty reply');
     return message;
   }
 }
 
 function itemIn({ results }: TransactionOutcome): StoreItem {
   const item = results[0]?.items[0];
-  if (item === undefined) throw new RaftIOException('the store did not say what it has stored');
+  if (item === undefined) throw new RaftIOException('the store did not return the stored item');
   return item;
 }

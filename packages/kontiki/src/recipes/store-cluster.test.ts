@@ -16,7 +16,7 @@ import {
   StoreClient,
   StoreStateMachine,
 } from './index.js';
-import { enqueue, waitForTurn } from './wait-queue.js';
+import { enqueue, waitUntilFirst } from './wait-queue.js';
 
 /** A holder keeps its lock, however busy the machine is. */
 const LASTING = { ttlMs: 60_000 };
@@ -260,7 +260,7 @@ test('a place that a lost answer has taken is the own one, too', async () => {
   await using lease = await store.lease(LASTING.ttlMs);
   const take = () => enqueue(store, 'locks/job/', '', lease, lease.signal);
   const [first, second] = [await take(), await take()];
-  assert.deepEqual(await waitForTurn(store, 'locks/job/', second, lease, lease.signal), first);
+  assert.deepEqual(await waitUntilFirst(store, 'locks/job/', second, lease, lease.signal), first);
 });
 
 test('who stops waiting for a message waits no longer for the servers', async () => {

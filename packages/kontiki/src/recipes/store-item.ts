@@ -6,13 +6,13 @@ const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 export class StoreItem {
   readonly key: string;
   readonly value: Uint8Array;
-  /** Of the write that made it what it is. Revisions are log indices: they grow with each write. */
+  /** The revision of the last write to the item. Revisions are log indices, so they only grow. */
   readonly revision: number;
-  /** Of the write that created it. */
+  /** The revision of the write that created the item. */
   readonly createdRevision: number;
-  /** Number of writes since it was created; 1 at first. */
+  /** The number of writes to the item since its creation, starting at 1. */
   readonly version: number;
-  /** The lease that it goes with; 0 for none. */
+  /** The id of the lease that the item is attached to; 0 for none. */
   readonly leaseId: number;
 
   /** @internal */
@@ -30,17 +30,17 @@ export class StoreItem {
     return decoder.decode(this.value);
   }
 
-  /** The value, read as JSON. Throws SyntaxError when it is none. */
+  /** The value parsed as JSON. Throws SyntaxError if it is not valid JSON. */
   json(): unknown {
     return JSON.parse(this.text());
   }
 }
 
-/** What a watch tells of. */
+/** A change reported by a watch. */
 export interface StoreChange {
   readonly kind: 'put' | 'delete';
   readonly key: string;
   readonly revision: number;
-  /** The item that is there now; undefined after a delete. */
+  /** The item after the change; undefined for a delete. */
   readonly item: StoreItem | undefined;
 }

@@ -1,18 +1,18 @@
 import { InvalidArgumentError } from '../common/errors.js';
 
-const HALF_CHARACTER = /\p{Surrogate}/u;
+const LONE_SURROGATE = /\p{Surrogate}/u;
 
 /**
- * A key or a prefix as it is. Throws InvalidArgumentError when it is no text: an empty prefix would
- * take its place, and that is everything. UTF-8 has no halves of characters: keys that differ in
- * them would be one.
+ * Validates a key or prefix. Throws InvalidArgumentError for a non-string, which would be encoded
+ * as the empty prefix and match everything, and for a lone surrogate, which UTF-8 cannot encode, so
+ * that distinct keys would collide.
  */
 export function keyOf(key: string): string {
   if (typeof key !== 'string') {
     throw new InvalidArgumentError(`a key must be text, not ${typeof key}`);
   }
-  if (HALF_CHARACTER.test(key)) {
-    throw new InvalidArgumentError(`a key has half a character: ${JSON.stringify(key)}`);
+  if (LONE_SURROGATE.test(key)) {
+    throw new InvalidArgumentError(`a key has a lone surrogate: ${JSON.stringify(key)}`);
   }
   return key;
 }

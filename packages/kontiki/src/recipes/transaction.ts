@@ -14,7 +14,7 @@ import { keyOf } from './store-key.js';
 /** Bytes, or text that is stored as UTF-8. */
 export type StoreValue = Uint8Array | string;
 
-/** What something must be equal to, or another relation to it: `{ greater: 5 }`. */
+/** A value to test for equality, or another relation such as `{ greater: 5 }`. */
 export type Comparison<T = number> =
   | T
   | { readonly equal: T }
@@ -23,8 +23,8 @@ export type Comparison<T = number> =
   | { readonly greater: T };
 
 /**
- * Something that must be true of an item. One that does not exist has the revisions and the version
- * 0, and no value: no comparison of that is true.
+ * A condition on an item. A missing item has revision, created revision and version 0. It has no
+ * value, so every value comparison is false.
  */
 export type StoreCondition =
   | { readonly key: string; readonly exists: boolean }
@@ -34,17 +34,17 @@ export type StoreCondition =
   | { readonly key: string; readonly createdRevision: Comparison }
   | { readonly key: string; readonly version: Comparison };
 
-/** Which items of a prefix, and how many. */
+/** Selects the items of a prefix to list. */
 export interface ListOptions {
-  /** Only keys behind this one: the last one of the page before. */
+  /** Only keys after this one, usually the last key of the previous page. */
   readonly after?: string;
   /** Only keys before this one. */
   readonly before?: string;
-  /** From the last key to the first. */
+  /** Lists in descending key order. */
   readonly reverse?: boolean;
-  /** At most so many; a page has at most 10,000 items, or about 1 MiB. */
+  /** The maximum number of items. A page never exceeds 10,000 items or about 1 MiB. */
   readonly limit?: number;
-  /** Without values. */
+  /** Omits the values. */
   readonly keysOnly?: boolean;
 }
 
@@ -59,23 +59,23 @@ export type StoreOperation =
       readonly put: string;
       readonly value: StoreValue;
       /**
-       * The revision of the write is appended to the key, and a count when the transaction has
-       * several of these: keys are in order, and none is there twice.
+       * Appends the revision to the key, plus a counter if the transaction has several sequential
+       * puts, so that keys are unique and sort in write order.
        */
       readonly sequential?: boolean;
     } & PutOptions)
-  /** Makes a new version of an item that exists, with the same value. */
+  /** Increments the version of an existing item without changing its value. */
   | { readonly touch: string }
-  /** What is deleted is told without its value: read that in the same transaction if need be. */
+  /** The deleted item is returned without its value; add a `get` before it if you need that. */
   | { readonly delete: string }
-  /** All items of a prefix, or the first ones: at most `limit`. */
+  /** Deletes all items with a prefix, or the first `limit` of them. */
   | { readonly deletePrefix: string; readonly limit?: number }
   | { readonly get: string }
   | ({ readonly list: string } & ListOptions);
 
 /**
- * Operations that are carried out together, or others when a condition does not hold. Together they
- * may find, write and delete 16 MiB of keys and values, and about 20,000 items.
+ * Executes `do` atomically if all conditions hold, and `else` otherwise. A transaction may read,
+ * write and delete up to 16 MiB of keys and values, and about 20,000 items.
  */
 export interface StoreTransaction {
   readonly if?: readonly StoreCondition[];
@@ -83,24 +83,24 @@ export interface StoreTransaction {
   readonly else?: readonly StoreOperation[];
 }
 
-/** What an operation found, wrote, or deleted; what was deleted has no value any more. */
+/** The items that an operation read, wrote or deleted. Deleted items have no value. */
 export interface StoreItems {
   readonly items: readonly StoreItem[];
-  /** There are more behind the last one. */
+  /** Whether more items follow the last one. */
   readonly more: boolean;
 }
 
 export interface TransactionOutcome {
-  /** All conditions were true: `do` was carried out, not `else`. */
+  /** Whether all conditions held, so that `do` was executed instead of `else`. */
   readonly succeeded: boolean;
   readonly revision: number;
-  /** One for each operation. */
+  /** One result per operation. */
   readonly results: readonly StoreItems[];
 }
 
 const encoder = new TextEncoder();
 
-/** Throws InvalidArgumentError on anything else: nothing must not become an empty value. */
+/** Throws InvalidArgumentError for other types, so that undefined is not stored as empty. */
 function bytesOf(value: StoreValue): Uint8Array {
   if (typeof value === 'string') return encoder.encode(value);
   if (isUint8Array(value)) return value;
@@ -149,7 +149,7 @@ function conditionOf(condition: StoreCondition): MessageInitShape<typeof Conditi
   throw unknown('condition', condition);
 }
 
-/** How many at most; 0 for all. Throws InvalidArgumentError when it is no number of items. */
+/** The limit; 0 for none. Throws InvalidArgumentError unless it is a non-negative integer. */
 function limitOf({ limit = 0 }: { readonly limit?: number }): number {
   if (Number.isInteger(limit) && limit >= 0) return limit;
   throw new InvalidArgumentError(`limit must be a whole number, not ${limit}`);
@@ -159,7 +159,7 @@ function unknown(what: string, given: object): InvalidArgumentError {
   return new InvalidArgumentError(`no ${what} has the properties ${Object.keys(given).join(', ')}`);
 }
 
-/** The items of a prefix. Throws InvalidArgumentError on a key or a limit that is none. */
+/** The range of a prefix. Throws InvalidArgumentError for an invalid key or limit. */
 export function rangeOf(prefix: string, options: ListOptions = {}) {
   const { after = '', before = '', reverse = false, keysOnly = false } = options;
   const bounds = { after: keyOf(after), before: keyOf(before), limit: limitOf(options) };
@@ -192,7 +192,7 @@ function operationOf(operation: StoreOperation): MessageInitShape<typeof Operati
   throw unknown('operation', operation);
 }
 
-/** The message of a transaction. Throws InvalidArgumentError on what would mean something else. */
+/** Encodes a transaction. Throws InvalidArgumentError for input that would be misinterpreted. */
 export function encodeTransaction(transaction: StoreTransaction): Transaction {
   return create(TransactionSchema, {
     conditions: (transaction.if ?? []).map(conditionOf),

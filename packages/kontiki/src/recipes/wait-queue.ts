@@ -5,29 +5,29 @@ import type { StoreCallOptions, StoreClient } from './store-client.js';
 import { StoreItem } from './store-item.js';
 import { keyOf } from './store-key.js';
 import type { StoreValue } from './transaction.js';
-import { changesBehind, nextChange } from './watch.js';
+import { changesAfter, nextChange } from './watch.js';
 
-/** Where one stands in a line: the first one has what all wait for. */
+/** A position in a wait queue. The first position holds the lock or leadership. */
 export interface Place {
   readonly key: string;
-  /** Grows from place to place: who is asked for something can refuse lower ones. */
+  /** The fencing token, which increases with each position. */
   readonly token: number;
 }
 
-/** What the keys of a line or a queue begin with. A name may hold anything, also a slash. */
+/** The key prefix of a wait queue or message queue. A name may contain any character, even `/`. */
 export function prefixOf(kind: 'locks' | 'elections' | 'queues', name: string): string {
   if (name === '') throw new InvalidArgumentError(`the name of one of the ${kind} is empty`);
   return `${kind}/${keyOf(name).replaceAll('%', '%25').replaceAll('/', '%2F')}/`;
 }
 
-/** The place that an item of a line is. */
+/** The position that an item of a wait queue represents. */
 export function placeOf({ key, createdRevision }: StoreItem): Place {
   return { key, token: createdRevision };
 }
 
 /**
- * Takes the last place in the line of `prefix`, for as long as the lease lives. Rejects with the
- * signal's reason; the place may be taken all the same.
+ * Joins the wait queue at `prefix` for the lifetime of the lease. Rejects with the signal's reason,
+ * in which case the item may still have been created.
  */
 export async function enqueue(
   store: StoreClient,
@@ -42,17 +42,17 @@ export async function enqueue(
   return { key: results[0]?.items[0]?.key ?? '', token: revision };
 }
 
-/** Who is first in the line. */
+/** The first item of the wait queue. */
 export async function firstOf(store: StoreClient, prefix: string): Promise<StoreItem | undefined> {
   return (await store.list(prefix, { limit: 1 })).items[0];
 }
 
 /**
- * Waits until all before this place have gone; each waits for the one before it only. Returns the
- * place that is first then: a write whose answer was lost may have taken one before. Throws
- * LeaseLostError when the place is gone itself, and the signal's reason.
+ * Waits until all earlier positions are gone, watching only the predecessor. Returns the first
+ * position, which may be an earlier one of the same lease if a write's reply was lost. Throws
+ * LeaseLostError if the position itself is gone, or the signal's reason.
  */
-export async function waitForTurn(
+export async function waitUntilFirst(
   store: StoreClient,
   prefix: string,
   last: Place,
@@ -63,7 +63,7 @@ export async function waitForTurn(
   for (;;) {
     const before = { key: prefix, prefix: true, before: place.key, reverse: true, limit: 1 };
     const { ranges, revision } = await store.readRanges([before, { key: place.key }], { signal });
-    if (ranges[1]?.items.length !== 1) throw new LeaseLostError('the place in the line is lost');
+    if (ranges[1]?.items.length !== 1) throw new LeaseLostError('the queue position is lost');
     const previous = ranges[0]?.items[0];
     if (previous === undefined) return place;
     if (previous.leaseId === lease.id) {
@@ -75,21 +75,21 @@ export async function waitForTurn(
 }
 
 /**
- * Tells who is first in the line, now and after each write that changes it; undefined while nobody
- * is. Somebody is missed only by who asks so late that the servers have forgotten the change.
+ * Yields the first item of the wait queue, now and whenever it changes; undefined while the queue
+ * is empty. An item is missed only if the caller falls behind the servers' change history.
  */
 export async function* followFirst(
   store: StoreClient,
   prefix: string,
   options: StoreCallOptions,
 ): AsyncGenerator<StoreItem | undefined, void, undefined> {
-  let told: number | undefined;
+  let yielded: number | undefined;
   for (;;) {
     try {
       for await (const first of firstFromNow(store, prefix, options)) {
         const revision = first?.revision ?? 0;
-        if (revision !== told) yield first;
-        told = revision;
+        if (revision !== yielded) yield first;
+        yielded = revision;
       }
     } catch (error) {
       if (!(error instanceof HistoryCompactedError)) throw error;
@@ -98,8 +98,8 @@ export async function* followFirst(
 }
 
 /**
- * Who is first after each write. Keeps the whole line, because who was first for a moment only
- * cannot be read afterwards; ends when all are gone whom the first page of a long line named.
+ * Yields the first item after each write. Tracks the whole queue, because an item that was first
+ * only briefly cannot be read later. For a long queue, ends once its first page has drained.
  */
 async function* firstFromNow(
   store: StoreClient,
@@ -107,24 +107,24 @@ async function* firstFromNow(
   options: StoreCallOptions,
 ): AsyncGenerator<StoreItem | undefined, void, undefined> {
   const { items, more, ...page } = await store.list(prefix, options);
-  // New places are behind all others, so the order of the map is that of the line.
-  const line = new Map(items.map((item) => [item.key, item]));
+  // New items always go last, so the map's insertion order is the queue order.
+  const queue = new Map(items.map((item) => [item.key, item]));
   yield items[0];
   let after = page.revision;
   for (;;) {
-    const { changes, revision } = await changesBehind(store, prefix, {
+    const { changes, revision } = await changesAfter(store, prefix, {
       ...options,
       prefix: true,
       after,
     });
     for (const [i, change] of changes.entries()) {
       const { key, item } = change;
-      if (item === undefined) line.delete(key);
-      else if (!more || line.has(key)) line.set(key, item);
-      // One write may end several leases: nobody is first in the middle of it.
+      if (item === undefined) queue.delete(key);
+      else if (!more || queue.has(key)) queue.set(key, item);
+      // One write may end several leases: skip its intermediate states.
       if (changes[i + 1]?.revision === change.revision) continue;
-      if (more && line.size === 0) return;
-      yield line.values().next().value;
+      if (more && queue.size === 0) return;
+      yield queue.values().next().value;
     }
     after = revision;
   }

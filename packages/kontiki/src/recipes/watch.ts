@@ -5,14 +5,14 @@ import { type StoreChange, StoreItem } from './store-item.js';
 import { keyOf } from './store-key.js';
 
 export interface WatchOptions {
-  /** Watches all keys that begin like this one. */
+  /** Watches all keys that start with the given key. */
   readonly prefix?: boolean;
   /**
-   * Changes behind this revision: that of the last read, to miss nothing. When absent, those from
-   * the moment on in which the first one is asked for.
+   * Reports changes after this revision; pass that of your last read to miss nothing. By default
+   * the watch starts when the first change is requested from the iterator.
    */
   readonly after?: number;
-  /** Ends the watch: it throws the signal's reason. */
+  /** Ends the watch, which then throws the signal's reason. */
   readonly signal?: AbortSignal;
 }
 
@@ -24,26 +24,26 @@ function changesOf({ item, deleted }: Change): StoreChange[] {
 }
 
 /**
- * One question: changes behind `after`, or none when there were none in time. Those of one write
- * come together.
+ * One long poll: returns the changes after `after`, or none on timeout. The changes of one write
+ * are never split.
  */
-export async function changesBehind(
+export async function changesAfter(
   store: StoreClient,
   key: string,
   options: { readonly prefix?: boolean; readonly after: number; readonly signal?: AbortSignal },
 ): Promise<{ readonly changes: readonly StoreChange[]; readonly revision: number }> {
   const { prefix = false, after: afterRevision } = options;
   const value = { key: keyOf(key), prefix, afterRevision, waitMs: store.watchMs };
-  const answer = await store.read({ case: 'watch', value }, options);
-  if (answer.compactedRevision > 0) {
-    throw new HistoryCompactedError(answer.compactedRevision);
+  const reply = await store.read({ case: 'watch', value }, options);
+  if (reply.compactedRevision > 0) {
+    throw new HistoryCompactedError(reply.compactedRevision);
   }
-  return { changes: answer.changes.flatMap(changesOf), revision: answer.revision };
+  return { changes: reply.changes.flatMap(changesOf), revision: reply.revision };
 }
 
 /**
- * Waits for a change behind a revision. What is forgotten may have been one, too: the caller reads
- * the state anew in any case.
+ * Waits for a change after a revision. Compacted history counts as a change, since the caller
+ * rereads the state anyway.
  */
 export async function nextChange(
   store: StoreClient,
@@ -53,7 +53,7 @@ export async function nextChange(
   let { after } = options;
   try {
     for (;;) {
-      const { changes, revision } = await changesBehind(store, key, { ...options, after });
+      const { changes, revision } = await changesAfter(store, key, { ...options, after });
       if (changes.length > 0) return;
       after = revision;
     }
@@ -70,8 +70,8 @@ export async function* watchStore(
 ): AsyncGenerator<StoreChange, void, undefined> {
   let after = options.after ?? (await store.readRanges([], options)).revision;
   for (;;) {
-    const answer = await changesBehind(store, key, { ...options, after });
-    yield* answer.changes;
-    after = answer.revision;
+    const reply = await changesAfter(store, key, { ...options, after });
+    yield* reply.changes;
+    after = reply.revision;
   }
 }

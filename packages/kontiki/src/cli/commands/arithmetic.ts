@@ -29,7 +29,7 @@ function nameOption(): Option {
     variable(name);
     return name;
   });
-  return new Option('--name <name>', 'of the variable').argParser(parse).makeOptionMandatory();
+  return new Option('--name <name>', 'variable name').argParser(parse).makeOptionMandatory();
 }
 
 /** `kontiki arithmetic assign|get`: the client of the arithmetic example (spec: examples 4.4). */
@@ -49,7 +49,7 @@ export function addArithmeticCommand(program: Command, io: ConsoleIo): void {
   );
   const get = arithmetic
     .command('get')
-    .description('print a variable, by a linearizable read')
+    .description('print a variable, using a linearizable read')
     .addOption(nameOption())
     .option('--server <name>', 'ask this server instead of the leader');
   addClientOptions(get, DEMO_GROUP_ID, 'demoRaftGroup123').action((options: GetOptions) =>

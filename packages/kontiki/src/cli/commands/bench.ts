@@ -32,7 +32,7 @@ export interface BenchResult {
   readonly requests: number;
   readonly requestsPerSecond: number;
   readonly failures: number;
-  /** Milliseconds; the last three within 3 %. */
+  /** In milliseconds; p50, p99 and max are accurate to 3 %. */
   readonly latencyMs: {
     readonly mean: number;
     readonly p50: number;
@@ -41,24 +41,24 @@ export interface BenchResult {
   };
 }
 
-/** `kontiki bench`: a load for any cluster, of Java or Node. */
+/** `kontiki bench`: a load generator for Kontiki and Ratis clusters. */
 export function addBenchCommand(program: Command, io: ConsoleIo): void {
-  const seconds = new Option('--seconds <number>', 'how long to send');
-  const inFlight = new Option('--in-flight <number>', 'requests without an answer at a time');
+  const seconds = new Option('--seconds <number>', 'duration of the run');
+  const inFlight = new Option('--in-flight <number>', 'number of concurrent requests');
   const size = new Option(
     '--size <bytes>',
-    'sends random bytes instead, for machines that take any',
+    'send this many random bytes, for state machines that accept any message',
   );
   const command = program
     .command('bench')
     .addOption(seconds.argParser(integerFrom(1)).default(10))
     .addOption(inFlight.argParser(integerFrom(1)).default(64))
     .addOption(size.argParser(integerFrom(1)))
-    .option('--message <text>', "what is sent; default: the counter example's INCREMENT, or GET")
+    .option('--message <text>', "message to send; default: the counter example's INCREMENT, or GET")
     .option('--read', 'read instead of writing')
-    .option('--kv', 'for the key-value store: puts, or gets, the key bench')
-    .option('--json', 'print JSON, in the form of docs/schemas');
-  const text = 'of the counter example; with --kv that of the store';
+    .option('--kv', 'use the key-value store: put, or get, the key "bench"')
+    .option('--json', 'print JSON (schema in docs/schemas)');
+  const text = 'the counter group, or with --kv the store group';
   addClientOptions(command, COUNTER_GROUP_ID, text).action((options: BenchOptions) => {
     const isOfStore = options.kv === true && options.raftGroup.equals(COUNTER_GROUP_ID);
     return runBench(isOfStore ? { ...options, raftGroup: DEMO_GROUP_ID } : options, io);
@@ -71,7 +71,7 @@ function messageOf({ message, size, read }: BenchOptions): Uint8Array {
   return read === true ? new TextEncoder().encode('GET') : INCREMENT;
 }
 
-/** What is asked again and again. The first time shows whether the state machine knows it. */
+/** Builds the request to repeat, and sends it once to check that the state machine accepts it. */
 async function requestOf(
   client: RaftClient,
   options: BenchOptions,
@@ -95,7 +95,7 @@ async function requestOf(
   } catch (error) {
     if (error instanceof GroupMismatchException) throw error;
     const advice =
-      'the state machine may want another --message, and the key-value store wants --kv';
+      'the state machine may need a different --message; the key-value store needs --kv';
     throw new CliError(`the first request failed: ${lineOf(error)}; ${advice}`);
   }
   return request;
@@ -163,7 +163,7 @@ async function runBench(options: BenchOptions, io: ConsoleIo): Promise<void> {
   io.out.write(
     `${requestsPerSecond.toFixed(0)} ${kind}s/s of ${messageBytes} bytes, ` +
       `${options.inFlight} in flight, ${failures} failed\n` +
-      `latency: half within ${p50.toFixed(1)} ms, 99 % within ${p99.toFixed(1)} ms, ` +
-      `at most ${max.toFixed(1)} ms\n`,
+      `latency: p50 ${p50.toFixed(1)} ms, p99 ${p99.toFixed(1)} ms, ` +
+      `max ${max.toFixed(1)} ms\n`,
   );
 }

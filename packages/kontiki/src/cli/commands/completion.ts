@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { ConsoleIo } from '../console-io.js';
 
-/** A command as completion sees it: its words, and what may follow them. */
+/** A command's path, and the sub-commands and options that may follow it. */
 interface Words {
   /** `counter get`; empty for the program itself. */
   readonly path: string;
@@ -24,7 +24,7 @@ function wordsOf(command: Command, path: readonly string[] = []): Words[] {
   return [own, ...below];
 }
 
-/** What may follow a command, in one line. */
+/** The completions of a command, separated by spaces. */
 function candidates({ commands, options }: Words): string {
   return [...commands.map((one) => one.name()), ...options.map(({ flag }) => flag)].join(' ');
 }
@@ -33,7 +33,7 @@ function cases(all: readonly Words[]): string {
   return all.map((one) => `    '${one.path}') words='${candidates(one)}' ;;`).join('\n');
 }
 
-/** Finds the words that name a command; what follows them are its arguments and options. */
+/** Shell code that extracts the command path from the words typed so far. */
 function pathLoop(all: readonly Words[]): string {
   return `  local path='' word known='|${all.map(({ path }) => path).join('|')}|'
   for word in "\${before[@]}"; do
@@ -106,13 +106,13 @@ ${lines.join('\n')}
 
 const SCRIPTS = { bash: bashScript, zsh: zshScript, fish: fishScript } as const;
 
-/** `kontiki completion bash|zsh|fish`: what a shell needs to complete our commands. */
+/** `kontiki completion bash|zsh|fish`: prints a shell completion script. */
 export function addCompletionCommand(program: Command, io: ConsoleIo): void {
   const completion = program.command('completion');
   for (const [shell, script] of Object.entries(SCRIPTS)) {
     completion
       .command(shell)
-      .description(`for ${shell}`)
+      .description(`print the completion script for ${shell}`)
       .action(() => void io.out.write(script(wordsOf(program))));
   }
 }

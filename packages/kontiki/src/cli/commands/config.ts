@@ -28,19 +28,19 @@ export interface ConfigResult {
 }
 
 export interface ShownKey extends KeyDescription {
-  /** Where the value came from, as people say it. */
+  /** Where the value came from, in human-readable form. */
   readonly origin: string;
 }
 
-/** `kontiki config`: every key, its value, where that came from, and what it means. */
+/** `kontiki config`: every setting with its value, origin and description. */
 export function addConfigCommand(program: Command, io: ConsoleIo): void {
   const command = program
     .command('config')
-    .argument('[text...]', 'print only keys with one of these in their name');
+    .argument('[text...]', 'print only settings whose name contains one of these');
   addConfigurationOptions(command)
-    .option('--set', 'print only keys that are set')
-    .option('--json', 'print JSON, in the form of docs/schemas')
-    .option('--markdown', 'print the reference page of all keys, without values')
+    .option('--set', 'print only settings that are set explicitly')
+    .option('--json', 'print JSON (schema in docs/schemas)')
+    .option('--markdown', 'print the reference page of all settings, without values')
     .action((texts: string[], options: ConfigCommandOptions) => printConfig(texts, options, io));
 }
 
@@ -50,7 +50,7 @@ async function printConfig(
   io: ConsoleIo,
 ): Promise<void> {
   if (options.markdown === true) {
-    if (options.json === true) throw badArgument('--json and --markdown exclude each other');
+    if (options.json === true) throw badArgument('--json and --markdown cannot be combined');
     io.out.write(configurationPage());
     return;
   }
@@ -70,7 +70,7 @@ async function printConfig(
 function noSuchKey(texts: readonly string[]): Error {
   const nearest = texts.map(nearestKey).find((key) => key !== undefined);
   const hint = nearest === undefined ? '' : `; did you mean ${nearest}?`;
-  return badArgument(`no key has ${texts.join(' or ')} in its name${hint}`);
+  return badArgument(`no setting has ${texts.join(' or ')} in its name${hint}`);
 }
 
 function originOf({ key, source, fallbackKey }: KeyDescription, loaded: MergedSettings): string {
@@ -83,7 +83,7 @@ function originOf({ key, source, fallbackKey }: KeyDescription, loaded: MergedSe
   );
 }
 
-/** An empty access list admits nobody, and one that is not set may admit everybody. */
+/** An empty access list admits nobody, while an unset one may admit everybody. */
 function valueText({ value, source, type }: ShownKey): string {
   if (value !== undefined && value !== '') return `= ${value}`;
   if (source !== 'set') return 'not set';

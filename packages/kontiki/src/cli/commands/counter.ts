@@ -24,18 +24,18 @@ export function addCounterCommand(program: Command, io: ConsoleIo): void {
     .command('increment')
     .description('add to the counter, with ordered asynchronous writes; prints the new value')
     .addOption(
-      new Option('-n, --count <number>', 'how many increments')
+      new Option('-n, --count <number>', 'number of increments')
         .argParser(integerFrom(1))
         .default(1),
     );
-  addClientOptions(increment, COUNTER_GROUP_ID, 'of the counter example').action(
+  addClientOptions(increment, COUNTER_GROUP_ID, 'the counter group').action(
     (options: IncrementOptions) => runIncrement(options, io),
   );
   const get = counter
     .command('get')
-    .description('print the value, by a linearizable read')
+    .description('print the value, using a linearizable read')
     .option('--server <name>', 'ask this server instead of the leader');
-  addClientOptions(get, COUNTER_GROUP_ID, 'of the counter example').action((options: GetOptions) =>
+  addClientOptions(get, COUNTER_GROUP_ID, 'the counter group').action((options: GetOptions) =>
     runGet(options, io),
   );
 }

@@ -6,6 +6,6 @@ import { runDemo } from '../demo/demo.js';
 export function addDemoCommand(program: Command, io: ConsoleIo): void {
   program
     .command('demo')
-    .option('--keep', 'leave the servers running, and print how to talk to them')
+    .option('--keep', 'leave the servers running, and print commands to try')
     .action((options: { readonly keep?: boolean }) => runDemo({ keep: options.keep ?? false }, io));
 }

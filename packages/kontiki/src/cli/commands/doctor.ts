@@ -24,25 +24,25 @@ export interface Diagnosis {
   readonly schema: 'kontiki.doctor/1';
   readonly group: string | null;
   readonly leader: string | null;
-  /** The most important first. */
+  /** Errors first, then warnings. */
   readonly findings: readonly Finding[];
 }
 
-/** `kontiki doctor`: why there is no leader, why writes are slow, who lags; and the next step. */
+/** `kontiki doctor`: diagnoses a group (no leader, slow writes, lag) and suggests next steps. */
 export function addDoctorCommand(program: Command, io: ConsoleIo): void {
   const command = program
     .command('doctor')
     .addOption(
       new Option(
         '--seconds <number>',
-        'judges speed by what happens meanwhile, or by all since the start when nothing does',
+        'measure latency over this interval; an idle server is judged by its totals since start',
       )
         .argParser(secondsFrom(0))
         .default(1),
     )
     .option(
       '--storage <dir>',
-      "also read the log in a group's storage directory on this machine; changes nothing",
+      "also check the log in a group's storage directory on this machine (read-only)",
     );
   addInspectOptions(command).action((options: DoctorOptions) => runDoctor(options, io));
 }
@@ -69,7 +69,7 @@ async function diagnose(options: DoctorOptions, io: ConsoleIo): Promise<Diagnosi
   };
 }
 
-/** Red and yellow on terminals, unless NO_COLOR says otherwise. */
+/** Red or yellow on a terminal, unless NO_COLOR is set. */
 function coloured(severity: Finding['severity'], io: ConsoleIo): string {
   const isPlain = io.out.isTTY !== true || (process.env['NO_COLOR'] ?? '') !== '';
   return isPlain ? severity : `\x1b[${severity === 'error' ? 31 : 33}m${severity}\x1b[0m`;
@@ -85,7 +85,7 @@ async function runDoctor(options: DoctorOptions, io: ConsoleIo): Promise<void> {
       writeVerbatim(io.out, `\n${coloured(severity, io)}`);
       io.out.write(escaped`: ${what}\n  next: ${next}\n`);
     }
-    if (findings.length === 0) io.out.write('nothing is wrong\n');
+    if (findings.length === 0) io.out.write('no problems found\n');
   }
   const errors = findings.filter(({ severity }) => severity === 'error').length;
   if (errors > 0) throw new CliError(`${errors} ${errors === 1 ? 'error' : 'errors'}`);

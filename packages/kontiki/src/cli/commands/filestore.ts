@@ -44,12 +44,12 @@ interface SizedOptions extends TransferOptions {
 function addTransferOptions(command: Command): Command {
   command
     .addOption(
-      new Option('--bufferSize <bytes>', 'bytes of one request')
+      new Option('--bufferSize <bytes>', 'bytes per request')
         .argParser(integerFrom(1))
         .default(1 << 20, '1 MiB'),
     )
     .addOption(
-      new Option('--inFlight <number>', 'requests without an answer')
+      new Option('--inFlight <number>', 'number of concurrent requests')
         .argParser(integerFrom(1))
         .default(8),
     );
@@ -79,7 +79,7 @@ export function addFilestoreCommand(program: Command, io: ConsoleIo): void {
     .addOption(
       new Option(
         '--syncSize <bytes>',
-        'fsync after so many bytes; default: at the end of a file',
+        'fsync after this many bytes; default: at the end of a file',
       ).argParser(integerFrom(1)),
     )
     .addOption(
@@ -111,7 +111,7 @@ export function addFilestoreCommand(program: Command, io: ConsoleIo): void {
     .command('read')
     .description('read files and print their SHA-256')
     .argument('<paths...>', 'paths in the file store')
-    .addOption(sizeOption('bytes of each file'));
+    .addOption(sizeOption('size of each file'));
   addTransferOptions(read).action((paths: string[], options: SizedOptions) =>
     runRead(paths, options, io),
   );
@@ -122,11 +122,11 @@ function addLoadCommand(filestore: Command, name: string, description: string): 
     .command(name)
     .description(description)
     .addOption(
-      new Option('--numFiles <number>', 'how many files')
+      new Option('--numFiles <number>', 'number of files')
         .argParser(integerFrom(1))
         .makeOptionMandatory(),
     )
-    .addOption(sizeOption('bytes of each file'))
+    .addOption(sizeOption('size of each file'))
     .option('--verify', 'read everything back and compare SHA-256');
 }
 
@@ -211,19 +211,19 @@ async function runGet(
   io: ConsoleIo,
 ): Promise<void> {
   await withClient(options, io, async (client, alive) => {
-    const pieces = new FileStoreClient(client).readAll(path, options.size, {
+    const chunks = new FileStoreClient(client).readAll(path, options.size, {
       pieceBytes: options.bufferSize,
       inFlight: options.inFlight,
     });
-    // Not before something comes: a file of that name stays when there is nothing to put into it.
-    const first = await pieces.next();
+    // Wait for the first chunk, so that a failed read does not overwrite an existing file.
+    const first = await chunks.next();
     const target = createWriteStream(file);
     const failed = once(target, 'close');
     failed.catch(() => undefined);
     try {
-      for (let piece = first; piece.done !== true; piece = await pieces.next()) {
+      for (let chunk = first; chunk.done !== true; chunk = await chunks.next()) {
         alive();
-        if (!target.write(piece.value)) await Promise.race([once(target, 'drain'), failed]);
+        if (!target.write(chunk.value)) await Promise.race([once(target, 'drain'), failed]);
       }
     } finally {
       target.end();

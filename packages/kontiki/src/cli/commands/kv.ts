@@ -10,7 +10,7 @@ import {
 } from '../../protocol/exceptions.js';
 import { type StoreChange, StoreClient, type StoreItem } from '../../recipes/index.js';
 import { CliError, CommandEnded } from '../cli-error.js';
-import { addClientOptions, type ClientOptions, type Silence, withClient } from '../client.js';
+import { addClientOptions, type ClientOptions, type InactivityTimeout, withClient } from '../client.js';
 import { type ConsoleIo, writeVerbatim } from '../console-io.js';
 import { DEMO_GROUP_ID } from '../machines.js';
 import { integerFrom } from '../options.js';
@@ -29,25 +29,25 @@ interface WatchOptions extends OutputOptions {
   readonly count?: number;
 }
 
-/** How requests fail that the state machine does not understand, or answers in its own way. */
-const OF_MACHINES = [
+/** The errors that a request can get from a state machine other than the store. */
+const STATE_MACHINE_ERRORS = [
   IllegalArgumentException,
   RaftIOException,
   RaftRetryFailureException,
   StateMachineException,
 ];
 
-/** A watch is answered so often at least, also when nothing has changed. */
+/** A watch gets a reply at least this often, even if nothing has changed. */
 const WATCH_SECONDS = 3;
 
-/** With a time-out that is long enough for watches. */
-export function patient<T extends ClientOptions>(options: T): T {
+/** The options, with a timeout that is long enough for watches. */
+export function withWatchTimeout<T extends ClientOptions>(options: T): T {
   return { ...options, timeout: Math.max(options.timeout, WATCH_SECONDS) };
 }
 
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** Undefined for bytes that are none. */
+/** The value as text; undefined if it is not valid UTF-8. */
 function textIn({ value }: StoreItem): string | undefined {
   try {
     return decoder.decode(value);
@@ -56,7 +56,7 @@ function textIn({ value }: StoreItem): string | undefined {
   }
 }
 
-/** Text as it is, other bytes as base64. */
+/** The value as text if it is UTF-8, otherwise as base64. */
 function valueFields(item: StoreItem): { readonly value: string } | { readonly base64: string } {
   const value = textIn(item);
   return value === undefined ? { base64: Buffer.from(item.value).toString('base64') } : { value };
@@ -67,12 +67,12 @@ function describe(item: StoreItem): object {
   return { key, ...valueFields(item), revision, createdRevision, version, leaseId };
 }
 
-/** Of version 1 of the schema. */
+/** One line of JSON output, in version 1 of the schema. */
 function line(fields: object): string {
   return `${JSON.stringify({ schema: 'kontiki.kv/1', ...fields })}\n`;
 }
 
-/** `kontiki kv get|put|delete|list|watch`: the store of the recipes. */
+/** `kontiki kv get|put|delete|list|watch`: the client of the recipes' key-value store. */
 export function addKvCommand(program: Command, io: ConsoleIo): void {
   const kv = program.command('kv');
   const add = (usage: string, text: string) =>
@@ -80,85 +80,85 @@ export function addKvCommand(program: Command, io: ConsoleIo): void {
       kv
         .command(usage)
         .description(text)
-        .option('--json', 'one JSON object a line, in the form of docs/schemas'),
+        .option('--json', 'print one JSON object per line (schema in docs/schemas)'),
       DEMO_GROUP_ID,
-      'the one that servers use by default',
+      'the default group of servers',
     );
   add(
     'get <key>',
-    'print a value, bytes that are no text as they are; status 1 when there is none',
+    'print a value, binary data unchanged; exits with 1 if the key does not exist',
   ).action((key: string, options: OutputOptions) => runGet(key, options, io));
   add('put <key> <value>', 'store a value; - reads it from standard input')
     .addOption(
       new Option(
         '--if-revision <number>',
-        'only if the item has this revision; 0: if none exists',
+        'only if the item has this revision; 0: only if it does not exist',
       ).argParser(integerFrom(0)),
     )
     .action((key: string, value: string, options: PutOptions) => runPut(key, value, options, io));
-  add('delete <key>', 'delete an item; status 1 when there is none').action(
+  add('delete <key>', 'delete an item; exits with 1 if it does not exist').action(
     (key: string, options: OutputOptions) => runDelete(key, options, io),
   );
   add('list [prefix]', 'print keys and values in key order; control characters are escaped').action(
     (prefix: string | undefined, options: OutputOptions) => runList(prefix ?? '', options, io),
   );
-  add('watch <key>', 'print changes as they happen, until it is interrupted')
-    .option('--prefix', 'all keys that begin like this')
+  add('watch <key>', 'print changes as they happen, until interrupted')
+    .option('--prefix', 'watch all keys with this prefix')
     .addOption(
-      new Option('--after <revision>', 'begin behind this revision').argParser(integerFrom(0)),
+      new Option('--after <revision>', 'start after this revision').argParser(integerFrom(0)),
     )
     .addOption(
-      new Option('--count <number>', 'end after so many changes').argParser(integerFrom(1)),
+      new Option('--count <number>', 'exit after this many changes').argParser(integerFrom(1)),
     )
     .action((key: string, options: WatchOptions) => runWatch(key, options, io));
 }
 
-/** Calls `work` with a store; whenever the servers answer, the time-out begins anew. */
+/** Calls `work` with a store client. Every reply restarts the timeout. */
 export function withStore<T>(
   options: ClientOptions,
   io: ConsoleIo,
-  work: (store: StoreClient, silence: Silence) => Promise<T>,
+  work: (store: StoreClient, inactivity: InactivityTimeout) => Promise<T>,
 ): Promise<T> {
-  return withClient(options, io, async (client, alive, silence) => {
-    const { requestTimeoutMs } = silence;
+  return withClient(options, io, async (client, alive, inactivity) => {
+    const { requestTimeoutMs } = inactivity;
     const store = new StoreClient(client, { onAnswer: alive, requestTimeoutMs });
     try {
-      return await work(store, silence);
+      return await work(store, inactivity);
     } catch (error) {
       throw await explained(error, store, options);
     }
   });
 }
 
-/** What a store would never have answered is explained by another state machine. */
+/** Replaces the error with a clearer one if the group's state machine is not the store. */
 export async function explained(
   error: unknown,
   store: StoreClient,
   { raftGroup }: ClientOptions,
 ): Promise<unknown> {
   if (error instanceof CommandEnded) return error;
-  const isOfMachine = OF_MACHINES.some((one) => error instanceof one);
-  // What is no error of ours comes from reading an answer.
-  if (!isOfMachine && error instanceof KontikiError) return error;
+  const isFromStateMachine = STATE_MACHINE_ERRORS.some((one) => error instanceof one);
+  // An error that is not a KontikiError comes from decoding a reply.
+  if (!isFromStateMachine && error instanceof KontikiError) return error;
   try {
     await store.list('', { limit: 1 });
     return error;
   } catch (cause) {
     const text =
       `the state machine of group ${raftGroup.uuid} is not the key-value store; ` +
-      'servers have that with --stateMachine store';
+      'start the servers with --stateMachine store';
     return new CliError(text, undefined, { cause });
   }
 }
 
 async function runGet(key: string, options: OutputOptions, io: ConsoleIo): Promise<void> {
   const item = await withStore(options, io, (store) => store.get(key));
-  if (item === undefined) throw new CliError(`there is no ${key}`);
+  if (item === undefined) throw new CliError(`no such key: ${key}`);
   if (options.json === true) {
     io.out.write(line(describe(item)));
     return;
   }
-  // Bytes that are no text go into a file as they are.
+  // Binary values are written unchanged, without a newline.
   const text = textIn(item);
   if (text === undefined) io.out.write(item.value);
   else writeVerbatim(io.out, `${text}\n`);
@@ -181,7 +181,7 @@ async function runPut(
 
 async function runDelete(key: string, options: OutputOptions, io: ConsoleIo): Promise<void> {
   const wasThere = await withStore(options, io, (store) => store.delete(key));
-  if (!wasThere) throw new CliError(`there is no ${key}`);
+  if (!wasThere) throw new CliError(`no such key: ${key}`);
   if (options.json === true) io.out.write(line({ key }));
 }
 
@@ -204,7 +204,7 @@ function changeLine({ kind, key, revision, item }: StoreChange, asJson: boolean)
 async function runWatch(key: string, options: WatchOptions, io: ConsoleIo): Promise<void> {
   const { prefix = false, after, json = false } = options;
   let left = options.count ?? Number.POSITIVE_INFINITY;
-  await withStore(patient(options), io, async (store) => {
+  await withStore(withWatchTimeout(options), io, async (store) => {
     const watch = { prefix, ...(after === undefined ? {} : { after }) };
     for await (const change of store.watch(key, watch)) {
       io.out.write(changeLine(change, json));

@@ -10,39 +10,39 @@ import type { ConsoleIo } from '../console-io.js';
 import { Job } from '../lock/job.js';
 import { DEMO_GROUP_ID } from '../machines.js';
 import { integerFrom } from '../options.js';
-import { patient, withStore } from './kv.js';
+import { withWatchTimeout, withStore } from './kv.js';
 
 interface LockOptions extends ClientOptions {
   readonly ttl: number;
   readonly try?: boolean;
 }
 
-/** Whoever is ended while it waits says so to the servers, but not for longer than this. */
-const FAREWELL_MS = 2_000;
+/** How long an interrupted waiter tries to leave the wait queue before it exits. */
+const CLEANUP_MS = 2_000;
 
-/** A command whose lock was lost is killed when it does not end in time. */
-const LOST_MS = 10_000;
-/** Who has to wait for what a command left behind is told so. */
-const PATIENCE_MS = 1_000;
+/** After the lock is lost, the command has this long to exit before it is killed. */
+const KILL_GRACE_MS = 10_000;
+/** A notice is printed after waiting this long for the command's remaining child processes. */
+const NOTICE_MS = 1_000;
 
-const PASSED_ON = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const;
+const FORWARDED_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const;
 
-/** `kontiki lock NAME -- COMMAND`: runs a command while nobody else runs one under that name. */
+/** `kontiki lock NAME -- COMMAND`: runs a command while holding the named lock. */
 export function addLockCommand(program: Command, io: ConsoleIo): void {
   const command = program
     .command('lock <name> <command> [args...]')
     .addOption(
-      new Option('--ttl <seconds>', 'the lock is free so long after its holder died')
+      new Option('--ttl <seconds>', 'release the lock this long after its holder dies')
         .argParser(integerFrom(1))
         .default(10),
     )
-    .option('--try', 'fail at once when somebody has the lock')
+    .option('--try', 'fail immediately if the lock is held')
     .addHelpText(
       'after',
-      '\nIt ends with the status of the command. KONTIKI_LOCK_TOKEN in its environment is the ' +
-        'fencing\ntoken. Signals go to all that the command has started, and the lock is free ' +
-        'when nothing\nof that runs any more. A signal that comes again after a second kills. ' +
-        'When the lock is\nlost, the command gets SIGTERM, and SIGKILL 10 seconds later.',
+      '\nExits with the status of the command, which gets the fencing token in ' +
+        'KONTIKI_LOCK_TOKEN.\nSignals are forwarded to every process that the command started, ' +
+        'and the lock is\nreleased when all have exited. A signal repeated after a second kills ' +
+        'them. If the\nlock is lost, the command gets SIGTERM, and SIGKILL 10 seconds later.',
     );
   addClientOptions(command, DEMO_GROUP_ID, 'the one that servers use by default').action(
     (name: string, program_: string, args: string[], options: LockOptions) =>
@@ -51,8 +51,8 @@ export function addLockCommand(program: Command, io: ConsoleIo): void {
 }
 
 /**
- * Signals to this process, for whoever deals with them now: without a gap, in which one would end
- * this process and leave the command behind.
+ * Routes signals to a replaceable handler. Swapping listeners instead would leave a gap in which a
+ * signal could end this process and orphan the command.
  */
 class Signals {
   #take: (signal: NodeJS.Signals) => void;
@@ -60,7 +60,7 @@ class Signals {
 
   constructor(take: (signal: NodeJS.Signals) => void) {
     this.#take = take;
-    for (const signal of PASSED_ON) process.on(signal, this.#listener);
+    for (const signal of FORWARDED_SIGNALS) process.on(signal, this.#listener);
   }
 
   handTo(take: (signal: NodeJS.Signals) => void): void {
@@ -68,7 +68,7 @@ class Signals {
   }
 
   close(): void {
-    for (const signal of PASSED_ON) process.off(signal, this.#listener);
+    for (const signal of FORWARDED_SIGNALS) process.off(signal, this.#listener);
   }
 }
 
@@ -78,7 +78,7 @@ async function runLocked(
   options: LockOptions,
   io: ConsoleIo,
 ): Promise<void> {
-  const status = await withStore(patient(options), io, async (store, silence) => {
+  const status = await withStore(withWatchTimeout(options), io, async (store, inactivity) => {
     const waiting = new AbortController();
     const signals = new Signals((signal) =>
       waiting.abort(new CommandEnded(128 + constants.signals[signal])),
@@ -86,9 +86,9 @@ async function runLocked(
     let lock: HeldLock | undefined;
     try {
       lock = await take(store, name, options, waiting.signal);
-      if (lock === undefined) throw new CliError(`somebody has the lock ${name}`);
-      // The lease tells when the servers have been away for too long; it asks them seldom.
-      silence.ignore();
+      if (lock === undefined) throw new CliError(`the lock ${name} is already held`);
+      // Renewals are too rare for the inactivity timeout; the lease detects outages itself.
+      inactivity.ignore();
       waiting.signal.throwIfAborted();
       return await run(command, lock, signals, io);
     } finally {
@@ -99,9 +99,7 @@ async function runLocked(
   if (status !== 0) throw new CommandEnded(status);
 }
 
-/**
- * Waits for the lock. The signal ends that, and the place in the line, which would block others.
- */
+/** Waits for the lock. An abort also leaves the wait queue, so that others are not blocked. */
 async function take(
   store: StoreClient,
   name: string,
@@ -114,20 +112,20 @@ async function take(
       ? store.tryLock(name, settings)
       : store.lock(name, settings));
   } catch (error) {
-    if (signal.aborted) await Promise.race([store.settled(), pause(FAREWELL_MS)]);
+    if (signal.aborted) await Promise.race([store.settled(), pause(CLEANUP_MS)]);
     throw error;
   }
 }
 
-/** What the command did counts, whether or not the servers hear of its end. */
+/** A failed release is only reported: the command's exit status still counts. */
 async function release(lock: HeldLock, timeoutMs: number, io: ConsoleIo): Promise<void> {
   if (!lock.isHeld) return;
   try {
-    const isLate = pause(timeoutMs).then(() => Promise.reject(new Error('no answer')));
+    const isLate = pause(timeoutMs).then(() => Promise.reject(new Error('no reply')));
     await Promise.race([lock.release(), isLate]);
   } catch (error) {
     io.err.write(
-      escaped`kontiki lock: ${lock.name} is not released, but free when its time is over: ` +
+      escaped`kontiki lock: ${lock.name} could not be released, and expires after its TTL: ` +
         `${lineOf(error)}\n`,
     );
   }
@@ -139,8 +137,8 @@ function pause(ms: number): Promise<void> {
 }
 
 /**
- * The exit status of the command. The lock is for all that it starts: somebody else may have it
- * when nothing of that runs any more.
+ * Runs the command and returns its exit status, once all processes that it started have exited: the
+ * lock covers them too.
  */
 async function run(
   command: readonly string[],
@@ -152,16 +150,16 @@ async function run(
   if (lock.signal.aborted) throw new CliError(`the lock was lost before ${program} ran`);
   const job = new Job(command, { ...process.env, KONTIKI_LOCK_TOKEN: String(lock.token) });
   signals.handTo((signal) => job.passOn(signal));
-  const lost = () => job.end(LOST_MS);
+  const lost = () => job.end(KILL_GRACE_MS);
   lock.signal.addEventListener('abort', lost);
   try {
     const status = await job.status.catch((error) => {
       throw new CliError(`cannot run ${program}: ${messageOf(error)}`);
     });
     const ended = job.ended().then(() => true);
-    if ((await Promise.race([ended, pause(PATIENCE_MS)])) !== true) {
+    if ((await Promise.race([ended, pause(NOTICE_MS)])) !== true) {
       io.err.write(
-        escaped`kontiki lock: ${lock.name} is held until all that ${program} started ends\n`,
+        escaped`kontiki lock: ${lock.name} is held until all children of ${program} exit\n`,
       );
     }
     await ended;

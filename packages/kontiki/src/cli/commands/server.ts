@@ -38,18 +38,18 @@ interface ServerCommandOptions extends CommonOptions {
 
 const FAILURE_CHECK_MS = 500;
 
-/** The key that takes the directories separates them by commas. */
+/** `raft.server.storage.dir` is a comma-separated list, so a path cannot contain a comma. */
 function storagePath(text: string): string {
   if (text.trim() === '') throw new InvalidOption('It must name a directory.');
   if (!text.includes(',')) return text;
-  throw new InvalidOption('It must have no comma; give --storage once for each directory.');
+  throw new InvalidOption('It must not contain a comma; pass --storage once for each directory.');
 }
 
 /** `kontiki server`: one server process (spec: examples 1). */
 export function addServerCommand(program: Command, io: ConsoleIo): void {
   const command = program
     .command('server')
-    .requiredOption('-i, --id <name>', 'which of the peers this server is')
+    .requiredOption('-i, --id <name>', 'id of this server in --peers')
     .addOption(
       new Option(
         '-g, --raftGroup <id>',
@@ -67,17 +67,17 @@ export function addServerCommand(program: Command, io: ConsoleIo): void {
       new Option(
         '-m, --stateMachine <name>',
         'counter, filestore, arithmetic, store, or the path of a module whose default export is ' +
-          'a state machine, its class, or a function that makes it',
+          'a state machine, its class, or a factory function',
       )
         .argParser(collect((text) => text))
         .makeOptionMandatory(),
     )
     .option(
       '--join',
-      'is not a member yet: it waits until the leader adds it; of --peers only its own counts',
+      'start as a non-member and wait to be added; only its own entry in --peers is used',
     );
   addCommonOptions(command, 'server').action((options: ServerCommandOptions) => {
-    // Before the start, which reads logs: what has grown stays so while the server is busy.
+    // Do this before start-up replays the logs: a grown heap does not shrink under load.
     const release = boundYoungGeneration();
     return runServer(options, io).finally(release);
   });
@@ -109,12 +109,12 @@ async function runServer(options: ServerCommandOptions, io: ConsoleIo): Promise<
   const peer = options.peers.find(({ id }) => id === options.id);
   if (peer === undefined) {
     const names = options.peers.map(({ id }) => id).join(', ');
-    throw badArgument(`--id ${options.id} is none of the peers ${names}`);
+    throw badArgument(`--id ${options.id} is not one of the peers ${names}`);
   }
   const logger = loggerOf(options, io);
   const load = (previous?: MergedSettings) => {
     const loaded = loadServerConfiguration(options, io, logger, previous);
-    // As a server does by itself; nothing else tells one without members its addresses.
+    // A server normally does this itself, but with --join it has no peer list to do it from.
     listenAtOwnAddresses(loaded.properties, peer);
     return loaded;
   };
@@ -152,13 +152,13 @@ function readyLine({ id, address: { host, port }, groupIds }: RaftServer): strin
   return escaped`ready ${id} ${address} ${groups}\n`;
 }
 
-/** What an operator does next about a directory with which a server does not start. */
+/** Adds the operator's next step to a storage error that prevented the start. */
 function withAdvice(error: unknown): unknown {
   const advice =
     error instanceof StorageLockedError
-      ? 'a server runs with this directory: stop that one, or give another --storage'
+      ? 'another server is using this directory: stop it, or use a different --storage'
       : error instanceof StorageCorruptedError
-        ? '`kontiki storage check` tells what is whole; a new member can take its place'
+        ? '`kontiki storage check` shows what is intact; a new member can replace this one'
         : undefined;
   if (advice === undefined) return error;
   return new CliError(`${lineOf(error)}; ${advice}`, undefined, { cause: error });
@@ -171,8 +171,8 @@ interface Stop {
 }
 
 /**
- * Settles when the process is told to stop, and rejects when no group is served any more because
- * all failed. A server that still starts closes at once.
+ * Resolves on a stop signal, and rejects when all groups have failed. A server that is still
+ * starting is closed immediately.
  */
 function untilStopped(server: RaftServer): Stop {
   const { promise, resolve, reject } = createDeferred();
@@ -182,10 +182,10 @@ function untilStopped(server: RaftServer): Stop {
     if (!server.isStarted) void server.close();
     resolve();
   });
-  // Keeps the process up: a server that closed itself leaves nothing else that does.
+  // This timer also keeps the process alive after the server has closed itself.
   const check = setInterval(() => {
     if (server.isClosed && !isStopping) {
-      reject(new CliError('the server closed itself; the log says why'));
+      reject(new CliError('the server closed itself; see its log output'));
       return;
     }
     const failures = server.groupIds

@@ -15,31 +15,31 @@ interface StatusOptions extends InspectOptions {
   readonly rounds: number;
 }
 
-/** Options of commands that show something again and again. */
+/** Adds the options of commands that refresh their output. */
 export function addRefreshOptions(command: Command): Command {
   return command
     .addOption(
-      new Option('--interval <seconds>', 'time between two looks')
+      new Option('--interval <seconds>', 'time between refreshes')
         .argParser(secondsFrom(1))
         .default(2),
     )
     .addOption(
-      new Option('--rounds <number>', 'ends after so many looks')
+      new Option('--rounds <number>', 'exit after this many refreshes')
         .argParser(integerFrom(1))
         .default(Number.POSITIVE_INFINITY, 'until Ctrl-C'),
     );
 }
 
-/** `kontiki status`: one line a member, whoever serves it. */
+/** `kontiki status`: one line per member, for Kontiki and Ratis servers. */
 export function addStatusCommand(program: Command, io: ConsoleIo): void {
-  const command = program.command('status').option('--watch', 'look again and again');
+  const command = program.command('status').option('--watch', 'refresh continuously');
   addRefreshOptions(command);
   addInspectOptions(command).action((options: StatusOptions) => runStatus(options, io));
 }
 
 const NO_ADMINISTRATOR =
-  "the servers do not take this certificate for an administrator's: give another one by " +
-  '--tls-cert and --tls-key, or have kontiki.access.administrators name it';
+  "the servers do not accept this certificate as an administrator's: pass another with " +
+  '--tls-cert and --tls-key, or add it to kontiki.access.administrators';
 
 const SPLIT = 'two histories share this group id; `kontiki doctor` says what to do';
 
@@ -59,5 +59,5 @@ async function runStatus(options: StatusOptions, io: ConsoleIo): Promise<void> {
   else io.out.write(statusText(status));
   if (splitFindings(survey).length > 0) throw new CliError(SPLIT);
   if (status.members.some(({ role }) => role !== null)) return;
-  throw new CliError(isAccessDenied(survey) ? NO_ADMINISTRATOR : 'nobody answers');
+  throw new CliError(isAccessDenied(survey) ? NO_ADMINISTRATOR : 'no member replies');
 }

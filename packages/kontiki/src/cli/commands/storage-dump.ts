@@ -9,7 +9,7 @@ import { CliError } from '../cli-error.js';
 import type { ConsoleIo } from '../console-io.js';
 import { groupDirectoryOf } from '../group-directory.js';
 import { compactPeerText } from '../shell/text-format.js';
-import { filesOfGroup, stateMachineDataOf } from './storage-files.js';
+import { filesOfGroup, nonSegmentContentOf } from './storage-files.js';
 import { configurationFields, dumpLine } from './storage-json.js';
 
 export interface DumpOptions {
@@ -27,7 +27,7 @@ function peersText(peers: readonly RaftPeer[] = []): string {
   return peers.map(compactPeerText).join(', ');
 }
 
-/** An entry as Java's log dump prints it (spec: shell 4). */
+/** An entry as Ratis' log dump prints it (spec: shell 4). */
 function entryText(entry: LogEntry): string {
   const head = `(t:${entry.term}, i:${entry.index}), ${NAMES[entry.kind]}`;
   if (entry.kind === EntryKind.METADATA) return `${head}(c:${commitIndexOf(entry)})`;
@@ -67,14 +67,14 @@ function entryFields(entry: LogEntry): object {
 }
 
 /**
- * `kontiki storage dump`: what a file holds, or all files of a group: term and vote, members,
- * snapshots, and the entries of the log.
+ * `kontiki storage dump`: prints one file, or all files of a group: term and vote, configuration,
+ * snapshots and log entries.
  */
 export async function runDump(path: string, options: DumpOptions, io: ConsoleIo): Promise<void> {
   const named = groupDirectoryOf(path);
   const isDirectory = (await stat(named)).isDirectory();
   for (const file of isDirectory ? await filesOfGroup(named) : [named]) {
-    const content = await stateMachineDataOf(file);
+    const content = await nonSegmentContentOf(file);
     if (content === undefined) await dumpSegment(file, options, io);
     else if (options.json === true) io.out.write(dumpLine(content.fields));
     else io.out.write(`file path is ${printable(file)}\n${content.text}`);

@@ -17,7 +17,7 @@ import { CliError } from '../cli-error.js';
 import { configurationEntryText } from '../shell/text-format.js';
 import { configurationFields } from './storage-json.js';
 
-/** What a file beside the log holds, for people and for programs. */
+/** The content of a file other than a log segment, as text and as JSON fields. */
 export interface FileContent {
   readonly text: string;
   readonly fields: object;
@@ -32,8 +32,9 @@ async function namesIn(folder: string): Promise<string[]> {
 }
 
 /**
- * The files of a group in the order in which a start reads them: term and vote, members, snapshots,
- * segments. `path` is the group's directory, or `current` in it. Throws CliError when it has none.
+ * The files of a group in the order in which a starting server reads them: term and vote,
+ * configuration, snapshots, segments. `path` is the group directory or its `current`. Throws
+ * CliError if there are none.
  */
 export async function filesOfGroup(path: string): Promise<string[]> {
   const current = (await namesIn(join(path, 'current'))).length > 0 ? join(path, 'current') : path;
@@ -50,7 +51,7 @@ export async function filesOfGroup(path: string): Promise<string[]> {
       .map((name) => join(machine, name)),
     ...segments.map(({ name }) => join(current, name)),
   ];
-  if (files.length === 0) throw new CliError(`${path} has no files of a group`);
+  if (files.length === 0) throw new CliError(`${path} contains no group files`);
   return files;
 }
 
@@ -91,11 +92,11 @@ async function snapshotContent(path: string, termIndex: TermIndex): Promise<File
   };
 }
 
-/** What a file holds that is no segment; undefined for those, and for names that say nothing. */
-export async function stateMachineDataOf(path: string): Promise<FileContent | undefined> {
+/** The content of a metadata or snapshot file; undefined for segments and unknown names. */
+export async function nonSegmentContentOf(path: string): Promise<FileContent | undefined> {
   const name = basename(path);
   if (name === META_FILE) return await metadataContent(path);
-  // Copies of it have more in their names.
+  // Also matches copies, whose names have a prefix or suffix.
   if (name.includes(CONFIGURATION_FILE)) return await configurationContent(path);
   const termIndex = parseSnapshotFileName(name);
   return termIndex === undefined ? undefined : await snapshotContent(path, termIndex);

@@ -13,7 +13,7 @@ export interface MoveOptions {
 }
 
 const NEXT =
-  'Do the same, with the same list, for every member; then start them with the new --peers.\n';
+  'Repeat this with the same list for every member; then start them with the new --peers.\n';
 
 function addressesText(peer: RaftPeer): string {
   const { address, dataStreamAddress, clientAddress, adminAddress } = peer;
@@ -38,7 +38,7 @@ export async function runMove(
   const { members, unknownIds, files } = await run(root, peers, { fs: nodeFileSystem() });
   const unknown = unknownIds.map((id) => `${id} is not a member here, and is not added`);
   for (const line of [...members.map(memberLine), ...unknown]) io.out.write(`${printable(line)}\n`);
-  if (yes !== true) throw new CliError('nothing was changed; --yes does it');
+  if (yes !== true) throw new CliError('nothing was changed; pass --yes to proceed');
   await giveToOwner(root);
   const done = files.length === 0 ? 'Nothing was left to change.' : `Rewrote ${files.join(', ')}.`;
   io.out.write(`${done}\n${NEXT}`);

@@ -2,7 +2,7 @@ import { lchown, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { LOCK_FILE } from '../../server/offline/index.js';
 
-/** Hands the files that root has written to the server's user, so that it can open them. */
+/** When run as root, gives the written files to the server's user, so that it can open them. */
 export async function giveToOwner(root: string): Promise<void> {
   const current = join(root, 'current');
   const { uid, gid } = await stat(current);

@@ -55,49 +55,49 @@ export function addStorageCommand(program: Command, io: ConsoleIo): void {
     .command('storage')
     .addHelpText(
       'after',
-      "\nA group's directory is named by its id, in the storage directory of its server. That " +
-        'one may be\ngiven instead when it has one group.',
+      "\nA group's directory is <storage directory>/<group id>. If the storage directory " +
+        'holds only\none group, you can pass the storage directory instead.',
     );
   const add = (usage: string, text: string) => storage.command(usage).description(text);
-  add('dump <path>', "print what a file of a group holds, or all in the group's directory")
-    .option('--json', 'one JSON object a line, in the form of docs/schemas')
+  add('dump <path>', "print the content of a storage file, or of a group's whole directory")
+    .option('--json', 'print one JSON object per line (schema in docs/schemas)')
     .action((path: string, options: DumpOptions) => runDump(path, options, io));
-  add('check <dir>', "check a group's directory, and say what a start would do; changes nothing")
-    .option('--json', 'print JSON, in the form of docs/schemas')
+  add('check <dir>', "check a group's directory and show what a start would do (read-only)")
+    .option('--json', 'print JSON (schema in docs/schemas)')
     .action((directory: string, options: CheckOptions) => runCheck(directory, options, io));
-  add('recover <dir>', 'give a group that lost its majority new members')
+  add('recover <dir>', 'force new members on a group that has lost its majority')
     .addOption(
-      new Option('-r, --peers <list>', `all members from now on: ${PEERS}`)
+      new Option('-r, --peers <list>', `the complete new member list: ${PEERS}`)
         .argParser(parseNewMembers)
         .makeOptionMandatory(),
     )
-    .option('--yes', 'do it; without, it says what would be done')
+    .option('--yes', 'apply the change; without it, only show the plan')
     .action((directory: string, options: RecoverOptions) => runRecover(directory, options, io));
-  add('move <dir>', 'give members new addresses; run it for each member while all are stopped')
+  add('move <dir>', 'change member addresses; run it on each member while all are stopped')
     .addOption(
       new Option('-r, --peers <list>', `the members with their new addresses: ${PEERS}`)
         .argParser(parseNewMembers)
         .makeOptionMandatory(),
     )
-    .option('--yes', 'do it; without, it says what would be done')
+    .option('--yes', 'apply the change; without it, only show the plan')
     .action((directory: string, options: MoveOptions) => runMove(directory, options, io));
-  add('backup <dir> <target>', "copy a group's directory, and check the copy").action(
+  add('backup <dir> <target>', "copy a group's directory, and verify the copy").action(
     (directory: string, target: string) => runBackup(directory, target, io),
   );
-  add('restore <backup>', "put a backup into a server's storage directory")
+  add('restore <backup>', "restore a backup into a server's storage directory")
     .requiredOption('-s, --storage <dir>', 'storage directory of the server')
     .addOption(
-      new Option('-g, --raftGroup <id>', 'id of the group; default: as before').argParser(
+      new Option('-g, --raftGroup <id>', 'group id; default: unchanged').argParser(
         parseGroupId,
       ),
     )
     .addOption(
       new Option(
         '-r, --peers <list>',
-        `its members from now on; default: as before: ${PEERS}`,
+        `the new members (default: unchanged): ${PEERS}`,
       ).argParser(parseNewMembers),
     )
-    .option('--yes', 'bring back a member that the backup names; without, it says what that risks')
+    .option('--yes', 'restore a member named in the backup; without it, only show the risks')
     .action((backup: string, options: RestoreOptions) => runRestore(backup, options, io));
 }
 
@@ -110,13 +110,13 @@ function membersText({ configuration }: StorageReport): string {
   const { cur, old, index } = configuration;
   const names = cur.voters.map(({ id }) => id).join(', ');
   const listeners = cur.listeners.map(({ id }) => `, ${id} (listener)`).join('');
-  return `${names}${listeners} since index ${index}${old === undefined ? '' : ', in change'}`;
+  return `${names}${listeners} since index ${index}${old === undefined ? '' : ', change in progress'}`;
 }
 
-/** What decides which of several members has the most: an entry of its log, or its snapshot. */
+/** The last term and index in the log or a snapshot, which shows the most up-to-date member. */
 function lastEntryText({ segments, snapshots }: StorageReport): string {
-  const whole = snapshots.filter(({ digest }) => digest !== 'differs');
-  const ends = [...segments.map(({ last }) => last), ...whole.map(({ termIndex }) => termIndex)];
+  const intact = snapshots.filter(({ digest }) => digest !== 'differs');
+  const ends = [...segments.map(({ last }) => last), ...intact.map(({ termIndex }) => termIndex)];
   const last = ends
     .filter((end) => end !== undefined)
     .sort(compareTermIndex)
@@ -139,7 +139,7 @@ function reportLines(report: StorageReport): string[] {
     `last entry ${lastEntryText(report)}`,
     ...problems.map((text) => `PROBLEM    ${text}`),
     ...repairs.map((text) => `at start   ${text}`),
-    canStart ? 'A server starts with this.' : 'A server does NOT start with this.',
+    canStart ? 'A server can start from this.' : 'A server CANNOT start from this.',
   ];
 }
 
@@ -148,16 +148,16 @@ async function runCheck(directory: string, options: CheckOptions, io: ConsoleIo)
   if (options.json === true) io.out.write(`${JSON.stringify(reportFields(report))}\n`);
   else for (const line of reportLines(report)) io.out.write(escaped`${line}\n`);
   const { canStart, problems } = report;
-  if (!canStart) throw new CliError('a server does not start with this directory');
+  if (!canStart) throw new CliError('a server cannot start from this directory');
   if (problems.length > 0) throw new CliError(`problems found: ${problems.length}`);
 }
 
-const RISK = `This is for a group that has lost the majority of its members for ever.
+const RISK = `This is for a group that has permanently lost a majority of its members.
 
-- What the lost members had acknowledged, and the members that are left have not, is gone.
-- Run it on one member only, with that one alone in --peers, while all servers are stopped. Of
-  several that are left, take the one with the latest "last entry" (\`kontiki storage check\`): the
-  highest t, and of equal ones the highest i. What only another one has is gone.
+- Writes that only the lost members had stored are lost, even if they were acknowledged.
+- Run it on one member only, with only that member in --peers, while all servers are stopped. If
+  several survive, choose the one with the latest "last entry" (\`kontiki storage check\`): the
+  highest t, then the highest i. Entries that only other members have are lost.
 - Never start any other member again with its old directory: it could win an election against
   this one.
 - Add the others when the group works again, each with an empty directory and --join.
@@ -173,8 +173,8 @@ async function runRecover(
     const report = await inspectStorage(root, INSPECTION);
     io.out.write(`${RISK}\nlast entry    ${lastEntryText(report)}\n`);
     io.out.write(escaped`members now   ${membersText(report)}\n`);
-    io.out.write(escaped`members then  ${options.peers.map(({ id }) => id).join(', ')}\n`);
-    throw new CliError('nothing was changed; --yes does it');
+    io.out.write(escaped`new members    ${options.peers.map(({ id }) => id).join(', ')}\n`);
+    throw new CliError('nothing was changed; pass --yes to proceed');
   }
   const recovered = await recoverGroup(root, options.peers, {
     ...INSPECTION,
@@ -193,13 +193,13 @@ async function runBackup(directory: string, target: string, io: ConsoleIo): Prom
   io.out.write(`copied and checked ${bytes} bytes\n`);
 }
 
-const RESTORE_RISK = `This brings a member back as it was when the backup was made.
+const RESTORE_RISK = `This resets a member to its state at the time of the backup.
 
-- It has forgotten its votes since then, and what it has acknowledged: if other members of the group
-  still run, or are started with what they have, the group can lose writes.
+- It forgets all later votes and acknowledged entries: if other members of the group
+  still run, or are restarted with their current data, the group can lose writes.
 - It is safe when all servers of the group are stopped, and every member gets the same backup.
-- To replace one member of a group that works, add a new one: kontiki sh peer add.
-- To start a group beside the old one, give it members with new names: --peers.
+- To replace one member of a working group, add a new one: kontiki sh peer add.
+- To start a separate group next to the old one, give it new member ids: --peers.
 `;
 
 async function runRestore(backup: string, options: RestoreOptions, io: ConsoleIo): Promise<void> {
@@ -209,7 +209,7 @@ async function runRestore(backup: string, options: RestoreOptions, io: ConsoleIo
   const target = resolve(options.storage, groupId.uuid);
   const refuse = () => {
     io.out.write(RESTORE_RISK);
-    throw new CliError('nothing was restored; --yes does it');
+    throw new CliError('nothing was restored; pass --yes to proceed');
   };
   if (peers === undefined && yes !== true) refuse();
   const settings = { ...INSPECTION, logger: NULL_LOGGER, nowText: nowText() };
@@ -226,12 +226,12 @@ async function runRestore(backup: string, options: RestoreOptions, io: ConsoleIo
   io.out.write(escaped`restored ${bytes} bytes as ${target}\n`);
 }
 
-/** Directories of groups have their id as name, and so have backups under the same name. */
+/** A group directory is named by its group id, and a backup may have kept that name. */
 function groupIdOf(path: string): RaftGroupId {
   const name = path.slice(path.lastIndexOf('/') + 1);
   try {
     return RaftGroupId.parse(name);
   } catch (cause) {
-    throw new CliError(`${name} does not name the group: give --raftGroup`, undefined, { cause });
+    throw new CliError(`${name} is not a group id: pass --raftGroup`, undefined, { cause });
   }
 }

@@ -11,7 +11,7 @@ interface TopOptions extends InspectOptions {
   readonly rounds: number;
 }
 
-/** `kontiki top`: what a group does now, and where its writes spend their time. */
+/** `kontiki top`: live request rates of a group, and the latency of each write stage. */
 export function addTopCommand(program: Command, io: ConsoleIo): void {
   const command = program.command('top');
   addRefreshOptions(command);

@@ -61,7 +61,7 @@ export function createArchive(entries: readonly ArchiveEntry[]): Buffer {
   return Buffer.concat(parts);
 }
 
-/** The files below a folder, dependencies left out, in order of their names. */
+/** The files below a folder that `isWanted` accepts, sorted by name. */
 export async function readTree(
   root: string,
   isWanted: (name: string) => boolean,

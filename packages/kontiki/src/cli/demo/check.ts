@@ -13,7 +13,7 @@ import type { Cluster } from './cluster.js';
 
 const POLL_MS = 50;
 
-/** Applied index of one group on each server; -1 where it does not answer. */
+/** The applied index of one group on each server; -1 if a server reports none. */
 async function appliedIndices(client: RaftClient, cluster: Cluster): Promise<number[]> {
   return Promise.all(
     cluster.servers.map(async ({ id }) => {
@@ -23,21 +23,21 @@ async function appliedIndices(client: RaftClient, cluster: Cluster): Promise<num
   );
 }
 
-/** Waits until every server has applied the same, and at least `minIndex`; that index. */
+/** Waits until all servers have the same applied index, and returns it. */
 export async function untilAgreed(client: RaftClient, cluster: Cluster): Promise<number> {
   let last = '';
   for (;;) {
     const indices = await appliedIndices(client, cluster);
     const text = indices.join(',');
     const [first = -1] = indices;
-    // Twice the same: nothing is on its way any more.
+    // Two identical polls in a row mean that nothing is in flight.
     if (first >= 0 && indices.every((index) => index === first) && text === last) return first;
     last = text;
     await sleep(POLL_MS);
   }
 }
 
-/** Reads the counter from every server, and demands `expected`. */
+/** Checks that the counter is `expected` on every server. */
 export async function checkCounters(
   client: RaftClient,
   cluster: Cluster,
@@ -59,9 +59,7 @@ async function hashOf(path: string): Promise<string> {
   return hash.digest('hex');
 }
 
-/**
- * Hashes the data files on the disk of every server, and demands the SHA-256 of what was written.
- */
+/** Checks that the data files on every server's disk have the SHA-256 of the written data. */
 export async function checkFiles(
   groupId: RaftGroupId,
   cluster: Cluster,

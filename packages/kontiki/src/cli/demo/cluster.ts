@@ -13,7 +13,7 @@ const SERVER_NAMES = ['n0', 'n1', 'n2'];
 const HOST = '127.0.0.1';
 const COMMAND = fileURLToPath(new URL('../run.js', import.meta.url));
 const READY_TIMEOUT_MS = 60_000;
-/** Elections should not be called because a busy machine is late. */
+/** Longer election timeouts, so that a busy machine does not trigger elections. */
 const SETTINGS = ['raft.server.rpc.timeout.min=500ms', 'raft.server.rpc.timeout.max=1000ms'];
 
 /** Three servers on this machine. */
@@ -22,16 +22,14 @@ export interface Cluster {
   /** `n0:127.0.0.1:1234,...` */
   readonly peersText: string;
   readonly servers: readonly RestartableServer[];
-  /** For a client. */
+  /** The TLS options of a client. */
   readonly tls: TlsOptions;
-  /** Options that a client command needs to use it. */
+  /** The same options as command-line arguments. */
   readonly tlsArguments: readonly string[];
   storageOf(id: string): string;
 }
 
-/**
- * Writes a certificate authority, and a certificate for each name that it signed, into a folder.
- */
+/** Writes a CA certificate into a folder, and a certificate signed by it for each name. */
 function writeCertificates(directory: string, names: readonly string[]): void {
   const authority = createCertificateAuthority('kontiki demo');
   writeFileSync(join(directory, 'ca.pem'), authority.certificatePem);

@@ -3,9 +3,8 @@ import { decodeCounterValue, INCREMENT } from '../../examples/counter/index.js';
 import { CliError } from '../cli-error.js';
 
 /**
- * Increments a counter in order, with some requests in flight, until it is stopped. It is the only
- * writer, so the n-th increment must be answered with n: anything else means that a write was lost
- * or applied twice.
+ * Increments a counter with ordered, pipelined requests until stopped. As the only writer, it must
+ * get n in reply to the n-th increment; anything else means a lost or duplicated write.
  */
 export class CounterLoad {
   readonly #client: RaftClient;
@@ -14,7 +13,7 @@ export class CounterLoad {
   #acknowledged = 0;
   #isStopping = false;
   #running: Promise<void> | undefined;
-  /** Told of every answer, and who gave it. */
+  /** Called for every reply, with the id of the server that sent it. */
   onAcknowledged: (serverId: string) => void = () => undefined;
 
   constructor(client: RaftClient, inFlight: number) {
@@ -27,32 +26,29 @@ export class CounterLoad {
   }
 
   start(): void {
-    const lanes = Array.from({ length: this.#inFlight }, () => this.#lane());
-    this.#running = Promise.all(lanes).then(() => undefined);
+    const workers = Array.from({ length: this.#inFlight }, () => this.#worker());
+    this.#running = Promise.all(workers).then(() => undefined);
     this.#running.catch(() => undefined);
   }
 
-  /**
-   * Sends no more; resolves when everything is answered. Rejects with the first thing that went
-   * wrong.
-   */
+  /** Stops sending and waits for the pending replies. Rejects with the first failure. */
   async stop(): Promise<void> {
     this.#isStopping = true;
     await this.#running;
   }
 
-  /** Rejects with the first thing that goes wrong; else it never settles before `stop`. */
+  /** Rejects with the first failure; otherwise stays pending until `stop`. */
   get failed(): Promise<void> {
     return this.#running ?? Promise.resolve();
   }
 
-  async #lane(): Promise<void> {
+  async #worker(): Promise<void> {
     while (!this.#isStopping) {
       const expected = ++this.#sent;
       const reply = await this.#client.async().send(INCREMENT);
       const value = decodeCounterValue(reply.message);
       if (value !== expected) {
-        throw new CliError(`increment ${expected} was answered with ${value}`);
+        throw new CliError(`increment ${expected} returned ${value}`);
       }
       this.#acknowledged++;
       this.onAcknowledged(reply.serverId);

@@ -17,17 +17,17 @@ import { Display } from './display.js';
 import { Story } from './story.js';
 
 export interface DemoOptions {
-  /** The servers go on. */
+  /** Leaves the servers running. */
   readonly keep: boolean;
 }
 
 const STOPPED_BY = 'stopped by';
 const STOP_TIMEOUT_MS = 30_000;
 
-/** The demonstration takes a tenth of this on a quiet machine. */
+/** About ten times as long as the demo takes on an idle machine. */
 const DEADLINE_MS = 270_000;
 
-/** `kontiki demo`. Rejects with a CliError when anything is not as it should be. */
+/** `kontiki demo`. Rejects with a CliError if any check fails. */
 export async function runDemo(options: DemoOptions, io: ConsoleIo): Promise<void> {
   const directory = await mkdtemp(join(tmpdir(), 'kontiki-demo-'));
   const interrupted = createDeferred<never>();
@@ -42,7 +42,7 @@ export async function runDemo(options: DemoOptions, io: ConsoleIo): Promise<void
     if (!options.keep) await stopServers(cluster);
     isDone = true;
   } catch (error) {
-    // The user has seen enough.
+    // An interrupt by the user is not a failure worth keeping logs for.
     wasInterrupted = messageOf(error).startsWith(STOPPED_BY);
     if (!wasInterrupted) io.err.write(`The servers' logs are in ${directory}\n`);
     throw error;
@@ -87,9 +87,9 @@ async function withStory(
   const display = new Display(io, () => story.status());
   display.start();
   try {
-    const told = story.tell(display);
-    told.catch(() => undefined);
-    await Promise.race([told, interrupted.promise]);
+    const finished = story.run(display);
+    finished.catch(() => undefined);
+    await Promise.race([finished, interrupted.promise]);
   } finally {
     story.abandon();
     display.stop();
@@ -105,7 +105,7 @@ function printCommands(cluster: Cluster, directory: string, io: ConsoleIo): void
   const common = `--peers ${cluster.peersText} ${cluster.tlsArguments.join(' ')}`;
   const pids = cluster.servers.map((server) => server.process.pid).join(' ');
   io.out.write(
-    `\nThe servers go on. Talk to them:\n` +
+    `\nThe servers are still running. Try:\n` +
       `  npx kontiki counter increment --count 10 ${common}\n` +
       `  npx kontiki counter get ${common}\n` +
       `  npx kontiki filestore loadgen --numFiles 4 --size 1000000 --verify ${common}\n` +

@@ -5,7 +5,7 @@ const REFRESH_MS = 100;
 const PLAIN_REFRESH_MS = 1_000;
 const DEFAULT_COLUMNS = 80;
 
-/** Shows what happens: on a terminal a line that changes below the steps, else plain lines. */
+/** Shows progress: a live status line below the steps on a terminal, plain lines otherwise. */
 export class Display {
   readonly #out: OutputStream;
   readonly #status: () => string;
@@ -14,7 +14,7 @@ export class Display {
   #timer: NodeJS.Timeout | undefined;
   #lastPlain = '';
 
-  /** `status` gives the line that changes; empty when there is nothing to tell. */
+  /** `status` returns the live status line, or an empty string for none. */
   constructor(io: ConsoleIo, status: () => string) {
     this.#out = io.out;
     this.#status = status;
@@ -32,14 +32,14 @@ export class Display {
     this.#clear();
   }
 
-  /** A line that stays. */
+  /** Prints a permanent line with the elapsed time. */
   step(text: string): void {
     this.#clear();
     const seconds = ((performance.now() - this.#startedMs) / 1000).toFixed(1).padStart(5);
     this.#out.write(`${seconds} s  ${text}\n`);
   }
 
-  /** Text as it is. */
+  /** Prints text without a time. */
   print(text: string): void {
     this.#clear();
     this.#out.write(`${text}\n`);

@@ -1,4 +1,4 @@
-/** Measures the time from a kill to the first answer of another server. */
+/** Measures the time from a kill to the first reply from another server. */
 export class Recovery {
   #victim: string | undefined;
   #killedAtMs = 0;
@@ -9,13 +9,13 @@ export class Recovery {
     this.#killedAtMs = performance.now();
   }
 
-  /** A write was acknowledged. Answers that the victim sent before it died do not count. */
+  /** Records an acknowledged write. Replies that the killed server had sent do not count. */
   acknowledged(serverId: string): void {
     if (this.#victim === undefined || this.#elapsedMs !== undefined) return;
     if (serverId !== this.#victim) this.#elapsedMs = performance.now() - this.#killedAtMs;
   }
 
-  /** Undefined before the first answer. */
+  /** Undefined until the first such reply. */
   get elapsedMs(): number | undefined {
     return this.#elapsedMs;
   }

@@ -21,12 +21,12 @@ import { Recovery } from './recovery.js';
 
 const PACKAGE_ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 const LARGE_FILE_BYTES = 64 * 1024 * 1024;
-const PIECE_BYTES = 1024 * 1024;
+const CHUNK_BYTES = 1024 * 1024;
 const FILE_REQUESTS = 8;
 const COUNTER_REQUESTS = 16;
-/** When the leader is killed, as a part of all bytes. */
+/** The fraction of the upload after which the leader is killed. */
 const KILL_AT = 0.4;
-/** How long the cluster goes on with two servers at least. */
+/** The minimum time for which the cluster runs with two servers. */
 const DOWN_TIME_MS = 1_500;
 const BAR_COLUMNS = 8;
 
@@ -34,7 +34,7 @@ function megabytes(bytes: number): string {
   return (bytes / 1e6).toFixed(0);
 }
 
-/** What the demonstration does, from the first server to the summary. */
+/** The steps of the demo, from starting the servers to the summary. */
 export class Story {
   readonly #cluster: Cluster;
   readonly #counterClient: RaftClient;
@@ -58,7 +58,7 @@ export class Story {
     this.#counter.onAcknowledged = (serverId) => this.#counterRecovery.acknowledged(serverId);
   }
 
-  /** One line on how far it is; empty while nothing is written. */
+  /** The progress line; empty while nothing is being written. */
   status(): string {
     if (!this.#isWriting) return '';
     const servers = this.#cluster.servers
@@ -71,12 +71,12 @@ export class Story {
     );
   }
 
-  /** Starts no process any more. */
+  /** Prevents any further process from being started. */
   abandon(): void {
     this.#isAbandoned = true;
   }
 
-  async tell(display: Display): Promise<void> {
+  async run(display: Display): Promise<void> {
     const { servers } = this.#cluster;
     await Promise.all(servers.map((server) => server.start()));
     display.step('three servers are ready, with mutual TLS, each in two groups');
@@ -114,7 +114,7 @@ export class Story {
     const written: WrittenFile[] = [];
     for (const source of sources) {
       const file = await uploadFile(client, source, {
-        bufferBytes: PIECE_BYTES,
+        bufferBytes: CHUNK_BYTES,
         inFlight: FILE_REQUESTS,
         onWritten: (bytes, serverId) => {
           this.#writtenBytes += bytes;
@@ -128,10 +128,7 @@ export class Story {
     return written;
   }
 
-  /**
-   * Kills the leader of the file store in the middle of the upload, and waits until both groups go
-   * on.
-   */
+  /** Kills the leader of the file store in the middle of the upload, and returns it. */
   async #killLeader(upload: Promise<unknown>, display: Display): Promise<RestartableServer> {
     const failed = this.#counter.failed.then(() => undefined);
     await Promise.race([this.#halfway.promise, upload, failed]);
@@ -162,7 +159,7 @@ export class Story {
 
   async #restart(victim: RestartableServer, display: Display): Promise<void> {
     await new Promise((resolve) => setTimeout(resolve, DOWN_TIME_MS));
-    if (this.#isAbandoned) throw new CliError('the demonstration was given up');
+    if (this.#isAbandoned) throw new CliError('the demo was aborted');
     await victim.start();
     display.step(`started ${victim.id} again`);
   }

@@ -2,10 +2,10 @@ import { type Command, Option } from 'commander';
 import type { RaftGroupId } from '../../protocol/ids.js';
 import { addCommonOptions, type CommonOptions, parseGroupId, secondsFrom } from '../options.js';
 
-/** Options of the commands that look at a group. */
+/** Options of the commands that inspect a group. */
 export interface InspectOptions extends CommonOptions {
   readonly raftGroup?: RaftGroupId;
-  /** Seconds for the answer of one member. */
+  /** Seconds to wait for one member's reply. */
   readonly timeout: number;
   readonly json?: boolean;
 }
@@ -19,10 +19,10 @@ export function addInspectOptions(command: Command): Command {
       ).argParser(parseGroupId),
     )
     .addOption(
-      new Option('--timeout <seconds>', 'how long a member may take to answer')
+      new Option('--timeout <seconds>', 'how long a member may take to reply')
         .argParser(secondsFrom(1))
         .default(5),
     )
-    .option('--json', 'print JSON, in the form of docs/schemas');
+    .option('--json', 'print JSON (schema in docs/schemas)');
   return addCommonOptions(command, 'client');
 }

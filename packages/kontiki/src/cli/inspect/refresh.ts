@@ -7,11 +7,11 @@ const CLEAR = '\x1b[H\x1b[2J';
 export interface RefreshOptions {
   readonly intervalMs: number;
   readonly rounds: number;
-  /** The first text tells of an interval, too. */
+  /** Waits one interval before the first output, for output that covers an interval. */
   readonly beginsWithPause?: boolean;
 }
 
-/** Shows a text again and again, in place on a terminal, until Ctrl-C, or `rounds` times. */
+/** Prints a text repeatedly, in place on a terminal, until Ctrl-C or `rounds` times. */
 export async function refresh(
   io: ConsoleIo,
   { intervalMs, rounds, beginsWithPause = false }: RefreshOptions,

@@ -4,13 +4,13 @@ import { constants } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runningProcesses } from './process-table.js';
 
-const LOOK_MS = 100;
-/** What does not end when it is asked to is killed, again and again as it starts others. */
+const POLL_MS = 100;
+/** SIGKILL is repeated at this interval, since the job may keep starting processes. */
 const KILL_MS = 1_000;
-/** Some programs send a signal twice at once; one that comes again later than this is meant. */
-const INSIST_MS = 1_000;
+/** Some programs send a signal twice at once; only a repeat after this long is deliberate. */
+const REPEAT_MS = 1_000;
 
-/** Whether this process belongs to a terminal, whose keys send signals and stop programs. */
+/** Whether this process has a controlling terminal, which sends signals and does job control. */
 function hasTerminal(): boolean {
   try {
     closeSync(openSync('/dev/tty', 'r+'));
@@ -21,19 +21,19 @@ function hasTerminal(): boolean {
 }
 
 /**
- * A command with all that it starts. It gets a process group of its own, which is asked to end as a
- * whole. On a terminal it stays in the group of this process, or Ctrl-C and Ctrl-Z would not reach
- * it: its processes are found by their parents there.
+ * A command and all its descendants. It runs in its own process group, which is signalled as a
+ * whole. On a terminal it stays in this process's group so that Ctrl-C and Ctrl-Z reach it, and its
+ * processes are found through their parent ids.
  */
 export class Job {
-  /** As a shell tells it. Rejects when the program can't be run. */
+  /** The exit status, as a shell reports it. Rejects if the program cannot be started. */
   readonly status: Promise<number>;
   readonly #child: ChildProcess;
   readonly #isOnTerminal: boolean;
   readonly #processes: typeof runningProcesses;
   /**
-   * When those started that ran when it was looked: they belong to it also when their parents have
-   * ended.
+   * The start times of the processes seen in the last poll, by id. They stay part of the job after
+   * their parents exit.
    */
   #seen: ReadonlyMap<number, string> = new Map();
   #killing: NodeJS.Timeout | undefined;
@@ -49,7 +49,7 @@ export class Job {
     this.#isOnTerminal = isOnTerminal;
     this.#child = spawn(program, args, { stdio: 'inherit', env, detached: !isOnTerminal });
     this.status = new Promise((resolve, reject) => {
-      // Later ones tell of signals that a program of another user does not take.
+      // Errors after the spawn are failed signals, for example to another user's process.
       this.#child.on('error', (error) => {
         if (this.#child.pid === undefined) reject(error);
       });
@@ -59,22 +59,22 @@ export class Job {
     });
   }
 
-  /** Resolves when nothing of it runs any more. */
+  /** Resolves when all processes of the job have exited. */
   async ended(): Promise<void> {
-    while (this.#running().size > 0) await sleep(LOOK_MS);
+    while (this.#running().size > 0) await sleep(POLL_MS);
     clearTimeout(this.#killing);
   }
 
-  /** Hands on a signal that this process got; kills when the sender insists. */
+  /** Forwards a signal that this process received; a deliberate repeat kills the job. */
   passOn(signal: NodeJS.Signals): void {
-    // The terminal has sent it to all.
+    // The terminal has already sent it to the whole process group.
     if (this.#isOnTerminal && (signal === 'SIGINT' || signal === 'SIGQUIT')) return;
     this.#firstSignalMs ??= performance.now();
-    if (performance.now() - this.#firstSignalMs > INSIST_MS) this.#kill();
+    if (performance.now() - this.#firstSignalMs > REPEAT_MS) this.#kill();
     else this.#signal(signal);
   }
 
-  /** Asks it to end, and kills what has not done so in time. */
+  /** Sends SIGTERM, and SIGKILL after `withinMs`. */
   end(withinMs: number): void {
     this.#signal('SIGTERM');
     this.#killing ??= setTimeout(() => this.#kill(), withinMs);
@@ -89,12 +89,12 @@ export class Job {
   #signal(signal: NodeJS.Signals): void {
     const { pid } = this.#child;
     if (pid === undefined) return;
-    // Who has left the group is asked to end by whoever started it.
+    // A process that left the group is left to its parent to stop.
     if (!this.#isOnTerminal && signal !== 'SIGKILL') {
       send(-pid, signal);
       return;
     }
-    // Found before any of them ends: then the others have another parent.
+    // List the processes before signalling: orphans get a new parent.
     const running = this.#running();
     this.#child.kill(signal);
     for (const id of running) if (id !== pid) send(id, signal);
@@ -103,7 +103,7 @@ export class Job {
   #running(): ReadonlySet<number> {
     const processes = this.#processes();
     const known = new Set(this.#seen.keys());
-    // Others may have got their ids since.
+    // Process ids may have been reused since the last poll.
     for (const { id, startedAt } of processes) {
       if (this.#seen.get(id) !== startedAt) known.delete(id);
     }
@@ -128,6 +128,6 @@ function send(id: number, signal: NodeJS.Signals): void {
   try {
     process.kill(id, signal);
   } catch {
-    // It has ended, or belongs to another user.
+    // The process has exited, or belongs to another user.
   }
 }

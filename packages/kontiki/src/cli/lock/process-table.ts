@@ -5,37 +5,34 @@ export interface ProcessEntry {
   readonly id: number;
   readonly parentId: number;
   readonly groupId: number;
-  /** An id may be used again; both together are not. */
+  /** Process ids are reused, but the id and start time together are unique. */
   readonly startedAt: string;
 }
 
-/** What `ps` prints on systems that have no `/proc`, one process a line. */
+/** The arguments of `ps` on systems without `/proc`; it prints one process per line. */
 const PS = ['-A', '-o', 'pid=,stat=,ppid=,pgid=,lstart='];
-/** Where `/proc/ID/stat` has the time of the start, counted from the state. */
+/** The position of the start time in `/proc/ID/stat`, counted from the state field. */
 const START_FIELD = 19;
 
-/**
- * From id, state, parent, group and start. One that has ended and waits for its parent runs no
- * more.
- */
+/** Parses id, state, parent, group and start time. Zombies do not count as running. */
 function entryOf([id, state = 'Z', parentId, groupId, ...start]: readonly string[]) {
   if (/^[ZX]/.test(state)) return [];
   const ids = { id: Number(id), parentId: Number(parentId), groupId: Number(groupId) };
   return [{ ...ids, startedAt: start.join(' ') }];
 }
 
-/** The name of the program comes second, and may hold anything. */
+/** The second field is the program name, which may contain any character. */
 function entryOfStat(id: string): ProcessEntry[] {
   try {
     const stat = readFileSync(`/proc/${id}/stat`, 'latin1');
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
     return entryOf([id, ...fields.slice(0, 3), fields[START_FIELD] ?? '']);
   } catch {
-    return []; // it has ended meanwhile
+    return []; // the process has exited meanwhile
   }
 }
 
-/** All processes that run; none where the system does not tell. */
+/** All running processes; empty if the system does not list them. */
 export function runningProcesses(): ProcessEntry[] {
   if (process.platform === 'linux') {
     return readdirSync('/proc')

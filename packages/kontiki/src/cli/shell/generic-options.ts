@@ -2,15 +2,15 @@ import type { TlsOptions } from '../../rpc/transport.js';
 import { badArgument } from '../cli-error.js';
 import { TLS_FILE_OPTIONS, tlsOf, variableOf } from '../tls-files.js';
 
-/** Options that may stand anywhere among the words of the shell (spec: shell 1). */
+/** Options that may appear anywhere among the shell's arguments (spec: shell 1). */
 export interface GenericOptions {
   readonly define: readonly (readonly [string, string])[];
-  /** Configuration files; ours, as are those for TLS. */
+  /** Configuration files. This option and the TLS options are Kontiki extensions. */
   readonly conf?: readonly string[];
   readonly tls?: TlsOptions;
 }
 
-/** Of a Java process; accepted so that scripts run unchanged. */
+/** JVM options, accepted so that scripts run unchanged. */
 const IGNORED = /^-(?:X|agentlib|javaagent)/;
 const FILE_FLAGS = ['--conf', ...TLS_FILE_OPTIONS.map(([, flag]) => flag)];
 const FILES = new RegExp(`^(${FILE_FLAGS.join('|')})(?:=(.*))?$`);
@@ -19,12 +19,12 @@ function isGeneric(word: string): boolean {
   return word.startsWith('-D') || IGNORED.test(word) || FILES.test(word);
 }
 
-/** Whether these are words for Ratis' shell: `sh`, which options of a Java process may precede. */
+/** Whether the arguments invoke the Ratis shell: `sh`, possibly after generic options. */
 export function isShell(words: readonly string[]): boolean {
   return words.find((word) => !isGeneric(word)) === 'sh';
 }
 
-/** Takes the generic options out of the words. Throws CliError on files that cannot be read. */
+/** Extracts the generic options from the arguments. Throws CliError for unreadable files. */
 export function takeGenericOptions(words: readonly string[]): {
   readonly rest: readonly string[];
   readonly generic: GenericOptions;
@@ -43,13 +43,13 @@ export function takeGenericOptions(words: readonly string[]): {
       else files.set(file[1] ?? '', value);
     } else if (word.startsWith('-D')) {
       const at = word.indexOf('=');
-      // As a Java process reads it: without a value it is set to nothing.
+      // As in the JVM, a property without a value is set to the empty string.
       define.push(at < 0 ? [word.slice(2), ''] : [word.slice(2, at), word.slice(at + 1)]);
     } else if (!IGNORED.test(word)) {
       rest.push(word);
     }
   }
-  // As for the other commands, the environment counts where no option is given.
+  // As for the other commands, the environment supplies options that are not given.
   const fileOf = (flag: string) => files.get(flag) ?? (process.env[variableOf(flag)] || undefined);
   const tls = tlsOf(Object.fromEntries(TLS_FILE_OPTIONS.map(([key, flag]) => [key, fileOf(flag)])));
   return {

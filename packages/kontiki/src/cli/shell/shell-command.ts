@@ -14,14 +14,16 @@ interface CommandText {
   readonly options: readonly ShellOption[];
 }
 
-/** A command that asks the servers; what every one needs has been found out (spec: shell 2.4). */
+/**
+ * A command that contacts the servers, after the session has resolved the group (spec: shell 2.4).
+ */
 export interface RemoteCommand extends CommandText {
-  /** It needs what the leader knows of the group: others may be behind, or no members any more. */
+  /** Needs the leader's group info: other servers may be stale, or no longer members. */
   readonly isForLeader?: boolean;
   run(session: ShellSession, args: ShellArguments): Promise<ShellResult>;
 }
 
-/** A command that asks no server. */
+/** A command that contacts no server. */
 export interface LocalCommand extends CommandText {
   readonly isLocal: true;
   run(io: ConsoleIo, args: ShellArguments): Promise<ShellResult>;
@@ -35,7 +37,7 @@ export interface ParentCommand {
   readonly commands: readonly ShellCommand[];
 }
 
-/** What a run of the shell has beside the words of its command. */
+/** The context of a shell run, apart from the command's own arguments. */
 export interface ShellContext {
   readonly io: ConsoleIo;
   readonly generic: GenericOptions;

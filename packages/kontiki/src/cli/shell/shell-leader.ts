@@ -7,8 +7,8 @@ export function leaderOf(role: RoleInfo): RaftPeer | undefined {
 }
 
 /**
- * What the leader says of a group, found through what one server said of it. That server's own
- * answer when no other leads: it may have been replaced, and know the members of then only.
+ * The leader's group info, found by following one server's reply. That server may have been removed
+ * and know only an old configuration, so its reply is used only if no leader is found.
  */
 export async function infoOfLeader(
   first: GroupInfoReply,

@@ -5,13 +5,13 @@ export interface ShellOption {
   readonly name: string;
   readonly description: string;
   readonly required?: boolean;
-  /** Java has it as a long name: it may be shortened as far as it is clear. */
+  /** A long option in Ratis, so any unambiguous prefix is accepted. */
   readonly long?: boolean;
   /** Exactly one of the options with this mark must be given. */
   readonly choice?: string;
 }
 
-/** What was given: the values of each option, in their order. */
+/** The parsed values of each option, in the given order. */
 export class ShellArguments {
   readonly #values: ReadonlyMap<string, readonly string[]>;
 
@@ -28,13 +28,13 @@ export class ShellArguments {
     return this.#values.get(name) ?? [];
   }
 
-  /** Of a required option. */
+  /** The value of a required option. */
   require(name: string): string {
     return this.get(name) ?? '';
   }
 }
 
-/** The option that a word names, with its value when that follows behind `=`. */
+/** The option that an argument names, with its value if it follows `=`. */
 interface Named {
   readonly option: ShellOption;
   readonly value: string | undefined;
@@ -57,7 +57,7 @@ function isOptionLike(word: string): boolean {
   return /^--?[^-\d]/.test(word);
 }
 
-/** What is missing, in the order of the definitions; a choice is one thing. */
+/** The missing options in definition order; a choice counts as one. */
 function missingOf(
   options: readonly ShellOption[],
   values: ReadonlyMap<string, readonly string[]>,

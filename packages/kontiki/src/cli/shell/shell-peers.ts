@@ -2,7 +2,7 @@ import { createPeer, type RaftPeer } from '../../protocol/peer.js';
 import { parseTarget } from '../../rpc/grpc/target.js';
 import { CliError } from '../cli-error.js';
 
-/** Parts between commas; empty ones at the end do not count. */
+/** Splits at commas and drops trailing empty parts. */
 export function listOf(text: string): string[] {
   const parts = text.split(',');
   while (parts.length > 0 && parts.at(-1) === '') parts.pop();

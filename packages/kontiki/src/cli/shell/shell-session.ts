@@ -18,31 +18,29 @@ import { infoOfLeader } from './shell-leader.js';
 import type { ShellArguments } from './shell-options.js';
 import { peersOfAddresses } from './shell-peers.js';
 
-/** Set before `-D` values are, which may override it (spec: shell 1.1). */
+/** Defaults that `-D` may override (spec: shell 1.1). */
 const DEFAULTS = { 'raft.client.rpc.request.timeout': '15s' };
 const BASE_SLEEP_MS = 1_000;
 const MAX_SLEEP_MS = 100_000;
 const ATTEMPTS = 10;
-/** How long new members may take to start, and between two questions whether they have. */
+/** How long to wait for new members to start, and the polling interval. */
 const START_TIMEOUT_MS = 10_000;
 const START_CHECK_MS = 100;
-/** How Java and Kontiki servers say that the members are others than the request expects. */
+/** How Ratis and Kontiki servers report that the configuration is not the expected one. */
 const CHANGED = /is different than the request|not those that the request expects/;
 
-/** What went wrong, with the name that Java has for it. */
+/** An error as text, with its Java class name. */
 export function javaTextOf(thrown: unknown): string {
   return thrown instanceof RaftException
     ? `${thrown.javaClass}: ${thrown.message}`
     : lineOf(thrown);
 }
 
-/**
- * The group that a command is about, what one server says of it, and a client (spec: shell 2.4).
- */
+/** The group that a command targets, one server's info on it, and a client (spec: shell 2.4). */
 export class ShellSession implements AsyncDisposable {
   readonly client: RaftClient;
   readonly group: RaftGroup;
-  /** Of the first server that answered, or of the leader for commands that are for it. */
+  /** From the first server that replied, or from the leader if the command needs that. */
   readonly info: GroupInfoReply;
   readonly #context: ShellContext;
   readonly #properties: RaftProperties;
@@ -60,7 +58,7 @@ export class ShellSession implements AsyncDisposable {
     this.info = info;
   }
 
-  /** Throws CliError when no server can be asked, or the group is not clear. */
+  /** Throws CliError if no server replies or the group is ambiguous. */
   static async open(
     context: ShellContext,
     args: ShellArguments,
@@ -98,7 +96,7 @@ export class ShellSession implements AsyncDisposable {
     this.#context.io.out.write(`${text}\n`);
   }
 
-  /** Members that vote; all of them when the server does not say. */
+  /** The voters; all peers if the server does not report its configuration. */
   get voters(): readonly RaftPeer[] {
     return this.info.conf?.cur.voters ?? this.group.peers;
   }
@@ -108,8 +106,8 @@ export class ShellSession implements AsyncDisposable {
   }
 
   /**
-   * Gives the group other members, or other priorities. Throws CliError when they are not those any
-   * more that were read. Servers that do not tell their configuration know no such condition.
+   * Changes the members or their priorities. Throws CliError if the configuration has changed since
+   * it was read. The change is unconditional on servers that do not report their configuration.
    */
   async setMembers(servers: readonly RaftPeer[], listeners = this.listeners): Promise<void> {
     const { conf } = this.info;
@@ -133,14 +131,14 @@ export class ShellSession implements AsyncDisposable {
   }
 
   /**
-   * Waits until servers that were just started answer: a leader gives new members less time than a
-   * process may need to begin. One that stays silent is left to the leader after 10 s.
+   * Waits until newly started servers reply, because a leader allows new members less time than a
+   * process may need to start. After 10 s without a reply, the change is attempted anyway.
    */
   async waitForStart(servers: readonly RaftPeer[]): Promise<void> {
     const group = createGroup(this.group.groupId, servers);
     await using client = openClient(this.#context, this.#properties, group);
     const signal = AbortSignal.timeout(START_TIMEOUT_MS);
-    const answers = async (server: RaftPeer): Promise<boolean> => {
+    const replies = async (server: RaftPeer): Promise<boolean> => {
       try {
         await client.groupManagement(server.id).list({ signal });
         return true;
@@ -149,10 +147,10 @@ export class ShellSession implements AsyncDisposable {
       }
     };
     const started = async (server: RaftPeer) => {
-      if (await answers(server)) return;
+      if (await replies(server)) return;
       this.#context.io.err.write(escaped`Waiting for ${peerText(server)} to answer\n`);
       do await sleep(START_CHECK_MS);
-      while (!signal.aborted && !(await answers(server)));
+      while (!signal.aborted && !(await replies(server)));
     };
     await Promise.all(servers.map(started));
   }
@@ -188,8 +186,8 @@ function openClient(
   });
 }
 
-/** The first answer that one of the servers gives; what the others say goes to `err`. */
-async function firstAnswer<T>(
+/** The first successful reply from any of the servers. Failures are written to `err`. */
+async function firstReply<T>(
   context: ShellContext,
   peers: readonly RaftPeer[],
   ask: (peer: RaftPeer) => Promise<T>,
@@ -208,7 +206,7 @@ function listText(items: readonly unknown[]): string {
   return `[${items.join(', ')}]`;
 }
 
-/** Says it at once, and again as the reason why the command failed: so does Ratis' shell. */
+/** Prints the text now, and again as the command's error, as Ratis' shell does. */
 function failure(context: ShellContext, text: string): CliError {
   context.io.out.write(escaped`${text}\n`);
   return new CliError(text);
@@ -219,7 +217,7 @@ async function findGroup(
   client: RaftClient,
   peers: readonly RaftPeer[],
 ): Promise<RaftGroupId> {
-  const reply = await firstAnswer(context, peers, ({ id }) => client.groupManagement(id).list());
+  const reply = await firstReply(context, peers, ({ id }) => client.groupManagement(id).list());
   if (reply === undefined) {
     throw failure(context, `Failed to get group ID from ${listText(peers.map(peerText))}`);
   }
@@ -238,7 +236,7 @@ async function findInfo(
   peers: readonly RaftPeer[],
   groupId: RaftGroupId,
 ): Promise<GroupInfoReply> {
-  const info = await firstAnswer(context, peers, ({ id }) =>
+  const info = await firstReply(context, peers, ({ id }) =>
     client.groupManagement(id).info(groupId),
   );
   if (info !== undefined) return info;

@@ -92,7 +92,7 @@ async function runWords(context: ShellContext, words: readonly string[]): Promis
   try {
     return await runCommand(context, command, rest);
   } catch (error) {
-    // A fault of a local file, unlike what Ratis' shell prints here.
+    // A local file problem, unlike the errors that Ratis' shell prints here.
     if (error instanceof TlsConfigurationError) throw error;
     io.out.write(escaped`${messageOf(error)}\n`);
     return ShellResult.FAILURE;
@@ -100,7 +100,7 @@ async function runWords(context: ShellContext, words: readonly string[]): Promis
 }
 
 /**
- * Runs the words behind `kontiki sh` as Ratis' shell does: same commands, options, output and exit
+ * Runs the arguments of `kontiki sh` as Ratis' shell does: same commands, options, output and exit
  * status (spec: shell 1-3). Returns the exit status.
  */
 export async function runShell(words: readonly string[], io: ConsoleIo): Promise<number> {

@@ -16,7 +16,7 @@ const ESCAPES: Readonly<Record<string, string>> = {
   '"': '\\"',
 };
 
-/** A string in the text form of protobuf: bytes beyond printable ASCII as octal numbers. */
+/** A string in protobuf text format: bytes outside printable ASCII become octal escapes. */
 function quoted(text: string): string {
   let result = '';
   for (const byte of new TextEncoder().encode(text)) {
@@ -57,7 +57,7 @@ function peerLines(peer: RaftPeer): string[] {
   ];
 }
 
-/** A peer in one line without blanks, as the log dump of Java prints it (spec: shell 4). */
+/** A peer on one line without spaces, as Ratis' log dump prints it (spec: shell 4). */
 export function compactPeerText(peer: RaftPeer): string {
   return peerLines(peer).join('').replace(/\s/g, '');
 }
@@ -71,7 +71,7 @@ function toText(lines: readonly string[]): string {
   return lines.map((line) => `${line}\n`).join('');
 }
 
-/** Commit infos as a Java list of messages prints (spec: shell 3.4). */
+/** Commit infos, formatted like a Java list of protobuf messages (spec: shell 3.4). */
 export function commitInfosText(infos: readonly CommitInfo[]): string {
   const texts = infos.map(({ server, commitIndex }) =>
     toText([...message('server', peerLines(server)), ...numberField('commitIndex', commitIndex)]),
@@ -88,7 +88,7 @@ export function logInfoText(info: LogInfo): string {
   ]);
 }
 
-/** A configuration as the log entry without a term that `raft-meta.conf` holds. */
+/** A configuration, formatted as the termless log entry in `raft-meta.conf`. */
 export function configurationEntryText({ cur, index }: RaftConfiguration): string {
   const peers = [
     ...cur.voters.flatMap((peer) => message('peers', peerLines(peer))),

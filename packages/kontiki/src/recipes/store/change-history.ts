@@ -2,10 +2,10 @@ import type { Change } from './gen/store_pb.js';
 
 const MAX_CHANGES = 10_000;
 const MAX_BYTES = 16 << 20;
-/** A watch is told of about so much at once. */
-const ANSWER_CHANGES = 1_000;
-const ANSWER_BYTES = 1 << 20;
-/** What is forgotten leaves the array in pieces of this size. */
+/** Approximate limits of one watch reply. */
+const REPLY_CHANGES = 1_000;
+const REPLY_BYTES = 1 << 20;
+/** Compacted changes are removed from the array in batches of this size. */
 const TRIM_AT = 1_000;
 
 export function revisionOf(change: Change): number {
@@ -16,20 +16,20 @@ function bytesOf({ item }: Change): number {
   return item === undefined ? 0 : item.key.length + item.value.length;
 }
 
-/** What a watch is told. */
-export interface ChangesBehind {
+/** The content of a watch reply. */
+export interface ChangesAfter {
   readonly changes: Change[];
-  /** All changes up to here are in it, or do not concern the watch. */
+  /** All matching changes up to this revision are included. */
   readonly revision: number;
 }
 
 /**
- * The latest changes, so that watches can go on where they were. It is bounded by count and bytes,
- * in the same way on every server.
+ * The most recent changes, from which watches resume. Bounded by count and bytes, identically on
+ * every server.
  */
 export class ChangeHistory {
   #changes: Change[] = [];
-  /** Changes before this position are forgotten. */
+  /** Changes before this position are compacted. */
   #first = 0;
   #bytes = 0;
   #compactedRevision: number;
@@ -38,7 +38,7 @@ export class ChangeHistory {
     this.#compactedRevision = compactedRevision;
   }
 
-  /** Changes up to this revision are not known any more. */
+  /** Changes up to this revision are no longer available. */
   get compactedRevision(): number {
     return this.#compactedRevision;
   }
@@ -59,28 +59,28 @@ export class ChangeHistory {
     }
   }
 
-  /** All that is known, oldest first; a copy. */
+  /** A copy of all retained changes, oldest first. */
   all(): Change[] {
     return this.#changes.slice(this.#first);
   }
 
   /**
-   * Changes behind `revision` that `concerns` accepts, oldest first. `lastRevision` is the store's,
-   * and no earlier one.
+   * Changes after `revision` that `concerns` accepts, oldest first. `lastRevision` is the store's
+   * current revision, which is at least `revision`.
    */
-  behind(
+  after(
     revision: number,
     lastRevision: number,
     concerns: (key: string) => boolean,
-  ): ChangesBehind {
+  ): ChangesAfter {
     const changes: Change[] = [];
     let bytes = 0;
-    for (let i = this.#positionBehind(revision); i < this.#changes.length; i++) {
+    for (let i = this.#positionAfter(revision); i < this.#changes.length; i++) {
       const change = this.#changes[i];
       if (change?.item === undefined) continue;
       const last = changes.at(-1);
-      const isFull = changes.length >= ANSWER_CHANGES || bytes >= ANSWER_BYTES;
-      // All changes of one write belong together.
+      const isFull = changes.length >= REPLY_CHANGES || bytes >= REPLY_BYTES;
+      // Never split the changes of one write across replies.
       if (isFull && last !== undefined && revisionOf(last) < revisionOf(change)) {
         return { changes, revision: revisionOf(last) };
       }
@@ -91,7 +91,7 @@ export class ChangeHistory {
     return { changes, revision: lastRevision };
   }
 
-  #positionBehind(revision: number): number {
+  #positionAfter(revision: number): number {
     let low = this.#first;
     let high = this.#changes.length;
     while (low < high) {

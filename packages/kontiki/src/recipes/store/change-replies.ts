@@ -1,17 +1,14 @@
 import { create, toBinary } from '@bufbuild/protobuf';
 import { type Change, QueryResultSchema } from './gen/store_pb.js';
 
-/**
- * Answers to watches. However many ask for a change, it is encoded once: many may wait for the same
- * one.
- */
-export class ChangeAnswers {
+/** Encodes watch replies. Each change is encoded once, however many watches receive it. */
+export class ChangeReplies {
   readonly #encoded = new WeakMap<Change, Uint8Array>();
 
   /** The bytes of a QueryResult with these changes. */
-  answer(revision: number, changes: readonly Change[]): Uint8Array {
+  encode(revision: number, changes: readonly Change[]): Uint8Array {
     const head = toBinary(QueryResultSchema, create(QueryResultSchema, { revision }));
-    // Messages behind one another are one message, whose lists are joined.
+    // Concatenated protobuf messages parse as one, with their repeated fields joined.
     return Buffer.concat([head, ...changes.map((change) => this.#bytesOf(change))]);
   }
 

@@ -21,7 +21,7 @@ function putProblem({ key, sequential, value }: Put): string | undefined {
 
 function valueProblem({ length }: Uint8Array): string | undefined {
   if (length <= MAX_VALUE_BYTES) return undefined;
-  return `a value of ${length} bytes could not be read again: ${MAX_VALUE_BYTES} is the most`;
+  return `a value of ${length} bytes is too large: the limit is ${MAX_VALUE_BYTES}`;
 }
 
 function operationProblem({ operation }: Operation): string | undefined {
@@ -51,7 +51,7 @@ function transactionProblem(transaction: Transaction): string | undefined {
   return undefined;
 }
 
-/** Why a question is not acceptable: it would keep the server busy for long, or stay there. */
+/** Why a query is rejected, if it is: it would use too much of the server's time or memory. */
 export function problemOfQuery({ query }: Query): string | undefined {
   if (query.case === 'watch') return keyProblem(query.value.key, query.value.prefix);
   if (query.case !== 'ranges') return undefined;
@@ -59,7 +59,7 @@ export function problemOfQuery({ query }: Query): string | undefined {
   return ranges.length > MAX_OPERATIONS ? `${ranges.length} ranges are too many` : undefined;
 }
 
-/** Why a command is not acceptable; asked before it is logged. */
+/** Why a command is rejected, if it is. Checked before the command is appended to the log. */
 export function problemOf(message: Command): string | undefined {
   if (isOfNewerVersion(message)) return 'the command, or a part of it, is unknown here';
   const { command } = message;
@@ -67,5 +67,5 @@ export function problemOf(message: Command): string | undefined {
   if (command.case !== 'grantLease') return undefined;
   const { ttlMs } = command.value;
   if (Number.isInteger(ttlMs) && ttlMs >= MIN_TTL_MS && ttlMs <= MAX_TTL_MS) return undefined;
-  return `a lease of ${ttlMs} ms is none of ${MIN_TTL_MS} to ${MAX_TTL_MS}`;
+  return `a lease of ${ttlMs} ms is outside the range ${MIN_TTL_MS} to ${MAX_TTL_MS}`;
 }

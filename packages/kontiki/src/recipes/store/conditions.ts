@@ -9,7 +9,7 @@ function compareBytes(a: Uint8Array, b: Uint8Array): number {
   return a.length - b.length;
 }
 
-/** Below, at or above 0, as the item's property is to the operand; NaN when it has none. */
+/** Compares the item's property with the operand: negative, 0 or positive; NaN if it is missing. */
 function compare({ operand }: Condition, item: Item | undefined): number {
   switch (operand.case) {
     case 'createdRevision':
@@ -25,7 +25,7 @@ function compare({ operand }: Condition, item: Item | undefined): number {
   }
 }
 
-/** Whether the condition holds for the item as it is; undefined: there is none. */
+/** Whether the condition holds for the item; `item` is undefined if it does not exist. */
 export function holds(condition: Condition, item: Item | undefined): boolean {
   const order = compare(condition, item);
   switch (condition.relation) {

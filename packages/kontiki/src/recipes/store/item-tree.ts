@@ -7,7 +7,7 @@ import {
 } from './gen/store_pb.js';
 import { BTree, compareKeys, firstOf } from './sorted-tree.js';
 
-/** A page of a range ends behind so many bytes of keys and values. */
+/** A page of a range ends after this many bytes of keys and values. */
 const PAGE_BYTES = 1 << 20;
 const PAGE_ITEMS = 10_000;
 const LAST_CODE_UNIT = 0xffff;
@@ -15,7 +15,7 @@ const NO_VALUE = new Uint8Array(0);
 
 type Tree = InstanceType<typeof BTree<string, Item>>;
 
-/** The first key behind all that begin with `prefix`; undefined when there is none. */
+/** The first key after all keys that start with `prefix`; undefined if there is none. */
 function endOfPrefix(prefix: string): string | undefined {
   for (let end = prefix.length; end > 0; end--) {
     const last = prefix.charCodeAt(end - 1);
@@ -52,7 +52,7 @@ export class ItemTree {
     return this.#tree.values();
   }
 
-  /** A copy that later changes do not touch; both share what stays the same. */
+  /** A copy-on-write clone, unaffected by later changes. */
   copy(): ItemTree {
     return new ItemTree(this.#tree.clone());
   }
@@ -62,7 +62,7 @@ export class ItemTree {
     return firstOf(this.#tree.keys(prefix), limit, (key) => key.startsWith(prefix));
   }
 
-  /** One page of a range: as much as was asked for, but no more than fits well into a reply. */
+  /** One page of a range, up to the requested limit and the page limits. */
   read(range: Range): OperationResult {
     const result = create(OperationResultSchema);
     let bytes = 0;
@@ -87,13 +87,13 @@ export class ItemTree {
       return;
     }
     const end = endOfPrefix(key);
-    const behind = before !== '' && (end === undefined || before < end) ? before : end;
+    const upperBound = before !== '' && (end === undefined || before < end) ? before : end;
     let start = key;
     if (after > key) start = after;
     const isInside = (at: string) =>
-      at >= key && (after === '' || at > after) && (behind === undefined || at < behind);
+      at >= key && (after === '' || at > after) && (upperBound === undefined || at < upperBound);
     const entries = range.reverse
-      ? this.#tree.entriesReversed(behind, undefined, true)
+      ? this.#tree.entriesReversed(upperBound, undefined, true)
       : this.#tree.entries(start);
     for (const [at, item] of entries) {
       if (isInside(at)) yield item;

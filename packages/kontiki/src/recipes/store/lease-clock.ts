@@ -1,14 +1,14 @@
 /**
- * How far one entry can move the time. A leader that stood still lets its clients' leases live
- * longer, instead of ending those that it could not hear of.
+ * The most that one entry can advance the clock. After a leader pause, leases are thus extended
+ * instead of expiring because their renewals could not be received.
  */
 export const MAX_STEP_MS = 1_000;
 
 /**
- * The time of the store: the same on every server, because it is made of the log alone. Each entry
- * holds the time on its leader's clock; what lies between two entries of one term has passed.
- * Between terms no time passes. So it never runs ahead of real time, and a lease lives at least as
- * long as it was granted for.
+ * The store's clock, identical on every server because it derives from the log alone. Each entry
+ * carries its leader's time, and the clock advances by the difference between entries of one term,
+ * never across terms. It therefore never runs ahead of real time, and a lease lasts at least its
+ * TTL.
  */
 export class LeaseClock {
   #nowMs: number;
@@ -33,10 +33,10 @@ export class LeaseClock {
     return this.#leaderTimeMs;
   }
 
-  /** An entry of `term` is applied, whose leader's clock showed `leaderTimeMs`. */
+  /** Advances the clock for an applied entry of `term`, stamped with `leaderTimeMs`. */
   advance(term: number, leaderTimeMs: number): void {
     if (term === this.#term) {
-      // Entries may be logged in another order than their times were taken.
+      // Entries may be appended in a different order than they were stamped.
       const stepMs = leaderTimeMs - this.#leaderTimeMs;
       if (!(stepMs > 0)) return;
       this.#nowMs += Math.min(stepMs, MAX_STEP_MS);

@@ -5,16 +5,16 @@ export interface Lease {
   /** Revision of the write that granted it. */
   readonly id: number;
   readonly ttlMs: number;
-  /** On the store's clock. */
+  /** The expiry time, on the store's clock. */
   endMs: number;
-  /** Items that go with it, in order. */
+  /** The keys of the attached items, sorted. */
   readonly keys: InstanceType<typeof BTree<string, undefined>>;
 }
 
-/** Leases by id, and which of them have ended. */
+/** Leases by id, with their expiry. */
 export class LeaseTable {
   readonly #leases = new Map<number, Lease>();
-  /** No lease ends before this. */
+  /** No lease expires before this time. */
   #firstEndMs = Number.POSITIVE_INFINITY;
 
   get size(): number {
@@ -38,20 +38,20 @@ export class LeaseTable {
     this.#leases.delete(id);
   }
 
-  /** Ends a lease before its time. */
+  /** Expires a lease early. */
   end(lease: Lease, nowMs: number): void {
     lease.endMs = nowMs;
     this.#firstEndMs = Math.min(this.#firstEndMs, nowMs);
   }
 
-  /** Those whose time is over, in the order in which they were granted. */
+  /** The expired leases, in the order in which they were granted. */
   endedAt(nowMs: number): Lease[] {
     if (nowMs < this.#firstEndMs) return [];
     const ended: Lease[] = [];
     this.#firstEndMs = Number.POSITIVE_INFINITY;
     for (const lease of this.#leases.values()) {
       if (lease.endMs <= nowMs) ended.push(lease);
-      // Those that have ended count, too: they stay until all their items are gone.
+      // Expired leases count too: they stay until all their items are deleted.
       this.#firstEndMs = Math.min(this.#firstEndMs, lease.endMs);
     }
     return ended;

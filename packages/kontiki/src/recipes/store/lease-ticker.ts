@@ -6,14 +6,16 @@ import type { StateMachineServer } from '../../statemachine/types.js';
 import { CommandSchema } from './gen/store_pb.js';
 import { MAX_STEP_MS } from './lease-clock.js';
 
-/** Often enough that no time is lost to the largest step. */
+/** Short enough that MAX_STEP_MS does not slow the clock. */
 const TICK_MS = MAX_STEP_MS / 2;
 const TICK = toBinary(
   CommandSchema,
   create(CommandSchema, { command: { case: 'tick', value: true } }),
 );
 
-/** Has the leader log the time while there are leases, so that they end though nobody writes. */
+/**
+ * Makes the leader append its time while leases exist, so that they expire without other writes.
+ */
 export class LeaseTicker {
   readonly #server: StateMachineServer;
   readonly #logger: Logger;
@@ -27,7 +29,7 @@ export class LeaseTicker {
     this.#hasLeases = hasLeases;
   }
 
-  /** The first time of a term is where the leases' time goes on, so it is logged at once. */
+  /** Ticks immediately, because the lease clock resumes only at a term's first timestamp. */
   start(): void {
     this.stop();
     this.#tick();
@@ -52,7 +54,7 @@ export class LeaseTicker {
     this.#server.write(TICK).then(done, (error) => {
       done();
       // The next leader has its own ticker.
-      this.#logger.log('debug', `the time of leases was not logged: ${messageOf(error)}`);
+      this.#logger.log('debug', `could not append a lease clock tick: ${messageOf(error)}`);
     });
   }
 }

@@ -3,10 +3,10 @@ import { KontikiError } from '../../common/errors.js';
 import { type Command, type Condition, type Operation, Relation } from './gen/store_pb.js';
 
 /**
- * The log has a write that only newer versions of the recipes' store understand. This server stops,
- * because it would have other items than the rest without it.
+ * The log contains a write that only a newer version of the recipes' store understands. This server
+ * stops, because skipping the write would make it diverge from the others.
  *
- * What to do: run the version of the other servers.
+ * What to do: run the same version as the other servers.
  */
 export class StoreVersionError extends KontikiError {
   readonly code = 'KONTIKI_STORE_VERSION';
@@ -14,28 +14,28 @@ export class StoreVersionError extends KontikiError {
 
 const RELATIONS: ReadonlySet<number> = new Set(Object.values(Relation));
 
-function hasMore({ $unknown }: Message): boolean {
+function hasUnknownFields({ $unknown }: Message): boolean {
   return $unknown !== undefined;
 }
 
 function isNewCondition(condition: Condition): boolean {
   const { operand, relation } = condition;
-  return hasMore(condition) || operand.case === undefined || !RELATIONS.has(relation);
+  return hasUnknownFields(condition) || operand.case === undefined || !RELATIONS.has(relation);
 }
 
 function isNewOperation({ operation }: Operation): boolean {
-  return operation.case === undefined || hasMore(operation.value);
+  return operation.case === undefined || hasUnknownFields(operation.value);
 }
 
-/** Whether a command says something that is not known here. */
+/** Whether a command contains anything that this version does not know. */
 export function isOfNewerVersion(message: Command): boolean {
   const { command } = message;
-  if (hasMore(message) || command.case === undefined) return true;
-  if (command.case === 'grantLease') return hasMore(command.value);
+  if (hasUnknownFields(message) || command.case === undefined) return true;
+  if (command.case === 'grantLease') return hasUnknownFields(command.value);
   if (command.case !== 'transaction') return false;
   const { conditions, operations, otherwise } = command.value;
   return (
-    hasMore(command.value) ||
+    hasUnknownFields(command.value) ||
     conditions.some(isNewCondition) ||
     operations.some(isNewOperation) ||
     otherwise.some(isNewOperation)

@@ -10,10 +10,9 @@ function decodeUtf8(bytes: Uint8Array, isStrict?: boolean): string {
 }
 
 /**
- * Reads a message whose texts stay as they were written. Protobuf-ES drops U+FEFF where a text
- * begins with it: each time that a key was read, it would be another one, and a server that started
- * from a snapshot would have other items than the rest. What decodes texts can be replaced for the
- * whole process only, and others use it, too: so it is replaced for this call.
+ * Decodes a message without altering its strings. Protobuf-ES strips a leading U+FEFF, so a key
+ * would change on each decode, and a server restored from a snapshot would diverge. The text
+ * decoder is process-wide and shared with other code, so it is replaced for this call only.
  */
 export function readMessage<T extends DescMessage>(schema: T, bytes: Uint8Array): MessageShape<T> {
   const usual = getTextEncoding();

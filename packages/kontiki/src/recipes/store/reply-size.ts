@@ -1,23 +1,23 @@
 import type { Item } from './gen/store_pb.js';
 
 /**
- * What one transaction or one query may cost. Several ranges are answered together: no message can
- * be larger than 64 MB, and each server makes the answers to transactions anew when it starts.
+ * The cost limit of one transaction or query. Several ranges share one reply, a message cannot
+ * exceed 64 MB, and each server recomputes transaction replies when it replays its log.
  */
 const COST_MAX = 16 << 20;
-/** An item takes a server as long as so many bytes of a value, however small it is. */
+/** The fixed cost of an item, in value bytes that take as long to process. */
 const ITEM_COST = 800;
-/** No answer has more. */
-export const ANSWER_ITEMS_MAX = Math.floor(COST_MAX / ITEM_COST);
+/** The maximum number of items in a reply. */
+export const REPLY_ITEMS_MAX = Math.floor(COST_MAX / ITEM_COST);
 
-/** A value that is larger could be written, but never be read again. */
+/** A larger value could be written but never read back. */
 export const MAX_VALUE_BYTES = COST_MAX - (1 << 16);
 
-/** Adds up what an answer costs: the same on every server, because it counts what is sent. */
-export class AnswerSize {
+/** Sums the cost of a reply. It counts only what is sent, so all servers get the same result. */
+export class ReplySize {
   #cost = 0;
 
-  /** Whether the answer may have these items, too. */
+  /** Adds the items and returns whether the reply is still within the limit. */
   add(items: readonly Item[]): boolean {
     for (const { key, value } of items) {
       this.#cost += ITEM_COST + Buffer.byteLength(key) + value.length;

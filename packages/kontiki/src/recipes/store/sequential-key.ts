@@ -1,12 +1,12 @@
 const REVISION_DIGITS = 16;
 const COUNT_DIGITS = 3;
 
-/** What is appended to a key is no longer than this. */
+/** The maximum length of the suffix. */
 export const SUFFIX_LENGTH = REVISION_DIGITS + 1 + COUNT_DIGITS;
 
 /**
- * What is appended to the key of a sequential put, so that keys are in the order of their writes.
- * `before` is how many such puts the same transaction did already.
+ * The key suffix of a sequential put, which makes keys sort in write order. `before` is the number
+ * of earlier sequential puts in the same transaction.
  */
 export function suffixOf(revision: number, before: number): string {
   const suffix = String(revision).padStart(REVISION_DIGITS, '0');

@@ -16,13 +16,13 @@ import { readMessage } from './read-message.js';
 import { StoreState } from './store-state.js';
 
 const FORMAT_VERSION = 1;
-const PIECE_BYTES = 64 << 10;
+const CHUNK_BYTES = 64 << 10;
 /** One step of a load ends after this many records or bytes: some milliseconds of work. */
 const STEP_RECORDS = 1024;
 const STEP_BYTES = 4 << 20;
 
 /**
- * A snapshot of the recipes' store is cut off, or was written by a newer version.
+ * A snapshot of the recipes' store is truncated, or was written by a newer version.
  *
  * What to do: run the version that wrote it, or let the leader send a snapshot to an empty server.
  */
@@ -32,7 +32,7 @@ export class StoreSnapshotError extends KontikiError {
 
 type RecordInit = MessageInitShape<typeof SnapshotRecordSchema>['record'];
 
-/** The state as it is now, in pieces that are made as they are asked for. */
+/** Captures the current state and encodes it lazily, in chunks. */
 export function snapshotOf(state: StoreState): Iterable<Uint8Array> {
   const { clock } = state;
   const head = create(SnapshotHeadSchema, {
@@ -46,7 +46,7 @@ export function snapshotOf(state: StoreState): Iterable<Uint8Array> {
   const leases = [...state.leases.values()].map(({ id, ttlMs, endMs }) => ({ id, ttlMs, endMs }));
   const changes = state.history.all();
   const items = state.items.copy();
-  return inPieces(
+  return inChunks(
     (function* records(): Iterable<RecordInit> {
       yield { case: 'head', value: head };
       for (const value of leases) yield { case: 'lease', value };
@@ -56,7 +56,7 @@ export function snapshotOf(state: StoreState): Iterable<Uint8Array> {
   );
 }
 
-function* inPieces(records: Iterable<RecordInit>): Iterable<Uint8Array> {
+function* inChunks(records: Iterable<RecordInit>): Iterable<Uint8Array> {
   let waiting: Uint8Array[] = [];
   let bytes = 0;
   for (const record of records) {
@@ -66,7 +66,7 @@ function* inPieces(records: Iterable<RecordInit>): Iterable<Uint8Array> {
     );
     waiting.push(encoded);
     bytes += encoded.length;
-    if (bytes < PIECE_BYTES) continue;
+    if (bytes < CHUNK_BYTES) continue;
     yield Buffer.concat(waiting);
     waiting = [];
     bytes = 0;
@@ -86,7 +86,7 @@ function* recordsOf(content: Uint8Array): Iterable<SnapshotRecord['record'] | un
     step.records++;
     const { eof, size, offset } = sizeDelimitedPeek(content.subarray(position));
     if (eof || size === null || offset === null || position + offset + size > content.length) {
-      throw new StoreSnapshotError(`the snapshot is cut off at ${content.length}`);
+      throw new StoreSnapshotError(`the snapshot is truncated at ${content.length}`);
     }
     const start = position + offset;
     position = start + size;
@@ -129,7 +129,7 @@ function* load(content: Uint8Array): Generator<void, StoreState> {
       continue;
     }
     if (head === undefined && record.case !== 'head') {
-      throw new StoreSnapshotError('the snapshot has no head');
+      throw new StoreSnapshotError('the snapshot has no header');
     }
     if (record.case === 'head') {
       head = record.value;
@@ -148,7 +148,7 @@ function* load(content: Uint8Array): Generator<void, StoreState> {
     } else if (record.case === 'change') {
       history.add(record.value);
     } else {
-      throw new StoreSnapshotError('the snapshot has a record that is unknown here');
+      throw new StoreSnapshotError('the snapshot has a record of an unknown type');
     }
   }
   if (head === undefined) throw new StoreSnapshotError('the snapshot is empty');

@@ -3,13 +3,13 @@ import sortedBtree from 'sorted-btree';
 /** The package is CommonJS: its class is the default export of its default export. */
 export const BTree = sortedBtree.default;
 
-/** The order of keys: that of their UTF-16 code units. */
+/** Orders keys by UTF-16 code units. */
 export function compareKeys(a: string, b: string): number {
   if (a < b) return -1;
   return a > b ? 1 : 0;
 }
 
-/** The first keys, as long as they are `wanted`, at most `limit`. */
+/** The leading keys for which `wanted` holds, at most `limit`. */
 export function firstOf(
   keys: Iterable<string>,
   limit: number,

@@ -12,7 +12,7 @@ import type {
   TransactionContext,
 } from '../../statemachine/types.js';
 import type { RaftStorage } from '../../storage/types.js';
-import { ChangeAnswers } from './change-replies.js';
+import { ChangeReplies } from './change-replies.js';
 import { problemOf, problemOfQuery } from './check-command.js';
 import {
   type Command,
@@ -29,18 +29,18 @@ import {
 import { LeaseTicker } from './lease-ticker.js';
 import { isOfNewerVersion, StoreVersionError } from './newer-version.js';
 import { readMessage } from './read-message.js';
-import { AnswerSize } from './reply-size.js';
+import { ReplySize } from './reply-size.js';
 import { snapshotOf, stateInSteps, stateOf } from './snapshot.js';
 import { StoreState } from './store-state.js';
 import { concerns, Watchers } from './watchers.js';
 
 function withTime(command: Uint8Array, leaderTimeMs: number): Uint8Array {
-  // Fields may follow in any order, and the last one counts.
+  // Protobuf fields may come in any order, and the last value wins.
   const time = toBinary(CommandSchema, create(CommandSchema, { leaderTimeMs }));
   return Buffer.concat([command, time]);
 }
 
-/** What a query is refused with; clients would ask again for ever after any other exception. */
+/** The error for a rejected query. Clients would retry forever after any other exception. */
 function refusal(reason: string): StateMachineException {
   return new StateMachineException(undefined, 'java.lang.IllegalArgumentException', reason);
 }
@@ -63,15 +63,15 @@ function parseCommand(message: Uint8Array): Command {
 
 /**
  * A key-value store with transactions, leases and watches, on which locks, elections and queues are
- * built: what `StoreClient` talks to.
+ * built. Its client is `StoreClient`.
  */
 export class StoreStateMachine extends BaseStateMachine {
   #state = new StoreState();
   #ticker: LeaseTicker | undefined;
-  readonly #answers = new ChangeAnswers();
+  readonly #replies = new ChangeReplies();
   readonly #watchers = new Watchers(
     () => this.server.runtime,
-    (changes) => this.#answers.answer(this.#state.revision, changes),
+    (changes) => this.#replies.encode(this.#state.revision, changes),
   );
 
   /** Number of items. */
@@ -84,7 +84,7 @@ export class StoreStateMachine extends BaseStateMachine {
     this.#ticker = new LeaseTicker(server, this.logger, () => this.#state.leases.size > 0);
   }
 
-  /** Refuses what no server could carry out, and adds the time of this leader. */
+  /** Rejects invalid commands, and stamps the others with this leader's time. */
   override startTransaction(context: TransactionContext): void {
     try {
       const problem = problemOf(parseCommand(context.logData));
@@ -99,7 +99,7 @@ export class StoreStateMachine extends BaseStateMachine {
 
   override applyTransaction(context: TransactionContext): Uint8Array {
     const command = this.#commandOf(context.logData);
-    // What has no time was logged by somebody else's machine.
+    // An entry without a timestamp was written by a different state machine.
     if (command.leaderTimeMs > 0 && isOfNewerVersion(command)) {
       throw new StoreVersionError('a newer version of the store wrote it');
     }
@@ -158,7 +158,7 @@ export class StoreStateMachine extends BaseStateMachine {
     return this.#commandOf(logData).command.case ?? 'unknown';
   }
 
-  /** An entry that can't be read was logged by somebody else's machine: every server refuses it. */
+  /** An unreadable entry was written by a different state machine; every server rejects it. */
   #commandOf(logData: Uint8Array): Command {
     try {
       return readMessage(CommandSchema, logData);
@@ -188,40 +188,40 @@ export class StoreStateMachine extends BaseStateMachine {
   }
 
   #readRanges(ranges: readonly Range[]): OperationResult[] {
-    const size = new AnswerSize();
+    const size = new ReplySize();
     return ranges.map((range) => {
       const result = this.#state.items.read(range);
-      // One page is never too much.
+      // A single page is always allowed.
       if (size.add(result.items) || ranges.length === 1) return result;
-      throw refusal('the answer would be too large: read less at once');
+      throw refusal('the reply would be too large: read less at once');
     });
   }
 
   #watch(watch: Watch): Promise<Uint8Array> | Uint8Array {
     const { history, revision } = this.#state;
     const { afterRevision } = watch;
-    const compactedRevision = this.#forgottenFor(afterRevision);
+    const compactedRevision = this.#compactedFor(afterRevision);
     if (compactedRevision > 0) {
       return toBinary(
         QueryResultSchema,
         create(QueryResultSchema, { revision, compactedRevision }),
       );
     }
-    const found = history.behind(afterRevision, revision, (key) => concerns(watch, key));
+    const found = history.after(afterRevision, revision, (key) => concerns(watch, key));
     if (found.changes.length > 0 || watch.waitMs === 0 || this.#watchers.isFull) {
-      return this.#answers.answer(found.revision, found.changes);
+      return this.#replies.encode(found.revision, found.changes);
     }
     return new Promise((resolve) => this.#watchers.add(watch, resolve));
   }
 
   /**
-   * Up to where a watch behind `revision` may have missed changes; 0 when it has not. A revision
-   * that is still to come is one of a log that was lost: the group was restored from a backup, or
-   * recovered without its majority. By default no server that lags can take a watch for such a one:
-   * a read waits for all that was committed before it. Other settings of `raft.server.read` are
-   * weaker, and reading anew does no harm.
+   * The revision up to which a watch after `revision` may have missed changes; 0 if none. A future
+   * revision comes from a lost log: the group was restored from a backup, or recovered without its
+   * majority. By default a lagging server cannot mistake a valid revision for a future one, because
+   * a read waits for all earlier commits. With weaker `raft.server.read` settings it can, but
+   * reading again is harmless.
    */
-  #forgottenFor(revision: number): number {
+  #compactedFor(revision: number): number {
     const { history } = this.#state;
     if (revision > this.#state.revision) return revision;
     return revision < history.compactedRevision ? history.compactedRevision : 0;

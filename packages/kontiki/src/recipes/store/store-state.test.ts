@@ -147,7 +147,7 @@ test('what a transaction costs is counted by items, too, and by what it finds th
   for (const operations of many) {
     assert.equal(log.run({ do: operations }).problem, Problem.ANSWER_TOO_LARGE);
   }
-  assert.equal(log.state.history.behind(10, log.index, () => true).changes.length, 0);
+  assert.equal(log.state.history.after(10, log.index, () => true).changes.length, 0);
   const after = stateOf(Buffer.concat([...snapshotOf(log.state)]));
   assert.deepEqual([...after.items.values()], [...stateOf(before).items.values()]);
 });
@@ -338,13 +338,13 @@ test('history tells what changed behind a revision, a write at a time, until it 
   });
   log.run({ do: [{ deletePrefix: '' }] });
   const { history } = log.state;
-  const seen = history.behind(0, 2, () => true);
+  const seen = history.after(0, 2, () => true);
   const told = seen.changes.map(({ item, deleted }) => `${item?.key}${item?.revision}${deleted}`);
   assert.deepEqual(told, ['a1false', 'b1false', 'a2true', 'b2true']);
-  assert.equal(history.behind(1, 2, (key) => key === 'b').changes.length, 1);
+  assert.equal(history.after(1, 2, (key) => key === 'b').changes.length, 1);
   for (let i = 0; i < 10_002; i++) log.run({ do: [{ put: 'c', value: String(i) }] });
   assert.equal(history.compactedRevision, 4);
-  const page = history.behind(4, log.index, () => true);
+  const page = history.after(4, log.index, () => true);
   assert.deepEqual([page.changes.length, page.revision], [1_000, 1_004]);
 });
 
@@ -363,7 +363,7 @@ test('a snapshot holds everything: items, leases, time and history', () => {
   copy.state = stateOf(content);
   assert.deepEqual(Buffer.concat([...snapshotOf(copy.state)]), content);
   Object.assign(copy, { index: log.index, timeMs: log.timeMs });
-  assert.equal(copy.state.history.behind(0, copy.index, () => true).changes.length, 2);
+  assert.equal(copy.state.history.after(0, copy.index, () => true).changes.length, 2);
   copy.pass(3_500);
   assert.deepEqual(copy.keys(), ['b']);
   assert.deepEqual(log.keys(), ['a', 'b']);

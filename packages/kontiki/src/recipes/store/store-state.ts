@@ -19,11 +19,13 @@ import {
 import { ItemTree, withoutValue } from './item-tree.js';
 import { LeaseClock } from './lease-clock.js';
 import { type Lease, LeaseTable } from './lease-table.js';
-import { ANSWER_ITEMS_MAX, AnswerSize } from './reply-size.js';
+import { REPLY_ITEMS_MAX, ReplySize } from './reply-size.js';
 import { suffixOf } from './sequential-key.js';
 import { firstOf } from './sorted-tree.js';
 
-/** Items that go with leases go so many at a time: no entry may keep the servers busy for long. */
+/**
+ * Items of expired leases are deleted this many per entry, so that no entry takes long to apply.
+ */
 const ENDED_ITEMS = 1_000;
 
 /** The parts of a store's state. */
@@ -45,21 +47,18 @@ export function emptyStore(): StoreParts {
   };
 }
 
-/**
- * What the log makes of a store: a function of its entries alone. A revision is the index of an
- * entry in the log.
- */
+/** The state of the store, a function of the log entries alone. A revision is a log index. */
 export class StoreState {
   readonly items: ItemTree;
   readonly leases: LeaseTable;
   readonly history: ChangeHistory;
   readonly clock: LeaseClock;
-  /** Of the last write. */
+  /** The revision of the last write. */
   #revision: number;
-  /** Changes of the write that is carried out, and the items that were there before each. */
+  /** The changes of the current write, and the item that each one replaced. */
   #changes: Change[] = [];
   #before: (Item | undefined)[] = [];
-  /** Sequential puts that it did. */
+  /** The number of sequential puts in the current write. */
   #sequentials = 0;
 
   constructor(parts: StoreParts = emptyStore()) {
@@ -74,7 +73,7 @@ export class StoreState {
     return this.#revision;
   }
 
-  /** Carries one entry out; the keys that it changed, and the answer. */
+  /** Applies one entry and returns its result and changes. */
   apply(
     command: Command,
     { term, index }: { readonly term: number; readonly index: number },
@@ -140,17 +139,17 @@ export class StoreState {
   }
 
   /**
-   * Undefined when the answer would be too large: then nothing has changed. How large it is shows
-   * only while it is made, as each operation sees what those before it have changed.
+   * Returns undefined, with nothing changed, if the reply would be too large. The size is known
+   * only during execution, because each operation sees the changes of the earlier ones.
    */
   #operateAll(operations: readonly Operation[]): OperationResult[] | undefined {
-    const size = new AnswerSize();
+    const size = new ReplySize();
     const first = this.#changes.length;
     const results: OperationResult[] = [];
     for (const operation of operations) {
       const result = this.#operate(operation);
       if (!size.add(result.items)) {
-        this.#takeBack(first);
+        this.#rollBack(first);
         return undefined;
       }
       results.push(result);
@@ -158,8 +157,8 @@ export class StoreState {
     return results;
   }
 
-  /** Undoes the changes of this write from the one at `first` on. */
-  #takeBack(first: number): void {
+  /** Undoes the changes of the current write, from position `first` on. */
+  #rollBack(first: number): void {
     while (this.#changes.length > first) {
       const key = this.#changes.pop()?.item?.key ?? '';
       this.#replace(key, this.#before.pop());
@@ -180,7 +179,7 @@ export class StoreState {
     switch (operation.case) {
       case 'put': {
         const items = this.#put(operation.value);
-        // Who wrote a value knows it.
+        // The writer already has the value.
         const shown = operation.value.touch ? items : items.map(withoutValue);
         return create(OperationResultSchema, { items: shown });
       }
@@ -201,7 +200,7 @@ export class StoreState {
     const { value, leaseId } =
       put.touch && before !== undefined
         ? before
-        : // The command is a part of a message with others, which would stay in memory, too.
+        : // Copy, so that the item does not keep the whole message buffer in memory.
           { value: new Uint8Array(put.value), leaseId: put.leaseId };
     const item: Item = {
       $typeName: 'kontiki.store.Item',
@@ -218,15 +217,15 @@ export class StoreState {
   }
 
   #delete({ key, prefix, limit }: Delete): OperationResult {
-    // One more than an answer can have tells that these are too many.
-    const most = Math.min(limit === 0 ? Number.POSITIVE_INFINITY : limit, ANSWER_ITEMS_MAX + 1);
+    // One key over the reply limit is enough to detect that there are too many.
+    const most = Math.min(limit === 0 ? Number.POSITIVE_INFINITY : limit, REPLY_ITEMS_MAX + 1);
     const keys = prefix ? this.items.keysOf(key, most) : [key];
     const items = keys.flatMap((one) => this.#remove(one) ?? []).map(withoutValue);
     const more = prefix && this.items.keysOf(key, 1).length > 0;
     return create(OperationResultSchema, { items, more });
   }
 
-  /** What was removed. */
+  /** Returns the removed item. */
   #remove(key: string): Item | undefined {
     const before = this.items.get(key);
     if (before === undefined) return undefined;
@@ -240,7 +239,7 @@ export class StoreState {
     this.#before.push(before);
   }
 
-  /** Puts an item in the place of what has its key, or nothing; leases know their items. */
+  /** Replaces or deletes the item at `key`, and updates the key sets of the leases. */
   #replace(key: string, item: Item | undefined): void {
     const before = this.items.get(key);
     if (before !== undefined) this.leases.get(before.leaseId)?.keys.delete(key);
@@ -252,7 +251,7 @@ export class StoreState {
     this.items.set(item);
   }
 
-  /** The items of a lease that has ended go with it, many of them in several writes. */
+  /** Deletes the items of an expired lease, over several writes if there are many. */
   #clear(lease: Lease): void {
     const left = ENDED_ITEMS - this.#changes.length;
     for (const key of firstOf(lease.keys.keys(), left)) this.#remove(key);

@@ -1,37 +1,37 @@
 import type { Runtime, Timer } from '../../common/runtime.js';
 import type { Change, Watch } from './gen/store_pb.js';
 
-/** More are refused: each is a request that a client waits for. */
+/** The limit on waiting watches, each of which is an open client request. */
 const MAX_WAITING = 100_000;
 
 interface Waiting {
-  readonly wake: (answer: Uint8Array) => void;
+  readonly wake: (reply: Uint8Array) => void;
   timer: Timer | undefined;
 }
 
-/** Watches of one key or one prefix: all are told the same. */
+/** The watches of one key or prefix, which all get the same reply. */
 type Group = Set<Waiting>;
 
-/** Whether a change of `key` is one that the watch is about. */
+/** Whether the watch matches `key`. */
 export function concerns(watch: Watch, key: string): boolean {
   return watch.prefix ? key.startsWith(watch.key) : key === watch.key;
 }
 
 /**
- * Watches that have seen everything, and wait for the next change. They need no history: however
- * much is written meanwhile, nothing of it concerned them.
+ * Watches that are up to date and wait for the next change. They need no history, because no write
+ * since they began matched them.
  */
 export class Watchers {
   readonly #runtime: () => Runtime;
-  readonly #answer: (changes: readonly Change[]) => Uint8Array;
+  readonly #encode: (changes: readonly Change[]) => Uint8Array;
   readonly #ofKeys = new Map<string, Group>();
   readonly #ofPrefixes = new Map<string, Group>();
   #count = 0;
 
-  /** `answer` makes what watches are told of changes; it is asked once for all who wait alike. */
-  constructor(runtime: () => Runtime, answer: (changes: readonly Change[]) => Uint8Array) {
+  /** `encode` builds the reply for a list of changes; it is called once per group of watches. */
+  constructor(runtime: () => Runtime, encode: (changes: readonly Change[]) => Uint8Array) {
     this.#runtime = runtime;
-    this.#answer = answer;
+    this.#encode = encode;
   }
 
   get size(): number {
@@ -43,21 +43,21 @@ export class Watchers {
   }
 
   /**
-   * Calls `wake` once: with what the next write changes of it, or with nothing when the watch has
-   * waited enough, or at `wakeAll`.
+   * Calls `wake` once: with the matching changes of the next write, or with none on timeout or
+   * `wakeAll`.
    */
   add({ key, prefix, waitMs }: Watch, wake: Waiting['wake']): void {
     const groups = prefix ? this.#ofPrefixes : this.#ofKeys;
     const group = groups.get(key) ?? new Set();
     groups.set(key, group);
     const waiting: Waiting = { wake, timer: undefined };
-    const giveUp = () => {
+    const onTimeout = () => {
       group.delete(waiting);
       if (group.size === 0) groups.delete(key);
       this.#count -= 1;
-      wake(this.#answer([]));
+      wake(this.#encode([]));
     };
-    waiting.timer = this.#runtime().timers.schedule(waitMs, giveUp, true);
+    waiting.timer = this.#runtime().timers.schedule(waitMs, onTimeout, true);
     group.add(waiting);
     this.#count += 1;
   }
@@ -68,13 +68,13 @@ export class Watchers {
     const ofPrefixes = new Map<string, Change[]>();
     for (const change of changes) {
       const key = change.item?.key ?? '';
-      if (this.#ofKeys.has(key)) tell(ofKeys, key, change);
+      if (this.#ofKeys.has(key)) collect(ofKeys, key, change);
       for (const prefix of this.#ofPrefixes.keys()) {
-        if (key.startsWith(prefix)) tell(ofPrefixes, prefix, change);
+        if (key.startsWith(prefix)) collect(ofPrefixes, prefix, change);
       }
     }
-    for (const [key, told] of ofKeys) this.#wake(this.#ofKeys, key, told);
-    for (const [prefix, told] of ofPrefixes) this.#wake(this.#ofPrefixes, prefix, told);
+    for (const [key, matched] of ofKeys) this.#wake(this.#ofKeys, key, matched);
+    for (const [prefix, matched] of ofPrefixes) this.#wake(this.#ofPrefixes, prefix, matched);
   }
 
   wakeAll(): void {
@@ -86,17 +86,17 @@ export class Watchers {
   #wake(groups: Map<string, Group>, key: string, changes: readonly Change[]): void {
     const group = groups.get(key) ?? [];
     groups.delete(key);
-    const answer = this.#answer(changes);
+    const reply = this.#encode(changes);
     for (const { wake, timer } of group) {
       this.#count -= 1;
       timer?.cancel();
-      wake(answer);
+      wake(reply);
     }
   }
 }
 
-function tell(told: Map<string, Change[]>, key: string, change: Change): void {
-  const changes = told.get(key);
-  if (changes === undefined) told.set(key, [change]);
+function collect(matched: Map<string, Change[]>, key: string, change: Change): void {
+  const changes = matched.get(key);
+  if (changes === undefined) matched.set(key, [change]);
   else changes.push(change);
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import {
   type Election,
   LeaseLostError,
-  type Office,
+  type Leadership,
   type StoreClient,
   type StoreItem,
 } from '../index.js';
@@ -36,7 +36,7 @@ async function observe(store: StoreClient, begun: () => void): Promise<string[]>
  * told of all leaders, in the order of their tokens.
  */
 export class ElectionTrial implements Trial {
-  readonly #offices: Office[] = [];
+  readonly #leaderships: Leadership[] = [];
   /** Of leaders, as others read them. */
   readonly #places: StoreItem[] = [];
   /** Writes in the name of a leader that the store has taken. */
@@ -48,7 +48,7 @@ export class ElectionTrial implements Trial {
 
   readonly #ttlMs: number;
 
-  /** The clients that observe all the time, and how long an office outlives its holder. */
+  /** The clients that observe all the time, and how long an leadership outlives its holder. */
   constructor(observers: readonly StoreClient[], ttlMs = TTL_MS) {
     this.#ttlMs = ttlMs;
     for (const store of observers) {
@@ -70,16 +70,16 @@ export class ElectionTrial implements Trial {
         const election = electionOf(store, this.#ttlMs);
         await this.#lead(store, await this.#campaign(election, 'elected'));
       } catch (error) {
-        // Servers were away, or this process stood still, for longer than an office lasts.
+        // Servers were away, or this process stood still, for longer than an leadership lasts.
         if (!(error instanceof LeaseLostError)) throw error;
       }
     }
   }
 
   async judge(store: StoreClient): Promise<void> {
-    const office = await this.#campaign(electionOf(store, LAST_TTL_MS), END);
+    const leadership = await this.#campaign(electionOf(store, LAST_TTL_MS), END);
     const [told = [], ...others] = await Promise.all(this.#observing);
-    await office.resign();
+    await leadership.resign();
     for (const other of others) assert.deepEqual(other, told, 'one observer was told otherwise');
     const missed = this.#public.filter((line) => !told.includes(line));
     assert.deepEqual(missed, [], 'observers missed some');
@@ -93,36 +93,36 @@ export class ElectionTrial implements Trial {
     );
   }
 
-  async #campaign(election: Election, value: string): Promise<Office> {
-    const office = await election.campaign(value);
-    this.#public.push(`${office.token} ${value}`);
-    // Who stood still learns of the office when it may be another's; it can tell.
-    if (!office.isHeld) return office;
-    const others = this.#offices.filter(({ isHeld }) => isHeld).map(({ token }) => token);
-    assert.deepEqual(others, [], `${office.token} leads, and others do, too`);
-    this.#offices.push(office);
-    return office;
+  async #campaign(election: Election, value: string): Promise<Leadership> {
+    const leadership = await election.campaign(value);
+    this.#public.push(`${leadership.token} ${value}`);
+    // Who stood still learns of the leadership when it may be another's; it can tell.
+    if (!leadership.isHeld) return leadership;
+    const others = this.#leaderships.filter(({ isHeld }) => isHeld).map(({ token }) => token);
+    assert.deepEqual(others, [], `${leadership.token} leads, and others do, too`);
+    this.#leaderships.push(leadership);
+    return leadership;
   }
 
-  /** Writes in the name of the office, also when it may be over: the store knows. */
-  async #lead(store: StoreClient, office: Office): Promise<void> {
-    const { token } = office;
+  /** Writes in the name of the leadership, also when it may be over: the store knows. */
+  async #lead(store: StoreClient, leadership: Leadership): Promise<void> {
+    const { token } = leadership;
     const place = await electionOf(store).leader();
     if (place?.createdRevision !== token) {
-      assert.ok(!office.isHeld, `${token} leads, and is not the leader that others read`);
+      assert.ok(!leadership.isHeld, `${token} leads, and is not the leader that others read`);
       return;
     }
     await this.#refuseEarlier(store, token);
     this.#places.push(place);
     await pause(store.runtime, TERM_MS);
     const isTaken = await this.#write(store, place);
-    assert.ok(isTaken || !office.isHeld, `${token} leads, and the store refuses its write`);
-    await office.proclaim('at work');
+    assert.ok(isTaken || !leadership.isHeld, `${token} leads, and the store refuses its write`);
+    await leadership.proclaim('at work');
     this.#public.push(`${token} at work`);
-    await office.resign();
+    await leadership.resign();
   }
 
-  /** What the leader before would write now, had it slept through the end of its office. */
+  /** What the leader before would write now, had it slept through the end of its leadership. */
   async #refuseEarlier(store: StoreClient, token: number): Promise<void> {
     const earlier = this.#places.findLast(({ createdRevision }) => createdRevision < token);
     if (earlier === undefined) return;

@@ -8,7 +8,7 @@ import type { ShellArguments } from '../shell-options.js';
 import { javaTextOf, type ShellSession } from '../shell-session.js';
 
 const STEP_DOWN_TIMEOUT_MS = 60_000;
-/** Part of a refusal by servers of old releases. */
+/** Part of the error message of older Ratis releases. */
 const NOT_HIGHEST_PRIORITY = 'it does not has highest priority';
 const ADDRESS_USAGE = '-address <HOSTNAME:PORT>';
 
@@ -18,14 +18,14 @@ const ADDRESS = {
   required: true,
 };
 
-/** Milliseconds of `-timeout`, which counts in seconds; undefined when it is not given. */
+/** `-timeout`, given in seconds, as milliseconds; undefined if absent. */
 function timeoutMsOf(args: ShellArguments): number | undefined {
   const text = args.get('timeout');
   if (text === undefined) return undefined;
   return Number(TimeDuration.parse(text, 's').to('ms').count);
 }
 
-/** One try: gives the target the priority that a leader needs, then has it take over. */
+/** One attempt: raises the target's priority if needed, then transfers leadership to it. */
 async function transferWith(
   session: ShellSession,
   target: RaftPeer,
@@ -117,7 +117,7 @@ function pauseOrResume(
         return ShellResult.FAILURE;
       }
       await send(session, peer);
-      // The same words for both: scripts may look for them (spec: shell 3.3).
+      // Ratis prints "pause" for both commands, and scripts may match it (spec: shell 3.3).
       session.print(`Successful pause leader election on peer ${address}`);
       return ShellResult.OK;
     },

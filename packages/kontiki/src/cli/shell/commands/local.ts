@@ -14,7 +14,7 @@ const FORM = '<[P0_ID|]P0_HOST:P0_PORT,[P1_ID|]P1_HOST:P1_PORT,[P2_ID|]P2_HOST:P
 const UNIQUE_ID = 'Please make sure the ID of peer have no duplicated value.';
 const NEW_FILE = `new-${CONFIGURATION_FILE}`;
 
-/** The peers of `[id|]host:port,...`, or why they are not acceptable (spec: shell 3.10). */
+/** Parses `[id|]host:port,...`, or returns why it is invalid (spec: shell 3.10). */
 function peersOrProblem(text: string): RaftPeer[] | string {
   const peers: RaftPeer[] = [];
   const givenIds = new Set<string>();

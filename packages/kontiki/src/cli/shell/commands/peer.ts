@@ -9,7 +9,7 @@ import type { ShellSession } from '../shell-session.js';
 const CHOICE_USAGE = '<[-address <PEER0_HOST:PEER0_PORT>]|[-peerId <peerId>]>';
 const NEITHER = 'Both peerId and address options are missing.';
 
-/** What keeps a server that runs and can be reached from becoming a member. */
+/** The advice for a reachable server that still fails to join. */
 const ADVICE =
   'see the log of the new server. Only if it was a member before, or was started as one: ' +
   'empty its directory and start it with --join';
@@ -29,7 +29,7 @@ async function change(
   return ShellResult.OK;
 }
 
-/** A list that pairs up with the ids, or undefined when it is not given. Throws CliError. */
+/** An option's list with one entry per id; undefined if absent. Throws CliError. */
 function pairedWith(
   ids: readonly string[],
   args: ShellArguments,
@@ -111,7 +111,7 @@ const REMOVE: RemoteCommand = {
     const idList = args.get('peerId');
     const addresses = args.get('address');
     if (idList === undefined && addresses === undefined) throw new CliError(NEITHER);
-    // Members may have other names than Ratis makes of their addresses.
+    // A member's id may differ from the one that Ratis derives from its address.
     const named = (address: string) => session.peerAt(address)?.id ?? idOfAddress(address);
     const ids = idList === undefined ? listOf(addresses ?? '').map(named) : listOf(idList);
     const stays = ({ id }: RaftPeer) => !ids.includes(id);
