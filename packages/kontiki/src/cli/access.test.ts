@@ -1,4 +1,4 @@
-/** A server's process with mutual TLS, as its operators and its applications meet it. */
+/** A server process with mutual TLS, as used by administrators and applications. */
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ import {
 import type { Diagnosis } from './commands/doctor.js';
 import { parseBySchema } from './schemas.test-support.js';
 
-test('an application reads and writes, and is told what it lacks to administer', async (t) => {
+test('an application can read and write, and is told why it cannot administer', async (t) => {
   const folder = await temporaryFolder(t);
   const authority = createCertificateAuthority('access');
   const own = await tlsOptions(folder, 'n0', authority);
@@ -31,12 +31,12 @@ test('an application reads and writes, and is told what it lacks to administer',
   assert.equal(counted.out.trim(), '1', counted.err);
 
   const elsewhere = await kontiki('kv', 'get', 'x', ...peers, ...app);
-  assert.match(elsewhere.err, /do not serve group [-\w]+; name the group/);
+  assert.match(elsewhere.err, /do not serve group [-\w]+; pass the group id/);
 
   const status = await kontiki('status', ...peers, ...app);
   assert.equal(status.code, 1);
-  assert.match(status.err, /do not take this certificate for an administrator's/);
-  assert.match(status.out, /n0 +no answer .*app may not act as administrator/);
+  assert.match(status.err, /do not accept this certificate as an administrator's/);
+  assert.match(status.out, /n0 +no reply .*app may not act as administrator/);
   const doctor = await kontiki('doctor', '--json', '--seconds', '0', ...peers, ...app);
   const { findings } = parseBySchema<Diagnosis>('doctor', doctor.out);
   assert.deepEqual(

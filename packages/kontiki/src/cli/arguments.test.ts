@@ -10,7 +10,7 @@ const SERVER = ['server', '--id', 'n0', ...PEERS, ...STORED];
 
 const SEE_SERVER = 'see `kontiki server --help`';
 
-/** Arguments, and the one line that tells what is wrong with them. */
+/** Invalid arguments and their one-line errors. */
 const BAD: readonly (readonly [args: readonly string[], line: string])[] = [
   [['serve'], "kontiki: unknown command 'serve'; did you mean server?"],
   [
@@ -31,7 +31,7 @@ const BAD: readonly (readonly [args: readonly string[], line: string])[] = [
   ],
   [
     ['server', '--id', 'n7', ...PEERS, ...STORED, '-m', 'counter'],
-    'kontiki server: --id n7 is none of the peers n0, n1',
+    'kontiki server: --id n7 is not one of the peers n0, n1',
   ],
   [
     ['server', '--id', 'n0', '--peers', 'n0', ...STORED, '-m', 'counter'],
@@ -67,8 +67,8 @@ const BAD: readonly (readonly [args: readonly string[], line: string])[] = [
   ],
   [
     ['server', '--id', 'n0', ...PEERS, '--storage', '/data/a,b', '-m', 'counter'],
-    "kontiki server: option '-s, --storage <dir>' argument '/data/a,b' is invalid. It must have " +
-      'no comma; give --storage once for each directory. See `kontiki server --help`',
+    "kontiki server: option '-s, --storage <dir>' argument '/data/a,b' is invalid. It must not " +
+      'contain a comma; pass --storage once for each directory. See `kontiki server --help`',
   ],
   [
     [...SERVER, '-m', 'counter', '--tls-crl', 'nowhere.pem'],
@@ -123,7 +123,7 @@ for (const [args, line] of BAD) {
   });
 }
 
-test('a file that is missing may be there at the next start: status 1', async () => {
+test('a missing file exits with status 1, as it may exist at the next start', async () => {
   for (const option of ['--tls-ca', '--conf']) {
     const { code, err } = await kontiki(...SERVER, '-m', 'counter', option, 'nowhere');
     const nextStep = option === '--tls-ca' ? '; name a file that this user can read' : '';
@@ -132,18 +132,18 @@ test('a file that is missing may be there at the next start: status 1', async ()
   }
 });
 
-test('refuses a module whose default export makes no state machine', async (t) => {
+test('rejects a module whose default export is not a state machine', async (t) => {
   const path = join(await temporaryFolder(t), 'machine.mjs');
   await writeFile(path, 'export default () => ({ query: 1 });');
   const { code, err } = await kontiki(...SERVER, '-m', path, '--log-level', 'error');
   assert.equal(code, 2);
   assert.match(
     err,
-    /^kontiki server: the default export of --stateMachine .* is no state machine, nor/,
+    /^kontiki server: the default export of --stateMachine .* is not a state machine, nor/,
   );
 });
 
-test('says where a module of the user fails', async (t) => {
+test('reports where a user module fails', async (t) => {
   const path = join(await temporaryFolder(t), 'machine.mjs');
   for (const [code, place] of [
     ['\nundefinedThing();', ` (${path}:2:1)`],
@@ -158,7 +158,7 @@ test('says where a module of the user fails', async (t) => {
   }
 });
 
-test('names the versions, and prints help on request', async () => {
+test('prints the versions, and the help on request', async () => {
   assert.match((await kontiki('version')).out, /^kontiki \d+\.\d+\.\d+, Node\.js v\d+/);
   const help = await kontiki('--help');
   assert.equal(help.code, 0);

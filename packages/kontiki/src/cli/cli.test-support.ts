@@ -41,7 +41,7 @@ export async function kontikiProcess(...args: string[]): Promise<CommandResult> 
   return { code, out, err };
 }
 
-/** What runs for a test: it has to end before its folder goes. */
+/** The processes of each test; they must exit before its folder is removed. */
 const running = new WeakMap<TestContext, ChildProcess[]>();
 
 async function killServers(t: TestContext): Promise<void> {
@@ -51,7 +51,7 @@ async function killServers(t: TestContext): Promise<void> {
   await Promise.all(left.map((child) => stopped(child, 'SIGKILL')));
 }
 
-/** A `kontiki server` in a process of its own, ready. It is killed when the test is over. */
+/** Starts a `kontiki server` process and waits until it is ready. It is killed after the test. */
 export async function startServer(t: TestContext, ...args: string[]): Promise<ChildProcess> {
   const child = spawn(process.execPath, [RUN, 'server', ...args], {
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -66,14 +66,14 @@ export async function startServer(t: TestContext, ...args: string[]): Promise<Ch
   throw new Error(`the server ended: ${err}`);
 }
 
-/** Asks a process to end; its exit status. */
+/** Signals a process and returns its exit status. */
 export async function stopped(child: ChildProcess, signal: NodeJS.Signals): Promise<unknown> {
   const exit = once(child, 'exit');
   child.kill(signal);
   return (await exit)[0];
 }
 
-/** A folder that goes when the test is over. */
+/** A folder that is removed after the test. */
 export async function temporaryFolder(t: TestContext): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'kontiki-cli-'));
   t.after(async () => {
@@ -83,7 +83,7 @@ export async function temporaryFolder(t: TestContext): Promise<string> {
   return folder;
 }
 
-/** Certificates in a folder: an authority's and one that it signed; the options that name them. */
+/** Writes a CA certificate and one signed by it into a folder; returns the matching options. */
 export async function tlsOptions(
   folder: string,
   name: string,

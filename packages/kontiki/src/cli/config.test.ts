@@ -17,7 +17,7 @@ async function shown(...args: string[]): Promise<readonly ShownKey[]> {
   return parseBySchema<ConfigResult>('config', out).keys;
 }
 
-test('config prints every key, its value, where it came from and what it means', async () => {
+test('config prints every setting with its value, origin and description', async () => {
   const { code, out, err } = await kontiki('config');
   assert.deepEqual({ code, err }, { code: 0, err: '' });
   for (const key of KEY_NAMES) assert.ok(out.includes(`\n${key} `) || out.startsWith(key), key);
@@ -30,7 +30,7 @@ test('config prints every key, its value, where it came from and what it means',
   );
 });
 
-test('config tells file, -D, default and the key that stood in apart', async (t) => {
+test('config distinguishes the origins file, -D, default and fallback', async (t) => {
   const file = join(await temporaryFolder(t), 'kontiki.conf');
   await writeFile(file, 'raft.server.rpc.timeout.max=2s\nraft.server.rpc.timeout.min=1s\n');
   const keys = await shown('--conf', file, '-D', 'raft.server.rpc.timeout.min=500ms');
@@ -45,7 +45,7 @@ test('config tells file, -D, default and the key that stood in apart', async (t)
   );
 });
 
-test('config prints the keys that are asked for, or those that are set', async () => {
+test('config filters settings by name, or to those that are set', async () => {
   const watch = await shown('server.watch', 'client.rpc');
   assert.deepEqual(
     watch.map(({ key }) => key),
@@ -65,7 +65,7 @@ test('config prints the keys that are asked for, or those that are set', async (
   assert.equal((await kontiki('config', '--set')).out, '');
 });
 
-test('config warns of a key that is unknown or without effect', async () => {
+test('config warns of a setting that is unknown or has no effect', async () => {
   const unknown = await kontiki('config', 'watch', '-D', 'raft.server.wach.timeout=3s');
   assert.equal(unknown.code, 0);
   assert.equal(
@@ -77,7 +77,7 @@ test('config warns of a key that is unknown or without effect', async () => {
   assert.match(unused.out, /^raft\.grpc\.use-epoll = false {2}\(-D\)\n[\s\S]*\n {4}No effect: /);
 });
 
-test('a command ends quietly when nobody reads on', async () => {
+test('a command exits quietly when its output pipe is closed', async () => {
   const run = fileURLToPath(new URL('./run.js', import.meta.url));
   const child = spawn(process.execPath, [run, 'config'], { stdio: ['ignore', 'pipe', 'pipe'] });
   child.stdout.destroy();
@@ -100,12 +100,12 @@ test('config shows an alias where it is set', async () => {
 });
 
 const REFUSED: readonly (readonly [args: readonly string[], line: RegExp])[] = [
-  [['zookeeper'], /^kontiki config: no key has zookeeper in its name$/],
+  [['zookeeper'], /^kontiki config: no setting has zookeeper in its name$/],
   [
     ['raft.server.wach.timeout'],
-    /^kontiki config: no key has .* in its name; did you mean raft\.server\.watch\.timeout\?$/,
+    /^kontiki config: no setting has .* in its name; did you mean raft\.server\.watch\.timeout\?$/,
   ],
-  [['--json', '--markdown'], /^kontiki config: --json and --markdown exclude each other$/],
+  [['--json', '--markdown'], /^kontiki config: --json and --markdown cannot be combined$/],
   [['-D', 'raft.server.watch.timeout=0'], /^kontiki config: raft\.server\.watch\.timeout = 0 is/],
   [
     ['-D', 'raft.server.rpc.timeout.min=1s'],

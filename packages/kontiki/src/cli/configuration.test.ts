@@ -24,7 +24,7 @@ function load(file: string, previous?: MergedSettings): MergedSettings & { err: 
   return { ...loadServerConfiguration(sources, io, NULL_LOGGER, previous), err };
 }
 
-test('config tells an empty list from one that is not set', async () => {
+test('config distinguishes an empty list from an unset one', async () => {
   const { out } = await kontiki('config', 'kontiki.access', '-D', `${CLIENTS}=`);
   assert.match(out, /^kontiki\.access\.clients is an empty list {2}\(-D\)$/m);
   assert.match(out, /^kontiki\.access\.peers not set {2}\(default\)$/m);
@@ -80,7 +80,7 @@ test('an access rule in the environment is refused unless a setting reads it', a
   assert.match(read.out, /^kontiki\.access\.clients = shop /);
 });
 
-test('a storage directory that --storage overrides is warned of', async (t) => {
+test('overriding a storage directory with --storage prints a warning', async (t) => {
   const file = await fileWith(t, 'raft.server.storage.dir=/elsewhere');
   const { properties, err } = load(file);
   assert.deepEqual(properties.get('raft.server.storage.dir'), ['/data']);
@@ -93,12 +93,12 @@ test('a reload lifts an access rule only when its line was removed', async (t) =
   writeFileSync(file, '');
   assert.throws(() => load(file, first), /clients would be lifted, as the file has no settings/);
   writeFileSync(file, 'kontki.access.clients=shop');
-  assert.throws(() => load(file, first), /clients would be lifted, as its key seems to be/);
+  assert.throws(() => load(file, first), /clients would be lifted, as its name seems to be/);
   writeFileSync(file, 'raft.server.log.purge.gap=7');
   assert.match(load(file, first).err, /clients is no longer set, so its default applies\n$/);
 });
 
-test('a reload notices a change behind a reference', async (t) => {
+test('a reload notices a change in a referenced variable', async (t) => {
   const file = await fileWith(t, `names=shop,billing\n${CLIENTS}=\${names}`);
   const first = load(file);
   writeFileSync(file, `names=shop\n${CLIENTS}=\${names}`);

@@ -1,6 +1,5 @@
 /**
- * Groups that are broken in one way each, and what `kontiki doctor` says of them: that, and no
- * more.
+ * Each test breaks a group in one way, and expects exactly the matching `kontiki doctor` findings.
  */
 import assert from 'node:assert/strict';
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
@@ -26,9 +25,9 @@ import type { Diagnosis } from './commands/doctor.js';
 
 const GROUP = RaftGroupId.parse('02511d47-d67c-49a3-9011-abb3109a44c1');
 const OTHER_GROUP = RaftGroupId.parse('02511d47-d67c-49a3-9011-abb3109a44c2');
-const PATIENCE_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 
-/** The first leader comes soon, and stays however busy the machine is. */
+/** The first leader is elected quickly, and stays even on a busy machine. */
 const LASTING = {
   'raft.server.rpc.first-election.timeout.min': 150,
   'raft.server.rpc.first-election.timeout.max': 300,
@@ -39,8 +38,8 @@ const LASTING = {
 
 type Seen = readonly [cause: Cause, member: string | null];
 
-/** What this machine is too slow for is no fault of the group. */
-const OF_SPEED: readonly Cause[] = ['slowDisk', 'slowWrites'];
+/** Findings that a slow test machine can cause in a healthy group. */
+const SPEED_CAUSES: readonly Cause[] = ['slowDisk', 'slowWrites'];
 
 async function diagnose(peers: readonly RaftPeer[], args: readonly string[]): Promise<Diagnosis> {
   const list = peers.map(({ id, address }) => `${id}:${address}`).join(',');
@@ -50,8 +49,8 @@ async function diagnose(peers: readonly RaftPeer[], args: readonly string[]): Pr
 }
 
 /**
- * Asks until just this is found, in this order: a busy machine may show other things for some time,
- * and have the group change its leader.
+ * Polls until exactly these findings appear, in this order. A busy machine may cause other findings
+ * or a leader change for a while.
  */
 async function finds(
   expected: readonly Seen[] | (() => Promise<readonly Seen[]>),
@@ -68,15 +67,15 @@ async function finds(
       const isExpected = ({ cause, member }: Finding): boolean =>
         awaited.some(([one, whose]) => one === cause && whose === member);
       const { findings } = await diagnose(peers, ['--seconds', '0', ...args]);
-      last = findings.filter((one) => isExpected(one) || !OF_SPEED.includes(one.cause));
+      last = findings.filter((one) => isExpected(one) || !SPEED_CAUSES.includes(one.cause));
       const seen = last.map(({ cause, member }) => [cause, member]);
       return JSON.stringify(seen) === wanted && last;
     },
-    PATIENCE_MS,
+    TIMEOUT_MS,
   );
 }
 
-/** Three servers in this process, each with what it is started with. */
+/** Starts three servers in this process, each with its own options. */
 async function serveThree(
   t: TestContext,
   fieldsOf: (id: string, peers: readonly RaftPeer[]) => Partial<RaftServerOptions>,
@@ -107,7 +106,7 @@ function cluster(): Promise<MiniCluster> {
   return MiniCluster.start({ stateMachine, rpc: 'grpc', options: LASTING });
 }
 
-/** A cluster that is well, and one of its followers. */
+/** A healthy cluster and one of its followers. */
 async function clusterWithFollower(): Promise<readonly [MiniCluster, string]> {
   const group = await cluster();
   await group.waitForLeader();
@@ -117,7 +116,7 @@ async function clusterWithFollower(): Promise<readonly [MiniCluster, string]> {
   return [group, group.idOf(follower)];
 }
 
-test('nothing, when a group is well', async () => {
+test('no findings for a healthy group', async () => {
   await using group = await cluster();
   await group.write(bytes('x'));
   await finds([], group.peers);
@@ -127,7 +126,7 @@ test('no majority', async () => {
   const [made, follower] = await clusterWithFollower();
   await using group = made;
   const leader = group.idOf(await group.waitForLeader());
-  // Without the leader, the last one never takes itself for it.
+  // Stop the leader, so that the remaining member cannot believe that it leads.
   await group.stopServer(leader);
   await group.stopServer(follower);
   const lost = [leader, follower].sort();
@@ -153,7 +152,7 @@ test('a full disk', async () => {
   group.disk(follower).fill(0);
   await group.write(bytes('x'.repeat(1000)));
   const [finding] = await finds([['fullDisk', follower]], group.peers);
-  assert.match(finding?.next ?? '', /^make room/);
+  assert.match(finding?.next ?? '', /^free disk space/);
 });
 
 test('an expired certificate', async (t) => {
@@ -212,7 +211,7 @@ test('a frozen member', async () => {
   await finds([['frozen', frozen]], group.peers, '--timeout', '2');
 });
 
-test('a clock that is wrong', async (t) => {
+test('a wrong clock', async (t) => {
   const runtime = nodeRuntime();
   const clock = { nowMs: runtime.clock.nowMs, wallTimeMs: () => Date.now() + 3_600_000 };
   const peers = await serveThree(t, (id) =>
@@ -222,7 +221,7 @@ test('a clock that is wrong', async (t) => {
   assert.match(finding?.what ?? '', /3600 s ahead/);
 });
 
-test('a follower that lags, since its state machine is slow', async () => {
+test('a follower that lags because its state machine is slow', async () => {
   const [made, follower] = await clusterWithFollower();
   await using group = made;
   const { stateMachine } = group.division(follower);
@@ -233,19 +232,19 @@ test('a follower that lags, since its state machine is slow', async () => {
   assert.match(finding?.what ?? '', /its state machine applies them slowly/);
 });
 
-test('members that were started with different lists', async (t) => {
-  // Nobody who knows the first one leads: its leader would give it the right list.
+test('members that were started with different peer lists', async (t) => {
+  // The leader must not list n0, or it would replicate the right configuration to it.
   const peers = await serveThree(t, (id, all) => ({
     group: createGroup(GROUP, id === 'n0' ? all.slice(0, 1) : all.slice(1)),
   }));
-  // Before it has elected itself it has no entries, and could simply start anew.
+  // Until n0 has elected itself it has no entries, and the advice is just to restart it.
   await eventually('n0 leads itself', async () => {
     const [finding] = await finds([['mismatchedPeers', 'n0']], peers);
     return /^remove n0 from the group .*, start it with --join, and add/.test(finding?.next ?? '');
   });
 });
 
-test('a damaged log, in the files of a member that does not start', async () => {
+test('a corrupt log in the files of a member that does not start', async () => {
   const [made, follower] = await clusterWithFollower();
   await using group = made;
   await group.waitForAgreement();
@@ -268,7 +267,7 @@ test('a damaged log, in the files of a member that does not start', async () => 
   assert.match(finding?.next ?? '', /start it with --join, and add it again/);
 });
 
-test('a member that is cut off from the others, and lags', async () => {
+test('a member that is partitioned from the others and lags', async () => {
   const stateMachine = () => new TestStateMachine();
   await using group = await MiniCluster.start({ stateMachine, rpc: 'grpc' });
   await group.waitForLeader();
@@ -277,12 +276,12 @@ test('a member that is cut off from the others, and lags', async () => {
   await Promise.all(Array.from({ length: 1100 }, () => group.write(bytes('x'))));
   const findings = await finds(async (): Promise<readonly Seen[]> => {
     const leader = group.idOf(await group.waitForLeader());
-    // It looks for a majority, and the leader for it.
+    // The isolated member fails to reach both peers, and the leader fails to reach it.
     const cuts = group.peers.flatMap(({ id }) => {
       const times = id === lost ? 2 : id === leader ? 1 : 0;
       return Array.from({ length: times }, () => ['cutOff', id] as const);
     });
     return [...cuts, ['laggingFollower', lost]];
   }, group.peers);
-  assert.match(findings.at(-1)?.what ?? '', /entries behind.*does not reach it/);
+  assert.match(findings.at(-1)?.what ?? '', /entries behind.*cannot reach it/);
 });

@@ -5,14 +5,14 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 
 const RUN = fileURLToPath(new URL('./run.js', import.meta.url));
-/** As if it were the first process of a container; tells when it listens for signals. */
+/** Simulates PID 1 of a container, and reports when the signal handlers are installed. */
 const FIRST = `data:text/javascript,
   Object.defineProperty(process, 'pid', { value: 1 });
   process.on('newListener', (name) => {
     if (name === 'SIGINT') process.nextTick(() => process.stderr.write('listens'));
   });`;
 
-test('the first process of a container ends by a signal that no command waits for', async () => {
+test('PID 1 of a container exits on a signal that no command handles', async () => {
   const command = ['counter', 'get', '-r', 'n0:127.0.0.1:1'];
   const child = spawn(process.execPath, ['--import', FIRST, RUN, ...command], {
     stdio: ['ignore', 'ignore', 'pipe'],

@@ -13,7 +13,7 @@ import { escapingIo } from './escaping-io.js';
 const ODD = 'a\x1b[2J\rb\nFORGED';
 const SHOWN = String.raw`a\u001b[2J\rb\nFORGED`;
 
-test('only what is written verbatim can steer the terminal', () => {
+test('only verbatim output can contain terminal control characters', () => {
   let text = '';
   const stream = { write: (content: string | Uint8Array) => (text += content) };
   const { out, err } = escapingIo({ out: stream, err: stream });
@@ -23,7 +23,7 @@ test('only what is written verbatim can steer the terminal', () => {
   assert.equal(text, '\\u001b1\n\\r2\t\x1b3');
 });
 
-test('ids, keys and values stay text for people, and exact for programs', async (t) => {
+test('ids, keys and values are escaped in text output and exact in raw and JSON output', async (t) => {
   const folder = await temporaryFolder(t);
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
   const group = createGroup(RaftGroupId.parse('demoRaftGroup123'), [

@@ -8,7 +8,7 @@ import { temporaryFolder } from './cli.test-support.js';
 
 const COMMAND = fileURLToPath(new URL('../../bin/kontiki.cjs', import.meta.url));
 
-/** Has files read while the command runs, and counts the threads of the process at its end. */
+/** Reads a file while the command runs, and counts the threads of the process at exit. */
 const PROBE = `
 const fs = require('node:fs');
 setImmediate(() => fs.readFile(__filename, () => {}));
@@ -20,7 +20,7 @@ process.once('exit', () => {
 
 const skip = process.platform !== 'linux' && 'only Linux shows the threads of a process';
 
-test('the command has many threads for files, or as many as it is told', { skip }, async (t) => {
+test('the command uses a large file thread pool unless UV_THREADPOOL_SIZE is set', { skip }, async (t) => {
   const probe = join(await temporaryFolder(t), 'probe.cjs');
   await writeFile(probe, PROBE);
   const threads = (size: string | undefined): number => {
@@ -31,7 +31,7 @@ test('the command has many threads for files, or as many as it is told', { skip 
       { env: size === undefined ? env : { ...env, UV_THREADPOOL_SIZE: size }, encoding: 'utf8' },
     );
     const [left, count] = stdout.trim().split('\n').at(-1)?.split(' ') ?? [];
-    // Programs that it starts, such as that of `kontiki lock`, are to have what they had.
+    // Child processes, such as that of `kontiki lock`, must inherit the original value.
     assert.equal(left, size ?? 'none', stderr);
     return Number(count);
   };

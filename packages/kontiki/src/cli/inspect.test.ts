@@ -18,7 +18,7 @@ interface Outputs {
   readonly bench: BenchResult;
 }
 
-/** The first leader comes soon, and stays however busy the machine is. */
+/** The first leader is elected quickly, and stays even on a busy machine. */
 const LASTING = {
   'raft.server.rpc.first-election.timeout.min': 150,
   'raft.server.rpc.first-election.timeout.max': 300,
@@ -27,14 +27,14 @@ const LASTING = {
   'raft.server.leaderelection.leader.step-down.wait-time': 60_000,
 };
 
-test('a watch of the members goes on while none of them answers', async () => {
+test('status --watch continues while no member replies', async () => {
   const [port] = await freePorts(1);
   const peers = ['--peers', `n0:127.0.0.1:${port}`, '--timeout', '1'];
   const { code, out } = await kontikiProcess('status', '--watch', '--rounds', '2', ...peers);
   assert.deepEqual([code, out.match(/unknown group/g)?.length], [0, 2], out);
 });
 
-test('what status, doctor, top and bench print is of the published schemas', async () => {
+test('the output of status, doctor, top and bench matches the published schemas', async () => {
   const stateMachine = () => new RecordingStateMachine();
   await using cluster = await MiniCluster.start({ stateMachine, rpc: 'grpc', options: LASTING });
   const leader = cluster.idOf(await cluster.waitForLeader());
@@ -68,10 +68,10 @@ test('what status, doctor, top and bench print is of the published schemas', asy
   assert.ok(findings.some(({ cause }) => cause === 'unreachable'));
   const table = (await kontiki('status', '--peers', peers.join(','))).out;
   assert.match(table, /^group \S+, leader n\d\nPEER +ROLE +TERM +COMMIT +APPLIED +LAG/);
-  assert.match(table, /no answer/);
+  assert.match(table, /no reply/);
 });
 
-test('members are found by the address of one, or by the environment', async (t) => {
+test('members are discovered from one address, or from the environment', async (t) => {
   const stateMachine = () => new RecordingStateMachine();
   await using cluster = await MiniCluster.start({ stateMachine, rpc: 'grpc', options: LASTING });
   await cluster.waitForLeader();
@@ -89,7 +89,7 @@ test('members are found by the address of one, or by the environment', async (t)
   assert.match(byShell.out, new RegExp(`^group id: ${cluster.group.groupId.uuid}\n`));
 });
 
-test('status says in one line a member that nobody listens there, and knows no group', async () => {
+test('status reports a refused connection in one line, and an unknown group', async () => {
   const [port] = await freePorts(1);
   const peers = ['--peers', `127.0.0.1:${port}`];
   const { out, code } = await kontiki('status', ...peers);
@@ -105,12 +105,12 @@ test('status says in one line a member that nobody listens there, and knows no g
   assert.equal(group, null);
 });
 
-/** Programs that ask each shell what may follow some words, the last of which has just begun. */
+/** Scripts that make each shell complete the last of the given words. */
 const COMPLETIONS = {
   bash: (script: string, words: readonly string[]) =>
     `${script}\nCOMP_WORDS=(${words.join(' ')}); COMP_CWORD=${words.length - 1}\n` +
     `_kontiki; printf '%s\\n' "\${COMPREPLY[@]}"`,
-  // Its line editor, which would leave out what does not begin so, needs a terminal.
+  // Filter with grep: zsh's line editor, which normally does that, needs a terminal.
   zsh: (script: string, words: readonly string[]) =>
     `compdef() { }; _files() { }; compadd() { shift; print -l -- "$@" }\n${script}\n` +
     `words=(${words.join(' ')}); CURRENT=${words.length}; _kontiki | grep -- '^${words.at(-1)}'`,
@@ -142,9 +142,9 @@ for (const [shell, program] of Object.entries(COMPLETIONS)) {
   });
 }
 
-test('every example in the help has the options that its command wants, and no other', async () => {
+test('every help example has all required options and no unknown ones', async () => {
   for (const [words, lines] of Object.entries(EXAMPLES)) {
-    // What follows it is read by Ratis' rules.
+    // The arguments of `sh` follow Ratis' rules.
     if (words === 'sh') continue;
     const { out } = await kontiki(...words.split(' '), '--help');
     assert.match(out, /\nExamples:\n/, words);
@@ -152,7 +152,7 @@ test('every example in the help has the options that its command wants, and no o
       ([, , , text = '']) => /\(required\)$/.test(text),
     );
     for (const line of lines) {
-      // What follows two dashes is another program's.
+      // Arguments after `--` belong to another program.
       const [own = ''] = line.split(' -- ');
       for (const [, short, long] of required) {
         assert.ok(
@@ -167,13 +167,13 @@ test('every example in the help has the options that its command wants, and no o
   }
 });
 
-/** Commands that have none below them, with their help. */
+/** The commands without sub-commands, with their help. */
 async function leaves(words: readonly string[] = []): Promise<(readonly [string, string])[]> {
   const { out } = await kontiki(...words, '--help');
   const list = /^Commands:\n((?: {2}.*\n?)+)/m.exec(out)?.[1] ?? '';
   const names = [...list.matchAll(/^ {2}([a-z][\w-]*)/gm)].map(([, name = '']) => name);
   if (names.length === 0) return [[words.join(' '), out]];
-  // What follows `sh` is read by Ratis' rules.
+  // The arguments of `sh` follow Ratis' rules.
   const own = names.filter((name) => name !== 'help' && name !== 'sh');
   return (await Promise.all(own.map((name) => leaves([...words, name])))).flat();
 }

@@ -12,8 +12,8 @@ import { freePorts, kontiki, temporaryFolder } from './cli.test-support.js';
 const RUN = fileURLToPath(new URL('./run.js', import.meta.url));
 const FILES_MAX = 200;
 
-test('connections leave a server files to open', {
-  skip: process.platform !== 'linux' && 'only Linux tells how many files a process may open',
+test('connections cannot use up the file descriptors of a server', {
+  skip: process.platform !== 'linux' && 'only Linux reports the open file limit',
 }, async (t) => {
   const folder = await temporaryFolder(t);
   const [port = 0] = await freePorts(1);
@@ -30,10 +30,10 @@ test('connections leave a server files to open', {
     socket.on('error', () => undefined);
     return once(socket.resume(), 'close').catch(() => undefined);
   });
-  // More than half of them are turned away.
-  let turnedAway = 0;
-  for (const one of closed) void one.then(() => turnedAway++);
-  while (turnedAway < FILES_MAX) await sleep(20);
+  // More than half of them are rejected.
+  let rejected = 0;
+  for (const one of closed) void one.then(() => rejected++);
+  while (rejected < FILES_MAX) await sleep(20);
   const open = await readdir(`/proc/${server.pid}/fd`);
   assert.ok(open.length < FILES_MAX * 0.75, `${open.length} files are open`);
   for (const socket of sockets) socket.destroy();

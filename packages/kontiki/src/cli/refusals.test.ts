@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts, kontikiProcess, startServer, temporaryFolder } from './cli.test-support.js';
 
-test('a server refuses what does not fit, and the client says why in one line', async (t) => {
+test('a server rejects invalid requests, and the client says why in one line', async (t) => {
   const folder = await temporaryFolder(t);
   const [port] = await freePorts(1);
   assert.ok(port !== undefined);
@@ -21,7 +21,7 @@ test('a server refuses what does not fit, and the client says why in one line', 
   assert.equal(wrongGroup.out, '');
   assert.match(
     wrongGroup.err,
-    /^kontiki counter get: the servers do not serve group 02511d47-\S+, but 64656d6f-\S+; name /m,
+    /^kontiki counter get: .* do not serve group 02511d47-\S+ \(they serve 64656d6f-\S+\); pass /m,
   );
 
   const load = ['filestore', 'loadgen', '--numFiles', '1', ...bounded];
@@ -40,7 +40,7 @@ test('a server refuses what does not fit, and the client says why in one line', 
   socket.end('GET / HTTP/1.1\r\nHost: n0\r\n\r\n');
   socket.resume();
   await once(socket, 'close');
-  // A busy machine has more to tell.
+  // A busy machine may log other lines first.
   while (!/refused: .*\n/.test(log)) await once(server.stderr ?? server, 'data');
   assert.match(log, /WARN {2}n0: connection from 127\.0\.0\.1:\d+ refused: .*not speak HTTP\/2/);
 

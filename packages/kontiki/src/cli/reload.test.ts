@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { freePorts, startServer, stopped, temporaryFolder } from './cli.test-support.js';
 
-test('SIGHUP has a server read its configuration again', async (t) => {
+test('SIGHUP makes a server reload its configuration', async (t) => {
   const folder = await temporaryFolder(t);
   const conf = join(folder, 'server.properties');
   await writeFile(conf, 'kontiki.log.level = error\n');
@@ -14,7 +14,7 @@ test('SIGHUP has a server read its configuration again', async (t) => {
   const server = await startServer(t, ...peers, '--storage', join(folder, 'n0'), '--conf', conf);
   assert.ok(server.stderr !== null);
   const lines: string[] = [];
-  const told = (async () => {
+  const reloaded = (async () => {
     for await (const line of createInterface({ input: server.stderr ?? assert.fail() })) {
       lines.push(line);
       if (line.includes('read the configuration')) return;
@@ -28,7 +28,7 @@ test('SIGHUP has a server read its configuration again', async (t) => {
   const entries = Object.entries(changed).map(([key, value]) => `${key} = ${value}\n`);
   await writeFile(conf, entries.join(''));
   server.kill('SIGHUP');
-  await told;
+  await reloaded;
   const text = lines.join('\n');
   assert.match(text, /changed kontiki\.log\.level from "error" to "info"/);
   assert.match(text, /changed raft\.server\.snapshot\.auto\.trigger\.threshold from "<default>"/);

@@ -16,7 +16,7 @@ import { renewCertificates } from './renew-certificates.js';
 const NAMES = ['n0', 'n1', 'n2'];
 const PARTS = ['ca', 'cert', 'key', 'crl'] as const;
 
-/** Replaces the files of a server, each at once, as programs that renew certificates do. */
+/** Replaces each TLS file of a server atomically, as certificate renewal tools do. */
 async function replaceFiles(
   folder: string,
   name: string,
@@ -50,7 +50,7 @@ function clientTls({ issue, certificatePem }: CertificateAuthority) {
   };
 }
 
-/** The serial number of the certificate that a server shows to new connections. */
+/** The serial number of the certificate that a server presents to new connections. */
 function shownAt(port: number, ca: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket = connect({ port, host: '127.0.0.1', ca, ALPNProtocols: ['h2'] });
@@ -62,7 +62,7 @@ function shownAt(port: number, ca: string): Promise<string> {
   });
 }
 
-/** Counts without a pause until it is stopped; no call may fail. */
+/** Increments the counter continuously until stopped; no call may fail. */
 function countWith(client: RaftClient): () => Promise<number> {
   let isStopped = false;
   const counted = (async () => {
@@ -94,7 +94,7 @@ async function startGroup(t: TestContext, folder: string, authority: Certificate
   return { ports, servers, group: createGroup(COUNTER_GROUP_ID, peers) };
 }
 
-test('servers take new certificates and revocations under load, and no call fails', async (t) => {
+test('servers load new certificates and revocations under load, and no call fails', async (t) => {
   const folder = await temporaryFolder(t);
   const authority = createCertificateAuthority('renewals');
   const { ports, servers, group } = await startGroup(t, folder, authority);
@@ -111,7 +111,7 @@ test('servers take new certificates and revocations under load, and no call fail
     (await shown()).every((serial, i) => serial !== before[i]),
   );
   client.updateTls({ default: clientTls(authority) });
-  // A new leader connects to everybody anew, or goes on with what is open.
+  // A new leader opens new connections or keeps using the open ones.
   const leader = group.peers.findIndex(({ id }) => id === client.leaderId);
   servers[leader]?.kill('SIGTERM');
   const thief = RaftClient.create({ group, tls: { default: lost } });
@@ -122,7 +122,7 @@ test('servers take new certificates and revocations under load, and no call fail
   await refused;
 });
 
-test('replaced files are noticed, and unusable ones are not taken', async (t) => {
+test('replaced files are reloaded, and unusable ones are rejected', async (t) => {
   const folder = await temporaryFolder(t);
   const authority = createCertificateAuthority('renewals');
   await replaceFiles(folder, 'n0', authority);
@@ -144,20 +144,20 @@ test('replaced files are noticed, and unusable ones are not taken', async (t) =>
   t.after(stop);
   await replaceFiles(folder, 'n0', authority);
   await eventually('they are taken', () => updates.length > 0);
-  const told = (reason: RegExp) =>
-    eventually(`the log tells ${reason}`, () =>
-      lines.some((line) => /stay as they were/.test(line) && reason.test(line)),
+  const logged = (reason: RegExp) =>
+    eventually(`the log shows ${reason}`, () =>
+      lines.some((line) => /keeping the previous/.test(line) && reason.test(line)),
     );
   await rename(tlsKey, `${tlsKey}.away`);
-  await told(/no such file/);
-  // A link to itself can't even be looked at.
+  await logged(/no such file/);
+  // A symbolic link to itself makes even stat fail.
   await symlink(tlsKey, tlsKey);
-  await told(/ELOOP/);
-  // What failed for another reason than the files is tried again, though they stay the same.
+  await logged(/ELOOP/);
+  // A failure unrelated to the files is retried, even though they have not changed.
   isBusy = true;
   await rename(`${tlsKey}.away`, tlsKey);
   await writeFile(tlsCa, authority.certificatePem);
-  await told(/too many open files/);
+  await logged(/too many open files/);
   const before = updates.length;
   isBusy = false;
   await eventually('they are taken', () => updates.length > before);

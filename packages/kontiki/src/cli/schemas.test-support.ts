@@ -7,7 +7,7 @@ const SCHEMAS = new URL('../../../../docs/schemas/', import.meta.url);
 const ajv = new Ajv2020({ allErrors: true, strict: true, allowUnionTypes: true });
 const validators = new Map<string, ValidateFunction>();
 
-/** Checks values by version 1 of a published schema. */
+/** The validator for version 1 of a published schema. */
 function validatorOf(name: string): ValidateFunction {
   let validate = validators.get(name);
   if (validate === undefined) {
@@ -17,7 +17,7 @@ function validatorOf(name: string): ValidateFunction {
   return validate;
 }
 
-/** What `text` holds. Fails with what is wrong when it is not of the published schema. */
+/** Parses `text` as JSON, and fails with the violations if it does not match the schema. */
 export function parseBySchema<T>(name: string, text: string): T {
   const validate = validatorOf(name);
   const value: unknown = JSON.parse(text);

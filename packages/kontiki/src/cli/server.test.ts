@@ -24,7 +24,7 @@ const RUN = fileURLToPath(new URL('./run.js', import.meta.url));
 const QUIET = ['--log-level', 'error'];
 const BASE_MACHINE = new URL('../statemachine/index.js', import.meta.url).href;
 
-/** A machine of a user's own: it remembers the last write. */
+/** A user's state machine that remembers the last write. */
 const USER_MODULE = `
 import { BaseStateMachine } from '${BASE_MACHINE}';
 export default class extends BaseStateMachine {
@@ -34,7 +34,7 @@ export default class extends BaseStateMachine {
 }
 `;
 
-test('three servers serve two groups, and end with status 0 when told to', async (t) => {
+test('three servers serve two groups, and exit with status 0 on a stop signal', async (t) => {
   const folder = await temporaryFolder(t);
   const ports = await freePorts(3);
   const peers = ports.map((port, i) => `n${i}:127.0.0.1:${port}`).join(',');
@@ -73,7 +73,7 @@ test('three servers serve two groups, and end with status 0 when told to', async
   assert.deepEqual(codes, [0, 0, 0]);
 });
 
-test('serves a machine from a module of the user, and warns of an unknown key', async (t) => {
+test('serves a state machine from a user module, and warns of an unknown setting', async (t) => {
   const folder = await temporaryFolder(t);
   const module = join(folder, 'machine.mjs');
   await writeFile(module, USER_MODULE);
@@ -117,7 +117,7 @@ test('a group that is removed and added again begins without its old state', asy
   assert.equal(String(await read()), 'none');
 });
 
-/** Its first start lasts until the process is told to stop. */
+/** A state machine whose first initialization lasts until the process gets SIGTERM. */
 const SLOW_MODULE = `
 import { BaseStateMachine } from '${BASE_MACHINE}';
 let isFirst = true;
@@ -134,7 +134,7 @@ export default class extends BaseStateMachine {
 }
 `;
 
-test('a server that is told to stop while it starts opens no further groups', async (t) => {
+test('a server that is stopped during start-up opens no further groups', async (t) => {
   const folder = await temporaryFolder(t);
   const [port] = await freePorts(1);
   const module = join(folder, 'machine.mjs');
@@ -153,7 +153,7 @@ test('a server that is told to stop while it starts opens no further groups', as
   assert.equal(out, 'opens\n');
 });
 
-test('a signal that comes twice asks once for a stop; a later one ends the process', async (t) => {
+test('a duplicate signal counts as one stop request; a later one ends the process', async (t) => {
   const folder = await temporaryFolder(t);
   const module = join(folder, 'machine.mjs');
   const close = "close() { console.error('closes'); return new Promise(() => undefined); }";
@@ -163,16 +163,16 @@ test('a signal that comes twice asks once for a stop; a later one ends the proce
   const server = await startServer(t, ...own, '-m', module, ...QUIET);
   assert.ok(server.stderr);
   const exit = once(server, 'exit');
-  const told = once(server.stderr, 'data').then(String);
-  // As npm does; two equal ones could count as one.
+  const firstOutput = once(server.stderr, 'data').then(String);
+  // Two signals, as with npm. Identical ones could be coalesced.
   for (const signal of ['SIGTERM', 'SIGINT'] as const) server.kill(signal);
-  assert.equal(await Promise.race([told, exit]), 'closes\n');
+  assert.equal(await Promise.race([firstOutput, exit]), 'closes\n');
   await sleep(1_100);
   server.kill('SIGINT');
   assert.deepEqual(await exit, [130, null]);
 });
 
-test('no configuration file has the data go elsewhere than --storage says', async (t) => {
+test('--storage overrides the storage directory of a configuration file', async (t) => {
   const folder = await temporaryFolder(t);
   const [port] = await freePorts(1);
   const conf = join(folder, 'ratis.conf');
@@ -185,7 +185,7 @@ test('no configuration file has the data go elsewhere than --storage says', asyn
   assert.deepEqual((await readdir(folder)).sort(), ['data', 'ratis.conf']);
 });
 
-test('a machine that leaves a timer behind keeps no server that was told to end', async (t) => {
+test('a timer left by a state machine does not keep a stopped server alive', async (t) => {
   const folder = await temporaryFolder(t);
   const module = join(folder, 'machine.mjs');
   await writeFile(module, `${USER_MODULE}setInterval(() => undefined, 1000);`);
@@ -215,7 +215,7 @@ test('serves arithmetic, whose client assigns and reads', async (t) => {
   assert.equal((await kontikiProcess(...get, 'c', '--server', 'n0')).out, 'c=5\n');
 });
 
-test('says that a port is taken', async (t) => {
+test('reports that a port is in use', async (t) => {
   const folder = await temporaryFolder(t);
   const holder = createServer().listen(0, '127.0.0.1');
   await once(holder, 'listening');
@@ -233,7 +233,7 @@ test('says that a port is taken', async (t) => {
   });
 });
 
-test('says that another process holds the storage', async (t) => {
+test('reports that another process holds the storage lock', async (t) => {
   const folder = await temporaryFolder(t);
   const [first, second] = await freePorts(2);
   const storage = ['--storage', join(folder, 'n0'), '-m', 'counter', ...QUIET];
@@ -245,12 +245,12 @@ test('says that another process holds the storage', async (t) => {
   assert.match(
     err,
     new RegExp(
-      `^kontiki server: .*/02511d47-[^ ]* is locked, last by ${server.pid}@.*: stop that .*\\n$`,
+      `^kontiki server: .*/02511d47-[^ ]* is locked, last by ${server.pid}@.*: stop it, .*\\n$`,
     ),
   );
 });
 
-test('says which segment is damaged, and where', async (t) => {
+test('reports which segment is corrupt, and where', async (t) => {
   const folder = await temporaryFolder(t);
   const [port] = await freePorts(1);
   const peers = ['--peers', `n0:127.0.0.1:${port}`];
@@ -274,7 +274,7 @@ test('says which segment is damaged, and where', async (t) => {
   );
 });
 
-test('a client of another authority, and one without TLS, are told what is wrong', async (t) => {
+test('a client with the wrong CA and one without TLS get a clear error', async (t) => {
   const folder = await temporaryFolder(t);
   const [port] = await freePorts(1);
   const peers = ['--peers', `n0:127.0.0.1:${port}`];
@@ -293,13 +293,13 @@ test('a client of another authority, and one without TLS, are told what is wrong
   ]);
   assert.equal(stranger.code, 1);
   const [hint, last] = stranger.err.split('\n');
-  assert.match(hint ?? '', /^no answer yet, trying for 10 s/);
-  assert.match(last ?? '', /^kontiki counter get: no answer within 10 s: .*certificate/);
+  assert.match(hint ?? '', /^no reply yet, trying for 10 s/);
+  assert.match(last ?? '', /^kontiki counter get: no reply within 10 s: .*certificate/);
   assert.equal(plain.code, 1);
-  assert.match(plain.err, /\nkontiki counter get: no answer within 10 s: [^\n]*TLS[^\n]*\n$/);
+  assert.match(plain.err, /\nkontiki counter get: no reply within 10 s: [^\n]*TLS[^\n]*\n$/);
 });
 
-test('a server that closes itself after a long pause ends with a line', async (t) => {
+test('a server that closes itself after a long pause exits with a one-line error', async (t) => {
   const folder = await temporaryFolder(t);
   const [port] = await freePorts(1);
   const own = ['--id', 'n0', '--peers', `n0:127.0.0.1:${port}`, '--storage', join(folder, 'n0')];

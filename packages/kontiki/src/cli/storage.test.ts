@@ -1,6 +1,4 @@
-/**
- * Directories of servers: looked into, copied, restored, and mended after the loss of a majority.
- */
+/** Storage directories: inspection, backup, restore, and recovery after the loss of a majority. */
 import assert from 'node:assert/strict';
 import { chown, cp, mkdir, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -20,8 +18,8 @@ import { parseBySchema } from './schemas.test-support.js';
 const GROUP = '02511d47-d67c-49a3-9011-abb3109a44c1';
 
 /**
- * All that is below a folder: content, and times of change. Those of folders tell of files that
- * came and went.
+ * The content and modification time of everything below a folder. Folder times reveal files that
+ * were created and removed.
  */
 async function stateOf(folder: string): Promise<string[]> {
   const entries = await readdir(folder, { recursive: true, withFileTypes: true });
@@ -35,7 +33,7 @@ async function stateOf(folder: string): Promise<string[]> {
   );
 }
 
-/** What the tests look at, of what the schemas say. */
+/** The fields of the schemas that these tests use. */
 interface Report {
   readonly canStart: boolean;
   readonly problems: readonly string[];
@@ -47,12 +45,14 @@ interface Part {
   readonly logData?: string;
 }
 
-/** Checks and dumps a directory as programs do. It must be of the schemas, and change nothing. */
-async function lookInto(directory: string) {
+/**
+ * Checks and dumps a directory as JSON. The output must match the schemas, and nothing may change.
+ */
+async function inspect(directory: string) {
   const before = await stateOf(directory);
   const checked = await kontiki('storage', 'check', directory, '--json');
   const dumped = await kontiki('storage', 'dump', directory, '--json');
-  assert.deepEqual(await stateOf(directory), before, 'looking changes nothing');
+  assert.deepEqual(await stateOf(directory), before, 'inspection changes nothing');
   const lines = dumped.out.split('\n').slice(0, -1);
   return {
     checked,
@@ -62,7 +62,7 @@ async function lookInto(directory: string) {
   };
 }
 
-/** Servers of the counter that counted to three, stopped. */
+/** Starts counter servers and increments the counter to three. */
 async function counted(t: TestContext, count: number) {
   const folder = await temporaryFolder(t);
   const ports = await freePorts(count);
@@ -89,7 +89,7 @@ test('a directory is checked and dumped without a change, copied and restored', 
   const checked = await kontiki('storage', 'check', directory);
   assert.equal(checked.code, 0, checked.out + checked.err);
   assert.match(checked.out, /members {4}n0 since index 0\n/);
-  assert.match(checked.out, /A server starts with this\.\n$/);
+  assert.match(checked.out, /A server can start from this\.\n$/);
   const dumped = await kontiki('storage', 'dump', directory);
   assert.match(
     dumped.out,
@@ -100,8 +100,8 @@ test('a directory is checked and dumped without a change, copied and restored', 
   assert.match(dumped.out, /^Num StateMachineEntries Entries: 3$/m);
   assert.match(dumped.out, /raft-meta\nterm: 1\nvotedFor: n0\n/);
   assert.match(dumped.out, /raft-meta\.conf\nconfigurationEntry \{\n {2}peers \{\n {4}id: "n0"/);
-  assert.deepEqual(await stateOf(directory), before, 'looking changes nothing');
-  const { parts } = await lookInto(directory);
+  assert.deepEqual(await stateOf(directory), before, 'inspection changes nothing');
+  const { parts } = await inspect(directory);
   assert.deepEqual(
     parts.slice(0, 2).map(({ kind, term, cur }) => [kind, term, cur?.voters[0]?.id]),
     [
@@ -134,7 +134,7 @@ test('a directory is checked and dumped without a change, copied and restored', 
   await start(9, peers);
   assert.equal((await kontikiProcess('counter', 'get', '--peers', peers)).out, '3\n');
 
-  // The member that the backup is of may have acknowledged more since.
+  // The backed-up member may have acknowledged more entries since.
   const again = ['storage', 'restore', backup, '--storage', join(folder, 'again')];
   for (const members of [[], ['--peers', `${addresses.join()},${peers}`]]) {
     const refused = await kontiki(...again, ...members);
@@ -147,7 +147,7 @@ test('a directory is checked and dumped without a change, copied and restored', 
   }
 });
 
-test("the storage directory of a server stands for its only group's", async (t) => {
+test('a storage directory with one group can be given instead of the group directory', async (t) => {
   const folder = await temporaryFolder(t);
   const [first, second] = ['02511d47-d67c-49a3-9011-abb3109a44c1', 'another'];
   await mkdir(join(folder, first, 'current'), { recursive: true });
@@ -162,17 +162,17 @@ test("the storage directory of a server stands for its only group's", async (t) 
 
 test('a directory whose server runs is checked and dumped without a change', async (t) => {
   const { servers, directory } = await counted(t, 1);
-  // Stopped, not ended: it holds its lock, and writes nothing meanwhile.
+  // Paused, not killed: it holds its lock and writes nothing.
   servers[0]?.kill('SIGSTOP');
   const inUse = await kontiki('storage', 'backup', directory, `${directory}.backup`);
   assert.match(inUse.err, /is in use: stop its server first/);
-  const { checked, dumped, report, parts } = await lookInto(directory);
+  const { checked, dumped, report, parts } = await inspect(directory);
   assert.deepEqual([checked.code, checked.err, report.canStart], [0, '', true]);
   assert.deepEqual([dumped.code, dumped.err], [0, '']);
   assert.equal(parts.filter(({ kind }) => kind === 'write').length, 3);
 });
 
-test('damage is found, named, and left as it is', async (t) => {
+test('corruption is detected and reported, and the files are left unchanged', async (t) => {
   const { servers, directory } = await counted(t, 1);
   const [server] = servers;
   assert.ok(server);
@@ -185,14 +185,14 @@ test('damage is found, named, and left as it is', async (t) => {
     [segment, false, new RegExp(`${segment} at byte \\d+ is corrupt`)],
   ] as const) {
     const path = join(current, name);
-    const whole = await readFile(path);
-    await writeFile(path, whole.with(20, (whole[20] ?? 0) ^ 0x81));
-    const { checked, dumped, report } = await lookInto(directory);
+    const intact = await readFile(path);
+    await writeFile(path, intact.with(20, (intact[20] ?? 0) ^ 0x81));
+    const { checked, dumped, report } = await inspect(directory);
     assert.deepEqual([checked.code, report.canStart], [1, canStart], name);
     assert.match(report.problems.join(), problem);
     assert.equal(dumped.code, 1, name);
     assert.match(dumped.err, new RegExp(`${name} (at byte \\d+ )?is corrupt`));
-    if (name !== segment) await writeFile(path, whole);
+    if (name !== segment) await writeFile(path, intact);
   }
   const before = await stateOf(current);
   const recovered = await kontiki('storage', 'recover', directory, '--peers', 'n0:a:1', '--yes');
@@ -200,29 +200,29 @@ test('damage is found, named, and left as it is', async (t) => {
   assert.deepEqual(await stateOf(current), before);
 });
 
-test('what Java wrote, whole or damaged, is checked and dumped without a change', async (t) => {
+test('files written by Ratis, intact or corrupt, are checked and dumped without a change', async (t) => {
   const folder = await temporaryFolder(t);
   const segments = join(TEST_DATA, 'segments');
   const servers = join(TEST_DATA, 'java-server');
   const kinds = new Set<string>();
   const look = async (directory: string) => {
-    const { checked, dumped, report, parts } = await lookInto(directory);
-    const isWhole = report.canStart && report.problems.length === 0;
-    assert.equal(checked.code, isWhole ? 0 : 1, checked.out);
+    const { checked, dumped, report, parts } = await inspect(directory);
+    const isIntact = report.canStart && report.problems.length === 0;
+    assert.equal(checked.code, isIntact ? 0 : 1, checked.out);
     if (dumped.code !== 0) assert.match(dumped.err, / is corrupt: | out of range: /);
     for (const { kind } of parts) kinds.add(kind);
-    return isWhole;
+    return isIntact;
   };
-  const damaged: string[] = [];
+  const corrupt: string[] = [];
   for (const name of await readdir(segments)) {
     const current = join(folder, name, 'current');
     for (const part of [join(segments, name), join(TEST_DATA, 'meta/default')]) {
       await cp(part, current, { recursive: true });
     }
-    if (!(await look(join(folder, name)))) damaged.push(name);
+    if (!(await look(join(folder, name)))) corrupt.push(name);
   }
-  assert.ok(damaged.includes('09-open-checksum-mismatch-middle'), damaged.join());
-  assert.ok(!damaged.includes('04-open-torn-in-proto'), damaged.join());
+  assert.ok(corrupt.includes('09-open-checksum-mismatch-middle'), corrupt.join());
+  assert.ok(!corrupt.includes('04-open-torn-in-proto'), corrupt.join());
   for (const name of await readdir(servers)) {
     await cp(join(servers, name), join(folder, name), { recursive: true });
     assert.ok(await look(join(folder, name, GROUP)), name);
@@ -231,24 +231,24 @@ test('what Java wrote, whole or damaged, is checked and dumped without a change'
   assert.deepEqual([...kinds].sort(), [...ofLog, 'raftMeta', 'raftMetaConf', 'snapshot'].sort());
 });
 
-test('a group that lost two of three members goes on with the one that is left', async (t) => {
+test('a group that lost two of three members is recovered with the remaining one', async (t) => {
   const { servers, directory, addresses, start } = await counted(t, 3);
-  // It has all of them, not only a majority has.
+  // Make sure that n0 itself has all the writes, not just a majority.
   const all = await kontikiProcess('counter', 'get', '--server', 'n0', '--peers', addresses.join());
   assert.equal(all.out, '3\n', all.err);
   await Promise.all(servers.map((server) => stopped(server, 'SIGKILL')));
   const [only = ''] = addresses;
   const asked = await kontiki('storage', 'recover', directory, '--peers', only);
   assert.equal(asked.code, 1);
-  assert.match(asked.out, /lost members .* is gone/);
-  assert.match(asked.out, /Run it on one member only, with that one alone in --peers/);
+  assert.match(asked.out, /lost members had stored are lost/);
+  assert.match(asked.out, /Run it on one member only, with only that member in --peers/);
   assert.match(asked.out, /members now {3}n0, n1, n2/);
   const checked = await kontiki('storage', 'check', directory);
   const [, last] = /^last entry (\(t:\d+, i:\d+\))$/m.exec(checked.out) ?? [];
   assert.ok(last !== undefined && asked.out.includes(`last entry    ${last}\n`), asked.out);
   const recovered = await kontiki('storage', 'recover', directory, '--peers', only, '--yes');
   assert.match(recovered.out, /^The members are n0 from index \d+ on\.\n/, recovered.err);
-  // Servers are started with the old members: what is on disk counts.
+  // The server is started with the old --peers; the configuration on disk wins.
   await start(0);
   const incremented = await kontikiProcess('counter', 'increment', '--peers', only);
   assert.equal(incremented.out, '4\n', incremented.err);
@@ -264,7 +264,7 @@ test('the last entry of a member may be in its snapshot only', async (t) => {
   assert.match((await kontiki('storage', 'check', directory)).out, /^last entry \(t:2, i:50\)$/m);
 });
 
-test('what root writes in a recovery belongs to whom the server runs as', async (t) => {
+test('files that root writes in a recovery belong to the user of the server', async (t) => {
   if (process.getuid?.() !== 0) return t.skip('needs root');
   const directory = await temporaryFolder(t);
   const current = join(directory, 'current');

@@ -15,14 +15,14 @@ import { parseBySchema } from './schemas.test-support.js';
 
 const CLI = process.argv[1]?.replace(/store\.test\.js$/, 'run.js') ?? '';
 
-/** A server of the store, and how commands are run for it. */
+/** Starts a store server, and returns a function that runs commands against it. */
 async function startStore(t: TestContext) {
   const [port] = await freePorts(1);
   const peers = ['--peers', `n0:127.0.0.1:${port}`];
   const storage = join(await temporaryFolder(t), 'n0');
   const own = ['--id', 'n0', '--storage', storage, '-m', 'store', '--log-level', 'debug'];
   const server = await startServer(t, ...own, ...peers);
-  // It goes on when nobody reads its log any more.
+  // The server must keep running when nothing reads its output.
   server.stderr?.destroy();
   server.stdout?.destroy();
   const run = (...args: string[]) => kontikiProcess(...args, ...peers);
@@ -70,7 +70,7 @@ test('the store is read, written and watched', async (t) => {
   assert.match(loaded.out, /^\d+ writes\/s of \d+ bytes, 2 in flight, 0 failed\n/, loaded.err);
   const useless = await run(...bench, '--raftGroup', 'demoRaftGroup123');
   assert.equal(useless.code, 1);
-  assert.match(useless.err, /the first request failed: .+ wants --kv\n$/);
+  assert.match(useless.err, /the first request failed: .+ needs --kv\n$/);
 });
 
 test('commands run under a lock, one at a time', async (t) => {
@@ -89,28 +89,28 @@ test('commands run under a lock, one at a time', async (t) => {
   const nested = ['lock', 'job', ...peers, '--'];
   const inner = [process.execPath, CLI, 'lock', 'job', '--try', ...peers, '--', process.execPath];
   const refused = await kontikiProcess(...nested, ...inner);
-  assert.match(refused.err, /kontiki lock: somebody has the lock job/);
+  assert.match(refused.err, /kontiki lock: the lock job is already held/);
   assert.equal(refused.code, 1);
 
-  // The holder asks the servers seldom, and runs for longer than they may be silent.
+  // The holder renews rarely, and runs for longer than --timeout.
   const end = join(await temporaryFolder(t), 'end');
   const waiting = 'setInterval(() => fs.existsSync(process.argv[1]) && process.exit(), 50)';
   const long = ['lock', 'long', '--timeout', '3', '--ttl', '60', ...peers, '--', process.execPath];
   const untilEnd = ['-e', waiting, end];
   const holding = kontikiProcess(...long, ...untilEnd);
   const enough = sleep(3_500);
-  const placesOf = async () => (await run('kv', 'list', 'locks/long/')).out.split('\n').length - 1;
-  while ((await placesOf()) < 1);
+  const queueLength = async () => (await run('kv', 'list', 'locks/long/')).out.split('\n').length - 1;
+  while ((await queueLength()) < 1);
   const waiter = spawn(process.execPath, [CLI, ...long, ...untilEnd], { stdio: 'ignore' });
-  while ((await placesOf()) < 2);
+  while ((await queueLength()) < 2);
   assert.equal(await stopped(waiter, 'SIGTERM'), 143);
-  assert.equal(await placesOf(), 1, 'nobody waits for the end of its lease');
+  assert.equal(await queueLength(), 1, 'nobody waits for the end of its lease');
   await enough;
   await writeFile(end, '');
   assert.deepEqual(await holding, { code: 0, out: '', err: '' });
 });
 
-test('what wants the store says at once that the state machine is another one', async (t) => {
+test('store commands fail immediately if the group runs a different state machine', async (t) => {
   const [port] = await freePorts(1);
   const peers = ['--peers', `n0:127.0.0.1:${port}`];
   const storage = join(await temporaryFolder(t), 'n0');
@@ -127,13 +127,13 @@ test('what wants the store says at once that the state machine is another one', 
     ['lock', 'job'],
   ]) {
     const program = command[0] === 'lock' ? ['--', 'true'] : [];
-    // Nothing waits for the end of the time-out.
+    // A long timeout shows that no command waits for it.
     const options = [...peers, '--timeout', '600'];
     const { code, err } = await kontikiProcess(...command, ...options, ...program);
     assert.equal(code, 1, command.join(' '));
     assert.match(
       err,
-      /: the state machine of group [-\w]+ is not the key-value store; servers have/,
+      /: the state machine of group [-\w]+ is not the key-value store; start the servers/,
     );
   }
 });

@@ -14,14 +14,14 @@ const setOf = (voters: string, listeners = ''): PeerSet => ({
   listeners: peersOf(listeners),
 });
 
-/** A look at members, of which those in `alive` answer, and tell the configuration. */
+/** A survey in which the members in `alive` reply with the configuration. */
 function surveyOf(ids: string, alive: string, conf: Omit<RaftConfiguration, 'index'>): Survey {
   const members = peersOf(ids).map((peer): MemberView => {
     const role = { self: peer, role: 1 };
     const info = { role, conf: { ...conf, index: 7 }, group: { peers: [] }, logInfo: {} };
     return {
       peer,
-      // What else there is in an answer plays no part here.
+      // The other fields of the reply do not matter here.
       info: alive.includes(peer.id) ? (info as unknown as GroupInfoReply) : undefined,
       silence: undefined,
       reason: undefined,
@@ -36,7 +36,7 @@ function majorityOf(survey: Survey): string | undefined {
   return groupFindings(survey, []).find(({ cause }) => cause === 'noMajority')?.what;
 }
 
-test('listeners are no part of a majority', () => {
+test('listeners do not count towards a majority', () => {
   const conf = { cur: setOf('abc', 'de'), old: undefined };
   assert.equal(majorityOf(surveyOf('abcde', 'ab', conf)), undefined);
   assert.match(majorityOf(surveyOf('abcde', 'ade', conf)) ?? '', /1 of 3 voters/);
@@ -49,7 +49,7 @@ test('while the configuration changes, the old voters and the new ones need a ma
   assert.match(majorityOf(surveyOf('abcde', 'abc', conf)) ?? '', /1 of 3 voters/);
 });
 
-test('members that were not given are found by those that were', () => {
+test('members that were not given are discovered through those that were', () => {
   const conf = { cur: setOf('abcd', 'e'), old: undefined };
   const ids = namedMembers(surveyOf('abx', 'a', conf)).map(({ id }) => id);
   assert.deepEqual(ids, ['a', 'b', 'x', 'c', 'd', 'e']);

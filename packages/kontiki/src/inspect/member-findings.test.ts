@@ -6,7 +6,7 @@ import type { GroupInfoReply } from '../protocol/requests.js';
 import { memberFindings } from './member-findings.js';
 import type { MemberView } from './survey.js';
 
-/** A member that answers, and tells this of the syncs of its disk. */
+/** A member that replies with these sync times. */
 function memberWith(id: string, meanMs: number, p99Ms: number): MemberView {
   const values = { 'sync.count': 10, 'sync.ms': 10 * meanMs, 'sync.p99Ms': p99Ms };
   return {
@@ -19,7 +19,7 @@ function memberWith(id: string, meanMs: number, p99Ms: number): MemberView {
   };
 }
 
-test('a member with a damaged log is added again as a new one', () => {
+test('a member with a corrupt log is advised to rejoin as a new member', () => {
   const notes = { failure: 'log_0-5 at byte 8 is corrupt' };
   const info = { diagnostics: { values: {}, notes } } as unknown as GroupInfoReply;
   const [finding] = memberFindings([{ ...memberWith('n0', 0, 0), info }]);
@@ -27,7 +27,7 @@ test('a member with a damaged log is added again as a new one', () => {
   assert.match(finding.next, /empty its storage directory, start it with --join, and add it again/);
 });
 
-test('a disk is slow when it is so as a rule, or now and then by much', () => {
+test('a disk is slow when its mean or 99th percentile sync time is too high', () => {
   const members = [
     memberWith('n0', 50, 100),
     memberWith('n1', 51, 60),
@@ -46,7 +46,7 @@ test('an address that leads to another server is an error, also when its member 
   assert.match(finding?.what ?? '', /the address of n2 leads to the server n1/);
 });
 
-test('a member that calls another at an outdated address is not taken for a firewall', () => {
+test('an outdated peer address is not reported as a firewall problem', () => {
   const caller = (address: string): MemberView => {
     const group = { peers: [createPeer({ id: 'n1', address })] };
     const diagnostics = { values: {}, notes: { 'peer.n1': 'connect ECONNREFUSED' } };
@@ -54,7 +54,7 @@ test('a member that calls another at an outdated address is not taken for a fire
   };
   const [moved] = memberFindings([caller('old:1'), memberWith('n1', 0, 0)]);
   assert.equal(moved?.cause, 'mismatchedPeers');
-  assert.match(moved.what, /n0 calls n1 at old:1, but n1 answers at n1:1/);
+  assert.match(moved.what, /n0 calls n1 at old:1, but n1 replies at n1:1/);
   assert.match(moved.next, /kontiki storage move/);
   assert.doesNotMatch(moved.next, /firewall/);
   const [blocked] = memberFindings([caller('n1:1'), memberWith('n1', 0, 0)]);

@@ -18,12 +18,12 @@ function surveyOf(...allNotes: Record<string, string>[]): Survey {
   return { groupId: RaftGroupId.parse('0123456789abcdef'), members, atMs: 0 };
 }
 
-test('the member whose identity is not that of most is an error; one without any is none', () => {
+test('a member with a minority identity is an error; one without an identity is not', () => {
   assert.deepEqual(splitFindings(surveyOf({ identity: 'a' }, {}, { identity: 'a' })), []);
   const findings = splitFindings(surveyOf({ identity: 'b' }, { identity: 'a' }, { identity: 'a' }));
   assert.deepEqual(
     findings.map(({ severity, what }) => `${severity}: ${what}`),
-    ['error: n0 has another history than n1, n2: its identity is b, not a'],
+    ['error: n0 has a different history than n1, n2: its identity is b, not a'],
   );
 });
 

@@ -8,7 +8,7 @@ import type { StoreClient } from './store-client.js';
 
 const TTL_MS = 10_000;
 
-/** A lease of servers that answer at once, as long as they can be reached. */
+/** A lease from fake servers that reply immediately while they are reachable. */
 async function leaseOf(clock: ManualRuntime, servers = { isReachable: true }): Promise<StoreLease> {
   const write = () =>
     servers.isReachable
@@ -18,7 +18,7 @@ async function leaseOf(clock: ManualRuntime, servers = { isReachable: true }): P
   return StoreLease.grant(store as unknown as StoreClient, TTL_MS);
 }
 
-/** Lets time pass on both clocks, in steps, so that timers and answers come in between. */
+/** Advances both clocks in steps, so that timers and replies run in between. */
 async function pass(clock: ManualRuntime, ms: number): Promise<void> {
   for (let left = ms; left > 0; left -= 100) {
     clock.wallMs += 100;
@@ -27,7 +27,7 @@ async function pass(clock: ManualRuntime, ms: number): Promise<void> {
   }
 }
 
-test('a lease is over a little before its time when nobody renews it', async () => {
+test('a lease that is not renewed expires slightly before its TTL', async () => {
   const clock = new ManualRuntime();
   const servers = { isReachable: true };
   const lease = await leaseOf(clock, servers);
@@ -40,27 +40,27 @@ test('a lease is over a little before its time when nobody renews it', async () 
   assert.deepEqual(clock.timers, []);
 });
 
-test('after a slow answer a lease is renewed again soon', async () => {
+test('a lease is renewed sooner after a slow reply', async () => {
   const clock = new ManualRuntime();
   const sentAt: number[] = [];
-  let answer: (() => void) | undefined;
+  let reply: (() => void) | undefined;
   const write = () => {
     sentAt.push(clock.now);
     if (sentAt.length !== 2) return Promise.resolve({ revision: 7, problem: Problem.NONE });
     return new Promise((resolve) => {
-      answer = () => resolve({ revision: 7, problem: Problem.NONE });
+      reply = () => resolve({ revision: 7, problem: Problem.NONE });
     });
   };
   const store = { runtime: clock.runtime, write, writeAtOnce: write };
   const lease = await StoreLease.grant(store as unknown as StoreClient, TTL_MS);
   await pass(clock, 9_500);
-  answer?.();
+  reply?.();
   await pass(clock, 1_000);
   assert.equal(sentAt.length, 3);
   assert.ok(lease.isValid);
 });
 
-test('a lease is over after the machine was suspended, when one clock stands still', async () => {
+test('a lease expires across a machine suspension, which stops the monotonic clock', async () => {
   const clock = new ManualRuntime();
   const lease = await leaseOf(clock);
   clock.wallMs += TTL_MS;
@@ -71,7 +71,7 @@ test('a lease is over after the machine was suspended, when one clock stands sti
   assert.ok(lease.signal.reason instanceof LeaseLostError);
 });
 
-test('a clock that is set back keeps no lease alive', async () => {
+test('setting the wall clock back does not extend a lease', async () => {
   const clock = new ManualRuntime();
   const servers = { isReachable: true };
   const lease = await leaseOf(clock, servers);

@@ -18,7 +18,7 @@ import {
 } from './index.js';
 import { enqueue, waitUntilFirst } from './wait-queue.js';
 
-/** A holder keeps its lock, however busy the machine is. */
+/** A TTL long enough for a holder to keep its lock on a busy machine. */
 const LASTING = { ttlMs: 60_000 };
 
 function startCluster(): Promise<MiniCluster> {
@@ -27,7 +27,7 @@ function startCluster(): Promise<MiniCluster> {
   });
 }
 
-test('stores, compares, lists and deletes; refuses what makes no sense', async () => {
+test('stores, compares, lists and deletes; rejects invalid requests', async () => {
   await using cluster = await startCluster();
   await using client = cluster.client();
   const store = new StoreClient(client);
@@ -49,7 +49,7 @@ test('stores, compares, lists and deletes; refuses what makes no sense', async (
   assert.deepEqual((await store.list('')).items, []);
   await assert.rejects(store.put('', 'x'), StateMachineException);
   const unreadable = new Uint8Array(16 << 20);
-  await assert.rejects(store.put('x', unreadable), /could not be read again/);
+  await assert.rejects(store.put('x', unreadable), /is too large: the limit is/);
   await assert.rejects(store.lease(1), StateMachineException);
 });
 
@@ -110,7 +110,7 @@ test('a lock has one holder at a time, with growing tokens; a dead one loses it'
   await heir.release();
 });
 
-test('who waits is not disturbed by more writes than the store remembers', async () => {
+test('waiters survive more writes than the change history holds', async () => {
   await using cluster = await startCluster();
   await using client = cluster.client();
   const store = new StoreClient(client);
@@ -127,7 +127,7 @@ test('who waits is not disturbed by more writes than the store remembers', async
   await (await next).release();
 });
 
-test('who waits is answered before the requests of a hasty client time out', async () => {
+test('a watch gets a reply before a short request timeout expires', async () => {
   await using cluster = await startCluster();
   await using client = cluster.client();
   const store = new StoreClient(client, { requestTimeoutMs: 400 });
@@ -145,7 +145,7 @@ test('who waits is answered before the requests of a hasty client time out', asy
   assert.equal(new StoreClient(client, { requestTimeoutMs: 60_000 }).watchMs, 1_500);
 });
 
-test('names may hold slashes, and none is part of another', async () => {
+test('names may contain slashes, and nested names do not interfere', async () => {
   await using cluster = await startCluster();
   await using client = cluster.client();
   const store = new StoreClient(client);
@@ -164,21 +164,21 @@ test('an election names one leader, and the next one when it resigns', async () 
   await using client = cluster.client();
   const store = new StoreClient(client);
   const election = store.election('scheduler');
-  const office = await election.campaign('host-1');
+  const leadership = await election.campaign('host-1');
   const next = election.campaign('host-2');
   const seen: (string | undefined)[] = [];
   for await (const leader of election.observe()) {
     seen.push(leader?.text());
-    if (seen.length === 1) await office.proclaim('host-1:80');
-    if (seen.length === 2) await office.resign();
+    if (seen.length === 1) await leadership.proclaim('host-1:80');
+    if (seen.length === 2) await leadership.resign();
     if (leader?.text() === 'host-2') break;
   }
   assert.deepEqual(seen.filter(Boolean), ['host-1', 'host-1:80', 'host-2']);
-  await assert.rejects(office.proclaim('too late'), LeaseLostError);
+  await assert.rejects(leadership.proclaim('too late'), LeaseLostError);
   await (await next).resign();
   assert.equal(await election.leader(), undefined);
 
-  // Whoever was removed cannot come back in front of the next one.
+  // A leader whose item was deleted cannot get back ahead of the next one.
   const removed = await election.campaign('host-3');
   const elected = election.campaign('host-4');
   await store.delete((await election.leader())?.key ?? '');
@@ -187,7 +187,7 @@ test('an election names one leader, and the next one when it resigns', async () 
   assert.equal((await election.leader())?.text(), 'host-4');
 });
 
-test('who gives up waiting for a lock leaves the line, before its client is closed', async () => {
+test('an aborted lock waiter leaves the wait queue before its client is closed', async () => {
   await using cluster = await startCluster();
   await using client = cluster.client();
   const store = new StoreClient(client);
@@ -202,32 +202,32 @@ test('who gives up waiting for a lock leaves the line, before its client is clos
   await held.release();
 });
 
-test('a lock whose lease ended while the servers were asked for it is not given', async () => {
+test('a lock is not granted if its lease expired during the acquisition', async () => {
   await using cluster = await startCluster();
   await using client = cluster.client();
   const runtime = nodeRuntime();
-  // Time jumps as soon as the lease is there, as when a process stands still.
+  // Time jumps right after the lease is granted, as in a process pause.
   let jumpMs = 0;
   const clock = { ...runtime.clock, nowMs: () => runtime.clock.nowMs() + jumpMs };
   const store = new StoreClient(client, {
     runtime: { ...runtime, clock },
     onAnswer: () => {
-      answers++;
-      if (answers === 3) jumpMs = 2 * LASTING.ttlMs;
+      replies++;
+      if (replies === 3) jumpMs = 2 * LASTING.ttlMs;
     },
   });
-  let answers = 0;
+  let replies = 0;
   await assert.rejects(store.tryLock('job', LASTING), LeaseLostError);
   jumpMs = 0;
-  answers = 0;
+  replies = 0;
   const lock = await store.lock('other', LASTING);
-  assert.ok(lock.isHeld, 'it has lined up again');
+  assert.ok(lock.isHeld, 'it has enqueued again');
   await lock.release();
   await store.settled();
   assert.deepEqual((await store.list('locks/')).items, []);
 });
 
-test('who loses the place in a line takes another one', async () => {
+test('a waiter that loses its queue position enqueues again', async () => {
   await using cluster = await startCluster();
   await using client = cluster.client();
   const store = new StoreClient(client);
@@ -241,19 +241,19 @@ test('who loses the place in a line takes another one', async () => {
   assert.ok(lock.token > place.createdRevision);
 });
 
-test('who holds a lock or an office is told when its item is deleted', async () => {
+test('a lock holder or leader is notified when its item is deleted', async () => {
   await using cluster = await startCluster();
   await using client = cluster.client();
   const store = new StoreClient(client);
   const lock = await store.lock('job', { ttlMs: 9_000 });
-  const office = await store.election('job', { ttlMs: 9_000 }).campaign('host-1');
+  const leadership = await store.election('job', { ttlMs: 9_000 }).campaign('host-1');
   await store.delete((await store.list('locks/job/')).items[0]?.key ?? '');
   await store.delete((await store.election('job').leader())?.key ?? '');
-  await eventually('they are told', () => lock.signal.aborted && office.signal.aborted);
-  assert.match(String(lock.signal.reason), /somebody deleted its item/);
+  await eventually('both are notified', () => lock.signal.aborted && leadership.signal.aborted);
+  assert.match(String(lock.signal.reason), /its item was deleted/);
 });
 
-test('a place that a lost answer has taken is the own one, too', async () => {
+test('a queue position created by a write whose reply was lost is adopted', async () => {
   await using cluster = await startCluster();
   await using client = cluster.client();
   const store = new StoreClient(client);
@@ -263,7 +263,7 @@ test('a place that a lost answer has taken is the own one, too', async () => {
   assert.deepEqual(await waitUntilFirst(store, 'locks/job/', second, lease, lease.signal), first);
 });
 
-test('who stops waiting for a message waits no longer for the servers', async () => {
+test('an aborted receive does not wait for the servers', async () => {
   await using cluster = await startCluster();
   await using client = cluster.client();
   const store = new StoreClient(client);
@@ -287,7 +287,7 @@ test('who stops waiting for a message waits no longer for the servers', async ()
   await consumer.close();
 });
 
-test('a message goes to others when nobody was told who has it', async () => {
+test('a message is redelivered when the reply to its claim is lost', async () => {
   await using cluster = await startCluster();
   await using client = cluster.client();
   const store = new StoreClient(client);
@@ -295,28 +295,28 @@ test('a message goes to others when nobody was told who has it', async () => {
   await queue.send('hello');
   const consumer = queue.consumer(LASTING);
   const transact = store.transaction.bind(store);
-  const loseAnswer: typeof transact = async (...args) => {
+  const loseReply: typeof transact = async (...args) => {
     store.transaction = transact;
     await transact(...args);
-    throw new Error('the answer is lost');
+    throw new Error('the reply is lost');
   };
-  store.transaction = loseAnswer;
-  await assert.rejects(consumer.receive(), /the answer is lost/);
+  store.transaction = loseReply;
+  await assert.rejects(consumer.receive(), /the reply is lost/);
   await using other = queue.consumer(LASTING);
   assert.equal((await other.receive()).attempt, 2);
 
-  // The same when a message that came too late can't be given back.
+  // The same applies when a message claimed after an abort cannot be released.
   await queue.send('again');
   const enough = new AbortController();
   const tried = createDeferred();
   store.transaction = async (...args) => {
-    const outcome = await transact(...args);
+    const result = await transact(...args);
     enough.abort(new Error('enough'));
     store.transaction = () => {
       tried.resolve();
       return Promise.reject(new Error('it is away'));
     };
-    return outcome;
+    return result;
   };
   await assert.rejects(consumer.receive({ signal: enough.signal }), /enough/);
   await tried.promise;
@@ -324,7 +324,7 @@ test('a message goes to others when nobody was told who has it', async () => {
   assert.equal((await other.receive()).attempt, 2);
 });
 
-test('an observer is told of who led for a moment, and not of who never did', async () => {
+test('an observer sees every brief leader, and no candidate that never led', async () => {
   await using cluster = await startCluster();
   await using client = cluster.client();
   const store = new StoreClient(client);
@@ -344,7 +344,7 @@ test('an observer is told of who led for a moment, and not of who never did', as
   await observer.return();
 });
 
-test('a consumer that takes several messages at a time gives all of them back', async () => {
+test('closing a consumer releases all the messages that it holds', async () => {
   await using cluster = await startCluster();
   await using client = cluster.client();
   const store = new StoreClient(client);
@@ -356,7 +356,7 @@ test('a consumer that takes several messages at a time gives all of them back', 
   assert.deepEqual((await store.list('queues/mail/claims/')).items, []);
 });
 
-test('a closed consumer takes nothing more', async () => {
+test('a closed consumer receives nothing more', async () => {
   await using cluster = await startCluster();
   await using client = cluster.client();
   const queue = new StoreClient(client).queue('mail');
@@ -376,7 +376,7 @@ test('a closed consumer takes nothing more', async () => {
   assert.equal((await other.receive()).attempt, 1);
 });
 
-test('a queue delivers again what a consumer did not finish', async () => {
+test('a queue redelivers a message that was not acknowledged', async () => {
   await using cluster = await startCluster();
   await using client = cluster.client();
   const store = new StoreClient(client);
@@ -390,7 +390,7 @@ test('a queue delivers again what a consumer did not finish', async () => {
   const second = await waiting.receive();
   await second.acknowledge();
   await assert.rejects(second.acknowledge(), DeliveryLostError);
-  // It closes without having finished the first one.
+  // The consumer closes without acknowledging the first message.
   await waiting.close();
   await using other = queue.consumer();
   const again: Delivery = await other.receive();

@@ -4,12 +4,12 @@ import { InvalidArgumentError } from '../common/errors.js';
 import { encodeTransaction, rangeOf, type StoreTransaction } from './transaction.js';
 import { prefixOf } from './wait-queue.js';
 
-/** As programs without types may call it. */
+/** Encodes untyped input, as from JavaScript. */
 function encode(transaction: unknown): () => unknown {
   return () => encodeTransaction(transaction as StoreTransaction);
 }
 
-test('what is no key, value or number does not become an empty one', () => {
+test('an invalid key, value or number is rejected instead of being encoded as empty', () => {
   const nothing = undefined;
   const operations = [
     { put: 'a', value: nothing },
@@ -37,10 +37,10 @@ test('what is no key, value or number does not become an empty one', () => {
   assert.throws(encode({ do: [{ remove: 'a' }] }), /no operation has the properties remove/);
 });
 
-test('half a character in a key is refused: servers would take all of them for one', () => {
+test('a key with a lone surrogate is rejected, because such keys would collide', () => {
   const half = 'a\u{1f600}'.slice(0, 2);
-  assert.throws(encode({ do: [{ put: half, value: '' }] }), /half a character/);
-  assert.throws(() => rangeOf('a', { after: half }), /half a character/);
-  assert.throws(() => prefixOf('locks', half), /half a character/);
+  assert.throws(encode({ do: [{ put: half, value: '' }] }), /lone surrogate/);
+  assert.throws(() => rangeOf('a', { after: half }), /lone surrogate/);
+  assert.throws(() => prefixOf('locks', half), /lone surrogate/);
   assert.equal(rangeOf('a\u{1f600}').key, 'a\u{1f600}');
 });

@@ -173,7 +173,7 @@ async function runRecover(
     const report = await inspectStorage(root, INSPECTION);
     io.out.write(`${RISK}\nlast entry    ${lastEntryText(report)}\n`);
     io.out.write(escaped`members now   ${membersText(report)}\n`);
-    io.out.write(escaped`new members    ${options.peers.map(({ id }) => id).join(', ')}\n`);
+    io.out.write(escaped`new members   ${options.peers.map(({ id }) => id).join(', ')}\n`);
     throw new CliError('nothing was changed; pass --yes to proceed');
   }
   const recovered = await recoverGroup(root, options.peers, {

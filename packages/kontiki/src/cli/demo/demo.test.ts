@@ -8,7 +8,7 @@ import { kontikiProcess, temporaryFolder } from '../cli.test-support.js';
 
 const RUN = fileURLToPath(new URL('../run.js', import.meta.url));
 
-test('the demonstration loses nothing when it kills the leader, and says so', async () => {
+test('the demo kills the leader and reports that nothing was lost', async () => {
   const { code, out, err } = await kontikiProcess('demo');
   assert.equal(err, '');
   assert.equal(code, 0);
@@ -18,7 +18,7 @@ test('the demonstration loses nothing when it kills the leader, and says so', as
   assert.match(out, /\nresult {12}nothing lost, nothing applied twice\n$/);
 });
 
-test('a demonstration that is interrupted leaves no folder behind', async (t) => {
+test('an interrupted demo leaves no folder behind', async (t) => {
   const folder = await temporaryFolder(t);
   const child = spawn(process.execPath, [RUN, 'demo'], {
     stdio: ['ignore', 'pipe', 'inherit'],
@@ -26,7 +26,7 @@ test('a demonstration that is interrupted leaves no folder behind', async (t) =>
   });
   await once(child.stdout, 'data');
   assert.equal((await readdir(folder)).length, 1);
-  // As npm passes a signal on that the terminal has sent to all.
+  // Two signals, as when npm forwards one that the terminal sent to the whole group.
   for (const signal of ['SIGINT', 'SIGTERM'] as const) child.kill(signal);
   assert.deepEqual(await once(child, 'exit'), [1, null]);
   assert.deepEqual(await readdir(folder), []);

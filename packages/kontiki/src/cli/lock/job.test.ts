@@ -1,4 +1,4 @@
-/** Commands and what they start, with a process group of their own and on a terminal. */
+/** Jobs and their descendants, in their own process group and on a terminal. */
 import assert from 'node:assert/strict';
 import { ChildProcess } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
@@ -11,7 +11,7 @@ import { runningProcesses } from './process-table.js';
 
 const skip = process.platform === 'win32';
 
-/** Runs a script that writes the id of what it starts into `$FILE`; that id, too. */
+/** Runs a script that writes the id of its child process into `$FILE`, and tracks that child. */
 async function start(t: TestContext, script: string, isOnTerminal: boolean) {
   const file = join(await temporaryFolder(t), 'id');
   const job = new Job(['sh', '-c', script], { ...process.env, FILE: file }, isOnTerminal);
@@ -33,7 +33,7 @@ for (const isOnTerminal of [false, true]) {
     assert.ok(!isRunning());
   });
 
-  test(`what does not end in time is killed, ${where}`, { skip }, async (t) => {
+  test(`a job that does not exit in time is killed, ${where}`, { skip }, async (t) => {
     const script = `trap '' TERM; sleep 60 & echo $! >"$FILE"; wait`;
     const { job, isRunning } = await start(t, script, isOnTerminal);
     job.end(200);
@@ -43,7 +43,7 @@ for (const isOnTerminal of [false, true]) {
   });
 }
 
-test('a command has not ended while what it left behind runs', { skip }, async (t) => {
+test('a job has not ended while a child of it still runs', { skip }, async (t) => {
   const { job, isRunning } = await start(t, 'sleep 1 & echo $! >"$FILE"', false);
   assert.equal(await job.status, 0);
   assert.ok(isRunning());
@@ -51,14 +51,14 @@ test('a command has not ended while what it left behind runs', { skip }, async (
   assert.ok(!isRunning());
 });
 
-test('a process that got the id of one that has ended is a stranger', { skip }, async () => {
+test('a process that reuses the id of an exited one is not part of the job', { skip }, async () => {
   // No process has such an id, so no signal arrives.
   const worker = { id: 2 ** 30, parentId: process.pid, groupId: 1, startedAt: 'early' };
   let other = worker;
-  let looks = 0;
+  let polls = 0;
   const processes = () => {
-    looks += 1;
-    assert.ok(looks < 10, 'the stranger is waited for');
+    polls += 1;
+    assert.ok(polls < 10, 'the stranger is waited for');
     return [...runningProcesses(), other];
   };
   const job = new Job(['sleep', '60'], process.env, true, processes);
@@ -71,9 +71,9 @@ test('a process that got the id of one that has ended is a stranger', { skip }, 
   await job.ended();
 });
 
-test('a program of another user is no failure when it takes no signals', { skip }, async (t) => {
+test('failing to signal a process of another user is not an error', { skip }, async (t) => {
   const { job } = await start(t, 'echo $$ >"$FILE"; exec sleep 0.5', true);
-  // As Node tells of EPERM.
+  // This is how Node reports EPERM.
   t.mock.method(ChildProcess.prototype, 'kill', function (this: ChildProcess) {
     this.emit('error', new Error('kill EPERM'));
     return false;
@@ -82,7 +82,7 @@ test('a program of another user is no failure when it takes no signals', { skip 
   assert.equal(await job.status, 0);
 });
 
-test('a program that is not there is no job', { skip }, async () => {
+test('a job for a missing program rejects', { skip }, async () => {
   const job = new Job(['/no/such/program'], {}, false);
   job.passOn('SIGTERM');
   await assert.rejects(job.status, /ENOENT/);

@@ -1,5 +1,6 @@
 /**
- * What Ratis' shell does with a group that runs (spec: shell 3); Java's own is asked in `interop`.
+ * The Ratis shell commands on a running group (spec: shell 3); `interop` compares them with Ratis'
+ * own.
  */
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
@@ -39,9 +40,9 @@ function addressOf(cluster: MiniCluster, id: string): string {
   return cluster.peers.find((peer) => peer.id === id)?.address ?? assert.fail(`no ${id}`);
 }
 
-/** Runs a command for the group; what it prints. */
+/** Runs a command on the group and returns its output. */
 async function run(cluster: MiniCluster, ...words: string[]): Promise<string> {
-  // Who left the group knows its members of then only.
+  // A removed member only knows an old configuration.
   const { group } = await cluster.waitForLeader();
   const known = new Set(group.peers.map(({ id }) => id));
   const members = cluster.peers.filter(({ id }) => known.has(id));
@@ -58,7 +59,7 @@ async function followerOf(cluster: MiniCluster): Promise<[id: string, address: s
   return [id, addressOf(cluster, id)];
 }
 
-test('election transfer has the member at an address lead', async () => {
+test('election transfer makes the member at an address the leader', async () => {
   await using cluster = await start();
   const [id, address] = await followerOf(cluster);
   const out = await run(cluster, 'election', 'transfer', '-address', address, '-timeout', '30');
@@ -66,26 +67,26 @@ test('election transfer has the member at an address lead', async () => {
   await eventually(`${id} leads`, () => cluster.isLeader(id));
 });
 
-test('election pause keeps a member out of the office, resume lets it in', async () => {
+test('election pause stops a member from becoming leader, and resume allows it again', async () => {
   await using cluster = await start();
   const [id, address] = await followerOf(cluster);
   await run(cluster, 'election', 'pause', '-address', address);
   await run(cluster, 'peer', 'setPriority', '-addressPriority', `${address}|2`);
-  // It is asked to take over all the time now.
+  // The leader now keeps trying to transfer leadership to it.
   for (let i = 0; i < 50; i++) await cluster.write(bytes('a'));
   assert.equal(cluster.isLeader(id), false);
   await run(cluster, 'election', 'resume', '-address', address);
   await eventually(`${id} leads`, () => cluster.isLeader(id));
 });
 
-test('election stepDown has the leader give up its office', async () => {
+test('election stepDown makes the leader step down', async () => {
   await using cluster = await start();
   const { currentTerm } = await cluster.waitForLeader();
   assert.equal(await run(cluster, 'election', 'stepDown'), 'Step down leader successfully\n');
   assert.ok((await cluster.waitForLeader()).currentTerm > currentTerm);
 });
 
-test('group list and group info tell of a group what its servers know', async () => {
+test('group list and group info print what the servers know of a group', async () => {
   await using cluster = await start(1);
   for (const text of ['a', 'b', 'c']) await cluster.write(bytes(text));
   const snapshot = await cluster.division('n0').takeSnapshot(1, 0);
@@ -97,7 +98,7 @@ test('group list and group info tell of a group what its servers know', async ()
   );
   const positionIn = (info: string, name: string) =>
     Number(new RegExp(`^${name} \\{\n  term: 1\n  index: (\\d+)\n\\}`, 'm').exec(info)?.[1]);
-  // A record of what is committed may be on its way.
+  // A metadata entry with the commit index may still be in flight.
   const info = await eventually('all is applied', async () => {
     const text = await run(cluster, 'group', 'info');
     const names = ['applied', 'committed', 'lastEntry'];
@@ -126,13 +127,13 @@ test('peer add waits for a server that is still starting', async () => {
   const { id, address } = await cluster.startNewServer();
   await cluster.stopServer(id);
   const adding = run(cluster, 'peer', 'add', '-peerId', id, '-address', address);
-  // A leader gives up on a silent one within a second.
+  // A leader gives up on an unresponsive new member within a second.
   await sleep(3000);
   await Promise.all([adding, cluster.startServer(id)]);
   await cluster.members.waitFor([...cluster.peers.map((peer) => peer.id), id]);
 });
 
-test('peer add says how a server that was a member before is added again', async () => {
+test('peer add explains how to add a former member again', async () => {
   await using cluster = await start();
   const [id, address] = await followerOf(cluster);
   await run(cluster, 'peer', 'remove', '-peerId', id);
@@ -144,7 +145,7 @@ test('peer add says how a server that was a member before is added again', async
   assert.match(out, new RegExp(`: ${id}; .*: empty its directory and start it with --join\n$`));
 });
 
-test('a replaced server that comes back does not say who the members are', async () => {
+test('the stale configuration of a replaced server that comes back is not used', async () => {
   await using cluster = await start();
   const [replaced, address] = await followerOf(cluster);
   await cluster.stopServer(replaced);
@@ -153,7 +154,7 @@ test('a replaced server that comes back does not say who the members are', async
   await run(cluster, 'peer', 'remove', '-peerId', replaced);
   await cluster.startServer(replaced);
   const members = [...cluster.peers.map((peer) => peer.id), id].filter((one) => one !== replaced);
-  // It is asked first.
+  // The replaced server is asked first.
   const others = cluster.peers.filter((peer) => peer.id !== replaced);
   const peers = [address, ...others.map((peer) => peer.address)].join(',');
   for (const words of [
@@ -167,7 +168,7 @@ test('a replaced server that comes back does not say who the members are', async
   }
 });
 
-test('members that somebody else has changed meanwhile are left as they are', async () => {
+test('a concurrent configuration change is not overwritten', async () => {
   await using cluster = await start();
   const peers = cluster.peers.map((peer) => peer.address).join(',');
   const context = { io: processIo(), generic: takeGenericOptions([]).generic };
@@ -179,7 +180,7 @@ test('members that somebody else has changed meanwhile are left as they are', as
   await cluster.members.waitFor([...cluster.peers.map((peer) => peer.id), id]);
 });
 
-test('snapshot create has one server take a snapshot, or a certain one', async () => {
+test('snapshot create takes a snapshot on the given server, or on any one', async () => {
   await using cluster = await start();
   for (let i = 0; i < 20; i++) await cluster.write(bytes(`w${i}`));
   await cluster.waitForAgreement();

@@ -5,7 +5,7 @@ import { parseShellOptions, type ShellOption } from './shell-options.js';
 const OPTIONS: readonly ShellOption[] = [
   { name: 'peers', description: 'the peers', required: true },
   { name: 'address', description: 'an address', required: true },
-  { name: 'timeout', description: 'a time-out' },
+  { name: 'timeout', description: 'a timeout' },
 ];
 
 const CHOICE: readonly ShellOption[] = [
@@ -17,7 +17,7 @@ const parse = (...words: string[]) => parseShellOptions(OPTIONS, words);
 const choose = (...words: string[]) => parseShellOptions(CHOICE, words);
 
 describe("options of Ratis' shell (spec: shell 2.3)", () => {
-  it('come as words with one dash or two, or with an equals sign', () => {
+  it('take one dash or two, and may use an equals sign', () => {
     for (const words of [
       ['-peers', 'a:1', '-address', 'b:2'],
       ['--peers', 'a:1', '--address=b:2'],
@@ -30,7 +30,7 @@ describe("options of Ratis' shell (spec: shell 2.3)", () => {
     }
   });
 
-  it('count once, by their first value, but all values can be had', () => {
+  it('use the first value when repeated, and keep all values', () => {
     const args = parse('-peers', 'a', '-peers', 'b', '-address', 'c');
     assert.equal(args.get('peers'), 'a');
     assert.deepEqual(args.all('peers'), ['a', 'b']);
@@ -40,7 +40,7 @@ describe("options of Ratis' shell (spec: shell 2.3)", () => {
     assert.equal(parse('-peers', 'a', '-address', 'b', '-timeout', '-1').get('timeout'), '-1');
   });
 
-  it('may be shortened where Java has them as long names', () => {
+  it('may be abbreviated where Ratis has them as long options', () => {
     assert.equal(choose('--server', 's:1').get('serverAddress'), 's:1');
     assert.equal(choose('-p', 'n1').get('peerId'), 'n1');
     assert.throws(() => parse('-peer', 'a'), { message: 'Unrecognized option: -peer' });

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { CliError } from '../cli-error.js';
 import { peersOfAddresses } from './shell-peers.js';
 
-test('servers are named by addresses with a port, those of IPv6 in brackets', () => {
+test('a server address needs a port, and brackets for IPv6', () => {
   const read = (text: string) => peersOfAddresses(text).map(({ id, address }) => [id, address]);
   assert.deepEqual(read('127.0.0.1:6000'), [['127.0.0.1_6000', '127.0.0.1:6000']]);
   assert.deepEqual(read('[::1]:6000,[::2]:6001'), [

@@ -18,7 +18,7 @@ import {
 } from '../cli.test-support.js';
 
 describe('kontiki sh (spec: shell 1-3)', () => {
-  it('prints the usage without words, and says what it does not know', async () => {
+  it('prints the usage without arguments, and names an unknown command', async () => {
     const none = await kontiki('sh');
     assert.equal(none.code, 255);
     assert.match(none.out, /^Usage: ratis sh \[generic options\]\n\t \[election \[transfer\] /);
@@ -42,7 +42,7 @@ describe('kontiki sh (spec: shell 1-3)', () => {
     );
   });
 
-  it('says which files of TLS cannot be read', async () => {
+  it('names a TLS file that cannot be read', async () => {
     const { code, err } = await kontiki('sh', 'group', 'info', '--tls-ca', '/no/such/file');
     assert.equal(code, 255);
     assert.equal(
@@ -52,7 +52,7 @@ describe('kontiki sh (spec: shell 1-3)', () => {
     );
   });
 
-  it('fails when nobody answers', async () => {
+  it('fails when no server replies', async () => {
     const [port] = await freePorts(1);
     const peers = `localhost:${port}`;
     const { code, out, err } = await kontiki('sh', 'group', 'info', '-peers', peers);
@@ -79,7 +79,7 @@ describe('kontiki sh (spec: shell 1-3)', () => {
     );
   });
 
-  it('makes a new raft-meta.conf one index further', async (t) => {
+  it('writes a new raft-meta.conf with the next index', async (t) => {
     const folder = await temporaryFolder(t);
     const peer = createPeer({ id: 'old', address: 'localhost:9' });
     const old = createConfiguration({ voters: [peer], listeners: [] }, undefined, 41);
@@ -112,7 +112,7 @@ describe('kontiki sh (spec: shell 1-3)', () => {
     ['a|h:1,a|h:2', /^Found duplicated ID: a\. /],
     ['', /^peers or path can't be empty\.$/],
   ] as const) {
-    it(`makes no raft-meta.conf of ${JSON.stringify(peers)}`, async (t) => {
+    it(`writes no raft-meta.conf for ${JSON.stringify(peers)}`, async (t) => {
       const folder = await temporaryFolder(t);
       const { code, out } = await kontiki(
         'sh',

@@ -4,8 +4,8 @@ import { type Expression, variable } from './expression.js';
 import { decodeValue, encodeAssignment, encodeExpression } from './messages.js';
 
 /**
- * Assigns, in order with the client's other asynchronous writes. Resolves with the value; undefined
- * when it removed the variable.
+ * Assigns a variable, in order with the client's other asynchronous writes. Resolves with the
+ * value, or undefined if the assignment removed the variable.
  */
 export async function assign(
   client: RaftClient,
@@ -16,7 +16,7 @@ export async function assign(
   return decodeValue(reply.message);
 }
 
-/** The value of an expression, by a linearizable read: at the leader, or at one server. */
+/** Evaluates an expression with a linearizable read, on the leader or on the given server. */
 export async function evaluateAt(
   client: RaftClient,
   expression: Expression,
@@ -28,7 +28,7 @@ export async function evaluateAt(
   );
 }
 
-/** The value of a variable, likewise. Rejects when it is not defined. */
+/** Reads a variable, like `evaluateAt`. Rejects if it is not defined. */
 export function getVariable(
   client: RaftClient,
   name: string,

@@ -60,7 +60,7 @@ function assigner(machine: ArithmeticStateMachine) {
   };
 }
 
-test('writes the snapshots of the Java example, byte by byte', () => {
+test('writes the snapshots of the Ratis example, byte for byte', () => {
   assert.equal(hex(encodeArithmeticSnapshot(new Map())), EMPTY);
   assert.equal(hex(encodeArithmeticSnapshot(new Map([['a', 1]]))), ONE);
   const ba = new Map([
@@ -70,7 +70,7 @@ test('writes the snapshots of the Java example, byte by byte', () => {
   assert.equal(hex(encodeArithmeticSnapshot(ba)), TWO);
 });
 
-test('reads the snapshots of the Java example, whatever their buckets', () => {
+test('reads the snapshots of the Ratis example, with any number of buckets', () => {
   assert.deepEqual([...decodeArithmeticSnapshot(unhex(EMPTY))], []);
   const two = [
     ['a', 1],
@@ -100,7 +100,7 @@ test('reads what it wrote, for any number of variables', () => {
   }
 });
 
-test('refuses every snapshot that was cut, and bytes that cannot be', () => {
+test('rejects every truncated snapshot, and invalid bytes', () => {
   for (let length = 0; length < SHARED.length / 2; length++) {
     assert.throws(
       () => decodeArithmeticSnapshot(unhex(SHARED).subarray(0, length)),
@@ -123,7 +123,7 @@ test('refuses every snapshot that was cut, and bytes that cannot be', () => {
   }
 });
 
-test('right triangles have sides that fit', () => {
+test('computes the sides of right triangles', () => {
   const machine = new ArithmeticStateMachine();
   const assign = assigner(machine);
   for (let n = 3; n < 23; n += 2) {
@@ -138,7 +138,7 @@ test('right triangles have sides that fit', () => {
   }
 });
 
-test('comes to pi by the method of Gauss and Legendre', () => {
+test('computes pi with the Gauss-Legendre algorithm', () => {
   const machine = new ArithmeticStateMachine();
   const assign = assigner(machine);
   const [a, b, t, p, last] = ['a', 'b', 't', 'p', 'last'].map(variable) as Expression[];
@@ -161,7 +161,7 @@ test('comes to pi by the method of Gauss and Legendre', () => {
   assert.ok(Math.abs((pi ?? 0) - Math.PI) < 1e-14, String(pi));
 });
 
-test('null removes a variable; what cannot be evaluated changes nothing', () => {
+test('null removes a variable; a failed evaluation changes nothing', () => {
   const machine = new ArithmeticStateMachine();
   const assign = assigner(machine);
   assert.equal(assign('a', numberExpression(1)), 1);
@@ -183,7 +183,7 @@ test('null removes a variable; what cannot be evaluated changes nothing', () => 
   });
 });
 
-test('refuses what is no assignment before the log, and bears it in the log', () => {
+test('rejects a non-assignment before it is logged, and tolerates one in the log', () => {
   const machine = new ArithmeticStateMachine();
   const bad = startedWith(encodeExpression(numberExpression(1)));
   machine.startTransaction(bad);
@@ -200,7 +200,7 @@ test('refuses what is no assignment before the log, and bears it in the log', ()
   assert.equal(machine.toStateMachineLogEntryString(entry.body), 'a = b');
 });
 
-test('saves variables in a snapshot file, restores them, and starts anew without', async (t) => {
+test('saves and restores variables with a snapshot, and starts empty without one', async (t) => {
   const folder = await temporaryFolder(t);
   const machine = new ArithmeticStateMachine();
   await machine.initialize(TEST_SERVER, storageAt(folder));

@@ -15,9 +15,9 @@ import {
 import { decodeArithmeticSnapshot, encodeArithmeticSnapshot } from './snapshot.js';
 
 /**
- * Variables with values, assigned by expressions. Messages and snapshots are
- * those of the Java example. An assignment that cannot be carried out fails for its client, and
- * changes nothing; the servers of Ratis end there.
+ * Variables that are assigned by expressions. Messages and snapshots are compatible with the Ratis
+ * example. An invalid assignment fails for its client and changes nothing, whereas Ratis servers
+ * terminate.
  */
 export class ArithmeticStateMachine extends BaseStateMachine {
   #variables = new Map<string, number>();
@@ -26,7 +26,7 @@ export class ArithmeticStateMachine extends BaseStateMachine {
     return this.#variables;
   }
 
-  /** Refuses what is no assignment. */
+  /** Rejects anything that is not an assignment. */
   override startTransaction(context: TransactionContext): void {
     try {
       decodeWholeAssignment(context.logData);
@@ -37,12 +37,12 @@ export class ArithmeticStateMachine extends BaseStateMachine {
   }
 
   override applyTransaction(context: TransactionContext): Uint8Array {
-    return encodeValue(definitely(() => this.#assign(context.logData)));
+    evaluate(decodeExpression(message), this.#variables))); => return encodeValue(noRetry(() => evaluate(decodeExpression(message), this.#variables))); => this.#assign(context.logData)));
   }
 
   /** Evaluates an expression. */
   override query(message: Uint8Array): Uint8Array {
-    return encodeValue(definitely(() => evaluate(decodeExpression(message), this.#variables)));
+    evaluate(decodeExpression(message), this.#variables))); => return encodeValue(noRetry(() => evaluate(decodeExpression(message), this.#variables))); => evaluate(decodeExpression(message), this.#variables)));
   }
 
   override takeSnapshot(): Promise<number> {
@@ -53,7 +53,7 @@ export class ArithmeticStateMachine extends BaseStateMachine {
     this.#variables = decodeArithmeticSnapshot(content);
   }
 
-  /** Without a snapshot there is nothing to restore: the variables start anew. */
+  /** Clears the variables first, in case there is no snapshot to restore. */
   override async reinitialize(): Promise<void> {
     this.#variables = new Map();
     this.setLastAppliedTermIndex(INITIAL_TERM_INDEX);
@@ -77,10 +77,8 @@ export class ArithmeticStateMachine extends BaseStateMachine {
   }
 }
 
-/**
- * A failure as the client shall see it: the machine's answer, which another try does not change.
- */
-function definitely<T>(work: () => T): T {
+/** Turns a failure into a StateMachineException, which clients do not retry. */
+function noRetry<T>(work: () => T): T {
   try {
     return work();
   } catch (error) {

@@ -72,14 +72,14 @@ const JAVA: readonly (readonly [Expression, string, string])[] = [
 ];
 
 for (const [expression, bytes, text] of JAVA) {
-  test(`has the bytes and the text of the Java example: ${text}`, () => {
+  test(`matches the bytes and text of the Ratis example: ${text}`, () => {
     assert.equal(hex(encodeExpression(expression)), bytes);
     assert.deepEqual(decodeExpression(unhex(bytes)), expression);
     assert.equal(expressionText(expression), text);
   });
 }
 
-test('has the assignments and replies of the Java example', () => {
+test('matches the assignments and replies of the Ratis example', () => {
   const assignment = { name: 'c', expression: binary(a, '+', b) };
   const bytes = '0101630300010161010162';
   assert.equal(hex(encodeAssignment(assignment)), bytes);
@@ -114,7 +114,7 @@ for (const [expression, value] of RESULTS) {
   });
 }
 
-test('names the variable that is not defined, and takes null for no operand', () => {
+test('names an undefined variable, and rejects null as an operand', () => {
   const undefinedC = { message: 'Undefined variable "c"' };
   const bad = binary(a, '+', binary(variable('c'), '*', variable('d')));
   assert.throws(() => evaluate(bad, VALUES), undefinedC);
@@ -149,7 +149,7 @@ for (const [bytes, message] of BAD_BYTES) {
   });
 }
 
-test('an assignment has a variable in front; a new one has nothing behind it', () => {
+test('an assignment starts with a variable; a new one has no trailing bytes', () => {
   assert.throws(() => decodeAssignment(unhex('0003')), IllegalArgumentException);
   const trailing = unhex('01016300ff');
   assert.deepEqual(decodeAssignment(trailing), { name: 'c', expression: NULL_EXPRESSION });
@@ -161,7 +161,7 @@ test('refuses replies without a value', () => {
   assert.throws(() => decodeValue(encodeExpression(a)), InvalidArgumentError);
 });
 
-/** What the command line of the Java example takes, and its text; null where it refuses. */
+/** Inputs to the command line of the Ratis example, and their text; null if it rejects them. */
 const TYPED: readonly (readonly [string, string | null])[] = [
   ['2', '2'],
   ['2.5', '2.5'],
@@ -191,7 +191,7 @@ const TYPED: readonly (readonly [string, string | null])[] = [
 ];
 
 for (const [typed, text] of TYPED) {
-  test(`takes what users of the Java example may type: '${typed}'`, () => {
+  test(`parses input like the Ratis example: '${typed}'`, () => {
     if (text === null) {
       const message = `Invalid expression ${typed} Try something like: 'a+b' or '2'`;
       assert.throws(() => parseExpression(typed), { name: 'InvalidArgumentError', message });

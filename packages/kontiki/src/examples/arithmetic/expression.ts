@@ -1,17 +1,15 @@
 import { IllegalArgumentException, IllegalStateException } from '../../protocol/exceptions.js';
 import { javaNumberText } from './java-number-text.js';
 
-/** Operators between two values; the index of each is its byte on the wire. */
+/** The binary operators; the index of each is its byte on the wire. */
 export const BINARY_OPERATORS = ['+', '-', '*', '/'] as const;
 export type BinaryOperator = (typeof BINARY_OPERATORS)[number];
 
-/**
- * Operators on one value, likewise. `~` and `-` both negate; the square stands behind its operand.
- */
+/** The unary operators, encoded the same way. `~` and `-` both negate; `^2` is postfix. */
 export const UNARY_OPERATORS = ['~', '√', '^2', '-'] as const;
 export type UnaryOperator = (typeof UNARY_OPERATORS)[number];
 
-/** One part of an expression. */
+/** One token of an expression. */
 export type Token =
   | { readonly kind: 'null' }
   | { readonly kind: 'variable'; readonly name: string }
@@ -20,8 +18,8 @@ export type Token =
   | { readonly kind: 'unary'; readonly operator: UnaryOperator };
 
 /**
- * An expression in prefix order, as it travels: operators stand before their operands. Being a
- * list, it can be deep without a deep stack.
+ * An expression in prefix order, as on the wire. As a flat list, it can be deeply nested without
+ * overflowing the stack.
  */
 export type Expression = readonly Token[];
 
@@ -45,7 +43,7 @@ export function checkVariableName(name: string): void {
 /** The expression that removes a variable when it is assigned. */
 export const NULL_EXPRESSION: Expression = [{ kind: 'null' }];
 
-/** A variable. Throws IllegalArgumentException when that can be no name. */
+/** A variable reference. Throws IllegalArgumentException for an invalid name. */
 export function variable(name: string): Expression {
   checkVariableName(name);
   return [{ kind: 'variable', name }];
@@ -69,7 +67,7 @@ export function operandCount(token: Token): 0 | 1 | 2 {
   return token.kind === 'unary' ? 1 : 0;
 }
 
-/** Puts an expression together from its end on: each operator takes what its operands gave. */
+/** Folds an expression from its end: each operator receives the results of its operands. */
 function fold<T>(expression: Expression, step: (token: Token, operands: readonly T[]) => T): T {
   const stack: T[] = [];
   for (let i = expression.length - 1; i >= 0; i--) {
@@ -96,8 +94,8 @@ function calculate(token: Token, [a, b]: readonly number[]): number {
 }
 
 /**
- * The value; undefined for null, which is no operand. Division is that of IEEE 754. Throws
- * IllegalStateException when a variable is not defined or an operand is null.
+ * Evaluates an expression; undefined for null. Division follows IEEE 754. Throws
+ * IllegalStateException if a variable is not defined or an operand is null.
  */
 export function evaluate(
   expression: Expression,
@@ -115,7 +113,7 @@ export function evaluate(
   return values[0]?.kind === 'null' ? undefined : fold(values, calculate);
 }
 
-/** Text as Java writes it. */
+/** The expression as text, in the format of the Ratis example. */
 export function expressionText(expression: Expression): string {
   return fold<string>(expression, (token, [left = '', right = '']) => {
     if (token.kind === 'binary') return `(${left} ${token.operator} ${right})`;

@@ -9,9 +9,8 @@ function longText(value: number): string {
 }
 
 /**
- * A number as the arithmetic example of Ratis writes it: a whole one that fits
- * a long without a point, any other as `Double.toString` does, with the fewest digits that tell it
- * from its neighbours.
+ * Formats a number as the Ratis arithmetic example does: an integer that fits a long has no decimal
+ * point; anything else follows `Double.toString`, with the fewest digits that identify it.
  */
 export function javaNumberText(value: number): string {
   if (!Number.isFinite(value)) return String(value);
@@ -19,7 +18,7 @@ export function javaNumberText(value: number): string {
   if (Number.isInteger(value) && magnitude <= LONG_LIMIT) return longText(value);
   if (magnitude >= PLAIN_MIN && magnitude < PLAIN_LIMIT) return String(value);
   const shortest = value.toExponential();
-  // Java writes two digits at least, the second one as near as can be.
+  // Java writes at least two digits, with the second one correctly rounded.
   const text = shortest.includes('.') ? shortest : value.toExponential(1);
   const [digits, exponent] = text.split('e');
   return `${digits}E${Number(exponent)}`;

@@ -11,7 +11,7 @@ import {
   variable,
 } from './expression.js';
 
-/** First byte of each part (spec: examples 4.1). */
+/** The first byte of each token (spec: examples 4.1). */
 const NULL = 0;
 const VARIABLE = 1;
 const NUMBER = 2;
@@ -47,12 +47,12 @@ function encodeToken(token: Token): Uint8Array {
   }
 }
 
-/** An expression as it travels. */
+/** Encodes an expression for the wire. */
 export function encodeExpression(expression: Expression): Uint8Array {
   return Buffer.concat(expression.map(encodeToken));
 }
 
-/** The write that assigns. */
+/** Encodes an assignment as a write request. */
 export function encodeAssignment({ name, expression }: Assignment): Uint8Array {
   return encodeExpression([...variable(name), ...expression]);
 }
@@ -62,7 +62,7 @@ export function assignmentText({ name, expression }: Assignment): string {
   return `${name} = ${expressionText(expression)}`;
 }
 
-/** Reads parts of expressions one after the other. */
+/** Reads tokens and expressions from bytes. */
 class Reader {
   readonly #bytes: Uint8Array;
   #offset = 0;
@@ -135,8 +135,8 @@ class Reader {
 }
 
 /**
- * What follows an expression is not looked at, as in Ratis: it must not decide over what was logged
- * already. Throws IllegalArgumentException when the bytes are none.
+ * Decodes an expression. Trailing bytes are ignored, as in Ratis, so that entries already in the
+ * log stay valid. Throws IllegalArgumentException for invalid bytes.
  */
 export function decodeExpression(bytes: Uint8Array): Expression {
   return new Reader(bytes).expression();
@@ -147,7 +147,7 @@ export function decodeAssignment(bytes: Uint8Array): Assignment {
   return readAssignment(new Reader(bytes));
 }
 
-/** An assignment that nothing follows. Throws IllegalArgumentException when the bytes are none. */
+/** Decodes an assignment without trailing bytes. Throws IllegalArgumentException otherwise. */
 export function decodeWholeAssignment(bytes: Uint8Array): Assignment {
   const reader = new Reader(bytes);
   const assignment = readAssignment(reader);
@@ -168,10 +168,10 @@ export function encodeValue(value: number | undefined): Uint8Array {
   return encodeToken(value === undefined ? { kind: 'null' } : { kind: 'number', value });
 }
 
-/** The value in a reply; undefined for null. Throws InvalidArgumentError when it is no value. */
+/** The value in a reply; undefined for null. Throws InvalidArgumentError if it is not a value. */
 export function decodeValue(bytes: Uint8Array | undefined): number | undefined {
   const [token] = bytes === undefined ? [] : decodeExpression(bytes);
   if (token?.kind === 'number') return token.value;
   if (token?.kind === 'null') return undefined;
-  throw new InvalidArgumentError('the reply is no value of an expression');
+  throw new InvalidArgumentError('the reply is not the value of an expression');
 }

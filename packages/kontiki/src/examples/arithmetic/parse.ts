@@ -25,9 +25,9 @@ function pick<T extends string>(operators: readonly T[], symbol: string | undefi
 }
 
 /**
- * The expression that a user typed: a number, a variable, two of them with an operator in between,
- * or one behind `√`, `~` or `-`. Throws InvalidArgumentError when it is none,
- * IllegalArgumentException when a name is too long.
+ * Parses user input: a number, a variable, two of them joined by an operator, or one prefixed by
+ * `√`, `~` or `-`. Throws InvalidArgumentError for anything else, and IllegalArgumentException if a
+ * name is too long.
  */
 export function parseExpression(text: string): Expression {
   if (IS_OPERAND.test(text)) return operand(text);

@@ -1,9 +1,9 @@
 import { InvalidArgumentError } from '../../common/errors.js';
 
 /*
- * Java serializes a `java.util.HashMap<String, Double>` (spec: examples 4.3). What that stream can
- * hold is fixed, but for its entries: descriptors of three classes, and references to what came
- * before, which are counted.
+ * Java serializes a `java.util.HashMap<String, Double>` (spec: examples 4.3). Apart from its entries,
+ * that stream is fixed: descriptors of three classes, and references to earlier objects by their
+ * sequential handles.
  */
 const LOAD_FACTOR = 0.75;
 const EMPTY_BUCKETS = 16;
@@ -13,7 +13,7 @@ const REFERENCE = 0x71;
 const OBJECT = 0x73;
 const END = 0x78;
 const FIRST_HANDLE = 0x7e0000;
-/** Of the map and its class. */
+/** The handles of the map and its class. */
 const MAP_HANDLES = 2;
 /** Class descriptors of Double and Number. */
 const DOUBLE_CLASS_HANDLES = 2;
@@ -22,7 +22,7 @@ function utf8(text: string): Buffer {
   return Buffer.from(text, 'utf8');
 }
 
-/** A text as it stands in a class descriptor: length, then UTF-8. */
+/** A string in a class descriptor: its length, then UTF-8. */
 function shortText(text: string): Buffer {
   const bytes = utf8(text);
   return Buffer.concat([Buffer.of(bytes.length >> 8, bytes.length & 0xff), bytes]);
@@ -42,7 +42,7 @@ const MAP_HEAD = Buffer.concat([
 ]);
 /** A block of 8 bytes: numbers of buckets and of entries. */
 const SIZES_HEAD = Buffer.from('7708', 'hex');
-/** The class Double below Number, with a field for its value. */
+/** The descriptor of Double, with its `value` field and its superclass Number. */
 const DOUBLE_CLASS = Buffer.concat([
   Buffer.from('72', 'hex'),
   shortText('java.lang.Double'),
@@ -87,12 +87,12 @@ export function encodeArithmeticSnapshot(variables: ReadonlyMap<string, number>)
 }
 
 function notASnapshot(reason: string): InvalidArgumentError {
-  return new InvalidArgumentError(`this is no snapshot of variables: ${reason}`);
+  return new InvalidArgumentError(`this is not a snapshot of variables: ${reason}`);
 }
 
 class SnapshotReader {
   readonly #bytes: Buffer;
-  /** Texts and numbers by their handles; undefined for all else. */
+  /** Strings and numbers by handle; undefined for other objects. */
   readonly #handles: (string | number | undefined)[] = Array(MAP_HANDLES).fill(undefined);
   #doubleClass = -1;
   #offset = 0;
@@ -103,7 +103,7 @@ class SnapshotReader {
 
   read(): Map<string, number> {
     this.#expect(MAP_HEAD);
-    // Load factor and threshold are of no meaning to a reader, the number of buckets neither.
+    // The reader ignores the load factor, the threshold and the number of buckets.
     this.#take(8);
     this.#expect(SIZES_HEAD);
     this.#take(4);
@@ -112,12 +112,12 @@ class SnapshotReader {
     for (let i = 0; i < size; i++) variables.set(this.#key(), this.#value());
     if (this.#take(1)[0] !== END) throw notASnapshot('it does not end after the last entry');
     if (this.#offset !== this.#bytes.length) throw notASnapshot('something follows its end');
-    if (size < 0 || variables.size !== size) throw notASnapshot(`it has not ${size} names`);
+    if (size < 0 || variables.size !== size) throw notASnapshot(`it does not have ${size} names`);
     return variables;
   }
 
   #key(): string {
-    if (this.#take(1)[0] !== TEXT) throw notASnapshot('a key is no text');
+    if (this.#take(1)[0] !== TEXT) throw notASnapshot('a key is not a string');
     const text = this.#take(this.#take(2).readUInt16BE()).toString('utf8');
     this.#handles.push(text);
     return text;
@@ -126,7 +126,7 @@ class SnapshotReader {
   #value(): number {
     const type = this.#take(1)[0];
     if (type === REFERENCE) return this.#numberBefore();
-    if (type !== OBJECT) throw notASnapshot('a value is no object');
+    if (type !== OBJECT) throw notASnapshot('a value is not an object');
     if (this.#doubleClass < 0) {
       this.#expect(DOUBLE_CLASS);
       this.#doubleClass = this.#handles.length;
@@ -160,7 +160,7 @@ class SnapshotReader {
   }
 }
 
-/** The variables in a snapshot file. Throws InvalidArgumentError when it is none. */
+/** Decodes the variables in a snapshot file. Throws InvalidArgumentError if it is invalid. */
 export function decodeArithmeticSnapshot(bytes: Uint8Array): Map<string, number> {
   return new SnapshotReader(bytes).read();
 }

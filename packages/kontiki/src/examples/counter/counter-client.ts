@@ -3,18 +3,18 @@ import type { RaftPeerId } from '../../protocol/ids.js';
 import { decodeCounterValue, GET, INCREMENT } from './messages.js';
 
 /**
- * How an increment is sent: one by one, each with a stream of its own, or all on the ordered
- * stream.
+ * How increments are sent: `IO` one at a time, each on its own stream; `ASYNC` pipelined on the
+ * ordered stream.
  */
 export type IncrementMode = 'IO' | 'ASYNC';
 
-/** Adds one, in order with the client's other asynchronous writes; the new value. */
+/** Adds one, in order with the client's other asynchronous writes, and returns the new value. */
 export async function increment(client: RaftClient): Promise<number> {
   const reply = await client.async().send(INCREMENT);
   return decodeCounterValue(reply.message);
 }
 
-/** Adds `count`; the value after the last one. Both modes carry them out one after another. */
+/** Sends `count` increments and returns the final value. Both modes apply them in order. */
 export async function incrementMany(
   client: RaftClient,
   count: number,
@@ -33,7 +33,7 @@ export async function incrementMany(
   return value;
 }
 
-/** The value, by a linearizable read: at the leader, or at one server. */
+/** Reads the value with a linearizable read, from the leader or from the given server. */
 export async function getCounter(client: RaftClient, serverId?: RaftPeerId): Promise<number> {
   const options = serverId === undefined ? {} : { serverId };
   return decodeCounterValue((await client.io().sendReadOnly(GET, options)).message);

@@ -14,7 +14,7 @@ function textOf(bytes: Uint8Array): string {
   return new TextDecoder().decode(bytes);
 }
 
-/** A counter of 32 bits that wraps. Its messages and snapshots are those of the Java example. */
+/** A 32-bit counter that wraps around. Messages and snapshots match the Ratis example. */
 export class CounterStateMachine extends BaseStateMachine {
   #value = 0;
 
@@ -43,7 +43,7 @@ export class CounterStateMachine extends BaseStateMachine {
     return encodeCounterValue(this.#value);
   }
 
-  /** Answers GET, in capitals or not. */
+  /** Handles the GET query, case-insensitively. */
   override query(message: Uint8Array): Uint8Array {
     const command = textOf(message);
     if (command.toUpperCase() !== 'GET') {

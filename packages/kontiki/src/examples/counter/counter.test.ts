@@ -33,7 +33,7 @@ function increment(machine: CounterStateMachine, index: number): Uint8Array {
   return machine.applyTransaction(context);
 }
 
-test('has the messages of the Java example, byte by byte', () => {
+test('matches the messages of the Ratis example, byte for byte', () => {
   assert.equal(hex(INCREMENT), '494e4352454d454e54');
   assert.equal(hex(GET), '474554');
   assert.equal(hex(encodeCounterValue(1)), '00000001');
@@ -42,12 +42,12 @@ test('has the messages of the Java example, byte by byte', () => {
   assert.equal(COUNTER_GROUP_ID.uuid, '02511d47-d67c-49a3-9011-abb3109a44c1');
 });
 
-test('has the snapshot of the Java example, byte by byte', () => {
+test('matches the snapshot of the Ratis example, byte for byte', () => {
   assert.equal(hex(encodeCounterSnapshot(258)), 'aced0005770400000102');
   assert.equal(decodeCounterSnapshot(encodeCounterSnapshot(-5)), -5);
 });
 
-test('refuses what is no value and what is no snapshot', () => {
+test('rejects an invalid value or snapshot', () => {
   assert.throws(() => decodeCounterValue(undefined), InvalidArgumentError);
   assert.throws(() => decodeCounterValue(new Uint8Array(5)), InvalidArgumentError);
   assert.throws(() => decodeCounterSnapshot(new Uint8Array(10)), InvalidArgumentError);
@@ -55,7 +55,7 @@ test('refuses what is no value and what is no snapshot', () => {
   assert.throws(() => decodeCounterSnapshot(long), InvalidArgumentError);
 });
 
-test('counts, and answers queries whatever their case', () => {
+test('counts, and handles queries case-insensitively', () => {
   const machine = new CounterStateMachine();
   assert.equal(hex(increment(machine, 1)), '00000001');
   assert.equal(hex(increment(machine, 2)), '00000002');

@@ -17,7 +17,7 @@ function dataView(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** A counter value as it travels: 4 bytes, big-endian. */
+/** Encodes a counter value for the wire: 4 bytes, big-endian. */
 export function encodeCounterValue(value: number): Uint8Array {
   const bytes = new Uint8Array(VALUE_BYTES);
   dataView(bytes).setInt32(0, value);
@@ -34,7 +34,7 @@ export function decodeCounterValue(bytes: Uint8Array | undefined): number {
   return dataView(bytes).getInt32(0);
 }
 
-/** Content of a snapshot file: 10 bytes, as the Java example writes them. */
+/** The content of a snapshot file: 10 bytes, as in the Ratis example. */
 export function encodeCounterSnapshot(value: number): Uint8Array {
   const bytes = new Uint8Array(SNAPSHOT_HEAD.length + VALUE_BYTES);
   bytes.set(SNAPSHOT_HEAD);
@@ -42,12 +42,12 @@ export function encodeCounterSnapshot(value: number): Uint8Array {
   return bytes;
 }
 
-/** The value in a snapshot file. Throws InvalidArgumentError when it is none. */
+/** Decodes the value in a snapshot file. Throws InvalidArgumentError if it is invalid. */
 export function decodeCounterSnapshot(bytes: Uint8Array): number {
   const isSnapshot =
     bytes.length === SNAPSHOT_HEAD.length + VALUE_BYTES &&
     SNAPSHOT_HEAD.every((byte, i) => byte === bytes[i]);
-  if (!isSnapshot) throw new InvalidArgumentError('this is no snapshot of a counter');
+  if (!isSnapshot) throw new InvalidArgumentError('this is not a snapshot of a counter');
   return decodeCounterValue(bytes.subarray(SNAPSHOT_HEAD.length));
 }
 

@@ -33,7 +33,7 @@ async function withSnapshot(t: TestContext): Promise<string> {
   return folder;
 }
 
-test('a snapshot is loaded in steps, and shows only when it is complete', async (t) => {
+test('a snapshot is loaded in steps, and becomes visible only when complete', async (t) => {
   const folder = await withSnapshot(t);
   const machine = new StoreStateMachine();
   t.after(() => machine.close());
@@ -62,7 +62,7 @@ test('a subclass that overrides restore still gets the snapshot', async (t) => {
   assert.deepEqual([calls, machine.size], [1, ITEMS]);
 });
 
-test('a snapshot of an unknown version is refused by name', () => {
+test('a snapshot of an unknown version is rejected with that version in the error', () => {
   const head = create(SnapshotRecordSchema, { record: { case: 'head', value: { version: 99 } } });
   const content = sizeDelimitedEncode(SnapshotRecordSchema, head);
   assert.throws(() => new StoreStateMachine().restore(content), {

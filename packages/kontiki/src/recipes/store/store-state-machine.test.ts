@@ -20,14 +20,14 @@ import {
 import { StoreVersionError } from './newer-version.js';
 import { StoreStateMachine } from './store-state-machine.js';
 
-/** More changes than a store remembers. */
+/** Enough writes to overflow the change history. */
 const BUSY_WRITES = 11;
 const CHANGES_A_WRITE = 1_000;
 
-/** A field that no message has, with a number in it. */
+/** A varint field that no message defines. */
 const NEW_FIELD = Buffer.from([0xf0, 0x01, 7]);
 
-/** A command of a newer version: its number and its content come first. */
+/** A command from a newer version: the given bytes, followed by a timestamp. */
 function commandWith(...content: number[]): Uint8Array {
   const time = toBinary(CommandSchema, create(CommandSchema, { leaderTimeMs: 1 }));
   return Buffer.concat([Buffer.from(content), time]);
@@ -66,7 +66,7 @@ class Store {
   }
 }
 
-test('a watch that waits loses nothing when all changes meanwhile are forgotten', async (t) => {
+test('a waiting watch misses nothing when the history is compacted meanwhile', async (t) => {
   const store = await Store.open(t);
   const write = store.write.bind(store);
   const watch = store.watch.bind(store);
@@ -85,11 +85,11 @@ test('a watch that waits loses nothing when all changes meanwhile are forgotten'
   const { changes, compactedRevision, revision } = await untilChange;
   assert.deepEqual([changes.map(({ item }) => item?.key), compactedRevision], [['quiet'], 0]);
   assert.equal(revision, store.index);
-  // Who asks later is told that he may have missed some.
+  // A later watch from the same revision is told that it may have missed changes.
   assert.ok((await watch({ key: 'quiet', afterRevision: 1 })).compactedRevision > 1);
 });
 
-test('a watch from a log that was lost is told so, though no change is forgotten', async (t) => {
+test('a watch from a future revision is reported as compacted', async (t) => {
   const store = await Store.open(t);
   store.write([{ put: 'a', value: '' }]);
   assert.equal((await store.watch({ key: 'a', afterRevision: 1 })).compactedRevision, 0);
@@ -97,7 +97,7 @@ test('a watch from a log that was lost is told so, though no change is forgotten
   assert.deepEqual([lost.compactedRevision, lost.revision], [2, 1]);
 });
 
-test('all who watch the same are told the same, and each change is encoded once', async (t) => {
+test('identical watches share one reply, and each change is encoded once', async (t) => {
   const store = await Store.open(t);
   const watches = ['a/', 'a/', 'a'].map((key) => {
     const query = {
@@ -112,12 +112,12 @@ test('all who watch the same are told the same, and each change is encoded once'
   ]);
   const [first, second, third] = await Promise.all(watches);
   assert.equal(first, second);
-  const keysIn = (answer: Uint8Array = new Uint8Array(0)) =>
-    fromBinary(QueryResultSchema, answer).changes.map(({ item }) => item?.key);
+  const keysIn = (reply: Uint8Array = new Uint8Array(0)) =>
+    fromBinary(QueryResultSchema, reply).changes.map(({ item }) => item?.key);
   assert.deepEqual([keysIn(first), keysIn(third)], [['a/1'], ['a/1', 'ab']]);
 });
 
-test('a question that would keep a server busy for long is refused', async (t) => {
+test('a query that would keep a server busy for long is rejected', async (t) => {
   const store = await Store.open(t);
   for (let page = 0; page < 10; page++) {
     store.write(Array.from({ length: 1_000 }, (_, i) => ({ put: `${page}/${i}`, value: '' })));
@@ -129,7 +129,7 @@ test('a question that would keep a server busy for long is refused', async (t) =
   await assert.rejects(() => ask(1_001, { key: 'a' }), /too many/);
 });
 
-test('a server stops at a write that only newer ones understand, and lets none in', async (t) => {
+test('a server stops on a write from a newer version, and accepts none as leader', async (t) => {
   const store = await Store.open(t);
   const transaction = 0x0a;
   const operations = 0x12;
@@ -142,7 +142,7 @@ test('a server stops at a write that only newer ones understand, and lets none i
     commandWith(transaction, 7, operations, 5, put, 3, ...field),
   ];
   for (const command of newer) {
-    // Any other error than a StateMachineException ends the work of a server.
+    // Any error other than a StateMachineException stops the server.
     assert.throws(() => store.apply(command), StoreVersionError);
     const context = startedWith(command);
     store.machine.startTransaction(context);
@@ -158,6 +158,6 @@ test('a server stops at a write that only newer ones understand, and lets none i
   store.machine.startTransaction(context);
   assert.equal(context.exception, undefined);
   store.apply(context.logData);
-  // Somebody else's machine has logged this one.
+  // Without a timestamp, this entry comes from a different state machine.
   store.apply(NEW_FIELD);
 });

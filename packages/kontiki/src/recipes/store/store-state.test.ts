@@ -33,7 +33,7 @@ class Log {
     return { id: this.apply({ case: 'grantLease', value }).result.revision };
   }
 
-  /** Time passes on the leader's clock, and is logged in steps. */
+  /** Advances the leader's clock, and logs it in ticks. */
   pass(ms: number): void {
     for (let passed = 0; passed < ms; passed += MAX_STEP_MS / 2) {
       this.timeMs += Math.min(MAX_STEP_MS / 2, ms - passed);
@@ -48,7 +48,7 @@ class Log {
 
 const textOf = (bytes: Uint8Array | undefined) => new TextDecoder().decode(bytes);
 
-test('a transaction does one thing or the other, and tells what it found', () => {
+test('a transaction executes one branch and returns what it read', () => {
   const log = new Log();
   log.run({ do: [{ put: 'a', value: '1' }] });
   const transaction: StoreTransaction = {
@@ -64,17 +64,17 @@ test('a transaction does one thing or the other, and tells what it found', () =>
   assert.deepEqual([item?.createdRevision, item?.revision, item?.version], [1, 2, 2]);
 });
 
-test('an answer names what was written and deleted, without what its receiver knows', () => {
+test('a reply lists written and deleted items without their values', () => {
   const log = new Log();
   for (const put of ['a', 'b/1', 'b/2']) log.run({ do: [{ put, value: 'x' }] });
   const { transaction } = log.run({
     do: [{ touch: 'a' }, { put: 'c', value: 'x' }, { delete: 'a' }, { deletePrefix: 'b/' }],
   });
-  const told = transaction?.results.map(({ items }) =>
+  const reported = transaction?.results.map(({ items }) =>
     items.map(({ key, value }) => `${key}=${textOf(value)}`),
   );
-  // Servers remember answers for a while.
-  assert.deepEqual(told, [['a=x'], ['c='], ['a='], ['b/1=', 'b/2=']]);
+  // Replies stay in the retry cache for a while, so they must be small.
+  assert.deepEqual(reported, [['a=x'], ['c='], ['a='], ['b/1=', 'b/2=']]);
 });
 
 test('sequential keys of one transaction differ, and are in order', () => {
@@ -97,7 +97,7 @@ test('sequential keys of one transaction differ, and are in order', () => {
   );
 });
 
-test('a key is not too long either with what is appended to it', () => {
+test('the key length limit includes the sequential suffix', () => {
   const problemWith = (length: number, sequential: boolean) => {
     const operation = { put: 'x'.repeat(length), value: '', sequential };
     const value = encodeTransaction({ do: [operation] });
@@ -108,7 +108,7 @@ test('a key is not too long either with what is appended to it', () => {
   assert.match(problemWith(4_077, true) ?? '', /gets 20 more/);
 });
 
-test('a transaction that would find too much changes nothing', () => {
+test('a transaction that would read too much changes nothing', () => {
   const log = new Log();
   const value = 'x'.repeat(3 << 20);
   log.run({ do: [{ put: 'a', value }] });
@@ -126,7 +126,7 @@ test('a transaction that would find too much changes nothing', () => {
   assert.equal(transaction?.results.length, 5);
 });
 
-test('what a transaction costs is counted by items, too, and by what it finds then', () => {
+test('the cost of a transaction counts items, and reflects its own earlier operations', () => {
   const log = new Log();
   const names = Array.from({ length: 10_000 }, (_, i) => String(i).padStart(4, '0'));
   for (let i = 0; i < names.length; i += 1_000) {
@@ -137,7 +137,7 @@ test('what a transaction costs is counted by items, too, and by what it finds th
   const value = 'x'.repeat(3 << 20);
   const many: readonly StoreTransaction['do'][] = [
     [{ delete: '0001' }, { put: '0002', value: 'x' }, list, list, list],
-    // What a list finds first is not what it would have found before.
+    // The writes change which item the lists find first.
     [
       { put: '0001', value },
       { delete: '0000' },
@@ -152,7 +152,7 @@ test('what a transaction costs is counted by items, too, and by what it finds th
   assert.deepEqual([...after.items.values()], [...stateOf(before).items.values()]);
 });
 
-test('a prefix is deleted at once when that is little work, else in steps', () => {
+test('a small prefix is deleted at once, a large one only in steps', () => {
   const log = new Log();
   for (let page = 0; page < 25; page++) {
     log.run({ do: Array.from({ length: 1_000 }, (_, i) => ({ put: `${page}/${i}`, value: '' })) });
@@ -179,7 +179,7 @@ test('a prefix is deleted at once when that is little work, else in steps', () =
   );
 });
 
-test('keys stay as they are, also those that begin with a byte order mark', () => {
+test('keys are preserved, including those that begin with a byte order mark', () => {
   const log = new Log();
   const keys = ['a', '\ufeffa', '\ufeff\ufeffa'];
   for (const put of keys) {
@@ -195,14 +195,14 @@ test('keys stay as they are, also those that begin with a byte order mark', () =
       keys,
     );
   }
-  // Others in this process read as before.
+  // Other decoding in this process is unaffected.
   assert.equal(
     fromBinary(RangeSchema, toBinary(RangeSchema, create(RangeSchema, { key: '\ufeffa' }))).key,
     'a',
   );
 });
 
-test('an item does not keep the message that it came with', () => {
+test('an item does not retain the buffer of its message', () => {
   const log = new Log();
   const message = new Uint8Array(1 << 20);
   log.run({ do: [{ put: 'a', value: message.subarray(10, 11) }] });
@@ -251,7 +251,7 @@ test('a range has the keys of its prefix, from either end, page after page', () 
   assert.deepEqual(read({ key: 'x' }), ['', false]);
 });
 
-test('what hangs on a lease goes with it, and not before', () => {
+test('items attached to a lease are deleted when it expires, and not before', () => {
   const log = new Log();
   const lease = log.lease(3_000);
   log.run({
@@ -293,7 +293,7 @@ test('a lease with many items ends at once, and its items go in several writes',
   assert.deepEqual([log.state.items.size, log.state.leases.size], [0, 0]);
 });
 
-test('no time passes between leaders, nor while a leader stands still', () => {
+test('the lease clock does not advance between leaders or during a leader pause', () => {
   const log = new Log();
   log.lease(2_500);
   log.pass(2_000);
@@ -310,7 +310,7 @@ test('no time passes between leaders, nor while a leader stands still', () => {
   assert.equal(log.state.leases.size, 0);
 });
 
-test('a put without the lease takes an item off it', () => {
+test('a put without a lease detaches the item from its lease', () => {
   const log = new Log();
   const lease = log.lease(1_000);
   log.run({
@@ -328,7 +328,7 @@ test('a put without the lease takes an item off it', () => {
   assert.deepEqual(log.keys(), ['a']);
 });
 
-test('history tells what changed behind a revision, a write at a time, until it forgets', () => {
+test('the history returns whole writes after a revision until they are compacted', () => {
   const log = new Log();
   log.run({
     do: [
@@ -339,8 +339,8 @@ test('history tells what changed behind a revision, a write at a time, until it 
   log.run({ do: [{ deletePrefix: '' }] });
   const { history } = log.state;
   const seen = history.after(0, 2, () => true);
-  const told = seen.changes.map(({ item, deleted }) => `${item?.key}${item?.revision}${deleted}`);
-  assert.deepEqual(told, ['a1false', 'b1false', 'a2true', 'b2true']);
+  const reported = seen.changes.map(({ item, deleted }) => `${item?.key}${item?.revision}${deleted}`);
+  assert.deepEqual(reported, ['a1false', 'b1false', 'a2true', 'b2true']);
   assert.equal(history.after(1, 2, (key) => key === 'b').changes.length, 1);
   for (let i = 0; i < 10_002; i++) log.run({ do: [{ put: 'c', value: String(i) }] });
   assert.equal(history.compactedRevision, 4);
@@ -369,24 +369,24 @@ test('a snapshot holds everything: items, leases, time and history', () => {
   assert.deepEqual(log.keys(), ['a', 'b']);
 });
 
-test('a snapshot is what was there when it began', () => {
+test('a snapshot holds the state from when it was started', () => {
   const log = new Log();
   log.run({ do: [{ put: 'a', value: '1' }] });
-  const pieces = snapshotOf(log.state);
+  const chunks = snapshotOf(log.state);
   log.run({
     do: [
       { put: 'a', value: '2' },
       { put: 'b', value: '2' },
     ],
   });
-  const then = stateOf(Buffer.concat([...pieces]));
+  const then = stateOf(Buffer.concat([...chunks]));
   assert.deepEqual(
     [...then.items.values()].map(({ value }) => textOf(value)),
     ['1'],
   );
 });
 
-test('a snapshot that is cut off, empty or of another kind is refused', () => {
+test('a truncated, empty or foreign snapshot is rejected', () => {
   const log = new Log();
   log.run({ do: [{ put: 'a', value: '1' }] });
   const content = Buffer.concat([...snapshotOf(log.state)]);

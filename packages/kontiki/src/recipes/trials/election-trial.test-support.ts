@@ -20,7 +20,7 @@ function electionOf(store: StoreClient, ttlMs = TTL_MS): Election {
   return store.election('chair', { ttlMs });
 }
 
-/** What one observer is told, until the leader that ends the trial; `begun` at the first word. */
+/** What one observer sees until the final leader; calls `begun` on the first event. */
 async function observe(store: StoreClient, begun: () => void): Promise<string[]> {
   const lines: string[] = [];
   for await (const leader of electionOf(store).observe()) {
@@ -32,23 +32,23 @@ async function observe(store: StoreClient, begun: () => void): Promise<string[]>
 }
 
 /**
- * One leads at a time: the store takes no write in the name of an earlier leader. All observers are
- * told of all leaders, in the order of their tokens.
+ * There is one leader at a time: the store accepts no write on behalf of an earlier leader. All
+ * observers see all leaders, in token order.
  */
 export class ElectionTrial implements Trial {
   readonly #leaderships: Leadership[] = [];
-  /** Of leaders, as others read them. */
+  /** The items of the leaders, as other clients read them. */
   readonly #places: StoreItem[] = [];
-  /** Writes in the name of a leader that the store has taken. */
+  /** The accepted writes on behalf of a leader. */
   readonly #written: { readonly revision: number; readonly token: number }[] = [];
-  /** What observers must have been told. */
+  /** What every observer must have seen. */
   readonly #public: string[] = [];
   readonly #observing: Promise<string[]>[] = [];
   readonly #begun: Promise<void>[] = [];
 
   readonly #ttlMs: number;
 
-  /** The clients that observe all the time, and how long an leadership outlives its holder. */
+  /** `observers` observe throughout; `ttlMs` is how long leadership outlives its holder. */
   constructor(observers: readonly StoreClient[], ttlMs = TTL_MS) {
     this.#ttlMs = ttlMs;
     for (const store of observers) {
@@ -70,7 +70,7 @@ export class ElectionTrial implements Trial {
         const election = electionOf(store, this.#ttlMs);
         await this.#lead(store, await this.#campaign(election, 'elected'));
       } catch (error) {
-        // Servers were away, or this process stood still, for longer than an leadership lasts.
+        // An outage or a pause of this process lasted longer than the TTL.
         if (!(error instanceof LeaseLostError)) throw error;
       }
     }
@@ -78,13 +78,13 @@ export class ElectionTrial implements Trial {
 
   async judge(store: StoreClient): Promise<void> {
     const leadership = await this.#campaign(electionOf(store, LAST_TTL_MS), END);
-    const [told = [], ...others] = await Promise.all(this.#observing);
+    const [seen = [], ...others] = await Promise.all(this.#observing);
     await leadership.resign();
-    for (const other of others) assert.deepEqual(other, told, 'one observer was told otherwise');
-    const missed = this.#public.filter((line) => !told.includes(line));
+    for (const other of others) assert.deepEqual(other, seen, 'the observers disagree');
+    const missed = this.#public.filter((line) => !seen.includes(line));
     assert.deepEqual(missed, [], 'observers missed some');
-    const leaders = told.filter((line) => line !== NOBODY);
-    assert.equal(new Set(leaders).size, leaders.length, 'observers were told something twice');
+    const leaders = seen.filter((line) => line !== NOBODY);
+    assert.equal(new Set(leaders).size, leaders.length, 'observers saw something twice');
     assertGrowing(leaders.map(Number.parseFloat), 'a leader came back');
     const writes = this.#written.toSorted((a, b) => a.revision - b.revision);
     assertGrowing(
@@ -96,7 +96,7 @@ export class ElectionTrial implements Trial {
   async #campaign(election: Election, value: string): Promise<Leadership> {
     const leadership = await election.campaign(value);
     this.#public.push(`${leadership.token} ${value}`);
-    // Who stood still learns of the leadership when it may be another's; it can tell.
+    // After a pause, leadership may already be lost when the campaign returns.
     if (!leadership.isHeld) return leadership;
     const others = this.#leaderships.filter(({ isHeld }) => isHeld).map(({ token }) => token);
     assert.deepEqual(others, [], `${leadership.token} leads, and others do, too`);
@@ -104,7 +104,7 @@ export class ElectionTrial implements Trial {
     return leadership;
   }
 
-  /** Writes in the name of the leadership, also when it may be over: the store knows. */
+  /** Writes as the leader even if leadership may be lost: the store must decide. */
   async #lead(store: StoreClient, leadership: Leadership): Promise<void> {
     const { token } = leadership;
     const place = await electionOf(store).leader();
@@ -122,7 +122,7 @@ export class ElectionTrial implements Trial {
     await leadership.resign();
   }
 
-  /** What the leader before would write now, had it slept through the end of its leadership. */
+  /** Tries the writes of the previous leader, as if it had been paused past its TTL. */
   async #refuseEarlier(store: StoreClient, token: number): Promise<void> {
     const earlier = this.#places.findLast(({ createdRevision }) => createdRevision < token);
     if (earlier === undefined) return;
@@ -133,7 +133,7 @@ export class ElectionTrial implements Trial {
     await assert.rejects(proclaimed, LeaseLostError, message);
   }
 
-  /** Writes if the leader in this place still leads; whether it does. */
+  /** Writes only if the leader with this item still leads, and returns whether it did. */
   async #write(store: StoreClient, { key, createdRevision }: StoreItem): Promise<boolean> {
     const { succeeded, revision } = await store.transaction({
       if: [{ key, createdRevision }],

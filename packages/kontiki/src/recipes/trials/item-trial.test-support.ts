@@ -34,7 +34,7 @@ async function ask(store: StoreClient, input: KeyValueInput): Promise<KeyValueOu
   }
 }
 
-/** What clients are told of some items is linearizable. */
+/** Operations on a few items are linearizable. */
 export class ItemTrial implements Trial {
   readonly #history: HistoryRecorder<KeyValueInput, KeyValueOutput>;
   /** What was read last, by anybody, so that some comparisons succeed. */

@@ -1,4 +1,4 @@
-/** When leases end, in virtual time: to the millisecond, however busy the machine is. */
+/** Lease expiry in virtual time, which is exact even on a busy machine. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -10,9 +10,9 @@ import {
 } from './simulated.test-support.js';
 
 const SEEDS = [1, 2, 3, 4, 5].slice(0, caseCount(1, 5));
-/** A multiple of the steps in which a leader logs the time. */
+/** A multiple of the leader's tick interval. */
 const TTL_MS = 3_000;
-/** For what is on its way. */
+/** Allows for messages in flight. */
 const SLACK_MS = 100;
 
 /** The holder of a lease and the leader of the group crash: `ended` comes on time, not before. */
@@ -36,7 +36,7 @@ async function assertOnTime(
   assert.ok(livedMs <= latestMs, `${livedMs} ms, ${withoutLeaderMs} without leader`);
 }
 
-test('a lease ends on time though its leader was lost, and not before', async () => {
+test('a lease expires on time, and not early, although the leader crashed', async () => {
   for (const seed of SEEDS) {
     await withSimulatedStore(seed, { isQuiet: true }, async (store) => {
       const holder = store.client();
@@ -48,15 +48,15 @@ test('a lease ends on time though its leader was lost, and not before', async ()
   }
 });
 
-test('who waits is elected on time after the leader of an election crashed', async () => {
+test('the next candidate is elected on time after the leader of an election crashed', async () => {
   for (const seed of SEEDS) {
     await withSimulatedStore(seed, { isQuiet: true }, async (store) => {
       const campaign = ({ store }: SimulatedClient) =>
         store.election('chair', { ttlMs: TTL_MS }).campaign('');
       const holder = store.client();
-      const office = await store.settle('an election', campaign(holder));
+      const leadership = await store.settle('an election', campaign(holder));
       const next = campaign(store.client());
-      await assertOnTime(store, holder, () => office.isHeld, next);
+      await assertOnTime(store, holder, () => leadership.isHeld, next);
     });
   }
 });

@@ -22,7 +22,7 @@ export class LockTrial implements Trial {
         await pause(store.runtime, HOLD_MS);
         if (lock.isHeld) await lock.release();
       } catch (error) {
-        // Servers were away for longer than the lock lives.
+        // An outage lasted longer than the TTL.
         if (!(error instanceof LeaseLostError)) throw error;
       }
     }
@@ -35,7 +35,7 @@ export class LockTrial implements Trial {
   }
 
   #take(lock: HeldLock): void {
-    // Who stood still learns of the lock when it may be another's; it can tell.
+    // After a pause, the lock may already be lost when it is returned.
     if (!lock.isHeld) return;
     const others = this.#locks.filter(({ isHeld }) => isHeld).map(({ token }) => token);
     assert.deepEqual(others, [], `${lock.token} has the lock, and others have it, too`);

@@ -20,9 +20,9 @@ const COMMAND = fileURLToPath(new URL('../../../bin/kontiki.cjs', import.meta.ur
 const ROUNDS = 6;
 const CLIENTS = 2;
 const PAUSE_MS = 1_000;
-/** An office is to outlast a few calls. */
+/** Leadership must last for a few calls. */
 const LEADERSHIP_MS = 3_000;
-/** Longer than a busy machine lets a process wait for its turn. */
+/** Election timeouts longer than the scheduling delays of a busy machine. */
 const PROPERTIES = {
   'raft.server.rpc.timeout.min': '500ms',
   'raft.server.rpc.timeout.max': '1s',
@@ -30,8 +30,8 @@ const PROPERTIES = {
   'raft.server.snapshot.auto.trigger.threshold': '200',
 };
 
-/** One server after the other is killed, or stands still for a while; mostly the leader. */
-async function disturb(cluster: ProcessCluster, random: SeededRandom): Promise<void> {
+/** Kills or pauses one server after another, mostly the leader. */
+async function injectFaults(cluster: ProcessCluster, random: SeededRandom): Promise<void> {
   for (let round = 0; round < ROUNDS; round++) {
     const leader = await cluster.waitForLeader();
     const id = random.chance(70) ? leader : (random.pick(cluster.peers)?.id ?? leader);
@@ -45,13 +45,13 @@ async function disturb(cluster: ProcessCluster, random: SeededRandom): Promise<v
   }
 }
 
-test('all recipes keep their promises while servers fail', async (t) => {
+test('all recipes keep their guarantees while servers fail', async (t) => {
   await using cluster = await ProcessCluster.start({
     stateMachine: 'store',
     properties: PROPERTIES,
   });
   const clients = Array.from({ length: 5 * CLIENTS + 1 }, () => cluster.client());
-  // Else they would try for ever after a failure.
+  // Otherwise the clients would retry forever after a failure.
   t.after(() => Promise.all(clients.map((client) => client.close())));
   const [first, ...stores] = clients.map((client) => new StoreClient(client));
   assert.ok(first !== undefined);
@@ -63,12 +63,12 @@ test('all recipes keep their promises while servers fail', async (t) => {
     new QueueTrial(),
   ];
   let isOver = false;
-  const lanes = stores.map((store, i) => trials[i % trials.length]?.play(store, () => isOver));
-  const ended = Promise.all(lanes);
+  const workers = stores.map((store, i) => trials[i % trials.length]?.play(store, () => isOver));
+  const ended = Promise.all(workers);
   const seed = Date.now() % 1_000_000;
   t.diagnostic(`seed ${seed}`);
-  await Promise.race([disturb(cluster, new SeededRandom(seed)), ended]);
-  // On a busy machine some get nothing done while servers fail.
+  await Promise.race([injectFaults(cluster, new SeededRandom(seed)), ended]);
+  // On a busy machine, some trials make no progress while servers fail.
   const haveWorked = eventually('all have worked', () => trials.every(({ count }) => count > 0));
   await Promise.race([haveWorked, ended]);
   isOver = true;
@@ -81,7 +81,7 @@ test('all recipes keep their promises while servers fail', async (t) => {
   assert.deepEqual(cluster.failures, []);
 });
 
-/** A holder of the lock, with the token that its command has told. */
+/** Starts a lock holder, and returns it with the token that its command printed. */
 async function startHolder(cluster: ProcessCluster) {
   // On a busy machine the lock may be lost before the command has started.
   for (let ttlSeconds = 1; ; ttlSeconds *= 2) {
@@ -100,7 +100,7 @@ async function startHolder(cluster: ProcessCluster) {
   }
 }
 
-/** `kontiki lock`, with a command that tells its token and goes on. */
+/** `kontiki lock` with a command that prints its token and keeps running. */
 function lockedCommand(cluster: ProcessCluster, ttlSeconds: number) {
   const peers = cluster.peers.map(({ id, address }) => `${id}:${address}`).join();
   const script = 'console.log(process.env.KONTIKI_LOCK_TOKEN); setInterval(() => {}, 1000)';
@@ -119,7 +119,7 @@ function lockedCommand(cluster: ProcessCluster, ttlSeconds: number) {
   );
 }
 
-test('who slept while the lock went on has the lower token, and learns of it', async () => {
+test('a holder that is paused past its TTL has the lower token, and notices the loss', async () => {
   await using cluster = await ProcessCluster.start({ stateMachine: 'store', tls: false });
   const { holder, token, ended, errorsOf } = await startHolder(cluster);
   try {

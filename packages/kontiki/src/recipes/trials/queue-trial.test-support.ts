@@ -6,7 +6,7 @@ import type { Trial } from './trial.test-support.js';
 const TTL_MS = 1_500;
 const WORK_MS = 400;
 
-/** Every message that was sent is delivered in the end, and done once. */
+/** Every sent message is eventually delivered, and acknowledged at most once. */
 export class QueueTrial implements Trial {
   readonly #sent = new Set<string>();
   readonly #delivered = new Set<string>();
@@ -34,7 +34,7 @@ export class QueueTrial implements Trial {
     assert.deepEqual(lost, [], 'messages were lost');
   }
 
-  /** Takes one message; some are given back. */
+  /** Receives one message, and randomly releases or acknowledges it. */
   async #work(store: StoreClient): Promise<void> {
     const consumer = store.queue('jobs').consumer({ ttlMs: TTL_MS });
     try {

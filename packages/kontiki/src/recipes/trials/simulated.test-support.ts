@@ -13,9 +13,9 @@ const US_PER_MS = 1_000;
 const FAULTS_MS = 6_000;
 const RECOVERY_MS = 120_000;
 const CLIENTS = 2;
-/** A client of a trial ends after at most so long, and another one takes its place. */
+/** A client crashes within this time, and a new one replaces it. */
 const LIFE_MS = 5_000;
-/** It stands still once for at most so long: longer than its leases live. */
+/** Each client is paused once, for up to this long, which exceeds its lease TTLs. */
 const FREEZE_MS = 3_000;
 
 /** A client on a machine of its own. */
@@ -24,7 +24,7 @@ export interface SimulatedClient {
   readonly process: SimProcess;
 }
 
-/** Servers of the store in virtual time, and what a seed has go wrong with them. */
+/** Store servers in virtual time, with the faults drawn from a seed. */
 export class SimulatedStore {
   readonly cluster: SimCluster;
   readonly #faults: FaultRunner;
@@ -32,7 +32,7 @@ export class SimulatedStore {
   #failure: Error | undefined;
   #clients = 0;
 
-  /** Without a plan, nothing goes wrong by itself. */
+  /** With `isQuiet`, no faults are injected. */
   constructor(seed: number, { isQuiet = false } = {}) {
     const drawn = drawScenario(seed);
     const scenario = {
@@ -63,7 +63,7 @@ export class SimulatedStore {
     return { store: new StoreClient(client, { runtime: process }), process };
   }
 
-  /** One that lives as long as the simulation. */
+  /** A client that lives as long as the simulation. */
   watcher(): StoreClient {
     return this.client().store;
   }
@@ -74,35 +74,37 @@ export class SimulatedStore {
     this.cluster.world.network.processEnded(process, 5 * US_PER_MS);
   }
 
-  /** Lets time pass until `promise` is settled, for so long at most; rejects as it does. */
+  /**
+   * Runs the simulation until `promise` settles, for at most `withinMs`, and returns its result.
+   */
   async settle<T>(what: string, promise: Promise<T>, withinMs = RECOVERY_MS): Promise<T> {
     const { loop } = this.cluster.world;
     const endMs = this.nowMs + withinMs;
-    let outcome: { readonly value: T } | undefined;
+    let result: { readonly value: T } | undefined;
     promise.then(
       (value) => {
-        outcome = { value };
+        result = { value };
       },
       (error) => {
         this.#failure ??= toError(error);
       },
     );
-    await loop.run(() => outcome !== undefined || this.#isOver(endMs));
+    await loop.run(() => result !== undefined || this.#isOver(endMs));
     if (this.#failure !== undefined) throw this.#failure;
-    if (outcome !== undefined) return outcome.value;
+    if (result !== undefined) return result.value;
     throw new Error(`${what}: not after ${withinMs} ms\n${this.cluster.describe()}`);
   }
 
-  /** Has clients play while servers fail, then without faults, and judges what came of it. */
+  /** Runs the trial's clients with faults, then without, and checks the result. */
   async run(trial: Trial): Promise<void> {
     const { loop } = this.cluster.world;
     const endMs = this.nowMs + FAULTS_MS;
     const isOver = () => this.nowMs >= endMs;
-    const lanes = Array.from({ length: CLIENTS }, () => this.#playOn(trial, isOver));
+    const workers = Array.from({ length: CLIENTS }, () => this.#playOn(trial, isOver));
     await loop.run(() => this.#isOver(endMs));
     if (this.#failure !== undefined) throw this.#failure;
     this.#faults.end();
-    await this.settle('all clients come to an end', Promise.all(lanes));
+    await this.settle('all clients come to an end', Promise.all(workers));
     await this.settle('the judgement', trial.judge(this.client().store));
   }
 
@@ -111,7 +113,7 @@ export class SimulatedStore {
     return this.#failure !== undefined || this.nowMs >= endMs;
   }
 
-  /** One client after the other: each crashes at some time, or is the last one. */
+  /** Runs one client after another; all but the last crash at a random time. */
   #playOn(trial: Trial, isOver: () => boolean): Promise<void> {
     const { loop } = this.cluster.world;
     return new Promise((resolve) => {
@@ -155,7 +157,7 @@ export class SimulatedStore {
   }
 }
 
-/** Runs `play` with a simulated store, away from the real clock, chance and files. */
+/** Runs `play` with a simulated store, isolated from the real clock, randomness and files. */
 export async function withSimulatedStore(
   seed: number,
   options: { readonly isQuiet?: boolean },

@@ -1,4 +1,4 @@
-/** The recipes in simulated groups, where everything goes wrong that can. */
+/** The recipes in simulated groups with fault injection. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -13,10 +13,10 @@ import { WatchTrial } from './watch-trial.test-support.js';
 /** Faults of many kinds, and yet clients get something done between them. */
 const SEEDS = [7, 15, 19];
 
-/** What is promised, and the trial that would show it broken. */
+/** Each guarantee, and the trial that checks it. */
 const TRIALS: readonly (readonly [string, (store: SimulatedStore) => Trial])[] = [
   ['items are linearizable', (store) => new ItemTrial(() => store.nowMs)],
-  ['a watch misses nothing, and tells nothing twice', (store) => new WatchTrial(store.watcher())],
+  ['a watch misses nothing, and repeats nothing', (store) => new WatchTrial(store.watcher())],
   ['a lock has one holder at a time, and tokens grow', () => new LockTrial()],
   [
     'an election has one leader at a time, and observers miss none',

@@ -1,14 +1,14 @@
 import type { StoreClient } from '../index.js';
 
-/** Something that clients do over and over while servers fail, and what must come of it. */
+/** A workload that clients repeat while servers fail, and the check of its result. */
 export interface Trial {
   /**
-   * What one client does, until `isOver`. Rejects when it sees something that must not be. Its
-   * process may end at any moment; others go on then.
+   * Runs one client until `isOver`, and rejects on a violation. Its process may crash at any
+   * moment; other clients then continue.
    */
   play(store: StoreClient, isOver: () => boolean): Promise<void>;
-  /** Once all is quiet, with a client of its own. Rejects when something was lost. */
+  /** The final check, after the faults, with a new client. Rejects if anything was lost. */
   judge(store: StoreClient): Promise<void>;
-  /** How often it has worked: a trial that did nothing has shown nothing. */
+  /** The number of successful operations; a trial without any proves nothing. */
   readonly count: number;
 }

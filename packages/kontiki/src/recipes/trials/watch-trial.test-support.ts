@@ -8,7 +8,7 @@ const END = `${PREFIX}end`;
 const KEYS = 5;
 const PAUSE_MS = 200;
 
-/** Changes from the first one on, in a line each, until the one that ends the trial. */
+/** All changes up to the end marker, one line each. */
 async function readAll(store: StoreClient): Promise<string[]> {
   const lines: string[] = [];
   for await (const { kind, key, revision, item } of store.watch(PREFIX, {
@@ -21,15 +21,12 @@ async function readAll(store: StoreClient): Promise<string[]> {
   return lines;
 }
 
-/**
- * A watch tells of every write that was acknowledged, once and in order, whatever becomes of the
- * servers that it asks.
- */
+/** A watch reports every acknowledged write once and in order, whatever happens to the servers. */
 export class WatchTrial implements Trial {
   readonly #written: string[] = [];
   readonly #watching: Promise<string[]>;
 
-  /** The client that watches all the time. */
+  /** `watcher` watches throughout the trial. */
   constructor(watcher: StoreClient) {
     this.#watching = readAll(watcher);
   }
@@ -55,7 +52,7 @@ export class WatchTrial implements Trial {
     const seen = await this.#watching;
     assert.deepEqual(seen, await readAll(store), 'not what the store remembers');
     const known = new Set(seen);
-    assert.equal(known.size, seen.length, 'a change was told twice');
+    assert.equal(known.size, seen.length, 'a change was reported twice');
     const missed = this.#written.filter((line) => !known.has(line));
     assert.deepEqual(missed, [], 'the watch missed some');
   }
