@@ -1,8 +1,8 @@
 import { type RaftClient, StateMachineException } from 'kontiki';
 import {
   type HeldLock,
-  LeaseLostError,
   type Leadership,
+  LeaseLostError,
   StoreClient,
   type StoreItem,
   type StoreLease,

@@ -80,7 +80,11 @@ export interface InactivityTimeout {
 export async function withClient<T>(
   options: ClientOptions,
   io: ConsoleIo,
-  work: (client: RaftClient, alive: InactivityTimeout['alive'], inactivity: InactivityTimeout) => Promise<T>,
+  work: (
+    client: RaftClient,
+    alive: InactivityTimeout['alive'],
+    inactivity: InactivityTimeout,
+  ) => Promise<T>,
 ): Promise<T> {
   let lastFailure = '';
   const logger = loggerOf(options, io);

@@ -23,7 +23,7 @@ test('only verbatim output can contain terminal control characters', () => {
   assert.equal(text, '\\u001b1\n\\r2\t\x1b3');
 });
 
-test('ids, keys and values are escaped in text output and exact in raw and JSON output', async (t) => {
+test('ids, keys and values are escaped in text, and exact in raw and JSON output', async (t) => {
   const folder = await temporaryFolder(t);
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
   const group = createGroup(RaftGroupId.parse('demoRaftGroup123'), [

@@ -20,7 +20,9 @@ process.once('exit', () => {
 
 const skip = process.platform !== 'linux' && 'only Linux shows the threads of a process';
 
-test('the command uses a large file thread pool unless UV_THREADPOOL_SIZE is set', { skip }, async (t) => {
+test('the command uses a large file thread pool unless UV_THREADPOOL_SIZE is set', {
+  skip,
+}, async (t) => {
   const probe = join(await temporaryFolder(t), 'probe.cjs');
   await writeFile(probe, PROBE);
   const threads = (size: string | undefined): number => {

@@ -55,7 +55,8 @@ async function importModule(path: string): Promise<unknown> {
     const module: unknown = await import(pathToFileURL(resolve(path)).href);
     return (module as { default?: unknown }).default;
   } catch (error) {
-    const text = `cannot load --stateMachine ${path}: ${messageOf(error)}${locationOf(error, path)}`;
+    const location = locationOf(error, path);
+    const text = `cannot load --stateMachine ${path}: ${messageOf(error)}${location}`;
     throw new CliError(text, undefined, { cause: error });
   }
 }

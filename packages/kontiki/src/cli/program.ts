@@ -54,7 +54,7 @@ const COMMANDS: Readonly<Record<string, CommandEntry>> = {
     load: async () => (await import('./commands/storage.js')).addStorageCommand,
   },
   sh: {
-    description: "the Ratis shell, with the same commands, options, output and exit status",
+    description: 'the Ratis shell, with the same commands, options, output and exit status',
     load: async () => (await import('./commands/shell.js')).addShellCommand,
   },
   config: {

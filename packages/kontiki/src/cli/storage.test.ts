@@ -147,7 +147,7 @@ test('a directory is checked and dumped without a change, copied and restored', 
   }
 });
 
-test('a storage directory with one group can be given instead of the group directory', async (t) => {
+test('a storage directory with one group stands for the group directory', async (t) => {
   const folder = await temporaryFolder(t);
   const [first, second] = ['02511d47-d67c-49a3-9011-abb3109a44c1', 'another'];
   await mkdir(join(folder, first, 'current'), { recursive: true });
@@ -200,7 +200,7 @@ test('corruption is detected and reported, and the files are left unchanged', as
   assert.deepEqual(await stateOf(current), before);
 });
 
-test('files written by Ratis, intact or corrupt, are checked and dumped without a change', async (t) => {
+test('intact and corrupt Ratis files are checked and dumped without a change', async (t) => {
   const folder = await temporaryFolder(t);
   const segments = join(TEST_DATA, 'segments');
   const servers = join(TEST_DATA, 'java-server');

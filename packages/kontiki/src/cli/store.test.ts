@@ -99,7 +99,8 @@ test('commands run under a lock, one at a time', async (t) => {
   const untilEnd = ['-e', waiting, end];
   const holding = kontikiProcess(...long, ...untilEnd);
   const enough = sleep(3_500);
-  const queueLength = async () => (await run('kv', 'list', 'locks/long/')).out.split('\n').length - 1;
+  const queueLength = async () =>
+    (await run('kv', 'list', 'locks/long/')).out.split('\n').length - 1;
   while ((await queueLength()) < 1);
   const waiter = spawn(process.execPath, [CLI, ...long, ...untilEnd], { stdio: 'ignore' });
   while ((await queueLength()) < 2);

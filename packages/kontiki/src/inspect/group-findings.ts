@@ -121,7 +121,10 @@ function lagReason(member: MemberView, leader: MemberView, others: readonly Find
   const { id } = member.peer;
   const unreached = leader.info?.diagnostics?.notes[`peer.${id}`];
   if (unreached !== undefined) {
-    return { why: `the leader cannot reach it: ${unreached}`, next: 'fix the network between them' };
+    return {
+      why: `the leader cannot reach it: ${unreached}`,
+      next: 'fix the network between them',
+    };
   }
   const { committed, applied } = member.info?.logInfo ?? {};
   if ((committed?.index ?? 0) - (applied?.index ?? 0) > LAG_MAX) {

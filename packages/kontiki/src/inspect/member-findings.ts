@@ -57,7 +57,7 @@ function noReplyFinding(view: MemberView): Finding | undefined {
         cause: 'accessDenied',
         what: `${at} denies access to this certificate: ${reason}`,
         next:
-          'pass the certificate of an administrator with --tls-cert and --tls-key, or add yours to ' +
+          'pass an administrator certificate with --tls-cert and --tls-key, or add yours to ' +
           'kontiki.access.administrators in the --conf of the servers, and send them ' +
           'SIGHUP',
       };

@@ -32,7 +32,8 @@ function ratesOfMember(before: MemberView | undefined, now: MemberView, seconds:
   const earlier = before?.info?.diagnostics?.values;
   const increase = (name: string) => (values?.[name] ?? 0) - (earlier?.[name] ?? 0);
   const isKnown = values !== undefined && earlier !== undefined;
-  const rate = (name: string) => (isKnown ? Math.max(0, increase(`${name}.count`)) / seconds : null);
+  const rate = (name: string) =>
+    isKnown ? Math.max(0, increase(`${name}.count`)) / seconds : null;
   const mean = (name: string) => {
     const count = isKnown ? increase(`${name}.count`) : 0;
     return count > 0 ? increase(`${name}.ms`) / count : null;

@@ -25,7 +25,7 @@ function identityFindings({ members }: Survey): Finding[] {
         `${member.peer.id} has a different history than ${names}: its identity is ` +
         `${identityOf(member)}, not ${identityOf(reference)}`,
       next:
-        'if these are separate installations, correct the addresses; otherwise decide whose data to ' +
+        'if these are separate installations, fix the addresses; otherwise decide whose data to ' +
         'keep, stop the other members, move their storage directories away, start them with ' +
         '--join, and add those that the group does not list (`kontiki sh peer add`)',
     }));

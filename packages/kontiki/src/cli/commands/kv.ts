@@ -10,7 +10,12 @@ import {
 } from '../../protocol/exceptions.js';
 import { type StoreChange, StoreClient, type StoreItem } from '../../recipes/index.js';
 import { CliError, CommandEnded } from '../cli-error.js';
-import { addClientOptions, type ClientOptions, type InactivityTimeout, withClient } from '../client.js';
+import {
+  addClientOptions,
+  type ClientOptions,
+  type InactivityTimeout,
+  withClient,
+} from '../client.js';
 import { type ConsoleIo, writeVerbatim } from '../console-io.js';
 import { DEMO_GROUP_ID } from '../machines.js';
 import { integerFrom } from '../options.js';

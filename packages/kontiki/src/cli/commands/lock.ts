@@ -10,7 +10,7 @@ import type { ConsoleIo } from '../console-io.js';
 import { Job } from '../lock/job.js';
 import { DEMO_GROUP_ID } from '../machines.js';
 import { integerFrom } from '../options.js';
-import { withWatchTimeout, withStore } from './kv.js';
+import { withStore, withWatchTimeout } from './kv.js';
 
 interface LockOptions extends ClientOptions {
   readonly ttl: number;

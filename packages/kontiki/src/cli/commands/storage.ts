@@ -87,15 +87,12 @@ export function addStorageCommand(program: Command, io: ConsoleIo): void {
   add('restore <backup>', "restore a backup into a server's storage directory")
     .requiredOption('-s, --storage <dir>', 'storage directory of the server')
     .addOption(
-      new Option('-g, --raftGroup <id>', 'group id; default: unchanged').argParser(
-        parseGroupId,
-      ),
+      new Option('-g, --raftGroup <id>', 'group id; default: unchanged').argParser(parseGroupId),
     )
     .addOption(
-      new Option(
-        '-r, --peers <list>',
-        `the new members (default: unchanged): ${PEERS}`,
-      ).argParser(parseNewMembers),
+      new Option('-r, --peers <list>', `the new members (default: unchanged): ${PEERS}`).argParser(
+        parseNewMembers,
+      ),
     )
     .option('--yes', 'restore a member named in the backup; without it, only show the risks')
     .action((backup: string, options: RestoreOptions) => runRestore(backup, options, io));
@@ -110,7 +107,7 @@ function membersText({ configuration }: StorageReport): string {
   const { cur, old, index } = configuration;
   const names = cur.voters.map(({ id }) => id).join(', ');
   const listeners = cur.listeners.map(({ id }) => `, ${id} (listener)`).join('');
-  return `${names}${listeners} since index ${index}${old === undefined ? '' : ', change in progress'}`;
+  return `${names}${listeners} since index ${index}${old === undefined ? '' : ', changing'}`;
 }
 
 /** The last term and index in the log or a snapshot, which shows the most up-to-date member. */

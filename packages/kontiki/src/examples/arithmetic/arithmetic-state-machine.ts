@@ -37,12 +37,12 @@ export class ArithmeticStateMachine extends BaseStateMachine {
   }
 
   override applyTransaction(context: TransactionContext): Uint8Array {
-    evaluate(decodeExpression(message), this.#variables))); => return encodeValue(noRetry(() => evaluate(decodeExpression(message), this.#variables))); => this.#assign(context.logData)));
+    return encodeValue(noRetry(() => this.#assign(context.logData)));
   }
 
   /** Evaluates an expression. */
   override query(message: Uint8Array): Uint8Array {
-    evaluate(decodeExpression(message), this.#variables))); => return encodeValue(noRetry(() => evaluate(decodeExpression(message), this.#variables))); => evaluate(decodeExpression(message), this.#variables)));
+    return encodeValue(noRetry(() => evaluate(decodeExpression(message), this.#variables)));
   }
 
   override takeSnapshot(): Promise<number> {

@@ -1,7 +1,7 @@
 import { InvalidArgumentError } from '../../common/errors.js';
 
 /*
- * Java serializes a `java.util.HashMap<String, Double>` (spec: examples 4.3). Apart from its entries,
+ * Java serializes a `java.util.HashMap<String, Double>` (spec: examples 4.3). Except for entries,
  * that stream is fixed: descriptors of three classes, and references to earlier objects by their
  * sequential handles.
  */

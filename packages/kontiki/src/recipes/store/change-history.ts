@@ -68,11 +68,7 @@ export class ChangeHistory {
    * Changes after `revision` that `concerns` accepts, oldest first. `lastRevision` is the store's
    * current revision, which is at least `revision`.
    */
-  after(
-    revision: number,
-    lastRevision: number,
-    concerns: (key: string) => boolean,
-  ): ChangesAfter {
+  after(revision: number, lastRevision: number, concerns: (key: string) => boolean): ChangesAfter {
     const changes: Change[] = [];
     let bytes = 0;
     for (let i = this.#positionAfter(revision); i < this.#changes.length; i++) {

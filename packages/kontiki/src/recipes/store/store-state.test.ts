@@ -339,7 +339,9 @@ test('the history returns whole writes after a revision until they are compacted
   log.run({ do: [{ deletePrefix: '' }] });
   const { history } = log.state;
   const seen = history.after(0, 2, () => true);
-  const reported = seen.changes.map(({ item, deleted }) => `${item?.key}${item?.revision}${deleted}`);
+  const reported = seen.changes.map(
+    ({ item, deleted }) => `${item?.key}${item?.revision}${deleted}`,
+  );
   assert.deepEqual(reported, ['a1false', 'b1false', 'a2true', 'b2true']);
   assert.equal(history.after(1, 2, (key) => key === 'b').changes.length, 1);
   for (let i = 0; i < 10_002; i++) log.run({ do: [{ put: 'c', value: String(i) }] });

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import {
   type Election,
-  LeaseLostError,
   type Leadership,
+  LeaseLostError,
   type StoreClient,
   type StoreItem,
 } from '../index.js';

@@ -10,7 +10,7 @@ import { type SimulatedStore, withSimulatedStore } from './simulated.test-suppor
 import type { Trial } from './trial.test-support.js';
 import { WatchTrial } from './watch-trial.test-support.js';
 
-/** Faults of many kinds, and yet clients get something done between them. */
+/** Seeds with many kinds of faults, between which clients still make progress. */
 const SEEDS = [7, 15, 19];
 
 /** Each guarantee, and the trial that checks it. */
