@@ -1,6 +1,6 @@
 /**
- * Deletes what an earlier build left in `dist` and what has no source any more, so that no test or
- * module of a deleted file lives on.
+ * Deletes build output in `dist` whose source is gone, so that no test or module of a deleted file
+ * survives.
  */
 import { existsSync, readdirSync, rmdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,7 +13,7 @@ function hasSource(sourceFolder, name) {
   return existsSync(join(sourceFolder, name)) || existsSync(join(sourceFolder, `${stem}.ts`));
 }
 
-/** Cleans one folder and those below it; says how many files went. */
+/** Cleans a folder recursively, and returns the number of deleted files. */
 function cleanFolder(sourceFolder, distFolder, kept) {
   let removed = 0;
   for (const entry of readdirSync(distFolder, { withFileTypes: true })) {

@@ -1,4 +1,4 @@
-/** The dashboard for Grafana against the metrics that there are. */
+/** Checks the Grafana dashboard against the existing metrics. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -29,7 +29,7 @@ test('the page of metrics is read', () => {
 });
 
 for (const { title, expr } of targets) {
-  test(`"${title}" asks for metrics that there are: ${expr.slice(0, 60)}`, () => {
+  test(`"${title}" queries existing metrics: ${expr.slice(0, 60)}`, () => {
     const names = expr.match(/\b(?:ratis|kontiki)_\w+/g) ?? [];
     assert.ok(names.length > 0);
     for (const name of names) assert.ok(SERIES.has(name), `there is no ${name}`);

@@ -1,4 +1,4 @@
-/** The files in `deploy`: that their readers accept them, and that their servers start. */
+/** Checks that the files in `deploy` are valid, and that their servers start. */
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -61,7 +61,7 @@ async function assertStarts(t, args, peers = '') {
   assert.deepEqual(await ended, [0, null]);
 }
 
-test('the Dockerfile has no fault', () => {
+test('the Dockerfile is valid', () => {
   const { validate } = require('dockerfile-utils');
   assert.deepEqual(validate(read('Dockerfile')), []);
 });
@@ -90,7 +90,7 @@ test('the Kubernetes objects have the fields and types of their kinds, and start
     const type = `import('kubernetes-models/${apiVersion}/${kind}').I${kind}`;
     return `export const object${i}: ${type} = ${JSON.stringify(object)};\n`;
   });
-  // The compiler finds misspelt fields, which Kubernetes itself would pass over.
+  // The compiler finds misspelt fields, which Kubernetes itself would ignore.
   const file = join(temporaryFolder(t, join(REPOSITORY, 'scripts')), 'objects.ts');
   writeFileSync(file, lines.join(''));
   const compiler = join(REPOSITORY, 'node_modules/typescript/bin/tsc');
@@ -112,7 +112,7 @@ test('the Kubernetes objects have the fields and types of their kinds, and start
   );
 });
 
-test('systemd takes the unit, and its server starts', async (t) => {
+test('systemd accepts the unit, and its server starts', async (t) => {
   const unit = read('kontiki.service');
   const verified = spawnSync(
     'systemd-analyze',

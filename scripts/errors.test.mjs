@@ -1,4 +1,4 @@
-/** The page of errors, from comments at classes. */
+/** The error reference, generated from class comments. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { errorClasses, pageOf } from './lib/errors-page.mjs';
@@ -27,7 +27,7 @@ const GOOD = `/**
  * says.
  */`;
 
-test('an error has what its comment says, without what is for readers of the code', () => {
+test('an error entry has the text of its comment, without references for code readers', () => {
   const errors = errorClasses([
     ['common/errors.ts', BASE],
     ['storage/errors.ts', classText('Full', GOOD)],
@@ -44,7 +44,7 @@ test('an error has what its comment says, without what is for readers of the cod
   );
 });
 
-test('an error that does not say what to do, or has the code of another, is refused', () => {
+test('an error without advice, or with a duplicate code, is rejected', () => {
   const sourcesOf = (...texts) => texts.map((text, i) => [`${i}.ts`, text]);
   const bare = classText('Full', '/** The disk is full. */');
   assert.throws(() => errorClasses(sourcesOf(BASE, bare)), /comment of Full must say/);

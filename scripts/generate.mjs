@@ -49,7 +49,7 @@ function generate(home, target, { source, template }) {
   }
 }
 
-/** What differs between the fresh files and those in the tree. */
+/** The differences between the generated files and those in the tree. */
 function differences(fresh, home, output) {
   const expected = listFiles(fresh, output);
   const present = listFiles(home, output);
@@ -69,7 +69,7 @@ function differences(fresh, home, output) {
   return { problems, count: expected.length };
 }
 
-/** Puts the fresh files of a module in the place of those in the tree. */
+/** Replaces a module's files in the tree with the generated ones. */
 async function replace(fresh, home, output) {
   rmSync(join(home, output), { recursive: true, force: true });
   await mkdir(join(home, output), { recursive: true });

@@ -42,7 +42,7 @@ for (const id of HAZARDS) {
   });
 }
 
-test('tests and page name hazards that there are', () => {
+test('the tests and the page name only existing hazards', () => {
   const unknown = [...NAMED, ...EXCLUDED].filter((id) => !HAZARDS.includes(id));
   assert.deepEqual(unknown, []);
 });

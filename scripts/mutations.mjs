@@ -28,7 +28,7 @@ import { prepareJavaPeers } from './lib/java-peers.mjs';
 import { MUTATIONS, mutated } from './lib/mutations.mjs';
 
 const LIBRARY = join('packages', 'kontiki');
-/** What takes longer hangs. */
+/** A test that takes longer has hung. */
 const TEST_TIMEOUT_MS = 900_000;
 const PAGE = join(REPOSITORY, 'contributing', 'mutations.md');
 const HEAD = `# Wire and disk format mutations
@@ -71,7 +71,7 @@ function compileWith(mutation) {
   return transformSync(mutated(text, mutation), options).code;
 }
 
-/** Runs a test in the copy; the names of the tests that failed. */
+/** Runs a test in the copy, and returns the names of the tests that failed. */
 function failuresOf(copy, { file, name }) {
   const results = join(copy, 'suites.jsonl');
   const { status } = spawnSync(

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { REPOSITORY } from './lib/files.mjs';
 import { MUTATIONS, mutated } from './lib/mutations.mjs';
 
-test('every fault that the tests against Java must notice still fits into its source', () => {
+test('every interop mutation still applies to its source', () => {
   for (const mutation of MUTATIONS) {
     const path = join(REPOSITORY, 'packages', 'kontiki', 'src', mutation.source);
     const text = readFileSync(path, 'utf8');
@@ -14,7 +14,7 @@ test('every fault that the tests against Java must notice still fits into its so
   assert.equal(new Set(MUTATIONS.map(({ title }) => title)).size, MUTATIONS.length);
 });
 
-test('a fault that fits nowhere, or twice, is refused', () => {
+test('a mutation that fits nowhere, or twice, is rejected', () => {
   const mutation = { source: 'some.ts', from: 'a', to: 'b' };
   assert.equal(mutated('xay', mutation), 'xby');
   assert.throws(() => mutated('xy', mutation), /does not hold once/);

@@ -51,7 +51,7 @@ function write(name, text) {
   return name;
 }
 
-/** Packs a folder; what npm says of the tarball, and its `path`. */
+/** Packs a folder, and returns npm's report of the tarball with its `path`. */
 function pack(folder) {
   const destination = mkdtempSync(join(root, 'tarball-'));
   const reply = runIn(folder, 'npm', 'pack', '--json', '--pack-destination', destination);
@@ -332,7 +332,7 @@ import { Worker } from 'node:worker_threads';`;
   assert.match(node(write('threads.mjs', main)), /the sum is 6, and the worker ended with 0/);
 });
 
-test('little comes with it', (context) => {
+test('it installs few dependencies', (context) => {
   const modules = join(project, 'node_modules');
   const { packages } = JSON.parse(readFileSync(join(modules, '.package-lock.json'), 'utf8'));
   const names = Object.keys(packages);
@@ -342,8 +342,8 @@ test('little comes with it', (context) => {
   const bytes = paths.map((path) => statSync(path).size).reduce((sum, size) => sum + size, 0);
   context.diagnostic(`${names.length} packages, ${bytes} bytes installed`);
   assert.ok(bytes <= MAX_INSTALLED_BYTES, `${bytes} bytes`);
-  // What users get today, not what is locked here: a package below ours may have come to need more.
-  // Name its last good version among our dependencies then, as was done with bare-addon-resolve.
+  // This checks what users get today, not the lock file. If a transitive dependency has grown, pin
+  // its last good version in our dependencies, as for bare-addon-resolve.
   assert.ok(names.length <= MAX_PACKAGES, names.join('\n'));
 });
 

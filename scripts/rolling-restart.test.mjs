@@ -9,14 +9,14 @@ import { findFreePorts } from 'kontiki/testing';
 import { PageShell, shellBlocks } from './lib/shell-page.mjs';
 
 const NAMES = ['n1', 'n2', 'n3'];
-/** Far above what a busy machine loses; without a hand-over, a write waits for the smaller one. */
+/** Far above the delays of a busy machine. Without a transfer, a write waits at least this long. */
 const TIMEOUT_MIN_MS = 2_500;
 const TIMEOUT_MAX_MS = 5_000;
 const LANES = 8;
 /** Last digits of the ports on the page. */
 const PAGE_PORTS = ['01', '02', '03', '11', '12', '13'];
 
-/** Writes one after the other in some lanes, until it is stopped; the longest time of one. */
+/** Writes continuously from several workers until stopped, and reports the longest latency. */
 function startLoad(client) {
   let isStopped = false;
   let count = 0;

@@ -31,7 +31,7 @@ const FORBIDDEN = [
   { pattern: /https?:\/\/[^\s/]*(artifactory|nexus|registry|verdaccio)/i, why: 'a registry host' },
 ];
 const PUBLIC_REGISTRY = ['https:', '', 'registry.npmjs.org'].join('/');
-/** Lines that cannot be cut. */
+/** Lines that cannot be wrapped. */
 const UNBREAKABLE = /https?:\/\/\S{60,}|biome-ignore/;
 const ONLY = /\b(test|it|describe|suite)\.only\(|\bonly: true/;
 

@@ -8,7 +8,7 @@ import { findFreePorts } from 'kontiki/testing';
 import { REPOSITORY } from './lib/files.mjs';
 import { followPage } from './lib/shell-page.mjs';
 
-/** The package as it is published, but for its declarations, which take the compiler its time. */
+/** Packs the package as published, but without the declarations, which are slow to build. */
 function pack(folder) {
   const { status, stdout, stderr } = spawnSync(
     'npm',
@@ -29,7 +29,7 @@ test('the tutorial does what it says, typed by a reader', async (t) => {
       `npm install --prefer-offline --no-audit --no-fund ${pack(folder)}`,
     ],
     ...ports.map((port, i) => [`:600${i}`, `:${port}`]),
-    // These machines are this one.
+    // All the page's hosts are this machine.
     ...[0, 1, 2].map((i) => [`host${i}:`, '127.0.0.1:']),
     ['/var/lib/shop', 'disks'],
   ]);

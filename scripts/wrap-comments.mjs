@@ -51,7 +51,7 @@ function unfold(line) {
   return [line];
 }
 
-/** Cuts one comment line; undefined when there is no place to cut. */
+/** Splits one comment line; undefined if it has no break point. */
 function cut(line) {
   const prefix = PREFIX.exec(line);
   const at = line.lastIndexOf(' ', MAX_COLUMNS);
@@ -63,7 +63,7 @@ function cut(line) {
   return { kept: line.slice(0, at).trimEnd(), rest: line.slice(at + 1), continued };
 }
 
-/** True when `line` goes on with the paragraph whose further lines start with `continued`. */
+/** Whether `line` continues the paragraph whose later lines start with `continued`. */
 function continues(line, continued) {
   const rest = line?.startsWith(continued) ? line.slice(continued.length) : '';
   return rest !== '' && !/^(\s|\/|@|[-*|#] |\d+[.)] |```)/.test(rest);

@@ -22,7 +22,7 @@ describe('java client, kontiki server that names its administrators', () => {
 
   for (const op of ['pauseElection', 'transfer', 'snapshot']) {
     it(`${op} of others is refused for good`, async () => {
-      // The client would try very often if it took the refusal for a passing one.
+      // The client would retry many times if it treated the denial as transient.
       await assert.rejects(client.call(op, { server: 'm0', timeoutMs: 1_000 }), (error) => {
         assert.ok(error instanceof PeerCallError);
         assert.match(error.details.type, /\.GroupMismatchException$/);

@@ -9,9 +9,7 @@ export interface PeerTls {
   readonly files: { readonly tlsCa: string; readonly tlsCert: string; readonly tlsKey: string };
 }
 
-/**
- * Makes certificates for the named peers, all of one authority, with their files in `directory`.
- */
+/** Issues certificates for the named peers from one CA, and writes their files to `directory`. */
 export function makeCertificates(
   directory: string,
   names: readonly string[],

@@ -115,7 +115,7 @@ for (const way of WAYS) {
           text: 'INCREMENT',
           level: 'ALL_COMMITTED',
         });
-        // A Java server only looks at what it has committed, not at what it has applied.
+        // A Ratis server checks only its commit index, not its applied index.
         await cluster.waitForAgreement();
         const reply = await client.call(op, { text: 'GET', index, server: follower });
         assert.equal(reply.text, text);
@@ -217,7 +217,7 @@ for (const way of WAYS) {
     it('members are added, compared and set', async () => {
       const all = cluster.peersText(cluster.running);
       const change = (args: PeerArguments) => client.call('setConfiguration', args);
-      // What is added is merged into what is there: all stay, and the leader has a priority.
+      // Added members are merged with the existing ones: all stay, and the leader gets a priority.
       const preferred = cluster.peersText([leader], leader);
       assert.ok((await change({ mode: 'ADD', peers: preferred })).success);
       assert.equal((await client.groupInfo(leader)).peers.length, 3);

@@ -21,7 +21,7 @@ import { PeerCallError, type PeerError } from './peer-error.js';
 import { type PeerArguments, PeerProcess, type RatisVersion } from './peer-process.js';
 import { within } from './within.js';
 
-/** A reply in the form that both kinds of client are brought into. */
+/** A reply in a form common to both kinds of client. */
 export interface LabReply {
   readonly success: boolean;
   readonly text: string | null;
@@ -52,11 +52,11 @@ export interface LabClient {
   readonly kind: MemberKind;
   /** Rejects with PeerCallError. */
   call(op: string, args?: PeerArguments): Promise<LabReply>;
-  /** Ordered writes, all on their way at once: their answers, or what the servers said against. */
+  /** Pipelined ordered writes; returns their replies or the servers' errors. */
   sendMany(prefix: string, count: number): Promise<readonly string[]>;
   groupList(server: string): Promise<readonly string[]>;
   groupInfo(server: string): Promise<LabGroupInfo>;
-  /** Closes its connections in order. */
+  /** Closes the connections gracefully. */
   end(): Promise<void>;
   close(): Promise<void>;
 }
@@ -66,11 +66,11 @@ export interface ClientOptions {
   readonly tls: PeerTls | undefined;
   /** First guess of the leader. */
   readonly leader?: string;
-  /** How often a client tries, 100 ms apart; very often when absent. */
+  /** The number of attempts, 100 ms apart; practically unlimited when absent. */
   readonly attempts?: number;
 }
 
-/** A busy machine answers late; a server that died is known by its connections. */
+/** A busy machine replies late; a dead server is detected by its closed connections. */
 const PROPERTIES = { 'raft.client.rpc.request.timeout': '20s' };
 
 export class JavaClient implements LabClient {
@@ -117,12 +117,12 @@ export class JavaClient implements LabClient {
     await this.#peer.command('closeClient', { name: 'c' });
   }
 
-  /** At once: servers must bear that too. */
+  /** Closes abruptly, which servers must tolerate too. */
   close(): Promise<void> {
     return this.#peer.kill();
   }
 
-  /** What the operation answers, or how it fails: as it is. */
+  /** The raw result or error of the operation. */
   async outcome(op: string, args: PeerArguments): Promise<unknown> {
     try {
       return await this.#call(op, args);
@@ -137,7 +137,7 @@ export class JavaClient implements LabClient {
   }
 }
 
-/** What a Kontiki client rejects with, as Java would name it. */
+/** Converts an error of the Kontiki client to its Ratis form. */
 function asPeerError(error: unknown): unknown {
   if (error instanceof RaftException) {
     return new PeerCallError({

@@ -44,7 +44,7 @@ interface Status {
   readonly message: string;
 }
 
-/** How Kontiki reads and writes them; its public face has this not. */
+/** Kontiki's conversions of exceptions, which are not part of its public API. */
 interface Conversions {
   decodeClientReply(bytes: Uint8Array): unknown;
   encodeClientReply(message: unknown): Uint8Array;

@@ -51,14 +51,14 @@ describe(`a group of ${KINDS.join(', ')} with leader leases`, () => {
     it(`a ${kind} leader waits for no slow follower, and none of them deposes it`, async () => {
       await cluster.waitForLeaderOf(kind, leader);
       const slow = MEMBERS.filter((id) => id !== leader).slice(0, 2);
-      // On a busy machine somebody else may have held an election meanwhile.
+      // On a busy machine another member may have started an election meanwhile.
       for (let attempt = 1; ; attempt++) {
         const { term } = await cluster.waitForAgreement();
         const frozen = slow.map((id) => (cluster.member(id) as ProcessMember).freeze(SILENCE_MS));
         await increment();
         await client.sendMany('y'.repeat(1000), 100);
         await Promise.all(frozen);
-        // They ask whether they would be elected before they stand: the term stays (pre-vote).
+        // With pre-vote, the followers' attempts do not change the term.
         if ((await cluster.waitForAgreement()).term === term) break;
         assert.ok(attempt < ATTEMPTS, 'there was an election each time');
       }

@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
-/** In the sources: the build copies them, and what is written anew belongs there. */
+/** The source folder: the build copies the files, and rewritten ones belong there. */
 const FOLDER = fileURLToPath(new URL('../src/golden/', import.meta.url));
 
 /** Set by `npm run test:interop -- --write`. */
@@ -16,10 +16,10 @@ export interface Outcome {
 const HEAD = '=== ';
 const NO_LINE_END = '\\ no line end\n';
 
-/** The outcome as it stands in a golden file. */
+/** The result in the format of a golden file. */
 export function outcomeText({ exitCode, output }: Outcome): string {
   const end = output === '' || output.endsWith('\n') ? '' : `\n${NO_LINE_END}`;
-  // Editors and checks of style change tabs.
+  // Editors and style checks change tabs.
   return `${output.replaceAll('\t', '\\t')}${end}--- exit status ${exitCode}\n`;
 }
 

@@ -1,6 +1,7 @@
 /**
- * Every command of Ratis' shell, by Java's and by ours, for servers of both kinds, against what
- * Java's prints of its own servers; and what our tools tell of both kinds. `--write` records both.
+ * Runs every command of the Ratis shell, with Ratis' shell and ours, on both kinds of server, and
+ * compares with the output of Ratis alone. Also checks our tools on both kinds. `--write` records
+ * both.
  */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
@@ -14,7 +15,7 @@ import { LAST_STEP, STEPS, type Step, TOOLS, WORDS } from './shell-steps.js';
 const SHELL_FILE = 'shell.txt';
 const TOOL_FILES = { 'java-3.2.1': 'tools-java.txt', kontiki: 'tools-kontiki.txt' } as const;
 
-/** What is otherwise than with Java's shell, and why. */
+/** The differences from the Ratis shell, with their reasons. */
 const OTHER_THAN_JAVA: ReadonlyMap<string, { readonly why: string; readonly text: RegExp }> =
   new Map([
     [
@@ -26,7 +27,7 @@ const OTHER_THAN_JAVA: ReadonlyMap<string, { readonly why: string; readonly text
     ],
   ]);
 
-/** What tools tell otherwise of Java servers, and why. */
+/** The differences in our tools' output for Ratis servers, with their reasons. */
 const OTHER_OF_JAVA_SERVERS: ReadonlyMap<string, string> = new Map(
   ['status', 'status --json', 'top', 'top --json'].map((title) => [
     title,
@@ -34,8 +35,8 @@ const OTHER_OF_JAVA_SERVERS: ReadonlyMap<string, string> = new Map(
   ]),
 );
 
-/** Longer than a busy machine needs to be as it was when the file was written. */
-const PATIENCE_MS = 120_000;
+/** Long enough for a busy machine to reach the state that the golden file recorded. */
+const SETTLE_TIMEOUT_MS = 120_000;
 
 class Names {
   readonly #cluster: MixedCluster;
@@ -60,7 +61,7 @@ class Names {
     return arg.replace(/^@(\w+)/, (_, id: string) => this.#address(id));
   }
 
-  /** Without what differs from run to run. */
+  /** Removes the parts that differ from run to run. */
   normalize(text: string): string {
     let result = text;
     for (const [id, { address }] of this.#cluster.peers) {
@@ -84,7 +85,7 @@ function withoutTraces(output: string): string {
   return output.replace(/^(\tat |\t\.\.\. |Caused by: ).*\n/gm, '');
 }
 
-/** Tables without their numbers, and without the room that these take. */
+/** Tables without their numbers and column padding. */
 function withoutNumbers(output: string): string {
   return output
     .replace(/(?<!\/)\b\d[\d.]*( ?(?:[kMGT]?B|ms|s|m|h|d)\b)?/g, 'N')
@@ -131,8 +132,8 @@ async function runSteps(
 }
 
 /**
- * What tools say of a group that is written to. A busy machine has them see more than there is:
- * they are asked again then.
+ * The output of the tools for a group under write load. A busy machine can cause spurious findings,
+ * so the tools are then run again.
  */
 async function runTools(
   cluster: MixedCluster,
@@ -148,7 +149,7 @@ async function runTools(
   const tls = cluster.clientTlsOptions;
   for (const { title, args } of TOOLS) {
     const words = [...args.map((arg) => names.expand(arg)), ...tls];
-    const until = performance.now() + PATIENCE_MS;
+    const until = performance.now() + SETTLE_TIMEOUT_MS;
     let text: string;
     do {
       const { exitCode, output } = await runKontikiHere(words);
@@ -188,7 +189,7 @@ async function ourCommands(kind: keyof typeof TOOL_FILES): Promise<ReadonlyMap<s
 
 type Outcomes = () => Promise<ReadonlyMap<string, string>>;
 
-/** Runs once, when the first asks. */
+/** Runs once, on first use. */
 function lazily(run: Outcomes): Outcomes {
   let outcomes: ReturnType<Outcomes> | undefined;
   return () => {

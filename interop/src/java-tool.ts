@@ -25,7 +25,7 @@ export interface ToolOptions {
   readonly environment?: Readonly<Record<string, string>>;
 }
 
-/** Runs a program that comes with Ratis to its end. */
+/** Runs a Ratis program to completion. */
 export function runJavaTool(
   mainClass: string,
   args: readonly string[],
@@ -35,7 +35,7 @@ export function runJavaTool(
   return run('java', [...own, ...args], environment);
 }
 
-/** Runs the `kontiki` command to its end. */
+/** Runs the `kontiki` command to completion. */
 export function runKontiki(args: readonly string[]): Promise<ToolResult> {
   return run(process.execPath, [KONTIKI, ...args]);
 }

@@ -41,7 +41,7 @@ async function run(name: string, args: Arguments): Promise<unknown> {
     return null;
   }
   if (name === 'block') {
-    // As a state machine would that computes, or waits, in the server's thread.
+    // Simulates a state machine that blocks the server's thread.
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, Number(args['durationMs']));
     return null;
   }

@@ -41,8 +41,7 @@ function summaryOf({ files }: SnapshotInfo): string {
 }
 
 /**
- * The state machine of the Java peer (`LabStateMachine.java`), message by message and snapshot by
- * snapshot.
+ * The equivalent of the Java peer's `LabStateMachine.java`, with the same messages and snapshots.
  */
 export class LabMachine extends BaseStateMachine {
   value = 0;
@@ -116,7 +115,7 @@ export class LabMachine extends BaseStateMachine {
     return index;
   }
 
-  /** Fetches the newest snapshot that any member took; undefined when it does not reach so far. */
+  /** Fetches the newest snapshot of any member; undefined if that is not recent enough. */
   async notifyInstallSnapshotFromLeader(
     _roleInfo: RoleInfo,
     first: TermIndex,
@@ -134,7 +133,7 @@ export class LabMachine extends BaseStateMachine {
     return { term, index };
   }
 
-  /** Both files; a snapshot that was fetched upon a notice has one. */
+  /** Both files; a snapshot fetched after a notification has only one. */
   override getLatestSnapshot(): SnapshotInfo | undefined {
     const snapshot = super.getLatestSnapshot();
     const path = snapshot === undefined ? '' : summaryOf(snapshot);

@@ -24,7 +24,7 @@ const SLOW = {
   'raft.server.rpc.timeout.min': '5s',
   'raft.server.rpc.timeout.max': '7s',
   'raft.server.log.preallocated.size': '4KB',
-  // A Java server has a buffer of 8 MB for each group unless it is told not to.
+  // By default, a Ratis server allocates an 8 MB buffer for each group.
   'raft.server.log.write.buffer.size': '64KB',
   'raft.server.log.appender.buffer.byte-limit': '32KB',
 };
@@ -40,12 +40,12 @@ async function inBatches<T>(items: readonly T[], action: (item: T) => Promise<un
   }
 }
 
-/** A slow server was asked once more, after it had added the group. */
+/** Ignores the error of a retry that reached a slow server after it had added the group. */
 function unlessThere(error: unknown): void {
   if (!(error instanceof AlreadyExistsException)) throw error;
 }
 
-/** A server that is asked by many at once may be late: what it has not told is not known yet. */
+/** A server under many concurrent requests may time out; its state is then still unknown. */
 function unlessLate(error: unknown): undefined {
   if (!(error instanceof TimeoutIOException)) throw error;
 }
@@ -110,7 +110,7 @@ class Groups {
     }
   }
 
-  /** Waits until no group has had an election for as long as it takes to miss heartbeats. */
+  /** Waits until no group has had an election for longer than the election timeout. */
   async calm(): Promise<ReadonlyMap<string, GroupState>> {
     const untilMs = performance.now() + WAIT_MS;
     for (;;) {

@@ -22,7 +22,7 @@ export function ratisVersion(kind: MemberKind): RatisVersion | undefined {
   return kind === 'java' ? '3.2.2' : '3.2.1';
 }
 
-/** What a member says of itself. */
+/** A member's report of its own state. */
 export interface MemberInfo {
   readonly role: string;
   /** Leader that serves requests. */
@@ -55,7 +55,7 @@ export interface MemberOptions {
   readonly storage: string;
   readonly tls: PeerTls | undefined;
   readonly properties: Readonly<Record<string, string>>;
-  /** Starts knowing no member: a leader is going to tell. */
+  /** Starts without a configuration, and waits for a leader to send one. */
   readonly joining?: boolean;
 }
 
@@ -64,12 +64,14 @@ export interface Member {
   readonly kind: MemberKind;
   readonly isRunning: boolean;
   start(): Promise<void>;
-  /** In order. */
+  /** Stops gracefully. */
   stop(): Promise<void>;
-  /** As in a crash, as far as its kind can do that. */
+  /** Stops as in a crash, as far as this kind of member allows. */
   kill(): Promise<void>;
   info(): Promise<MemberInfo>;
-  /** All that its machine has recorded: much, so it is asked for when the rest is as it should. */
+  /**
+   * All records of the state machine. They are large, so fetch them after the other checks pass.
+   */
   records(): Promise<readonly string[]>;
 }
 
@@ -80,7 +82,7 @@ export function peersText(peers: readonly RaftPeer[]): string {
     .join(',');
 }
 
-/** What `peersText` wrote. */
+/** Parses the output of `peersText`. */
 export function peersOf(text: string): readonly RaftPeer[] {
   const parts = text === '' ? [] : text.split(',');
   return parts.map((one) => {
@@ -141,7 +143,7 @@ export class ProcessMember implements Member {
     await peer?.kill();
   }
 
-  /** Stops the process for a while, as a swapping machine or a long collection would. */
+  /** Pauses the process for a while, as swapping or a long garbage collection would. */
   async freeze(durationMs: number): Promise<void> {
     const peer = this.#peer;
     peer?.freeze();
@@ -262,7 +264,7 @@ function portOf(address: string): number {
   return Number(address.slice(address.lastIndexOf(':') + 1));
 }
 
-/** Kontiki members live in this process, unless they shall have one of their own. */
+/** Kontiki members run in this process, unless they are given their own. */
 export function createMember(
   kind: MemberKind,
   options: MemberOptions,

@@ -43,8 +43,8 @@ async function transfer(client: LabClient, server: string): Promise<void> {
 const HAND_OVERS = 10;
 
 /**
- * Has another server lead. On a busy machine the one that shall may be too far behind at first, or
- * the old leader may win once more.
+ * Transfers leadership. On a busy machine the target may lag too far at first, or the old leader
+ * may win again.
  */
 async function handOver(
   cluster: MixedCluster,
@@ -151,7 +151,7 @@ for (const kind of KINDS) {
           const n0 = infos.get('n0');
           return (n0?.role === wanted && n0.leader === leader) || undefined;
         });
-      // H-6: a Java server keeps the role of a follower; its vote is not asked for all the same.
+      // H-6: a Ratis server keeps the follower role, but its vote is not requested.
       const listening = other === 'java' ? 'FOLLOWER' : 'LISTENER';
       const client = await cluster.client(other);
       await client.sendMany('before', 50);
@@ -193,7 +193,7 @@ for (const kind of KINDS) {
         assert.equal(records.length, 460);
         const snapshot = (await cluster.infos()).get('n0')?.snapshot ?? -1;
         assert.ok(snapshot > 300, `the newcomer's snapshot ends at ${snapshot}`);
-        // All its files come in pieces; upon a notice the machine fetches one.
+        // All files arrive in chunks; after a notification, the state machine fetches only one.
         const { directory, group } = cluster;
         const files = readdirSync(join(directory, 'n0', group.groupId.uuid, 'sm'));
         assert.equal(
@@ -227,8 +227,8 @@ describe('a rolling replacement', () => {
         await cluster.startNewcomer(joining);
         members = [...members, joining];
         await setMembers(cluster, client, members);
-        // A Java client hears of new members from a leader that was, and a removed Java server does
-        // not tell: whoever leads hands over before it goes.
+        // A Ratis client learns of new members from a former leader, but not from a removed Ratis
+        // server, so the leader transfers leadership before it is removed.
         await handOver(cluster, client, leaving, joining);
         await load.progress();
         members = members.filter((id) => id !== leaving);

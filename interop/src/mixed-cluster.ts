@@ -21,7 +21,7 @@ import { PeerCallError } from './peer-error.js';
 import type { RecordingProxy } from './proxy/recording-proxy.js';
 import { within } from './within.js';
 
-/** Time-outs that a busy machine with two cores bears, for servers of both kinds. */
+/** Timeouts that suit a busy two-core machine, for both kinds of server. */
 const PROPERTIES: Readonly<Record<string, string>> = {
   'raft.server.rpc.timeout.min': '2s',
   'raft.server.rpc.timeout.max': '4s',
@@ -38,7 +38,7 @@ const SLOW_TO_VOTE: Readonly<Record<string, string>> = {
   'raft.server.rpc.first-election.timeout.max': '5s',
 };
 
-/** Speaks often, so that the others soon know what is committed, and bears long silence. */
+/** Sends frequent heartbeats, so that commits propagate quickly, and tolerates long silence. */
 const LEADING: Readonly<Record<string, string>> = {
   'raft.server.rpc.timeout.min': '600ms',
   'raft.server.rpc.timeout.max': '9s',
@@ -54,10 +54,10 @@ const FOLLOWING: Readonly<Record<string, string>> = {
 };
 
 /**
- * A Java server that asks for votes before it has the entry that names it closes itself (H-17), and
- * on a busy machine a newcomer waits long for the leader.
+ * A Ratis server that campaigns before it has its configuration entry closes itself (H-17), and on
+ * a busy machine a new member waits long for the leader.
  */
-const PATIENT: Readonly<Record<string, string>> = {
+const SLOW_TO_CAMPAIGN: Readonly<Record<string, string>> = {
   'raft.server.rpc.timeout.min': '6s',
   'raft.server.rpc.timeout.max': '8s',
 };
@@ -80,7 +80,7 @@ export interface ClusterOptions {
   /** Own ports for clients and administration. */
   readonly separatePorts?: boolean;
   readonly properties?: Readonly<Record<string, string>>;
-  /** Those of single members. */
+  /** Properties of individual members. */
   readonly ownProperties?: Readonly<Record<string, Readonly<Record<string, string>>>>;
   /** Every connection to a server goes through it. */
   readonly proxy?: RecordingProxy;
@@ -90,16 +90,16 @@ export interface ClusterOptions {
   readonly leader?: string;
   /** Members that `start` does not start. */
   readonly startedLater?: readonly string[];
-  /** Kontiki members have processes of their own, so that they can be killed like Java's. */
+  /** Runs Kontiki members in their own processes, so that they can be killed like Ratis members. */
   readonly ownProcesses?: boolean;
 }
 
-/** Longer than a busy machine takes: what is waited for never comes. */
+/** Longer than even a busy machine needs; after this, the condition will never hold. */
 const WAIT_MS = 240_000;
 const POLL_MS = 50;
 const TRANSFER_MS = 10_000;
-/** A follower of Java's that is behind for so long has been given up. */
-const GIVEN_UP_MS = 20_000;
+/** A follower that lags for this long has been abandoned by its Ratis leader. */
+const ABANDONED_MS = 20_000;
 
 /** The kind of each server, by its id. */
 function kindsOf({ kinds, newcomers = [] }: ClusterOptions): ReadonlyMap<string, MemberKind> {
@@ -109,7 +109,7 @@ function kindsOf({ kinds, newcomers = [] }: ClusterOptions): ReadonlyMap<string,
   ]);
 }
 
-/** What all members say when none has anything left to apply. */
+/** The state that all members report once they have applied everything. */
 export interface Agreement extends MemberInfo {
   readonly records: readonly string[];
 }
@@ -119,7 +119,7 @@ export class MixedCluster {
   readonly group: RaftGroup;
   readonly directory: string;
   readonly members = new Map<string, Member>();
-  /** All servers, with those that are no members yet. */
+  /** All servers, including those that are not members yet. */
   readonly peers: ReadonlyMap<string, RaftPeer>;
   readonly #newcomers = new Map<string, Member>();
   readonly #joining: ReadonlySet<string>;
@@ -162,7 +162,7 @@ export class MixedCluster {
         ...PROPERTIES,
         ...(slow ? SLOW_TO_VOTE : {}),
         ...(options.leader === undefined ? {} : peer.id === options.leader ? LEADING : FOLLOWING),
-        ...(this.#joining.has(peer.id) && kind !== 'kontiki' ? PATIENT : {}),
+        ...(this.#joining.has(peer.id) && kind !== 'kontiki' ? SLOW_TO_CAMPAIGN : {}),
         // Without a proxy they listen where their addresses say.
         ...(options.proxy === undefined ? {} : { 'raft.grpc.server.port': `${serverPorts[i]}` }),
         ...options.properties,
@@ -185,7 +185,7 @@ export class MixedCluster {
     return peer;
   }
 
-  /** Ends a server that is no member any more. */
+  /** Stops a server that is no longer a member. */
   async retire(id: string): Promise<void> {
     await this.member(id).kill();
     this.members.delete(id);
@@ -219,7 +219,7 @@ export class MixedCluster {
     };
   }
 
-  /** Has another kind serve the directory of a member that does not run. */
+  /** Starts another kind of server on the directory of a stopped member. */
   async changeHands(id: string, kind: MemberKind): Promise<Member> {
     if (this.member(id).isRunning) throw new Error(`${id} runs`);
     const member = this.memberOn(kind, id);
@@ -294,7 +294,7 @@ export class MixedCluster {
     return client;
   }
 
-  /** How the `kontiki` command is told to use TLS; none without it. */
+  /** The TLS options for the `kontiki` command; empty without TLS. */
   get clientTlsOptions(): readonly string[] {
     const files = this.#certificates.get('client')?.files;
     if (files === undefined) return [];
@@ -318,8 +318,8 @@ export class MixedCluster {
   }
 
   /**
-   * As `waitForLeader`, for a leader of this kind, and that one if it is named. On a busy machine
-   * another one may have been elected: it is asked to hand over.
+   * Like `waitForLeader`, for a leader of this kind, or the `wanted` one. If a busy machine elected
+   * another, leadership is transferred.
    */
   async waitForLeaderOf(kind: MemberKind, wanted?: string): Promise<string> {
     const isWanted = (id: string) =>
@@ -339,9 +339,9 @@ export class MixedCluster {
     }
   }
 
-  /** Waits until all running members have applied the same; gives the state of all. */
+  /** Waits until all running members have applied the same entries, and returns that state. */
   waitForAgreement(): Promise<Agreement> {
-    let handOverAt = performance.now() + GIVEN_UP_MS;
+    let handOverAt = performance.now() + ABANDONED_MS;
     return this.waitFor('members that agree', async (infos) => {
       const all = [...infos.values()];
       const commit = Math.max(...all.map((info) => info.commit));
@@ -353,7 +353,7 @@ export class MixedCluster {
       if (first === undefined || !all.every(same)) {
         if (performance.now() < handOverAt) return undefined;
         await this.#replaceForgetful(infos, commit);
-        handOverAt = performance.now() + GIVEN_UP_MS;
+        handOverAt = performance.now() + ABANDONED_MS;
         return undefined;
       }
       const [records = [], ...others] = await Promise.all(
@@ -365,8 +365,8 @@ export class MixedCluster {
   }
 
   /**
-   * A Java leader that fails while it builds a request for a follower sometimes sends that follower
-   * nothing any more ("is not running: skipping restart"). Only another leader serves it again.
+   * A Ratis leader that fails while building a request sometimes stops replicating to that follower
+   * ("is not running: skipping restart"). Only a new leader resumes it.
    */
   async #replaceForgetful(infos: ReadonlyMap<string, MemberInfo>, commit: number): Promise<void> {
     const leader = [...infos].find(([, info]) => info.ready)?.[0];
@@ -385,7 +385,7 @@ export class MixedCluster {
     const closing = this.#clients.map((client) =>
       within(client.close(), `the end of a ${client.kind} client`),
     );
-    // An orderly stop takes a Java server seconds, and the files are deleted all the same.
+    // A graceful stop takes a Ratis server seconds, and the files are deleted anyway.
     const ending = [...this.members].map(([id, member]) =>
       within(member.kill(), `the end of ${id}, a ${member.kind} server`),
     );
@@ -397,7 +397,7 @@ export class MixedCluster {
     return this.close();
   }
 
-  /** Waits until `condition` gives something for what the running members say. */
+  /** Waits until `condition` returns a value for the reports of the running members. */
   async waitFor<T>(
     what: string,
     condition: (infos: ReadonlyMap<string, MemberInfo>) => T | undefined | Promise<T | undefined>,

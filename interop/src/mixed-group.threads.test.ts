@@ -19,7 +19,7 @@ describe('a kontiki leader whose thread is blocked, in a group of kontiki, java,
       ownProperties: { m0: { 'raft.grpc.client.worker-group.size': '1' } },
       proxy,
     });
-    /** Calls of heartbeats to a server, or of all requests that it answered with success. */
+    /** The call ids of heartbeats to a server, or of all its successful replies. */
     const callsOf = (server: string, side: Side): readonly number[] => {
       const head = side === 'client' ? 'serverRequest' : 'serverReply';
       return proxy.exchanges
@@ -32,7 +32,7 @@ describe('a kontiki leader whose thread is blocked, in a group of kontiki, java,
         )
         .map((message) => Number(valueAt(message, head, 'callId') ?? 0));
     };
-    /** The thread says the same again and again; the leader itself uses each call once. */
+    /** The I/O thread repeats one call id, while the leader itself uses each only once. */
     const repeatedTo = (server: string): number | undefined =>
       callsOf(server, 'client').find((call, at, calls) => calls.indexOf(call) < at);
     try {

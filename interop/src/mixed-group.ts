@@ -7,7 +7,7 @@ import { recordsOf, Writer } from './writer.js';
 
 interface Mixture {
   readonly kinds: readonly MemberKind[];
-  /** The kind of which there is one. */
+  /** The kind of which the group has only one member. */
   readonly single: MemberKind;
   readonly tls: boolean;
 }
@@ -53,7 +53,7 @@ async function dropLostEntries({ kinds, single, tls }: Mixture): Promise<void> {
   await client.sendMany('kept', 50);
   const { lastIndex } = await cluster.waitForAgreement();
   const others = cluster.running.filter((id) => id !== old);
-  // Connected before: alone, the leader soon steps down.
+  // Connect first: without its followers, the leader soon steps down.
   const lost = await cluster.client('kontiki', old);
   await lost.call('read', { text: 'GET' });
   await Promise.all(others.map((id) => cluster.member(id).kill()));
@@ -71,7 +71,7 @@ async function dropLostEntries({ kinds, single, tls }: Mixture): Promise<void> {
   const { records } = await cluster.waitForAgreement();
   assert.equal(records.length, 105);
   assert.ok(!records.some((record) => record.startsWith('lost')));
-  // The other kind goes on with the log that was cut.
+  // The other kind continues with the truncated log.
   await cluster.member(old).kill();
   await cluster.changeHands(old, kinds.find((kind) => kind !== single) ?? single);
   await client.sendMany('after', 5);

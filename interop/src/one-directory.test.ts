@@ -13,7 +13,7 @@ const PATIENT = { 'raft.server.rpc.timeout.min': '2s', 'raft.server.rpc.timeout.
 
 const other = (kind: MemberKind): MemberKind => (kind === 'java' ? 'kontiki' : 'java');
 
-/** As a loss of power may leave it: the file ends within its last record. */
+/** Simulates a power failure: the file ends within its last record. */
 function cutLastRecord(directory: string): void {
   const name = readdirSync(directory).find((one) => one.startsWith('log_inprogress_')) ?? '';
   const path = join(directory, name);
@@ -35,7 +35,7 @@ describe('one directory, two readers', () => {
     let expected: string[] = [];
     for (let change = 0; change <= 10; change++) {
       await cluster.waitForLeader();
-      // What was on its way when the server was killed is there from the first to some last one.
+      // Of the writes in flight when the server was killed, a prefix survives.
       const found = (await cluster.waitForAgreement()).records;
       const flown = found.slice(expected.length);
       assert.deepEqual(found.slice(0, expected.length), expected);
@@ -113,7 +113,7 @@ describe('one directory, two readers', () => {
     await cluster.waitForLeader();
     const client = await cluster.client('kontiki');
     await client.sendMany('x'.repeat(200), 600);
-    // One after the other, so that room is made for more.
+    // Write sequentially, so that the segment is extended.
     for (let i = 0; i < 20; i++) await client.call('send', { text: `DATA:${i}${'y'.repeat(500)}` });
     const { lastIndex } = await cluster.waitForAgreement();
     await cluster.member('m0').kill();

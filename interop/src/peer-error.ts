@@ -12,7 +12,7 @@ export interface PeerError {
   readonly cause?: PeerError;
 }
 
-/** What a call of a client ended with, whichever kind of client it is. */
+/** The error of a call, for either kind of client. */
 export class PeerCallError extends Error {
   readonly details: PeerError;
 

@@ -6,12 +6,12 @@ import { fileURLToPath } from 'node:url';
 import { PeerCallError, type PeerError } from './peer-error.js';
 import { within } from './within.js';
 
-/** The Maven project of the Java peer; archives of classes know it by this name only. */
+/** The Maven project of the Java peer. Class archives are valid only for this exact path. */
 const JAVA_PROJECT = realpathSync(fileURLToPath(new URL('../java', import.meta.url)));
 
 /**
- * Releases of Ratis that the tests run against. The older ones are the last of which shell and
- * tools, or the examples, can be had.
+ * The Ratis releases that the tests use. The older ones are the last with a published shell and
+ * tools, or examples.
  */
 export type RatisVersion = '3.1.3' | '3.2.1' | '3.2.2';
 
@@ -42,7 +42,7 @@ export function javaArguments(
     `-Dorg.slf4j.simpleLogger.defaultLogLevel=${options.logLevel}`,
     '-Dorg.slf4j.simpleLogger.showDateTime=true',
     '-Dorg.slf4j.simpleLogger.dateTimeFormat=HH:mm:ss.SSS',
-    // What the JVM itself has to say does not belong to the output.
+    // Keeps the JVM's own messages out of the output.
     '-Xlog:disable',
     '-Xlog:all=error:stderr',
     ...classesOf(version),
@@ -69,8 +69,8 @@ interface Waiting {
 }
 
 /**
- * A process that hosts servers and clients and does what it is told. It ends when its standard
- * input does, so it never outlives the test.
+ * A process that hosts servers and clients and executes commands. It exits when its standard input
+ * closes, so it never outlives the test.
  */
 export class PeerProcess {
   readonly #process: ChildProcessWithoutNullStreams;
@@ -152,7 +152,7 @@ export class PeerProcess {
     await this.#exited;
   }
 
-  /** Stops the process where it is, until `thaw`. */
+  /** Pauses the process until `thaw`. */
   freeze(): void {
     this.#process.kill('SIGSTOP');
   }
@@ -161,7 +161,7 @@ export class PeerProcess {
     this.#process.kill('SIGCONT');
   }
 
-  /** Closes clients and servers in order, then ends. */
+  /** Closes clients and servers gracefully, then exits. */
   async close(): Promise<void> {
     this.#process.stdin.end();
     await this.#exited;

@@ -30,7 +30,7 @@ function go(...arguments_: string[]) {
   return spawnSync('go', arguments_, { cwd: SOURCE, encoding: 'utf8' });
 }
 
-/** Why there is no Porcupine here, or undefined. */
+/** Why Porcupine is unavailable, or undefined. */
 function missing(): string | undefined {
   const { error, status, stderr } = go('mod', 'download');
   if (error !== undefined) return 'there is no Go';
@@ -50,7 +50,7 @@ function draw(random: SeededRandom): KeyValueInput {
   ]);
 }
 
-/** As the Go program reads it: without what failed, and what is unknown returns at the end. */
+/** The Go program's format: failed operations are dropped, and unknown ones return at the end. */
 function encode(history: KeyValueHistory): string {
   const operations = history
     .filter(({ outcome }) => outcome !== 'failed')

@@ -14,7 +14,7 @@ interface Step {
 
 const OTHER_GROUP = '11111111-2222-4333-8444-555555555555';
 
-/** One attempt each, past the client's retries. */
+/** One attempt each, bypassing the client's retries. */
 function raw(title: string, at: 'leader' | 'follower', args: PeerArguments): Step {
   return { title, op: 'raw', at, args };
 }
@@ -139,7 +139,7 @@ async function run(kind: MemberKind): Promise<Map<string, unknown>> {
   }
 }
 
-/** Order of members means nothing. */
+/** The order of members is irrelevant. */
 function sorted(outcome: unknown): string {
   return JSON.stringify(
     outcome,

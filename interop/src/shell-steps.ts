@@ -3,7 +3,7 @@ export interface Step {
   readonly title: string;
   /** `@m1` stands for the address of m1, `@all` for those of all members. */
   readonly args: readonly string[];
-  /** Who leads afterwards, when that is known. */
+  /** The leader afterwards, if that is known. */
   readonly leader?: string;
 }
 
@@ -70,13 +70,13 @@ export const STEPS: readonly Step[] = [
   { title: 'group info after all that', args: ['group', 'info', '-peers', '@all'] },
 ];
 
-/** Nobody knows who leads after it. */
+/** Runs last, because the leader after it is unknown. */
 export const LAST_STEP: Step = {
   title: 'election stepDown',
   args: ['election', 'stepDown', '-peers', '@all'],
 };
 
-/** Steps that never come to ask a server. */
+/** Steps that never contact a server. */
 export const WORDS: readonly Step[] = [
   { title: 'no words', args: [] },
   { title: 'an unknown command', args: ['volume'] },
@@ -124,8 +124,8 @@ const ONCE = ['--interval', '1', '--rounds', '1'];
 const SHORTLY = ['--seconds', '1', '--in-flight', '2', '--raftGroup', '@group'];
 
 /**
- * What Kontiki's command tells beyond Ratis' shell, while a client writes. `@members` stands for
- * the members with their names.
+ * Kontiki's commands beyond the Ratis shell, run while a client writes. `@members` stands for the
+ * members with their ids.
  */
 export const TOOLS: readonly Step[] = [
   { title: 'status', args: ['status', ...MEMBERS] },

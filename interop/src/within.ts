@@ -1,7 +1,7 @@
 /** No single call of a test takes longer, however busy the machine is, unless it hangs. */
 export const CALL_TIMEOUT_MS = 240_000;
 
-/** What `promise` gives; rejects with what was waited for when that takes longer. */
+/** The result of `promise`; on a timeout, rejects with a description of what was awaited. */
 export async function within<T>(
   promise: Promise<T>,
   what: string,

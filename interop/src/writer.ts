@@ -8,19 +8,19 @@ export interface WriterOptions {
   readonly transfers?: boolean;
 }
 
-/** One write, and what its client was told. */
+/** One write and its result. */
 export interface SentWrite {
   readonly text: string;
   /**
-   * By a leader that was stepping down. Java's says so to a retry, too, whose write may be in the
-   * log.
+   * Rejected by a leader that was stepping down. Ratis also rejects a retry this way, although its
+   * write may be in the log.
    */
   readonly isRefused: boolean;
-  /** When its batch was answered. */
+  /** When its batch got its replies. */
   readonly answered?: string;
 }
 
-/** Records that are told beside one that is not where it should be. */
+/** How many surrounding records are shown with a misplaced one. */
 const NEIGHBOURS = 25;
 
 /** Writes in batches until it is stopped; every write must be acknowledged. */
@@ -44,14 +44,12 @@ export class Writer {
     return this.#done;
   }
 
-  /**
-   * Waits until a batch that starts from now on has its answers. Rejects when the writer failed.
-   */
+  /** Waits for the replies of a batch that starts after this call. Rejects if the writer failed. */
   async progress(): Promise<void> {
     const before = this.#batches;
     const batch = new Promise<void>((resolve) => {
       this.#onBatch = () => {
-        // The one under way may have been sent before.
+        // The batch in flight may have been sent earlier.
         if (this.#batches < before + 2) return;
         this.#onBatch = () => undefined;
         resolve();

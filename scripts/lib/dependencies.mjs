@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 const LIBRARY = 'packages/kontiki';
-/** What a program under any licence may be shipped with, given a notice. */
+/** Licences that allow shipping in any program, given a notice. */
 const PERMISSIVE = /^\(?(Apache-2\.0|MIT|ISC|0BSD|BSD-[23]-Clause)( AND BSD-3-Clause)?\)?$/;
 
 /** Of `(A OR B)` the user chooses one, so one permissive licence is enough. */
@@ -12,7 +12,7 @@ function isPermissive(license = '') {
   return choices.some((choice) => PERMISSIVE.test(choice));
 }
 
-/** Where the lock file has the package that `from` sees by this name. */
+/** The lock file path of the package that `from` resolves this name to. */
 function resolveFrom(packages, from, name) {
   for (let folder = from; ; folder = folder.slice(0, folder.lastIndexOf('/node_modules/'))) {
     const path = `${folder}/node_modules/${name}`;

@@ -39,7 +39,7 @@ export function rootArgument(args = process.argv.slice(2)) {
   return given === undefined ? REPOSITORY : resolve(given);
 }
 
-/** Prints what a checker found and sets the exit code. */
+/** Prints a checker's problems and sets the exit code. */
 export function report(name, problems, summary) {
   for (const problem of problems) {
     console.error(problem);

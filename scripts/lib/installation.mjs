@@ -16,7 +16,7 @@ const env = Object.fromEntries(
   ),
 );
 
-/** Runs a command to its end and returns what it printed; fails the test unless it exits with 0. */
+/** Runs a command and returns its output; fails the test unless it exits with 0. */
 export function runIn(cwd, command, ...args) {
   const { status, stdout, stderr, error } = spawnSync(command, args, {
     cwd,

@@ -6,7 +6,7 @@ import { REPOSITORY } from './files.mjs';
 const BUILD_TIMEOUT_MS = 600_000;
 const JAVA_PROJECT = join(REPOSITORY, 'interop', 'java');
 const OLDEST_JAVA = 17;
-/** Does once what the tests do. */
+/** The program that exercises the classes that the tests use. */
 const REHEARSAL = 'kontiki.interop.Rehearsal';
 /** The release of which only the examples are run, too few times for an archive. */
 const EXAMPLES = '3.1.3';
@@ -32,7 +32,7 @@ function whatIsMissing(versions) {
   return allBuilt || maven.status === 0 ? undefined : 'no Maven was found';
 }
 
-/** Time of the youngest file below a folder. */
+/** The modification time of the newest file below a folder. */
 function youngest(folder) {
   return Math.max(
     ...readdirSync(folder, { recursive: true }).map((name) => statSync(join(folder, name)).mtimeMs),
@@ -57,7 +57,7 @@ function buildPeer(program, version, profiles) {
   const { status } = spawnSync(
     'mvn',
     ['--quiet', '--batch-mode', ...profiles, 'clean', 'process-classes'],
-    // Maven writes colours even when it has nothing to say; standard output is the caller's.
+    // Maven writes colour codes even when quiet, and standard output belongs to the caller.
     { cwd: JAVA_PROJECT, stdio: ['ignore', 2, 2], timeout: BUILD_TIMEOUT_MS },
   );
   if (status !== 0) {
@@ -70,8 +70,8 @@ function buildPeer(program, version, profiles) {
 }
 
 /**
- * Has the JVM write down the classes that the peer loads, as it holds them in memory: processes
- * that map this file start with a third less work. Only classes in jars can be in it.
+ * Creates a JVM class data archive of the peer, which cuts the start-up work of a process by a
+ * third. Only classes in jars can be archived.
  */
 function archiveClasses(program, target) {
   const jar = join(target, 'peer.jar');
@@ -99,8 +99,8 @@ function archiveClasses(program, target) {
 }
 
 /**
- * Builds the Java peers that have changed, once for each release. Returns what is missing for that;
- * ends the process when Maven fails.
+ * Builds the Java peers that have changed, once per release. Returns the missing prerequisite, if
+ * any; exits if Maven fails.
  */
 export function prepareJavaPeers(program, versions = [...PEERS.keys()]) {
   const missing = whatIsMissing(versions);

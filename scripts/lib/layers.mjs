@@ -37,7 +37,7 @@ export const SERVER_FOLDERS = [
   'division',
 ];
 
-/** Layers without input and output, time, chance and promises. */
+/** Layers without I/O, clocks, randomness and promises. */
 export const PURE_LAYERS = ['common', 'config', 'metrics', 'protocol', 'proto', 'core'];
 
 /** Where the library's sources are, below the root that is checked. */

@@ -1,14 +1,11 @@
-/** Tests with running Java peers that one wrong byte must not pass. */
+/** Interop tests that must fail on a single wrong byte. */
 const STATUSES = { file: 'exceptions', name: 'in the status of a call' };
 const REPLIES = { file: 'exceptions', name: 'in a reply' };
 const LOG_DUMP = { file: 'one-directory', name: "Java's log dump reads every segment" };
 const HAND_OVERS = { file: 'one-directory', name: 'changes hands ten times' };
 const LOCK = { file: 'one-directory', name: 'a directory that kontiki has open' };
 
-/**
- * Single faults in what other programs read: `from`, which occurs once in a source file, becomes
- * `to`.
- */
+/** Mutations of wire and disk formats: `from`, which occurs once in a source file, becomes `to`. */
 export const MUTATIONS = [
   {
     title: 'the exception class trailer has the wrong name',
@@ -82,7 +79,7 @@ export const MUTATIONS = [
   },
 ];
 
-/** A source file with one fault in it. Throws when the fault does not fit there. */
+/** A source text with one mutation applied. Throws if the mutation does not apply. */
 export function mutated(text, { source, from, to }) {
   if (text.split(from).length !== 2) {
     throw new Error(`${source} does not hold once what is to be changed: ${from}`);

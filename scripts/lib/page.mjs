@@ -11,8 +11,8 @@ const BLOCK = /^```js\n(.*?)^```$/gms;
 const FILE_NAME = /^\/\/ (\S+\.mjs)\n/;
 
 /**
- * The code blocks of a page by file: a block that begins with a comment `// NAME.mjs` begins that
- * file, and others go on with it.
+ * The code blocks of a page by file: a block that starts with `// NAME.mjs` begins that file, and
+ * later blocks continue it.
  */
 async function filesOf(page, firstName) {
   const text = await readFile(join(REPOSITORY, 'docs', page), 'utf8');
@@ -26,16 +26,13 @@ async function filesOf(page, firstName) {
   return files;
 }
 
-/**
- * Runs a file of a page in a folder of its own, for a test `t`, until it ends well; what it
- * printed.
- */
+/** Runs a page's file in its own folder for test `t`, expects success, and returns the output. */
 export async function runPage(t, page, name) {
   const folder = await mkdtemp(join(tmpdir(), 'kontiki-page-'));
   t.after(() => rm(folder, { recursive: true, force: true, maxRetries: 10 }));
   for (const [file, code] of await filesOf(page, name)) await writeFile(join(folder, file), code);
   await symlink(join(REPOSITORY, 'node_modules'), join(folder, 'node_modules'), 'junction');
-  // A test runner that runs this must not take over what is run.
+  // The child must not attach to the test runner of this process.
   const { NODE_TEST_CONTEXT: _context, ...environment } = process.env;
   const child = spawn(process.execPath, [join(folder, name)], {
     stdio: ['ignore', 'pipe', 'pipe'],

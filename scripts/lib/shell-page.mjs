@@ -9,7 +9,7 @@ import { REPOSITORY } from './files.mjs';
 const BLOCK = /^( *)```(js|sh|text)\n(.*?)^ *```$/gms;
 const FILE_NAME = /^\/\/ (\S+\.mjs)\n/;
 const DONE = 'the commands are done';
-/** What a server has not printed by then, it never will. */
+/** How long to wait for a server's expected output. */
 const PRINTED_AFTER_MS = 300_000;
 
 /** The code blocks of a page in their order; those within lists have lost their indent. */
@@ -39,8 +39,8 @@ function missingFrom(output, expected) {
 }
 
 /**
- * A shell in `folder` that knows the command `kontiki`, and ends at the first failure. What it has
- * started ends with the test.
+ * A shell in `folder` that has the `kontiki` command and exits on the first failure. Its processes
+ * end with the test.
  */
 export class PageShell {
   #child;
@@ -53,7 +53,7 @@ export class PageShell {
     writeFileSync(command, `#!/bin/sh\nexec '${process.execPath}' '${script}' "$@"\n`);
     chmodSync(command, 0o755);
     const PATH = `${folder}${delimiter}${process.env.PATH}`;
-    // A test runner that runs this must not take over what is run.
+    // The child must not attach to the test runner of this process.
     const { NODE_TEST_CONTEXT: _context, ...environment } = process.env;
     this.#child = spawn('bash', ['-eu'], {
       cwd: folder,
@@ -109,10 +109,10 @@ export class PageShell {
 }
 
 /**
- * Follows a page as a reader would, in an empty folder, for a test `t`: blocks `js`, which begin
- * with a comment `// NAME.mjs`, are written to that file; blocks `sh` are typed into one shell;
- * blocks `text` are what is printed then. `replacements` are pairs of texts: what cannot be as it
- * stands there, such as ports, and what takes its place.
+ * Follows a page as a reader would, in an empty folder, for test `t`: a `js` block that starts with
+ * `// NAME.mjs` is written to that file, `sh` blocks run in one shell, and `text` blocks are the
+ * expected output. `replacements` are pairs of a text that must change, such as a port, and its
+ * substitute.
  */
 export async function followPage(t, page, replacements = []) {
   const folder = mkdtempSync(join(tmpdir(), 'kontiki-page-'));

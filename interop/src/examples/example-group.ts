@@ -37,10 +37,10 @@ const TRANSFER_MS = 5_000;
 /** Characters of a log that an error shows. */
 const LOG_END = 4_000;
 
-/** As those of Java's file store: a busy machine holds no election without need. */
+/** The timeouts of Ratis' file store, which avoid needless elections on a busy machine. */
 const PROPERTIES = ['raft.server.rpc.timeout.min=2s', 'raft.server.rpc.timeout.max=3s'];
 
-/** Servers n0, n1 ... of an example, each a program of its own, of Kontiki or of Java. */
+/** The servers n0, n1 ... of an example, each a Kontiki or Ratis process. */
 export class ExampleGroup {
   readonly #example: Example;
   readonly #peers: readonly RaftPeer[];
@@ -69,13 +69,13 @@ export class ExampleGroup {
     return group;
   }
 
-  /** Starts a server, on the files that one of the same name has left. */
+  /** Starts a server on the files left by any earlier server with the same id. */
   startServer(id: string, kind: 'java' | 'kontiki'): void {
     const log = openSync(this.#logOf(id), 'a');
     const isJava = kind === 'java';
     const args = isJava ? this.#javaServer(id) : this.#kontikiServer(id);
     const server = spawn(isJava ? 'java' : process.execPath, args, {
-      // The counter's server ends with its input.
+      // The counter's server exits when its standard input closes.
       stdio: ['pipe', 'ignore', log],
       cwd: this.#directory,
       env: { ...process.env, ...this.#environment },
@@ -94,7 +94,7 @@ export class ExampleGroup {
     await exit;
   }
 
-  /** Runs a command of the example's client; what it prints. */
+  /** Runs a command of the example's client and returns its output. */
   async kontiki(...args: string[]): Promise<string> {
     const common = ['--peers', this.peersText, '--timeout', String(TIMEOUT_SECONDS)];
     return this.#outputOf(await runKontiki([this.#example, ...args, ...common]));
@@ -111,7 +111,7 @@ export class ExampleGroup {
     return this.#outputOf(await runJavaTool(mainClass, args, options));
   }
 
-  /** Has a server take a snapshot of all that it has applied; the index of the last entry in it. */
+  /** Makes a server snapshot all that it has applied, and returns the snapshot's index. */
   async snapshot(id: string): Promise<number> {
     const reply = await this.client.snapshotManagement(id).create(SNAPSHOT_MS, { force: true });
     return reply.logIndex;
@@ -125,7 +125,7 @@ export class ExampleGroup {
     return join(directory, name);
   }
 
-  /** Has this server lead. It may be behind at first, and another one be elected meanwhile. */
+  /** Makes this server the leader. It may lag at first, and another may be elected meanwhile. */
   async lead(id: string): Promise<void> {
     await eventually(
       () => `${id} leads\n${this.#logs}`,
@@ -147,7 +147,7 @@ export class ExampleGroup {
     rmSync(this.#directory, { recursive: true, force: true });
   }
 
-  /** Each server has its storage in a folder of its own name in it. */
+  /** The parent of the servers' storage folders, which are named by id. */
   get directory(): string {
     return this.#directory;
   }
@@ -170,7 +170,7 @@ export class ExampleGroup {
     return { RATIS_EXAMPLE_CONF: this.#configuration };
   }
 
-  /** The ends of what the servers logged. */
+  /** The last part of each server's log output. */
   get #logs(): string {
     const logs = [...this.#servers.keys()].map(
       (id) => `${id}: ${readFileSync(this.#logOf(id), 'utf8').slice(-LOG_END)}`,

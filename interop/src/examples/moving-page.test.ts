@@ -1,4 +1,4 @@
-/** The page that tells how a group moves from Java to Node, followed with running servers. */
+/** Follows the page on moving a group from Ratis to Kontiki, with running servers. */
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -23,7 +23,7 @@ test('three Java servers become Kontiki servers by the commands of the page', as
     (await promisify(execFile)('bash', ['-eu', '-c', commands], { env })).stdout;
 
   assert.equal(await group.kontiki('assign', '--name', 'x', '--value', '2.5'), 'x=2.5\n');
-  // Java's example has time-outs of 150 ms: where processors are busy, a look may meet an election.
+  // The Ratis example has 150 ms timeouts, so on a busy machine a check may hit an election.
   let seen = '';
   await eventually(
     () => `the status names a leader:\n${seen}`,
@@ -38,7 +38,7 @@ test('three Java servers become Kontiki servers by the commands of the page', as
     const shell = spawn('bash', ['-eu', '-c', commands], { env, stdio: 'ignore', detached: true });
     const { pid } = shell;
     assert.ok(pid !== undefined);
-    // The server is in the group of the shell that started it, which has ended.
+    // The server is in the process group of the shell that started it, which has exited.
     t.after(() => process.kill(-pid, 'SIGKILL'));
     assert.equal(await run(read.replaceAll('n0', id)), 'x=2.5\n');
   }

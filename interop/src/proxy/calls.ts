@@ -3,9 +3,9 @@ import type { Header } from './hpack-decoder.js';
 import type { Value } from './messages.js';
 import { type NormalForm, rpcHeadOf, valueAt } from './normal-form.js';
 
-/** A request and what was answered to it, wherever in its stream that came. */
+/** A request and its replies, wherever they came in the stream. */
 export interface Call {
-  /** What was being done when the request passed. */
+  /** The phase of the script when the request passed. */
   readonly phase: string;
   readonly method: string;
   readonly server: string;
@@ -13,9 +13,9 @@ export interface Call {
   readonly replies: readonly Value[];
 }
 
-/** What a stream is beside its messages. */
+/** The properties of a stream other than its messages. */
 export interface StreamRecord {
-  /** What was being done when it was opened. */
+  /** The phase of the script when the stream was opened. */
   readonly phase: string;
   readonly method: string;
   readonly server: string;
@@ -51,8 +51,8 @@ function endOf(exchange: Exchange, side: Side): string {
 }
 
 /**
- * Java's client resets a stream that the server ended first. Where the server resets it, too, it is
- * a matter of time whether the client still has to.
+ * The Ratis client resets a stream that the server ended first. If the server resets it too, timing
+ * decides whether the client still has to.
  */
 function clientEndOf(exchange: Exchange): string {
   const end = endOf(exchange, 'client');

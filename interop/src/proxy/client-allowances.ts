@@ -8,7 +8,7 @@ const isAdded = (java: Leaf): boolean => java === undefined;
 const isText = (java: Leaf, other: Leaf): boolean =>
   java !== undefined && other !== undefined && other.length > 2;
 
-/** Where a server of Kontiki differs from one of Java, in the exchange with a client. */
+/** How a Kontiki server differs from a Ratis server in its exchanges with a client. */
 export const SERVER_ALLOWANCES: readonly Allowance[] = [
   {
     place: /\.stateMachineException\.stacktrace$/,
@@ -67,7 +67,7 @@ export const SERVER_ALLOWANCES: readonly Allowance[] = [
   },
 ];
 
-/** Where a client of Kontiki differs from one of Java. */
+/** How a Kontiki client differs from a Ratis client. */
 export const CLIENT_ALLOWANCES: readonly Allowance[] = [
   {
     place: /\.requestHeaders\.user-agent$/,
@@ -92,7 +92,7 @@ export const CLIENT_ALLOWANCES: readonly Allowance[] = [
   },
 ];
 
-/** Where both are Kontiki's, beside what is listed for each: they speak Ratis 3.3 to each other. */
+/** Further differences when both are Kontiki: they use the Ratis 3.3 protocol with each other. */
 export const BOTH_ALLOWANCES: readonly Allowance[] = [
   {
     place: new RegExp(

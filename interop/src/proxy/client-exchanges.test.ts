@@ -8,7 +8,7 @@ import { type Allowance, Comparison, differencesText, type Leaves, leavesOf } fr
 import { NormalForm } from './normal-form.js';
 import { VARYING } from './varying.js';
 
-/** Methods that servers call of each other: another test's business. */
+/** Server-to-server methods, which another test covers. */
 const BETWEEN_SERVERS = new Set([
   'requestVote',
   'startLeaderElection',

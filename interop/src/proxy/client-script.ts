@@ -11,7 +11,7 @@ const LEADER = 'm0';
 const FOLLOWER = 'm1';
 const OTHER_GROUP = '11111111-2222-4333-8444-555555555555';
 const FAR_AWAY = 1_000_000;
-/** At most one answer of a follower, and one of the leader that it names. */
+/** At most one reply from a follower, and one from the leader that it names. */
 const ATTEMPTS = 2;
 interface Step {
   /** Name of the phase; unique. */
@@ -61,7 +61,7 @@ const STEPS: readonly Step[] = [
     step(`${op} that fails when applied`, op, { text: 'FAIL' }),
     step(`${op} that is refused before the log`, op, { text: 'REJECT' }),
   ]),
-  // In Java a read waits in vain when the last entry failed to be applied.
+  // In Ratis, a read waits forever if the last entry failed to apply.
   step('write after failures', 'send', { text: 'x' }),
   ...['read', 'ioRead'].map((op) => step(`${op} that fails`, op, { text: 'WHAT' })),
   step('message stream', 'stream', { text: 'a message in four parts of 8', pieceBytes: 8 }),
@@ -135,9 +135,9 @@ async function runOnce(client: MemberKind, servers: MemberKind): Promise<Scripte
     kinds: [servers, servers, servers],
     proxy,
     properties: {
-      // Heartbeats, which tell of commits, may be a second apart.
+      // Heartbeats, which carry the commit index, may be a second apart.
       'raft.server.watch.timeout': '3s',
-      // Its entries come when they come: indices would differ from run to run.
+      // The timing of metadata entries would make indices differ from run to run.
       'raft.server.log.log-metadata.enabled': 'false',
     },
     leader: LEADER,
@@ -153,7 +153,7 @@ async function runOnce(client: MemberKind, servers: MemberKind): Promise<Scripte
       newClient === undefined ? main : await cluster.client(client, newClient, { attempts });
     proxy.phase = one.title;
     outcomes.set(one.title, await outcomeOf(own, one));
-    // So that each follower tells the same commit index in each run.
+    // So that each follower reports the same commit index in each run.
     await cluster.waitForAgreement();
     if (own !== main) await own.end();
   }

@@ -1,7 +1,7 @@
 import type { Call, StreamRecord } from './calls.js';
 import type { Value } from './messages.js';
 
-/** What can be compared of a run: leaves by their places. */
+/** The comparable content of a run: leaf values by path. */
 export type Leaves = ReadonlyMap<string, string>;
 
 export interface Difference {
@@ -12,15 +12,15 @@ export interface Difference {
   readonly other: string | undefined;
 }
 
-/** A difference that has to be, and why. */
+/** An accepted difference, with its reason. */
 export interface Allowance {
   readonly place: RegExp;
   readonly reason: string;
-  /** What the two sides must be like all the same. */
+  /** A condition that the two sides must still meet. */
   readonly holds?: (java: string | undefined, other: string | undefined) => boolean;
 }
 
-/** A field whose value is another one in each run, and what of it is compared instead. */
+/** A field whose value differs in each run, and the part of it that is compared instead. */
 export interface Varying {
   readonly place: RegExp;
   readonly reason: string;
@@ -40,7 +40,7 @@ function addLeaves(leaves: Map<string, string>, place: string, value: Value): vo
   }
 }
 
-/** Numbers what has the same name from 1 on. */
+/** Numbers items with the same name, from 1. */
 class Numbering {
   readonly #counts = new Map<string, number>();
 
@@ -71,7 +71,7 @@ export function leavesOf(
   return leaves;
 }
 
-/** Compares runs by what is listed, and knows what of it was needed. */
+/** Compares runs subject to the listed exceptions, and tracks which of them were needed. */
 export class Comparison {
   readonly #varying: readonly Varying[];
   readonly #used = new Set<Varying | Allowance>();
@@ -80,7 +80,7 @@ export class Comparison {
     this.#varying = varying;
   }
 
-  /** What differs and is not allowed to. */
+  /** The differences that are not allowed. */
   differences(
     java: Leaves,
     other: Leaves,
@@ -100,7 +100,7 @@ export class Comparison {
     });
   }
 
-  /** What is listed here or in `allowances`, but no comparison needed. */
+  /** The exceptions, listed here or in `allowances`, that no comparison needed. */
   unused(allowances: readonly Allowance[]): readonly RegExp[] {
     return [...this.#varying, ...allowances]
       .filter((one) => !this.#used.has(one))

@@ -7,7 +7,7 @@ const GRPC_HEAD_BYTES = 5;
 
 /** Where the decoder writes what it has seen. */
 export interface Recording {
-  /** What is being done at the moment. */
+  /** The current phase of the script. */
   readonly phase: string;
   opened(exchange: Exchange): void;
   connectionEvent(event: ConnectionEvent): void;

@@ -14,11 +14,11 @@ export type NewEvent =
       readonly isCanonical: boolean;
       readonly isCompressed: boolean;
     }
-  /** Of this side: no more comes from it. */
+  /** This side has ended the stream. */
   | { readonly kind: 'end'; readonly side: Side }
   | { readonly kind: 'reset'; readonly side: Side; readonly code: number };
 
-/** With what was being done when it passed. */
+/** An event with the phase of the script in which it passed. */
 export type ExchangeEvent = NewEvent & { readonly phase: string };
 
 /** What goes over one HTTP/2 stream: a call. */
@@ -34,7 +34,7 @@ export interface Exchange {
   readonly events: ExchangeEvent[];
 }
 
-/** What a side says of a connection as a whole. */
+/** A connection-level frame from one side. */
 export interface ConnectionEvent {
   readonly connection: number;
   readonly server: string;

@@ -29,7 +29,7 @@ export interface Frame {
   readonly payload: Buffer;
 }
 
-/** Cuts one direction of a connection into frames. */
+/** Splits one direction of a connection into frames. */
 export class FrameReader {
   #rest: Buffer = Buffer.alloc(0);
   #awaitsPreface: boolean;

@@ -22,7 +22,7 @@ export interface Method {
   readonly output: DescMessage;
 }
 
-/** The services as Kontiki's own generated code describes them; its public face has them not. */
+/** The service descriptors in Kontiki's generated code, which are not part of its public API. */
 const SERVICES_MODULE = new URL(
   '../../../packages/kontiki/dist/proto/gen/ratis/grpc/services_pb.js',
   import.meta.url,
@@ -101,11 +101,11 @@ function ofMessage(message: ReflectMessage): Value {
 
 export interface DecodedMessage {
   readonly value: Value;
-  /** Its bytes are those of the one form that Java writes: fields in order, no default values. */
+  /** Whether the bytes are in Java's canonical form: fields in order, no default values. */
   readonly isCanonical: boolean;
 }
 
-/** Decodes a message body. Throws when it is none of that type. */
+/** Decodes a message body. Throws if it is not of that type. */
 export function decodeMessage(schema: DescMessage, body: Uint8Array): DecodedMessage {
   const message: Message = fromBinary(schema, body);
   return {

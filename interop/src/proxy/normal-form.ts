@@ -2,7 +2,7 @@ import type { Exchange } from './exchange.js';
 import { messagesOf } from './exchange.js';
 import type { Value } from './messages.js';
 
-/** What a recording calls by names that differ from run to run, and what they stand for. */
+/** Names in a recording that differ from run to run, and their stable replacements. */
 export type Names = ReadonlyMap<string, string>;
 
 /** Fields that hold a call id of the client of the same message. */
@@ -28,7 +28,7 @@ export function rpcHeadOf(message: Value): Value | undefined {
   return undefined;
 }
 
-/** Brings what is random into a form that is the same in each run. */
+/** Normalizes random values, so that they are the same in each run. */
 export class NormalForm {
   readonly #names: Names;
   /** First call id of each client, in the order of their first calls. */
@@ -68,7 +68,7 @@ export class NormalForm {
     if (typeof value === 'string') return this.text(value);
     if (Array.isArray(value)) return value.map((one) => this.#value(one, client));
     if (!isObject(value)) return value;
-    // A request within a request, an entry of a log: they name their own client.
+    // Nested requests and log entries name their own client.
     const own = value['clientId'];
     const inner = valueAt(value['rpcRequest'], 'requestorId');
     const named = [own, inner].find((one) => typeof one === 'string') ?? client;

@@ -48,7 +48,7 @@ describe('the recording proxy', () => {
     stream.on('error', () => undefined);
     stream.resume();
     stream.end(body);
-    // Not `once`, which takes the error of a reset stream for its own.
+    // Not `once`, which rejects on the error of a reset stream.
     await new Promise((resolve) => stream.on('close', resolve));
     return stream.rstCode;
   }

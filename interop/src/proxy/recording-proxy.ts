@@ -4,22 +4,22 @@ import { ConnectionDecoder, type Recording } from './connection-decoder.js';
 import { type ConnectionEvent, type Exchange, messagesOf, type Side } from './exchange.js';
 
 /**
- * Stands in front of servers and writes down what passes. Bytes go on as they came; a request is
- * written down before the server sees it, a reply before the client does.
+ * A proxy that records the traffic of servers and forwards it unchanged. A request is recorded
+ * before the server sees it, and a reply before the client does.
  */
 export class RecordingProxy implements Recording {
   readonly exchanges: Exchange[] = [];
   readonly connectionEvents: ConnectionEvent[] = [];
-  /** What could not be decoded; it went on all the same. */
+  /** Decoding failures; the bytes were forwarded anyway. */
   readonly failures: string[] = [];
-  /** What the test does at the moment. */
+  /** The current phase of the test. */
   phase = '';
   readonly #listeners: Server[] = [];
   readonly #sockets = new Set<Socket>();
   #connections = 0;
   #losesAnswer = false;
 
-  /** Listens in front of the server at this port; gives the port to call instead. */
+  /** Proxies the server at this port, and returns the port to call instead. */
   async listenFor(server: string, port: number): Promise<number> {
     const listener = createServer({ noDelay: true }, (client) => this.#join(client, server, port));
     this.#listeners.push(listener);
@@ -28,7 +28,7 @@ export class RecordingProxy implements Recording {
     return (listener.address() as AddressInfo).port;
   }
 
-  /** Breaks the connection on which the next answer of a server comes, instead of handing it on. */
+  /** Breaks the connection that carries the next server reply, instead of forwarding the reply. */
   loseNextAnswer(): void {
     this.#losesAnswer = true;
   }
@@ -99,7 +99,7 @@ export class RecordingProxy implements Recording {
       }
     });
     from.on('end', () => to.end());
-    // A refused or reset connection: the other end learns it by its own being closed.
+    // On a refused or reset connection, close the other side too.
     from.on('error', () => to.destroy());
     from.on('close', () => {
       this.#sockets.delete(from);

@@ -6,7 +6,7 @@ type Leaf = string | undefined;
 const isMissing = (_java: Leaf, other: Leaf): boolean => other === undefined;
 const isAdded = (java: Leaf): boolean => java === undefined;
 
-/** What is another one in each run of servers, also between two runs with Java alone. */
+/** Server fields that differ in each run, even between two runs with Ratis alone. */
 export const SERVER_VARYING: readonly Varying[] = [
   {
     place: / (question|request|entry|heartbeat|refused) .*\.callId$/,
@@ -40,7 +40,7 @@ export const SERVER_VARYING: readonly Varying[] = [
   },
 ];
 
-/** Where servers of Kontiki differ from those of Java, in the exchange with each other. */
+/** How Kontiki servers differ from Ratis servers in their exchanges with each other. */
 export const SERVER_ALLOWANCES: readonly Allowance[] = [
   {
     place: /\.requestHeaders\.user-agent$/,

@@ -2,7 +2,7 @@ import type { Call, StreamRecord } from './calls.js';
 import type { Value } from './messages.js';
 import { valueAt } from './normal-form.js';
 
-/** Methods that servers call of each other. */
+/** The server-to-server methods. */
 export const BETWEEN_SERVERS: ReadonlySet<string> = new Set([
   'requestVote',
   'startLeaderElection',
@@ -12,13 +12,13 @@ export const BETWEEN_SERVERS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * What a call does, or undefined when it is one of many alike. How many heartbeats there are is a
- * matter of time: the last one of the phase `silence` stands for all, and the first one that was
- * refused for those.
+ * The purpose of a call; undefined if it is one of many alike. The number of heartbeats depends on
+ * timing, so the last one of the phase `silence` represents them all, and the first rejected one
+ * represents the rejections.
  */
 function nameOf({ phase, method, server, request, replies }: Call): string | undefined {
   const [reply] = replies;
-  // Not answered: the connection broke, or nobody needs the vote any more.
+  // No reply: the connection broke, or the vote is no longer needed.
   if (reply === undefined) return undefined;
   if (method === 'installSnapshot') {
     const chunk = valueAt(request, 'snapshotChunk');
@@ -50,13 +50,13 @@ function withCommitsByMember(request: Value): Value {
 const TERM = /^(term|leaderTerm|candidateTerm)$/;
 const SNAPSHOT_NAME = /((?:snapshot|summary)\.)(\d+)(_\d+)$/;
 
-/** The terms in which somebody led, in their order. */
+/** The terms that had a leader, in order. */
 export function ledTerms(calls: readonly Pick<Call, 'request'>[]): readonly number[] {
   const terms = calls.map(({ request }) => valueAt(request, 'leaderTerm')).map(Number);
   return [...new Set(terms)].filter((term) => term > 0).sort((a, b) => a - b);
 }
 
-/** Terms as if every election had been won: how often servers try depends on the machine. */
+/** Renumbers terms as if every election had succeeded, since failures depend on the machine. */
 function withTermsOf(led: readonly number[], value: Value): Value {
   const numberOf = (term: number) => led.filter((one) => one <= term).length;
   const rename = (one: Value): Value => {
@@ -68,7 +68,7 @@ function withTermsOf(led: readonly number[], value: Value): Value {
     return Object.fromEntries(
       Object.entries(one).flatMap(([key, field]: [string, Value]) => {
         if (!TERM.test(key)) return [[key, rename(field)]];
-        // As messages have it, 0 is left out.
+        // As in messages, 0 is omitted.
         const number = numberOf(Number(field));
         return number === 0 ? [] : [[key, number]];
       }),
@@ -78,8 +78,8 @@ function withTermsOf(led: readonly number[], value: Value): Value {
 }
 
 /**
- * Whether a vote rather decided its election than an earlier one: it was for a later term, or the
- * voter had heard less. Elections may be lost, and who answers late knows of the leader already.
+ * Whether a vote represents its election better than an earlier one: it is for a later term, or the
+ * voter knew less. Elections may fail, and a late voter already knows the leader.
  */
 function decidesRather(one: Call, earlier: Call): boolean {
   const [term, ...heard] = standOf(one);
@@ -99,7 +99,7 @@ function standOf({ request, replies }: Call): readonly [number, number, number] 
   return numbers as [number, number, number];
 }
 
-/** One call of each sort that servers made of each other, with what it does as its method. */
+/** One server-to-server call of each sort, with its purpose as its method. */
 export function callsBetweenServers(calls: readonly Call[]): readonly Call[] {
   const found = new Map<string, Call>();
   const led = ledTerms(calls);
@@ -119,7 +119,7 @@ export function callsBetweenServers(calls: readonly Call[]): readonly Call[] {
   return [...found.values()];
 }
 
-/** While the scene of the next phase is set. */
+/** The phase in which the next phase is prepared. */
 export const BETWEEN = 'between';
 
 /** The headers of the first whole stream of each method. */

@@ -16,7 +16,7 @@ const SECOND = 'm1';
 /** Always follows. */
 const FOLLOWER = 'm2';
 
-/** Nobody but the first member asks for votes by himself, however busy the machine is. */
+/** Only the first member campaigns on its own, however busy the machine is. */
 const TIMEOUTS = {
   'raft.server.rpc.timeout.min': '4s',
   'raft.server.rpc.timeout.max': '5s',
@@ -29,7 +29,7 @@ const SLOW_AT_FIRST = {
 
 const PROPERTIES = {
   ...TIMEOUTS,
-  // Its entries come when they come: indices would differ from run to run.
+  // The timing of metadata entries would make indices differ from run to run.
   'raft.server.log.log-metadata.enabled': 'false',
   'raft.server.log.segment.size.max': '4KB',
   'raft.server.log.preallocated.size': '4KB',
@@ -44,7 +44,7 @@ const LOST_WRITES = 3;
 const PURGED_WRITES = 60;
 const PURGE_MS = 60_000;
 
-/** What is done in a run, in this order. */
+/** The phases of a run, in order. */
 export const SERVER_PHASES = [
   'election',
   'writes',
@@ -64,7 +64,7 @@ export interface ServerRun {
   readonly names: ReadonlyMap<string, string>;
 }
 
-/** A heartbeat of this phase that was answered. */
+/** Whether the exchange has a heartbeat of this phase that got a reply. */
 function hasHeartbeat({ method, events }: Exchange, phase: string): boolean {
   if (method !== 'appendEntries') return false;
   const sent = events.findIndex(
@@ -86,7 +86,7 @@ function isOver({ method, events }: Exchange): boolean {
   );
 }
 
-/** What passed on streams that are not over, for a person to read. */
+/** The traffic of the open streams, in readable form. */
 function openStreams(exchanges: readonly Exchange[]): string {
   return exchanges
     .filter((exchange) => !isOver(exchange))
@@ -107,7 +107,7 @@ class Script {
   }
 
   async run(): Promise<void> {
-    // The others are there when it asks for their votes.
+    // The other members are running by the time the first one requests their votes.
     this.#begin('election');
     await this.#startFirst();
     this.#begin('writes');
@@ -130,7 +130,7 @@ class Script {
     await this.#cluster.waitForAgreement();
   }
 
-  /** One after the other, each known to all before the next. */
+  /** Writes sequentially; each write reaches all members before the next. */
   async #write(leader: string, texts: readonly string[]): Promise<void> {
     const client = await this.#cluster.client('kontiki', leader);
     for (const text of texts) {
@@ -164,13 +164,13 @@ class Script {
     await this.#write(SECOND, ['second']);
   }
 
-  /** The second leader has entries that nobody else has, and comes back to another one. */
+  /** The second leader has unreplicated entries, and comes back to a new leader. */
   async #conflict(): Promise<void> {
     this.#begin(BETWEEN);
     const cluster = this.#cluster;
     const client = await cluster.client('kontiki', SECOND);
     const { lastIndex } = await cluster.waitForAgreement();
-    // Connected before: alone, the leader soon steps down.
+    // Connect first: without its followers, the leader soon steps down.
     await client.call('read', { text: 'GET' });
     await Promise.all([FIRST, FOLLOWER].map((id) => cluster.member(id).kill()));
     const lost = Promise.allSettled([client.sendMany('lost', LOST_WRITES)]);
@@ -189,7 +189,7 @@ class Script {
     await cluster.waitForAgreement();
   }
 
-  /** A follower comes back when the log does not reach back to it any more. */
+  /** A follower comes back after the entries that it needs were purged. */
   async #snapshot(): Promise<void> {
     this.#begin(BETWEEN);
     const cluster = this.#cluster;
@@ -205,7 +205,7 @@ class Script {
     await cluster.member(FOLLOWER).start();
     await cluster.waitForLeader();
     await cluster.waitForAgreement();
-    // Its last piece is answered after it is in its place.
+    // The reply to the last chunk comes after the snapshot is installed.
     const { exchanges } = this.#proxy;
     await cluster
       .waitFor('the end of the snapshot', () => exchanges.every(isOver) || undefined)
@@ -214,7 +214,7 @@ class Script {
       });
   }
 
-  /** Waits until the log of the first member begins behind this index. */
+  /** Waits until the log of the first member starts after this index. */
   async #untilPurged(index: number): Promise<void> {
     const { directory, group } = this.#cluster;
     const log = join(directory, FIRST, group.groupId.uuid, 'current');

@@ -1,4 +1,4 @@
-/** There was an election that the script did not ask for: the recording is of no use. */
+/** An unplanned election took place, which makes the recording useless. */
 export class DisturbedError extends Error {}
 
 const ATTEMPTS = 4;

@@ -6,10 +6,10 @@ type Leaf = string | undefined;
 export const anyNumber = (value: Leaf): Leaf =>
   value === undefined || /^-?\d+$/.test(value) ? 'a number' : value;
 
-/** Time-outs of calls, in seconds: watches, other calls, and those that add time of their own. */
+/** Call timeouts in seconds: of watches, of other calls, and of calls that add their own time. */
 const TIMEOUTS_SECONDS = [10, 20, 30];
 
-/** The time-out that this is the rest of. */
+/** The timeout of which this value is the remainder. */
 export const timeout = (value: Leaf): Leaf => {
   const [, digits = '', unit = ''] = /^"(\d{1,8})([HMSmun])"$/.exec(value ?? '') ?? [];
   const scale = { H: 3600, M: 60, S: 1, m: 1e-3, u: 1e-6, n: 1e-9 }[unit] ?? Number.NaN;
@@ -28,7 +28,7 @@ const anyStack = (value: Leaf): Leaf =>
 const anyObject = (value: Leaf): Leaf =>
   value?.startsWith('"rO0ABXNy') ? 'an object of Java' : value;
 
-/** What is another one in each run, also between two runs with Java alone. */
+/** Fields that differ in each run, even between two runs with Ratis alone. */
 export const VARYING: readonly Varying[] = [
   {
     place: /\.commitInfos\[[1-9]\d*\]\.commitIndex$/,

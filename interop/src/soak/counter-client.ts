@@ -5,7 +5,7 @@ import type { CounterOperation } from './counter-history.js';
 const READS = 0.4;
 const PAUSE_MS = 20;
 
-/** Increments and reads the counter, one call after the other, and writes down what it saw. */
+/** Increments and reads the counter sequentially, and records the history. */
 export class CounterClient {
   readonly history: CounterOperation[] = [];
   readonly #client: LabClient;
@@ -15,7 +15,7 @@ export class CounterClient {
   readonly #done: Promise<void>;
   #stopped = false;
 
-  /** `servers`: whom it may ask to read, beside the leader. */
+  /** `servers` may be asked for reads, besides the leader. */
   constructor(
     client: LabClient,
     name: string,
@@ -56,7 +56,7 @@ export class CounterClient {
       const where = server === undefined ? {} : { server };
       return Number((await this.#client.call('read', { text: 'GET', ...where })).text);
     } catch {
-      // A member that was killed, frozen or deposed: what became of the call is not known.
+      // The member was killed, paused or deposed, so the call's result is unknown.
       return undefined;
     }
   }

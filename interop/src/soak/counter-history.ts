@@ -5,13 +5,11 @@ export interface CounterOperation {
   readonly invokedMs: number;
   /** Infinity when the outcome is unknown. */
   readonly returnedMs: number;
-  /** What was answered: the new value, or the value read. */
+  /** The reply: the new value, or the value read. */
   readonly value: number | undefined;
 }
 
-/**
- * Each answered value makes a place in the one order that there can be: reads follow increments.
- */
+/** The position in the only possible linearization: by value, with reads after increments. */
 function placeOf({ kind, value }: CounterOperation): number {
   return 2 * (value ?? 0) + (kind === 'read' ? 1 : 0);
 }
@@ -21,7 +19,7 @@ function describe(operation: CounterOperation): string {
   return `${client}: ${kind} -> ${value} [${invokedMs.toFixed(1)}, ${returnedMs.toFixed(1)}]`;
 }
 
-/** Nothing may have returned before something with a lower place was invoked. */
+/** No operation may return before one with a lower position was invoked. */
 function outOfOrder(answered: readonly CounterOperation[]): string[] {
   const violations: string[] = [];
   const ordered = [...answered].sort((a, b) => placeOf(a) - placeOf(b));
@@ -44,7 +42,9 @@ function outOfOrder(answered: readonly CounterOperation[]): string[] {
   return violations;
 }
 
-/** Values nobody was answered stem from increments of unknown outcome that began in time. */
+/**
+ * Values that no increment returned must come from increments of unknown result that began in time.
+ */
 function unexplained(
   answered: readonly CounterOperation[],
   unknown: readonly CounterOperation[],
@@ -54,7 +54,7 @@ function unexplained(
   );
   const byValue = [...answered].sort((a, b) => (b.value ?? 0) - (a.value ?? 0));
   const highest = byValue[0]?.value ?? 0;
-  // From the highest value down: when somebody first saw a value at least this high.
+  // From the highest value down: when a value at least this high was first seen.
   const missing: { readonly value: number; readonly seenMs: number }[] = [];
   let seenMs = Number.POSITIVE_INFINITY;
   let next = 0;
@@ -73,8 +73,8 @@ function unexplained(
 }
 
 /**
- * Violations of linearizability, which for a counter whose increments answer the new value is not
- * hard to tell: the answers name the order. Empty when there are none.
+ * The violations of linearizability; empty if there are none. The check is simple because
+ * increments return the new value, which determines the order.
  */
 export function checkCounterHistory(history: readonly CounterOperation[]): string[] {
   const answered = history.filter(({ value }) => value !== undefined);

@@ -12,10 +12,10 @@ export interface FaultCounts {
 
 const TRANSFER_MS = 10_000;
 
-/** One fault after the other until it is stopped; a majority is up all the time. */
+/** Injects one fault at a time until stopped; a majority is always up. */
 export class Faults {
   readonly counts: FaultCounts = { kills: 0, freezes: 0, transfers: 0, transfersRefused: 0 };
-  /** What was done and when, for whoever looks into a violation. */
+  /** The injected faults with their times, for investigating a violation. */
   readonly events: string[] = [];
   readonly #cluster: MixedCluster;
   readonly #client: LabClient;
@@ -97,7 +97,7 @@ export class Faults {
       this.counts.transfers++;
       this.#note(`${server} leads`);
     } catch {
-      // It is behind, or somebody else was quicker: the group goes on.
+      // The target lags, or another member won the election; the group continues.
       this.counts.transfersRefused++;
     }
   }

@@ -28,7 +28,7 @@ public final class FileStoreLoad extends LoadGen {
     } catch (Exception e) {
       e.printStackTrace();
     }
-    // Its threads would go on waiting for work.
+    // Its threads would otherwise keep the process alive.
     System.exit(status);
   }
 
@@ -59,7 +59,7 @@ public final class FileStoreLoad extends LoadGen {
     client.close();
   }
 
-  /** An answer may hold less than was asked for. */
+  /** A reply may hold less than was asked for. */
   private static ByteString read(FileStoreClient client, String name, long length) throws IOException {
     ByteString found = ByteString.EMPTY;
     while (found.size() < length) {

@@ -24,8 +24,8 @@ import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 
 /**
  * Large values of one size in files of some entries each, checked as they are written. The newest ones stay in memory for followers, those
- * that lag read from the files. As Kontiki's machine does, it keeps all files on a disk. In a file system in memory, which has no room for a
- * long run, they are written again in turn.
+ * that lag read from the files. As Kontiki's machine does, it keeps all files on a disk. In a RAM file system, which is too small for a
+ * long run, the files are reused in rotation.
  */
 final class BenchData implements StateMachine.DataApi {
   private static final int ENTRIES_PER_FILE = 16;

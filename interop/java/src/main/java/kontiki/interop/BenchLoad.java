@@ -26,7 +26,7 @@ import org.apache.ratis.util.TimeDuration;
 
 /**
  * Loads the groups of {@link BenchServer}s: {@code BenchLoad COMMAND}, with {@code peers}, {@code groups}, {@code leader}, TLS files and
- * {@code raft.} keys. Does what the lines of its input say, {@code run} or {@code check}, and ends with it.
+ * {@code raft.} settings. Executes {@code run} and {@code check} commands from standard input, and exits when that closes.
  */
 public final class BenchLoad {
   private static final long ELECT_MS = 180_000;
@@ -61,7 +61,7 @@ public final class BenchLoad {
     if (!elect(client, leader)) {
       return client;
     }
-    // One that saw its leader change would take its time to get over it; and so does closing it.
+    // A client that saw a leader change is slow to recover, and slow to close.
     CompletableFuture.runAsync(() -> close(client));
     return client(command, group, leader);
   }
@@ -85,7 +85,7 @@ public final class BenchLoad {
     }
   }
 
-  /** Has one server lead a group; false when it did already. */
+  /** Makes a server the leader of a group; false if it already was. */
   private static boolean elect(RaftClient client, RaftPeerId leader) throws Exception {
     boolean changed = false;
     final long end = System.currentTimeMillis() + ELECT_MS;
@@ -97,7 +97,7 @@ public final class BenchLoad {
       try {
         client.admin().transferLeadership(leader, TRANSFER_MS);
       } catch (IOException | RuntimeException e) {
-        // There may be no leader yet that could hand over.
+        // There may be no leader yet to transfer from.
         Thread.sleep(ASK_AGAIN_MS);
       }
     }
@@ -108,7 +108,7 @@ public final class BenchLoad {
     try {
       return client.getGroupManagementApi(server).info(client.getGroupId()).getRoleInfoProto().getRole() == RaftPeerRole.LEADER;
     } catch (IOException | RuntimeException e) {
-      // With a hundred groups to start it may be too busy to answer, or even to shake hands.
+      // With a hundred groups to start it may be too busy to reply, or even to complete a handshake.
       return false;
     }
   }
@@ -141,7 +141,7 @@ public final class BenchLoad {
     }
   }
 
-  /** One that has applied nothing yet refuses stale reads. */
+  /** A server that has applied nothing yet rejects stale reads. */
   private void waitForFollower() throws Exception {
     final RaftPeer peer = peers.stream().filter(one -> one.getId().equals(follower)).findFirst().orElseThrow();
     final long end = System.currentTimeMillis() + AGREE_MS;

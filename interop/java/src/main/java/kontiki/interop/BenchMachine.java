@@ -62,7 +62,7 @@ final class BenchMachine extends BaseStateMachine {
     return head.substring(4, HEAD_BYTES).asReadOnlyByteBuffer().getInt();
   }
 
-  /** What is part of a request would keep all that came with it in memory, as long as the log has the entry there. */
+  /** A slice of a request would retain its whole buffer for as long as the log caches the entry. */
   private static ByteString copyOf(ByteString part) {
     return ByteString.copyFrom(part.toByteArray());
   }
@@ -83,7 +83,7 @@ final class BenchMachine extends BaseStateMachine {
 
   @Override
   public void pause() {
-    // Each piece of a snapshot that comes from a leader asks for it.
+    // Ratis calls this for each snapshot chunk from a leader.
     if (getLifeCycleState() != State.PAUSED) {
       getLifeCycle().transition(State.PAUSING);
       getLifeCycle().transition(State.PAUSED);

@@ -17,7 +17,7 @@ import org.apache.ratis.util.NetUtils;
 
 /**
  * A server that benchmarks compare with: {@code BenchServer COMMAND}, a line as {@link Command} reads it, with {@code id}, {@code peers},
- * {@code groups}, {@code storage}, TLS files and {@code raft.} keys. Says when it serves all groups, and ends with its input.
+ * {@code groups}, {@code storage}, TLS files and {@code raft.} settings. Reports when it serves all groups; exits at end of input.
  */
 public final class BenchServer {
   private BenchServer() {}

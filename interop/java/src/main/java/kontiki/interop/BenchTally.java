@@ -3,7 +3,7 @@ package kontiki.interop;
 import java.nio.ByteBuffer;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 
-/** What a group has acknowledged, in the form in which its servers tell their state. */
+/** What a group has acknowledged, in the form in which its servers report their state. */
 final class BenchTally {
   private long writes;
   private int checksum;

@@ -3,7 +3,7 @@ package kontiki.interop;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
-/** Writes the one line of JSON that answers a command. */
+/** Writes the one line of JSON that is the reply to a command. */
 final class Json {
   private Json() {}
 

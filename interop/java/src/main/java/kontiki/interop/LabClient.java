@@ -43,7 +43,7 @@ final class LabClient implements Closeable {
     client = builder.build();
   }
 
-  /** Carries out the operation of argument {@code op}. */
+  /** Executes the operation of argument {@code op}. */
   Object call(Command command) throws Exception {
     return switch (command.get("op")) {
       case "send" -> reply(await(client.async().send(message(command), level(command))));
@@ -124,7 +124,7 @@ final class LabClient implements Closeable {
         "commits", commits);
   }
 
-  /** Ordered writes {@code prefix0, prefix1 ...}, all on their way at once; their answers in order. */
+  /** Ordered writes {@code prefix0, prefix1 ...}, pipelined; returns their replies in order. */
   private Object sendMany(Command command) throws Exception {
     final List<CompletableFuture<RaftClientReply>> futures = new ArrayList<>();
     for (long i = 0; i < command.number("count"); i++) {

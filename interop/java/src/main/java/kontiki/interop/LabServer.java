@@ -31,7 +31,7 @@ final class LabServer {
   private LabServer(Command command) throws IOException {
     final RaftPeerId id = RaftPeerId.valueOf(command.get("id"));
     final RaftGroup named = Settings.group(command);
-    // A server that joins knows no member until a leader tells it.
+    // A server that joins has no configuration until a leader sends one.
     group = command.has("joining") ? RaftGroup.valueOf(named.getGroupId()) : named;
     final RaftProperties properties = Settings.properties(command);
     final RaftPeer self = named.getPeer(id);

@@ -36,9 +36,9 @@ import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.util.MD5FileUtil;
 
 /**
- * Counts and records. Writes: INCREMENT answers the new value; {@code ADD:text} is recorded and answered with the number of records;
+ * Counts and records. Writes: INCREMENT returns the new value; {@code ADD:text} is recorded and returns the number of records;
  * {@code DATA:text} too, the text as state machine data; FAIL fails when it is applied, REJECT and THROW before it is logged.
- * Queries: GET the value, LIST the records (one a line), FAIL fails, NULL has no answer.
+ * Queries: GET the value, LIST the records (one a line), FAIL fails, NULL returns no message.
  */
 final class LabStateMachine extends BaseStateMachine {
   private final SimpleStateMachineStorage storage = new SimpleStateMachineStorage();
@@ -64,7 +64,7 @@ final class LabStateMachine extends BaseStateMachine {
 
   @Override
   public void pause() {
-    // Each piece of a snapshot that comes from a leader asks for it.
+    // Ratis calls this for each snapshot chunk from a leader.
     if (getLifeCycleState() == org.apache.ratis.util.LifeCycle.State.PAUSED) {
       return;
     }
@@ -135,7 +135,7 @@ final class LabStateMachine extends BaseStateMachine {
     return value + " and " + records.size() + " records\n";
   }
 
-  /** Both files; a snapshot that was fetched upon a notice has one. */
+  /** Both files; a snapshot that was fetched after a notification has only one. */
   private static SnapshotInfo withSummary(SingleFileSnapshotInfo snapshot) throws IOException {
     final Path summary = summaryOf(snapshot.getFile().getPath());
     if (!Files.exists(summary)) {

@@ -10,7 +10,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 
-/** Hosts servers and clients, as the lines of standard input say; answers each with a line of JSON, and ends with its input. */
+/** Hosts servers and clients, driven by commands on standard input; replies to each with a line of JSON, and exits at end of input. */
 public final class Peer {
   private final Map<String, LabServer> servers = new ConcurrentHashMap<>();
   private final Map<String, LabClient> clients = new ConcurrentHashMap<>();
@@ -22,7 +22,7 @@ public final class Peer {
 
   public static void main(String[] arguments) throws IOException {
     final Peer peer = new Peer(System.out);
-    // Nothing but answers goes to standard output.
+    // Only replies go to standard output.
     System.setOut(System.err);
     final ExecutorService executor = Executors.newCachedThreadPool();
     peer.print(Json.object("ready", true, "pid", ProcessHandle.current().pid()));

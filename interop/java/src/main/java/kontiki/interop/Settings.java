@@ -62,7 +62,7 @@ final class Settings {
     return parts.length > index && !parts[index].isEmpty();
   }
 
-  /** Every argument whose name starts with {@code raft.} is a key. */
+  /** Every argument whose name starts with {@code raft.} is a setting. */
   static RaftProperties properties(Command command) {
     final RaftProperties properties = new RaftProperties();
     RaftConfigKeys.Rpc.setType(properties, SupportedRpcType.GRPC);
