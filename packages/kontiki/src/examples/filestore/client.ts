@@ -20,23 +20,23 @@ import {
 import { encodeStreamHeader, encodeWrite, layOutWrite } from './messages.js';
 
 /**
- * Flags of a write: the last one of a file closes it; `sync` travels to Java servers, Kontiki's
- * always sync.
+ * Flags of a write. `close` marks the last write of a file. `sync` only affects Ratis servers;
+ * Kontiki servers always sync.
  */
 export interface WriteFlags {
   readonly close?: boolean;
   readonly sync?: boolean;
 }
 
-/** The answer to a write. */
+/** The reply to a write. */
 export interface WriteAnswer {
   /** Bytes written. */
   readonly length: number;
-  /** Who answered. */
+  /** The server that replied. */
   readonly serverId: RaftPeerId;
 }
 
-/** What a read gave. */
+/** The result of a read. */
 export interface FileRead {
   readonly resolvedPath: string;
   readonly offset: number;
@@ -44,10 +44,7 @@ export interface FileRead {
   readonly data: Uint8Array;
 }
 
-/**
- * Calls of the file store over a RaftClient. All of them reject with the
- * exception of the reply.
- */
+/** A file store client on top of a RaftClient. Every call rejects with the reply's exception. */
 export class FileStoreClient {
   readonly #client: RaftClient;
 
@@ -55,7 +52,9 @@ export class FileStoreClient {
     this.#client = client;
   }
 
-  /** Writes `data` at `offset`, in order with this client's other writes; the bytes written. */
+  /**
+   * Writes `data` at `offset`, in order with this client's other writes. Returns the byte count.
+   */
   async write(
     path: string,
     offset: number,
@@ -65,7 +64,7 @@ export class FileStoreClient {
     return (await this.send(encodeWrite(path, offset, data, flags))).length;
   }
 
-  /** Like `write`, but `fill` puts the data right into the message: one copy less. */
+  /** Like `write`, but `fill` writes the data directly into the message, which saves a copy. */
   async writeWith(
     path: string,
     place: { readonly offset: number; readonly length: number },
@@ -106,7 +105,7 @@ export class FileStoreClient {
     return this.#client.dataStream().streamReadOnly(message, options);
   }
 
-  /** Up to `length` bytes at `offset`, by a linearizable read. */
+  /** Reads up to `length` bytes at `offset`, with a linearizable read. */
   async read(path: string, offset: number, length: number): Promise<FileRead> {
     const request = create(ReadRequestProtoSchema, {
       path: utf8(path),
@@ -140,8 +139,8 @@ export class FileStoreClient {
   }
 
   /**
-   * The whole file in pieces, in order, with `inFlight` reads on their way. `sizeBytes` must not
-   * exceed the file's size.
+   * Yields the whole file in chunks, in order, with up to `inFlight` concurrent reads. `sizeBytes`
+   * must not exceed the file's size.
    */
   async *readAll(
     path: string,
@@ -157,7 +156,7 @@ export class FileStoreClient {
     for (;;) {
       for (; ahead.length < inFlight && next < sizeBytes; next += pieceBytes) {
         const piece = this.#readExactly(path, next, Math.min(pieceBytes, sizeBytes - next));
-        // The failure shows when its turn comes.
+        // A failure surfaces when this chunk is awaited.
         piece.catch(() => undefined);
         ahead.push(piece);
       }

@@ -9,7 +9,7 @@ interface QueuedWrite {
   readonly data: Uint8Array;
 }
 
-/** Closes the files that were not used for the longest time, so that only `limit` are open. */
+/** Closes the least recently used files, so that at most `limit` are open. */
 export class OpenFiles {
   readonly #limit: number;
   readonly #files = new Set<DataFile>();
@@ -35,9 +35,8 @@ export class OpenFiles {
 }
 
 /**
- * The data of one version of a file, on disk. Operations are carried out one after another; writes
- * that are queued together and touch are one system call. A failed write makes every later `sync`
- * fail.
+ * The on-disk data of one version of a file. Operations run one at a time; adjacent writes that are
+ * queued together share one system call. After a failed write, every `sync` fails.
  */
 export class DataFile {
   readonly path: string;
@@ -45,7 +44,7 @@ export class DataFile {
   readonly #fs: VirtualFileSystem;
   readonly #open: OpenFiles;
   #handle: VirtualFile | undefined;
-  /** The next opening makes the file anew. */
+  /** Whether the next open creates or empties the file. */
   #fresh: boolean;
   #tail: Promise<void>;
   #queued: QueuedWrite[] = [];
@@ -53,7 +52,9 @@ export class DataFile {
   #dirty = false;
   #failure: Error | undefined;
 
-  /** `fresh`: the first use makes the file anew; not before `after` has settled. */
+  /**
+   * With `fresh`, the first use creates or empties the file. Nothing runs until `after` settles.
+   */
   constructor(
     fs: VirtualFileSystem,
     open: OpenFiles,
@@ -84,9 +85,8 @@ export class DataFile {
   }
 
   /**
-   * Writes the data of a log entry, which must not touch what the file has already: that may be the
-   * data of entries that are still to be applied. Where it would, it waits in a file of its own,
-   * until `settle`.
+   * Writes the data of a log entry without overwriting existing bytes, which may belong to entries
+   * that are not applied yet. Overlapping data is kept in a side file until `settle`.
    */
   writeBeside(index: number, position: number, data: Uint8Array): Promise<void> {
     return this.#chain(async () => {
@@ -106,8 +106,8 @@ export class DataFile {
   }
 
   /**
-   * The entry at `index` is applied: its data belongs here, and that of earlier ones is here. Of
-   * later ones only the data of those in `kept`, if that is given, still counts.
+   * Moves the data of the applied entry at `index` into this file, and removes the side files up to
+   * it. If `kept` is given, later side files that are not in it are removed too.
    */
   settle(index: number, position: number, kept?: ReadonlySet<number>): Promise<void> {
     return this.#chain(async () => {
@@ -122,14 +122,14 @@ export class DataFile {
     });
   }
 
-  /** The data of the entry at `index` when it waits in a file of its own. */
+  /** The data of the entry at `index`, if it is in a side file. */
   readBeside(index: number): Promise<Uint8Array | undefined> {
     return this.#chain(async () => {
       return this.#side.has(index) ? this.#side.read(index) : undefined;
     });
   }
 
-  /** Removes the data of entries from `index` on; `starts` has where in the file each lies. */
+  /** Removes the data of entries from `index` on; `starts` maps each to its file offset. */
   truncate(index: number, starts: ReadonlyMap<number, number>): Promise<void> {
     return this.#chain(async () => {
       const inPlace = [...starts].filter(([one]) => !this.#side.has(one));
@@ -138,7 +138,7 @@ export class DataFile {
     });
   }
 
-  /** A file beside this one was found at start. */
+  /** Registers a side file that was found at start-up. */
   foundBeside(index: number): void {
     this.#side.found(index);
   }
@@ -156,7 +156,7 @@ export class DataFile {
   }
 
   /**
-   * Exactly `length` bytes. Rejects with StorageCorruptedError when the file is missing or too
+   * Reads exactly `length` bytes. Rejects with StorageCorruptedError if the file is missing or too
    * short.
    */
   read(position: number, length: number): Promise<Uint8Array> {
@@ -176,7 +176,7 @@ export class DataFile {
     });
   }
 
-  /** Cuts what is behind `sizeBytes`; a file that is not longer stays as it is. */
+  /** Truncates the file to `sizeBytes`, if it is longer. */
   cut(sizeBytes: number): Promise<void> {
     return this.#chain(() => this.#cut(sizeBytes));
   }
@@ -201,12 +201,12 @@ export class DataFile {
     });
   }
 
-  /** Closes and deletes the file; one that is gone already is no error. */
+  /** Closes and deletes the file; a missing file is not an error. */
   remove(): Promise<void> {
     return this.#chain(async () => {
       this.#open.closed(this);
       this.#dirty = false;
-      // Nobody counts on what it held.
+      // Nothing depends on the file's content any more.
       this.#failure = undefined;
       await this.#close();
       try {
@@ -262,7 +262,7 @@ export class DataFile {
       await this.#handle.datasync();
       this.#dirty = false;
     } catch (error) {
-      // After a failed sync the system may have dropped the pages: nothing more counts as durable.
+      // After a failed fsync the kernel may have dropped the pages, so no later sync is trusted.
       this.#failure = toError(error);
       throw error;
     }

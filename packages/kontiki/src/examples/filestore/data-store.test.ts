@@ -4,7 +4,7 @@ import { createDeferred } from '../../runtime/deferred.js';
 import { MemoryFileSystem } from '../../storage/memory-file-system.test-support.js';
 import { FileDataStore } from './data-store.js';
 
-test('a flush waits for what another one has taken to sync, and fails with it', async () => {
+test('a flush waits for a running flush, and fails with it', async () => {
   const fs = new MemoryFileSystem();
   const store = new FileDataStore(fs);
   await store.prepare('/data', '/aside');
@@ -24,7 +24,7 @@ test('a flush waits for what another one has taken to sync, and fails with it', 
   await Promise.all([ofSnapshot, logFails]);
   fs.pause = async () => undefined;
   await assert.rejects(store.flush(0), /EIO/);
-  // Nobody counts on what is deleted.
+  // A deleted file no longer needs to be synced.
   await store.drop(version);
   await store.flush(0);
 });

@@ -15,13 +15,10 @@ import { SetAsideFiles } from './set-aside.js';
 import { parseSideFileName } from './side-files.js';
 
 const OPEN_FILES_MAX = 128;
-/** Refused writes that are remembered, so that followers which still lack them can be served. */
+/** How many rejected writes are remembered, so that they can still be replicated. */
 const REFUSED_MAX = 65_536;
 
-/**
- * The header of a write in the log; undefined for other entries and for paths that are not
- * acceptable.
- */
+/** The header of a write in the log; undefined for other entries. Throws for an invalid path. */
 export function headerOf(logData: Uint8Array, root: string): WriteHeader | undefined {
   const request = decodeRequest(logData);
   if (request.kind !== 'writeHeader') return undefined;
@@ -29,10 +26,10 @@ export function headerOf(logData: Uint8Array, root: string): WriteHeader | undef
 }
 
 /**
- * The data of the file store, in files beside the log. Data is written as its entry is appended,
- * into the version of the file that the entry belongs to; it is durable once `flush` has resolved,
- * which syncs every file that was written once. Data that does not fit what the log has before it
- * is not stored: its entry will be refused when it is applied.
+ * The state machine data of the file store. Data is written when its entry is appended, into the
+ * file version that the entry belongs to. It is durable once `flush` resolves, which syncs each
+ * written file once. Data that does not match the preceding log is not stored, as its entry will be
+ * rejected when it is applied.
  */
 export class FileDataStore implements StateMachineDataApi {
   #root = '';
@@ -42,12 +39,12 @@ export class FileDataStore implements StateMachineDataApi {
   readonly #open = new OpenFiles(OPEN_FILES_MAX);
   readonly #dirty = new Set<DataFile>();
   readonly #refused = new Set<number>();
-  /** Deleted, but in the latest snapshot. */
+  /** Versions that are deleted, but still part of the latest snapshot. */
   #retired: FileVersion[] = [];
-  /** Deletions under way: a new file of the same name has to wait. */
+  /** Pending deletions; a new file with the same name must wait for them. */
   readonly #removals = new Map<string, Promise<void>>();
   #hasNewFiles = false;
-  /** Settles when the last flush that was asked for has ended. */
+  /** Settles when the most recently requested flush has ended. */
   #flushing: Promise<void> = Promise.resolve();
 
   constructor(fs: VirtualFileSystem) {
@@ -59,7 +56,7 @@ export class FileDataStore implements StateMachineDataApi {
     return this.#root;
   }
 
-  /** Says where the data files are, and makes the folder. */
+  /** Sets the folder of the data files, and creates it. */
   async prepare(root: string, aside: string): Promise<void> {
     this.#root = resolve(root);
     this.#aside = new SetAsideFiles(this.#fs, this.#root, aside);
@@ -76,7 +73,7 @@ export class FileDataStore implements StateMachineDataApi {
     await this.#aside?.takeBack();
   }
 
-  /** A version whose file is on disk already, or is missing. */
+  /** A version whose file is not created here: it is already on disk, or missing. */
   existing(path: string, id: number, isCertain = true): FileVersion {
     const file = new DataFile(this.#fs, this.#open, dataFilePath(this.root, path, id), false);
     return FileVersion.found(path, id, file, isCertain);
@@ -112,8 +109,7 @@ export class FileDataStore implements StateMachineDataApi {
   }
 
   /**
-   * Takes note of the files on disk that the table does not know; those up to `appliedIndex` are
-   * left over and deleted.
+   * Registers files on disk that are not in the table. Leftovers up to `appliedIndex` are deleted.
    */
   async scan(appliedIndex: number): Promise<void> {
     const names = (await this.#fs.list(this.root))
@@ -163,30 +159,31 @@ export class FileDataStore implements StateMachineDataApi {
   }
 
   /**
-   * The data of an entry. What was replaced, deleted or refused since is gone; zeros stand for it,
-   * because no reader will ever see them. Rejects with StorageCorruptedError when data is damaged.
+   * Reads the data of an entry. Data that has since been replaced, deleted or rejected is returned
+   * as zeros, since no reader can see it. Rejects with StorageCorruptedError if the data is
+   * corrupt.
    */
   async read(entry: LogEntry, context: TransactionContext | undefined): Promise<Uint8Array> {
     const logData = context?.logData ?? stateMachineBodyOf(entry)?.logData;
     const header = logData === undefined ? undefined : this.#headerOf(logData);
     if (header === undefined) {
-      throw new RaftLogIOException(`entry ${entry.index} is no write of a file`);
+      throw new RaftLogIOException(`entry ${entry.index} is not a file write`);
     }
-    let damage: StorageCorruptedError | undefined;
+    let corruption: StorageCorruptedError | undefined;
     for (const version of this.#holders(header, entry.index)) {
       try {
         return await readEntry(version, entry.index, header);
       } catch (error) {
         if (!(error instanceof StorageCorruptedError)) throw error;
-        damage = error;
+        corruption = error;
       }
     }
-    if (damage !== undefined && !this.#refused.has(entry.index)) throw damage;
+    if (corruption !== undefined && !this.#refused.has(entry.index)) throw corruption;
     return new Uint8Array(header.length);
   }
 
   flush(_index: number): Promise<void> {
-    // What the one under way has taken to sync is not durable before that is done.
+    // Wait for the running flush: the files that it took are not durable until it ends.
     const flushed = this.#flushing.then(() => this.#flushAll());
     this.#flushing = flushed.catch(() => undefined);
     return flushed;
@@ -201,7 +198,7 @@ export class FileDataStore implements StateMachineDataApi {
       await Promise.all(files.map((file) => file.sync()));
       if (hasNewFiles) await this.#fs.syncDirectory(this.root);
     } catch (error) {
-      // The next one has to fail as well: it may be the log's, and this one a snapshot's.
+      // The next flush must fail too: this one may be for a snapshot, and the next for the log.
       for (const file of files) this.#dirty.add(file);
       this.#hasNewFiles ||= hasNewFiles;
       throw error;
@@ -254,7 +251,7 @@ export class FileDataStore implements StateMachineDataApi {
     this.#retired = [];
   }
 
-  /** The entry at `index` has no effect. */
+  /** Records that the entry at `index` was rejected. */
   refused(index: number): void {
     this.#refused.add(index);
     if (this.#refused.size <= REFUSED_MAX) return;
@@ -264,12 +261,12 @@ export class FileDataStore implements StateMachineDataApi {
     }
   }
 
-  /** Closes all files, once what goes on with them is done. */
+  /** Closes all files after their pending operations. */
   async release(): Promise<void> {
     const versions = [...this.table.all(), ...this.#retired];
     await Promise.all([
       ...versions.map((version) => version.file.release()),
-      // Whoever asked for a removal hears of its failure.
+      // The caller of the removal receives its error.
       ...[...this.#removals.values()].map((removal) => removal.catch(() => undefined)),
     ]);
   }
@@ -278,22 +275,23 @@ export class FileDataStore implements StateMachineDataApi {
     try {
       return headerOf(logData, this.root);
     } catch {
-      // Not acceptable: applying the entry says so to the client.
+      // An invalid entry: the client gets the error when it is applied.
       return undefined;
     }
   }
 
   /**
-   * Where the data of a write goes. After a start it can be unknown whether the log has the write
-   * that made a version that was found; then the data goes there and to the version before as well.
-   * Bytes that are not applied show nowhere, and none takes the place of others' data.
+   * The versions that the data of a write goes to. After a restart it may be unknown whether the
+   * log contains the write that created a version found on disk; the data then also goes to the
+   * previous version. This is safe: unapplied bytes are never visible and never overwrite other
+   * data.
    */
   #targets(header: WriteHeader, index: number): FileVersion[] {
     const { path, offset } = header;
     const versions = this.table.versionsOf(path).filter((version) => version.id < index);
     if (offset === 0) {
       for (const stale of [...this.table.versionsOf(path)]) {
-        // The log was cut below it, or never had the write that made it.
+        // The write that created this version was truncated, or never reached the log.
         if (stale.id >= index) this.drop(stale).catch(() => undefined);
       }
       const version = this.create(path, index);

@@ -11,17 +11,17 @@ import {
 import { normalizePath } from './paths.js';
 import { refusal } from './proposals.js';
 
-/** Bytes that one read returns at most. */
+/** The maximum number of bytes that one read returns. */
 export const READ_BYTES_MAX = 64 * 1024 * 1024;
 const CHUNK_BYTES = 1024 * 1024;
-/** Watches that wait at once. */
+/** The maximum number of waiting watches. */
 const WATCHES_MAX = 10_000;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 /**
- * Queries of the file store: reads of applied bytes, and watches for a file to be made (spec:
+ * Queries of the file store: reads of applied bytes, and watches for a file's creation (spec:
  * examples 5.3).
  */
 export class FileQueries {
@@ -34,8 +34,8 @@ export class FileQueries {
   }
 
   /**
-   * Answers a ReadRequestProto with a ReadReplyProto. Rejects with a StateMachineException: after
-   * another error clients would ask again for ever.
+   * Handles a ReadRequestProto and returns a ReadReplyProto. Rejects with a StateMachineException,
+   * because clients would retry any other error forever.
    */
   async answer(message: Uint8Array): Promise<Uint8Array> {
     try {
@@ -52,7 +52,7 @@ export class FileQueries {
     return this.#read(path, request);
   }
 
-  /** A file was made: those who wait for it are answered. */
+  /** Replies to the watches of a file that has been created. */
   created(path: string): void {
     const waiting = this.#watches.get(path);
     if (waiting === undefined) return;

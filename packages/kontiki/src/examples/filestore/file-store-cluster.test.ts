@@ -14,7 +14,7 @@ import { FileStoreStateMachine } from './file-store-state-machine.js';
 
 const encoder = new TextEncoder();
 
-test('a new member gets the files of others by their snapshot', async () => {
+test('a new member gets the files through a snapshot', async () => {
   await using cluster = await MiniCluster.start({
     stateMachine: (_id, _group, { fileSystem }) => new FileStoreStateMachine({ fs: fileSystem }),
     options: PURGING,
@@ -25,7 +25,7 @@ test('a new member gets the files of others by their snapshot', async () => {
   for (let i = 0; i < 20; i++) await files.write('a', i * 1000, encoder.encode(content));
   await files.write('gone', 0, encoder.encode('gone'));
   for (const id of cluster.servers.keys()) await snapshotAndPurge(cluster, id);
-  // The snapshot outlives what it names.
+  // The snapshot must keep a file that is deleted afterwards.
   await files.delete('gone');
   await files.write('b', 0, encoder.encode('after'));
   const { peersInNewConf, addedPeers } = await cluster.members.prepareToAdd(1);

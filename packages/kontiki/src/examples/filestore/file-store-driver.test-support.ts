@@ -37,7 +37,7 @@ export class Driver {
     return driver;
   }
 
-  /** Closes nothing: as after a kill. The log is as long as `logLength`. */
+  /** Restarts as after a kill, without closing, with the log truncated to `logLength`. */
   async restart(logLength = this.log.length): Promise<void> {
     await this.machine.close();
     this.log.length = logLength;
@@ -45,7 +45,7 @@ export class Driver {
     await this.machine.initialize(TEST_SERVER, storageAt(this.folder));
   }
 
-  /** Starts a request as a leader does, and appends its entry; its index. */
+  /** Starts a request as a leader does, appends its entry, and returns the index. */
   async append(message: Uint8Array): Promise<number> {
     const context = startedWith(message);
     this.machine.startTransaction(context);
@@ -98,7 +98,7 @@ export class Driver {
     return decoder.decode(fromBinary(ReadReplyProtoSchema, reply).data);
   }
 
-  /** Data of an entry, as a follower that lacks it gets it. */
+  /** The data of an entry, as it would be replicated to a follower. */
   async dataAt(index: number): Promise<string> {
     const entry = this.log[index];
     assert.ok(entry !== undefined);

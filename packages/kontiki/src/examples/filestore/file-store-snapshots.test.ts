@@ -1,4 +1,4 @@
-/** What the file store has on disk besides its table: across cuts, starts and snapshots. */
+/** The file store's data files across truncations, restarts and snapshots. */
 import assert from 'node:assert/strict';
 import { cp, mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -16,7 +16,7 @@ function applyAll(driver: Driver, from = 0): void {
   for (let index = from; index < driver.log.length; index++) driver.apply(index);
 }
 
-test('data that comes before older writes are applied again is kept', async (t) => {
+test('data that arrives before older writes are replayed is kept', async (t) => {
   const driver = await Driver.start(t);
   await driver.write('a', 0, 'one');
   assert.equal(await driver.machine.takeSnapshot(), 0);
@@ -27,7 +27,7 @@ test('data that comes before older writes are applied again is kept', async (t) 
   assert.equal(await driver.read('a', 0, 9), 'onetwosix');
 });
 
-test('a cut after a start leaves the data of entries before it', async (t) => {
+test('a truncation after a restart keeps the data of earlier entries', async (t) => {
   const driver = await Driver.start(t);
   await driver.write('a', 0, 'one');
   assert.equal(await driver.machine.takeSnapshot(), 0);
@@ -40,7 +40,7 @@ test('a cut after a start leaves the data of entries before it', async (t) => {
   assert.equal(await driver.read('a', 0, 9), 'onetwosix');
 });
 
-test('after a start, data that could be of either version overwrites neither', async (t) => {
+test('after a restart, data that could belong to either version overwrites neither', async (t) => {
   const driver = await Driver.start(t);
   await append(driver, 'a', 0, 'four');
   await append(driver, 'a', 0, 'x');
@@ -60,7 +60,7 @@ test('after a start, data that could be of either version overwrites neither', a
   assert.deepEqual(await driver.files(), ['a@1']);
 });
 
-test('after a start, data in the place of a write that was lost is found', async (t) => {
+test('after a restart, data at the offset of a lost write is found', async (t) => {
   const driver = await Driver.start(t);
   await append(driver, 'a', 0, 'one');
   await append(driver, 'a', 3, 'lost');
@@ -75,7 +75,7 @@ test('after a start, data in the place of a write that was lost is found', async
   assert.equal(await driver.read('a', 0, 9), 'onetwosix');
 });
 
-test('what a snapshot names stays on disk until the next one', async (t) => {
+test('the files of a snapshot stay on disk until the next one', async (t) => {
   const driver = await Driver.start(t);
   await driver.write('a', 0, 'one');
   await driver.write('b', 0, 'two');
@@ -93,7 +93,7 @@ test('what a snapshot names stays on disk until the next one', async (t) => {
   assert.deepEqual(await driver.files(), ['b@3']);
 });
 
-/** Puts the snapshot of one server into the place of another's, as a server does. */
+/** Installs the snapshot of one server on another, as a server does. */
 async function install(from: Driver, to: Driver, t: TestContext): Promise<void> {
   const received = `${to.folder}-received`;
   t.after(() => rm(received, { recursive: true, force: true }));
@@ -114,7 +114,7 @@ async function install(from: Driver, to: Driver, t: TestContext): Promise<void> 
 
 for (const restarts of [false, true]) {
   const how = restarts ? ', after a kill in the middle' : '';
-  test(`a snapshot takes its place beside data of entries behind it${how}`, async (t) => {
+  test(`installing a snapshot keeps the data of later entries${how}`, async (t) => {
     const [leader, follower] = [await Driver.start(t), await Driver.start(t)];
     for (const driver of [leader, follower]) {
       await driver.write('a', 0, 'one');
@@ -124,7 +124,7 @@ for (const restarts of [false, true]) {
     }
     applyAll(leader, 2);
     assert.equal(await leader.machine.takeSnapshot(), 3);
-    // The follower has not applied as much, and has more.
+    // The follower has applied fewer entries, but its log is longer.
     await append(follower, 'a', 6, 'six');
     await append(follower, 'b', 0, 'new');
     await install(leader, follower, t);

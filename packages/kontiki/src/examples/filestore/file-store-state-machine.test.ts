@@ -17,7 +17,7 @@ import { decodeRequest, encodeDelete, encodeWrite } from './messages.js';
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-test('writes, reads back, and answers as the Java example does', async (t) => {
+test('writes, reads back, and replies as the Ratis example does', async (t) => {
   const driver = await Driver.start(t);
   const reply = fromBinary(WriteReplyProtoSchema, await driver.write('./dir/../a', 0, 'hello '));
   assert.equal(decoder.decode(reply.resolvedPath), 'a');
@@ -29,7 +29,7 @@ test('writes, reads back, and answers as the Java example does', async (t) => {
   await assert.rejects(driver.read('b', 0, 1), StateMachineException);
 });
 
-test('shows only what is applied', async (t) => {
+test('reads see only applied writes', async (t) => {
   const driver = await Driver.start(t);
   await driver.write('a', 0, 'one');
   const index = await driver.append(encodeWrite('a', 3, encoder.encode('two')));
@@ -38,7 +38,7 @@ test('shows only what is applied', async (t) => {
   assert.equal(await driver.read('a', 0, 6), 'onetwo');
 });
 
-test('does not touch a file when a write that would replace it is cut off', async (t) => {
+test('keeps a file when the write that would replace it is truncated', async (t) => {
   const driver = await Driver.start(t);
   await driver.write('a', 0, 'first', true);
   const index = await driver.append(encodeWrite('a', 0, encoder.encode('other')));
@@ -48,7 +48,7 @@ test('does not touch a file when a write that would replace it is cut off', asyn
   assert.deepEqual(await driver.files(), ['a@0']);
 });
 
-test('takes the same offset again after the log was cut', async (t) => {
+test('accepts the same offset again after the log was truncated', async (t) => {
   const driver = await Driver.start(t);
   await driver.write('a', 0, 'abc');
   const cut = await driver.append(encodeWrite('a', 3, encoder.encode('XXXXXX')));
@@ -60,7 +60,7 @@ test('takes the same offset again after the log was cut', async (t) => {
   assert.equal(await readFile(join(driver.machine.directory, 'a@0'), 'utf8'), 'abcdef');
 });
 
-test('a version made again at the same index waits for the old one to be deleted', async (t) => {
+test('a version recreated at the same index waits for the old one to be deleted', async (t) => {
   const driver = await Driver.start(t);
   const cut = await driver.append(encodeWrite('a', 0, encoder.encode('old')));
   const truncated = driver.machine.dataApi.truncate(cut);
@@ -72,7 +72,7 @@ test('a version made again at the same index waits for the old one to be deleted
   assert.equal(await readFile(join(driver.machine.directory, 'a@0'), 'utf8'), 'new');
 });
 
-test('has everything again after a restart, from the log alone', async (t) => {
+test('recovers everything from the log alone after a restart', async (t) => {
   const driver = await Driver.start(t);
   await driver.write('a', 0, 'hello ');
   await driver.write('gone', 0, 'x', true);
@@ -88,7 +88,7 @@ test('has everything again after a restart, from the log alone', async (t) => {
   assert.deepEqual((await driver.files()).sort(), ['a@3', 'empty@5']);
 });
 
-test('goes on after a restart from a snapshot and the log behind it', async (t) => {
+test('recovers from a snapshot and the log after it', async (t) => {
   const driver = await Driver.start(t);
   await driver.write('a', 0, 'one');
   await driver.write('b', 0, 'done', true);
@@ -113,7 +113,7 @@ test('appends after a restart to entries that are in the log and not applied', a
   assert.equal(await driver.read('a', 0, 9), 'onetwosix');
 });
 
-test('is not misled by a file whose entry never got into the log', async (t) => {
+test('ignores a file whose entry never reached the log', async (t) => {
   const driver = await Driver.start(t);
   await driver.write('a', 0, 'one');
   await driver.append(encodeWrite('a', 0, encoder.encode('lost')));
@@ -128,7 +128,7 @@ test('is not misled by a file whose entry never got into the log', async (t) => 
   assert.deepEqual(await driver.files(), ['a@0']);
 });
 
-test('refuses writes that do not fit, and stores nothing of them', async (t) => {
+test('rejects invalid writes, and stores none of their data', async (t) => {
   const driver = await Driver.start(t);
   await driver.write('a', 0, 'abc');
   await assert.rejects(
@@ -143,7 +143,7 @@ test('refuses writes that do not fit, and stores nothing of them', async (t) => 
   assert.equal(await driver.dataAt(1), '\0\0\0');
 });
 
-test('a leader refuses what does not fit its proposals before it is logged', async (t) => {
+test('a leader rejects a write that conflicts with its proposals before logging', async (t) => {
   const driver = await Driver.start(t);
   const propose = (message: Uint8Array) => {
     const context = startedWith(message);
@@ -163,7 +163,7 @@ test('a leader refuses what does not fit its proposals before it is logged', asy
   propose(encodeWrite('a', 0, encoder.encode('abc')));
 });
 
-test('gives followers the data of entries, and zeros for what is gone since', async (t) => {
+test('gives followers the data of entries, and zeros for deleted data', async (t) => {
   const driver = await Driver.start(t);
   await driver.write('a', 0, 'one');
   await driver.write('a', 3, 'two', true);
@@ -172,7 +172,7 @@ test('gives followers the data of entries, and zeros for what is gone since', as
   assert.equal(await driver.dataAt(1), '\0\0\0');
 });
 
-test('finds damage by checksums, for readers and for followers', async (t) => {
+test('detects corruption by checksum, for readers and for followers', async (t) => {
   const driver = await Driver.start(t);
   await driver.write('a', 0, 'one', true);
   await driver.write('b', 0, 'two', true);
@@ -186,7 +186,7 @@ test('finds damage by checksums, for readers and for followers', async (t) => {
   await assert.rejects(driver.read('b', 0, 3), /it ends too early/);
 });
 
-test('a watch is answered when the file is made', async (t) => {
+test('a watch gets its reply when the file is created', async (t) => {
   const driver = await Driver.start(t);
   const request = create(ReadRequestProtoSchema, { path: encoder.encode('w'), isWatch: true });
   const watched = driver.machine.query(toBinary(ReadRequestProtoSchema, request));
@@ -195,7 +195,7 @@ test('a watch is answered when the file is made', async (t) => {
   assert.equal(decoder.decode(reply.resolvedPath), 'w');
 });
 
-test('logs where a file is below its folder, which differs from server to server', async (t) => {
+test('logs paths relative to the root folder, which differs between servers', async (t) => {
   const { machine } = await Driver.start(t);
   const path = `${machine.directory}/a/../b`;
   for (const message of [encodeWrite(path, 0, encoder.encode('x')), encodeDelete(path)]) {
@@ -207,7 +207,7 @@ test('logs where a file is below its folder, which differs from server to server
   }
 });
 
-test('refuses paths outside of its folder, and requests that it does not know', async (t) => {
+test('rejects paths outside its folder, and unknown requests', async (t) => {
   const driver = await Driver.start(t);
   const data = encoder.encode('x');
   await assert.rejects(driver.append(encodeWrite('../x', 0, data)), /not a sub-path/);

@@ -42,14 +42,14 @@ import { misfit, Proposals, refusal } from './proposals.js';
 /** Options of FileStoreStateMachine. */
 export interface FileStoreOptions extends BaseStateMachineOptions {
   /**
-   * Where the data files go. Default: `files` in the state machine's directory. Of another place no
-   * snapshot can be sent to other servers.
+   * The folder of the data files. Default: `files` in the state machine's directory. With a folder
+   * elsewhere, snapshots cannot be sent to other servers.
    */
   readonly directory?: string;
 }
 
 const FILES_DIRECTORY = 'files';
-/** Where they are while a received snapshot is put in place. */
+/** Holds the data files while a received snapshot is installed. */
 const ASIDE_DIRECTORY = 'files.aside';
 
 /**
@@ -126,7 +126,7 @@ export class FileStoreStateMachine extends BaseStateMachine {
     await this.#data.release();
   }
 
-  /** Splits a write: its header is logged, its data goes beside the log. */
+  /** Splits a write into a header for the log and state machine data. */
   override startTransaction(context: TransactionContext): void {
     try {
       const request = decodeRequest(context.logData);
@@ -159,7 +159,7 @@ export class FileStoreStateMachine extends BaseStateMachine {
     this.#proposals.clear();
   }
 
-  /** Files found at start that no write up to here made are left over from before. */
+  /** Discards files found at start-up that no write up to this index created. */
   override notifyTermIndexUpdated(term: number, index: number): void {
     super.notifyTermIndexUpdated(term, index);
     for (const stale of this.#data.table.takeStale(index)) this.#discard(stale);
@@ -234,7 +234,7 @@ export class FileStoreStateMachine extends BaseStateMachine {
         `The header says ${header.length} bytes, but there are ${data.length}, path=${path}`,
       );
     }
-    // What the client sent may mean another file where the others have their data.
+    // Log the normalized path: the client's may resolve differently under another server's root.
     const own = { ...header, path };
     const logged = data.length === 0 ? own : withChecksum(own, data);
     context.logData = encodeLogHeader(logged);
@@ -254,7 +254,7 @@ export class FileStoreStateMachine extends BaseStateMachine {
     if (request?.kind === 'delete') this.#proposals.settled(context, request.path);
   }
 
-  /** The request with its path normalised. Throws a refusal when the log holds what is none. */
+  /** The request with its path normalized. Throws a refusal if the entry is not a valid request. */
   #requestOf(context: TransactionContext): FileStoreRequest {
     if (context.stateMachineContext !== undefined) {
       return context.stateMachineContext as FileStoreRequest;
@@ -289,7 +289,7 @@ export class FileStoreStateMachine extends BaseStateMachine {
     }
   }
 
-  /** The version that a write extends, or starts. Throws a refusal when it does not fit. */
+  /** The version that a write extends or starts. Throws a refusal if the offset is wrong. */
   #versionFor(index: number, header: WriteHeader): FileVersion {
     const { table } = this.#data;
     const present = table.applied(header.path);
@@ -327,16 +327,13 @@ export class FileStoreStateMachine extends BaseStateMachine {
     return toBinary(DeleteReplyProtoSchema, create(DeleteReplyProtoSchema, { resolvedPath }));
   }
 
-  /** What the latest snapshot names stays on disk until the next one: others may be sent it. */
+  /** A file in the latest snapshot stays on disk until the next one, as it may still be sent. */
   #discard(version: FileVersion): void {
     const isInSnapshot = this.#snapshotData.some(({ path }) => path === version.file.path);
     this.#inBackground(isInSnapshot ? this.#data.retire(version) : this.#data.drop(version));
   }
 
-  /**
-   * Work whose failure harms nobody now: it leaves a file behind, or shows again when the file is
-   * read.
-   */
+  /** Only logs a failure: it leaves a stray file, or surfaces again when the file is read. */
   #inBackground(work: Promise<void>): void {
     work.catch((error: unknown) => {
       this.logger.log('warn', 'file store', { error: toError(error) });

@@ -6,7 +6,7 @@ function decode(saved: unknown): void {
   new FileTable().decode(Buffer.from(JSON.stringify(saved)), () => assert.fail('it has no files'));
 }
 
-test('a snapshot of an unknown version is refused by name, not as corruption', () => {
+test('a snapshot of an unknown version is rejected as unsupported, not as corrupt', () => {
   assert.throws(() => decode({ format: 2, entries: {} }), {
     code: 'KONTIKI_UNSUPPORTED_FORMAT',
     message: /file store snapshot has format version 2/,

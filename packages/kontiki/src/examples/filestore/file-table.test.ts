@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { FileTable } from './file-table.js';
 import type { FileVersion } from './file-version.js';
 
-/** A version as a start finds it, which reports each look at its id. */
+/** A version as found at start-up, which reports each read of its id. */
 function found(path: string, id: number, onRead = () => {}): FileVersion {
   return {
     path,

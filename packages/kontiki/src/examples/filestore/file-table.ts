@@ -12,16 +12,13 @@ interface SavedFile {
 
 const FORMAT = 1;
 
-/**
- * All versions of all files: of each path the applied one, and those that writes in the log will
- * make.
- */
+/** All versions of all files: for each path the applied version, and those of unapplied writes. */
 export class FileTable {
   /** Ascending by id. */
   readonly #byPath = new Map<string, FileVersion[]>();
   /** Found at start and not confirmed yet. */
   readonly #uncertain = new Set<FileVersion>();
-  /** The same, and some that have left the set since; descending by id when `#isSorted`. */
+  /** The uncertain versions, plus some resolved since; descending by id when `#isSorted`. */
   #found: FileVersion[] = [];
   #isSorted = true;
 
@@ -69,7 +66,7 @@ export class FileTable {
     this.#uncertain.delete(version);
   }
 
-  /** The write that made this version is applied. */
+  /** Marks a version as applied, once the write that created it is. */
   confirm(version: FileVersion): void {
     version.isCertain = true;
     version.isApplied = true;
@@ -77,8 +74,8 @@ export class FileTable {
   }
 
   /**
-   * Removes and returns versions found at start that the log turned out not to have, now that
-   * everything before `index` is applied.
+   * Removes and returns the versions found at start-up that no write created, given that everything
+   * before `index` is applied.
    */
   takeStale(index: number): FileVersion[] {
     const stale: FileVersion[] = [];
@@ -93,7 +90,7 @@ export class FileTable {
     return stale;
   }
 
-  /** The applied version of each file, in the order in which they were made: alike everywhere. */
+  /** The applied version of each file, in creation order, which is the same on every server. */
   get allApplied(): FileVersion[] {
     const applied = [...this.all()].filter((version) => version.isApplied);
     return applied.sort((a, b) => a.id - b.id);
@@ -108,8 +105,8 @@ export class FileTable {
   }
 
   /**
-   * Takes applied files from bytes. Throws StorageCorruptedError when they are not what `encode`
-   * gives, and UnsupportedFormatError for an unknown version.
+   * Loads the applied files from `encode`'s output. Throws StorageCorruptedError for invalid bytes,
+   * and UnsupportedFormatError for an unknown version.
    */
   decode(bytes: Uint8Array, make: (path: string, id: number) => FileVersion): void {
     for (const saved of parseSavedFiles(bytes)) {
@@ -146,7 +143,7 @@ function parseSavedFiles(bytes: Uint8Array): SavedFile[] {
     throw new UnsupportedFormatError('the file store snapshot', format, FORMAT);
   }
   if (!isSavedTable(saved)) {
-    throw new StorageCorruptedError('file store snapshot', undefined, 'it is no table of files');
+    throw new StorageCorruptedError('file store snapshot', undefined, 'it is not a file table');
   }
   return saved.files;
 }

@@ -7,13 +7,13 @@ import type { WriteHeader } from './messages.js';
 interface OpenWrite {
   readonly index: number;
   readonly start: number;
-  /** Where it had to start, as far as that was known. */
+  /** The offset at which the write was expected, if that was known. */
   readonly expected: number | undefined;
   readonly close: boolean;
   readonly checksum: number | undefined;
 }
 
-/** Piece of a file as it was written: its length and its CRC-32C, -1 when unknown. */
+/** The extent of one write: its length and its CRC-32C, or -1 if that is unknown. */
 export type Piece = readonly [lengthBytes: number, checksum: number];
 
 /**
@@ -26,8 +26,8 @@ export class FileVersion {
   readonly id: number;
   readonly file: DataFile;
   /**
-   * False for a file that was found at start, as long as it is not known whether the log has the
-   * write that made it.
+   * False for a file found at start-up, until the log is known to contain the write that created
+   * it.
    */
   isCertain: boolean;
   isApplied = false;
@@ -38,16 +38,16 @@ export class FileVersion {
   readonly #pieces: Piece[] = [];
   #open: OpenWrite[] = [];
   /**
-   * Where the next write in log order must start; undefined when that is not known: after a start
-   * the log can hold writes whose data is here, and which are not applied yet.
+   * The offset of the next write in log order. Undefined after a restart, when the log may hold
+   * unapplied writes whose data is already in the file.
    */
   #end: number | undefined;
   /**
-   * The bytes behind the applied ones are known: none can be of an entry that was appended before
-   * the start and is still to be applied.
+   * Whether all bytes after the applied ones are accounted for, so that none can belong to an
+   * unapplied entry from before the restart.
    */
   #isEndProven: boolean;
-  /** Indices of writes that were not, and perhaps wait beside the file. */
+  /** The indices of writes made before the end was proven, whose data may be in side files. */
   readonly #beside = new Set<number>();
 
   private constructor(
@@ -65,12 +65,12 @@ export class FileVersion {
     this.#isEndProven = end !== undefined;
   }
 
-  /** With an empty file of its own. */
+  /** A version with a new, empty file. */
   static empty(path: string, id: number, file: DataFile): FileVersion {
     return new FileVersion(path, id, file, true, 0);
   }
 
-  /** With a file that is on disk. */
+  /** A version whose file was found on disk. */
   static found(path: string, id: number, file: DataFile, isCertain: boolean): FileVersion {
     return new FileVersion(path, id, file, isCertain, undefined);
   }
@@ -84,12 +84,14 @@ export class FileVersion {
     return this.#end ?? this.sizeBytes;
   }
 
-  /** No write can follow those that are in the log. */
+  /** Whether the file is closed, or a write in the log will close it. */
   get isClosing(): boolean {
     return this.isClosed || this.#open.at(-1)?.close === true;
   }
 
-  /** Whether data at `offset` can belong here. It never touches what is applied. */
+  /**
+   * Whether a write at `offset` can belong to this version. Applied bytes are never overwritten.
+   */
   accepts(offset: number): boolean {
     if (this.isClosing || offset < this.sizeBytes) return false;
     return this.#end === undefined || offset === this.#end;
@@ -110,8 +112,8 @@ export class FileVersion {
   }
 
   /**
-   * A write is applied: its bytes are visible from now on. Resolves when they are in place; reads
-   * wait for that by themselves.
+   * Applies a write, which makes its bytes visible. Resolves when they are in the data file; reads
+   * wait for that themselves.
    */
   apply(index: number, header: WriteHeader): Promise<void> | undefined {
     const own = this.#open.find((write) => write.index === index);
@@ -122,14 +124,12 @@ export class FileVersion {
     return settled;
   }
 
-  /**
-   * Brings what waits beside the file into its place; `isOwn` if it was written since the start.
-   */
+  /** Moves side file data into the data file. `isOwn`: the entry was written since the restart. */
   #settle(index: number, position: number, isOwn: boolean): Promise<void> | undefined {
     if (this.#isEndProven && !this.#beside.has(index)) return undefined;
     this.#beside.delete(index);
     if (!isOwn) return this.file.settle(index, position);
-    // All entries before were applied, and all behind are written since the start, too.
+    // All earlier entries are applied, and all later ones were also written since the restart.
     this.#isEndProven = true;
     return this.file.settle(index, position, new Set(this.#beside));
   }

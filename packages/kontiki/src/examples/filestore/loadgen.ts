@@ -24,12 +24,12 @@ export interface WrittenFile {
 }
 
 export interface UploadOptions {
-  /** Bytes of one write. */
+  /** Bytes per write. */
   readonly bufferBytes: number;
-  /** Writes without an answer. */
+  /** The maximum number of concurrent writes. */
   readonly inFlight: number;
   readonly sync?: boolean;
-  /** Told of every acknowledged write, and who answered it. */
+  /** Called for every acknowledged write, with the id of the server that replied. */
   readonly onWritten?: (bytes: number, serverId: RaftPeerId) => void;
   readonly signal?: AbortSignal;
 }
@@ -49,8 +49,8 @@ const RANDOM_BLOCK_BYTES = 1 << 20;
 const STAMP_BYTES = 8;
 
 /**
- * Content that compresses badly and differs at every place, made fast: a random block with the
- * offset stamped into each piece.
+ * Content that is cheap to generate, incompressible and different in each chunk: a random block
+ * stamped with the offset.
  */
 export function randomSource(path: string, sizeBytes: number): FileSource {
   const block = randomBytes(Math.max(STAMP_BYTES, Math.min(sizeBytes, RANDOM_BLOCK_BYTES)));
@@ -84,7 +84,7 @@ export function localSource(path: string, handle: FileHandle, sizeBytes: number)
   };
 }
 
-/** Bytes that are at hand. */
+/** A source for bytes in memory. */
 export function memorySource(path: string, bytes: Uint8Array): FileSource {
   return {
     path,
@@ -95,7 +95,7 @@ export function memorySource(path: string, bytes: Uint8Array): FileSource {
   };
 }
 
-/** Lets at most `limit` things be under way, and keeps the first failure. */
+/** Limits the number of operations in flight, and keeps the first failure. */
 export class Window {
   readonly #limit: number;
   readonly #running = new Set<Promise<void>>();
@@ -105,7 +105,7 @@ export class Window {
     this.#limit = limit;
   }
 
-  /** Resolves when there is room. Rejects with the first failure. */
+  /** Resolves when there is capacity. Rejects with the first failure. */
   async room(): Promise<void> {
     while (this.#running.size >= this.#limit) await Promise.race(this.#running);
     if (this.#failure !== undefined) throw this.#failure.error;
@@ -140,8 +140,8 @@ export function checkOptions(options: UploadOptions): void {
 }
 
 /**
- * Writes one file in pieces, `inFlight` at a time; rejects with the first failure. The last piece
- * closes the file.
+ * Writes one file in chunks, `inFlight` at a time; the last chunk closes the file. Rejects with the
+ * first failure.
  */
 export async function uploadFile(
   client: FileStoreClient,
@@ -150,12 +150,12 @@ export async function uploadFile(
 ): Promise<WrittenFile> {
   checkOptions(options);
   const window = new Window(options.inFlight);
-  const sha256 = await sendPieces(client, source, options, window);
+  const sha256 = await sendChunks(client, source, options, window);
   await window.drain();
   return { path: source.path, sizeBytes: source.sizeBytes, sha256 };
 }
 
-async function sendPieces(
+async function sendChunks(
   client: FileStoreClient,
   source: FileSource,
   options: UploadOptions,
@@ -174,11 +174,11 @@ async function sendPieces(
     await source.fill(data, offset);
     hash.update(data);
     window.add(
-      client.send(message).then((answer) => {
-        if (answer.length !== length) {
-          throw new RaftIOException(`${answer.length} of ${length} bytes written`);
+      client.send(message).then((reply) => {
+        if (reply.length !== length) {
+          throw new RaftIOException(`${reply.length} of ${length} bytes written`);
         }
-        options.onWritten?.(length, answer.serverId);
+        options.onWritten?.(length, reply.serverId);
       }),
     );
     offset += length;
@@ -187,8 +187,7 @@ async function sendPieces(
 }
 
 /**
- * Writes `numFiles` files of random content, `file-<uuid>-<i>`, as the Java load generator names
- * them.
+ * Writes `numFiles` files of random content, named `file-<uuid>-<i>` as by Ratis' load generator.
  */
 export async function generateLoad(
   client: FileStoreClient,
@@ -201,7 +200,7 @@ export async function generateLoad(
   const files: WrittenFile[] = [];
   for (let i = 0; i < options.numFiles; i++) {
     const source = randomSource(`file-${run}-${i}`, options.sizeBytes);
-    const sha256 = await sendPieces(client, source, options, window);
+    const sha256 = await sendChunks(client, source, options, window);
     files.push({ path: source.path, sizeBytes: source.sizeBytes, sha256 });
   }
   await window.drain();
@@ -210,11 +209,11 @@ export async function generateLoad(
 }
 
 export interface ReadBackOptions {
-  /** Bytes of one read. */
+  /** Bytes per read. */
   readonly bufferBytes: number;
-  /** Reads without an answer. */
+  /** The maximum number of concurrent reads. */
   readonly inFlight: number;
-  /** Told of every piece that was read. */
+  /** Called for every chunk that is read. */
   readonly onRead?: (bytes: number) => void;
 }
 
@@ -237,7 +236,7 @@ export async function hashFile(
   return hash.digest('hex');
 }
 
-/** Reads files back and compares them with what was written; the paths of those that differ. */
+/** Reads files back and returns the paths of those that differ from what was written. */
 export async function verifyFiles(
   client: FileStoreClient,
   files: readonly WrittenFile[],

@@ -73,13 +73,13 @@ test('gives the data of a write as a view, without a copy', () => {
   assert.equal(request.data.buffer, bytes.buffer);
 });
 
-test('leaves the place of the data for the caller to fill', () => {
+test('leaves space for the caller to fill in the data', () => {
   const { message, data } = layOutWrite('a', { offset: 7, length: 3 });
   data.set([9, 8, 7]);
   assert.deepEqual(message, encodeWrite('a', 7, Uint8Array.of(9, 8, 7)));
 });
 
-test('logs the header alone, as Java does', () => {
+test('logs only the header, as Ratis does', () => {
   const header = {
     path: 'a/b',
     close: true,
@@ -93,7 +93,7 @@ test('logs the header alone, as Java does', () => {
   assert.deepEqual(decodeRequest(bytes), { kind: 'writeHeader', header });
 });
 
-test('keeps the checksum of the data in the log, in a field that others pass over', () => {
+test('keeps the checksum of the data in the log, in a field that Ratis ignores', () => {
   const data = encoder.encode('123456789');
   const plain = { path: 'a', close: false, offset: 0, length: 9, sync: false, checksum: undefined };
   const header = withChecksum(plain, data);
@@ -105,7 +105,7 @@ test('keeps the checksum of the data in the log, in a field that others pass ove
   assert.equal(generated.Request.value.checksum, crc32c(data));
 });
 
-test('reads the other requests, and says so when there is none', () => {
+test('decodes the other requests, and an empty one', () => {
   const path = encoder.encode('x');
   const toBytes = (Request: Parameters<typeof create<typeof FileStoreRequestProtoSchema>>[1]) =>
     toBinary(FileStoreRequestProtoSchema, create(FileStoreRequestProtoSchema, Request));
@@ -122,7 +122,7 @@ test('reads the other requests, and says so when there is none', () => {
   assert.deepEqual(decodeRequest(new Uint8Array(0)), { kind: 'none' });
 });
 
-test('refuses truncated requests with a typed error, wherever they are cut', () => {
+test('rejects a request truncated at any point with a typed error', () => {
   const whole = encodeWrite('some/path', 1234567, new Uint8Array(20), { close: true });
   for (let length = 1; length < whole.length; length++) {
     assert.throws(() => decodeRequest(whole.subarray(0, length)), MalformedMessageError);

@@ -156,7 +156,7 @@ function writeHeader(writer: Writer, path: Uint8Array, header: WriteHeader): voi
   for (let shift = 0; shift < 32; shift += 8) writer.byte((header.checksum >>> shift) & 0xff);
 }
 
-/** What the log holds of a write: FileStoreRequest{writeHeader}. */
+/** The log data of a write: FileStoreRequest{writeHeader}. */
 export function encodeLogHeader(header: WriteHeader): Uint8Array {
   const path = encoder.encode(header.path);
   const size = headerSize(path, header);
@@ -192,13 +192,13 @@ export function withChecksum(header: WriteHeader, data: Uint8Array): WriteHeader
 export interface WriteMessage {
   /** The whole message. */
   readonly message: Uint8Array;
-  /** The place of the data in it. */
+  /** A view of the data's position in the message. */
   readonly data: Uint8Array;
 }
 
 /**
- * Lays out FileStoreRequest{write} for `length` bytes of data, which the caller puts in its place:
- * so a file can be read right into the message. Throws InvalidArgumentError on a negative offset or
+ * Lays out FileStoreRequest{write} for `length` bytes of data that the caller fills in, so that a
+ * file can be read directly into the message. Throws InvalidArgumentError on a negative offset or
  * length.
  */
 export function layOutWrite(

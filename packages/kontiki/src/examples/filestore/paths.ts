@@ -4,7 +4,7 @@ import type { CallId } from '../../protocol/ids.js';
 import { joinPath } from '../../storage/paths.js';
 
 const DATA_FILE_NAME = /^(.+)@(\d+)$/;
-/** File systems take 255 bytes; the rest is for the version. */
+/** File names are limited to 255 bytes; the rest is reserved for the version. */
 const MAX_NAME_BYTES = 230;
 
 /**
@@ -32,14 +32,14 @@ export function normalizePath(path: string, root: string): string {
 }
 
 /**
- * The file that holds the data of one version of a path: one flat folder, and a name of its own for
- * each version, so that a write that is not committed cannot touch what is.
+ * The data file of one version of a path, in a flat folder. Each version has its own name, so an
+ * uncommitted write cannot affect committed data.
  */
 export function dataFilePath(directory: string, path: string, versionId: number): string {
   return joinPath(directory, `${encodeURIComponent(path)}@${versionId}`);
 }
 
-/** What a data file's name says; undefined when it is no such name. */
+/** Parses the name of a data file; undefined for other names. */
 export function parseDataFileName(name: string): { path: string; versionId: number } | undefined {
   const match = DATA_FILE_NAME.exec(name);
   if (match?.[1] === undefined) return undefined;

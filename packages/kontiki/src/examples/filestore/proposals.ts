@@ -11,10 +11,7 @@ interface ProposedFile {
   readonly by: TransactionContext;
 }
 
-/**
- * An error of the file store, as clients get it. It is no reason for a leader to give up its
- * office.
- */
+/** A file store error as clients receive it. It does not make the leader step down. */
 export function refusal(message: string, cause?: unknown): StateMachineException {
   return new StateMachineException(undefined, 'java.io.IOException', message, {
     leaderShouldStepDown: false,
@@ -22,9 +19,7 @@ export function refusal(message: string, cause?: unknown): StateMachineException
   });
 }
 
-/**
- * Why a write does not fit the file that it is for; undefined when it does (spec: examples 5.3).
- */
+/** Why a write is invalid for its file; undefined if it is valid (spec: examples 5.3). */
 export function misfit(
   header: WriteHeader,
   file: { readonly expected: number; readonly isClosed: boolean } | undefined,
@@ -39,8 +34,8 @@ export function misfit(
 }
 
 /**
- * The files as they will be when everything that the leader has proposed is applied: requests that
- * do not fit are refused before they are logged.
+ * The files as they will be once all of the leader's proposals are applied, so that invalid
+ * requests are rejected before they are logged.
  */
 export class Proposals {
   readonly #table: FileTable;
@@ -50,7 +45,7 @@ export class Proposals {
     this.#table = table;
   }
 
-  /** Throws a StateMachineException when the write does not fit. */
+  /** Throws a StateMachineException if the write is invalid for its file. */
   write(context: TransactionContext, header: WriteHeader): void {
     const known = this.#fileAt(header.path);
     const file = known?.exists ? { expected: known.end, isClosed: known.isClosing } : undefined;

@@ -5,16 +5,16 @@ import { parseDataFileName } from './paths.js';
 const COPY_BYTES = 1 << 20;
 
 /**
- * The folder of data files lies in the directory that a received snapshot replaces as a whole. What
- * it holds of entries behind that snapshot is still needed: so it is moved out of the way before,
- * and brought together with the received files afterwards.
+ * A received snapshot replaces the whole directory that contains the data files. The data of
+ * entries after that snapshot is still needed, so the folder is moved aside first, and merged with
+ * the received files afterwards.
  */
 export class SetAsideFiles {
   readonly #fs: VirtualFileSystem;
   readonly #root: string;
   readonly #aside: string;
 
-  /** `root` is the folder of data files, `aside` where it waits. */
+  /** `root` is the folder of data files; `aside` is its temporary location. */
   constructor(fs: VirtualFileSystem, root: string, aside: string) {
     this.#fs = fs;
     this.#root = root;
@@ -27,8 +27,8 @@ export class SetAsideFiles {
   }
 
   /**
-   * Makes one folder of both; after a crash at any point it is called again. Of a file that is in
-   * both, the received part counts, and behind it the end of the own one.
+   * Merges the two folders; safe to repeat after a crash at any point. For a file that is in both,
+   * the received bytes win, followed by the remainder of the local file.
    */
   async takeBack(): Promise<void> {
     if (!(await this.#fs.exists(this.#aside))) {
@@ -60,7 +60,7 @@ export class SetAsideFiles {
     }
   }
 
-  /** A server writes one beside each file that it receives. */
+  /** A server writes an MD5 file next to each snapshot file that it receives. */
   async #removeDigests(): Promise<void> {
     for (const { name, isDirectory } of await this.#fs.list(this.#root)) {
       const isDigest = name.endsWith('.md5') && parseDataFileName(name) === undefined;

@@ -4,7 +4,7 @@ import { joinPath } from '../../storage/paths.js';
 
 const SIDE_FILE_NAME = /^(.+@\d+)\+(\d+)$/;
 
-/** What a side file's name says: the name of the data file, and the log index. */
+/** Parses the name of a side file into its data file's name and the log index. */
 export function parseSideFileName(name: string): { main: string; index: number } | undefined {
   const match = SIDE_FILE_NAME.exec(name);
   const index = Number(match?.[2]);
@@ -14,8 +14,8 @@ export function parseSideFileName(name: string): { main: string; index: number }
 }
 
 /**
- * Writes that must not go into their data file yet, each in a file of its own beside it. The data
- * file calls these methods one after another.
+ * Writes that cannot go into their data file yet, each kept in a separate side file. The data file
+ * calls these methods one at a time.
  */
 export class SideFiles {
   readonly #fs: VirtualFileSystem;
@@ -27,7 +27,7 @@ export class SideFiles {
     this.#main = mainPath;
   }
 
-  /** One was found on disk. */
+  /** Registers a side file that was found on disk. */
   found(index: number): void {
     this.#indices.add(index);
   }
@@ -57,7 +57,7 @@ export class SideFiles {
     return this.#fs.readFile(this.#pathOf(index));
   }
 
-  /** One that is not there is no error. */
+  /** A missing file is not an error. */
   async remove(index: number): Promise<void> {
     if (!this.#indices.delete(index)) return;
     try {
