@@ -11,6 +11,7 @@ import type { InstallStreamListener } from '../../../rpc/ratis/server/install-sn
 import type { PeerStubs } from '../../../rpc/ratis/server/peer-stubs.js';
 import { nodeRuntime } from '../../../runtime/index.js';
 import type { FollowerInstallDependencies } from './follower-install.js';
+import { eventually } from '../../../testing/eventually.js';
 import { FollowerInstall } from './follower-install.js';
 import { SnapshotTransfers } from './snapshot-transfers.js';
 
@@ -148,10 +149,11 @@ test('the groups of a server queue to send their snapshots to a follower', async
     );
   });
   for (const install of installs) install.start();
+  await eventually('two groups send', () => asked.length >= 2);
   await setTimeout(20);
   assert.deepEqual(asked, [0, 1]);
   installs[1]?.stop();
-  await setTimeout(20);
+  await eventually('the third group sends', () => asked.length >= 3);
   assert.deepEqual(asked, [0, 1, 2]);
   for (const install of installs) install.stop();
 });
