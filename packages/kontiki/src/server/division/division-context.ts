@@ -15,6 +15,7 @@ import type { RetryCache } from '../retry-cache/retry-cache.js';
 import type { RetryCacheStore } from '../retry-cache/retry-cache-store.js';
 import type { CommitInfos } from '../shared/commit-infos.js';
 import type { Replies } from '../shared/replies.js';
+import type { Scheduler } from '../shared/scheduler.js';
 import type { ServerConfig } from '../shared/server-config.js';
 import type { SnapshotTransfers } from '../snapshot/send/snapshot-transfers.js';
 import type { DivisionMeter } from '../telemetry/division-meter.js';
@@ -69,3 +70,38 @@ export interface DivisionContext {
   /** Fails the division: logs the error, closes the division and fails client requests. */
   fail(error: Error): void;
 }
+
+/** The dependencies that `Division` passes to its core. */
+export type CoreEnvironment = Pick<
+  DivisionContext,
+  | 'selfId'
+  | 'groupId'
+  | 'memberId'
+  | 'config'
+  | 'fileSystem'
+  | 'runtime'
+  | 'logger'
+  | 'meter'
+  | 'tracing'
+  | 'stateMachine'
+  | 'calls'
+  | 'stubsOf'
+  | 'snapshotTransfers'
+  | 'fail'
+> & {
+  readonly scheduler: Scheduler;
+  /**
+   * Called when the leader steps down, to end the group's ordered client streams (spec: consensus
+   * 3.12).
+   */
+  leadershipLost(): void;
+  /** Closes the division because this server left the group. */
+  closeDivision(reason: string): void;
+  isServing(): boolean;
+};
+
+/** The internals of a division that invariant checkers read. */
+export type DivisionInspection = Pick<
+  DivisionContext,
+  'engine' | 'log' | 'storage' | 'config' | 'retryCache'
+>;

@@ -21,7 +21,6 @@ import { Votes } from '../replication/votes.js';
 import { CommitInfos } from '../shared/commit-infos.js';
 import { Replies } from '../shared/replies.js';
 import { roleInfoOf } from '../shared/role-info.js';
-import type { Scheduler } from '../shared/scheduler.js';
 import type { WriteResult } from '../shared/write-result.js';
 import { SnapshotInstalls } from '../snapshot/receive/snapshot-installs.js';
 import { Snapshots } from '../snapshot/take.js';
@@ -33,38 +32,9 @@ import { Watches } from '../write/watches.js';
 import { WriteRequests } from '../write/write-requests.js';
 import { ClientRequests } from './client-requests.js';
 import { type CommandEvents, CommandRunner } from './command-runner.js';
-import type { DivisionContext } from './division-context.js';
+import type { CoreEnvironment, DivisionContext } from './division-context.js';
 import type { OpenedDivision } from './division-open.js';
 import { Driver, type DriverHooks } from './driver.js';
-
-/** The dependencies that `Division` passes to its core. */
-export type CoreEnvironment = Pick<
-  DivisionContext,
-  | 'selfId'
-  | 'groupId'
-  | 'memberId'
-  | 'config'
-  | 'fileSystem'
-  | 'runtime'
-  | 'logger'
-  | 'meter'
-  | 'tracing'
-  | 'stateMachine'
-  | 'calls'
-  | 'stubsOf'
-  | 'snapshotTransfers'
-  | 'fail'
-> & {
-  readonly scheduler: Scheduler;
-  /**
-   * Called when the leader steps down, to end the group's ordered client streams (spec: consensus
-   * 3.12).
-   */
-  leadershipLost(): void;
-  /** Closes the division because this server left the group. */
-  closeDivision(reason: string): void;
-  isServing(): boolean;
-};
 
 /** How often the log cache is updated with the entries that are still needed. */
 const POSITIONS_INTERVAL_MS = 25;
@@ -104,17 +74,7 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
     this.#driver = new Driver(engine, environment.runtime, environment.scheduler, this);
     this.parts = this.#createParts(environment, opened);
     const { parts } = this;
-    this.#watches = new Watches(
-      parts.replies,
-      {
-        elementLimit: parts.config.watchElementLimit,
-        timeoutMs: parts.config.watchTimeoutMs,
-        denominationMs: parts.config.watchDenominationMs,
-      },
-      () => engine.watchLevels,
-      parts.nowMs,
-      parts.meter,
-    );
+    this.#watches = watchesOf(parts);
     this.#writes = new WriteRequests(parts, this.#watches, {
       onAppended: (request, index) => this.reads.writeAppended(request, index),
       onReplied: (index) => this.#readBase.onReplied(index),
@@ -592,4 +552,13 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
 function failureOf(replies: Replies, error: Error) {
   const { causeClass, causeMessage } = replies.stateMachineException(error);
   return { causeClass, causeMessage };
+}
+
+function watchesOf({ config, engine, replies, nowMs, meter }: DivisionContext): Watches {
+  const limits = {
+    elementLimit: config.watchElementLimit,
+    timeoutMs: config.watchTimeoutMs,
+    denominationMs: config.watchDenominationMs,
+  };
+  return new Watches(replies, limits, () => engine.watchLevels, nowMs, meter);
 }

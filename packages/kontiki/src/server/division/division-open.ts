@@ -110,6 +110,7 @@ export async function openDivision(options: DivisionOpenOptions): Promise<Opened
     await calls.run('initialize', () => stateMachine.initialize(server, storage));
     isInitialized = true;
     const snapshot = stateMachine.getLatestSnapshot()?.termIndex;
+    const snapshotIndex = snapshot?.index ?? INVALID_INDEX;
     const retryCache = new RetryCache<PendingWrite>(config.retryCacheExpiryMs);
     const retryCacheStore = new RetryCacheStore(
       { storage, fs: fileSystem, logger },
@@ -119,7 +120,7 @@ export async function openDivision(options: DivisionOpenOptions): Promise<Opened
     const stores = dataStoresOf(options, () => log);
     const opened = await openLogOf(options, snapshot, { storage, dataStore: stores.dataStore });
     log = opened.log;
-    await retryCacheStore.load(snapshot?.index ?? INVALID_INDEX, log);
+    await retryCacheStore.load(snapshotIndex, log);
     const configurations = knownConfigurations({
       peers: group.peers,
       fromFile,
@@ -127,36 +128,18 @@ export async function openDivision(options: DivisionOpenOptions): Promise<Opened
       fromLog: opened.configurations,
       startIndex: log.startIndex,
       lastIndex: log.lastIndex,
-      snapshotIndex: snapshot?.index ?? INVALID_INDEX,
+      snapshotIndex,
       termAt: (index) => opened.log.termAt(index),
     });
     // The log contradicts the snapshot configuration. Delete it before a purge hides that.
     const newest = configurations.at(-1)?.index ?? INVALID_INDEX;
     if (snapshotConfiguration !== undefined && snapshotConfiguration.index > newest)
       await storage.persistTold(undefined);
-    const state = engineState(storage, opened, snapshot, configurations);
-    const engine = createEngine({
-      selfId: options.selfId,
-      config: config.engine,
-      state,
-      random: runtime.random,
-      nowMs: runtime.clock.nowMs(),
-      campaigns: options.campaigns,
-      onDeadline: () => options.onDeadline(),
-    });
-    const snapshotIndex = snapshot?.index ?? INVALID_INDEX;
+    const engine = engineOf(options, engineState(storage, opened, snapshot, configurations));
     await checkFetchedSnapshot(storage, log, engine, snapshotIndex);
     reportStartArguments(options, engine.configuration);
-    return {
-      storage,
-      log,
-      engine,
-      ...stores,
-      snapshotIndex,
-      identity,
-      retryCache,
-      retryCacheStore,
-    };
+    const caches = { retryCache, retryCacheStore };
+    return { storage, log, engine, ...stores, ...caches, snapshotIndex, identity };
   } catch (error) {
     if (isInitialized) await closeMachine(options);
     await log?.close();
@@ -164,6 +147,19 @@ export async function openDivision(options: DivisionOpenOptions): Promise<Opened
     if (isNewStorage(storage)) await removeNew(options, storage.rootDirectory);
     throw namedError(error, `${group.groupId} cannot be opened`);
   }
+}
+
+function engineOf(options: DivisionOpenOptions, state: EngineState): RaftEngine {
+  const { selfId, config, runtime, campaigns } = options;
+  return createEngine({
+    selfId,
+    config: config.engine,
+    state,
+    random: runtime.random,
+    nowMs: runtime.clock.nowMs(),
+    campaigns,
+    onDeadline: () => options.onDeadline(),
+  });
 }
 
 function openStorageOf(options: DivisionOpenOptions): Promise<RaftStorage> {

@@ -1,16 +1,12 @@
 import { messageOf, toError } from '../../common/errors.js';
 import { type Logger, withPrefix } from '../../common/logger.js';
-import type { Runtime } from '../../common/runtime.js';
-import type { Tracing } from '../../common/tracing.js';
-import type { Campaigns } from '../../core/index.js';
 import type { VoteReply, VoteRequest } from '../../core/messages.js';
-import type { MetricRegistries } from '../../metrics/metric-registries.js';
 import type { AppendEntriesRequestMessage, LogEntry } from '../../proto/wire/types.js';
 import { allPeers, type RaftConfiguration } from '../../protocol/configuration.js';
 import { AlreadyClosedException, ServerNotReadyException } from '../../protocol/exceptions.js';
 import type { RaftGroup } from '../../protocol/group.js';
 import { memberIdText, type RaftGroupId, type RaftPeerId } from '../../protocol/ids.js';
-import { type RaftPeer, RaftPeerRole } from '../../protocol/peer.js';
+import { RaftPeerRole } from '../../protocol/peer.js';
 import type {
   CommitInfo,
   LogInfo,
@@ -29,72 +25,26 @@ import {
   type ReplySink,
 } from '../../rpc/ratis/server/handler.js';
 import type { RequestCheck } from '../../rpc/ratis/server/identity-check.js';
-import type { PeerStubs } from '../../rpc/ratis/server/peer-stubs.js';
-import type { VirtualFileSystem } from '../../runtime/index.js';
 import type { StateMachine, StateMachineEvents } from '../../statemachine/types.js';
 import { namedError, RaftLogIOException } from '../../storage/index.js';
-import type { RaftLogListener, StartupOption } from '../../storage/types.js';
+import type { RaftLogListener } from '../../storage/types.js';
 import { StateMachineCalls } from '../apply/state-machine-calls.js';
 import { notifyStateMachine } from '../apply/state-machine-events.js';
-import type { FetchStream, GroupStreams } from '../datastream/group-streams.js';
+import type { GroupStreams } from '../datastream/group-streams.js';
 import type { Membership } from '../replication/membership.js';
-import type { Semaphore } from '../shared/in-parallel.js';
 import { logInfoOf, roleInfoOf } from '../shared/role-info.js';
-import type { Scheduler } from '../shared/scheduler.js';
-import type { ServerConfig } from '../shared/server-config.js';
-import type { SnapshotTransfers } from '../snapshot/send/snapshot-transfers.js';
 import { DivisionMeter } from '../telemetry/division-meter.js';
 import { OwnWrites } from '../write/own-writes.js';
 import { CloseLimit } from './close-limit.js';
 import { diagnosticsOf } from './diagnostics.js';
-import type { DivisionContext } from './division-context.js';
+import { closeDivision } from './division-close.js';
+import type { LifeCycleState } from './life-cycle-state.js';
+import type { DivisionInspection } from './division-context.js';
 import { DivisionCore } from './division-core.js';
 import { type OpenedDivision, openDivision } from './division-open.js';
+import type { DivisionOptions } from './division-options.js';
 import { type FollowerIndices, followerIndicesOf } from './follower-indices.js';
 import { readLog } from './read-log.js';
-
-/** The life cycle states of a division. */
-export type LifeCycleState =
-  | 'NEW'
-  | 'STARTING'
-  | 'RUNNING'
-  | 'PAUSING'
-  | 'PAUSED'
-  | 'EXCEPTION'
-  | 'CLOSING'
-  | 'CLOSED';
-
-/** The internals of a division that invariant checkers read. */
-export type DivisionInspection = Pick<
-  DivisionContext,
-  'engine' | 'log' | 'storage' | 'config' | 'retryCache'
->;
-
-/** What a division gets from its server. */
-export interface DivisionOptions {
-  readonly selfId: RaftPeerId;
-  readonly group: RaftGroup;
-  readonly startupOption: StartupOption;
-  /** True if the group was added to a running server, so its initial peers must be persisted. */
-  readonly keepsPeers: boolean;
-  readonly stateMachine: StateMachine;
-  readonly config: ServerConfig;
-  readonly fileSystem: VirtualFileSystem;
-  readonly runtime: Runtime;
-  readonly logger: Logger;
-  readonly scheduler: Scheduler;
-  readonly campaigns: Campaigns;
-  /** Limits how many groups take their final snapshot at once, since each needs open files. */
-  readonly lastSnapshots: Semaphore;
-  readonly snapshotTransfers: SnapshotTransfers;
-  readonly metrics: MetricRegistries;
-  readonly tracing: Tracing | undefined;
-  /** Undefined while data streams are disabled. @internal */
-  readonly fetchStream?: FetchStream | undefined;
-  stubsOf(peer: RaftPeer): PeerStubs | undefined;
-  /** Called when the leader steps down. */
-  leadershipLost(groupId: RaftGroupId): void;
-}
 
 /** One server's membership in one Raft group: its log, state machine and consensus state. */
 export class Division {
@@ -249,7 +199,7 @@ export class Division {
     return this.#core?.parts.retryCache.statistics ?? { size: 0, hits: 0, misses: 0 };
   }
 
-  /** The positions of the log. Throws ServerNotReadyException before the start. */
+  /** The role and its timers. Throws ServerNotReadyException before the start. */
   get roleInfo(): RoleInfo {
     return roleInfoOf(this.#running().parts);
   }
@@ -525,36 +475,19 @@ export class Division {
   async #closeAll(isRemoval: boolean, wasFailed: boolean): Promise<void> {
     // Wait for a pending start first. Its error is reported to the caller of `start`.
     await this.#starting?.catch(() => undefined);
-    const opened = this.#opened;
+    if (this.#opened === undefined) return;
     const core = this.#core;
-    if (opened?.dataStreams !== undefined) await opened.dataStreams.close();
-    if (core !== undefined)
-      await this.#step('stop', () =>
-        core.stop(isRemoval, (take) => this.#closeLimit.withSnapshotPermit(take)),
-      );
-    if (opened !== undefined) {
-      await this.#step('close the state machine', () =>
-        this.#calls.run('close', () => this.stateMachine.close()),
-      );
-      await this.#step('close the log', () => opened.log.close(), wasFailed);
-      await this.#step('unlock the storage', () => opened.storage.close());
-      this.#logger.log('info', 'closed');
-    }
+    await closeDivision(this.#opened, {
+      logger: this.#logger,
+      wasFailed,
+      stop: () => core?.stop(isRemoval, (take) => this.#closeLimit.withSnapshotPermit(take)),
+      closeStateMachine: () => this.#calls.run('close', () => this.stateMachine.close()),
+    });
   }
 
   #onCloseTimeout(error: Error): void {
     this.#failure ??= error;
     this.#logger.log('error', `closing without waiting any longer: ${error.message}`, { error });
-  }
-
-  /** A failed step is logged and does not stop the rest (spec: consensus 1.4). */
-  async #step(what: string, action: () => Promise<void> | void, expected = false): Promise<void> {
-    try {
-      await action();
-    } catch (error) {
-      const level = expected ? 'debug' : 'error';
-      this.#logger.log(level, `failed to ${what}: ${messageOf(error)}`, { error: toError(error) });
-    }
   }
 
   /**
@@ -611,22 +544,12 @@ export class Division {
   }
 
   #environment() {
-    const { selfId, config, fileSystem, runtime, scheduler, stubsOf, tracing } = this.#options;
-    const { snapshotTransfers } = this.#options;
     return {
-      selfId,
+      ...this.#options,
       groupId: this.groupId,
       memberId: this.memberId,
-      config,
-      fileSystem,
-      runtime,
-      scheduler,
-      stubsOf,
-      snapshotTransfers,
       logger: this.#logger,
       meter: this.#meter,
-      tracing,
-      stateMachine: this.stateMachine,
       calls: this.#calls,
       fail: (error: Error) => this.#fail(error),
       leadershipLost: () => this.#options.leadershipLost(this.groupId),

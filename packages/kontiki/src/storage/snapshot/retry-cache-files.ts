@@ -201,7 +201,7 @@ function checkHeader(path: string, header: Uint8Array): boolean {
   return true;
 }
 
-/** Returns the offset after the block. */
+/** Returns the offset after the header. */
 async function writeHeader(file: VirtualFile): Promise<number> {
   const header = new Uint8Array(HEADER_BYTES);
   header.set(MAGIC);

@@ -10,8 +10,8 @@ import {
 import type { InstallStreamListener } from '../../../rpc/ratis/server/install-snapshot-sender.js';
 import type { PeerStubs } from '../../../rpc/ratis/server/peer-stubs.js';
 import { nodeRuntime } from '../../../runtime/index.js';
-import type { FollowerInstallDependencies } from './follower-install.js';
 import { eventually } from '../../../testing/eventually.js';
+import type { FollowerInstallDependencies } from './follower-install.js';
 import { FollowerInstall } from './follower-install.js';
 import { SnapshotTransfers } from './snapshot-transfers.js';
 

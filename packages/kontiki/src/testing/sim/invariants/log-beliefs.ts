@@ -1,7 +1,7 @@
 import { EntryKind } from '../../../proto/wire/types.js';
 import type { RaftConfiguration } from '../../../protocol/configuration.js';
 import { RaftPeerRole } from '../../../protocol/peer.js';
-import type { DivisionInspection } from '../../../server/division/division.js';
+import type { DivisionInspection } from '../../../server/division/division-context.js';
 import type { SnapshotInfo } from '../../../statemachine/types.js';
 import type { DurableState } from '../disk/durable-state.js';
 import { InvariantViolation } from './violation.js';

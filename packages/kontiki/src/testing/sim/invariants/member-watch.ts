@@ -1,7 +1,8 @@
 import type { RaftConfiguration } from '../../../protocol/configuration.js';
 import { RaftPeerRole } from '../../../protocol/peer.js';
 import type { TermIndex } from '../../../protocol/term-index.js';
-import type { Division, DivisionInspection } from '../../../server/division/division.js';
+import type { Division } from '../../../server/division/division.js';
+import type { DivisionInspection } from '../../../server/division/division-context.js';
 import { isProgrammingError } from '../behaviours.js';
 import { DurableState } from '../disk/durable-state.js';
 import type { Departure } from '../network/sim-stream.js';

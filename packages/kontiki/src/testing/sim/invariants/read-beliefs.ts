@@ -1,7 +1,7 @@
 import type { RaftEngine } from '../../../core/types.js';
 import type { RaftConfiguration } from '../../../protocol/configuration.js';
 import type { CallId } from '../../../protocol/ids.js';
-import type { DivisionInspection } from '../../../server/division/division.js';
+import type { DivisionInspection } from '../../../server/division/division-context.js';
 import { voterSets } from './leader-watch.js';
 import { InvariantViolation } from './violation.js';
 

@@ -2,7 +2,7 @@ import type { RaftEngine } from '../../../core/types.js';
 import { isDataStream } from '../../../proto/wire/log-entry.js';
 import { RaftPeerRole } from '../../../protocol/peer.js';
 import type { TermIndex } from '../../../protocol/term-index.js';
-import type { DivisionInspection } from '../../../server/division/division.js';
+import type { DivisionInspection } from '../../../server/division/division-context.js';
 import type { RaftLog } from '../../../storage/types.js';
 import type { SeenBehaviour } from '../behaviours.js';
 import { InvariantViolation } from './violation.js';

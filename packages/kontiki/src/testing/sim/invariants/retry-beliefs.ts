@@ -1,4 +1,4 @@
-import type { DivisionInspection } from '../../../server/division/division.js';
+import type { DivisionInspection } from '../../../server/division/division-context.js';
 import type { AgreedLog, CommittedWrite } from './agreed-log.js';
 import { InvariantViolation } from './violation.js';
 

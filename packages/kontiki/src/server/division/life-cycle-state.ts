@@ -1,0 +1,10 @@
+/** The life cycle states of a division. */
+export type LifeCycleState =
+  | 'NEW'
+  | 'STARTING'
+  | 'RUNNING'
+  | 'PAUSING'
+  | 'PAUSED'
+  | 'EXCEPTION'
+  | 'CLOSING'
+  | 'CLOSED';
