@@ -13,7 +13,7 @@ import {
  */
 export async function discoverMembers(options: SurveyorOptions): Promise<Surveyor> {
   await using seeds = new Surveyor(options);
-  return new Surveyor({ ...options, peers: namedMembers(await seeds.look()) });
+  return new Surveyor({ ...options, peers: namedMembers(await seeds.survey()) });
 }
 
 /** The members with the ids that they report, at the addresses that are known to work. */

@@ -13,8 +13,8 @@ export { type GroupStatus, type MemberStatus, statusOf } from './status.js';
 export { storageFindings } from './storage-findings.js';
 export {
   type MemberView,
-  type Silence,
   type Survey,
   Surveyor,
   type SurveyorOptions,
+  type UnavailableReason,
 } from './survey.js';

@@ -12,7 +12,7 @@ import type { GroupInfoReply } from '../protocol/requests.js';
 import { NO_RETRY } from '../protocol/retry/simple-policies.js';
 
 /** Why a member returned no information about the group. */
-export type Silence =
+export type UnavailableReason =
   /** Nothing listens at the address, or the network path is down. */
   | 'unreachable'
   /** The connection is accepted, but no reply arrives. */
@@ -31,7 +31,7 @@ export type Silence =
 export interface MemberView {
   readonly peer: RaftPeer;
   readonly info: GroupInfoReply | undefined;
-  readonly silence: Silence | undefined;
+  readonly silence: UnavailableReason | undefined;
   /** The error message, including its causes. */
   readonly reason: string | undefined;
   /** The groups that the server does serve, if `silence` is `otherGroup`. */
@@ -104,7 +104,7 @@ export function isAccessDenied({ members }: Survey): boolean {
 /** Classifies a connection failure by its error message. */
 export function silenceOf(
   text: string,
-): Exclude<Silence, 'frozen' | 'accessDenied' | 'otherGroup' | 'misrouted'> {
+): Exclude<UnavailableReason, 'frozen' | 'accessDenied' | 'otherGroup' | 'misrouted'> {
   if (EXPIRED.test(text)) return 'certificateExpired';
   if (TLS.test(text)) return 'tls';
   return /ECONN|EHOST|ENET|ENOTFOUND|EAI_AGAIN|refused|reset|unreachable/.test(text)
@@ -157,7 +157,7 @@ export class Surveyor implements AsyncDisposable {
    * Queries every member once. Rejects with InvalidArgumentError if no group was given and the
    * members serve several.
    */
-  async look(): Promise<Survey> {
+  async survey(): Promise<Survey> {
     const groupId = this.#groupId ?? (await this.#onlyGroup());
     // If no member named the group, discovery runs again next time.
     if (!groupId.equals(SOME_GROUP)) this.#groupId = groupId;

@@ -14,8 +14,8 @@
 export type { Authorize } from './access/access-control.js';
 export type { DataStreamResolver } from './datastream/types.js';
 export { Division } from './division/division.js';
-export type { LifeCycleState } from './division/life-cycle-state.js';
 export type { FollowerIndices } from './division/follower-indices.js';
+export type { LifeCycleState } from './division/life-cycle-state.js';
 export type { BoundAddress, TlsSlots } from './listeners.js';
 export { RaftServer } from './raft-server.js';
 export type { RaftServerOptions } from './raft-server-options.js';

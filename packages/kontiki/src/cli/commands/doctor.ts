@@ -49,10 +49,10 @@ export function addDoctorCommand(program: Command, io: ConsoleIo): void {
 
 async function diagnose(options: DoctorOptions, io: ConsoleIo): Promise<Diagnosis> {
   await using surveyor = await openSurveyor(options, io);
-  let survey = await surveyor.look();
+  let survey = await surveyor.survey();
   if (options.seconds > 0) {
     await sleep(options.seconds * 1000);
-    survey = recent(survey, await surveyor.look());
+    survey = recent(survey, await surveyor.survey());
   }
   const ofStorage =
     options.storage === undefined ? [] : await storageFindings(groupDirectoryOf(options.storage));

@@ -47,13 +47,13 @@ async function runStatus(options: StatusOptions, io: ConsoleIo): Promise<void> {
   await using surveyor = await openSurveyor(options, io);
   if (options.watch === true) {
     const text = async () => {
-      const status = statusOf(await surveyor.look());
+      const status = statusOf(await surveyor.survey());
       return options.json === true ? `${JSON.stringify(status)}\n` : statusText(status);
     };
     await refresh(io, { intervalMs: options.interval * 1000, rounds: options.rounds }, text);
     return;
   }
-  const survey = await surveyor.look();
+  const survey = await surveyor.survey();
   const status = statusOf(survey);
   if (options.json === true) io.out.write(`${JSON.stringify(status, undefined, 2)}\n`);
   else io.out.write(statusText(status));

@@ -20,9 +20,9 @@ export function addTopCommand(program: Command, io: ConsoleIo): void {
 
 async function runTop(options: TopOptions, io: ConsoleIo): Promise<void> {
   await using surveyor = await openSurveyor(options, io);
-  let last = await surveyor.look();
+  let last = await surveyor.survey();
   const text = async () => {
-    const now = await surveyor.look();
+    const now = await surveyor.survey();
     const rates = ratesBetween(last, now);
     last = now;
     return options.json === true ? `${JSON.stringify(rates)}\n` : ratesText(rates);

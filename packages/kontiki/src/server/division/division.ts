@@ -38,12 +38,12 @@ import { OwnWrites } from '../write/own-writes.js';
 import { CloseLimit } from './close-limit.js';
 import { diagnosticsOf } from './diagnostics.js';
 import { closeDivision } from './division-close.js';
-import type { LifeCycleState } from './life-cycle-state.js';
 import type { DivisionInspection } from './division-context.js';
 import { DivisionCore } from './division-core.js';
 import { type OpenedDivision, openDivision } from './division-open.js';
 import type { DivisionOptions } from './division-options.js';
 import { type FollowerIndices, followerIndicesOf } from './follower-indices.js';
+import type { LifeCycleState } from './life-cycle-state.js';
 import { readLog } from './read-log.js';
 
 /** One server's membership in one Raft group: its log, state machine and consensus state. */
