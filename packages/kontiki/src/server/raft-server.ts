@@ -1,6 +1,6 @@
-import { InvalidArgumentError, messageOf, toError } from '../common/errors.js';
+import { InvalidArgumentError, messageOf } from '../common/errors.js';
 import { type Logger, NULL_LOGGER, withPrefix } from '../common/logger.js';
-import type { Runtime, Timers } from '../common/runtime.js';
+import type { Runtime } from '../common/runtime.js';
 import { SparseWarnings } from '../common/sparse-warnings.js';
 import type { Tracing } from '../common/tracing.js';
 import type { RaftProperties } from '../config/raft-properties.js';
@@ -28,12 +28,7 @@ import { type TransportInUse, transportInUse } from '../rpc/transport-in-use.js'
 import { nodeFileSystem, nodeRuntime, type VirtualFileSystem } from '../runtime/index.js';
 import { tracingOf } from '../runtime/open-telemetry.js';
 import type { StateMachine, StateMachineRegistry } from '../statemachine/types.js';
-import {
-  discoverGroups,
-  finishRemovals,
-  removeGroupStorage,
-  StorageUnavailableError,
-} from '../storage/index.js';
+import { discoverGroups, finishRemovals } from '../storage/index.js';
 import type { StartupOption } from '../storage/types.js';
 import {
   AccessControl,
@@ -61,12 +56,14 @@ import {
   type RaftServerOptions,
   registryOf,
 } from './raft-server-options.js';
+import { removeDivision } from './remove-division.js';
 import { RequestRouter } from './request-router.js';
 import { ServerReconfiguration } from './server-reconfiguration.js';
 import type { AccessRole } from './shared/access-rules.js';
 import { inParallel, Semaphore } from './shared/in-parallel.js';
 import { Scheduler } from './shared/scheduler.js';
 import { readServerConfig, type ServerConfig } from './shared/server-config.js';
+import { settled, settledWithin } from './shared/settled.js';
 import { SnapshotTransfers } from './snapshot/send/snapshot-transfers.js';
 import { ConnectionMetrics } from './telemetry/connection-metrics.js';
 
@@ -75,30 +72,6 @@ const GROUPS_AT_ONCE = 64;
 
 /** How long in-flight calls may continue when the server closes. */
 const CLOSE_GRACE_MS = 1000;
-
-/** Resolves when `work` settles (to its error if it failed), or after `limitMs`. */
-function settledWithin(work: Promise<void>, limitMs: number, timers: Timers): Promise<unknown> {
-  return new Promise((resolve) => {
-    const timer = timers.schedule(limitMs, () => resolve(undefined));
-    const end = (error?: unknown): void => {
-      timer.cancel();
-      resolve(error);
-    };
-    work.then(() => end(), end);
-  });
-}
-
-/** Lets started work be awaited later without causing an unhandled rejection in the meantime. */
-function settled(work: Promise<void> | undefined): () => Promise<void> {
-  const result = Promise.resolve(work).then(
-    () => undefined,
-    (error: unknown) => toError(error),
-  );
-  return async () => {
-    const error = await result;
-    if (error !== undefined) throw error;
-  };
-}
 
 /** A Raft server. It can be a member of any number of groups. */
 export class RaftServer {
@@ -173,19 +146,7 @@ export class RaftServer {
     this.#scheduler = new Scheduler(this.#runtime, this.#transport);
     this.#snapshotTransfers = new SnapshotTransfers(this.#runtime);
     const { transport } = this.#transport;
-    this.#peers = new PeerConnections(
-      transport,
-      { tls: tls.server ?? tls.default, limits: this.#config.transport },
-      {
-        heartbeatChannel: this.#config.heartbeatChannel,
-        requestTimeoutMs: this.#config.rpcRequestTimeoutMs,
-        appendConnections: this.#config.appendConnections,
-        connectionPolicy: this.#config.connectionPolicy,
-        nowMs: () => this.#runtime.clock.nowMs(),
-      },
-      new ConnectionMetrics(this.metrics, this.id),
-      this.#logger,
-    );
+    this.#peers = this.#createPeerConnections(tls);
     this.#pauses = this.#createPauseMonitor();
     const { monitoring } = this.#config;
     if (monitoring.port >= 0) {
@@ -262,13 +223,8 @@ export class RaftServer {
       [...this.#groups, ...[...this.#divisions.values()].map(({ group }) => group)].some(
         ({ peers }) => peers.length > 1,
       );
-    return new CheckedSlots(tls, {
-      end: 'server',
-      logger: this.#logger,
-      transport,
-      used,
-      hasPeers,
-    });
+    const logger = this.#logger;
+    return new CheckedSlots(tls, { end: 'server', logger, transport, used, hasPeers });
   }
 
   /**
@@ -391,7 +347,9 @@ export class RaftServer {
     }
     const { uuid } = groupId;
     this.#divisions.delete(uuid);
-    const removal = this.#remove(division, options).catch((error: unknown) => {
+    const { closeTimeoutMs } = this.#config;
+    const deps = { ...this.#removal(), timers: this.#runtime.timers, closeTimeoutMs };
+    const removal = removeDivision(division, options, deps).catch((error: unknown) => {
       // The group would reappear at the next start, so keep it listed to allow a retry.
       if (division.storageDirectory !== undefined) this.#divisions.set(uuid, division);
       throw error;
@@ -405,37 +363,6 @@ export class RaftServer {
     } finally {
       this.#removals.delete(uuid);
     }
-  }
-
-  async #remove(
-    division: Division,
-    options: { readonly deleteDirectory: boolean; readonly renameDirectory: boolean },
-  ): Promise<void> {
-    // The division may not be open yet. Wait for its start, unless that hangs.
-    const { closeTimeoutMs } = this.#config;
-    const failure = await settledWithin(division.start(), closeTimeoutMs, this.#runtime.timers);
-    await division.close(true);
-    division.tellRemoval();
-    const { storageDirectory: rootDirectory } = division;
-    const { deleteDirectory, renameDirectory } = options;
-    if (rootDirectory === undefined) {
-      // The directory was never locked (another process holds it, or the disk failed), so it cannot
-      // be removed and the group would reappear.
-      if (failure !== undefined && (deleteDirectory || renameDirectory)) throw failure;
-      return;
-    }
-    if (division.isStorageOpen && (deleteDirectory || renameDirectory)) {
-      throw new StorageUnavailableError(
-        `${rootDirectory} was not removed: its disk is unresponsive`,
-      );
-    }
-    await removeGroupStorage({
-      ...this.#removal(),
-      rootDirectory,
-      timers: this.#runtime.timers,
-      deleteDirectory,
-      renameDirectory,
-    });
   }
 
   #removal() {
@@ -631,6 +558,22 @@ export class RaftServer {
       checkAccess: (role, caller) => access.check(role, caller),
       accessRules: () => config.access,
     });
+  }
+
+  #createPeerConnections(tls: TlsSlots): PeerConnections {
+    return new PeerConnections(
+      this.#transport.transport,
+      { tls: tls.server ?? tls.default, limits: this.#config.transport },
+      {
+        heartbeatChannel: this.#config.heartbeatChannel,
+        requestTimeoutMs: this.#config.rpcRequestTimeoutMs,
+        appendConnections: this.#config.appendConnections,
+        connectionPolicy: this.#config.connectionPolicy,
+        nowMs: () => this.#runtime.clock.nowMs(),
+      },
+      new ConnectionMetrics(this.metrics, this.id),
+      this.#logger,
+    );
   }
 
   #createPauseMonitor(): PauseMonitor {

@@ -31,6 +31,21 @@ import { StreamMachine } from './stream-machine.test-support.js';
 
 const CLIENT_ID = new Uint8Array(16).fill(1);
 
+function headerOf(
+  client: RaftClient,
+  groupId: RaftGroupId,
+  callId: number,
+  fields: Partial<ClientRequestMessage>,
+) {
+  const wire = clientRequestToWire({
+    ...{ clientId: client.id, serverId: 'n0', groupId, callId },
+    ...{ toLeader: false, repliedCallIds: [], timeoutMs: 0, type: { kind: 'dataStream' } },
+    ...{ slidingWindowEntry: undefined, routingTable: undefined, spanContext: undefined },
+    message: Buffer.from(`s${callId}`),
+  });
+  return encodeClientRequest({ ...wire, requestorId: CLIENT_ID, ...fields });
+}
+
 /** One server on loopback, and ways to talk to its data stream port. */
 async function start(t: TestContext, more: Partial<RaftServerOptions> = {}) {
   const [port, streamPort = 0] = await findFreePorts(2);
@@ -85,20 +100,8 @@ async function start(t: TestContext, more: Partial<RaftServerOptions> = {}) {
       send,
       close: () => connection.close(),
       data: (streamId: number, offset: number) => send(streamId, false, offset, new Uint8Array(1)),
-      header: (callId: number, fields: Partial<ClientRequestMessage> = {}) => {
-        const wire = clientRequestToWire({
-          ...{ clientId: client().id, serverId: 'n0', groupId: group.groupId, callId },
-          ...{ toLeader: false, repliedCallIds: [], timeoutMs: 0, type: { kind: 'dataStream' } },
-          ...{ slidingWindowEntry: undefined, routingTable: undefined, spanContext: undefined },
-          message: Buffer.from(`s${callId}`),
-        });
-        return send(
-          callId,
-          true,
-          0,
-          encodeClientRequest({ ...wire, requestorId: CLIENT_ID, ...fields }),
-        );
-      },
+      header: (callId: number, fields: Partial<ClientRequestMessage> = {}) =>
+        send(callId, true, 0, headerOf(client(), group.groupId, callId, fields)),
     };
   };
   return { server, machine, client, raw, streamPort };
