@@ -21,6 +21,10 @@ const GROUPS: readonly UnusedKeys[] = [
     ],
   },
   {
+    reason: 'There are no threads to cache; it only allows the size of that pool to be 0.',
+    keys: ['raft.server.data-stream.async.request.thread.pool.cached'],
+  },
+  {
     reason: 'Node.js chooses the I/O polling mechanism (libuv uses epoll on Linux).',
     keys: [
       'raft.grpc.use-epoll',

@@ -16,6 +16,10 @@ export function senderSettingsOf(properties: RaftProperties, random: Random): Se
   return {
     requestTimeoutMs: properties.get('raft.client.data-stream.request.timeout'),
     packetBytesMax: properties.get('kontiki.datastream.packet.size.max'),
-    reconnectPolicy: parseRetryPolicy(properties.get(policyKey), policyKey, random),
+    reconnectPolicy: parseRetryPolicy(
+      properties.get('raft.netty.dataStream.client.reconnect.policy'),
+      policyKey,
+      random,
+    ),
   };
 }
