@@ -30,15 +30,11 @@ import { tracingOf } from '../runtime/open-telemetry.js';
 import type { StateMachine, StateMachineRegistry } from '../statemachine/types.js';
 import { discoverGroups, finishRemovals } from '../storage/index.js';
 import type { StartupOption } from '../storage/types.js';
-import {
-  AccessControl,
-  certifiedRoles,
-  certifiedStreamRoles,
-  checkAccess,
-} from './access/access-control.js';
+import { AccessControl, certifiedRoles } from './access/access-control.js';
 import { AdminRequests } from './admin-requests.js';
 import { AdminResults } from './admin-results.js';
-import { DataStreams } from './datastream/data-streams.js';
+import { accessCheckOf, dataStreamsOf } from './data-stream-setup.js';
+import type { DataStreams } from './datastream/data-streams.js';
 import { Division } from './division/division.js';
 import {
   type BoundAddress,
@@ -120,11 +116,7 @@ export class RaftServer {
     this.properties = propertiesOf(options);
     this.#config = readServerConfig(this.properties);
     const certified = certifiedRoles(this.#config, options.tls ?? {});
-    const takesStreams = this.properties.get('raft.datastream.type') === 'NETTY';
-    const check = ({ access }: ServerConfig) => {
-      checkAccess(access, certified);
-      if (takesStreams) checkAccess(access, certifiedStreamRoles(options.tls ?? {}));
-    };
+    const check = accessCheckOf(this.properties, options.tls ?? {}, certified);
     check(this.#config);
     this.reconfiguration = new ServerReconfiguration(this.properties, this.#config, check);
     const labels = { server: options.id };
@@ -160,15 +152,10 @@ export class RaftServer {
       router,
       this.#config.transport.maxOutboundMessageBytes,
     );
-    const access = new AccessControl({
-      serverId: this.id,
-      config: this.#config,
-      certified,
-      authorize: options.authorize,
-      logger: this.#logger,
-      clock: this.#runtime.clock,
-    });
-    if (takesStreams) this.#dataStreams = this.#createDataStreams(options, tls);
+    const context = { config: this.#config, runtime: this.#runtime, logger: this.#logger, tls };
+    const { id: serverId, authorize } = options;
+    const access = new AccessControl({ ...context, serverId, certified, authorize, clock });
+    this.#dataStreams = dataStreamsOf(this, options, context);
     const calls = this.metrics.acquireSet(SERVER_CALL_METRICS, this.id);
     const serviceOf = (role: AccessRole, service: ServiceDefinition) =>
       meteredService(access.guard(role, service), calls);
@@ -540,24 +527,6 @@ export class RaftServer {
     this.#peers.close(0);
     await this.#transport.close();
     this.#scheduler.close();
-  }
-
-  #createDataStreams(options: RaftServerOptions, tls: TlsSlots): DataStreams {
-    const [config, runtime, logger] = [this.#config, this.#runtime, this.#logger];
-    const access = new AccessControl({
-      ...{ serverId: this.id, config, logger, clock: runtime.clock },
-      certified: certifiedStreamRoles(tls),
-      authorize: options.authorize,
-    });
-    return new DataStreams({
-      ...{ selfId: this.id, properties: this.properties, metrics: this.metrics, runtime, logger },
-      transport: options.transport?.dataStreams,
-      tls: tls[dataStreamSlotOf(tls)],
-      resolver: options.dataStreamResolver,
-      groupOf: (groupId) => this.getDivision(groupId),
-      checkAccess: (role, caller) => access.check(role, caller),
-      accessRules: () => config.access,
-    });
   }
 
   #createPeerConnections(tls: TlsSlots): PeerConnections {

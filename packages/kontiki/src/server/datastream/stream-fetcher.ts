@@ -13,7 +13,6 @@ import {
   stateMachineBodyOf,
 } from '../../proto/wire/index.js';
 import { ClientRequestCase, type LogEntry } from '../../proto/wire/types.js';
-import { allPeers } from '../../protocol/configuration.js';
 import type { RaftPeer } from '../../protocol/peer.js';
 import type { RaftClientRequest } from '../../protocol/requests.js';
 import { readStream } from '../../rpc/datastream/read-stream.js';
@@ -60,7 +59,7 @@ export class StreamFetcher {
     for (let pauseMs = PAUSE_MIN_MS; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS)) {
       const failures: string[] = [];
       const message = encodeFetch(group.identity, entry);
-      for (const peer of this.#sourcesOf(group)) {
+      for (const peer of this.#sourcesOf(group, entry)) {
         try {
           return await this.#limit(() => this.#copy(streams, peer, request, message, signal));
         } catch (error) {
@@ -82,8 +81,9 @@ export class StreamFetcher {
     }
   }
 
-  #sourcesOf({ configuration, leaderId }: StreamGroup): RaftPeer[] {
-    return (configuration === undefined ? [] : allPeers(configuration))
+  #sourcesOf(group: StreamGroup, { index }: LogEntry): RaftPeer[] {
+    const { leaderId } = group;
+    return [...new Map(group.peersAround(index).map((peer) => [peer.id, peer])).values()]
       .filter(({ id, dataStreamAddress }) => id !== this.#environment.selfId && dataStreamAddress)
       .sort((a, b) => Number(b.id === leaderId) - Number(a.id === leaderId));
   }

@@ -4,6 +4,7 @@ import type { DataStreamInstruments } from '../../metrics/sets/data-stream-metri
 import type { LogEntry } from '../../proto/wire/types.js';
 import type { RaftConfiguration } from '../../protocol/configuration.js';
 import type { RaftGroupId, RaftPeerId } from '../../protocol/ids.js';
+import type { RaftPeer } from '../../protocol/peer.js';
 import type { CommitInfo, RaftClientReply, RaftClientRequest } from '../../protocol/requests.js';
 import type { DataStreamSource } from '../../statemachine/stream-api.js';
 import type { GroupStreams } from './group-streams.js';
@@ -25,6 +26,8 @@ export interface StreamGroup {
   readonly commitInfos: readonly CommitInfo[];
   /** Tells the group from others with its id, once the members have agreed on it. */
   readonly identity: string | undefined;
+  /** Servers that may have the data of an entry; the last address of each is the newest. */
+  peersAround(index: number): readonly RaftPeer[];
   /** Gives up an entry whose stream cannot be fetched, unless the stream is known to exist. */
   dropUnflushed(entry: LogEntry): void;
   submitClientRequest(request: RaftClientRequest): Promise<RaftClientReply>;

@@ -6,7 +6,7 @@ import { allPeers, type RaftConfiguration } from '../../protocol/configuration.j
 import { AlreadyClosedException, ServerNotReadyException } from '../../protocol/exceptions.js';
 import type { RaftGroup } from '../../protocol/group.js';
 import { memberIdText, type RaftGroupId, type RaftPeerId } from '../../protocol/ids.js';
-import { RaftPeerRole } from '../../protocol/peer.js';
+import { type RaftPeer, RaftPeerRole } from '../../protocol/peer.js';
 import type {
   CommitInfo,
   LogInfo,
@@ -170,6 +170,14 @@ export class Division {
   /** Undefined before the start, and when the state machine takes no streams. @internal */
   get dataStreams(): GroupStreams | undefined {
     return this.#core === undefined ? undefined : this.#opened?.dataStreams;
+  }
+
+  /** Who may have the data of an entry: its members, the present ones, the leader's. @internal */
+  peersAround(index: number): RaftPeer[] {
+    const parts = this.#core?.parts;
+    const former = parts?.engine.configurationUpTo(index);
+    const reported = parts?.commitInfos.reportedPeers ?? [];
+    return [...(former === undefined ? [] : allPeers(former)), ...this.group.peers, ...reported];
   }
 
   /** @internal */

@@ -69,6 +69,11 @@ export class CommitInfos {
     this.#firstReceived = Math.max(...messages.map(({ commitIndex }) => commitIndex));
   }
 
+  /** The servers that leaders have listed, which this server's log may not name yet. */
+  get reportedPeers(): RaftPeer[] {
+    return this.#seen.map(({ bytes }) => this.#codec.decode(bytes));
+  }
+
   /** Commit index known of a server, -1 if none. */
   of(id: RaftPeerId): number {
     return this.#known.get(id) ?? -1;

@@ -14,3 +14,8 @@ test('groups with data streams stand faults, the same way each time', async () =
   assert.equal(hashes[3], hashes[0]);
   assert.notEqual(hashes[0], (await simulate(drawScenario(1, 2_000))).hash);
 });
+
+test('a missed stream is fetched from a leader that has removed itself', async () => {
+  const { failure } = await simulate({ ...drawScenario(14, 3_000), dataStreams: true });
+  assert.equal(failure, undefined);
+});

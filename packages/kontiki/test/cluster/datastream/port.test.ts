@@ -53,10 +53,9 @@ async function start(t: TestContext, more: Partial<RaftServerOptions> = {}) {
   const peer = createPeer({ id: 'n0', address: `127.0.0.1:${port}`, dataStreamAddress });
   const group = createGroup(RaftGroupId.parse('demoRaftGroup123'), [peer]);
   const directory = await mkdtemp(join(tmpdir(), 'kontiki-streams-'));
-  const closers: (() => unknown)[] = [];
+  const closers: (() => unknown)[] = [() => rm(directory, { recursive: true })];
   t.after(async () => {
     for (const close of closers.reverse()) await close();
-    await rm(directory, { recursive: true });
   });
   const machine = new StreamMachine();
   const options = {
