@@ -2,7 +2,9 @@ import { once } from 'node:events';
 import { createWriteStream } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
 import { basename } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
+import type { RaftClient } from '../../client/index.js';
 import { escaped } from '../../common/printable.js';
 import {
   FileStoreClient,
@@ -15,6 +17,7 @@ import {
   uploadFile,
   verifyFiles,
 } from '../../examples/filestore/index.js';
+import { AccessDeniedException, AlreadyClosedException } from '../../protocol/exceptions.js';
 import { RoutingTable } from '../../protocol/routing-table.js';
 import { CliError } from '../cli-error.js';
 import { addClientOptions, type ClientOptions, withClient } from '../client.js';
@@ -134,6 +137,28 @@ function transferOf({ bufferSize, inFlight }: TransferOptions) {
   return { bufferBytes: bufferSize, inFlight };
 }
 
+const START_WAIT_MS = 10_000;
+const START_POLL_MS = 100;
+
+/** A stream needs every server of its route and is not retried, so they get time to start. */
+async function chainOf(client: RaftClient, { peers }: TransferOptions): Promise<RoutingTable> {
+  const untilMs = performance.now() + START_WAIT_MS;
+  for (const { id } of peers) {
+    // A refusal is a reply too. The stream reports what is still wrong after the wait.
+    const replies = (): Promise<boolean> =>
+      client
+        .groupManagement(id)
+        .info()
+        .then(
+          () => true,
+          (error) =>
+            error instanceof AccessDeniedException || error instanceof AlreadyClosedException,
+        );
+    while (performance.now() < untilMs && !(await replies())) await sleep(START_POLL_MS);
+  }
+  return RoutingTable.chain(peers);
+}
+
 async function runLoadgen(options: LoadgenOptions, io: ConsoleIo): Promise<void> {
   const transfer = transferOf(options);
   await withClient(options, io, async (client, alive) => {
@@ -147,7 +172,7 @@ async function runLoadgen(options: LoadgenOptions, io: ConsoleIo): Promise<void>
     const result = await (options.stream === true
       ? generateStreamLoad(files, {
           ...load,
-          routingTable: RoutingTable.chain(options.peers),
+          routingTable: await chainOf(client, options),
           concurrency: options.concurrency ?? 1,
           syncBytes: options.syncSize ?? options.size,
         })
@@ -181,13 +206,13 @@ async function runPut(
   const sizeBytes = await sizeOf(file);
   const handle = await open(file, 'r');
   try {
-    const written = await withClient(options, io, (client, alive) => {
+    const written = await withClient(options, io, async (client, alive) => {
       const [files, source] = [new FileStoreClient(client), localSource(path, handle, sizeBytes)];
       const upload = { ...transferOf(options), onWritten: alive };
       if (options.stream !== true) return uploadFile(files, source, upload);
       return streamFile(files, source, {
         ...upload,
-        routingTable: RoutingTable.chain(options.peers),
+        routingTable: await chainOf(client, options),
       });
     });
     io.out.write(escaped`${written.sha256}  ${path} ${sizeBytes}\n`);
