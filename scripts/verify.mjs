@@ -77,7 +77,7 @@ const work = async () => {
 await Promise.all(Array.from({ length: PARTS_AT_ONCE }, work));
 if (failed.length > 0) {
   console.error(
-    `verify: failed: ${failed.join(', ')} (npm run fix mends format and generated files)`,
+    `verify: failed: ${failed.join(', ')} (npm run fix corrects formatting and generated files)`,
   );
   process.exitCode = 1;
 } else {

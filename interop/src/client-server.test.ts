@@ -57,7 +57,7 @@ for (const way of WAYS) {
 
     after(() => cluster.close());
 
-    it('ordered writes are carried out in their order', async () => {
+    it('ordered writes are applied in order', async () => {
       const answers = await client.sendMany('w', 200);
       assert.deepEqual(
         answers,
@@ -147,7 +147,7 @@ for (const way of WAYS) {
       assert.equal(list.split('\n').at(-1), whole);
     });
 
-    it('data beside the log comes to all servers', async () => {
+    it('state machine data reaches all servers', async () => {
       const data = 'd'.repeat(20_000);
       assert.ok(
         (await client.call('send', { text: `DATA:${data}`, level: 'ALL_COMMITTED' })).success,

@@ -15,7 +15,7 @@ const WAYS: readonly { readonly client: MemberKind; readonly server: MemberKind 
 for (const { client: clientKind, server } of WAYS) {
   describe(`a ${clientKind} client that does not get the answer of a ${server} server`, () => {
     for (const op of ['send', 'ioSend']) {
-      it(`${op}: asks again by the same number, and the write is carried out once`, async () => {
+      it(`${op}: retries with the same call id, and the write is applied once`, async () => {
         await using proxy = new RecordingProxy();
         await using cluster = await MixedCluster.start({ kinds: [server], proxy });
         await cluster.waitForLeader();

@@ -106,7 +106,7 @@ export function testMixedGroup(mixture: Mixture): void {
     it('a leader that comes back drops entries that nobody else has', () =>
       dropLostEntries(mixture));
     for (const kind of new Set(kinds)) {
-      it(`a ${kind} leader serves reads at followers, watches, data beside the log`, () =>
+      it(`a ${kind} leader serves reads at followers, watches, state machine data`, () =>
         serveReads(mixture, kind));
     }
   });

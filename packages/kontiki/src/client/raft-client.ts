@@ -190,7 +190,7 @@ export class RaftClient {
     return this.#messageStream;
   }
 
-  /** Bulk data as Node streams, beside the log. */
+  /** Bulk data as Node streams, bypassing the log. */
   dataStream(): DataStreamApi {
     return this.#dataStream;
   }

@@ -151,10 +151,10 @@ test('of two simultaneous candidates, the first by name refuses pre-votes for a 
 
 test('of two simultaneous candidates, the one that won its pre-vote grants none', () => {
   const { single, electionId } = campaign('n0,n1,n3');
-  const rival = { preVote: true, candidateId: 'n0' };
-  assert.equal(ask(single, rival)?.granted, true);
+  const competitor = { preVote: true, candidateId: 'n0' };
+  assert.equal(ask(single, competitor)?.granted, true);
   single.engine.onVoteReply(electionId, 'n3', GRANTED, single.nowMs);
-  assert.equal(ask(single, rival)?.granted, false);
+  assert.equal(ask(single, competitor)?.granted, false);
 });
 
 test('A-2, I-3: a vote is sent only when it is durable', () => {

@@ -16,8 +16,8 @@ label. All metrics of a group have the labels \`server\` and \`group\`.
 Start a server with \`-D kontiki.monitoring.port=9464\`, or use the same setting in a program, to
 serve these paths over HTTP:
 
-- \`/metrics\`: all metrics in the Prometheus text format. A scrape costs about 1 ms of CPU per
-  group. It yields after every few groups, so that heartbeats are still sent.
+- \`/metrics\`: all metrics in the Prometheus text format. A scrape yields after every few groups,
+  so that heartbeats are still sent; \`npm run bench -- metrics\` measures its cost.
 - \`/livez\`: 200, or 503 when only a restart can help: the server closed itself, or all its groups
   failed.
 - \`/readyz\`: 200 when the server is a running member of each of its groups, knows the leader, and

@@ -29,7 +29,7 @@ export interface DataStreamSink {
 export type DataStreamSource = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
 /**
- * Bulk data that travels from server to server beside the log. Only a small entry goes through
+ * Bulk data that travels from server to server outside the log. Only a small entry goes through
  * Raft, and each member links it to the data that it has received.
  */
 export interface StateMachineStreamApi<Sink extends DataStreamSink = DataStreamSink> {

@@ -94,17 +94,17 @@ export function parseShellOptions(
       continue;
     }
     const { option } = named;
-    const rival = options.find(
+    const conflicting = options.find(
       ({ name, choice }) =>
         choice !== undefined &&
         choice === option.choice &&
         name !== option.name &&
         values.has(name),
     );
-    if (rival !== undefined) {
+    if (conflicting !== undefined) {
       throw badArgument(
         `The option '${option.name}' was specified but an option from this group has already ` +
-          `been selected: '${rival.name}'`,
+          `been selected: '${conflicting.name}'`,
       );
     }
     const next = words[i + 1];

@@ -438,7 +438,7 @@ export class RandomCluster implements NodeHost {
     } else if (dice < 993) {
       this.stuckUntilMs.set(node.id, this.nowMs + random.below(STUCK_MS));
     } else if (dice < 996) {
-      this.mend();
+      this.heal();
     } else if (dice < 998) {
       if (node.up && !node.closed) node.call((engine, now) => engine.stepDown('FORCE', now));
     } else {
@@ -499,7 +499,7 @@ export class RandomCluster implements NodeHost {
     return this.ofLeases ? this.nowMs + this.random.below(LINK_FAULT_MS) : Number.POSITIVE_INFINITY;
   }
 
-  private mend(): void {
+  private heal(): void {
     this.cut.clear();
     this.slow.clear();
     this.pausedUntilMs.clear();
@@ -518,7 +518,7 @@ export class RandomCluster implements NodeHost {
   /** Stops all faults; the members must converge within this virtual time (spec: I-22). */
   recover(limitMs: number): void {
     this.calm = true;
-    this.mend();
+    this.heal();
     for (const node of this.nodes.values()) {
       if (!node.up) node.restart();
       if (!node.closed) node.call((engine, now) => engine.setElectionsPaused(false, now));
@@ -548,9 +548,9 @@ export class RandomCluster implements NodeHost {
     const lines = [...this.nodes.values()].map(({ id, engine, up, closed, disk }) => {
       const state = `${up ? '' : 'down '}${closed ? 'closed ' : ''}${engine.lifeCycle}`;
       const { role, currentTerm, leaderId, commitIndex, flushIndex } = engine;
-      const office = `role ${role} t${currentTerm} leader ${leaderId}`;
+      const standing = `role ${role} t${currentTerm} leader ${leaderId}`;
       const log = `commit ${commitIndex} flush ${flushIndex} last ${disk.log.length - 1}`;
-      return `${id} ${state} ${office} ${log}`;
+      return `${id} ${state} ${standing} ${log}`;
     });
     return [`now ${this.nowMs}`, ...lines, ...this.events.slice(-20)].join('\n');
   }

@@ -79,7 +79,7 @@ test('R-1: expiry has a deadline and leaves nothing behind', () => {
   for (; cache.deadlineMs < Number.POSITIVE_INFINITY; sweeps++) cache.update(cache.deadlineMs);
   assert.ok(sweeps < 20, `${sweeps} sweeps`);
   assert.equal(cache.sizeBytes, emptyBytes);
-  assert.equal(cache.query(CLIENT, 9999).kind, 'pending', 'a write under way is not dropped');
+  assert.equal(cache.query(CLIENT, 9999).kind, 'pending', 'a pending write is not dropped');
 });
 
 test('R-1: nothing expires while the clock does not advance', () => {

@@ -114,7 +114,7 @@ test('the retried last part of a temporarily refused message finds the earlier p
   assert.deepEqual(streams.add(part(1, 4, 1, true))?.message, Uint8Array.of(3, 4));
   streams.clear();
   streams.refused(last, message);
-  assert.throws(() => streams.add(last), StreamException, 'the office was lost meanwhile');
+  assert.throws(() => streams.add(last), StreamException, 'leadership was lost meanwhile');
 });
 
 test('a refused message holds the same capacity as before until it is written', () => {
