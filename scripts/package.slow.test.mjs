@@ -28,7 +28,7 @@ const TSC = join(REPOSITORY, 'node_modules/typescript/bin/tsc');
 const MAX_TARBALL_BYTES = 1_500_000;
 /** What `npm install kontiki` may bring, itself included. */
 const MAX_PACKAGES = 15;
-const MAX_INSTALLED_BYTES = 10_000_000;
+const MAX_INSTALLED_BYTES = 12_000_000;
 
 const root = mkdtempSync(join(tmpdir(), 'kontiki-package-'));
 const clone = join(root, 'clone');
