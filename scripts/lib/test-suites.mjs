@@ -24,6 +24,9 @@ export const LONG = [
   // Server processes.
   'cluster/election/blocked-leader.',
   'cluster/election/frozen-processes.',
+  'cluster/snapshot/retry-after-snapshot.',
+  'cli/shell/shell-cluster.',
+  'cli/inspect.',
   'chaos/chaos-run.',
   'recipes/trials/processes.',
   'cli/store.',

@@ -105,7 +105,7 @@ test('a successor that does not answer is named after the timeout', async () => 
   await using client = t.cluster.client();
   t.machine(t.ids[1]).writes.close();
   const expected = { serverId: t.ids[1], message: /TimeoutIOException.*no reply within 1000 ms/ };
-  await assert.rejects(client.dataStream().stream('a').writePacket(BYTE), expected);
+  await assert.rejects(chain(client, t.ids).writePacket(BYTE), expected);
   assert.equal(t.machine(t.ids[1]).calls.includes('cleanUp a'), false, 'not during a write');
   t.machine(t.ids[1]).writes.open();
   await nothingLeft(t);
