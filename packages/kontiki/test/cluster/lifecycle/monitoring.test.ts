@@ -265,8 +265,19 @@ test('a failing gauge fails only its scrape', async () => {
   const leader = await cluster.waitForLeader();
   const server = cluster.server(cluster.idOf(leader));
   const machine = leader.stateMachine as RecordingStateMachine;
+  // Only the scrape may see the error: in the division's own work it would close the group.
+  let isScraping = false;
+  const registryOf = server.metrics.get.bind(server.metrics);
+  server.metrics.get = (info) => {
+    isScraping = true;
+    queueMicrotask(() => {
+      isScraping = false;
+    });
+    return registryOf(info);
+  };
   machine.getLatestSnapshot = () => {
-    throw new Error('not now');
+    if (isScraping) throw new Error('not now');
+    return undefined;
   };
   const response = await get(server, '/metrics');
   assert.equal(response.status, 500);
