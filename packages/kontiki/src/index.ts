@@ -6,11 +6,16 @@
  * @module kontiki
  */
 export {
+  type Addresses,
   AdminApi,
   AsyncApi,
   BlockingApi,
   type CallOptions,
   type ClientTls,
+  type ConnectAttempt,
+  type ConnectClientOptions,
+  ConnectError,
+  connectClient,
   DataStreamApi,
   type DataStreamOptions,
   DataStreamOutput,
@@ -260,6 +265,7 @@ export {
   type ConfigurationFileOptions,
   readConfigurationFile,
 } from './runtime/configuration-file.js';
+export { groupIdOf } from './runtime/group-name.js';
 export {
   type ConsoleLoggerOptions,
   createConsoleLogger,

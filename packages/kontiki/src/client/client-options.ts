@@ -1,4 +1,5 @@
 import type { Logger } from '../common/logger.js';
+import type { OptionTypesOf } from '../common/option-checks.js';
 import type { Runtime } from '../common/runtime.js';
 import type { Tracing } from '../common/tracing.js';
 import type { RaftProperties } from '../config/raft-properties.js';
@@ -53,6 +54,21 @@ export interface RaftClientOptions {
   readonly runtime?: Runtime;
   readonly logger?: Logger;
 }
+
+export const CLIENT_OPTIONS: OptionTypesOf<RaftClientOptions> = {
+  group: 'object',
+  clientId: 'object',
+  leaderId: 'string',
+  options: 'object',
+  properties: 'object',
+  tls: 'object',
+  retryPolicy: 'object',
+  transport: 'object',
+  tracing: 'object',
+  metrics: 'object',
+  runtime: 'object',
+  logger: 'object',
+};
 
 /** The back-off between attempts to connect to an unreachable server. */
 const RECONNECT_BACKOFF_MIN_MS = 100;

@@ -13,6 +13,13 @@ export { SnapshotManagementApi, type SnapshotOptions } from './admin/snapshot-ma
 export { AsyncApi, type ReadOptions, type WriteOptions } from './async-api.js';
 export { BlockingApi } from './blocking-api.js';
 export type { ClientTls, RaftClientOptions } from './client-options.js';
+export {
+  type Addresses,
+  type ConnectAttempt,
+  type ConnectClientOptions,
+  ConnectError,
+  connectClient,
+} from './connect.js';
 export { DataStreamApi, type ReadStreamOptions } from './datastream/data-stream-api.js';
 export {
   type DataStreamOptions,
