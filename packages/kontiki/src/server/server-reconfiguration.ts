@@ -33,6 +33,7 @@ function own(field: keyof ServerConfig): Apply {
 const KEYS: Readonly<Record<ReconfigurableKey, Apply>> = {
   'raft.server.snapshot.auto.trigger.enabled': snapshot,
   'raft.server.snapshot.auto.trigger.threshold': snapshot,
+  'kontiki.server.snapshot.auto.trigger.byte-threshold': snapshot,
   'raft.server.snapshot.creation.gap': snapshot,
   'raft.server.snapshot.retention.file.num': snapshot,
   'raft.server.snapshot.trigger-when-stop.enabled': snapshot,

@@ -197,6 +197,13 @@ export interface StateMachine {
    */
   readonly sequentialApplies?: boolean | undefined;
 
+  /**
+   * When true and `raft.server.snapshot.auto.trigger.enabled` is not set, the server bounds its
+   * disk: it takes snapshots automatically, keeps two, and purges the log up to the newest even
+   * while a member is down. Settings that are set still hold.
+   */
+  readonly snapshotsByDefault?: boolean | undefined;
+
   /** Present when the state machine stores data outside the log. */
   readonly dataApi?: StateMachineDataApi | undefined;
   /** Present when the machine takes data streams. */

@@ -148,9 +148,9 @@ export interface RaftLog {
   truncate(index: number, generation: number): void;
   /**
    * Removes whole closed segments with end <= index; subject to the gap and preservation rules
-   * unless `force`. Returns the new start index.
+   * unless `force`, or to preservation alone with `ignoresGap`. Returns the new start index.
    */
-  purge(index: number, force?: boolean): number;
+  purge(index: number, force?: boolean, ignoresGap?: boolean): number;
 
   /**
    * Call after installing a snapshot at `snapshotIndex`. Purges everything that it covers; a log

@@ -2,6 +2,7 @@
 export const RECONFIGURABLE_KEYS = [
   'raft.server.snapshot.auto.trigger.enabled',
   'raft.server.snapshot.auto.trigger.threshold',
+  'kontiki.server.snapshot.auto.trigger.byte-threshold',
   'raft.server.snapshot.creation.gap',
   'raft.server.snapshot.retention.file.num',
   'raft.server.snapshot.trigger-when-stop.enabled',

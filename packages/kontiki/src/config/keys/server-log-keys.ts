@@ -150,12 +150,19 @@ const APPENDER_KEYS = defineKeys('server log appender', {
 const SNAPSHOT_KEYS = defineKeys('server snapshot', {
   'raft.server.snapshot.auto.trigger.enabled': bool(
     'false',
-    'Takes snapshots automatically, at raft.server.snapshot.auto.trigger.threshold.',
+    'Takes snapshots automatically, at either threshold below. If unset, it is true for the ' +
+      'built-in state machines, which then also keep two snapshots and purge up to the newest.',
   ),
   'raft.server.snapshot.auto.trigger.threshold': long(
     '400000',
     'Number of entries applied since the last snapshot that triggers the next one.',
     ONE_OR_MORE,
+  ),
+  'kontiki.server.snapshot.auto.trigger.byte-threshold': size(
+    '64MB',
+    'Bytes of log applied since the last snapshot that trigger the next one. If that snapshot ' +
+      'is larger, its size counts instead.',
+    { min: 0, note: '0 triggers by entries only' },
   ),
   'raft.server.snapshot.trigger-when-stop.enabled': bool(
     'true',

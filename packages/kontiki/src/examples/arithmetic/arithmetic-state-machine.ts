@@ -20,6 +20,8 @@ import { decodeArithmeticSnapshot, encodeArithmeticSnapshot } from './snapshot.j
  * terminate.
  */
 export class ArithmeticStateMachine extends BaseStateMachine {
+  /** False for a subclass, whose own state the snapshots may not hold. */
+  readonly snapshotsByDefault: boolean = this.constructor === ArithmeticStateMachine;
   #variables = new Map<string, number>();
 
   get variables(): ReadonlyMap<string, number> {

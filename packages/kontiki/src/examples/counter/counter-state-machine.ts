@@ -16,6 +16,8 @@ function textOf(bytes: Uint8Array): string {
 
 /** A 32-bit counter that wraps around. Messages and snapshots match the Ratis example. */
 export class CounterStateMachine extends BaseStateMachine {
+  /** False for a subclass, whose own state the snapshots may not hold. */
+  readonly snapshotsByDefault: boolean = this.constructor === CounterStateMachine;
   #value = 0;
 
   get value(): number {

@@ -59,6 +59,8 @@ const ASIDE_DIRECTORY = 'files.aside';
  * and the log. A whole file can also arrive as a data stream.
  */
 export class FileStoreStateMachine extends BaseStateMachine {
+  /** False for a subclass, and with a folder whose snapshots cannot be sent to other servers. */
+  readonly snapshotsByDefault: boolean;
   readonly #directory: string | undefined;
   readonly #data: FileDataStore;
   readonly #proposals: Proposals;
@@ -70,6 +72,8 @@ export class FileStoreStateMachine extends BaseStateMachine {
   constructor(options: FileStoreOptions = {}) {
     super(options);
     this.#directory = options.directory;
+    this.snapshotsByDefault =
+      new.target === FileStoreStateMachine && options.directory === undefined;
     this.#data = new FileDataStore(this.fs);
     this.#proposals = new Proposals(this.#data.table);
     this.#queries = new FileQueries(this.#data);

@@ -66,6 +66,8 @@ function parseCommand(message: Uint8Array): Command {
  * built. Its client is `StoreClient`.
  */
 export class StoreStateMachine extends BaseStateMachine {
+  /** False for a subclass, whose own state the snapshots may not hold. */
+  readonly snapshotsByDefault: boolean = this.constructor === StoreStateMachine;
   #state = new StoreState();
   #ticker: LeaseTicker | undefined;
   readonly #replies = new ChangeReplies();

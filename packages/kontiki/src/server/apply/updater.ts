@@ -67,6 +67,7 @@ export class Updater {
   /** The applied index that `step` last reported. */
   #reported: number;
   #commitIndex: number;
+  #calledBytes = 0;
   /** Indices above `#applied` that completed while an earlier apply is still in flight. */
   readonly #ahead = new Set<number>();
   #outstanding = 0;
@@ -106,6 +107,11 @@ export class Updater {
    */
   get calledIndex(): number {
     return Math.max(this.#called, this.#calledBefore);
+  }
+
+  /** The total size in the log of the entries passed to the state machine. */
+  get calledBytes(): number {
+    return this.#calledBytes;
   }
 
   /** The deadline for the next `step`; Infinity if there is none. */
@@ -244,6 +250,7 @@ export class Updater {
       const entry = this.#next();
       if (entry === undefined) return;
       this.#called = entry.index;
+      this.#calledBytes += entry.stored.length;
       this.#hooks.committed(entry.kind);
       this.#apply(entry);
     }

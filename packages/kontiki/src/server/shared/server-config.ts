@@ -1,4 +1,5 @@
 import type { RaftProperties } from '../../config/raft-properties.js';
+import type { KeyName } from '../../config/registry.js';
 import { checkServerProperties } from '../../config/server-checks.js';
 import type { EngineConfig } from '../../core/config.js';
 import { parseRetryPauses } from '../../protocol/retry/parse.js';
@@ -70,12 +71,16 @@ const CHUNK_MIN_BYTES = 64 * 1024;
 export interface SnapshotConfig {
   readonly autoTrigger: boolean;
   readonly autoTriggerThreshold: number;
+  /** 0 triggers by entries only. */
+  readonly autoTriggerBytes: number;
   readonly triggerWhenStop: boolean;
   readonly triggerWhenRemove: boolean;
   readonly creationGap: number;
   readonly retentionFileNum: number;
   readonly purgeUptoSnapshotIndex: boolean;
   readonly install: SnapshotInstallConfig;
+  /** What differs for a state machine with `snapshotsByDefault`. */
+  readonly byDefault: Partial<SnapshotConfig>;
 }
 
 /** How snapshots reach followers. */
@@ -222,10 +227,26 @@ function chunkSizeMax(properties: RaftProperties): number {
   return Math.min(wanted, Math.max(available, CHUNK_MIN_BYTES));
 }
 
+/** The values that bound the disk. A setting that the user has set always holds. */
+function snapshotsByDefault(properties: RaftProperties): Partial<SnapshotConfig> {
+  const isSet = (key: KeyName) => properties.getWithSource(key).source === 'set';
+  if (isSet('raft.server.snapshot.auto.trigger.enabled')) return {};
+  return {
+    autoTrigger: true,
+    // A final snapshot would only slow the stop: the log is short already.
+    ...(!isSet('raft.server.snapshot.trigger-when-stop.enabled') && { triggerWhenStop: false }),
+    ...(!isSet('raft.server.snapshot.trigger-when-remove.enabled') && { triggerWhenRemove: false }),
+    ...(!isSet('raft.server.snapshot.retention.file.num') && { retentionFileNum: 2 }),
+    ...(!isSet('raft.server.log.purge.upto.snapshot.index') && { purgeUptoSnapshotIndex: true }),
+  };
+}
+
 function snapshotConfig(properties: RaftProperties): SnapshotConfig {
   return {
     autoTrigger: properties.get('raft.server.snapshot.auto.trigger.enabled'),
     autoTriggerThreshold: properties.get('raft.server.snapshot.auto.trigger.threshold'),
+    autoTriggerBytes: properties.get('kontiki.server.snapshot.auto.trigger.byte-threshold'),
+    byDefault: snapshotsByDefault(properties),
     triggerWhenStop: properties.get('raft.server.snapshot.trigger-when-stop.enabled'),
     triggerWhenRemove: properties.get('raft.server.snapshot.trigger-when-remove.enabled'),
     creationGap: properties.get('raft.server.snapshot.creation.gap'),

@@ -14,7 +14,7 @@ import type { StateMachineCalls } from '../apply/state-machine-calls.js';
 import type { Updater } from '../apply/updater.js';
 import type { RetryCacheStore } from '../retry-cache/retry-cache-store.js';
 import type { CommitInfos } from '../shared/commit-infos.js';
-import type { ServerConfig } from '../shared/server-config.js';
+import type { ServerConfig, SnapshotConfig } from '../shared/server-config.js';
 import type { DivisionMeter } from '../telemetry/division-meter.js';
 import { persistCoveredConfiguration } from './covered-configuration.js';
 
@@ -63,6 +63,10 @@ export class Snapshots {
   #lastIndex: number;
   /** The applied index at the last automatic attempt. */
   #triedIndex = INVALID_INDEX;
+  /** The updater's `calledBytes` at the last snapshot, automatic attempt and purge. */
+  readonly #bytesAt = { snapshot: 0, attempt: 0, purge: 0 };
+  /** The settings for this state machine, and those of the server that they derive from. */
+  #settings: { readonly own: SnapshotConfig; readonly server: SnapshotConfig } | undefined;
   #running = false;
   #round = 0;
   /** Settles when no snapshot is being written. */
@@ -89,6 +93,15 @@ export class Snapshots {
 
   get deadlineMs(): number {
     return this.#waiters.reduce((min, one) => Math.min(min, one.deadlineMs), Infinity);
+  }
+
+  get #config(): SnapshotConfig {
+    const server = this.#deps.config.snapshot;
+    if (this.#deps.stateMachine.snapshotsByDefault !== true) return server;
+    if (this.#settings?.server !== server) {
+      this.#settings = { server, own: { ...server, ...server.byDefault } };
+    }
+    return this.#settings.own;
   }
 
   /** Takes a snapshot on request. `done` receives the index of a snapshot that satisfies it. */
@@ -123,15 +136,31 @@ export class Snapshots {
 
   /** Starts a snapshot if one is due, and times out waiting requests. */
   update(nowMs: number): void {
-    const { autoTrigger, autoTriggerThreshold } = this.#deps.config.snapshot;
     if (this.#waiters.length > 0) this.#expire(nowMs);
     if (this.#awaitedApplies !== undefined) this.#checkApplied(this.#awaitedApplies);
-    if (!autoTrigger || this.#running) return;
+    if (!this.#config.autoTrigger || this.#running) return;
     const applied = this.#deps.stateMachine.lastAppliedTermIndex.index;
-    if (applied - this.#lastIndex < autoTriggerThreshold) return;
-    if (applied - this.#triedIndex < autoTriggerThreshold * RETRY_PART) return;
+    if (!this.#isDueByEntries(applied) && !this.#isDueByBytes()) return;
     this.#triedIndex = applied;
+    this.#bytesAt.attempt = this.#updater.calledBytes;
     this.#start();
+  }
+
+  #isDueByEntries(applied: number): boolean {
+    const threshold = this.#config.autoTriggerThreshold;
+    if (applied - this.#lastIndex < threshold) return false;
+    return applied - this.#triedIndex >= threshold * RETRY_PART;
+  }
+
+  /** Waits for as much log as the last snapshot is large, so a big state is not rewritten often. */
+  #isDueByBytes(): boolean {
+    const threshold = this.#config.autoTriggerBytes;
+    const { calledBytes } = this.#updater;
+    const bytes = calledBytes - this.#bytesAt.snapshot;
+    if (!(threshold > 0 && bytes >= threshold)) return false;
+    if (calledBytes - this.#bytesAt.attempt < threshold * RETRY_PART) return false;
+    const files = this.#deps.stateMachine.getLatestSnapshot()?.files ?? [];
+    return bytes >= files.reduce((sum, file) => sum + file.sizeBytes, 0);
   }
 
   #expire(nowMs: number): void {
@@ -146,7 +175,7 @@ export class Snapshots {
    * Takes the final snapshot on close, with no apply in flight. `isRemoval`: the group is removed.
    */
   async atStop(isRemoval: boolean): Promise<void> {
-    const { autoTrigger, triggerWhenStop, triggerWhenRemove } = this.#deps.config.snapshot;
+    const { autoTrigger, triggerWhenStop, triggerWhenRemove } = this.#config;
     const isWanted = autoTrigger && (isRemoval ? triggerWhenRemove : triggerWhenStop);
     const applied = this.#deps.stateMachine.lastAppliedTermIndex.index;
     // Never snapshot a state that corresponds to no index: the next start would trust it.
@@ -206,7 +235,9 @@ export class Snapshots {
 
   /** Records that a leader's snapshot was installed. */
   installed(index: number): void {
-    if (index > this.#lastIndex) this.#lastIndex = index;
+    if (index <= this.#lastIndex) return;
+    this.#lastIndex = index;
+    this.#bytesAt.snapshot = this.#updater.calledBytes;
   }
 
   /**
@@ -239,11 +270,12 @@ export class Snapshots {
   }
 
   async #take(captured: () => void = () => undefined): Promise<void> {
-    const { stateMachine, calls, logger, config, submit } = this.#deps;
+    const { stateMachine, calls, logger, submit } = this.#deps;
     const round = this.#round++;
+    const { calledBytes } = this.#updater;
     const index = await this.#takeWithRetryCache(captured);
     for (const waiter of this.#takeWaiters(round)) waiter.done(index, undefined);
-    const { retentionFileNum } = config.snapshot;
+    const { retentionFileNum } = this.#config;
     try {
       await calls.run('cleanupOldSnapshots', () =>
         stateMachine.cleanupOldSnapshots(retentionFileNum),
@@ -253,6 +285,7 @@ export class Snapshots {
     }
     if (index <= INVALID_INDEX) return;
     this.#lastIndex = index;
+    this.#bytesAt.snapshot = calledBytes;
     logger.log('info', `took a snapshot at ${index}`);
     try {
       await persistCoveredConfiguration(
@@ -323,15 +356,18 @@ export class Snapshots {
   }
 
   #purge(index: number): void {
-    const { engine, log, config, commitInfos, nowMs } = this.#deps;
+    const { engine, log, commitInfos, nowMs } = this.#deps;
     const term = engine.termAt(index);
     if (term !== undefined) engine.onSnapshotTaken({ term, index }, nowMs());
-    const upTo = config.snapshot.purgeUptoSnapshotIndex
-      ? index
-      : Math.min(index, commitInfos.minimum);
+    const { purgeUptoSnapshotIndex, autoTriggerBytes } = this.#config;
+    const upTo = purgeUptoSnapshotIndex ? index : Math.min(index, commitInfos.minimum);
     if (upTo < 0) return;
     const before = log.startIndex;
-    const start = log.purge(upTo);
-    if (start > before) engine.onLogPurged(start);
+    // The purge gap counts entries, and a few large ones must not stay for that reason.
+    const bytes = this.#bytesAt.snapshot - this.#bytesAt.purge;
+    const start = log.purge(upTo, false, autoTriggerBytes > 0 && bytes >= autoTriggerBytes);
+    if (start <= before) return;
+    this.#bytesAt.purge = this.#bytesAt.snapshot;
+    engine.onLogPurged(start);
   }
 }

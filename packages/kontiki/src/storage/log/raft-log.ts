@@ -102,11 +102,11 @@ export class SegmentedRaftLog implements RaftLog {
     this.#writer.truncate(index, plan, this.#list.lastTermIndex, generation);
   }
 
-  purge(index: number, force = false): number {
+  purge(index: number, force = false, ignoresGap = force): number {
     this.#checkUsable();
     const kept = this.#config.purgePreservationLogNum;
     const upTo = force || kept <= 0 ? index : Math.min(index, this.lastIndex - kept);
-    if (!force && upTo - this.#purgeIndex < this.#config.purgeGap) return this.startIndex;
+    if (!ignoresGap && upTo - this.#purgeIndex < this.#config.purgeGap) return this.startIndex;
     if (upTo < this.startIndex) return this.startIndex;
     const removed = this.#list.purge(upTo);
     for (const segment of removed) this.#cache.drop(segment);
