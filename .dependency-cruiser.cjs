@@ -51,6 +51,22 @@ function serverRules(layers) {
   }));
 }
 
+/** A folder of the object store imports from lower tiers, and not from the others of its own. */
+function storeRules(layers) {
+  const store = `^${layers.STORE_SOURCE}/`;
+  return layers.STORE_TIERS.flatMap((tier, index) =>
+    tier.map((folder) => ({
+      name: `store-${folder}`,
+      severity: 'error',
+      from: { path: `${store}${folder}/`, pathNot: layers.TEST_FILE.source },
+      to: {
+        path: store,
+        pathNot: `${store}(${[...layers.STORE_TIERS.slice(0, index).flat(), folder].join('|')})/`,
+      },
+    })),
+  );
+}
+
 /** What one part of the house must not know of another, beyond the order. */
 function separationRules(layers) {
   const source = layers.LIBRARY_SOURCE;
@@ -150,6 +166,7 @@ module.exports = function configuration(layers) {
     forbidden: [
       ...orderRules(layers),
       ...serverRules(layers),
+      ...storeRules(layers),
       ...separationRules(layers),
       ...purityRules(layers),
       ...generalRules(layers),

@@ -37,6 +37,20 @@ export const SERVER_FOLDERS = [
   'division',
 ];
 
+/** Where the object store's sources are, and its folders from the bottom up. */
+export const STORE_SOURCE = 'packages/objectstore/src';
+export const STORE_TIERS = [
+  ['model'],
+  ['proto'],
+  ['rpc'],
+  ['db'],
+  ['datanode', 'scm', 'om'],
+  ['client'],
+  ['ozone', 's3'],
+  ['node'],
+  ['cli'],
+];
+
 /** Layers without I/O, clocks, randomness and promises. */
 export const PURE_LAYERS = ['common', 'config', 'metrics', 'protocol', 'proto', 'core'];
 

@@ -48,6 +48,7 @@ export {
   NULL_LOGGER,
   withPrefix,
 } from './common/logger.js';
+export { printable, printableLines } from './common/printable.js';
 export type { Clock, Random, Runtime, Timer, Timers } from './common/runtime.js';
 export type { SpanContext, TraceSpan, Tracing } from './common/tracing.js';
 export { ConfigurationError, ConfigurationFileError } from './config/errors.js';

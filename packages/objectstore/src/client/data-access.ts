@@ -1,0 +1,32 @@
+import type { BlockRef } from '../model/blocks.js';
+import type { WrittenData } from '../rpc/om-api.js';
+
+export type ByteSource = Uint8Array | AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+
+export interface WriteDataOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** Called with the number of bytes that are durable so far. */
+  readonly onProgress?: ((bytes: number) => void) | undefined;
+}
+
+export interface ReadDataOptions {
+  /** Default: 0. */
+  readonly start?: number | undefined;
+  /** Exclusive. Default: the end of the last block. */
+  readonly end?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** The bytes of keys, without their names. It moves on from failed pipelines and replicas. */
+export interface DataAccess {
+  /**
+   * Stores the bytes, with back-pressure and bounded memory. The chunks of `source` must not be
+   * modified afterwards. If `source` throws, so does this, and the blocks are freed. Pass the
+   * result to `commitKey` or `commitPart` at once, or to `discard`.
+   */
+  write(source: ByteSource, options?: WriteDataOptions): Promise<WrittenData>;
+  /** Frees the blocks in the background, unless they were committed. */
+  discard(data: WrittenData): void;
+  /** Yields exactly the bytes of the range, verified, or throws. It reads ahead. */
+  read(blocks: readonly BlockRef[], options?: ReadDataOptions): AsyncIterable<Uint8Array>;
+}

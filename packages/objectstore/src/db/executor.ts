@@ -1,0 +1,100 @@
+import { type ErrorRecord, isStoreError, StoreError, toErrorRecord } from '../model/errors.js';
+import type { Database } from './database.js';
+import type { Command, CommandContext } from './definition.js';
+import { numberKey } from './keys.js';
+import { DatabaseError } from './records.js';
+import { type Reader, type Transaction, table } from './types.js';
+
+/** The content of a log entry, as JSON. */
+export interface LoggedCommand {
+  /** The service's format version. */
+  readonly version: number;
+  readonly requestId: string;
+  readonly timeMs: number;
+  readonly method: string;
+  readonly args: unknown;
+  readonly prepared?: unknown;
+}
+
+export type Outcome = { readonly result: unknown } | { readonly error: ErrorRecord };
+
+/** The last entry whose changes the database has. */
+export const APPLIED = table<{ term: number; index: number }>('_applied');
+/** The outcomes of recent commands, by period and request id. They make retries idempotent. */
+export const OUTCOMES = table<Outcome>('_outcome');
+export const PERIOD = table<{ number: number; startedMs: number }>('_period');
+/** An outcome is found in its own period and the next. */
+const PERIOD_MS = 10 * 60_000;
+
+export type AnyCommand = Command<unknown, unknown, unknown>;
+
+/**
+ * Applies a command once, with its outcome and its log position in the same transaction. Throws or
+ * rejects only if this member cannot go on.
+ */
+export function execute(
+  database: Database,
+  command: AnyCommand,
+  logged: LoggedCommand,
+  position: { readonly term: number; readonly index: number },
+): Outcome | Promise<Outcome> {
+  const { args, timeMs, prepared } = logged;
+  const context: CommandContext<unknown> = { timeMs, index: position.index, prepared };
+  const record = (tx: Transaction, outcome: Outcome): Outcome => {
+    tx.put(OUTCOMES, numberKey(advancePeriod(tx, timeMs)) + logged.requestId, outcome);
+    tx.put(APPLIED, '', position);
+    return outcome;
+  };
+  const refuse = (error: unknown): Outcome | Promise<Outcome> => {
+    if (!isStoreError(error) || error instanceof DatabaseError) throw error;
+    return database.write((tx) =>
+      andThen(command.onRefusal?.(tx, args, context), () =>
+        record(tx, { error: toErrorRecord(error) }),
+      ),
+    );
+  };
+
+  try {
+    const outcome = database.write((tx) => {
+      const earlier = outcomeOf(tx, logged.requestId);
+      if (earlier !== undefined) return record(tx, earlier);
+      return andThen(command.apply(tx, args, context), (result) => record(tx, { result }));
+    });
+    return outcome instanceof Promise ? outcome.catch(refuse) : outcome;
+  } catch (error) {
+    return refuse(error);
+  }
+}
+
+/** The entry of `methods` with this name, which comes from the network or the log. */
+export function findMethod<Method>(methods: object, name: string): Method | undefined {
+  return Object.hasOwn(methods, name) ? (methods as Record<string, Method>)[name] : undefined;
+}
+
+export function unknownMethod(service: string, method: string): StoreError {
+  const text = `the ${service} service has no method ${JSON.stringify(method.slice(0, 64))}`;
+  return new StoreError('NotSupported', `${text}: use the same release on clients and servers`);
+}
+
+function outcomeOf(reader: Reader, requestId: string): Outcome | undefined {
+  const period = reader.get(PERIOD, '')?.number;
+  if (period === undefined) return undefined;
+  return (
+    reader.get(OUTCOMES, numberKey(period) + requestId) ??
+    reader.get(OUTCOMES, numberKey(period - 1) + requestId)
+  );
+}
+
+/** A jump of the clock, in either direction, ends one period and no more. */
+function advancePeriod(tx: Transaction, timeMs: number): number {
+  const period = tx.get(PERIOD, '');
+  if (period !== undefined && Math.abs(timeMs - period.startedMs) < PERIOD_MS) return period.number;
+  const number = (period?.number ?? 0) + 1;
+  tx.put(PERIOD, '', { number, startedMs: timeMs });
+  return number;
+}
+
+/** Stays synchronous unless `value` is a promise. */
+function andThen<A, B>(value: A | Promise<A>, next: (value: A) => B): B | Promise<B> {
+  return value instanceof Promise ? value.then(next) : next(value);
+}

@@ -1,0 +1,171 @@
+import { createHash } from 'node:crypto';
+import {
+  type AdminOperation,
+  ClientId,
+  createGroup,
+  createPeer,
+  type Division,
+  type RaftClientReply,
+  RaftGroupId,
+  type RaftPeer,
+  RaftServer,
+  ReplicationLevel,
+  type RequestType,
+  type StateMachine,
+} from 'kontiki';
+import { addressOf, nodeAddressOf } from '../model/address.js';
+import type { NodeRef } from '../model/blocks.js';
+import { messageOf, type StoreError } from '../model/errors.js';
+import { redirect } from '../rpc/control-protocol.js';
+import { raftPropertiesOf } from '../rpc/raft-settings.js';
+import type { RoleContext } from '../rpc/role.js';
+
+const WRITE: RequestType = { kind: 'write', replication: ReplicationLevel.MAJORITY };
+const READ: RequestType = {
+  kind: 'read',
+  preferNonLinearizable: false,
+  readAfterWriteConsistent: false,
+  dummy: false,
+};
+const NOTHING = new Uint8Array(0);
+
+const DEFAULTS: Readonly<Record<string, string>> = {
+  'raft.server.log.appender.buffer.byte-limit': '33MB',
+  'raft.server.log.write.buffer.size': '34MB',
+  'raft.server.log.segment.size.max': '4MB',
+  'raft.server.log.preallocated.size': '512KB',
+  'raft.server.log.purge.upto.snapshot.index': 'true',
+  'raft.server.log.purge.preservation.log.num': '2000',
+  'raft.server.snapshot.auto.trigger.threshold': '5000',
+  // Retries are recognised by the database, not by Raft's retry cache.
+  'raft.server.retrycache.expirytime': '100ms',
+};
+
+/** This node's member of the Raft group of the OM or the SCM, called in process. */
+export class RaftMember {
+  readonly server: RaftServer;
+  readonly groupId: RaftGroupId;
+  readonly #name: 'om' | 'scm';
+  readonly #clientId: ClientId;
+  #lastCallId = 0;
+  #barrier: Promise<void> = Promise.resolve();
+  #nextBarrier: Promise<void> | undefined;
+
+  /** `founders` is empty for a member that waits to be added. */
+  constructor(
+    name: 'om' | 'scm',
+    context: RoleContext,
+    founders: readonly NodeRef[],
+    stateMachine: StateMachine,
+  ) {
+    const { node, clusterId, directory, tls, runtime, logger } = context;
+    this.#name = name;
+    this.#clientId = ClientId.of(runtime.random.bytes(16));
+    const digest = createHash('sha256').update(`${name}/${clusterId}`).digest();
+    this.groupId = RaftGroupId.of(digest.subarray(0, 16));
+    const properties = raftPropertiesOf(context, `${name}Raft`, DEFAULTS);
+    if (properties.getRaw('raft.server.storage.dir') === undefined) {
+      properties.set('raft.server.storage.dir', [`${directory}/raft`]);
+    }
+    const peers = founders.map((founder) => this.#peerOf(founder));
+    this.server = RaftServer.create({
+      id: node.id,
+      group: createGroup(this.groupId, peers),
+      stateMachine,
+      properties,
+      runtime,
+      logger,
+      ...(tls === undefined ? {} : { tls: { default: tls } }),
+    });
+  }
+
+  get division(): Division | undefined {
+    return this.server.findDivision(this.groupId);
+  }
+
+  get members(): readonly NodeRef[] {
+    return (this.division?.group.peers ?? []).map(({ id, address }) => ({
+      id,
+      address: nodeAddressOf(address, `${this.#name}Raft`),
+    }));
+  }
+
+  async write(message: Uint8Array): Promise<Uint8Array> {
+    return (await this.#submit(WRITE, message)).message ?? NOTHING;
+  }
+
+  /**
+   * Resolves when this member has applied every write that finished before the call. Callers that
+   * arrive during one round share the next.
+   */
+  barrier(): Promise<void> {
+    const start = (): Promise<void> => {
+      this.#nextBarrier = undefined;
+      this.#barrier = this.#submit(READ, NOTHING).then(() => undefined);
+      return this.#barrier;
+    };
+    this.#nextBarrier ??= this.#barrier.then(start, start);
+    return this.#nextBarrier;
+  }
+
+  /** Replaces the members, provided that they are still `current`. */
+  async setMembers(current: readonly NodeRef[], members: readonly NodeRef[]): Promise<void> {
+    const operation: AdminOperation = {
+      kind: 'setConfiguration',
+      mode: 'COMPARE_AND_SET',
+      peers: members.map((member) => this.#peerOf(member)),
+      currentPeers: current.map((member) => this.#peerOf(member)),
+      listeners: [],
+      currentListeners: [],
+    };
+    await this.#checked(() => this.server.submitAdmin({ ...this.#header(), operation }));
+  }
+
+  /** The error that sends a caller to the leader. */
+  notLeader(why = `this node is not the leader of the ${this.#name.toUpperCase()}`): StoreError {
+    const { members } = this;
+    const leaderId = this.division?.leaderId;
+    const addresses = members.map(({ address }) => address);
+    return redirect(why, addresses, members.find(({ id }) => id === leaderId)?.address);
+  }
+
+  #peerOf({ id, address }: NodeRef): RaftPeer {
+    return createPeer({ id, address: addressOf(address, `${this.#name}Raft`) });
+  }
+
+  #header() {
+    return {
+      clientId: this.#clientId,
+      serverId: this.server.id,
+      groupId: this.groupId,
+      callId: ++this.#lastCallId,
+      toLeader: true,
+      timeoutMs: 0,
+    };
+  }
+
+  #submit(type: RequestType, message: Uint8Array): Promise<RaftClientReply> {
+    return this.#checked(() =>
+      this.server.submit({
+        ...this.#header(),
+        type,
+        message,
+        repliedCallIds: [],
+        slidingWindowEntry: undefined,
+        routingTable: undefined,
+        spanContext: undefined,
+      }),
+    );
+  }
+
+  /** Whatever Raft refuses or leaves unknown may be retried, since commands are idempotent. */
+  async #checked(submit: () => Promise<RaftClientReply>): Promise<RaftClientReply> {
+    try {
+      const reply = await submit();
+      if (reply.exception !== undefined) throw reply.exception;
+      return reply;
+    } catch (error) {
+      throw this.notLeader(messageOf(error));
+    }
+  }
+}

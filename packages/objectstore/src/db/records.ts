@@ -1,0 +1,37 @@
+/**
+ * The stored form of a row: the CRC-32C of key and JSON text in eight hex digits, then that text.
+ * LevelDB itself can return wrong bytes without an error.
+ */
+import { crc32c } from '@node-rs/crc32';
+import { StoreError } from '../model/errors.js';
+
+const CRC_DIGITS = 8;
+
+export function encodeRecord(key: string, row: unknown): string {
+  const text = JSON.stringify(row);
+  const crc = crc32c(key + text).toString(16);
+  return crc.padStart(CRC_DIGITS, '0') + text;
+}
+
+/** Returns the JSON text. `where` names the database in the error. */
+export function verifyRecord(key: string, record: string, where: string): string {
+  const text = record.slice(CRC_DIGITS);
+  if (Number.parseInt(record.slice(0, CRC_DIGITS), 16) === crc32c(key + text)) return text;
+  throw corruption(where, 'a record fails its checksum');
+}
+
+export function decodeRecord(key: string, record: string, where: string): unknown {
+  return JSON.parse(verifyRecord(key, record, where));
+}
+
+/** A database cannot be read or written. Unlike other StoreErrors, never a command's result. */
+export class DatabaseError extends StoreError {}
+
+export function corruption(where: string, what: string, cause?: unknown): DatabaseError {
+  return new DatabaseError(
+    'Corrupt',
+    `the database ${where} is corrupt: ${what}. Check the disk, and replace this node's data ` +
+      'from the other nodes',
+    { cause },
+  );
+}

@@ -1,0 +1,265 @@
+import { setMaxListeners } from 'node:events';
+import { join } from 'node:path';
+import type { RaftServer, Timer } from 'kontiki';
+import * as v from 'valibot';
+import { nodeAddressOf, parseAddress } from '../model/address.js';
+import type { NodeRef } from '../model/blocks.js';
+import { fromErrorRecord, messageOf, StoreError } from '../model/errors.js';
+import type { Connections } from '../rpc/connections.js';
+import { type ControlRequest, decodeJson, encodeJson } from '../rpc/control-protocol.js';
+import type { GroupMembers } from '../rpc/group-api.js';
+import { parser } from '../rpc/parse.js';
+import type { RoleContext } from '../rpc/role.js';
+import type { ArgsOf, MethodName, ResultOf } from '../rpc/service.js';
+import { type CopyPage, CopySource } from './copy.js';
+import type { Database } from './database.js';
+import type { Query, ServiceDefinition } from './definition.js';
+import {
+  type AnyCommand,
+  findMethod,
+  type LoggedCommand,
+  type Outcome,
+  unknownMethod,
+} from './executor.js';
+import { RaftMember } from './raft-member.js';
+import { DatabaseError } from './records.js';
+import { DatabaseStateMachine } from './state-machine.js';
+
+/** What a node gives its OM and its SCM. */
+export interface ServiceContext extends RoleContext {
+  /** The group's first members. Empty on a node that joined later, and waits to be added. */
+  readonly founders: readonly NodeRef[];
+  readonly connections: Pick<Connections, 'send'>;
+}
+
+export interface Leadership {
+  readonly term: number;
+  /** Aborts when the leadership ends, or the service closes. */
+  readonly signal: AbortSignal;
+}
+
+const COPY_TIMEOUT_MS = 30_000;
+const HEALTH_CHECK_MS = 1000;
+
+const parseCopy = parser<{ copyId: string }>(v.object({ copyId: v.string() }));
+const uuid = v.pipe(v.string(), v.uuid());
+const parseAdd = parser<{ node: NodeRef }>(
+  v.object({ node: v.object({ id: uuid, address: v.string() }) }),
+);
+const parseRemove = parser<{ nodeId: string }>(v.object({ nodeId: uuid }));
+
+/** One member of a service: a Raft server, its database, and the methods of the definition. */
+export class ReplicatedService<CommandApi, QueryApi> {
+  readonly #definition: ServiceDefinition<CommandApi, QueryApi>;
+  readonly #context: ServiceContext;
+  readonly #machine: DatabaseStateMachine;
+  readonly #member: RaftMember;
+  readonly #copies: CopySource;
+  readonly #lead: (leadership: Leadership) => Promise<void>;
+  #leadership: AbortController | undefined;
+  #leading: Promise<unknown> = Promise.resolve();
+  #healthCheck: Timer | undefined;
+  #isClosed = false;
+
+  /**
+   * `lead` runs for each term in which this member leads, once it has applied all earlier entries.
+   * It returns when its signal aborts; a rejection before that stops the node.
+   */
+  constructor(
+    definition: ServiceDefinition<CommandApi, QueryApi>,
+    context: ServiceContext,
+    lead: (leadership: Leadership) => Promise<void>,
+  ) {
+    const { directory, runtime, logger, founders } = context;
+    this.#definition = definition;
+    this.#context = context;
+    this.#lead = lead;
+    this.#copies = new CopySource(runtime);
+    this.#machine = new DatabaseStateMachine({
+      definition,
+      directory: join(directory, 'db'),
+      runtime,
+      logger,
+      startCopy: (address) => this.#startCopy(address),
+      onLeadership: (isLeader) => this.#setLeadership(isLeader),
+      onFailure: (error) => context.onFailure(error),
+    });
+    this.#member = new RaftMember(definition.name, context, founders, this.#machine);
+  }
+
+  get raft(): RaftServer {
+    return this.#member.server;
+  }
+
+  /** This member's state, which may be behind. Do not keep it: a copy replaces it. */
+  get database(): Database {
+    return this.#machine.database;
+  }
+
+  /** The members, as this one knows them. */
+  get members(): readonly NodeRef[] {
+    return this.#member.members;
+  }
+
+  async start(): Promise<void> {
+    await this.raft.start();
+    this.#checkHealth();
+  }
+
+  /** Executes a command or a query in process. A command is redirected unless this one leads. */
+  call<Name extends MethodName<CommandApi & QueryApi>>(
+    method: Name,
+    args: ArgsOf<CommandApi & QueryApi, Name>,
+  ): Promise<ResultOf<CommandApi & QueryApi, Name>> {
+    const { name: service } = this.#definition;
+    const reply = this.handle({ service, method, args, requestId: this.#randomId() });
+    return reply as Promise<ResultOf<CommandApi & QueryApi, Name>>;
+  }
+
+  /** Serves the definition's methods and those of `GroupApi`. */
+  async handle({ method, args, requestId }: ControlRequest): Promise<unknown> {
+    const query = findMethod<Query<unknown, unknown>>(this.#definition.queries, method);
+    if (query !== undefined) return await this.#query(query, query.parse(args));
+    const command = findMethod<AnyCommand>(this.#definition.commands, method);
+    if (command === undefined) return await this.#handleGroupMethod(method, args);
+    const parsed = command.parse(args);
+    this.#requireLeader();
+    const prepared = command.prepare === undefined ? undefined : await command.prepare(parsed);
+    const logged: LoggedCommand = {
+      version: this.#definition.formatVersion,
+      requestId,
+      timeMs: Math.floor(this.#context.runtime.clock.wallTimeMs()),
+      method,
+      args: parsed,
+      prepared,
+    };
+    const message = encodeJson(logged);
+    this.#machine.submitted.add(message);
+    const outcome = decodeJson(await this.#member.write(message)) as Outcome;
+    if ('error' in outcome) throw fromErrorRecord(outcome.error);
+    return outcome.result;
+  }
+
+  /** See `RaftMember.barrier`. */
+  barrier(): Promise<void> {
+    return this.#member.barrier();
+  }
+
+  /** The error that sends a caller to the leader. */
+  notLeader(): StoreError {
+    return this.#member.notLeader();
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#healthCheck?.cancel();
+    this.#setLeadership(false);
+    await this.#copies.close();
+    await this.raft.close();
+    await this.#leading;
+  }
+
+  async #query(query: Query<unknown, unknown>, args: unknown): Promise<unknown> {
+    await this.#member.barrier();
+    try {
+      return await this.database.read((reader) => query.run(reader, args));
+    } catch (error) {
+      // Another member can answer.
+      throw error instanceof DatabaseError ? this.#member.notLeader(error.message) : error;
+    }
+  }
+
+  async #handleGroupMethod(method: string, args: unknown): Promise<unknown> {
+    switch (method) {
+      case 'startCopy':
+        await this.#copies.start(parseCopy(args).copyId, this.database);
+        return {};
+      case 'continueCopy':
+        return await this.#copies.next(parseCopy(args).copyId);
+      case 'getMembers': {
+        this.#requireLeader();
+        const { members, groupId } = this.#member;
+        return { groupId: groupId.uuid, leaderId: this.raft.id, members } satisfies GroupMembers;
+      }
+      case 'addMember': {
+        const { node } = parseAdd(args);
+        parseAddress(node.address);
+        await this.#removeMembers(({ id, address }) => address === node.address && id !== node.id);
+        const { members } = this;
+        const isMember = members.some(({ id }) => id === node.id);
+        if (!isMember) await this.#member.setMembers(members, [...members, node]);
+        return {};
+      }
+      case 'removeMember': {
+        const { nodeId } = parseRemove(args);
+        await this.#removeMembers(({ id }) => id === nodeId);
+        return {};
+      }
+      default:
+        throw unknownMethod(this.#definition.name, method);
+    }
+  }
+
+  async #removeMembers(isRemoved: (member: NodeRef) => boolean): Promise<void> {
+    this.#requireLeader();
+    const { members } = this;
+    const remaining = members.filter((member) => !isRemoved(member));
+    if (remaining.length === members.length) return;
+    if (remaining.length === 0) {
+      const what = `the last ${this.#definition.name.toUpperCase()} member cannot be removed`;
+      throw new StoreError('InvalidArgument', `${what}: add another node first`);
+    }
+    await this.#member.setMembers(members, remaining);
+  }
+
+  #requireLeader(): void {
+    if (this.#leadership === undefined) throw this.notLeader();
+  }
+
+  #setLeadership(isLeader: boolean): void {
+    this.#leadership?.abort(new StoreError('Unavailable', 'the leadership has ended'));
+    this.#leadership = undefined;
+    if (!isLeader || this.#isClosed) return;
+    this.#leadership = new AbortController();
+    const { signal } = this.#leadership;
+    setMaxListeners(0, signal);
+    const term = this.#member.division?.currentTerm ?? 0;
+    // Raft must not be called from within its own event.
+    const leading = Promise.resolve()
+      .then(() => (signal.aborted ? undefined : this.#lead({ term, signal })))
+      .catch((error: Error) => {
+        if (!signal.aborted) this.#context.onFailure(error);
+        else this.#context.logger.log('debug', `after stepping down: ${messageOf(error)}`);
+      });
+    this.#leading = Promise.all([this.#leading, leading]);
+  }
+
+  /** Raft closes a group that it cannot serve, and keeps the server running. */
+  #checkHealth(): void {
+    if (this.#isClosed) return;
+    const failure = this.#member.division?.failure;
+    if (failure !== undefined) {
+      this.#context.onFailure(failure);
+      return;
+    }
+    const { timers } = this.#context.runtime;
+    this.#healthCheck = timers.schedule(HEALTH_CHECK_MS, () => this.#checkHealth(), true);
+  }
+
+  async #startCopy(leaderRaftAddress: string): Promise<() => Promise<CopyPage>> {
+    const { clusterId, connections } = this.#context;
+    const { name: service } = this.#definition;
+    const address = nodeAddressOf(leaderRaftAddress, `${service}Raft`);
+    const copyId = this.#randomId();
+    const send = (method: string): Promise<unknown> => {
+      const request = { clusterId, service, method, requestId: copyId, args: { copyId } };
+      return connections.send(address, request, COPY_TIMEOUT_MS);
+    };
+    await send('startCopy');
+    return () => send('continueCopy') as Promise<CopyPage>;
+  }
+
+  #randomId(): string {
+    return Buffer.from(this.#context.runtime.random.bytes(12)).toString('base64url');
+  }
+}

@@ -1,0 +1,181 @@
+import {
+  BaseStateMachine,
+  type Logger,
+  type RaftStorage,
+  type RoleInfo,
+  type Runtime,
+  type SnapshotInfo,
+  type StateMachineServer,
+  type TermIndex,
+  type TransactionContext,
+} from 'kontiki';
+import { StoreError } from '../model/errors.js';
+import { decodeJson, encodeJson } from '../rpc/control-protocol.js';
+import { type CopyPage, installCopy, receiveCopy, recoverCopy } from './copy.js';
+import { Database } from './database.js';
+import type { ServiceDefinition } from './definition.js';
+import {
+  type AnyCommand,
+  APPLIED,
+  execute,
+  findMethod,
+  type LoggedCommand,
+  OUTCOMES,
+  PERIOD,
+} from './executor.js';
+import { numberKey } from './keys.js';
+
+export interface DatabaseStateMachineOptions {
+  readonly definition: ServiceDefinition<object, object>;
+  readonly directory: string;
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  /** Starts a copy of the leader's database, and returns the function that fetches its pages. */
+  startCopy(leaderRaftAddress: string): Promise<() => Promise<CopyPage>>;
+  onLeadership(isLeader: boolean): void;
+  onFailure(error: Error): void;
+}
+
+const NOTHING = new Uint8Array(0);
+
+/**
+ * Keeps a service's state in a database, together with the position of the last applied entry. A
+ * snapshot is therefore a flush, and a restart replays only the entries after the last one.
+ */
+export class DatabaseStateMachine extends BaseStateMachine {
+  readonly #options: DatabaseStateMachineOptions;
+  /** The commands that this member submitted, by their bytes, which it need not parse again. */
+  readonly submitted = new WeakSet<Uint8Array>();
+  #database: Database | undefined;
+  #snapshot: TermIndex | undefined;
+  #copy: TermIndex | undefined;
+  #failure: Error | undefined;
+
+  constructor(options: DatabaseStateMachineOptions) {
+    super({ logger: options.logger, sequentialApplies: true });
+    this.#options = options;
+  }
+
+  /** Another object after a copy was installed. */
+  get database(): Database {
+    if (this.#database !== undefined) return this.#database;
+    throw new StoreError('Unavailable', 'the database is being opened or replaced');
+  }
+
+  override async initialize(_server: StateMachineServer, _storage: RaftStorage): Promise<void> {
+    await recoverCopy(this.#options.directory);
+    await this.#open();
+  }
+
+  override async reinitialize(): Promise<void> {
+    const copy = this.#copy;
+    this.#copy = undefined;
+    if (copy === undefined || copy.index <= this.lastAppliedTermIndex.index) return;
+    await this.close();
+    await installCopy(this.#options.directory);
+    await this.#open();
+  }
+
+  override async close(): Promise<void> {
+    const database = this.#database;
+    this.#database = undefined;
+    await database?.close();
+  }
+
+  /** Only the service logs commands, since it has checked them: not a Raft client. */
+  override startTransaction(context: TransactionContext): void {
+    if (context.clientRequest !== undefined && this.submitted.has(context.clientRequest.message)) {
+      return;
+    }
+    context.exception = new StoreError('NotSupported', "send commands to the node's control port");
+  }
+
+  applyTransaction(context: TransactionContext): Promise<Uint8Array> | Uint8Array {
+    if (this.#failure !== undefined) throw this.#failure;
+    try {
+      const full = this.database.capacity();
+      const reply =
+        full === undefined ? this.#apply(context) : full.then(() => this.#apply(context));
+      return reply instanceof Promise ? reply.catch((error) => this.#fail(error)) : reply;
+    } catch (error) {
+      return this.#fail(error);
+    }
+  }
+
+  /** A read is only a barrier: the service then reads the database itself. */
+  query(): Uint8Array {
+    if (this.#failure !== undefined) throw this.#failure;
+    return NOTHING;
+  }
+
+  override async takeSnapshot(captured?: () => void): Promise<number> {
+    if (this.#failure !== undefined) throw this.#failure;
+    const { database, lastAppliedTermIndex: position } = this;
+    if (position.index < 0) return -1;
+    database.write((tx) => tx.put(APPLIED, '', position));
+    const period = database.get(PERIOD, '')?.number ?? 0;
+    captured?.();
+    await database.flush();
+    this.#snapshot = position;
+    if (period > 1) await database.discardBelow(OUTCOMES, numberKey(period - 1));
+    return position.index;
+  }
+
+  override getLatestSnapshot(): SnapshotInfo | undefined {
+    return this.#snapshot === undefined ? undefined : { termIndex: this.#snapshot, files: [] };
+  }
+
+  async notifyInstallSnapshotFromLeader(role: RoleInfo): Promise<TermIndex | undefined> {
+    const leader = role.followerInfo?.leader.peer;
+    if (leader === undefined) return undefined;
+    this.#copy = undefined;
+    const nextPage = await this.#options.startCopy(leader.address);
+    this.#copy = await receiveCopy(this.#options.directory, nextPage);
+    return this.#copy;
+  }
+
+  notifyLeaderReady(): void {
+    this.#options.onLeadership(true);
+  }
+
+  notifyNotLeader(): void {
+    this.#options.onLeadership(false);
+  }
+
+  notifyLogFailed(cause: Error): void {
+    this.#options.onFailure(cause);
+  }
+
+  #apply({ logEntry, logData }: TransactionContext): Promise<Uint8Array> | Uint8Array {
+    const { commands, formatVersion, name } = this.#options.definition;
+    const logged = decodeJson(logData) as LoggedCommand;
+    const command = findMethod<AnyCommand>(commands, logged.method);
+    if (logEntry === undefined || logged.version !== formatVersion || command === undefined) {
+      throw new StoreError(
+        'UnsupportedFormat',
+        `the ${name} log has the command ${logged.method} of version ${logged.version}, which ` +
+          'this release does not know. Upgrade this node',
+      );
+    }
+    const position = { term: logEntry.term, index: logEntry.index };
+    const outcome = execute(this.database, command, logged, position);
+    return outcome instanceof Promise ? outcome.then(encodeJson) : encodeJson(outcome);
+  }
+
+  /** Raft counts a rejected apply as applied, so nothing may be applied or read after it. */
+  #fail(error: unknown): never {
+    if (this.#failure === undefined) {
+      this.#failure = error instanceof Error ? error : new Error(String(error));
+      this.#options.onFailure(this.#failure);
+    }
+    throw this.#failure;
+  }
+
+  async #open(): Promise<void> {
+    const { directory, definition, runtime, onFailure } = this.#options;
+    const format = { name: definition.name, version: definition.formatVersion };
+    this.#database = await Database.open({ directory, format, runtime, onFailure });
+    this.#snapshot = this.#database.get(APPLIED, '');
+    if (this.#snapshot !== undefined) this.setLastAppliedTermIndex(this.#snapshot);
+  }
+}

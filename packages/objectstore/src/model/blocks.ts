@@ -1,0 +1,58 @@
+/**
+ * Blocks, containers and pipelines. All numeric ids are safe integers that start at 1; node and
+ * pipeline ids are UUIDs in lower case.
+ */
+
+export const MAX_BLOCK_BYTES = 256 * 1024 * 1024;
+export const CHUNK_BYTES = 4 * 1024 * 1024;
+export const BYTES_PER_CHECKSUM = 16 * 1024;
+/** A block up to this size can be written in one request, and is stored in a pack file. */
+export const SMALL_BLOCK_BYTES = 256 * 1024;
+
+/** A node. Its id is also its Raft peer id in every role. */
+export interface NodeRef {
+  readonly id: string;
+  /** See `PORT_OFFSETS`. */
+  readonly address: string;
+}
+
+/** A Raft group of datanodes. Its id is the group id, and its members never change. */
+export interface Pipeline {
+  readonly id: string;
+  readonly members: readonly NodeRef[];
+  /** The last known leader. */
+  readonly leaderId?: string;
+}
+
+export interface BlockId {
+  readonly containerId: number;
+  /** Unique in the cluster, and never reused. */
+  readonly localId: number;
+}
+
+/** An empty block that one writer may fill. */
+export interface AllocatedBlock extends BlockId {
+  readonly pipeline: Pipeline;
+}
+
+/** A committed block, of which a key uses the first `length` bytes. */
+export interface BlockRef extends BlockId {
+  readonly length: number;
+  /** The index of the log entry that committed these bytes. */
+  readonly commitSequenceId: number;
+}
+
+/** What a writer has failed on, and does not want again. */
+export interface Exclusions {
+  readonly containerIds?: readonly number[];
+  readonly pipelineIds?: readonly string[];
+  /** A preference only: with three nodes, every pipeline may have this member. */
+  readonly nodeIds?: readonly string[];
+}
+
+/** Where a container can be read, best replica first. */
+export interface ContainerLocation {
+  readonly containerId: number;
+  /** Empty if no replica is known at the moment. */
+  readonly replicas: readonly NodeRef[];
+}

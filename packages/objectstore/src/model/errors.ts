@@ -1,0 +1,102 @@
+import { KontikiError } from 'kontiki';
+
+/** Why the store refused or failed a request. Stable across versions. */
+export type Reason =
+  // The request is wrong.
+  | 'InvalidArgument'
+  | 'InvalidName'
+  | 'NotSupported'
+  | 'LimitExceeded'
+  | 'AccessDenied'
+  // The namespace.
+  | 'NoSuchVolume'
+  | 'VolumeExists'
+  | 'VolumeNotEmpty'
+  | 'NoSuchBucket'
+  | 'BucketExists'
+  | 'BucketNotEmpty'
+  | 'NoSuchKey'
+  | 'NoSuchVersion'
+  | 'KeyExists'
+  | 'NoSuchDirectory'
+  | 'NotAFile'
+  | 'NotADirectory'
+  | 'DirectoryNotEmpty'
+  | 'PreconditionFailed'
+  | 'QuotaExceeded'
+  | 'NoSuchAccessKey'
+  | 'AccessKeyExists'
+  // Uploads.
+  | 'UploadExpired'
+  | 'NoSuchUpload'
+  | 'InvalidPart'
+  | 'InvalidPartOrder'
+  | 'PartTooSmall'
+  | 'ChecksumMismatch'
+  | 'InvalidRange'
+  // Data and the cluster.
+  | 'ContainerClosed'
+  | 'NoSuchBlock'
+  | 'NoSuchNode'
+  | 'ClusterFull'
+  | 'WrongCluster'
+  /** A retry may succeed, and a write may or may not have taken effect. */
+  | 'Unavailable'
+  /** Stored bytes fail their checksum. */
+  | 'Corrupt'
+  /** Stored data has a format version that this release does not know. */
+  | 'UnsupportedFormat'
+  | 'InvalidConfiguration'
+  | 'Closed'
+  | 'Internal';
+
+/** Facts about a failure for programs, such as the owner of the bucket that exists. */
+export type ErrorDetails = Readonly<Record<string, string | number | boolean>>;
+
+/**
+ * Every deliberate error of the object store. Check `reason`, never the message. The message names
+ * the cause and the next step.
+ */
+export class StoreError extends KontikiError {
+  /** `KONTIKI_STORE_` and the reason in upper case, such as `KONTIKI_STORE_NO_SUCH_KEY`. */
+  readonly code: string;
+  readonly reason: Reason;
+  readonly details: ErrorDetails;
+
+  constructor(
+    reason: Reason,
+    message: string,
+    options: { readonly cause?: unknown; readonly details?: ErrorDetails } = {},
+  ) {
+    super(message, options);
+    this.reason = reason;
+    this.code = `KONTIKI_STORE_${reason.replace(/\B[A-Z]/g, '_$&').toUpperCase()}`;
+    this.details = options.details ?? {};
+  }
+}
+
+/** Whether `error` is a StoreError with one of these reasons; with none given, of any reason. */
+export function isStoreError(error: unknown, ...reasons: readonly Reason[]): error is StoreError {
+  return error instanceof StoreError && (reasons.length === 0 || reasons.includes(error.reason));
+}
+
+/** A StoreError as it is sent and stored. */
+export interface ErrorRecord {
+  readonly reason: Reason;
+  readonly message: string;
+  readonly details?: ErrorDetails;
+}
+
+export function toErrorRecord(error: unknown): ErrorRecord {
+  if (!isStoreError(error)) return { reason: 'Internal', message: messageOf(error) };
+  const { reason, message, details } = error;
+  return Object.keys(details).length === 0 ? { reason, message } : { reason, message, details };
+}
+
+export function fromErrorRecord({ reason, message, details = {} }: ErrorRecord): StoreError {
+  return new StoreError(reason, message, { details });
+}
+
+export function messageOf(thrown: unknown): string {
+  return thrown instanceof Error ? thrown.message : String(thrown);
+}

@@ -1,0 +1,161 @@
+/** Volumes, buckets, keys and access keys. Times are milliseconds since the epoch. */
+import type { BlockRef } from './blocks.js';
+
+/** The volume whose buckets S3 serves. It always exists. */
+export const S3_VOLUME = 's3v';
+/** The version id of a key that was written while versioning was not enabled. */
+export const NULL_VERSION = 'null';
+
+/** Names and values that users choose. Not an object, where `__proto__` would be special. */
+export type Pairs = readonly (readonly [name: string, value: string])[];
+
+export interface Quota {
+  readonly bytes?: number;
+  readonly keys?: number;
+}
+
+export interface VolumeInfo {
+  readonly name: string;
+  readonly id: number;
+  readonly owner: string;
+  readonly createdMs: number;
+  readonly metadata: Pairs;
+  readonly quota: Quota;
+}
+
+/** Ozone's OBJECT_STORE and FILE_SYSTEM_OPTIMIZED. */
+export type BucketLayout = 'flat' | 'directories';
+
+export interface CorsRule {
+  readonly id?: string;
+  readonly allowedOrigins: readonly string[];
+  readonly allowedMethods: readonly string[];
+  readonly allowedHeaders: readonly string[];
+  readonly exposeHeaders: readonly string[];
+  readonly maxAgeSeconds?: number;
+}
+
+export interface LifecycleRule {
+  readonly id: string;
+  readonly isEnabled: boolean;
+  readonly filter: {
+    /** How the rule was written, so that it can be returned in the same form. */
+    readonly form: 'prefix' | 'filter' | 'and';
+    readonly prefix?: string;
+    readonly tags?: Pairs;
+    readonly sizeGreaterThan?: number;
+    readonly sizeLessThan?: number;
+  };
+  readonly expiration?: {
+    readonly days?: number;
+    readonly dateMs?: number;
+    readonly expiredDeleteMarker?: boolean;
+  };
+  readonly noncurrentExpiration?: { readonly days: number; readonly newerVersions?: number };
+  readonly abortUploadsAfterDays?: number;
+}
+
+/** The settings of a bucket that can change. An absent one is not set. */
+export interface BucketSettings {
+  /** Flat buckets only. It cannot be unset again. */
+  readonly versioning?: 'enabled' | 'suspended';
+  /** Anyone may list the bucket. */
+  readonly isPublic?: boolean;
+  readonly tags?: Pairs;
+  readonly cors?: readonly CorsRule[];
+  readonly lifecycle?: readonly LifecycleRule[];
+  readonly quota?: Quota;
+}
+
+export interface BucketInfo extends BucketSettings {
+  readonly volume: string;
+  readonly name: string;
+  /** Differs from that of an earlier bucket with the same name. */
+  readonly id: number;
+  readonly layout: BucketLayout;
+  readonly owner: string;
+  readonly createdMs: number;
+  /** S3's location constraint. */
+  readonly location?: string;
+  readonly metadata: Pairs;
+  readonly usedBytes: number;
+  readonly keyCount: number;
+}
+
+export type ChecksumAlgorithm = 'CRC32' | 'CRC32C' | 'CRC64NVME' | 'SHA1' | 'SHA256';
+export type ChecksumType = 'FULL_OBJECT' | 'COMPOSITE';
+
+/** An S3 checksum, as its header has it: base64, and `-count` after a composite one. */
+export interface ObjectChecksum {
+  readonly algorithm: ChecksumAlgorithm;
+  readonly type: ChecksumType;
+  readonly value: string;
+}
+
+/** What the writer of a key chooses besides its bytes. */
+export interface KeyAttributes {
+  /** Standard HTTP headers such as `content-type`, with lower-case names. */
+  readonly headers?: Pairs;
+  /** S3's `x-amz-meta-*` without that prefix; Ozone's key metadata. */
+  readonly metadata?: Pairs;
+  readonly tags?: Pairs;
+  /** Anyone may read the key. */
+  readonly isPublic?: boolean;
+}
+
+/** A key, or one version of it, as listings show it. */
+export interface KeySummary {
+  /** In a bucket of directories, the path without a slash at either end. */
+  readonly key: string;
+  readonly size: number;
+  /** Without quotes. The MD5 in hex if the writer gave one; otherwise stable and opaque. */
+  readonly etag: string;
+  readonly modifiedMs: number;
+  readonly owner: string;
+  readonly versionId: string;
+  readonly isDeleteMarker?: true;
+  readonly isDirectory?: true;
+  readonly checksum?: ObjectChecksum;
+}
+
+export interface PartInfo {
+  readonly partNumber: number;
+  readonly size: number;
+  readonly etag: string;
+  readonly modifiedMs: number;
+  readonly checksum?: ObjectChecksum;
+}
+
+export interface KeyInfo extends KeySummary, KeyAttributes {
+  /** Identifies this write of the key. */
+  readonly objectId: number;
+  readonly createdMs: number;
+  /** The parts of a multipart upload, in order. No block belongs to two parts. */
+  readonly parts?: readonly PartInfo[];
+  /** In order; their lengths add up to `size`. Empty if the caller did not ask for them. */
+  readonly blocks: readonly BlockRef[];
+}
+
+export interface MultipartUploadInfo {
+  readonly key: string;
+  /** Safe in a URL. */
+  readonly uploadId: string;
+  readonly owner: string;
+  readonly createdMs: number;
+  readonly checksumAlgorithm?: ChecksumAlgorithm;
+  readonly checksumType?: ChecksumType;
+}
+
+/** A credential for S3 and the console. */
+export interface AccessKey {
+  readonly id: string;
+  readonly secret: string;
+  /** Owns the buckets that the key creates. */
+  readonly user: string;
+  /** May use every bucket, and manage access keys and the cluster in the console. */
+  readonly isAdmin?: boolean;
+  readonly isReadOnly?: boolean;
+  /** If present, the only buckets that the key may use. */
+  readonly buckets?: readonly string[];
+  readonly createdMs: number;
+}

@@ -1,0 +1,51 @@
+import type { AllocatedBlock, BlockId, BlockRef, NodeRef } from '../model/blocks.js';
+
+/** How the bytes of a block reach the datanodes. */
+export type WritePath = 'raft' | 'stream';
+
+export interface StoredBlock {
+  readonly localId: number;
+  readonly length: number;
+  /** Why the block cannot be read, if verification was asked for and failed. */
+  readonly corruption?: string;
+}
+
+/** Writes and reads single blocks, with Ozone's datanode messages. */
+export interface BlockClient {
+  /**
+   * Writes and commits a whole block, durably on a majority. `data` is not modified, and is in use
+   * until the promise settles. After a failure the caller takes another block: `ContainerClosed`
+   * means in another container, `Unavailable` on another pipeline if there is one. It fails within
+   * seconds when the pipeline makes no progress.
+   */
+  writeBlock(
+    block: AllocatedBlock,
+    data: readonly Uint8Array[],
+    options?: {
+      /** Default: the faster one for the size. */
+      readonly path?: WritePath | undefined;
+      readonly signal?: AbortSignal | undefined;
+    },
+  ): Promise<BlockRef>;
+
+  /**
+   * Yields the bytes from `start` to `end` (exclusive) of one replica, each verified before it is
+   * yielded, with back-pressure. Fails with `NoSuchBlock` (also if the replica is behind),
+   * `Corrupt` or `Unavailable`; the caller continues at another replica.
+   */
+  readBlock(
+    node: NodeRef,
+    block: BlockRef,
+    range: { readonly start: number; readonly end: number },
+    signal?: AbortSignal,
+  ): AsyncIterable<Uint8Array>;
+
+  /** For `fsck`: a page of a replica's blocks, by local id. `verify` reads and checks each. */
+  listBlocks(
+    node: NodeRef,
+    from: BlockId,
+    options: { readonly limit: number; readonly verify: boolean },
+  ): Promise<readonly StoredBlock[]>;
+
+  close(): Promise<void>;
+}

@@ -1,0 +1,331 @@
+/**
+ * The methods of the object manager (OM). Commands go through its Raft log, and their arguments
+ * are therefore a stored format. Queries are linearizable.
+ *
+ * Names are ordered by their UTF-8 bytes. Every `after` is exclusive, and need not exist.
+ */
+import type { AllocatedBlock, BlockRef, Exclusions, Pipeline } from '../model/blocks.js';
+import type { ErrorRecord } from '../model/errors.js';
+import type {
+  AccessKey,
+  BucketInfo,
+  BucketLayout,
+  BucketSettings,
+  ChecksumAlgorithm,
+  ChecksumType,
+  KeyAttributes,
+  KeyInfo,
+  KeySummary,
+  MultipartUploadInfo,
+  ObjectChecksum,
+  Pairs,
+  PartInfo,
+  Quota,
+  VolumeInfo,
+} from '../model/namespace.js';
+import type { Empty, ServiceClient } from './service.js';
+
+export interface BucketRef {
+  readonly volume: string;
+  readonly bucket: string;
+  /** If given, a bucket with this name and another id counts as `NoSuchBucket`. */
+  readonly bucketId?: number;
+  /** If given, the call fails with `NoSuchAccessKey` once that key is revoked. */
+  readonly accessKeyId?: string;
+}
+
+export interface KeyRef extends BucketRef {
+  readonly key: string;
+}
+
+export interface VersionRef extends KeyRef {
+  /** Default: the current version. */
+  readonly versionId?: string;
+}
+
+export interface UploadRef extends KeyRef {
+  readonly uploadId: string;
+}
+
+/** Entity tags without quotes, or `*`. Decided in the state machine, with the write. */
+export interface Conditions {
+  readonly ifMatch?: readonly string[];
+  readonly ifNoneMatch?: readonly string[];
+}
+
+/**
+ * Blocks that are on the datanodes and belong to no key yet. They come from one open key, which
+ * the commit closes, freeing its other blocks; or they are one block of a lease. An empty key
+ * needs neither. A refused commit frees the blocks too.
+ */
+export interface WrittenData {
+  readonly size: number;
+  readonly blocks: readonly BlockRef[];
+  readonly openId?: number;
+  readonly leaseId?: number;
+}
+
+/** Consecutive block ids in one container, for small keys. Each can be committed once. */
+export interface BlockLease {
+  readonly leaseId: number;
+  readonly containerId: number;
+  readonly pipeline: Pipeline;
+  readonly firstLocalId: number;
+  readonly count: number;
+  /** Commits are accepted for at least this long. */
+  readonly validMs: number;
+}
+
+export interface Written {
+  readonly etag: string;
+  readonly size: number;
+  readonly modifiedMs: number;
+  readonly versionId: string;
+  readonly checksum?: ObjectChecksum;
+}
+
+export interface KeyToDelete {
+  readonly key: string;
+  /** Removes this version for good. Without it, a versioned bucket gets a delete marker. */
+  readonly versionId?: string;
+  readonly ifMatch?: readonly string[];
+  /** Allows a directory that is not empty. */
+  readonly recursive?: boolean;
+}
+
+export interface Deleted {
+  /** False if there was nothing to delete, which is no error. */
+  readonly existed: boolean;
+  /** The version that was removed, or the marker that was added. */
+  readonly versionId?: string;
+  readonly isDeleteMarker?: true;
+  readonly error?: ErrorRecord;
+}
+
+export interface ListArgs extends BucketRef {
+  readonly prefix?: string;
+  readonly delimiter?: string;
+  readonly after?: string;
+  /** Entries and common prefixes together; 0 to 1,024. */
+  readonly limit: number;
+}
+
+export interface Page<Item> {
+  readonly items: readonly Item[];
+  /** True exactly if more follows. */
+  readonly isTruncated: boolean;
+}
+
+export interface Listing<Item> extends Page<Item> {
+  readonly prefixes: readonly string[];
+}
+
+export interface OmCommands {
+  createVolume(args: { volume: string; owner: string; metadata?: Pairs; quota?: Quota }): Empty;
+  deleteVolume(args: { volume: string }): Empty;
+  /** `BucketExists` has the `owner` in its details. */
+  createBucket(args: {
+    volume: string;
+    bucket: string;
+    owner: string;
+    layout: BucketLayout;
+    location?: string;
+    metadata?: Pairs;
+    settings?: BucketSettings;
+  }): BucketInfo;
+  /** Open multipart uploads go with the bucket. */
+  deleteBucket(args: BucketRef): Empty;
+  updateBucket(
+    args: BucketRef & { set?: BucketSettings; unset?: readonly (keyof BucketSettings)[] },
+  ): Empty;
+
+  /**
+   * Starts an upload, and allocates its first blocks. Unless it is renewed, it expires after
+   * `validMs` and its blocks are freed. Fails with `ClusterFull`, or waits for a pipeline.
+   */
+  openKey(args: {
+    blockCount: number;
+    exclude?: Exclusions;
+    /** Checked now, to fail early. With `file`, by the rules of Hadoop's `create`. */
+    target?: KeyRef & { uploadId?: string; file?: { overwrite: boolean; parents: boolean } };
+    /** For Ozone's clients, which cannot renew: the upload is valid for a week. */
+    isLongLived?: boolean;
+  }): { openId: number; blocks: readonly AllocatedBlock[]; validMs: number };
+  /** Also renews the upload; `blockCount` may be 0. Fails with `UploadExpired`. */
+  allocateBlocks(args: { openId: number; blockCount: number; exclude?: Exclusions }): {
+    blocks: readonly AllocatedBlock[];
+  };
+  /** Frees the blocks of an upload; does nothing if it was committed or has expired. */
+  abortKey(args: { openId: number }): Empty;
+  /** When the lease expires, the ids that were not committed are freed. */
+  leaseBlocks(args: { count: number; exclude?: Exclusions }): BlockLease;
+
+  /**
+   * Makes a key visible, creating its parents in a bucket of directories. Repeating it with the
+   * same `openId` returns the same result and changes nothing.
+   */
+  commitKey(
+    args: KeyRef & {
+      data: WrittenData;
+      owner: string;
+      etag?: string;
+      checksum?: ObjectChecksum;
+      attributes?: KeyAttributes;
+      conditions?: Conditions;
+    },
+  ): Written;
+  /**
+   * Shares the blocks of `source`, which is resolved in the same entry. `PreconditionFailed` has
+   * the detail `sourceChanged` if the source is no longer `sourceObjectId`.
+   */
+  copyKey(
+    args: KeyRef & {
+      source: VersionRef;
+      sourceObjectId?: number;
+      owner: string;
+      /** Default: those of the source. */
+      attributes?: KeyAttributes;
+      checksum?: ObjectChecksum;
+      conditions?: Conditions;
+    },
+  ): Written;
+  /** Changes tags, public access or the modification time, without making a new version. */
+  updateKey(args: VersionRef & { tags?: Pairs; isPublic?: boolean; modifiedMs?: number }): {
+    versionId: string;
+  };
+  /** Up to 1,000 keys, with a result for each. */
+  deleteKeys(args: BucketRef & { keys: readonly KeyToDelete[]; owner?: string }): {
+    results: readonly Deleted[];
+  };
+  /** Atomic, also for a directory of any size. Fails with `KeyExists` unless `overwrite`. */
+  renameKey(args: KeyRef & { to: string; overwrite?: boolean }): Empty;
+  /** With its parents; succeeds if it exists. Fails with `KeyExists` on a file. */
+  createDirectory(args: KeyRef & { owner: string }): Empty;
+
+  createMultipartUpload(
+    args: KeyRef & {
+      owner: string;
+      attributes?: KeyAttributes;
+      checksumAlgorithm?: ChecksumAlgorithm;
+      checksumType?: ChecksumType;
+    },
+  ): MultipartUploadInfo;
+  commitPart(
+    args: UploadRef & {
+      partNumber: number;
+      data: WrittenData;
+      etag?: string;
+      checksum?: ObjectChecksum;
+    },
+  ): PartInfo;
+  /**
+   * Validates the parts, and computes the entity tag and the checksum from them. `checksum` and
+   * `size`, if given, must match (`ChecksumMismatch`, `InvalidArgument`).
+   */
+  completeMultipartUpload(
+    args: UploadRef & {
+      parts: readonly {
+        partNumber: number;
+        etag: string;
+        checksum?: { algorithm: ChecksumAlgorithm; value: string };
+      }[];
+      checksum?: { algorithm: ChecksumAlgorithm; value: string; type?: ChecksumType };
+      size?: number;
+      conditions?: Conditions;
+    },
+  ): Written;
+  abortMultipartUpload(args: UploadRef): Empty;
+
+  /** With `ifNone`, it does nothing once the store has had any key: for the first start. */
+  createAccessKey(args: { key: Omit<AccessKey, 'createdMs'>; ifNone?: boolean }): {
+    isCreated: boolean;
+  };
+  revokeAccessKey(args: { id: string }): Empty;
+}
+
+export interface OmQueries {
+  getVolume(args: { volume: string }): VolumeInfo;
+  listVolumes(args: {
+    owner?: string;
+    prefix?: string;
+    after?: string;
+    limit: number;
+  }): Page<VolumeInfo>;
+  getBucket(args: BucketRef): BucketInfo;
+  listBuckets(args: {
+    volume: string;
+    owner?: string;
+    prefix?: string;
+    after?: string;
+    limit: number;
+  }): Page<BucketInfo>;
+
+  /**
+   * Fails with `NoSuchKey` or `NoSuchVersion`; for a delete marker the details have
+   * `isDeleteMarker`, `versionId` and `modifiedMs`. The empty key is the root directory.
+   */
+  getKey(args: VersionRef & { withBlocks: boolean }): KeyInfo;
+  /**
+   * All that an S3 request needs, in one read. What is missing is absent, and no error; `key` may
+   * be a delete marker.
+   */
+  lookup(args: {
+    accessKeyId?: string;
+    volume: string;
+    bucket?: string;
+    key?: string;
+    versionId?: string;
+    withBlocks?: boolean;
+  }): { accessKey?: AccessKey; bucket?: BucketInfo; key?: KeyInfo };
+  /** Current keys, in either layout. Directories are not keys. */
+  listKeys(args: ListArgs): Listing<KeySummary>;
+  /** By key, newest first. With `afterVersionId`, it continues inside the key `after`. */
+  listVersions(
+    args: ListArgs & { afterVersionId?: string },
+  ): Listing<KeySummary & { isLatest: boolean }>;
+  /** The children of a directory, from `from` (a full path, inclusive). A file lists itself. */
+  listDirectory(
+    args: KeyRef & { from?: string; limit: number; withBlocks: boolean },
+  ): Page<KeyInfo>;
+
+  getMultipartUpload(args: UploadRef): MultipartUploadInfo;
+  listMultipartUploads(args: ListArgs & { afterUploadId?: string }): Listing<MultipartUploadInfo>;
+  listParts(
+    args: UploadRef & { after?: number; limit: number },
+  ): Page<PartInfo> & { upload: MultipartUploadInfo };
+
+  listAccessKeys(args: { after?: string; limit: number }): Page<Omit<AccessKey, 'secret'>>;
+
+  /**
+   * For `fsck`: every block of a container that the OM accounts for, by local id. `used`: a key or
+   * a part refers to it. `allocated`: an open key or a lease holds it. `deleting`: it is freed, and
+   * not yet handed to the SCM. Without `containerId`, the blocks of all containers.
+   */
+  listBlocks(args: {
+    containerId?: number;
+    after?: { containerId: number; localId: number };
+    limit: number;
+  }): Page<{
+    containerId: number;
+    localId: number;
+    state: 'used' | 'allocated' | 'deleting';
+    /** Of a used block. */
+    length?: number;
+  }>;
+  getStatistics(args: Empty): OmStatistics;
+}
+
+export interface OmStatistics {
+  readonly volumes: number;
+  readonly buckets: number;
+  readonly keys: number;
+  readonly usedBytes: number;
+  readonly openKeys: number;
+  readonly leases: number;
+  readonly multipartUploads: number;
+  /** Freed blocks, and deleted directories whose contents are not yet freed. */
+  readonly pendingDeletions: number;
+}
+
+export type OmApi = OmCommands & OmQueries;
+export type OmClient = ServiceClient<OmApi>;

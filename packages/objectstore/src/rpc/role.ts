@@ -1,0 +1,41 @@
+import type { Logger, RaftProperties, RaftServer, Runtime, TlsOptions } from 'kontiki';
+import type { NodeRef } from '../model/blocks.js';
+import type { ControlHandler } from './control-protocol.js';
+
+/** What a node gives each of its roles. */
+export interface RoleContext {
+  readonly node: NodeRef;
+  /** A UUID. */
+  readonly clusterId: string;
+  /** The role's own directory. */
+  readonly directory: string;
+  /** The interface to listen on. */
+  readonly bindHost: string;
+  /** Mutual TLS for every port. */
+  readonly tls: TlsOptions | undefined;
+  /** The user's Raft settings for this role. They override the role's defaults. */
+  readonly raft: RaftProperties;
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  /** Reports that the role cannot go on. The node then shuts down. */
+  onFailure(error: Error): void;
+}
+
+/** A running role. */
+export interface Role {
+  /** The role registers its own metrics with those of this server. */
+  readonly raft: RaftServer;
+  /** Renews the certificates of all the role's servers and clients. */
+  updateTls(tls: TlsOptions): void;
+  close(): Promise<void>;
+}
+
+/** A running member of the OM or the SCM. */
+export interface ServiceRole extends Role {
+  readonly handle: ControlHandler;
+}
+
+export interface DatanodeRole extends Role {
+  /** True while the SCM answers its heartbeats. */
+  readonly isRegistered: boolean;
+}

@@ -1,0 +1,200 @@
+/**
+ * The methods of the storage container manager (SCM). Its leader answers all of them, since the
+ * state of nodes and replicas comes from heartbeats and is not in the log.
+ */
+import type { TermIndex } from 'kontiki';
+import type { BlockId, ContainerLocation, Exclusions, NodeRef, Pipeline } from '../model/blocks.js';
+import type { Empty, ServiceClient } from './service.js';
+
+/**
+ * - `open`: its pipeline still writes to it.
+ * - `closed`: it has every acknowledged block. It was closed by a committed log entry, or
+ *   finalized, or copied from a closed replica.
+ * - `sealed`: its pipeline was stopped before that. Acknowledged blocks may be missing.
+ */
+export type ReplicaState = 'open' | 'sealed' | 'closed';
+
+export interface ReplicaReport {
+  readonly containerId: number;
+  readonly state: ReplicaState;
+  /** A block is unreadable. The others are still served. */
+  readonly isCorrupt?: boolean;
+  readonly usedBytes: number;
+  readonly blockCount: number;
+  /** The index of the last applied block commit. */
+  readonly commitSequenceId: number;
+  /** The last applied deletion; see `deleteBlocks`. */
+  readonly deletionSequence: number;
+  /**
+   * Of a sealed replica that has applied its pipeline's whole log, committed or not: the end of
+   * that log. Among enough members to meet every majority (2 of 3, 1 of 2, 1 of 1), the one with
+   * the highest term and index has every acknowledged block. Absent if the log was lost.
+   */
+  readonly logEnd?: TermIndex;
+}
+
+export interface DiskReport {
+  readonly id: string;
+  readonly path: string;
+  readonly capacityBytes: number;
+  /** What the store may still use, after the reserve. */
+  readonly freeBytes: number;
+  readonly usedBytes: number;
+  readonly failure?: string;
+}
+
+export interface PipelineReport {
+  readonly id: string;
+  /** This member is the leader, and ready. */
+  readonly isLeader: boolean;
+  /** Why the pipeline must be closed: a failed log, a follower that cannot catch up, no leader. */
+  readonly failure?: string;
+}
+
+export interface Heartbeat {
+  readonly node: NodeRef;
+  /** Changes with each start of the datanode. */
+  readonly startId: string;
+  readonly disks: readonly DiskReport[];
+  /** All of them, each time. */
+  readonly pipelines: readonly PipelineReport[];
+  /** All if `isFullReport`; otherwise those that changed since the last answered heartbeat. */
+  readonly replicas: readonly ReplicaReport[];
+  readonly isFullReport: boolean;
+  /** Replicas that were deleted or lost since then. */
+  readonly removedContainerIds: readonly number[];
+  /** Open containers that must be closed, since their disk is full or they are corrupt. */
+  readonly closeContainerIds: readonly number[];
+  /** The `syncContainer` commands that are queued or running. */
+  readonly syncs: readonly { containerId: number; copiedBytes: number }[];
+  /** Those that failed since the last answered heartbeat. */
+  readonly failedSyncs: readonly { containerId: number; message: string }[];
+  /** Totals since the start. */
+  readonly bytesWritten: number;
+  readonly bytesRead: number;
+}
+
+/** Every command is idempotent. The SCM repeats it until reports show its effect. */
+export type DatanodeCommand =
+  /** Never sent once the pipeline has opened: a member that lost its log must not rejoin. */
+  | { kind: 'createPipeline'; pipeline: Pipeline }
+  /** The pipeline's leader logs the close. A member without the container creates it, empty. */
+  | { kind: 'closeContainer'; containerId: number; pipelineId: string }
+  /**
+   * Stops the group, applies the rest of its log, seals the replicas that are still open, and
+   * removes the group. Those of `containerIds` that were never written here are created, empty, if
+   * the log is intact.
+   */
+  | { kind: 'closePipeline'; pipelineId: string; containerIds: readonly number[] }
+  /** Declares a sealed replica closed. */
+  | { kind: 'finalizeContainer'; containerId: number }
+  /**
+   * Makes the local replica, be it missing, sealed, stale or corrupt, equal to the closed one of
+   * the first source that answers. Good local blocks are kept, and any source may supply a block.
+   * The first source may be this node itself, to repair its corrupt blocks.
+   */
+  | { kind: 'syncContainer'; containerId: number; sources: readonly NodeRef[] }
+  /**
+   * The deletions of a container are numbered from 1, and applied in order, also while it is open.
+   * A deleted block is never stored again. `pipelineId` is present while the container is open.
+   */
+  | {
+      kind: 'deleteBlocks';
+      containerId: number;
+      pipelineId?: string;
+      deletions: readonly { sequence: number; localIds: readonly number[] }[];
+    }
+  | { kind: 'deleteContainer'; containerId: number };
+
+export interface HeartbeatReply {
+  /** The SCM leader's term. Commands of an older term than the highest seen are ignored. */
+  readonly term: number;
+  /** The next heartbeat must be a full report. */
+  readonly needsFullReport: boolean;
+  readonly commands: readonly DatanodeCommand[];
+  /** The time until the next heartbeat. A datanode sends one sooner when something changed. */
+  readonly intervalMs: number;
+}
+
+export interface NodeStatus extends NodeRef {
+  readonly health: 'healthy' | 'stale' | 'dead';
+  readonly service: 'inService' | 'decommissioning' | 'decommissioned';
+  /** Absent if this leader has not heard from the node. */
+  readonly lastHeartbeatAgoMs?: number;
+  readonly disks: readonly DiskReport[];
+  readonly containerCount: number;
+  readonly bytesWritten: number;
+  readonly bytesRead: number;
+}
+
+export interface PipelineStatus extends Pipeline {
+  readonly state: 'allocated' | 'open' | 'closing';
+  readonly openContainers: number;
+}
+
+export interface ContainerStatus {
+  readonly containerId: number;
+  readonly state: 'open' | 'closing' | 'closed' | 'deleted';
+  readonly pipelineId?: string;
+  readonly usedBytes: number;
+  readonly health: 'healthy' | 'underReplicated' | 'overReplicated' | 'missing';
+  /** Blocks whose deletion not every replica has applied. */
+  readonly pendingDeletions: number;
+  readonly replicas: readonly (ReplicaReport & { node: NodeRef; isAlive: boolean })[];
+}
+
+export interface StorageStatus {
+  readonly replicas: number;
+  readonly nodes: readonly NodeStatus[];
+  readonly pipelines: readonly PipelineStatus[];
+  readonly containers: {
+    readonly total: number;
+    readonly open: number;
+    readonly underReplicated: number;
+    readonly overReplicated: number;
+    readonly missing: number;
+  };
+  readonly repairs: readonly {
+    containerId: number;
+    nodeId: string;
+    copiedBytes: number;
+    totalBytes: number;
+  }[];
+  readonly pendingDeletions: number;
+  readonly findings: readonly { severity: 'error' | 'warning'; what: string; next: string }[];
+}
+
+export interface ScmApi {
+  heartbeat(args: Heartbeat): HeartbeatReply;
+
+  /** Reserves `count` consecutive local ids. */
+  reserveBlockIds(args: { count: number }): { firstLocalId: number };
+  /**
+   * Open containers on open pipelines, at least one, to spread writes over. Fails with
+   * `ClusterFull`, or with `Unavailable` while there is none yet.
+   */
+  writableContainers(args: { exclude?: Exclusions }): {
+    containers: readonly { containerId: number; pipeline: Pipeline }[];
+  };
+  /** Up to 1,000. Fails with `Unavailable` while a new leader still waits for reports. */
+  locateContainers(args: { containerIds: readonly number[] }): {
+    locations: readonly ContainerLocation[];
+  };
+  /** Logs the deletion of up to 10,000 blocks that no key refers to. Idempotent. */
+  deleteBlocks(args: { blocks: readonly BlockId[] }): Empty;
+
+  getStatus(args: Empty): StorageStatus;
+  listContainers(args: { after?: number; limit: number; onlyUnhealthy?: boolean }): {
+    items: readonly ContainerStatus[];
+    isTruncated: boolean;
+  };
+  /** The number of replicas of every container, 1 to 3. With `ifLower`, it never lowers it. */
+  setReplicas(args: { replicas: number; ifLower?: boolean }): Empty;
+  /** Moves the node's data away. Refused if too few nodes would remain. */
+  decommissionNode(args: { nodeId: string }): Empty;
+  recommissionNode(args: { nodeId: string }): Empty;
+  /** Forgets a node that is decommissioned or not running, and writes its replicas off. */
+  removeNode(args: { nodeId: string }): Empty;
+}
+
+export type ScmClient = ServiceClient<ScmApi>;
