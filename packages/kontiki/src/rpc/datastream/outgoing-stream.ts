@@ -4,6 +4,7 @@ import {
   IllegalStateException,
   TimeoutIOException,
 } from '../../protocol/exceptions.js';
+import { ABORT_REQUEST } from './extensions.js';
 import { failureOfReply, streamFailure } from './failures.js';
 import { createHead, type StreamIds, streamKey } from './packet-codec.js';
 import type { ReplyReceiver, StreamChannel } from './stream-channel.js';
@@ -76,7 +77,11 @@ export class OutgoingStream implements ReplyReceiver {
   abort(): void {
     if (this.#state === 'aborted') return;
     this.#end('aborted');
-    this.#channel.send(createHead(this.#ids, true, 0, 0), [], ignore);
+    this.#channel.send(
+      createHead(this.#ids, true, 0, ABORT_REQUEST.length),
+      [ABORT_REQUEST],
+      ignore,
+    );
   }
 
   onReply(packet: Packet): void {

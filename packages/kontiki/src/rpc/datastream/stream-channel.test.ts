@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { ManualRuntime } from '../../common/manual-runtime.test-support.js';
 import { TimeDuration } from '../../config/time-duration.js';
 import { RetryLimited } from '../../protocol/retry/simple-policies.js';
+import { ABORT_REQUEST } from './extensions.js';
 import { OutgoingStream } from './outgoing-stream.js';
 import { createHead, NO_BYTES } from './packet-codec.js';
 import { StreamChannel } from './stream-channel.js';
@@ -78,7 +79,7 @@ test('a server that wrote another count of bytes fails the stream', () => {
   send(false, 0, 5);
   reply(false, 0, 4);
   assert.equal(events.at(-1), 'n1: unexpected reply: 4 bytes written at offset 0');
-  assert.deepEqual(sent.at(-1)?.head, createHead(IDS, true, 0, 0));
+  assert.deepEqual(sent.at(-1)?.head, createHead(IDS, true, 0, ABORT_REQUEST.length));
 });
 
 test('the time of a packet starts with the reply before it, and is doubled for a close', () => {

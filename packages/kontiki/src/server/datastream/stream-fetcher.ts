@@ -1,7 +1,6 @@
 /**
  * How a member that missed a stream copies it from another one. This extends Ratis' protocol: the
- * request is that of a read-only stream, but has no type, so that Ratis refuses it, and its message
- * is the group's identity and the log entry.
+ * reply is that of a read-only stream, and the request carries the group's identity and the entry.
  */
 import { assert, messageOf, toError } from '../../common/errors.js';
 import { SparseWarnings } from '../../common/sparse-warnings.js';
@@ -12,9 +11,10 @@ import {
   parseStoredEntry,
   stateMachineBodyOf,
 } from '../../proto/wire/index.js';
-import { ClientRequestCase, type LogEntry } from '../../proto/wire/types.js';
+import type { LogEntry } from '../../proto/wire/types.js';
 import type { RaftPeer } from '../../protocol/peer.js';
 import type { RaftClientRequest } from '../../protocol/requests.js';
+import { wrapFetch } from '../../rpc/datastream/extensions.js';
 import { readStream } from '../../rpc/datastream/read-stream.js';
 import type { ChannelEnvironment } from '../../rpc/datastream/stream-channel.js';
 import type { GroupStreams } from './group-streams.js';
@@ -117,7 +117,7 @@ export class StreamFetcher {
   ): Promise<LocalStream> {
     signal.throwIfAborted();
     const wire = clientRequestToWire({ ...header, serverId: peer.id, message });
-    const request = encodeClientRequest({ ...wire, type: ClientRequestCase.NOT_SET });
+    const request = encodeClientRequest(wrapFetch(wire));
     const ids = { clientId: header.clientId.bytes, streamId: header.callId };
     const source = { serverId: peer.id, address: peer.dataStreamAddress, ids, request, signal };
     const local = streams.add(header, () => undefined);

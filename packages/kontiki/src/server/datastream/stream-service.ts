@@ -3,7 +3,6 @@ import type { Timer } from '../../common/runtime.js';
 import { SparseWarnings } from '../../common/sparse-warnings.js';
 import { clientRequestFromWire } from '../../proto/convert/index.js';
 import { decodeClientRequest } from '../../proto/wire/index.js';
-import { ClientRequestCase } from '../../proto/wire/types.js';
 import {
   AlreadyClosedException,
   AlreadyExistsException,
@@ -15,6 +14,7 @@ import {
 } from '../../protocol/exceptions.js';
 import type { RaftGroupId } from '../../protocol/ids.js';
 import type { RaftClientRequest } from '../../protocol/requests.js';
+import { isAbort, unwrapFetch } from '../../rpc/datastream/extensions.js';
 import { streamFailure } from '../../rpc/datastream/failures.js';
 import { streamKey } from '../../rpc/datastream/packet-codec.js';
 import type { Packet, PacketConnection, PacketListener } from '../../rpc/datastream/types.js';
@@ -107,7 +107,7 @@ export class StreamService {
     const known = this.#streams.get(key);
     try {
       if (!packet.head.isHeader) this.#onData(sender, packet, key, known);
-      else if (packet.data.length === 0) this.#onAbort(sender, packet, known);
+      else if (isAbort(packet.data)) this.#onAbort(sender, packet, known);
       else if (known === undefined) this.#onHeader(sender, packet, key);
       else throw new AlreadyExistsException(`data stream ${key} exists`);
     } catch (error) {
@@ -156,10 +156,9 @@ export class StreamService {
     }
     // A copy, because the state machine may keep the request.
     const wire = decodeClientRequest(new Uint8Array(packet.data));
-    const isFetch = wire.type === ClientRequestCase.NOT_SET;
-    const request = clientRequestFromWire(
-      isFetch ? { ...wire, type: ClientRequestCase.READ } : wire,
-    );
+    const fetch = unwrapFetch(wire);
+    const isFetch = fetch !== undefined;
+    const request = clientRequestFromWire(fetch ?? wire);
     const isForwarded = request.serverId !== environment.selfId;
     const role = isFetch || isForwarded ? 'peer' : 'client';
     checkAccess(role, sender.identity);

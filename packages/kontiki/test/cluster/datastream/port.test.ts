@@ -21,6 +21,7 @@ import {
 import { clientRequestToWire } from '#src/proto/convert/index.js';
 import { encodeClientRequest } from '#src/proto/wire/index.js';
 import { ClientRequestCase, type ClientRequestMessage } from '#src/proto/wire/types.js';
+import { wrapFetch } from '#src/rpc/datastream/extensions.js';
 import { failureOfReply } from '#src/rpc/datastream/failures.js';
 import { createHead } from '#src/rpc/datastream/packet-codec.js';
 import { SocketTransport } from '#src/rpc/datastream/socket-transport.js';
@@ -30,6 +31,12 @@ import { findFreePorts } from '#src/testing/process/free-ports.js';
 import { StreamMachine } from './stream-machine.test-support.js';
 
 const CLIENT_ID = new Uint8Array(16).fill(1);
+const GROUP_ID = RaftGroupId.parse('demoRaftGroup123');
+
+/** The fields that make a header a fetch. */
+function fetchOf(content?: Uint8Array): Partial<ClientRequestMessage> {
+  return wrapFetch({ raftGroupId: GROUP_ID.bytes, content });
+}
 
 function headerOf(
   client: RaftClient,
@@ -51,7 +58,7 @@ async function start(t: TestContext, more: Partial<RaftServerOptions> = {}) {
   const [port, streamPort = 0] = await findFreePorts(2);
   const dataStreamAddress = `127.0.0.1:${streamPort}`;
   const peer = createPeer({ id: 'n0', address: `127.0.0.1:${port}`, dataStreamAddress });
-  const group = createGroup(RaftGroupId.parse('demoRaftGroup123'), [peer]);
+  const group = createGroup(GROUP_ID, [peer]);
   const directory = await mkdtemp(join(tmpdir(), 'kontiki-streams-'));
   const closers: (() => unknown)[] = [() => rm(directory, { recursive: true })];
   t.after(async () => {
@@ -154,7 +161,7 @@ test('a stream is not served to a member of another installation', async (t) => 
   const [entry] = await division.readLog(logIndex, logIndex);
   const fetchAs = (identity: string) => {
     const content = Buffer.concat([Uint8Array.of(32), Buffer.from(identity), entry!.stored]);
-    return raw().header(1, { type: ClientRequestCase.NOT_SET, content });
+    return raw().header(1, fetchOf(content));
   };
   assert.equal(await fetchAs(own), 'ok');
   assert.match(await fetchAs('0'.repeat(32)), /another installation/);
@@ -179,7 +186,7 @@ test('the access rules decide who may send, read, forward and fetch', async (t) 
   assert.match(await peer.header(1), notClient);
   assert.match(await peer.header(1, { type: ClientRequestCase.READ }), notClient);
   assert.match(await app.header(1, { replyId: 'n1' }), /app may not act as peer/);
-  assert.match(await app.header(1, { type: ClientRequestCase.NOT_SET }), /app may not act as peer/);
+  assert.match(await app.header(1, fetchOf()), /app may not act as peer/);
   assert.equal(await peer.header(1, { replyId: 'n1' }), 'ok');
   assert.equal(await app.header(2), 'ok');
   server.reconfiguration.reconfigureProperty('kontiki.access.clients', 'another');
