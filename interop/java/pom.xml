@@ -12,7 +12,7 @@
   <properties>
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <ratis.version>3.2.2</ratis.version>
+    <ratis.version>3.3.0</ratis.version>
     <sources>src/main/java</sources>
   </properties>
 
@@ -67,20 +67,6 @@
           <artifactId>ratis-metrics-default</artifactId>
           <version>${ratis.version}</version>
         </dependency>
-      </dependencies>
-    </profile>
-    <profile>
-      <!-- The last release of which the shell and the tools can be had. -->
-      <id>with-shell</id>
-      <properties>
-        <ratis.version>3.2.1</ratis.version>
-      </properties>
-      <dependencies>
-        <dependency>
-          <groupId>org.apache.ratis</groupId>
-          <artifactId>ratis-metrics-dropwizard3</artifactId>
-          <version>${ratis.version}</version>
-        </dependency>
         <dependency>
           <groupId>org.apache.ratis</groupId>
           <artifactId>ratis-shell</artifactId>
@@ -94,7 +80,35 @@
       </dependencies>
     </profile>
     <profile>
-      <!-- The last release of which the examples can be had. -->
+      <!-- The release that Apache Ozone ships. -->
+      <id>older</id>
+      <properties>
+        <ratis.version>3.2.1</ratis.version>
+      </properties>
+      <dependencies>
+        <dependency>
+          <groupId>org.apache.ratis</groupId>
+          <artifactId>ratis-metrics-dropwizard3</artifactId>
+          <version>${ratis.version}</version>
+        </dependency>
+      </dependencies>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-compiler-plugin</artifactId>
+            <configuration>
+              <excludes>
+                <!-- They use read-only streams, which came with 3.3.0. -->
+                <exclude>**/Stream*.java</exclude>
+              </excludes>
+            </configuration>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
+      <!-- The oldest release that is tested, with its example programs. -->
       <id>with-examples</id>
       <properties>
         <ratis.version>3.1.3</ratis.version>

@@ -81,7 +81,7 @@ export class JavaClient implements LabClient {
     this.#peer = peer;
   }
 
-  static async open(options: ClientOptions, version: RatisVersion = '3.2.2'): Promise<JavaClient> {
+  static async open(options: ClientOptions, version: RatisVersion = '3.3.0'): Promise<JavaClient> {
     const peer = await PeerProcess.startJava(version);
     await peer.command('openClient', {
       name: 'c',

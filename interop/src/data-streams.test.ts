@@ -6,6 +6,11 @@ import { type Kind, StreamGroup } from './stream-group.js';
 /** Several packets, of which the last is short. */
 const SIZE_BYTES = 2_500_001;
 const ROUTES = ['n0', 'n1', 'n0,n1,n2', 'n1,n2,n0', 'n2,n0,n1'];
+const RANGES = [
+  { offset: 0, length: SIZE_BYTES },
+  { offset: 1_000_000, length: 17 },
+  { offset: 0, length: 0 },
+];
 const GROUPS: readonly (readonly [kinds: readonly Kind[], tls: boolean])[] = [
   [['kontiki', 'kontiki', 'kontiki'], false],
   [['java', 'java', 'java'], true],
@@ -42,6 +47,22 @@ for (const [kinds, tls] of GROUPS) {
         const refused = group.put(client, ['n0', 'n1', 'n2'], 'long', 10, 5);
         await assert.rejects(refused, /The header says 5 bytes/);
       });
+
+      it(`${client} client: leader and followers serve read-only streams`, async () => {
+        const path = `${client}-read`;
+        await group.lead('n1');
+        await group.put(client, ['n0', 'n1', 'n2'], path, SIZE_BYTES);
+        for (const id of ['n0', 'n1', 'n2']) {
+          for (const range of RANGES) await group.expectRead(client, id, path, range);
+        }
+      });
+
+      it(`${client} client: a read-only stream fails with the server's message`, async () => {
+        for (const id of ['n0', 'n1']) {
+          const read = group.expectRead(client, id, 'absent', { offset: 0, length: 1 });
+          await assert.rejects(read, /File absent not found/);
+        }
+      });
     }
 
     it('kontiki client: an abort has the primary delete what it has', async () => {
@@ -60,6 +81,7 @@ for (const [kinds, tls] of GROUPS) {
       await group.lead('n1');
       const route = ['n0', 'n1', 'n2'].filter((_, i) => i !== missing);
       await group.put('java', route, 'missed', SIZE_BYTES);
+      // The leader is asked first. Unless it refuses, the fetch waits longer than this does.
       await group.expectFile('missed', SIZE_BYTES);
     });
   });

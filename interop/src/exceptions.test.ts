@@ -65,7 +65,7 @@ async function conversions(): Promise<Conversions> {
   return Object.assign({}, ...(await Promise.all(parts))) as Conversions;
 }
 
-for (const version of ['3.2.2', '3.2.1'] as readonly RatisVersion[]) {
+for (const version of ['3.3.0', '3.2.1'] as readonly RatisVersion[]) {
   describe(`exceptions go from Ratis ${version} to Kontiki and back with all they hold`, () => {
     let java: PeerProcess;
     let kontiki: Conversions;

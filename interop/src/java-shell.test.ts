@@ -13,19 +13,7 @@ import { MixedCluster } from './mixed-cluster.js';
 import { LAST_STEP, STEPS, type Step, TOOLS, WORDS } from './shell-steps.js';
 
 const SHELL_FILE = 'shell.txt';
-const TOOL_FILES = { 'java-3.2.1': 'tools-java.txt', kontiki: 'tools-kontiki.txt' } as const;
-
-/** The differences from the Ratis shell, with their reasons. */
-const OTHER_THAN_JAVA: ReadonlyMap<string, { readonly why: string; readonly text: RegExp }> =
-  new Map([
-    [
-      'group info of an unknown group',
-      {
-        why: 'Ratis 3.2.1 does not look at -groupid where there is one group; later releases do',
-        text: /^(Failed to get group info for 11111111-\S+ from \[.*\]\n){2}--- exit status 255\n$/,
-      },
-    ],
-  ]);
+const TOOL_FILES = { java: 'tools-java.txt', kontiki: 'tools-kontiki.txt' } as const;
 
 /** The differences in our tools' output for Ratis servers, with their reasons. */
 const OTHER_OF_JAVA_SERVERS: ReadonlyMap<string, string> = new Map(
@@ -165,7 +153,7 @@ async function runTools(
 /** What Java's shell prints of Java's servers. */
 async function javaOutcomes(): Promise<ReadonlyMap<string, string>> {
   if (!IS_WRITING) return readGolden(SHELL_FILE);
-  await using cluster = await startCluster('java-3.2.1', false);
+  await using cluster = await startCluster('java', false);
   const outcomes = await runSteps(cluster, [...STEPS, LAST_STEP, ...WORDS], runJava);
   writeGolden(SHELL_FILE, outcomes);
   return outcomes;
@@ -200,30 +188,28 @@ function lazily(run: Outcomes): Outcomes {
 
 const JAVA = lazily(javaOutcomes);
 
-async function compare(title: string, outcomes: Outcomes, isOurs: boolean): Promise<void> {
+async function compare(title: string, outcomes: Outcomes): Promise<void> {
   const expected = (await JAVA()).get(title);
   const actual = (await outcomes()).get(title);
   assert.ok(expected !== undefined, `${SHELL_FILE} has nothing of ${title}: --write records it`);
-  const other = isOurs ? OTHER_THAN_JAVA.get(title) : undefined;
-  if (other === undefined) assert.equal(actual, expected);
-  else assert.match(actual ?? '', other.text, other.why);
+  assert.equal(actual, expected);
 }
 
 describe("Java's shell with Kontiki servers", () => {
   const outcomes = lazily(javaShell);
   for (const { title } of [...STEPS, LAST_STEP]) {
-    it(title, () => compare(title, outcomes, false));
+    it(title, () => compare(title, outcomes));
   }
 });
 
 for (const [suite, kind] of [
-  ["Kontiki's shell with Java servers", 'java-3.2.1'],
+  ["Kontiki's shell with Java servers", 'java'],
   ["Kontiki's shell with Kontiki servers", 'kontiki'],
 ] as const) {
   describe(suite, () => {
     const outcomes = lazily(() => ourCommands(kind));
     for (const { title } of [...STEPS, LAST_STEP, ...WORDS]) {
-      it(title, () => compare(title, outcomes, true));
+      it(title, () => compare(title, outcomes));
     }
     for (const { title } of TOOLS) {
       it(title, async () => {

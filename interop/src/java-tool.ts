@@ -20,7 +20,7 @@ export const KONTIKI = fileURLToPath(
 );
 
 export interface ToolOptions {
-  /** 3.2.1 when absent. */
+  /** 3.3.0 when absent. */
   readonly version?: RatisVersion;
   readonly environment?: Readonly<Record<string, string>>;
 }
@@ -29,7 +29,7 @@ export interface ToolOptions {
 export function runJavaTool(
   mainClass: string,
   args: readonly string[],
-  { version = '3.2.1', environment = {} }: ToolOptions = {},
+  { version = '3.3.0', environment = {} }: ToolOptions = {},
 ): Promise<ToolResult> {
   const own = javaArguments(version, mainClass, { logLevel: 'off' });
   return run('java', [...own, ...args], environment);

@@ -19,7 +19,7 @@ export type MemberKind = 'java' | 'java-3.2.1' | 'kontiki';
 /** The release that a kind stands for; undefined for Kontiki. */
 export function ratisVersion(kind: MemberKind): RatisVersion | undefined {
   if (kind === 'kontiki') return undefined;
-  return kind === 'java' ? '3.2.2' : '3.2.1';
+  return kind === 'java' ? '3.3.0' : '3.2.1';
 }
 
 /** A member's report of its own state. */

@@ -9,11 +9,8 @@ import { within } from './within.js';
 /** The Maven project of the Java peer. Class archives are valid only for this exact path. */
 const JAVA_PROJECT = realpathSync(fileURLToPath(new URL('../java', import.meta.url)));
 
-/**
- * The Ratis releases that the tests use. The older ones are the last with a published shell and
- * tools, or examples.
- */
-export type RatisVersion = '3.1.3' | '3.2.1' | '3.2.2';
+/** The Ratis releases that the tests use: of the examples, of Apache Ozone, and the main one. */
+export type RatisVersion = '3.1.3' | '3.2.1' | '3.3.0';
 
 /** The classes of a release and of the Java peer, with their archive where there is one. */
 function classesOf(version: RatisVersion): string[] {

@@ -19,11 +19,13 @@ function raw(title: string, at: 'leader' | 'follower', args: PeerArguments): Ste
   return { title, op: 'raw', at, args };
 }
 
+const WRITE_TO_ALL = raw('write to all', 'leader', { callId: 3, text: 'INCREMENT', level: 'ALL' });
+
 const STEPS: readonly Step[] = [
   raw('write', 'leader', { callId: 1, text: 'INCREMENT' }),
   raw('the same call again', 'leader', { callId: 1, text: 'INCREMENT' }),
   raw('write at a follower', 'follower', { callId: 2, text: 'INCREMENT' }),
-  raw('write to all', 'leader', { callId: 3, text: 'INCREMENT', level: 'ALL' }),
+  WRITE_TO_ALL,
   raw('empty write', 'leader', { callId: 4, text: '' }),
   raw('failure when applied', 'leader', { callId: 5, text: 'FAIL' }),
   raw('the failed call again', 'leader', { callId: 5, text: 'FAIL' }),
@@ -154,10 +156,18 @@ function sorted(outcome: unknown): string {
 describe('servers of both kinds give a Java client the same answers', async () => {
   const java = run('java');
   const kontiki = java.then(() => run('kontiki'));
-  for (const { title } of STEPS) {
+  for (const { title } of STEPS.filter((step) => step !== WRITE_TO_ALL)) {
     it(title, async () => {
       const expected = (await java).get(title);
       assert.equal(sorted((await kontiki).get(title)), sorted(expected));
     });
   }
+
+  it('write to all: Kontiki replies, where Ratis 3.3.0 throws NullPointerException', async () => {
+    assert.match(sorted((await java).get(WRITE_TO_ALL.title)), /NullPointerException/);
+    assert.deepEqual((await kontiki).get(WRITE_TO_ALL.title), {
+      ...{ success: true, text: '2', index: 'number', callId: 3 },
+      ...{ server: 'LEADER', commits: 'object', exception: null },
+    });
+  });
 });

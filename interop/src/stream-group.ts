@@ -6,6 +6,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { buffer } from 'node:stream/consumers';
 import {
   createGroup,
   createPeer,
@@ -31,6 +32,7 @@ const SETTINGS = {
   'raft.server.rpc.timeout.max': '8s',
   'raft.server.rpc.first-election.timeout.min': '1s',
   'raft.server.rpc.first-election.timeout.max': '2s',
+  'raft.server.read.option': 'LINEARIZABLE',
   'raft.client.data-stream.request.timeout': '60s',
 } as const;
 
@@ -47,7 +49,7 @@ class JavaProgram {
 
   constructor(name: string, values: Readonly<Record<string, string>>) {
     const logLevel = process.env['KONTIKI_INTEROP_LOG'] ?? 'off';
-    const args = javaArguments('3.2.2', `kontiki.interop.${name}`, { logLevel });
+    const args = javaArguments('3.3.0', `kontiki.interop.${name}`, { logLevel });
     const child = spawn('java', [...args, commandLine(name, values)], {
       stdio: ['pipe', 'pipe', 'inherit'],
     });
@@ -151,6 +153,25 @@ export class StreamGroup {
     const options = route.length > 1 ? { routingTable: RoutingTable.chain(route) } : { primary };
     const output = this.files.createWriteStream(path, declaredBytes, options);
     await output.end(this.#content.subarray(0, sizeBytes)).close();
+  }
+
+  /** Reads a range of a file as a read-only stream, and compares it with what was sent. */
+  async expectRead(
+    client: Kind,
+    serverId: string,
+    path: string,
+    range: { readonly offset: number; readonly length: number },
+  ): Promise<void> {
+    const target = join(this.#directory, 'read');
+    if (client === 'java') {
+      await this.#javaClient.ask(commandLine('get', { server: serverId, path, target, ...range }));
+    }
+    const read =
+      client === 'java'
+        ? readFileSync(target)
+        : await buffer(this.files.createReadStream(path, range, { serverId }));
+    const sent = this.#content.subarray(range.offset, range.offset + range.length);
+    assert.ok(read.equals(sent), `${path} from ${serverId} differs`);
   }
 
   /** Waits until every server has the file, and compares it with what was sent. */

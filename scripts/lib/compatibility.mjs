@@ -4,7 +4,7 @@ import { basename } from 'node:path';
 const HEAD = `# Compatibility with Apache Ratis
 
 The results of \`npm run test:interop\`, which tests Kontiki against running servers and clients of
-Ratis 3.2.2 (\`java\`) and 3.2.1 (\`java-3.2.1\`), and against the examples of Ratis 3.1.3. Each
+Ratis 3.3.0 (\`java\`) and 3.2.1 (\`java-3.2.1\`), and against the examples of Ratis 3.1.3. Each
 column is one tested combination of implementations and settings. Other combinations and releases of
 Ratis are not tested, nor are the cells that say so. See also the
 [differences from Ratis](divergence.md).
@@ -28,7 +28,7 @@ const TITLES = new Map([
   ['many-groups', 'Two hundred mixed groups'],
   ['one-directory', 'Storage format'],
   ['examples', 'Example programs'],
-  ['java-shell', 'The shell, compared with that of Ratis 3.2.1'],
+  ['java-shell', 'The shell, compared with that of Ratis'],
 ]);
 
 /** The test files that the page covers, without their extensions. */

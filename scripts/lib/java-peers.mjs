@@ -12,10 +12,12 @@ const REHEARSAL = 'kontiki.interop.Rehearsal';
 const EXAMPLES = '3.1.3';
 /** Releases of Ratis, and the Maven profile that builds the peer for each. */
 const PEERS = new Map([
-  ['3.2.2', []],
-  ['3.2.1', ['--activate-profiles=with-shell']],
+  ['3.3.0', []],
+  ['3.2.1', ['--activate-profiles=older']],
   [EXAMPLES, ['--activate-profiles=with-examples']],
 ]);
+
+export const RATIS_VERSIONS = [...PEERS.keys()];
 
 /** Why these releases cannot run, or undefined. */
 function whatIsMissing(versions) {
@@ -102,7 +104,7 @@ function archiveClasses(program, target) {
  * Builds the Java peers that have changed, once per release. Returns the missing prerequisite, if
  * any; exits if Maven fails.
  */
-export function prepareJavaPeers(program, versions = [...PEERS.keys()]) {
+export function prepareJavaPeers(program, versions = RATIS_VERSIONS) {
   const missing = whatIsMissing(versions);
   if (missing !== undefined) {
     return missing;

@@ -46,11 +46,6 @@ export const SERVER_ALLOWANCES: readonly Allowance[] = [
     holds: (java, other) => java === '"gzip"' && other === '"identity"',
   },
   {
-    place: / groupInfo 1 \/ reply 1\.conf\./,
-    reason: 'a field of Ratis 3.3 (wire-grpc 13)',
-    holds: isAdded,
-  },
-  {
     place: / groupInfo \d+ \/ reply 1\.diagnostics\./,
     reason: "Kontiki's servers tell more of themselves, in a field that Java skips",
     holds: isAdded,
@@ -80,11 +75,6 @@ export const CLIENT_ALLOWANCES: readonly Allowance[] = [
     holds: (java, other) => java === '"gzip"' && other === '"identity"',
   },
   {
-    place: / ordered \d \/ request\.message\.content$/,
-    reason: 'the first watch of a window says DUMMY as of Ratis 3.3 (wire-grpc 13)',
-    holds: (java, other) => java === undefined && other === '"DUMMY"',
-  },
-  {
     place: /^ioWatch .*\.requestHeaders\.grpc-timeout$/,
     reason:
       'a blocking watch has the time that the server may take, where Java asks again and again',
@@ -92,19 +82,11 @@ export const CLIENT_ALLOWANCES: readonly Allowance[] = [
   },
 ];
 
-/** Further differences when both are Kontiki: they use the Ratis 3.3 protocol with each other. */
-export const BOTH_ALLOWANCES: readonly Allowance[] = [
+/** Further differences of a Kontiki client from one of Ratis 3.2. */
+export const OLDER_CLIENT_ALLOWANCES: readonly Allowance[] = [
   {
-    place: new RegExp(
-      '^(first ordered write|thrown before the log) / ordered 1 / ' +
-        'reply 1.(rpcReply.success|logIndex|commitInfos)',
-    ),
-    reason: 'a server of Ratis 3.3 answers DUMMY with nothing but success=false (wire-grpc 13)',
-    holds: isMissing,
-  },
-  {
-    place: /^client that first asks a follower \/ (stream )?ordered /,
-    reason:
-      'any server of Ratis 3.3 answers DUMMY: not the watch is sent to the leader, but the write',
+    place: / ordered \d \/ request\.message\.content$/,
+    reason: 'the first watch of a window says DUMMY as of Ratis 3.3 (wire-grpc 13)',
+    holds: (java, other) => java === undefined && other === '"DUMMY"',
   },
 ];

@@ -2,8 +2,18 @@ import assert from 'node:assert/strict';
 import { before, describe, it } from 'node:test';
 import type { MemberKind } from '../members.js';
 import { callsOf, streamsOf } from './calls.js';
-import { BOTH_ALLOWANCES, CLIENT_ALLOWANCES, SERVER_ALLOWANCES } from './client-allowances.js';
-import { CLIENT_PHASES, runClientScript, type ScriptedRun } from './client-script.js';
+import {
+  CLIENT_ALLOWANCES,
+  OLDER_CLIENT_ALLOWANCES,
+  SERVER_ALLOWANCES,
+} from './client-allowances.js';
+import {
+  LEVEL_STEPS,
+  runClientScript,
+  type ScriptedRun,
+  STEPS,
+  type Step,
+} from './client-script.js';
 import { type Allowance, Comparison, differencesText, type Leaves, leavesOf } from './compare.js';
 import { NormalForm } from './normal-form.js';
 import { VARYING } from './varying.js';
@@ -35,41 +45,60 @@ const PAIRS: readonly Pair[] = [
   {
     client: 'kontiki',
     servers: 'kontiki',
-    allowances: [...BOTH_ALLOWANCES, ...SERVER_ALLOWANCES, ...CLIENT_ALLOWANCES],
+    allowances: [...SERVER_ALLOWANCES, ...CLIENT_ALLOWANCES],
   },
 ];
 
-describe('client and servers exchange what Java ones do, but for what is listed', () => {
-  const comparison = new Comparison(VARYING);
+const OLDER_PAIRS: readonly Pair[] = [
+  { client: 'java-3.2.1', servers: 'kontiki', allowances: SERVER_ALLOWANCES },
+  {
+    client: 'kontiki',
+    servers: 'java-3.2.1',
+    allowances: [...CLIENT_ALLOWANCES, ...OLDER_CLIENT_ALLOWANCES],
+  },
+];
+
+const comparison = new Comparison(VARYING);
+
+/** Compares each pair with a run in which client and servers are of the kind `reference`. */
+function comparePairs(steps: readonly Step[], reference: MemberKind, pairs: readonly Pair[]): void {
   let java: ScriptedRun;
   let expected: Leaves;
 
   before(async () => {
-    java = await runClientScript('java', 'java');
+    java = await runClientScript(steps, reference, reference);
     expected = leavesOfRun(java);
   });
 
-  it('the run with Java alone is complete', () => {
+  it(`the run with ${reference} alone is complete`, () => {
     assert.deepEqual(java.proxy.failures, []);
     const seen = new Set([...expected.keys()].map((place) => place.split(' / ')[0]));
     assert.deepEqual(
-      CLIENT_PHASES.filter((phase) => !seen.has(phase)),
+      steps.filter(({ title }) => !seen.has(title)),
       [],
     );
   });
 
-  for (const { client, servers, allowances } of PAIRS) {
+  for (const { client, servers, allowances } of pairs) {
     it(`${client} client, ${servers} servers`, async () => {
-      const run = await runClientScript(client, servers);
+      const run = await runClientScript(steps, client, servers);
       assert.deepEqual(run.proxy.failures, []);
       assert.deepEqual([...run.outcomes], [...java.outcomes]);
       const differences = comparison.differences(expected, leavesOfRun(run), allowances);
       assert.equal(differencesText(differences), '');
     });
   }
+}
+
+describe('writes that wait for replication are exchanged as in Ratis 3.2.1', () => {
+  comparePairs(LEVEL_STEPS, 'java-3.2.1', OLDER_PAIRS);
+});
+
+describe('client and servers exchange what Java ones do, but for what is listed', () => {
+  comparePairs(STEPS, 'java', PAIRS);
 
   it('every listed difference was needed', () => {
-    const listed = PAIRS.flatMap(({ allowances }) => allowances);
+    const listed = [...PAIRS, ...OLDER_PAIRS].flatMap(({ allowances }) => allowances);
     assert.deepEqual(comparison.unused([...new Set(listed)]), []);
   });
 });

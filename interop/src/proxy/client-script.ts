@@ -13,7 +13,8 @@ const OTHER_GROUP = '11111111-2222-4333-8444-555555555555';
 const FAR_AWAY = 1_000_000;
 /** At most one reply from a follower, and one from the leader that it names. */
 const ATTEMPTS = 2;
-interface Step {
+
+export interface Step {
   /** Name of the phase; unique. */
   readonly title: string;
   readonly op: string;
@@ -28,16 +29,21 @@ function step(title: string, op: string, args: PeerArguments = {}): Step {
   return { title, op, args };
 }
 
-/** Each is awaited before the next begins. */
-const STEPS: readonly Step[] = [
+/** Writes that wait for a replication level, which a leader of Ratis 3.3.0 fails. */
+export const LEVEL_STEPS: readonly Step[] = [
   step('first ordered write', 'send', { text: 'first' }),
-  step('second ordered write', 'send', { text: 'INCREMENT' }),
   ...['ALL', 'MAJORITY_COMMITTED', 'ALL_COMMITTED'].map((level) =>
     step(`write with ${level}`, 'send', { text: `to ${level}`, level }),
   ),
+];
+
+/** Each is awaited before the next begins. */
+export const STEPS: readonly Step[] = [
+  step('first ordered write', 'send', { text: 'first' }),
+  step('second ordered write', 'send', { text: 'INCREMENT' }),
   step('empty write', 'send', { text: '' }),
   step('blocking write', 'ioSend', { text: 'INCREMENT' }),
-  step('write with data beside the log', 'send', { text: 'DATA:abc', level: 'ALL_COMMITTED' }),
+  step('write with data beside the log', 'send', { text: 'DATA:abc' }),
   ...['read', 'readAfterWrite', 'readNonLinearizable', 'readUnordered'].map((op) =>
     step(op, op, { text: 'GET' }),
   ),
@@ -97,9 +103,6 @@ const STEPS: readonly Step[] = [
   { ...step('unordered watch that fails', 'watch', { index: 2 }), newClient: FOLLOWER },
 ];
 
-/** The names of all steps. */
-export const CLIENT_PHASES: readonly string[] = STEPS.map(({ title }) => title);
-
 export interface ScriptedRun {
   readonly proxy: RecordingProxy;
   /** What the client got in each step. */
@@ -123,12 +126,20 @@ async function outcomeOf(client: LabClient, { op, args }: Step): Promise<string>
   }
 }
 
-/** The whole script with these kinds of client and servers, recorded. */
-export function runClientScript(client: MemberKind, servers: MemberKind): Promise<ScriptedRun> {
-  return undisturbed(() => runOnce(client, servers));
+/** The steps with these kinds of client and servers, recorded. */
+export function runClientScript(
+  steps: readonly Step[],
+  client: MemberKind,
+  servers: MemberKind,
+): Promise<ScriptedRun> {
+  return undisturbed(() => runOnce(steps, client, servers));
 }
 
-async function runOnce(client: MemberKind, servers: MemberKind): Promise<ScriptedRun> {
+async function runOnce(
+  steps: readonly Step[],
+  client: MemberKind,
+  servers: MemberKind,
+): Promise<ScriptedRun> {
   const proxy = new RecordingProxy();
   proxy.phase = 'start';
   await using cluster = await MixedCluster.start({
@@ -147,7 +158,7 @@ async function runOnce(client: MemberKind, servers: MemberKind): Promise<Scripte
   const { term } = await cluster.waitForAgreement();
   const outcomes = new Map<string, string>();
   const main = await cluster.client(client, LEADER, { attempts: ATTEMPTS });
-  for (const one of STEPS) {
+  for (const one of steps) {
     const { newClient, attempts = ATTEMPTS } = one;
     const own =
       newClient === undefined ? main : await cluster.client(client, newClient, { attempts });

@@ -25,7 +25,7 @@ const GROUPS: readonly UnusedKeys[] = [
     keys: ['raft.server.data-stream.async.request.thread.pool.cached'],
   },
   {
-    reason: 'Node.js chooses the I/O polling mechanism (libuv uses epoll on Linux).',
+    reason: 'Node.js has no such choice: it always uses epoll on Linux, and cannot elsewhere.',
     keys: [
       'raft.grpc.use-epoll',
       'raft.netty.server.use-epoll',
@@ -35,7 +35,8 @@ const GROUPS: readonly UnusedKeys[] = [
     ],
   },
   {
-    reason: 'Connections are accepted by the main thread or by the I/O threads that serve them.',
+    reason:
+      'Node.js has no separate accepting threads: the thread that serves a connection accepts it.',
     keys: ['raft.grpc.server.boss-group.size', 'raft.netty.dataStream.server.boss-group.size'],
   },
   {

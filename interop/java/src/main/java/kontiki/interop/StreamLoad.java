@@ -1,9 +1,11 @@
 package kontiki.interop;
 
 import java.io.BufferedReader;
+import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -15,18 +17,23 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import org.apache.ratis.client.RaftClient;
+import org.apache.ratis.client.api.DataStreamInput;
 import org.apache.ratis.client.api.DataStreamOutput;
 import org.apache.ratis.client.impl.ClientProtoUtils;
 import org.apache.ratis.conf.RaftProperties;
 import org.apache.ratis.io.StandardWriteOption;
+import org.apache.ratis.proto.RaftProtos.DataStreamPacketHeaderProto.Type;
+import org.apache.ratis.proto.RaftProtos.RaftClientReplyProto;
 import org.apache.ratis.protocol.DataStreamReply;
+import org.apache.ratis.protocol.RaftClientReply;
 import org.apache.ratis.protocol.RaftGroup;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.protocol.RoutingTable;
+import org.apache.ratis.util.ReferenceCountedObject;
 
 /**
  * A client that streams files: {@code StreamLoad COMMAND}, with {@code group}, {@code peers}, {@code content} (a file that is repeated to fill
- * each stream), TLS files and {@code raft.} keys. It executes {@code put} and {@code run} commands from its input.
+ * each stream), TLS files and {@code raft.} keys. It executes {@code put}, {@code get} and {@code run} commands from its input.
  */
 public final class StreamLoad {
   private static final int PACKET_BYTES = 1 << 20;
@@ -49,10 +56,10 @@ public final class StreamLoad {
       final BufferedReader input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
       for (String line = input.readLine(); line != null; line = input.readLine()) {
         final Command command = Command.parse(line);
-        if (command.name().equals("put")) {
-          load.put(command);
-        } else {
-          load.run(command);
+        switch (command.name()) {
+          case "put" -> load.put(command);
+          case "get" -> load.get(command);
+          default -> load.run(command);
         }
       }
       Runtime.getRuntime().halt(0);
@@ -75,6 +82,44 @@ public final class StreamLoad {
     } catch (Exception e) {
       emit("event", "put", "error", e.toString());
     }
+  }
+
+  /** Copies a range of a file from {@code server} to the local file {@code target}, through a read-only stream. */
+  private void get(Command command) {
+    final ByteBuffer query = StreamMachine.query(command.get("path"), command.number("offset"), command.number("length")).asReadOnlyByteBuffer();
+    try (RaftClient client = connect(command.get("server"));
+        DataStreamInput input = client.getDataStreamApi().streamReadOnly(query);
+        FileChannel target = new FileOutputStream(command.get("target")).getChannel()) {
+      for (boolean isLast = false; !isLast; ) {
+        final ReferenceCountedObject<DataStreamReply> reference = input.readAsync().join();
+        try {
+          isLast = take(reference.get(), target);
+        } finally {
+          reference.release();
+        }
+      }
+      emit("event", "get");
+    } catch (Exception e) {
+      emit("event", "get", "error", e.toString());
+    }
+  }
+
+  /** Returns whether the reply ends its stream. */
+  private static boolean take(DataStreamReply reply, FileChannel target) throws IOException {
+    if (!reply.isSuccess() || reply.getType() == Type.STREAM_HEADER) {
+      final RaftClientReply last = ClientProtoUtils.toRaftClientReply(RaftClientReplyProto.parseFrom(reply.nioBuffer()));
+      if (!reply.isSuccess() || !last.isSuccess()) {
+        throw new IOException(String.valueOf(last.getException()));
+      }
+      return true;
+    }
+    if (reply.getStreamOffset() != target.position()) {
+      throw new IOException(reply + " does not continue at offset " + target.position());
+    }
+    for (ByteBuffer data = reply.nioBuffer(); data.hasRemaining(); ) {
+      target.write(data);
+    }
+    return false;
   }
 
   /** A benchmark phase: each of {@code inFlight} streams writes one file again and again. */

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.channels.WritableByteChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -24,6 +25,7 @@ import org.apache.ratis.thirdparty.com.google.protobuf.UnknownFieldSet;
  */
 final class StreamMachine extends BaseStateMachine {
   private static final int STREAM_FIELD = 4;
+  private static final int CHUNK_BYTES = 1 << 20;
 
   private final Path directory;
 
@@ -43,15 +45,52 @@ final class StreamMachine extends BaseStateMachine {
         .toByteString();
   }
 
+  /** {@code ReadRequestProto} for this range of a file. */
+  static ByteString query(String path, long offset, long length) {
+    return UnknownFieldSet.newBuilder()
+        .addField(1, UnknownFieldSet.Field.newBuilder().addLengthDelimited(ByteString.copyFromUtf8(path)).build())
+        .addField(2, UnknownFieldSet.Field.newBuilder().addVarint(offset).build())
+        .addField(3, UnknownFieldSet.Field.newBuilder().addVarint(length).build())
+        .build()
+        .toByteString();
+  }
+
+  private static long number(UnknownFieldSet fields, int field) {
+    final List<Long> values = fields.getField(field).getVarintList();
+    return values.isEmpty() ? 0 : values.get(0);
+  }
+
+  /** Closing {@code output} reports success, so it stays open after a failure. */
+  @Override
+  public long transferTo(Message request, WritableByteChannel output) throws IOException {
+    final UnknownFieldSet fields = UnknownFieldSet.parseFrom(request.getContent());
+    final String path = fields.getField(1).getLengthDelimitedList().get(0).toStringUtf8();
+    final long offset = number(fields, 2);
+    final long length = number(fields, 3);
+    if (!Files.exists(directory.resolve(path))) {
+      throw new IOException("File " + path + " not found");
+    }
+    try (FileChannel file = FileChannel.open(directory.resolve(path))) {
+      for (long sent = 0; sent < length; ) {
+        final ByteBuffer chunk = ByteBuffer.allocate((int) Math.min(CHUNK_BYTES, length - sent));
+        if (file.read(chunk, offset + sent) < 0) {
+          throw new IOException("Failed to read beyond the end of " + path);
+        }
+        sent += output.write(chunk.flip());
+      }
+    }
+    output.close();
+    return length;
+  }
+
   @Override
   public CompletableFuture<DataStream> stream(RaftClientRequest request) {
     try {
       final ByteString stream = UnknownFieldSet.parseFrom(request.getMessage().getContent()).getField(STREAM_FIELD).getLengthDelimitedList().get(0);
       final UnknownFieldSet fields = UnknownFieldSet.parseFrom(stream);
       final Path target = directory.resolve(fields.getField(1).getLengthDelimitedList().get(0).toStringUtf8());
-      final List<Long> length = fields.getField(2).getVarintList();
       final Path part = directory.resolve(request.getClientId() + "_" + request.getCallId() + ".part");
-      return CompletableFuture.completedFuture(new StreamedFile(target, part, length.isEmpty() ? 0 : length.get(0)));
+      return CompletableFuture.completedFuture(new StreamedFile(target, part, number(fields, 2)));
     } catch (IOException e) {
       return CompletableFuture.failedFuture(e);
     }
