@@ -1,6 +1,6 @@
 /**
- * Generates the code of our `.proto` files, those of the wire protocol, of the examples and of
- * the recipes, the reference of configuration keys in `docs`, and the fields of the root
+ * Generates the code of our `.proto` files, those of the wire protocol, the examples, the recipes
+ * and the object store, the reference of configuration keys in `docs`, and the fields of the root
  * `package.json` that mirror the library. Works without a network: the plugin is a dev dependency.
  *
  *   node scripts/generate.mjs             writes
@@ -16,7 +16,10 @@ import { listFiles, REPOSITORY, report, rootArgument } from './lib/files.mjs';
 import { generateReference } from './lib/reference.mjs';
 import { generateManifests } from './lib/root-manifest.mjs';
 
-/** Where `.proto` files are, each with its own template, and where the code goes. */
+/**
+ * Where `.proto` files are, each with its own template, and where the code goes. The paths are in
+ * the package `kontiki`, unless another is named.
+ */
 const MODULES = [
   { source: 'src/proto', template: 'buf.gen.yaml', output: 'src/proto/gen' },
   {
@@ -29,6 +32,7 @@ const MODULES = [
     template: 'buf.gen.recipes.yaml',
     output: 'src/recipes/store/gen',
   },
+  { name: 'objectstore', source: 'src/proto', template: 'buf.gen.yaml', output: 'src/proto/gen' },
 ];
 
 /** Runs buf in `home` for one module, with all output below `target`. */
@@ -79,11 +83,12 @@ async function replace(fresh, home, output) {
 }
 
 const root = rootArgument();
-const home = join(root, 'packages', 'kontiki');
+const homeOf = ({ name = 'kontiki' }) => join(root, 'packages', name);
 const check = process.argv.includes('--check');
-const hasProtos = ({ source }) => listFiles(home, source).some((path) => path.endsWith('.proto'));
+const hasProtos = (module) =>
+  listFiles(homeOf(module), module.source).some((path) => path.endsWith('.proto'));
 const modules = MODULES.filter(hasProtos);
-if (!modules.some(({ source }) => source === 'src/proto')) {
+if (!modules.includes(MODULES[0])) {
   report('generated files', check ? ['src/proto: no .proto file'] : [], 'no .proto file');
 } else {
   const fresh = mkdtempSync(join(tmpdir(), 'kontiki-generate-'));
@@ -91,12 +96,14 @@ if (!modules.some(({ source }) => source === 'src/proto')) {
     const problems = [];
     let count = 0;
     for (const module of modules) {
-      generate(home, fresh, module);
-      const found = differences(fresh, home, module.output);
+      const home = homeOf(module);
+      const target = join(fresh, module.name ?? 'kontiki');
+      generate(home, target, module);
+      const found = differences(target, home, module.output);
       count += found.count;
       problems.push(...found.problems);
       if (!check && found.problems.length > 0) {
-        await replace(fresh, home, module.output);
+        await replace(target, home, module.output);
       }
     }
     const reference = await generateReference(root, { check });
