@@ -1,0 +1,117 @@
+import type { Runtime } from 'kontiki';
+import type { AllocatedBlock, Exclusions } from '../../model/blocks.js';
+import { StoreError } from '../../model/errors.js';
+import type { ScmClient } from '../../rpc/scm-api.js';
+import type { BlockSupply } from '../methods/allocation.js';
+import type { OmSettings } from '../settings.js';
+
+type Container = Omit<AllocatedBlock, 'localId'>;
+
+/**
+ * Allocates blocks from a stock of ids and a recent list of writable containers, so that few calls
+ * wait for the SCM. An id that is never logged is never written, and needs no cleaning up.
+ */
+export class BlockAllocator implements BlockSupply {
+  readonly #scm: ScmClient;
+  readonly #clock: Runtime['clock'];
+  readonly #settings: OmSettings;
+  #stock = { next: 0, end: 0 };
+  #restocking: Promise<void> | undefined;
+  #cache: { containers: readonly Container[]; expiresMs: number } | undefined;
+  #refreshing: Promise<readonly Container[]> | undefined;
+  #turn = 0;
+
+  constructor(scm: ScmClient, clock: Runtime['clock'], settings: OmSettings) {
+    this.#scm = scm;
+    this.#clock = clock;
+    this.#settings = settings;
+  }
+
+  async blocks(count: number, exclude?: Exclusions): Promise<AllocatedBlock[]> {
+    if (count === 0) return [];
+    const containers = await this.#containers(exclude);
+    const first = await this.#takeIds(count);
+    return Array.from({ length: count }, (_, offset) => this.#place(containers, first + offset));
+  }
+
+  async range(count: number, exclude?: Exclusions): Promise<AllocatedBlock> {
+    const containers = await this.#containers(exclude);
+    return this.#place(containers, await this.#takeIds(count));
+  }
+
+  #place(containers: readonly Container[], localId: number): AllocatedBlock {
+    const { containerId, pipeline } = containers[this.#turn++ % containers.length] as Container;
+    return { containerId, localId, pipeline };
+  }
+
+  /** Returns the first of `count` consecutive ids. */
+  async #takeIds(count: number): Promise<number> {
+    while (this.#stock.end - this.#stock.next < count) {
+      this.#restocking ??= this.#restock(Math.max(count, this.#settings.blockIdStock)).finally(
+        () => {
+          this.#restocking = undefined;
+        },
+      );
+      await this.#restocking;
+    }
+    this.#stock.next += count;
+    return this.#stock.next - count;
+  }
+
+  async #restock(count: number): Promise<void> {
+    const timeoutMs = this.#settings.scmTimeoutMs;
+    const { firstLocalId } = await this.#scm.call('reserveBlockIds', { count }, { timeoutMs });
+    this.#stock = { next: firstLocalId, end: firstLocalId + count };
+  }
+
+  async #containers(exclude: Exclusions = {}): Promise<readonly Container[]> {
+    const { containerIds = [], pipelineIds = [], nodeIds = [] } = exclude;
+    const allowed = (await this.#recentContainers()).filter(
+      ({ containerId, pipeline }) =>
+        !containerIds.includes(containerId) && !pipelineIds.includes(pipeline.id),
+    );
+    if (allowed.length === 0) {
+      // All have failed a writer, so the list is probably out of date for the others too.
+      this.#cache = undefined;
+      return await this.#fetch({ exclude });
+    }
+    const preferred = allowed.filter(({ pipeline }) =>
+      pipeline.members.every(({ id }) => !nodeIds.includes(id)),
+    );
+    return preferred.length > 0 ? preferred : allowed;
+  }
+
+  #recentContainers(): readonly Container[] | Promise<readonly Container[]> {
+    if (this.#cache !== undefined && this.#clock.nowMs() < this.#cache.expiresMs) {
+      return this.#cache.containers;
+    }
+    this.#refreshing ??= this.#fetch({})
+      .then((containers) => {
+        const expiresMs = this.#clock.nowMs() + this.#settings.containerCacheMs;
+        this.#cache = { containers, expiresMs };
+        return containers;
+      })
+      .finally(() => {
+        this.#refreshing = undefined;
+      });
+    return this.#refreshing;
+  }
+
+  async #fetch(args: { exclude?: Exclusions }): Promise<readonly Container[]> {
+    const timeoutMs = this.#settings.scmTimeoutMs;
+    const { containers } = await this.#scm.call('writableContainers', args, { timeoutMs });
+    if (containers.length > 0) return alternatePipelines(containers);
+    throw new StoreError('Unavailable', 'the SCM has no writable container yet: try again');
+  }
+}
+
+/** Orders containers so that consecutive blocks go to different pipelines. */
+function alternatePipelines(containers: readonly Container[]): Container[] {
+  const seen = new Map<string, number>();
+  const ranked = containers.map((container) => {
+    const rank = seen.get(container.pipeline.id) ?? 0;
+    seen.set(container.pipeline.id, rank + 1);
+    return { container, rank };
+  });
+  return ranked.sort((a, b) => a.rank - b.rank).map(({ container }) => container);
+}

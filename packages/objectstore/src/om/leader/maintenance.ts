@@ -1,0 +1,100 @@
+/** The leader's background work. Each function does all that is due, in bounded log entries. */
+import type { Logger, Runtime } from 'kontiki';
+import { numberKey } from '../../db/keys.js';
+import type { Reader } from '../../db/types.js';
+import { isStoreError } from '../../model/errors.js';
+import type { ScmClient } from '../../rpc/scm-api.js';
+import type { ServiceClient } from '../../rpc/service.js';
+import { sleep } from '../../rpc/time.js';
+import type { InternalCommands } from '../methods/internal.js';
+import type { OmCounters } from '../metrics.js';
+import type { OmSettings } from '../settings.js';
+import { NEVER_COMMITTED } from '../state/content.js';
+import { countersOf } from '../state/counters.js';
+import { DEADLINES, FREED } from '../state/tables.js';
+
+export interface Maintenance {
+  /** Reads this member's database, which has only committed changes. */
+  read<Result>(body: (reader: Reader) => Result): Result;
+  readonly om: ServiceClient<InternalCommands>;
+  readonly scm: ScmClient;
+  readonly settings: OmSettings;
+  readonly counters: OmCounters;
+  readonly signal: AbortSignal;
+  /** The wall clock, in whole milliseconds. */
+  now(): number;
+}
+
+/** With one more row of `FREED`, still within what the SCM accepts. */
+const MAX_BLOCKS_PER_PURGE = 5000;
+
+/** Runs `round` again and again, until the signal aborts. */
+export async function repeat(
+  work: Maintenance,
+  { runtime, logger }: { readonly runtime: Runtime; readonly logger: Logger },
+  intervalMs: number,
+  round: (work: Maintenance) => Promise<void>,
+): Promise<void> {
+  let isFailing = false;
+  while (!work.signal.aborted) {
+    try {
+      await round(work);
+      isFailing = false;
+    } catch (error) {
+      if (work.signal.aborted) return;
+      if (!isStoreError(error)) throw error;
+      work.counters.maintenanceFailures.increment();
+      const message = `the OM's task ${round.name} failed, and will be retried: ${error.message}`;
+      logger.log(isFailing ? 'debug' : 'warn', message);
+      isFailing = true;
+    }
+    // It rejects only when the signal aborts.
+    await sleep(runtime, intervalMs, work.signal).catch(() => undefined);
+  }
+}
+
+export async function expireAllocations(work: Maintenance): Promise<void> {
+  const { om, settings, counters, signal } = work;
+  const overdue = { to: numberKey(work.now()) };
+  const findOverdue = (reader: Reader) =>
+    countersOf(reader).deadlines === 0 ? undefined : reader.scan(DEADLINES, overdue).next();
+  // If the clock goes back, the command finds nothing overdue.
+  while (!signal.aborted && numberKey(work.now()) >= overdue.to && (await work.read(findOverdue))) {
+    const { openKeys } = await om.call('expireAllocations', {
+      budget: settings.maintenanceStepRows,
+    });
+    counters.expiredOpenKeys.increment(openKeys);
+  }
+}
+
+export async function collectGarbage(work: Maintenance): Promise<void> {
+  while (!work.signal.aborted && work.read(countersOf).garbage > 0) {
+    await work.om.call('collectGarbage', { budget: work.settings.maintenanceStepRows });
+  }
+}
+
+/** Hands freed blocks to the SCM after their grace period, and only then forgets them. */
+export async function purgeBlocks(work: Maintenance): Promise<void> {
+  const { om, scm, settings, counters, signal } = work;
+  const to = numberKey(Math.max(NEVER_COMMITTED, work.now() - settings.deletionGraceMs) + 1);
+  const limit = Math.min(settings.maintenanceStepRows, MAX_BLOCKS_PER_PURGE);
+  let from = '';
+  while (!signal.aborted && work.read(countersOf).freedBlocks > 0) {
+    const rowKeys: string[] = [];
+    const blocks: { containerId: number; localId: number }[] = [];
+    await work.read(async (reader) => {
+      const cursor = reader.scan(FREED, { from, to });
+      while (blocks.length < limit) {
+        const entry = await cursor.next();
+        if (entry === undefined) return;
+        rowKeys.push(entry[0]);
+        for (const [containerId, localId] of entry[1]) blocks.push({ containerId, localId });
+      }
+    });
+    if (blocks.length === 0) return;
+    await scm.call('deleteBlocks', { blocks }, { signal, timeoutMs: settings.scmTimeoutMs });
+    await om.call('forgetBlocks', { rowKeys });
+    counters.deletedBlocks.increment(blocks.length);
+    from = rowKeys.at(-1) ?? from;
+  }
+}

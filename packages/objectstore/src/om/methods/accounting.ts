@@ -1,0 +1,86 @@
+/** What the OM holds, for `fsck`, the console and metrics. */
+import * as v from 'valibot';
+import { numberKey, numberOfKey } from '../../db/keys.js';
+import type { Reader } from '../../db/types.js';
+import type { BlockId } from '../../model/blocks.js';
+import type { OmQueries, OmStatistics } from '../../rpc/om-api.js';
+import { count } from '../../rpc/parse.js';
+import type { ResultOf } from '../../rpc/service.js';
+import { unspentBlocks } from '../state/allocations.js';
+import { STORE_ID, usageOf } from '../state/buckets.js';
+import { countersOf } from '../state/counters.js';
+import { MAX_BLOCK_PAGE_ITEMS, MAX_COUNTS } from '../state/limits.js';
+import { BLOCKS, type BlockRow, ID_LENGTH, LEASES, pairKey } from '../state/tables.js';
+import { fields, type SomeQueries } from './method-types.js';
+import { between } from './schemas.js';
+
+type ListedBlock = ResultOf<OmQueries, 'listBlocks'>['items'][number];
+
+export const accountingQueries: SomeQueries<'listBlocks' | 'getStatistics'> = {
+  listBlocks: {
+    parse: fields({
+      containerId: v.optional(count),
+      after: v.optional(v.object({ containerId: count, localId: count })),
+      limit: between(0, MAX_BLOCK_PAGE_ITEMS),
+    }),
+    async run(reader, { containerId, after = { containerId: 0, localId: 0 }, limit }) {
+      const prefix = containerId === undefined ? '' : numberKey(containerId);
+      const from = `${pairKey(after.containerId, after.localId)}\0`;
+      const rows = await reader.scan(BLOCKS, { prefix, from }).take(limit + 1);
+      const leased = await leasedBlocks(reader, containerId, after, limit + 1);
+      const blocks = [...rows.map(([key, row]) => listedBlock(key, row)), ...leased].sort(compare);
+      return { items: blocks.slice(0, limit), isTruncated: blocks.length > limit };
+    },
+  },
+  getStatistics: { parse: fields({}), run: statisticsOf },
+};
+
+export function statisticsOf(reader: Pick<Reader, 'get'>): OmStatistics {
+  const { volumes, buckets, openKeys, leases, multipartUploads, freedBlocks, garbage } =
+    countersOf(reader);
+  const { keys, bytes: usedBytes } = usageOf(reader, STORE_ID);
+  const pendingDeletions = freedBlocks + garbage;
+  return {
+    volumes,
+    buckets,
+    keys,
+    usedBytes,
+    openKeys,
+    leases,
+    multipartUploads,
+    pendingDeletions,
+  };
+}
+
+function listedBlock(key: string, row: BlockRow): ListedBlock {
+  const id = { containerId: numberOfKey(key), localId: numberOfKey(key, ID_LENGTH) };
+  if (row === 'freed') return { ...id, state: 'deleting' };
+  return 'openId' in row ? { ...id, state: 'allocated' } : { ...id, state: 'used', length: row[0] };
+}
+
+/** At least the first `limit`, if there are that many. */
+async function leasedBlocks(
+  reader: Reader,
+  onlyContainerId: number | undefined,
+  after: BlockId,
+  limit: number,
+): Promise<ListedBlock[]> {
+  const leases = (await reader.scan(LEASES).take(MAX_COUNTS.leases))
+    .map(([, lease]) => ({ ...lease, localId: lease.firstLocalId + lease.count - 1 }))
+    .filter((last) => (onlyContainerId ?? last.containerId) === last.containerId)
+    .filter((last) => compare(last, after) > 0)
+    .sort(compare);
+  const blocks: ListedBlock[] = [];
+  for (const lease of leases) {
+    if (blocks.length >= limit) break;
+    for (const [containerId, localId] of unspentBlocks(lease)) {
+      const block = { containerId, localId, state: 'allocated' } as const;
+      if (compare(block, after) > 0) blocks.push(block);
+    }
+  }
+  return blocks;
+}
+
+function compare(a: BlockId, b: BlockId): number {
+  return a.containerId - b.containerId || a.localId - b.localId;
+}

@@ -1,0 +1,100 @@
+/** The commands that hand out blocks. */
+import * as v from 'valibot';
+import type { Reader } from '../../db/types.js';
+import type { AllocatedBlock, Exclusions } from '../../model/blocks.js';
+import type { BlockLease, OmCommands } from '../../rpc/om-api.js';
+import { count } from '../../rpc/parse.js';
+import type { ArgsOf } from '../../rpc/service.js';
+import type { OmSettings } from '../settings.js';
+import { closeOpenKey, createLease, createOpenKey, extendOpenKey } from '../state/allocations.js';
+import { requireBucket } from '../state/buckets.js';
+import { checkedSlot, keyExists, namesDirectory, noParent, notAFile } from '../state/entries.js';
+import { MAX_BLOCKS_PER_CALL } from '../state/limits.js';
+import { requireUpload } from '../state/uploads.js';
+import { fields, type PreparedCommand, type SomeCommands } from './method-types.js';
+import { between, exclusions, flag, keyRef, optionalName } from './schemas.js';
+
+/** Gives out block ids that nobody else has had. */
+export interface BlockSupply {
+  /** Spread over the writable containers. */
+  blocks(count: number, exclude?: Exclusions): Promise<AllocatedBlock[]>;
+  /** The first of `count` consecutive blocks in one container. */
+  range(count: number, exclude?: Exclusions): Promise<AllocatedBlock>;
+}
+
+const blockCount = between(0, MAX_BLOCKS_PER_CALL);
+const target = v.object({
+  ...keyRef,
+  uploadId: optionalName,
+  file: v.optional(v.object({ overwrite: v.boolean(), parents: v.boolean() })),
+});
+
+export function allocationCommands(
+  supply: BlockSupply,
+  settings: OmSettings,
+): SomeCommands<'openKey' | 'allocateBlocks' | 'abortKey' | 'leaseBlocks'> {
+  const openKey: PreparedCommand<'openKey', { blocks: AllocatedBlock[]; validMs: number }> = {
+    parse: fields({
+      blockCount,
+      exclude: exclusions,
+      target: v.optional(target),
+      isLongLived: flag,
+    }),
+    prepare: async ({ blockCount, exclude, isLongLived }) => ({
+      blocks: await supply.blocks(blockCount, exclude),
+      validMs: isLongLived ? settings.longLivedOpenKeyMs : settings.openKeyMs,
+    }),
+    apply(tx, { target }, { timeMs, prepared: { blocks, validMs } }) {
+      if (target !== undefined) checkTarget(tx, target);
+      const openId = createOpenKey(tx, validMs, timeMs);
+      extendOpenKey(tx, openId, blocks, timeMs);
+      return { openId, blocks, validMs };
+    },
+  };
+  const allocateBlocks: PreparedCommand<'allocateBlocks', AllocatedBlock[]> = {
+    parse: fields({ openId: count, blockCount, exclude: exclusions }),
+    prepare: ({ blockCount, exclude }) => supply.blocks(blockCount, exclude),
+    apply(tx, { openId }, { timeMs, prepared: blocks }) {
+      extendOpenKey(tx, openId, blocks, timeMs);
+      return { blocks };
+    },
+  };
+  const abortKey: PreparedCommand<'abortKey', undefined> = {
+    parse: fields({ openId: count }),
+    apply(tx, { openId }) {
+      closeOpenKey(tx, openId);
+      return {};
+    },
+  };
+  const leaseBlocks: PreparedCommand<'leaseBlocks', Omit<BlockLease, 'leaseId'>> = {
+    parse: fields({ count: between(1, MAX_BLOCKS_PER_CALL), exclude: exclusions }),
+    async prepare({ count, exclude }) {
+      const { containerId, localId, pipeline } = await supply.range(count, exclude);
+      return { containerId, pipeline, firstLocalId: localId, count, validMs: settings.leaseMs };
+    },
+    apply: (tx, _args, { timeMs, prepared: lease }) => ({
+      leaseId: createLease(tx, lease, timeMs + lease.validMs),
+      ...lease,
+    }),
+  };
+  return { openKey, allocateBlocks, abortKey, leaseBlocks };
+}
+
+function checkTarget(
+  reader: Reader,
+  target: NonNullable<ArgsOf<OmCommands, 'openKey'>['target']>,
+): void {
+  const { key, uploadId, file } = target;
+  const bucket = requireBucket(reader, target);
+  if (uploadId !== undefined) {
+    requireUpload(reader, bucket, { key, uploadId });
+    return;
+  }
+  // Its commit creates the directory.
+  if (file === undefined && namesDirectory(bucket, key)) return;
+  const slot = checkedSlot(reader, bucket, key);
+  if (slot?.row?.kind === 'directory') throw notAFile(key);
+  if (file === undefined) return;
+  if (slot === undefined && !file.parents) throw noParent(key);
+  if (slot?.row !== undefined && !file.overwrite) throw keyExists(key);
+}

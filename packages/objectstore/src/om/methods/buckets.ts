@@ -1,0 +1,106 @@
+import * as v from 'valibot';
+import { numberKey } from '../../db/keys.js';
+import { StoreError } from '../../model/errors.js';
+import { addUsage, bucketInfo, requireBucket, requireVolume, usageOf } from '../state/buckets.js';
+import { addGarbage } from '../state/content.js';
+import { addCount, admit, nextId } from '../state/counters.js';
+import { hasChildren } from '../state/entries.js';
+import { checkName } from '../state/limits.js';
+import { BUCKETS, type Bucket, childKey, HISTORY, UPLOADS } from '../state/tables.js';
+import { fields, pageOf, type SomeCommands, type SomeQueries } from './method-types.js';
+import {
+  bucketRef,
+  bucketSettings,
+  listOf,
+  name,
+  owner,
+  pageArgs,
+  pairs,
+  text,
+} from './schemas.js';
+
+export const bucketCommands: SomeCommands<'createBucket' | 'deleteBucket' | 'updateBucket'> = {
+  createBucket: {
+    parse: fields({
+      volume: name,
+      bucket: name,
+      owner,
+      layout: v.picklist(['flat', 'directories']),
+      location: v.optional(text(256)),
+      metadata: v.optional(pairs),
+      settings: v.optional(bucketSettings),
+    }),
+    apply(tx, { bucket: name, metadata = [], settings, ...chosen }, { timeMs }) {
+      checkName('bucket', name);
+      const volumeId = requireVolume(tx, chosen.volume).id;
+      const existing = tx.get(BUCKETS, childKey(volumeId, name));
+      if (existing !== undefined) {
+        throw new StoreError('BucketExists', `the bucket ${name} exists: choose another name`, {
+          details: { owner: existing.owner },
+        });
+      }
+      admit(tx, 'buckets');
+      const id = nextId(tx);
+      const bucket = { ...chosen, name, id, volumeId, createdMs: timeMs, metadata, ...settings };
+      tx.put(BUCKETS, childKey(volumeId, name), checked(bucket));
+      return bucketInfo(tx, bucket);
+    },
+  },
+  deleteBucket: {
+    parse: fields(bucketRef),
+    async apply(tx, ref) {
+      const bucket = requireBucket(tx, ref);
+      const range = { prefix: numberKey(bucket.id) };
+      if ((await hasChildren(tx, bucket.id)) || (await tx.scan(HISTORY, range).next())) {
+        const contents = bucket.layout === 'flat' ? 'keys and versions' : 'files and directories';
+        const message = `the bucket ${bucket.name} is not empty: delete its ${contents} first`;
+        throw new StoreError('BucketNotEmpty', message);
+      }
+      if (await tx.scan(UPLOADS, range).next()) addGarbage(tx, bucket.id, 'uploads');
+      addUsage(tx, bucket, { bytes: -usageOf(tx, bucket.id).bytes, keys: 0 });
+      tx.delete(BUCKETS, childKey(bucket.volumeId, bucket.name));
+      addCount(tx, 'buckets', -1);
+      return {};
+    },
+  },
+  updateBucket: {
+    parse: fields({
+      ...bucketRef,
+      set: v.optional(bucketSettings),
+      unset: v.optional(listOf(v.keyof(bucketSettings), 16)),
+    }),
+    apply(tx, { set, unset = [], ...ref }) {
+      const before = requireBucket(tx, ref);
+      const kept = { ...before };
+      for (const setting of unset) delete kept[setting];
+      const bucket = { ...kept, ...set };
+      if (before.versioning !== undefined && bucket.versioning === undefined) {
+        throw new StoreError('InvalidArgument', 'versioning cannot be unset: suspend it instead');
+      }
+      tx.put(BUCKETS, childKey(bucket.volumeId, bucket.name), checked(bucket));
+      return {};
+    },
+  },
+};
+
+export const bucketQueries: SomeQueries<'getBucket' | 'listBuckets'> = {
+  getBucket: {
+    parse: fields(bucketRef),
+    run: (reader, ref) => bucketInfo(reader, requireBucket(reader, ref)),
+  },
+  listBuckets: {
+    parse: fields({ volume: name, owner: v.optional(owner), ...pageArgs }),
+    run(reader, { volume, owner, prefix = '', after = '', limit }) {
+      const { id } = requireVolume(reader, volume);
+      const range = { prefix: childKey(id, prefix), from: `${childKey(id, after)}\0` };
+      return pageOf(reader.scan(BUCKETS, range), limit, (bucket) =>
+        (owner ?? bucket.owner) === bucket.owner ? bucketInfo(reader, bucket) : undefined,
+      );
+    },
+  },
+};
+
+function checked(bucket: Bucket): Bucket {
+  if (bucket.versioning === undefined || bucket.layout === 'flat') return bucket;
+  throw new StoreError('NotSupported', 'a bucket of directories has no versions: use a flat one');
+}

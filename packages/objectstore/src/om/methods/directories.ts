@@ -1,0 +1,135 @@
+/** Directories, and renaming in either layout. */
+import * as v from 'valibot';
+import { numberKey, textKey, textOfKey } from '../../db/keys.js';
+import type { Reader, Transaction } from '../../db/types.js';
+import { isStoreError, StoreError } from '../../model/errors.js';
+import type { KeyInfo } from '../../model/namespace.js';
+import { requireBucket } from '../state/buckets.js';
+import {
+  attach,
+  checkedSlot,
+  destroy,
+  detach,
+  findSlot,
+  hasChildren,
+  keyExists,
+  makeSlot,
+  noParent,
+  notAFile,
+  putDirectory,
+  type Slot,
+} from '../state/entries.js';
+import { keyInfoOf } from '../state/key-rows.js';
+import { noSuchKey } from '../state/key-writes.js';
+import { MAX_BLOCKS_PER_KEY, quoted } from '../state/limits.js';
+import { type Bucket, ID_LENGTH, KEYS, type KeyRow } from '../state/tables.js';
+import { directoryNotEmpty } from './deletion.js';
+import { fields, type SomeCommands, type SomeQueries } from './method-types.js';
+import { flag, keyRef, name, optionalName, owner, pageLimit } from './schemas.js';
+
+export const directoryCommands: SomeCommands<'createDirectory' | 'renameKey'> = {
+  createDirectory: {
+    parse: fields({ ...keyRef, owner }),
+    apply(tx, args, { timeMs }) {
+      const bucket = requireDirectories(requireBucket(tx, args));
+      if (args.key === '') return {};
+      try {
+        makeDirectory(tx, bucket, args.key.replace(/\/$/, ''), { owner: args.owner, timeMs });
+      } catch (error) {
+        if (!isStoreError(error, 'NotADirectory')) throw error;
+        throw new StoreError('KeyExists', error.message);
+      }
+      return {};
+    },
+  },
+  renameKey: {
+    parse: fields({ ...keyRef, to: name, overwrite: flag }),
+    async apply(tx, args, { timeMs }) {
+      const bucket = requireBucket(tx, args);
+      if (bucket.versioning !== undefined) {
+        const message = 'a key with versions cannot be renamed: copy it, and delete the original';
+        throw new StoreError('NotSupported', message);
+      }
+      const from = findSlot(tx, bucket, args.key);
+      if (from?.row === undefined) throw noSuchKey(args.key);
+      const to = checkedSlot(tx, bucket, args.to);
+      if (to === undefined) throw noParent(args.to);
+      if (to.rowKey === from.rowKey) return {};
+      if (to.parents.includes(from.row.id)) {
+        const message = `${quoted(args.key)} cannot move into itself: choose another target`;
+        throw new StoreError('InvalidArgument', message);
+      }
+      if (to.row !== undefined) {
+        if (!args.overwrite) throw keyExists(to.key);
+        await checkReplaceable(tx, to.key, to.row, from.row);
+        destroy(tx, to, to.row, timeMs);
+      }
+      detach(tx, from, from.row);
+      attach(tx, to, from.row);
+      return {};
+    },
+  },
+};
+
+export const directoryQueries: SomeQueries<'listDirectory'> = {
+  listDirectory: {
+    parse: fields({ ...keyRef, from: optionalName, limit: pageLimit, withBlocks: v.boolean() }),
+    async run(reader, { key, from = '', limit, withBlocks, ...ref }) {
+      const bucket = requireDirectories(requireBucket(reader, ref));
+      const slot = key === '' ? undefined : findSlot(reader, bucket, key);
+      if (key !== '' && slot?.row === undefined) throw noSuchKey(key);
+      const start = textKey(from);
+      if (slot?.row !== undefined && slot.row.kind !== 'directory') {
+        const all = textKey(key) >= start ? [keyInfoOf(reader, key, slot.row, withBlocks)] : [];
+        return { items: all.slice(0, limit), isTruncated: all.length > limit };
+      }
+      const path = slot === undefined ? '' : textKey(`${slot.key}/`);
+      if (start > path && !start.startsWith(path)) return { items: [], isTruncated: false };
+      const prefix = numberKey(slot?.row?.id ?? bucket.id);
+      const first = start > path ? start.slice(path.length) : '';
+      const cursor = reader.scan(KEYS, { prefix, from: prefix + first });
+      const items: KeyInfo[] = [];
+      let weight = 0;
+      for (let entry = await cursor.next(); entry !== undefined; entry = await cursor.next()) {
+        const [rowKey, row] = entry;
+        if (rowKey.endsWith('/')) continue;
+        if (items.length === limit) return { items, isTruncated: true };
+        const item = keyInfoOf(reader, textOfKey(path + rowKey.slice(ID_LENGTH)), row, withBlocks);
+        // The page ends early rather than outgrow a reply.
+        weight += item.blocks.length + 2 * (item.parts?.length ?? 0);
+        if (weight > MAX_BLOCKS_PER_KEY && items.length > 0) return { items, isTruncated: true };
+        items.push(item);
+      }
+      return { items, isTruncated: false };
+    },
+  },
+};
+
+/** Creates a directory with its parents, unless it exists. */
+export function makeDirectory(
+  tx: Transaction,
+  bucket: Bucket,
+  key: string,
+  creator: { readonly owner: string; readonly timeMs: number },
+): { slot: Slot; row: KeyRow } {
+  const slot = makeSlot(tx, bucket, key, creator);
+  if (slot.row !== undefined && slot.row.kind !== 'directory') throw keyExists(key);
+  return { slot, row: slot.row ?? putDirectory(tx, slot.rowKey, creator) };
+}
+
+/** A file can replace a file, and a directory an empty directory. */
+async function checkReplaceable(reader: Reader, key: string, target: KeyRow, source: KeyRow) {
+  if (source.kind !== 'directory') {
+    if (target.kind === 'directory') throw notAFile(key);
+  } else if (target.kind !== 'directory') {
+    throw new StoreError('NotADirectory', `${quoted(key)} is a file: delete it first`);
+  } else if (await hasChildren(reader, target.id)) {
+    throw directoryNotEmpty(key);
+  }
+}
+
+function requireDirectories(bucket: Bucket): Bucket {
+  if (bucket.layout === 'directories') return bucket;
+  const message = `the bucket ${bucket.name} is flat: use one with the layout "directories"`;
+  throw new StoreError('NotSupported', message);
+}

@@ -1,0 +1,145 @@
+/** The commands of the leader's background work. The network cannot call them. */
+import type { Commands } from '../../db/definition.js';
+import type { Transaction } from '../../db/types.js';
+import {
+  type Expiration,
+  expirationOf,
+  type LifecycleSubject,
+  markerExpirationOf,
+  type Noncurrency,
+  noncurrentExpirationOf,
+  uploadExpirationOf,
+} from '../../model/lifecycle.js';
+import type { BucketRef } from '../../rpc/om-api.js';
+import type { Empty } from '../../rpc/service.js';
+import { expireOverdue } from '../state/allocations.js';
+import { requireBucket } from '../state/buckets.js';
+import { addCount } from '../state/counters.js';
+import { findSlot } from '../state/entries.js';
+import { collectGarbage } from '../state/garbage.js';
+import { BLOCKS, type Bucket, FREED, type KeyRow, pairKey, UPLOADS } from '../state/tables.js';
+import { type UploadName, uploadKey } from '../state/uploads.js';
+import { historyOf, removeVersion, versionById } from '../state/versions.js';
+import { deleteKey } from './deletion.js';
+import { abortUpload } from './multipart.js';
+
+/** A version that the lifecycle sweep found due. */
+export interface DueVersion {
+  readonly key: string;
+  readonly id: number;
+  /** Absent if it was the newest. */
+  readonly noncurrency?: Noncurrency | undefined;
+}
+
+export interface InternalCommands {
+  /** Ends overdue open keys and leases. */
+  expireAllocations(args: { budget: number }): { openKeys: number };
+  collectGarbage(args: { budget: number }): Empty;
+  /** Removes rows of `FREED` whose blocks the SCM has accepted. */
+  forgetBlocks(args: { rowKeys: readonly string[] }): Empty;
+  /** Evaluates the rules again, so that a change since the sweep's read spares what it should. */
+  applyLifecycle(
+    args: BucketRef & {
+      dayMs: number;
+      versions: readonly DueVersion[];
+      uploads: readonly UploadName[];
+    },
+  ): { versions: number; uploads: number };
+}
+
+const trusted = <Args>(args: unknown): Args => args as Args;
+
+export const internalCommands: Commands<InternalCommands> = {
+  expireAllocations: {
+    parse: trusted,
+    apply: async (tx, { budget }, { timeMs }) => ({
+      openKeys: await expireOverdue(tx, timeMs, budget),
+    }),
+  },
+  collectGarbage: {
+    parse: trusted,
+    async apply(tx, { budget }, { timeMs }) {
+      await collectGarbage(tx, timeMs, budget);
+      return {};
+    },
+  },
+  forgetBlocks: {
+    parse: trusted,
+    apply(tx, { rowKeys }) {
+      for (const rowKey of rowKeys) {
+        const ids = tx.get(FREED, rowKey) ?? [];
+        for (const id of ids) tx.delete(BLOCKS, pairKey(...id));
+        tx.delete(FREED, rowKey);
+        addCount(tx, 'freedBlocks', -ids.length);
+      }
+      return {};
+    },
+  },
+  applyLifecycle: {
+    parse: trusted,
+    async apply(tx, args, { timeMs }) {
+      const bucket = requireBucket(tx, args);
+      const clock = { timeMs, dayMs: args.dayMs };
+      const expired = { versions: 0, uploads: 0 };
+      for (const version of args.versions) {
+        if (await expireVersion(tx, bucket, version, clock)) expired.versions++;
+      }
+      for (const name of args.uploads) {
+        const upload = tx.get(UPLOADS, uploadKey(bucket, name));
+        if (upload === undefined) continue;
+        if (!isDue(uploadExpirationOf(bucket.lifecycle, upload.info, args.dayMs), timeMs)) continue;
+        abortUpload(tx, bucket, upload);
+        expired.uploads++;
+      }
+      return expired;
+    },
+  },
+};
+
+export function isDue(expiration: Expiration | undefined, timeMs: number): boolean {
+  return expiration !== undefined && expiration.dueMs <= timeMs;
+}
+
+/** For a newest delete marker, it assumes that no version is under it. */
+export function expirationOfVersion(
+  { lifecycle }: Bucket,
+  { key, noncurrency }: DueVersion,
+  row: KeyRow,
+  dayMs: number,
+): Expiration | undefined {
+  const subject: LifecycleSubject = {
+    key,
+    size: row.size,
+    modifiedMs: row.modifiedMs ?? row.ms,
+    tags: row.attrs?.tags,
+    isDeleteMarker: row.kind === 'marker',
+  };
+  if (noncurrency) return noncurrentExpirationOf(lifecycle, subject, noncurrency, dayMs);
+  return (subject.isDeleteMarker ? markerExpirationOf : expirationOf)(lifecycle, subject, dayMs);
+}
+
+async function expireVersion(
+  tx: Transaction,
+  bucket: Bucket,
+  version: DueVersion,
+  { timeMs, dayMs }: { readonly timeMs: number; readonly dayMs: number },
+): Promise<boolean> {
+  const slot = findSlot(tx, bucket, version.key);
+  const row = slot && versionById(tx, slot, version.id);
+  if (slot === undefined || row === undefined) return false;
+  if (!isDue(expirationOfVersion(bucket, version, row, dayMs), timeMs)) return false;
+  const isCurrent = slot.row?.id === row.id;
+  if (version.noncurrency === undefined && row.kind !== 'marker') {
+    if (isCurrent) await deleteKey(tx, bucket, { key: slot.key }, { owner: bucket.owner, timeMs });
+    return isCurrent;
+  }
+  if (isCurrent) return false;
+  if (row.kind === 'marker') {
+    // Removing the newest marker would bring back the version under it.
+    const history = slot.row === undefined ? await historyOf(tx, slot, 2) : [];
+    const isNewest = history[0]?.id === row.id;
+    if (version.noncurrency ? isNewest : !isNewest || history.length > 1) return false;
+  }
+  await removeVersion(tx, slot, row, timeMs);
+  return true;
+}

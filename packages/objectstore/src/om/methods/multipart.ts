@@ -1,0 +1,121 @@
+/** Multipart uploads, except for their completion. */
+import * as v from 'valibot';
+import { numberKey } from '../../db/keys.js';
+import type { Transaction } from '../../db/types.js';
+import { StoreError } from '../../model/errors.js';
+import type { ChecksumAlgorithm, ChecksumType } from '../../model/namespace.js';
+import { count } from '../../rpc/parse.js';
+import { commitData, discardData } from '../state/allocations.js';
+import { addUsage, requireBucket, withinQuota } from '../state/buckets.js';
+import { addGarbage, releaseContent } from '../state/content.js';
+import { admit, nextId } from '../state/counters.js';
+import { checkedSlot, notAFile } from '../state/entries.js';
+import { collect } from '../state/garbage.js';
+import { opaqueEtag } from '../state/key-rows.js';
+import { MAX_PARTS } from '../state/limits.js';
+import { defaultType, supportsType } from '../state/multipart-checksums.js';
+import { type Bucket, PARTS, pairKey, UPLOADS, type UploadRow } from '../state/tables.js';
+import { removeUpload, requireUpload, uploadKey } from '../state/uploads.js';
+import { compact } from './keys.js';
+import { fields, pageOf, type SomeCommands, type SomeQueries } from './method-types.js';
+import * as schema from './schemas.js';
+
+const { uploadRef } = schema;
+/** The other parts of an aborted upload are freed in the background. */
+const PARTS_FREED_AT_ONCE = 100;
+
+export const multipartCommands: SomeCommands<
+  'createMultipartUpload' | 'commitPart' | 'abortMultipartUpload'
+> = {
+  createMultipartUpload: {
+    parse: fields({
+      ...schema.keyRef,
+      owner: schema.owner,
+      attributes: schema.attributes,
+      checksumAlgorithm: v.optional(schema.algorithm),
+      checksumType: v.optional(schema.checksumType),
+    }),
+    apply(tx, args, { timeMs }) {
+      const { key, owner } = args;
+      const bucket = requireBucket(tx, args);
+      if (checkedSlot(tx, bucket, key)?.row?.kind === 'directory') throw notAFile(key);
+      const checksum = chosenChecksum(args.checksumAlgorithm, args.checksumType);
+      admit(tx, 'multipartUploads');
+      const id = nextId(tx);
+      const info = { key, uploadId: numberKey(id), owner, createdMs: timeMs, ...checksum };
+      const attrs = compact(args.attributes);
+      tx.put(UPLOADS, uploadKey(bucket, info), { id, info, attrs, bytes: 0 });
+      return info;
+    },
+  },
+  commitPart: {
+    parse: fields({
+      ...uploadRef,
+      partNumber: schema.between(1, MAX_PARTS),
+      data: schema.writtenData,
+      etag: v.optional(schema.etag),
+      checksum: schema.checksum,
+    }),
+    apply(tx, args, { timeMs }) {
+      const { partNumber, data, checksum } = args;
+      const target = [args.volume, args.bucket, args.key, args.uploadId, partNumber];
+      return commitData(tx, { data, target, timeMs }, (claim) => {
+        const bucket = requireBucket(tx, args);
+        const upload = requireUpload(tx, bucket, args);
+        const etag = args.etag ?? opaqueEtag(nextId(tx));
+        const { size } = data;
+        const info = { partNumber, size, etag, modifiedMs: timeMs, ...(checksum && { checksum }) };
+        const replaced = tx.get(PARTS, pairKey(upload.id, partNumber));
+        tx.put(PARTS, pairKey(upload.id, partNumber), { info, data: claim() });
+        releaseContent(tx, replaced?.data, timeMs);
+        const bytes = size - (replaced?.info.size ?? 0);
+        tx.put(UPLOADS, uploadKey(bucket, args), { ...upload, bytes: upload.bytes + bytes });
+        withinQuota(tx, bucket, () => addUsage(tx, bucket, { bytes, keys: 0 }));
+        return info;
+      });
+    },
+    onRefusal: (tx, { data }) => discardData(tx, data),
+  },
+  abortMultipartUpload: {
+    parse: fields(uploadRef),
+    async apply(tx, args, { timeMs }) {
+      const bucket = requireBucket(tx, args);
+      const upload = requireUpload(tx, bucket, args);
+      abortUpload(tx, bucket, upload);
+      await collect(tx, upload.id, { kind: 'parts' }, { timeMs, budget: PARTS_FREED_AT_ONCE });
+      return {};
+    },
+  },
+};
+
+export const multipartQueries: SomeQueries<'getMultipartUpload' | 'listParts'> = {
+  getMultipartUpload: {
+    parse: fields(uploadRef),
+    run: (reader, args) => requireUpload(reader, requireBucket(reader, args), args).info,
+  },
+  listParts: {
+    parse: fields({ ...uploadRef, after: v.optional(count), limit: schema.pageLimit }),
+    async run(reader, args) {
+      const { id, info } = requireUpload(reader, requireBucket(reader, args), args);
+      const range = { prefix: numberKey(id), from: `${pairKey(id, args.after ?? 0)}\0` };
+      const page = await pageOf(reader.scan(PARTS, range), args.limit, (part) => part.info);
+      return { ...page, upload: info };
+    },
+  },
+};
+
+export function abortUpload(tx: Transaction, bucket: Bucket, upload: UploadRow): void {
+  removeUpload(tx, bucket, upload);
+  addGarbage(tx, upload.id, 'parts');
+}
+
+function chosenChecksum(algorithm?: ChecksumAlgorithm, type?: ChecksumType) {
+  if (algorithm === undefined) {
+    if (type === undefined) return {};
+    throw new StoreError('InvalidArgument', 'a checksum type needs an algorithm: name one');
+  }
+  const checksumType = type ?? defaultType(algorithm);
+  if (supportsType(algorithm, checksumType)) return { checksumAlgorithm: algorithm, checksumType };
+  const message = `${algorithm} has no checksum of the type ${type}: use the other type`;
+  throw new StoreError('InvalidArgument', message);
+}

@@ -1,0 +1,161 @@
+/** The parts from which the arguments of the OM's methods are checked. */
+import * as v from 'valibot';
+import { MAX_BLOCK_BYTES } from '../../model/blocks.js';
+import { count } from '../../rpc/parse.js';
+import {
+  MAX_BLOCKS_PER_KEY,
+  MAX_PAGE_ITEMS,
+  MAX_PAIRS_CHARACTERS,
+  MAX_RULES_CHARACTERS,
+} from '../state/limits.js';
+import { CHECKSUM_BYTES } from '../state/multipart-checksums.js';
+
+const LONE_SURROGATE = /\p{Surrogate}/u;
+
+export const between = (least: number, most: number) =>
+  v.pipe(v.number(), v.safeInteger(), v.minValue(least), v.maxValue(most));
+export const listOf = <Item extends v.GenericSchema>(item: Item, most: number) =>
+  v.pipe(v.array(item), v.maxLength(most));
+export const text = (most: number) =>
+  v.pipe(
+    v.string(),
+    v.maxLength(most),
+    v.check((value) => !LONE_SURROGATE.test(value), 'expected well-formed Unicode'),
+  );
+
+export const flag = v.optional(v.boolean());
+/** Generous: a name that breaks the rules is `InvalidName` in a write, and not found in a read. */
+export const name = text(4096);
+export const optionalName = v.optional(name);
+export const owner = text(256);
+export const etag = text(256);
+export const etags = v.optional(listOf(text(1024), 100));
+export const pageLimit = between(0, MAX_PAGE_ITEMS);
+/** Up to the last instant that a `Date` can show. */
+export const instant = between(0, 8.64e15);
+
+export const pairs = v.pipe(
+  listOf(v.strictTuple([v.string(), v.string()]), 2048),
+  v.check(
+    (list) => list.reduce((sum, [a, b]) => sum + a.length + b.length, 0) <= MAX_PAIRS_CHARACTERS,
+    `expected at most ${MAX_PAIRS_CHARACTERS} characters of names and values`,
+  ),
+);
+
+export const bucketRef = {
+  volume: name,
+  bucket: name,
+  bucketId: v.optional(count),
+  accessKeyId: optionalName,
+};
+export const keyRef = { ...bucketRef, key: name };
+export const versionRef = { ...keyRef, versionId: optionalName };
+export const uploadRef = { ...keyRef, uploadId: name };
+export const pageArgs = { prefix: optionalName, after: optionalName, limit: pageLimit };
+export const listArgs = { ...bucketRef, ...pageArgs, delimiter: optionalName };
+
+export const conditions = v.optional(v.object({ ifMatch: etags, ifNoneMatch: etags }));
+
+export const attributes = v.optional(
+  v.object({
+    headers: v.optional(pairs),
+    metadata: v.optional(pairs),
+    tags: v.optional(pairs),
+    isPublic: flag,
+  }),
+);
+
+export const algorithm = v.picklist(['CRC32', 'CRC32C', 'CRC64NVME', 'SHA1', 'SHA256']);
+export const checksumType = v.picklist(['FULL_OBJECT', 'COMPOSITE']);
+export const checksum = v.optional(
+  v.pipe(
+    v.object({ algorithm, type: checksumType, value: text(64) }),
+    v.check(({ algorithm, value }) => {
+      const digits = /^([A-Za-z0-9+/]+)={0,2}(?:-\d{1,5})?$/.exec(value)?.[1]?.length;
+      return digits === Math.ceil((CHECKSUM_BYTES[algorithm] * 4) / 3);
+    }, 'expected the base64 of a checksum of that algorithm'),
+  ),
+);
+
+const block = v.object({
+  containerId: count,
+  localId: count,
+  length: between(0, MAX_BLOCK_BYTES),
+  commitSequenceId: count,
+});
+
+export const writtenData = v.pipe(
+  v.object({
+    size: count,
+    blocks: listOf(block, MAX_BLOCKS_PER_KEY),
+    openId: v.optional(count),
+    leaseId: v.optional(count),
+  }),
+  v.check(
+    ({ size, blocks }) => blocks.reduce((sum, { length }) => sum + length, 0) === size,
+    'expected the lengths of the blocks to add up to the size',
+  ),
+  v.check(
+    ({ blocks, openId, leaseId }) =>
+      leaseId === undefined
+        ? openId !== undefined || blocks.length === 0
+        : openId === undefined && blocks.length <= 1,
+    'expected the blocks of one open key, or one block of a lease',
+  ),
+);
+
+export const exclusions = v.optional(
+  v.object({
+    containerIds: v.optional(listOf(count, 1000)),
+    pipelineIds: v.optional(listOf(text(64), 1000)),
+    nodeIds: v.optional(listOf(text(64), 1000)),
+  }),
+);
+
+export const quota = v.object({ bytes: v.optional(count), keys: v.optional(count) });
+
+const rulesOf = <Rule extends v.GenericSchema>(rule: Rule, most: number) =>
+  v.pipe(
+    listOf(rule, most),
+    v.check(
+      (rules) => JSON.stringify(rules).length <= MAX_RULES_CHARACTERS,
+      `expected at most ${MAX_RULES_CHARACTERS} characters of rules`,
+    ),
+  );
+
+const words = listOf(text(1024), 1000);
+const corsRule = v.object({
+  id: v.optional(text(255)),
+  allowedOrigins: words,
+  allowedMethods: words,
+  allowedHeaders: words,
+  exposeHeaders: words,
+  maxAgeSeconds: v.optional(count),
+});
+
+const days = between(1, 2 ** 31 - 1);
+const lifecycleRule = v.object({
+  id: text(255),
+  isEnabled: v.boolean(),
+  filter: v.object({
+    form: v.picklist(['prefix', 'filter', 'and']),
+    prefix: optionalName,
+    tags: v.optional(pairs),
+    sizeGreaterThan: v.optional(count),
+    sizeLessThan: v.optional(count),
+  }),
+  expiration: v.optional(
+    v.object({ days: v.optional(days), dateMs: v.optional(instant), expiredDeleteMarker: flag }),
+  ),
+  noncurrentExpiration: v.optional(v.object({ days, newerVersions: v.optional(count) })),
+  abortUploadsAfterDays: v.optional(days),
+});
+
+export const bucketSettings = v.object({
+  versioning: v.optional(v.picklist(['enabled', 'suspended'])),
+  isPublic: flag,
+  tags: v.optional(pairs),
+  cors: v.optional(rulesOf(corsRule, 100)),
+  lifecycle: v.optional(rulesOf(lifecycleRule, 1000)),
+  quota: v.optional(quota),
+});

@@ -1,0 +1,59 @@
+import { StoreError } from '../model/errors.js';
+import { DAY_MS } from '../model/lifecycle.js';
+
+export interface OmSettings {
+  /** How long an open key lasts without a renewal. */
+  readonly openKeyMs: number;
+  /** The same for Ozone's clients, which cannot renew. */
+  readonly longLivedOpenKeyMs: number;
+  /** How long a lease of block ids lasts. */
+  readonly leaseMs: number;
+  /** How long the blocks of a deleted or overwritten key stay readable. */
+  readonly deletionGraceMs: number;
+  /** The pause between two rounds of expiry and block deletion. */
+  readonly maintenanceIntervalMs: number;
+  /** The rows that one log entry of background work examines. */
+  readonly maintenanceStepRows: number;
+  /** The pause between two lifecycle sweeps; at most half of `dayMs` is used. */
+  readonly lifecycleIntervalMs: number;
+  /** The length of a day in lifecycle rules. */
+  readonly dayMs: number;
+  /** The smallest size of each part of a multipart upload but the last. */
+  readonly minPartBytes: number;
+  /** How many block ids are reserved from the SCM at a time. */
+  readonly blockIdStock: number;
+  /** How long the SCM's list of writable containers is reused. */
+  readonly containerCacheMs: number;
+  /** How long a call to the SCM may take. */
+  readonly scmTimeoutMs: number;
+}
+
+export const DEFAULT_OM_SETTINGS: OmSettings = {
+  openKeyMs: 10 * 60_000,
+  longLivedOpenKeyMs: 7 * DAY_MS,
+  leaseMs: 5 * 60_000,
+  deletionGraceMs: 15 * 60_000,
+  maintenanceIntervalMs: 1000,
+  maintenanceStepRows: 1000,
+  lifecycleIntervalMs: 60 * 60_000,
+  dayMs: DAY_MS,
+  minPartBytes: 5 * 1024 * 1024,
+  blockIdStock: 10_000,
+  containerCacheMs: 1000,
+  scmTimeoutMs: 5000,
+};
+
+const MAY_BE_ZERO = new Set(['deletionGraceMs', 'minPartBytes', 'containerCacheMs']);
+
+/** Fills in the defaults. Fails with `InvalidConfiguration`. */
+export function omSettings(given: Partial<OmSettings> = {}): OmSettings {
+  const settings = { ...DEFAULT_OM_SETTINGS, ...given };
+  for (const [name, value] of Object.entries(settings)) {
+    const least = MAY_BE_ZERO.has(name) ? 0 : 1;
+    if (!Number.isSafeInteger(value) || value < least) {
+      const message = `the OM setting ${name} is ${value}: give a whole number from ${least}`;
+      throw new StoreError('InvalidConfiguration', message);
+    }
+  }
+  return settings;
+}

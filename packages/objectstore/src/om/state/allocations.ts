@@ -1,0 +1,230 @@
+/** Open keys and leases: they hold blocks from their allocation until a commit, or their expiry. */
+import { numberKey, numberOfKey } from '../../db/keys.js';
+import type { Transaction } from '../../db/types.js';
+import type { BlockId } from '../../model/blocks.js';
+import { StoreError } from '../../model/errors.js';
+import type { WrittenData } from '../../rpc/om-api.js';
+import { freeBlocks, NEVER_COMMITTED, storeContent } from './content.js';
+import { addCount, admit, nextId } from './counters.js';
+import { MAX_BLOCKS_PER_OPEN_KEY } from './limits.js';
+import {
+  ALLOCATIONS,
+  BLOCKS,
+  type Content,
+  DEADLINES,
+  ID_LENGTH,
+  LEASES,
+  type LeaseRow,
+  OPEN_KEYS,
+  type OpenKeyRow,
+  pairKey,
+  RECEIPTS,
+  type StoredBlock,
+  type StoredBlockId,
+} from './tables.js';
+
+/** How long the commit of an open key can be repeated. */
+const RECEIPT_MS = 60 * 60_000;
+
+export function createOpenKey(tx: Transaction, validMs: number, timeMs: number): number {
+  admit(tx, 'openKeys');
+  const openId = nextId(tx);
+  const expiresMs = timeMs + validMs;
+  tx.put(OPEN_KEYS, numberKey(openId), { expiresMs, validMs, allocations: 0, blocks: 0 });
+  setDeadline(tx, expiresMs, openId, 'openKey');
+  return openId;
+}
+
+/** Adds blocks to an open key, and renews it. */
+export function extendOpenKey(
+  tx: Transaction,
+  openId: number,
+  added: readonly BlockId[],
+  timeMs: number,
+): void {
+  const open = requireOpenKey(tx, openId);
+  const blocks = open.blocks + added.length;
+  if (blocks > MAX_BLOCKS_PER_OPEN_KEY) {
+    const what = `an upload can allocate ${MAX_BLOCKS_PER_OPEN_KEY} blocks`;
+    throw new StoreError('LimitExceeded', `${what}: split the data over several keys`);
+  }
+  const ids = added.map(({ containerId, localId }): StoredBlockId => [containerId, localId]);
+  for (const id of ids) tx.put(BLOCKS, pairKey(...id), { openId });
+  let { allocations } = open;
+  if (ids.length > 0) tx.put(ALLOCATIONS, pairKey(openId, allocations++), ids);
+  const expiresMs = Math.max(open.expiresMs, timeMs + open.validMs);
+  clearDeadline(tx, open.expiresMs, openId);
+  setDeadline(tx, expiresMs, openId, 'openKey');
+  tx.put(OPEN_KEYS, numberKey(openId), { expiresMs, validMs: open.validMs, allocations, blocks });
+}
+
+/** Frees the blocks that an open key still holds, and returns their number. */
+export function closeOpenKey(tx: Transaction, openId: number): number {
+  const open = tx.get(OPEN_KEYS, numberKey(openId));
+  if (open === undefined) return 0;
+  const unused: StoredBlockId[] = [];
+  for (let number = 0; number < open.allocations; number++) {
+    for (const id of tx.get(ALLOCATIONS, pairKey(openId, number)) ?? []) {
+      if (isHeldBy(tx, openId, pairKey(...id))) unused.push(id);
+    }
+    tx.delete(ALLOCATIONS, pairKey(openId, number));
+  }
+  freeBlocks(tx, unused, NEVER_COMMITTED);
+  tx.delete(OPEN_KEYS, numberKey(openId));
+  clearDeadline(tx, open.expiresMs, openId);
+  addCount(tx, 'openKeys', -1);
+  return unused.length;
+}
+
+export function createLease(
+  tx: Transaction,
+  { containerId, firstLocalId, count }: Omit<LeaseRow, 'spent'>,
+  expiresMs: number,
+): number {
+  admit(tx, 'leases');
+  const leaseId = nextId(tx);
+  const spent = new Array<number>(Math.ceil(count / 32)).fill(0);
+  tx.put(LEASES, numberKey(leaseId), { containerId, firstLocalId, count, spent });
+  setDeadline(tx, expiresMs, leaseId, 'lease');
+  return leaseId;
+}
+
+export function unspentBlocks(lease: LeaseRow): StoredBlockId[] {
+  const blocks: StoredBlockId[] = [];
+  for (let offset = 0; offset < lease.count; offset++) {
+    if (!isSpent(lease, offset)) blocks.push([lease.containerId, lease.firstLocalId + offset]);
+  }
+  return blocks;
+}
+
+/**
+ * Runs `commit` with the blocks of `data` as its content, unless their open key was committed to
+ * the same `target` before: then it returns the result of that commit.
+ */
+export function commitData<Result>(
+  tx: Transaction,
+  { data, target, timeMs }: { data: WrittenData; target: readonly unknown[]; timeMs: number },
+  commit: (claim: () => Content | undefined) => Result,
+): Result {
+  const { openId } = data;
+  const claim = (): Content | undefined => storeContent(tx, claimBlocks(tx, data));
+  if (openId === undefined) return commit(claim);
+  const receipt = tx.get(RECEIPTS, numberKey(openId));
+  const targetText = JSON.stringify(target);
+  if (receipt?.target === targetText) return receipt.result as Result;
+  const result = commit(claim);
+  closeOpenKey(tx, openId);
+  tx.put(RECEIPTS, numberKey(openId), { target: targetText, result });
+  setDeadline(tx, timeMs + RECEIPT_MS, openId, 'receipt');
+  return result;
+}
+
+/** Frees those blocks of a refused commit that its open key or lease holds. */
+export function discardData(tx: Transaction, { openId, leaseId, blocks }: WrittenData): void {
+  if (openId !== undefined) closeOpenKey(tx, openId);
+  if (leaseId === undefined) return;
+  for (const block of blocks) {
+    if (spend(tx, leaseId, block)) {
+      freeBlocks(tx, [[block.containerId, block.localId]], NEVER_COMMITTED);
+    }
+  }
+}
+
+/** Ends what is overdue, within about `budget` rows. Returns the number of open keys among it. */
+export async function expireOverdue(tx: Transaction, timeMs: number, budget: number) {
+  let openKeys = 0;
+  let rows = 0;
+  for (const [key, kind] of await tx.scan(DEADLINES, { to: numberKey(timeMs) }).take(budget)) {
+    if (rows++ >= budget) break;
+    const id = numberOfKey(key, ID_LENGTH);
+    if (kind === 'openKey') {
+      rows += closeOpenKey(tx, id);
+      openKeys++;
+      continue;
+    }
+    clearDeadline(tx, numberOfKey(key), id);
+    if (kind === 'lease') rows += closeLease(tx, id);
+    else tx.delete(RECEIPTS, numberKey(id));
+  }
+  return openKeys;
+}
+
+function closeLease(tx: Transaction, leaseId: number): number {
+  const lease = tx.get(LEASES, numberKey(leaseId));
+  if (lease === undefined) return 0;
+  const unused = unspentBlocks(lease);
+  freeBlocks(tx, unused, NEVER_COMMITTED);
+  tx.delete(LEASES, numberKey(leaseId));
+  addCount(tx, 'leases', -1);
+  return unused.length;
+}
+
+/** Gives each block one reference. An empty block stays with its holder, which frees it. */
+function claimBlocks(tx: Transaction, { openId, leaseId, blocks }: WrittenData): StoredBlock[] {
+  if (openId !== undefined) requireOpenKey(tx, openId);
+  const claimed: StoredBlock[] = [];
+  for (const block of blocks) {
+    const { containerId, localId, length, commitSequenceId } = block;
+    if (length === 0) continue;
+    const key = pairKey(containerId, localId);
+    const isHeld = leaseId === undefined ? isHeldBy(tx, openId, key) : spend(tx, leaseId, block);
+    if (!isHeld) {
+      if (leaseId !== undefined && !tx.get(LEASES, numberKey(leaseId))) throw expired();
+      throw new StoreError(
+        'InvalidArgument',
+        `the block ${containerId}/${localId} was not allocated for this upload, or is committed ` +
+          'already: write the data again',
+      );
+    }
+    tx.put(BLOCKS, key, [length, 1]);
+    claimed.push([containerId, localId, length, commitSequenceId]);
+  }
+  return claimed;
+}
+
+/** Takes a block out of a lease. False if the lease does not hold it. */
+function spend(tx: Transaction, leaseId: number, { containerId, localId }: BlockId): boolean {
+  const lease = tx.get(LEASES, numberKey(leaseId));
+  if (lease?.containerId !== containerId) return false;
+  const offset = localId - lease.firstLocalId;
+  if (offset < 0 || offset >= lease.count || isSpent(lease, offset)) return false;
+  const word = offset >> 5;
+  const spent = lease.spent.with(word, (lease.spent[word] ?? 0) | (1 << (offset & 31)));
+  tx.put(LEASES, numberKey(leaseId), { ...lease, spent });
+  return true;
+}
+
+function isSpent({ spent }: LeaseRow, offset: number): boolean {
+  return ((spent[offset >> 5] ?? 0) & (1 << (offset & 31))) !== 0;
+}
+
+function isHeldBy(tx: Transaction, openId: number | undefined, blockKey: string): boolean {
+  const row = tx.get(BLOCKS, blockKey);
+  return typeof row === 'object' && 'openId' in row && row.openId === openId;
+}
+
+function requireOpenKey(tx: Transaction, openId: number): OpenKeyRow {
+  const open = tx.get(OPEN_KEYS, numberKey(openId));
+  if (open === undefined) throw expired();
+  return open;
+}
+
+function expired(): StoreError {
+  const message = 'the upload has expired or was closed, and its blocks are freed: start it again';
+  return new StoreError('UploadExpired', message);
+}
+
+function setDeadline(
+  tx: Transaction,
+  timeMs: number,
+  id: number,
+  kind: 'openKey' | 'lease' | 'receipt',
+): void {
+  tx.put(DEADLINES, pairKey(timeMs, id), kind);
+  addCount(tx, 'deadlines', 1);
+}
+
+function clearDeadline(tx: Transaction, timeMs: number, id: number): void {
+  tx.delete(DEADLINES, pairKey(timeMs, id));
+  addCount(tx, 'deadlines', -1);
+}

@@ -1,0 +1,107 @@
+/** Finds volumes and buckets, and keeps their usage. */
+import { numberKey, textKey } from '../../db/keys.js';
+import type { Reader, Transaction } from '../../db/types.js';
+import { StoreError } from '../../model/errors.js';
+import { type BucketInfo, type Quota, S3_VOLUME, type VolumeInfo } from '../../model/namespace.js';
+import type { BucketRef } from '../../rpc/om-api.js';
+import { quoted } from './limits.js';
+import {
+  ACCESS_KEYS,
+  BUCKETS,
+  type Bucket,
+  childKey,
+  USAGE,
+  type Usage,
+  VOLUMES,
+} from './tables.js';
+
+export const S3_VOLUME_INFO: VolumeInfo = {
+  name: S3_VOLUME,
+  id: 1,
+  owner: 'admin',
+  createdMs: 0,
+  metadata: [],
+  quota: {},
+};
+/** The id under which the usage of the whole store is kept. */
+export const STORE_ID = 0;
+const UNUSED: Usage = { bytes: 0, keys: 0 };
+
+export function findVolume(reader: Reader, name: string): VolumeInfo | undefined {
+  return name === S3_VOLUME ? S3_VOLUME_INFO : reader.get(VOLUMES, textKey(name));
+}
+
+export function requireVolume(reader: Reader, name: string): VolumeInfo {
+  const volume = findVolume(reader, name);
+  if (volume !== undefined) return volume;
+  throw new StoreError('NoSuchVolume', `there is no volume ${quoted(name)}: create it first`);
+}
+
+export function findBucket(reader: Reader, volume: string, name: string): Bucket | undefined {
+  const volumeId = findVolume(reader, volume)?.id;
+  return volumeId === undefined ? undefined : reader.get(BUCKETS, childKey(volumeId, name));
+}
+
+export function requireBucket(reader: Reader, ref: BucketRef): Bucket {
+  if (ref.accessKeyId !== undefined) requireAccessKey(reader, ref.accessKeyId);
+  const bucket = reader.get(BUCKETS, childKey(requireVolume(reader, ref.volume).id, ref.bucket));
+  if (bucket !== undefined && (ref.bucketId ?? bucket.id) === bucket.id) return bucket;
+  const message = `the volume ${ref.volume} has no bucket ${quoted(ref.bucket)}: create it first`;
+  throw new StoreError('NoSuchBucket', message);
+}
+
+export function requireAccessKey(reader: Reader, id: string): void {
+  if (reader.get(ACCESS_KEYS, textKey(id)) !== undefined) return;
+  const message = `the access key ${quoted(id)} does not exist or was revoked: check its id`;
+  throw new StoreError('NoSuchAccessKey', message);
+}
+
+export function bucketInfo(reader: Reader, { volumeId: _, ...bucket }: Bucket): BucketInfo {
+  const { bytes, keys } = usageOf(reader, bucket.id);
+  return { ...bucket, usedBytes: bytes, keyCount: keys };
+}
+
+export function usageOf(reader: Pick<Reader, 'get'>, id: number): Usage {
+  return reader.get(USAGE, numberKey(id)) ?? UNUSED;
+}
+
+/** Adds to the usage of the store, of a bucket and its volume, and of some of its directories. */
+export function addUsage(
+  tx: Transaction,
+  bucket: Bucket,
+  delta: Usage,
+  directoryIds: readonly number[] = [],
+): void {
+  for (const id of [STORE_ID, bucket.volumeId, bucket.id, ...directoryIds]) {
+    const before = usageOf(tx, id);
+    const usage = { bytes: before.bytes + delta.bytes, keys: before.keys + delta.keys };
+    if (usage.bytes === 0 && usage.keys === 0) tx.delete(USAGE, numberKey(id));
+    else tx.put(USAGE, numberKey(id), usage);
+  }
+}
+
+/** Refuses `change` if it raises the usage of the bucket, to above its quota or its volume's. */
+export function withinQuota<Result>(tx: Transaction, bucket: Bucket, change: () => Result): Result {
+  const before = usageOf(tx, bucket.id);
+  const result = change();
+  const after = usageOf(tx, bucket.id);
+  const volume = requireVolume(tx, bucket.volume);
+  for (const unit of ['bytes', 'keys'] as const) {
+    if (after[unit] <= before[unit]) continue;
+    checkQuota(tx, 'bucket', bucket, unit);
+    checkQuota(tx, 'volume', volume, unit);
+  }
+  return result;
+}
+
+function checkQuota(
+  reader: Reader,
+  kind: string,
+  { id, name, quota }: { id: number; name: string; quota?: Quota },
+  unit: keyof Usage,
+): void {
+  const limit = quota?.[unit];
+  if (limit === undefined || usageOf(reader, id)[unit] <= limit) return;
+  const what = `this would exceed the quota of ${limit} ${unit} of the ${kind} ${name}`;
+  throw new StoreError('QuotaExceeded', `${what}: delete keys, or raise the quota`);
+}

@@ -1,0 +1,136 @@
+/**
+ * The committed blocks of keys and parts, and their reference counts. A single block is named in
+ * the key's own row. More form a list, which copies share, so that copying or deleting a key is a
+ * small write whatever its size.
+ */
+import { numberKey } from '../../db/keys.js';
+import type { Reader, Transaction } from '../../db/types.js';
+import { StoreError } from '../../model/errors.js';
+import type { PartInfo } from '../../model/namespace.js';
+import { addCount, nextId } from './counters.js';
+import {
+  BLOCKS,
+  type Content,
+  FREED,
+  GARBAGE,
+  type GarbageRow,
+  LIST_PAGES,
+  LIST_PARTS,
+  LISTS,
+  pairKey,
+  type StoredBlock,
+  type StoredBlockId,
+} from './tables.js';
+
+/** The most blocks in a row of `LIST_PAGES` or `FREED`. */
+export const BLOCKS_PER_ROW = 256;
+/** A longer list is freed in the background. */
+const MAX_BLOCKS_FREED_AT_ONCE = 16;
+/** Stands for the time at which blocks were freed that no reader can know of. */
+export const NEVER_COMMITTED = 0;
+
+/** Takes over the one reference that each of the blocks has. */
+export function storeContent(
+  tx: Transaction,
+  blocks: readonly StoredBlock[],
+  parts?: readonly PartInfo[],
+): Content | undefined {
+  if (blocks.length <= 1 && parts === undefined) return blocks[0];
+  const id = nextId(tx);
+  tx.put(LISTS, numberKey(id), { references: 1, blocks: blocks.length });
+  if (parts !== undefined) tx.put(LIST_PARTS, numberKey(id), parts);
+  for (let page = 0; page * BLOCKS_PER_ROW < blocks.length; page++) {
+    const start = page * BLOCKS_PER_ROW;
+    tx.put(LIST_PAGES, pairKey(id, page), blocks.slice(start, start + BLOCKS_PER_ROW));
+  }
+  return id;
+}
+
+export function blocksOf(reader: Reader, content: Content | undefined): StoredBlock[] {
+  if (typeof content !== 'number') return content === undefined ? [] : [content];
+  const count = listOf(reader, content).blocks;
+  const blocks: StoredBlock[] = [];
+  for (let page = 0; blocks.length < count; page++) {
+    blocks.push(...(reader.get(LIST_PAGES, pairKey(content, page)) ?? missing('block list page')));
+  }
+  return blocks;
+}
+
+export function partsOf(reader: Reader, content?: Content): readonly PartInfo[] | undefined {
+  return typeof content === 'number' ? reader.get(LIST_PARTS, numberKey(content)) : undefined;
+}
+
+/** The inverse of `storeContent`, for content that is not shared. */
+export function dissolveContent(tx: Transaction, content: Content | undefined): StoredBlock[] {
+  const blocks = blocksOf(tx, content);
+  if (typeof content !== 'number') return blocks;
+  tx.delete(LISTS, numberKey(content));
+  for (let page = 0; page * BLOCKS_PER_ROW < blocks.length; page++) {
+    tx.delete(LIST_PAGES, pairKey(content, page));
+  }
+  return blocks;
+}
+
+export function retainContent(tx: Transaction, content: Content | undefined): void {
+  if (content !== undefined) addReferences(tx, content, 1);
+}
+
+export function releaseContent(tx: Transaction, content: Content | undefined, timeMs: number) {
+  if (content === undefined || addReferences(tx, content, -1) > 0) return;
+  if (typeof content !== 'number') {
+    freeBlocks(tx, [content], timeMs);
+    return;
+  }
+  tx.delete(LIST_PARTS, numberKey(content));
+  if (listOf(tx, content).blocks <= MAX_BLOCKS_FREED_AT_ONCE) {
+    freeBlocks(tx, dissolveContent(tx, content), timeMs);
+  } else {
+    tx.delete(LISTS, numberKey(content));
+    addGarbage(tx, content, 'list');
+  }
+}
+
+/** Queues blocks for the SCM. The grace period counts from `timeMs`. */
+export function freeBlocks(
+  tx: Transaction,
+  blocks: readonly (StoredBlockId | StoredBlock)[],
+  timeMs: number,
+): void {
+  for (let start = 0; start < blocks.length; start += BLOCKS_PER_ROW) {
+    const ids = blocks
+      .slice(start, start + BLOCKS_PER_ROW)
+      .map(([containerId, localId]): StoredBlockId => [containerId, localId]);
+    const keys = ids.map((id) => pairKey(...id));
+    for (const key of keys) tx.put(BLOCKS, key, 'freed');
+    tx.put(FREED, numberKey(timeMs) + keys[0], ids);
+    addCount(tx, 'freedBlocks', ids.length);
+  }
+}
+
+export function addGarbage(tx: Transaction, id: number, kind: GarbageRow['kind']): void {
+  tx.put(GARBAGE, numberKey(id), { kind });
+  addCount(tx, 'garbage', 1);
+}
+
+/** Returns the new count. */
+function addReferences(tx: Transaction, content: Content, delta: number): number {
+  if (typeof content === 'number') {
+    const { references, blocks } = listOf(tx, content);
+    tx.put(LISTS, numberKey(content), { references: references + delta, blocks });
+    return references + delta;
+  }
+  const key = pairKey(content[0], content[1]);
+  const row = tx.get(BLOCKS, key);
+  if (typeof row !== 'object' || 'openId' in row) return missing('reference count');
+  tx.put(BLOCKS, key, [row[0], row[1] + delta]);
+  return row[1] + delta;
+}
+
+function listOf(reader: Reader, id: number): { references: number; blocks: number } {
+  return reader.get(LISTS, numberKey(id)) ?? missing('block list');
+}
+
+function missing(what: string): never {
+  const message = `the OM lacks the ${what} of a key: run \`kontiki-objectstore fsck\``;
+  throw new StoreError('Corrupt', message);
+}

@@ -1,0 +1,132 @@
+/** The current keys and the directories of a bucket, in either layout. */
+import { numberKey } from '../../db/keys.js';
+import type { Reader, Transaction } from '../../db/types.js';
+import { StoreError } from '../../model/errors.js';
+import { addUsage, usageOf } from './buckets.js';
+import { addGarbage, releaseContent } from './content.js';
+import { nextId } from './counters.js';
+import { checkKeyName, quoted } from './limits.js';
+import { type Bucket, childKey, KEYS, type KeyRow, type Usage } from './tables.js';
+
+/** The place of a key in `KEYS`, and what was there when it was located. */
+export interface Slot {
+  readonly bucket: Bucket;
+  readonly key: string;
+  readonly rowKey: string;
+  /** The ids of the directories that lead to it. */
+  readonly parents: readonly number[];
+  readonly row: KeyRow | undefined;
+}
+
+/** Undefined if a parent is missing. A path that ends with a slash finds only a directory. */
+export function findSlot(reader: Reader, bucket: Bucket, key: string): Slot | undefined {
+  if (!namesDirectory(bucket, key)) return walk(reader, bucket, key, () => undefined);
+  const slot = walk(reader, bucket, key.slice(0, -1), () => undefined);
+  return slot?.row?.kind === 'directory' ? slot : undefined;
+}
+
+export function namesDirectory(bucket: Bucket, key: string): boolean {
+  return bucket.layout === 'directories' && key.endsWith('/');
+}
+
+/** Like `findSlot` for a name that is to be written: it must be valid, and not below a file. */
+export function checkedSlot(reader: Reader, bucket: Bucket, key: string): Slot | undefined {
+  checkKeyName(key, bucket.layout === 'directories');
+  return walk(reader, bucket, key, (rowKey) => refuseFile(reader, rowKey, key));
+}
+
+/** Like `checkedSlot`, but creates the missing parents. */
+export function makeSlot(
+  tx: Transaction,
+  bucket: Bucket,
+  key: string,
+  creator: { readonly owner: string; readonly timeMs: number },
+): Slot {
+  checkKeyName(key, bucket.layout === 'directories');
+  const slot = walk(tx, bucket, key, (rowKey) => {
+    refuseFile(tx, rowKey, key);
+    return putDirectory(tx, rowKey, creator);
+  });
+  return slot as Slot;
+}
+
+export function putDirectory(
+  tx: Transaction,
+  rowKey: string,
+  { owner, timeMs }: { readonly owner: string; readonly timeMs: number },
+): KeyRow {
+  const row: KeyRow = { id: nextId(tx), ms: timeMs, owner, size: 0, kind: 'directory' };
+  tx.put(KEYS, rowKey, row);
+  tx.put(KEYS, `${rowKey}/`, row);
+  return row;
+}
+
+/** Puts a key, or a directory with its contents, into an empty slot. */
+export function attach(tx: Transaction, slot: Slot, row: KeyRow): void {
+  tx.put(KEYS, slot.rowKey, row);
+  if (row.kind === 'directory') tx.put(KEYS, `${slot.rowKey}/`, row);
+  addUsage(tx, slot.bucket, weightOf(tx, row), slot.parents);
+}
+
+/** The inverse of `attach`. */
+export function detach(tx: Transaction, slot: Slot, row: KeyRow): void {
+  tx.delete(KEYS, slot.rowKey);
+  if (row.kind === 'directory') tx.delete(KEYS, `${slot.rowKey}/`);
+  const { bytes, keys } = weightOf(tx, row);
+  addUsage(tx, slot.bucket, { bytes: -bytes, keys: -keys }, slot.parents);
+}
+
+/** Removes what is in a slot for good. */
+export function destroy(tx: Transaction, slot: Slot, row: KeyRow, timeMs: number): void {
+  detach(tx, slot, row);
+  if (row.kind === 'directory') addGarbage(tx, row.id, 'directory');
+  else releaseContent(tx, row.data, timeMs);
+}
+
+export async function hasChildren(reader: Reader, parentId: number): Promise<boolean> {
+  if (usageOf(reader, parentId).keys > 0) return true;
+  return (await reader.scan(KEYS, { prefix: numberKey(parentId) }).next()) !== undefined;
+}
+
+export function notAFile(key: string): StoreError {
+  return new StoreError('NotAFile', `${quoted(key)} is a directory: choose another name`);
+}
+
+export function keyExists(key: string): StoreError {
+  return new StoreError('KeyExists', `${quoted(key)} exists: delete it, or choose another name`);
+}
+
+export function noParent(key: string): StoreError {
+  const message = `the parent directory of ${quoted(key)} does not exist: create it first`;
+  return new StoreError('NoSuchDirectory', message);
+}
+
+function weightOf(reader: Reader, row: KeyRow): Usage {
+  return row.kind === 'directory' ? usageOf(reader, row.id) : { bytes: row.size, keys: 1 };
+}
+
+function refuseFile(reader: Reader, rowKey: string, key: string): undefined {
+  if (reader.get(KEYS, rowKey) === undefined) return undefined;
+  const message = `a parent of ${quoted(key)} is a file: delete it, or choose another path`;
+  throw new StoreError('NotADirectory', message);
+}
+
+function walk(
+  reader: Reader,
+  bucket: Bucket,
+  key: string,
+  onMissingParent: (rowKey: string) => KeyRow | undefined,
+): Slot | undefined {
+  const names = bucket.layout === 'flat' ? [key] : key.split('/');
+  const last = names.pop() ?? '';
+  const parents: number[] = [];
+  for (const name of names) {
+    const parentKey = childKey(parents.at(-1) ?? bucket.id, name);
+    const found = reader.get(KEYS, parentKey);
+    const parent = found?.kind === 'directory' ? found : onMissingParent(parentKey);
+    if (parent === undefined) return undefined;
+    parents.push(parent.id);
+  }
+  const rowKey = childKey(parents.at(-1) ?? bucket.id, last);
+  return { bucket, key, rowKey, parents, row: reader.get(KEYS, rowKey) };
+}

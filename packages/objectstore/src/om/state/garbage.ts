@@ -1,0 +1,67 @@
+/** Takes apart, in bounded steps, what was too large to free in the entry that deleted it. */
+import { numberKey, numberOfKey } from '../../db/keys.js';
+import type { Table, Transaction } from '../../db/types.js';
+import { addGarbage, BLOCKS_PER_ROW, freeBlocks, releaseContent } from './content.js';
+import { addCount } from './counters.js';
+import { GARBAGE, type GarbageRow, KEYS, LIST_PAGES, PARTS, UPLOADS, USAGE } from './tables.js';
+
+/** A cursor costs about as much as this many rows. */
+const CURSOR_ROWS = 10;
+
+/** Removes about `budget` rows of garbage. */
+export async function collectGarbage(tx: Transaction, timeMs: number, budget: number) {
+  let left = budget;
+  for (const [key, garbage] of await tx.scan(GARBAGE).take(Math.ceil(budget / CURSOR_ROWS))) {
+    if (left <= 0) return;
+    left -= CURSOR_ROWS + (await collect(tx, numberOfKey(key), garbage, { timeMs, budget: left }));
+  }
+}
+
+/** Works on one item of garbage, and returns the rows that it removed. */
+export function collect(
+  tx: Transaction,
+  id: number,
+  { kind, from = '' }: GarbageRow,
+  { timeMs, budget }: { readonly timeMs: number; readonly budget: number },
+): Promise<number> {
+  const prefix = numberKey(id);
+
+  async function drain<Row>(
+    rows: Table<Row>,
+    weight: number,
+    free: (row: Row, key: string) => void,
+  ) {
+    const limit = Math.ceil(budget / weight);
+    const entries = await tx.scan(rows, { prefix, from }).take(limit + 1);
+    const next = entries.length > limit ? entries.pop() : undefined;
+    for (const [key, row] of entries) {
+      tx.delete(rows, key);
+      free(row, key);
+    }
+    if (next === undefined) {
+      tx.delete(GARBAGE, prefix);
+      addCount(tx, 'garbage', -1);
+    } else {
+      tx.put(GARBAGE, prefix, { kind, from: next[0] });
+    }
+    return entries.length * weight;
+  }
+
+  switch (kind) {
+    case 'directory':
+      tx.delete(USAGE, prefix);
+      return drain(KEYS, 1, (row, key) => {
+        if (row.kind !== 'directory') releaseContent(tx, row.data, timeMs);
+        else if (!key.endsWith('/')) addGarbage(tx, row.id, 'directory');
+      });
+    case 'list':
+      return drain(LIST_PAGES, BLOCKS_PER_ROW, (blocks) => freeBlocks(tx, blocks, timeMs));
+    case 'parts':
+      return drain(PARTS, 1, (part) => releaseContent(tx, part.data, timeMs));
+    case 'uploads':
+      return drain(UPLOADS, 1, (upload) => {
+        addGarbage(tx, upload.id, 'parts');
+        addCount(tx, 'multipartUploads', -1);
+      });
+  }
+}

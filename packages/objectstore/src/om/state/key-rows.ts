@@ -1,0 +1,61 @@
+/** Converts between the compact rows of keys and what clients see. */
+import type { Reader } from '../../db/types.js';
+import type { KeyInfo, KeySummary, ObjectChecksum } from '../../model/namespace.js';
+import type { Written } from '../../rpc/om-api.js';
+import { blocksOf, partsOf } from './content.js';
+import type { KeyRow } from './tables.js';
+import { versionIdOf } from './versions.js';
+
+type Writable<Value> = { -readonly [Name in keyof Value]: Value[Name] };
+
+/** For data whose MD5 is unknown. The dash keeps S3 clients from taking it for one. */
+export function opaqueEtag(id: number): string {
+  return `${id.toString(16).padStart(32, '0')}-0`;
+}
+
+export function etagOf(row: KeyRow): string {
+  return row.etag ?? (row.kind === 'marker' ? '' : opaqueEtag(row.id));
+}
+
+export function storedChecksum(checksum: ObjectChecksum | undefined): KeyRow['sum'] {
+  if (checksum === undefined) return undefined;
+  const { algorithm, value, type } = checksum;
+  return type === 'COMPOSITE' ? [algorithm, value, type] : [algorithm, value];
+}
+
+export function writtenOf(row: KeyRow): Written {
+  const { etag, size, modifiedMs, versionId, checksum } = summaryOf('', row);
+  return { etag, size, modifiedMs, versionId, ...(checksum && { checksum }) };
+}
+
+export function summaryOf(key: string, row: KeyRow): KeySummary {
+  const summary: Writable<KeySummary> = {
+    key,
+    size: row.size,
+    etag: etagOf(row),
+    modifiedMs: row.modifiedMs ?? row.ms,
+    owner: row.owner,
+    versionId: versionIdOf(row),
+  };
+  if (row.kind === 'marker') summary.isDeleteMarker = true;
+  if (row.kind === 'directory') summary.isDirectory = true;
+  if (row.sum !== undefined) {
+    const [algorithm, value, type = 'FULL_OBJECT'] = row.sum;
+    summary.checksum = { algorithm, type, value };
+  }
+  return summary;
+}
+
+export function keyInfoOf(reader: Reader, key: string, row: KeyRow, withBlocks: boolean): KeyInfo {
+  const blocks = (withBlocks ? blocksOf(reader, row.data) : []).map(
+    ([containerId, localId, length, commitSequenceId]) => ({
+      containerId,
+      localId,
+      length,
+      commitSequenceId,
+    }),
+  );
+  const parts = partsOf(reader, row.data);
+  const details = { objectId: row.id, createdMs: row.ms, blocks };
+  return Object.assign(summaryOf(key, row), details, row.attrs, parts && { parts });
+}

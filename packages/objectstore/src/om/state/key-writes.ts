@@ -1,0 +1,81 @@
+/** What the commands that write or delete a key have in common. */
+import type { Reader, Transaction } from '../../db/types.js';
+import { StoreError } from '../../model/errors.js';
+import type { Conditions, Written } from '../../rpc/om-api.js';
+import { findSlot, makeSlot, notAFile, type Slot } from './entries.js';
+import { etagOf, writtenOf } from './key-rows.js';
+import { quoted } from './limits.js';
+import type { Bucket, KeyRow } from './tables.js';
+import { addVersion, findVersion, type NewVersion, versionIdOf } from './versions.js';
+
+/** Makes `version`, whose content has a reference for it, the current version of a key. */
+export function writeKey(
+  tx: Transaction,
+  bucket: Bucket,
+  { key, conditions }: { readonly key: string; readonly conditions?: Conditions },
+  version: NewVersion,
+  timeMs: number,
+): Written {
+  const slot = makeSlot(tx, bucket, key, { owner: version.owner, timeMs });
+  if (slot.row?.kind === 'directory') throw notAFile(key);
+  checkConditions(slot, conditions);
+  return writtenOf(addVersion(tx, slot, version, timeMs));
+}
+
+export function checkConditions({ key, row }: Slot, conditions: Conditions | undefined): void {
+  if (conditions === undefined) return;
+  const { ifMatch, ifNoneMatch } = conditions;
+  if (ifMatch !== undefined) {
+    if (row === undefined) throw noSuchKey(key);
+    if (!matchesEtag(row, ifMatch)) throw otherEtag(key);
+  }
+  if (ifNoneMatch !== undefined && row !== undefined && matchesEtag(row, ifNoneMatch)) {
+    const message = `${quoted(key)} exists, which the condition forbids: read it before you retry`;
+    throw new StoreError('PreconditionFailed', message);
+  }
+}
+
+export function matchesEtag(row: KeyRow, etags: readonly string[]): boolean {
+  return etags.includes('*') || (row.kind !== 'marker' && etags.includes(etagOf(row)));
+}
+
+export function otherEtag(key: string): StoreError {
+  const message = `${quoted(key)} has another entity tag than expected: read it before you retry`;
+  return new StoreError('PreconditionFailed', message);
+}
+
+export function noSuchKey(key: string): StoreError {
+  return new StoreError('NoSuchKey', `there is no key ${quoted(key)}: check its name`);
+}
+
+/**
+ * Calls `use` with a version or a directory; fails if there is none, or a delete marker. It awaits
+ * nothing before `use`, since a reader without a cursor would see the writes in between.
+ */
+export function withVersion<Result>(
+  reader: Reader,
+  bucket: Bucket,
+  { key, versionId }: { readonly key: string; readonly versionId?: string },
+  use: (slot: Slot, row: KeyRow) => Result,
+): Result | Promise<Result> {
+  const slot = findSlot(reader, bucket, key);
+  if (slot === undefined) throw versionError(key, versionId);
+  const check = (row: KeyRow | undefined): Result => {
+    if (row === undefined || row.kind === 'marker') throw versionError(key, versionId, row);
+    return use(slot, row);
+  };
+  const found = findVersion(reader, slot, versionId);
+  return found instanceof Promise ? found.then(check) : check(found);
+}
+
+function versionError(key: string, versionId?: string, marker?: KeyRow): StoreError {
+  const reason = versionId === undefined ? 'NoSuchKey' : 'NoSuchVersion';
+  if (marker !== undefined) {
+    const details = { isDeleteMarker: true, versionId: versionIdOf(marker), modifiedMs: marker.ms };
+    const message = `${quoted(key)} has a delete marker there: ask for an older version`;
+    return new StoreError(reason, message, { details });
+  }
+  if (versionId === undefined) return noSuchKey(key);
+  const message = `${quoted(key)} has no version ${quoted(versionId)}: list its versions`;
+  return new StoreError(reason, message);
+}

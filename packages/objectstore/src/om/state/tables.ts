@@ -1,0 +1,196 @@
+/**
+ * The stored format of the OM. In row keys, numbers have a fixed width and names are UTF-8 bytes.
+ * Volumes, buckets, directories, versions, uploads, open keys, leases and block lists take their
+ * ids from one counter.
+ */
+import { numberKey, textKey } from '../../db/keys.js';
+import { table } from '../../db/types.js';
+import type {
+  AccessKey,
+  BucketInfo,
+  ChecksumAlgorithm,
+  KeyAttributes,
+  MultipartUploadInfo,
+  PartInfo,
+  VolumeInfo,
+} from '../../model/namespace.js';
+
+export const FORMAT_VERSION = 1;
+
+export interface Counters {
+  readonly lastId: number;
+  readonly volumes: number;
+  readonly buckets: number;
+  readonly accessKeys: number;
+  readonly accessKeysEver: number;
+  readonly openKeys: number;
+  readonly leases: number;
+  readonly multipartUploads: number;
+  /** The rows of `DEADLINES`. */
+  readonly deadlines: number;
+  /** The rows of `GARBAGE`. */
+  readonly garbage: number;
+  /** The blocks in `FREED`. */
+  readonly freedBlocks: number;
+}
+
+export interface Usage {
+  readonly bytes: number;
+  readonly keys: number;
+}
+
+export type Bucket = Omit<BucketInfo, 'usedBytes' | 'keyCount'> & { readonly volumeId: number };
+
+export type StoredBlockId = readonly [containerId: number, localId: number];
+export type StoredBlock = readonly [
+  containerId: number,
+  localId: number,
+  length: number,
+  commitSequenceId: number,
+];
+/** The bytes of a key or a part: its only block, or the id of a block list. */
+export type Content = StoredBlock | number;
+
+/** A version of a key, a delete marker or a directory. */
+export interface KeyRow {
+  /** Grows in commit order. */
+  readonly id: number;
+  /** When it was written. */
+  readonly ms: number;
+  readonly owner: string;
+  readonly size: number;
+  readonly etag?: string | undefined;
+  readonly data?: Content | undefined;
+  readonly sum?: readonly [ChecksumAlgorithm, value: string, type?: 'COMPOSITE'] | undefined;
+  readonly attrs?: KeyAttributes | undefined;
+  readonly kind?: 'marker' | 'directory';
+  /** Absent in the null version. */
+  readonly hasVersionId?: true | undefined;
+  /** Present if it was changed after the write. */
+  readonly modifiedMs?: number | undefined;
+  /** The multipart upload that made it. */
+  readonly uploadId?: string;
+}
+
+export interface UploadRow {
+  readonly id: number;
+  readonly info: MultipartUploadInfo;
+  readonly attrs?: KeyAttributes | undefined;
+  /** Of all its parts. */
+  readonly bytes: number;
+}
+
+export interface PartRow {
+  readonly info: PartInfo;
+  readonly data?: Content | undefined;
+}
+
+export type BlockRow =
+  | readonly [length: number, references: number]
+  | { readonly openId: number }
+  | 'freed';
+
+export interface OpenKeyRow {
+  readonly expiresMs: number;
+  readonly validMs: number;
+  /** Its rows in `ALLOCATIONS`. */
+  readonly allocations: number;
+  readonly blocks: number;
+}
+
+export interface LeaseRow {
+  readonly containerId: number;
+  readonly firstLocalId: number;
+  readonly count: number;
+  /** One bit for each id that was committed or freed, in words of 32. */
+  readonly spent: readonly number[];
+}
+
+export interface GarbageRow {
+  /** The entries of a directory, a block list, the parts of an upload, a bucket's uploads. */
+  readonly kind: 'directory' | 'list' | 'parts' | 'uploads';
+  /** The row key at which the next step continues. */
+  readonly from?: string;
+}
+
+export const COUNTERS = table<Counters>('count');
+/** By the id of a volume, a bucket or a directory; 0 is the store. Absent if nothing is used. */
+export const USAGE = table<Usage>('use');
+/** By name. The S3 volume has no row. */
+export const VOLUMES = table<VolumeInfo>('vol');
+/** By volume id and name. */
+export const BUCKETS = table<Bucket>('bucket');
+export const ACCESS_KEYS = table<AccessKey>('access');
+
+/**
+ * Current versions, never delete markers, by parent id and name. The parent is the bucket or a
+ * directory. A directory has a second row, with a slash after its name: that is where its
+ * contents belong in the order of whole keys.
+ */
+export const KEYS = table<KeyRow>('k');
+/** Noncurrent versions and all delete markers, by `groupKey`, newest first. */
+export const HISTORY = table<KeyRow>('h');
+/**
+ * By bucket id and key: the id of the null version, unless that is in `KEYS`. It outlives that
+ * version for as long as the key has others, so that a listing can continue after it.
+ */
+export const NULL_VERSIONS = table<number>('null');
+/** By `groupKey` and upload id. */
+export const UPLOADS = table<UploadRow>('upload');
+/** By the id of the upload and the part number. */
+export const PARTS = table<PartRow>('part');
+
+/** By container id and local id. The unspent ids of a lease have no row. */
+export const BLOCKS = table<BlockRow>('b');
+/** By id. A list holds one reference to each of its blocks; keys and parts refer to the list. */
+export const LISTS = table<{ references: number; blocks: number }>('list');
+/** By list id and page number. */
+export const LIST_PAGES = table<readonly StoredBlock[]>('page');
+/** By list id, for the lists that a multipart upload made. */
+export const LIST_PARTS = table<readonly PartInfo[]>('parts');
+/** Blocks for the SCM, by the time they were freed (0: never committed) and the first of them. */
+export const FREED = table<readonly StoredBlockId[]>('freed');
+/** By id: what nothing refers to any more, and is taken apart in the background. */
+export const GARBAGE = table<GarbageRow>('garbage');
+
+export const OPEN_KEYS = table<OpenKeyRow>('open');
+/** By open id and a running number. */
+export const ALLOCATIONS = table<readonly StoredBlockId[]>('alloc');
+/** By open id: the result of a recent commit, for a client that repeats it. */
+export const RECEIPTS = table<{ target: string; result: unknown }>('receipt');
+export const LEASES = table<LeaseRow>('lease');
+/** By time and id. */
+export const DEADLINES = table<'openKey' | 'lease' | 'receipt'>('due');
+
+/** The width of a number in a row key. */
+export const ID_LENGTH = numberKey(0).length;
+
+export function pairKey(first: number, second: number): string {
+  return numberKey(first) + numberKey(second);
+}
+
+export function childKey(parentId: number, name: string): string {
+  return numberKey(parentId) + textKey(name);
+}
+
+/**
+ * The start of the row keys of all names that begin with `bytes`, in a table with several rows for
+ * a name. There a NUL ends the name, so a NUL within it is followed by 0xFF, which UTF-8 never has.
+ */
+export function groupPrefix(bucketId: number, bytes: string): string {
+  return numberKey(bucketId) + bytes.replaceAll('\0', '\0\xff');
+}
+
+/** The start of the row keys of one name. */
+export function groupKey(bucketId: number, key: string): string {
+  return `${groupPrefix(bucketId, textKey(key))}\0`;
+}
+
+/** The bytes of the name in a row key that consists of `groupKey` and a number. */
+export function nameInGroup(rowKey: string): string {
+  return rowKey.slice(ID_LENGTH, -ID_LENGTH - 1).replaceAll('\0\xff', '\0');
+}
+
+export function historyKey(bucketId: number, key: string, id: number): string {
+  return groupKey(bucketId, key) + numberKey(Number.MAX_SAFE_INTEGER - id);
+}

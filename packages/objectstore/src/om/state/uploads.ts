@@ -1,0 +1,38 @@
+/** The rows of multipart uploads. Their parts count as used bytes of the bucket. */
+import { textKey } from '../../db/keys.js';
+import type { Reader, Transaction } from '../../db/types.js';
+import { StoreError } from '../../model/errors.js';
+import { addUsage } from './buckets.js';
+import { addCount } from './counters.js';
+import { quoted } from './limits.js';
+import { type Bucket, groupKey, UPLOADS, type UploadRow } from './tables.js';
+
+export interface UploadName {
+  readonly key: string;
+  readonly uploadId: string;
+}
+
+export function uploadKey(bucket: Bucket, { key, uploadId }: UploadName): string {
+  return groupKey(bucket.id, key) + textKey(uploadId);
+}
+
+export function requireUpload(reader: Reader, bucket: Bucket, name: UploadName): UploadRow {
+  const upload = reader.get(UPLOADS, uploadKey(bucket, name));
+  if (upload === undefined) throw noSuchUpload(name);
+  return upload;
+}
+
+export function noSuchUpload({ key, uploadId }: UploadName): StoreError {
+  return new StoreError(
+    'NoSuchUpload',
+    `${quoted(key)} has no multipart upload ${quoted(uploadId)}. It may have been completed or ` +
+      'aborted: start a new one',
+  );
+}
+
+/** The caller takes care of its parts. */
+export function removeUpload(tx: Transaction, bucket: Bucket, upload: UploadRow): void {
+  tx.delete(UPLOADS, uploadKey(bucket, upload.info));
+  addUsage(tx, bucket, { bytes: -upload.bytes, keys: 0 });
+  addCount(tx, 'multipartUploads', -1);
+}

@@ -1,0 +1,108 @@
+/**
+ * The versions of a key. Its newest version is in `KEYS` unless it is a delete marker; all others
+ * are in `HISTORY`. A bucket that never had versioning has no history.
+ */
+import { numberKey } from '../../db/keys.js';
+import type { Reader, Transaction } from '../../db/types.js';
+import { NULL_VERSION } from '../../model/namespace.js';
+import { addUsage } from './buckets.js';
+import { releaseContent } from './content.js';
+import { nextId } from './counters.js';
+import { attach, destroy, type Slot } from './entries.js';
+import { groupKey, HISTORY, historyKey, KEYS, type KeyRow, NULL_VERSIONS } from './tables.js';
+
+export type NewVersion = Omit<KeyRow, 'id' | 'ms' | 'hasVersionId'>;
+
+export function versionIdOf(row: KeyRow): string {
+  return row.hasVersionId ? numberKey(row.id) : NULL_VERSION;
+}
+
+/** The `id` that a version has or had. Undefined if that is unknown. */
+export function idOfVersion(reader: Reader, slot: Slot, versionId: string): number | undefined {
+  if (versionId !== NULL_VERSION) {
+    return /^[01][0-9a-f]{13}$/.test(versionId) ? Number.parseInt(versionId, 16) : undefined;
+  }
+  if (slot.row !== undefined && !slot.row.hasVersionId) return slot.row.id;
+  return slot.bucket.versioning === undefined ? undefined : reader.get(NULL_VERSIONS, slot.rowKey);
+}
+
+export function versionById(reader: Reader, slot: Slot, id: number): KeyRow | undefined {
+  if (slot.row?.id === id) return slot.row;
+  return reader.get(HISTORY, historyKey(slot.bucket.id, slot.key, id));
+}
+
+/** A version or a delete marker; by default the newest. Only a marker needs a cursor. */
+export function findVersion(
+  reader: Reader,
+  slot: Slot,
+  versionId?: string,
+): KeyRow | undefined | Promise<KeyRow | undefined> {
+  if (versionId === undefined) {
+    if (slot.row !== undefined || slot.bucket.versioning === undefined) return slot.row;
+    return historyOf(reader, slot, 1).then(([newest]) => newest);
+  }
+  const id = idOfVersion(reader, slot, versionId);
+  const row = id === undefined ? undefined : versionById(reader, slot, id);
+  return row !== undefined && versionIdOf(row) === versionId ? row : undefined;
+}
+
+/** The newest `limit` rows of a key's history. */
+export async function historyOf(reader: Reader, slot: Slot, limit: number): Promise<KeyRow[]> {
+  const prefix = groupKey(slot.bucket.id, slot.key);
+  const entries = await reader.scan(HISTORY, { prefix, to: `${prefix}\xff` }).take(limit);
+  return entries.map(([, row]) => row);
+}
+
+/** Makes a version or a delete marker the newest. It replaces or keeps others as S3 does. */
+export function addVersion(tx: Transaction, slot: Slot, version: NewVersion, timeMs: number) {
+  const { bucket, row: current } = slot;
+  const hasVersionId = bucket.versioning === 'enabled' ? true : undefined;
+  const row: KeyRow = { id: nextId(tx), ms: timeMs, ...version, hasVersionId };
+  const replacedId = hasVersionId ? undefined : idOfVersion(tx, slot, NULL_VERSION);
+  const replaced = replacedId === undefined ? undefined : versionById(tx, slot, replacedId);
+  if (replaced !== undefined) destroyVersion(tx, slot, replaced, timeMs);
+  if (current !== undefined && current.id !== replacedId) {
+    tx.delete(KEYS, slot.rowKey);
+    putInHistory(tx, slot, current);
+  }
+  if (row.kind === 'marker') putInHistory(tx, slot, row);
+  else attach(tx, slot, row);
+  return row;
+}
+
+/** Removes a version or a delete marker for good. The next one may become current. */
+export async function removeVersion(tx: Transaction, slot: Slot, row: KeyRow, timeMs: number) {
+  destroyVersion(tx, slot, row, timeMs);
+  const { bucket, key, rowKey, row: current } = slot;
+  if (bucket.versioning === undefined || (current !== undefined && current.id !== row.id)) return;
+  if (!row.hasVersionId) tx.put(NULL_VERSIONS, rowKey, row.id);
+  const [newest] = await historyOf(tx, slot, 1);
+  if (newest === undefined) {
+    tx.delete(NULL_VERSIONS, rowKey);
+  } else if (newest.kind !== 'marker') {
+    tx.delete(HISTORY, historyKey(bucket.id, key, newest.id));
+    tx.put(KEYS, rowKey, newest);
+  }
+}
+
+/** Stores a changed row in the place of the version with its id. */
+export function updateVersion(tx: Transaction, slot: Slot, row: KeyRow): void {
+  if (slot.row?.id === row.id) tx.put(KEYS, slot.rowKey, row);
+  else putInHistory(tx, slot, row);
+}
+
+function putInHistory(tx: Transaction, { bucket, key, rowKey }: Slot, row: KeyRow): void {
+  tx.put(HISTORY, historyKey(bucket.id, key, row.id), row);
+  if (!row.hasVersionId) tx.put(NULL_VERSIONS, rowKey, row.id);
+}
+
+function destroyVersion(tx: Transaction, slot: Slot, row: KeyRow, timeMs: number): void {
+  if (slot.row?.id === row.id) {
+    destroy(tx, slot, row, timeMs);
+    return;
+  }
+  tx.delete(HISTORY, historyKey(slot.bucket.id, slot.key, row.id));
+  if (row.kind === 'marker') return;
+  addUsage(tx, slot.bucket, { bytes: -row.size, keys: -1 });
+  releaseContent(tx, row.data, timeMs);
+}
