@@ -1,0 +1,89 @@
+/** Checks the arguments of the SCM's methods, which come from the network. */
+import * as v from 'valibot';
+import { parseAddress } from '../model/address.js';
+import { count, parser } from '../rpc/parse.js';
+import type { ScmApi } from '../rpc/scm-api.js';
+import type { ArgsOf } from '../rpc/service.js';
+import { MAX_REPLICAS } from './state.js';
+
+const between = (min: number, max: number) => v.pipe(count, v.minValue(min), v.maxValue(max));
+const list = (item: v.GenericSchema, max: number) => v.pipe(v.array(item), v.maxLength(max));
+const uuid = v.pipe(v.string(), v.regex(/^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/));
+/** Long messages are shortened: refusing them would silence the node. */
+const text = v.pipe(
+  v.string(),
+  v.transform((value) => value.slice(0, 1024)),
+);
+const amount = v.pipe(v.number(), v.finite());
+const containerId = between(1, 2 ** 48);
+const flag = v.optional(v.boolean());
+const byNode = v.object({ nodeId: uuid });
+
+const address = v.pipe(
+  v.string(),
+  v.maxLength(300),
+  v.transform((value) => {
+    parseAddress(value);
+    return value;
+  }),
+);
+
+const disk = v.object({
+  id: text,
+  path: text,
+  capacityBytes: amount,
+  freeBytes: amount,
+  usedBytes: amount,
+  failure: v.optional(text),
+});
+
+const replica = v.object({
+  containerId,
+  state: v.picklist(['open', 'sealed', 'closed']),
+  isCorrupt: flag,
+  usedBytes: amount,
+  blockCount: count,
+  commitSequenceId: count,
+  deletionSequence: count,
+  logEnd: v.optional(v.object({ term: amount, index: amount })),
+});
+
+const heartbeat = v.object({
+  node: v.object({ id: uuid, address }),
+  startId: text,
+  disks: list(disk, 1024),
+  pipelines: list(v.object({ id: uuid, isLeader: v.boolean(), failure: v.optional(text) }), 4096),
+  replicas: v.array(replica),
+  isFullReport: v.boolean(),
+  removedContainerIds: v.array(containerId),
+  closeContainerIds: v.array(containerId),
+  syncs: list(v.object({ containerId, copiedBytes: amount }), 4096),
+  failedSyncs: list(v.object({ containerId, message: text }), 4096),
+  bytesWritten: amount,
+  bytesRead: amount,
+});
+
+const exclusions = v.object({
+  containerIds: v.optional(list(count, 10_000)),
+  pipelineIds: v.optional(list(text, 10_000)),
+  nodeIds: v.optional(list(text, 10_000)),
+});
+
+export const PARSERS: { readonly [Name in keyof ScmApi]: (args: unknown) => ArgsOf<ScmApi, Name> } =
+  {
+    heartbeat: parser(heartbeat),
+    reserveBlockIds: parser(v.object({ count: between(1, 2 ** 24) })),
+    writableContainers: parser(v.object({ exclude: v.optional(exclusions) })),
+    locateContainers: parser(v.object({ containerIds: list(count, 1000) })),
+    deleteBlocks: parser(
+      v.object({ blocks: list(v.object({ containerId: count, localId: count }), 10_000) }),
+    ),
+    getStatus: parser(v.object({})),
+    listContainers: parser(
+      v.object({ after: v.optional(count), limit: between(1, 10_000), onlyUnhealthy: flag }),
+    ),
+    setReplicas: parser(v.object({ replicas: between(1, MAX_REPLICAS), ifLower: flag })),
+    decommissionNode: parser(byNode),
+    recommissionNode: parser(byNode),
+    removeNode: parser(byNode),
+  };

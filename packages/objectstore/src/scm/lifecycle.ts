@@ -1,0 +1,157 @@
+/** Decides when a container is closed, finalized and deleted, and when its log is dropped. Pure. */
+import type { ReplicaReport } from '../rpc/scm-api.js';
+import { canCatchUp, type Replica, rankOf, type Survey } from './replicas.js';
+import type { ContainerRow, ForcedClose } from './rows.js';
+import { isLive, majorityOf, membersOf, type NodeState } from './state.js';
+
+export function nextState(facts: Survey): ContainerRow['state'] {
+  const { row, all, view } = facts;
+  if (row.state === 'closed' || all.some(({ report }) => report.state === 'closed')) {
+    return 'closed';
+  }
+  // No replica is left. The container is missing, and must not keep its pipeline from closing.
+  if (row.state === 'closing') return all.length === 0 && isFinal(facts) ? 'closed' : 'closing';
+  const mustClose = all.some(
+    ({ report }) =>
+      report.state !== 'open' ||
+      report.isCorrupt === true ||
+      report.usedBytes >= view.settings.containerBytes ||
+      report.blockCount >= view.settings.containerBlocks,
+  );
+  return mustClose ? 'closing' : 'open';
+}
+
+/** No better replica can appear, unless a removed node returns. A dead node may still return. */
+function isFinal({ view, row }: Survey): boolean {
+  const pipeline = view.pipelines.get(row.pipelineId);
+  const holders =
+    row.state === 'closed' || pipeline === undefined
+      ? [...view.nodes.values()]
+      : membersOf(view, pipeline);
+  return holders.every(
+    (node) =>
+      isLive(node) &&
+      !node.pipelines.has(row.pipelineId) &&
+      node.replicas.get(row.id)?.state !== 'open',
+  );
+}
+
+type Position = Pick<ReplicaReport, 'logEnd' | 'commitSequenceId'>;
+
+function comparePositions(a: Position, b: Position): number {
+  if (a.logEnd === undefined || b.logEnd === undefined) {
+    return a.commitSequenceId - b.commitSequenceId;
+  }
+  return a.logEnd.term - b.logEnd.term || a.logEnd.index - b.logEnd.index;
+}
+
+function latestOf(replicas: readonly Replica[]): Replica | undefined {
+  const corruption = ({ report }: Replica): number => Number(report.isCorrupt === true);
+  return replicas.toSorted(
+    (a, b) => comparePositions(b.report, a.report) || corruption(a) - corruption(b),
+  )[0];
+}
+
+export interface Finalization {
+  readonly node: NodeState;
+  /** To be stored first. */
+  readonly forced?: ForcedClose;
+}
+
+/** The sealed replica to declare closed. */
+export function chooseFinalization(facts: Survey): Finalization | undefined {
+  const { row, live, best } = facts;
+  const sealed = live.filter(
+    ({ node, report }) => report.state === 'sealed' && !node.syncs.has(row.id),
+  );
+  const latest = latestOf(sealed);
+  if (latest === undefined) return undefined;
+  if (best[0] !== undefined) {
+    // A replica that returns after a forced close may have blocks that the closed ones lack.
+    const rank = rankOf(row, best[0].report);
+    if (rank >= 0) return undefined;
+    const chosen = force(row, latest);
+    return chosen.forced !== undefined || isBetterChoice(row, latest.report, rank)
+      ? chosen
+      : undefined;
+  }
+  const witnesses = sealed.filter(({ report }) => report.logEnd !== undefined);
+  const proven = latestOf(witnesses);
+  const meetsEveryMajority = witnesses.length > row.memberCount - majorityOf(row.memberCount);
+  if (proven !== undefined && meetsEveryMajority) {
+    return row.forced === undefined ? { node: proven.node } : force(row, proven, true);
+  }
+  return isFinal(facts) ? force(row, latest, true) : undefined;
+}
+
+/** It was chosen after the replicas of this rank, and has not been finalized yet. */
+function isBetterChoice(row: ContainerRow, report: ReplicaReport, rank: number): boolean {
+  const own = rankOf(row, report);
+  return own < 0 && own > rank;
+}
+
+/** Records a replica as the best so far, if it is later than the last one, or is all there is. */
+function force(row: ContainerRow, { node, report }: Replica, isOnlyChoice = false): Finalization {
+  const { commitSequenceId, logEnd } = report;
+  const earlier = row.forced?.commitSequenceIds ?? [];
+  if (earlier.includes(commitSequenceId)) return { node };
+  const last = { ...row.forced, commitSequenceId: earlier.at(-1) ?? -1 };
+  if (comparePositions(report, last) > 0) {
+    const commitSequenceIds = [...earlier, commitSequenceId];
+    return { node, forced: { commitSequenceIds, ...(logEnd === undefined ? {} : { logEnd }) } };
+  }
+  if (!isOnlyChoice) return { node };
+  return { node, forced: { ...row.forced, commitSequenceIds: [commitSequenceId, ...earlier] } };
+}
+
+/** Whether a closed container has no block left, and can be deleted. */
+export function isEmpty({ view, row, all, good, awaited }: Survey): boolean {
+  const empty = good.filter(({ report }) => report.blockCount === 0 && rankOf(row, report) >= 0);
+  if (row.state !== 'closed' || empty.length === 0) return false;
+  if (awaited.length > 0 && empty.length < majorityOf(view.replicas)) return false;
+  const sequence = Math.max(...empty.map(({ report }) => report.deletionSequence));
+  return !all.some(
+    ({ report }) =>
+      report.state === 'closed' && report.blockCount > 0 && report.deletionSequence >= sequence,
+  );
+}
+
+/** The last deletion that no replica needs from the log any more. */
+export function lastDroppableDeletion(facts: Survey): number {
+  const { view, row, all, good, writing, syncing, awaited } = facts;
+  if (row.lastDeletion === row.droppedDeletion || syncing.length > 0) return row.droppedDeletion;
+  const appliedBy = (nodeId: string): number =>
+    view.nodes.get(nodeId)?.replicas.get(row.id)?.deletionSequence ?? 0;
+  let holders: string[];
+  if (row.state === 'closed') {
+    // The replicas of dead nodes are written off only while enough others remain.
+    if (awaited.length > 0 || good.length < majorityOf(view.replicas)) return row.droppedDeletion;
+    const current = all.filter(
+      ({ node, report }) => node.liveness !== 'dead' && canCatchUp(row, report),
+    );
+    holders = [...current.map(({ node }) => node), ...writing].map((node) => node.row.id);
+  } else {
+    // Any member may turn out to have the best replica.
+    holders = view.pipelines.get(row.pipelineId)?.row.members.map(({ id }) => id) ?? [];
+  }
+  if (holders.length === 0) return row.droppedDeletion;
+  return Math.max(row.droppedDeletion, Math.min(row.lastDeletion, ...holders.map(appliedBy)));
+}
+
+/** The nodes that lack deletions, each with the last one that it has. */
+export function deletionBacklog(facts: Survey): Map<NodeState, number> {
+  const { view, row, live, best, writing } = facts;
+  const backlog = new Map<NodeState, number>();
+  // If every current replica is lost for good, the best one skips the dropped deletions.
+  const maySkip = (replica: Replica): boolean =>
+    best.includes(replica) && [...view.nodes.values()].every(isLive);
+  for (const replica of live) {
+    const { node, report } = replica;
+    if (report.deletionSequence >= row.lastDeletion || node.syncs.has(row.id)) continue;
+    if (canCatchUp(row, report) || maySkip(replica)) backlog.set(node, report.deletionSequence);
+  }
+  if (row.state === 'open' && row.droppedDeletion === 0 && row.lastDeletion > 0) {
+    for (const node of writing) if (!node.replicas.has(row.id)) backlog.set(node, 0);
+  }
+  return backlog;
+}

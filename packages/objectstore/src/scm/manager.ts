@@ -1,0 +1,167 @@
+import { StoreError } from '../model/errors.js';
+import type { Heartbeat, HeartbeatReply, ScmApi, StorageStatus } from '../rpc/scm-api.js';
+import type { ArgsOf, Empty, ResultOf } from '../rpc/service.js';
+import { Cluster, type ClusterOptions } from './cluster.js';
+import { logDeletions } from './deletion-log.js';
+import { NodeRegistry } from './node-registry.js';
+import { maintainPipelines, openContainers, pipelineCommands } from './pipelines.js';
+import { ReplicationManager } from './replication-manager.js';
+import { chooseWritable, locate, notWritable } from './routing.js';
+import type { StoredRows } from './rows.js';
+import { isInService, majorityOf } from './state.js';
+import { listContainers, statusOf } from './status.js';
+
+type Args<Name extends keyof ScmApi> = ArgsOf<ScmApi, Name>;
+type Result<Name extends keyof ScmApi> = ResultOf<ScmApi, Name>;
+
+const REVIEWS_PER_CALL = 256;
+const REVIEWS_PER_TICK = 2048;
+/** The time between heartbeats while writers wait for a pipeline. */
+const HURRIED_HEARTBEAT_MS = 100;
+/** The time between ticks while reviews are overdue. */
+const HURRIED_TICK_MS = 20;
+
+export interface ManagerOptions extends ClusterOptions {
+  readonly term: number;
+  /** A monotonic clock. */
+  nowMs(): number;
+}
+
+/**
+ * The SCM during one leadership. It is synchronous and does no I/O: after each call or tick, the
+ * caller commits `cluster.takeChanges()`, and only then sends the result.
+ */
+export class Manager implements ScmApi {
+  readonly cluster: Cluster;
+  readonly #options: ManagerOptions;
+  readonly #registry: NodeRegistry;
+  readonly #replication: ReplicationManager;
+  #clockMs: number;
+
+  constructor(rows: StoredRows, options: ManagerOptions) {
+    this.cluster = new Cluster(rows, options);
+    this.#options = options;
+    this.#registry = new NodeRegistry(this.cluster, rows.removed);
+    this.#replication = new ReplicationManager(this.cluster);
+    this.#clockMs = options.nowMs();
+  }
+
+  /** Does what is due by time, and returns the delay until the next tick. */
+  tick(): number {
+    const { heartbeatMs } = this.cluster.settings;
+    this.#advanceClock();
+    this.#replication.wake();
+    this.#maintain(REVIEWS_PER_TICK);
+    return this.#replication.isBehind ? Math.min(HURRIED_TICK_MS, heartbeatMs) : heartbeatMs;
+  }
+
+  heartbeat(heartbeat: Heartbeat): HeartbeatReply {
+    const { term, settings } = this.#options;
+    const hurriedMs = Math.min(HURRIED_HEARTBEAT_MS, settings.heartbeatMs);
+    this.#options.count('heartbeats', 1);
+    this.#advanceClock();
+    const node = this.#registry.receive(heartbeat);
+    if (node === undefined) {
+      return { term, needsFullReport: false, commands: [], intervalMs: settings.heartbeatMs };
+    }
+    if (!node.hasReported) return { term, needsFullReport: true, commands: [], intervalMs: 1 };
+    this.#maintain(REVIEWS_PER_CALL);
+    const commands = [
+      ...pipelineCommands(this.cluster, node),
+      ...this.#replication.commandsFor(node),
+    ];
+    const states = [...this.cluster.pipelines.values()].map(({ row }) => row.state);
+    const isStarting = !states.includes('open') && this.cluster.nowMs < 2 * settings.silentAfterMs;
+    const isHurried = isStarting || states.includes('allocated');
+    const intervalMs = isHurried ? hurriedMs : settings.heartbeatMs;
+    return { term, needsFullReport: false, commands, intervalMs };
+  }
+
+  reserveBlockIds({ count }: Args<'reserveBlockIds'>): Result<'reserveBlockIds'> {
+    const firstLocalId = this.cluster.row.nextLocalId;
+    if (!Number.isSafeInteger(firstLocalId + count)) {
+      throw new StoreError('LimitExceeded', 'the cluster has used all its block ids');
+    }
+    this.cluster.update({ nextLocalId: firstLocalId + count });
+    return { firstLocalId };
+  }
+
+  writableContainers({ exclude = {} }: Args<'writableContainers'>): Result<'writableContainers'> {
+    const { cluster } = this;
+    let containers = chooseWritable(cluster, exclude);
+    if (containers.length === 0) {
+      // The writer has failed on every open container, so it gets new ones.
+      for (const id of exclude.containerIds ?? []) cluster.closeContainer(id);
+      openContainers(cluster);
+      containers = chooseWritable(cluster, exclude);
+    }
+    if (containers.length === 0) throw notWritable(cluster);
+    return { containers };
+  }
+
+  locateContainers({ containerIds }: Args<'locateContainers'>): Result<'locateContainers'> {
+    return { locations: containerIds.map((id) => locate(this.cluster, id)) };
+  }
+
+  deleteBlocks({ blocks }: Args<'deleteBlocks'>): Empty {
+    logDeletions(this.cluster, blocks);
+    return {};
+  }
+
+  getStatus(): StorageStatus {
+    this.#advanceClock();
+    this.#maintain(REVIEWS_PER_CALL);
+    return statusOf(this.cluster);
+  }
+
+  listContainers(args: Args<'listContainers'>): Result<'listContainers'> {
+    return listContainers(this.cluster, args);
+  }
+
+  setReplicas({ replicas, ifLower = false }: Args<'setReplicas'>): Empty {
+    const { cluster } = this;
+    if (replicas === cluster.replicas || (ifLower && replicas < cluster.replicas)) return {};
+    const nodes = [...cluster.nodes.values()].filter(isInService).length;
+    // A node passes `ifLower` at its start, when the others may not have registered yet.
+    if (!ifLower && replicas > cluster.replicas && nodes < majorityOf(replicas)) {
+      throw new StoreError(
+        'InvalidArgument',
+        `with ${replicas} replicas, uploads need ${majorityOf(replicas)} datanodes, and the ` +
+          `cluster has ${nodes}. Add nodes first`,
+      );
+    }
+    cluster.update({ replicas });
+    cluster.needsSweep = true;
+    return this.#maintain(REVIEWS_PER_CALL);
+  }
+
+  decommissionNode({ nodeId }: Args<'decommissionNode'>): Empty {
+    this.#registry.decommission(nodeId);
+    return this.#maintain(REVIEWS_PER_CALL);
+  }
+
+  recommissionNode({ nodeId }: Args<'recommissionNode'>): Empty {
+    this.#registry.recommission(nodeId);
+    return this.#maintain(REVIEWS_PER_CALL);
+  }
+
+  removeNode({ nodeId }: Args<'removeNode'>): Empty {
+    this.#registry.remove(nodeId);
+    return this.#maintain(REVIEWS_PER_CALL);
+  }
+
+  #maintain(reviews: number): Empty {
+    this.#registry.checkLiveness();
+    maintainPipelines(this.cluster);
+    this.#replication.review(reviews);
+    openContainers(this.cluster);
+    return {};
+  }
+
+  /** A long gap between ticks is a pause of this process, and says nothing about the nodes. */
+  #advanceClock(): void {
+    const clockMs = this.#options.nowMs();
+    this.cluster.nowMs += Math.min(clockMs - this.#clockMs, 2 * this.cluster.settings.heartbeatMs);
+    this.#clockMs = clockMs;
+  }
+}

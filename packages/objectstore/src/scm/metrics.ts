@@ -1,0 +1,52 @@
+import { counter, defineMetrics, gauge, type Readers } from 'kontiki';
+import type { Cluster } from './cluster.js';
+import { healthOfNode } from './status.js';
+
+export const SCM_METRICS = defineMetrics({
+  application: 'objectstore',
+  component: 'scm',
+  description: 'The storage container manager. Only its leader reports the gauges',
+  metrics: {
+    heartbeats: counter('Heartbeats received from datanodes'),
+    pipelinesCreated: counter('Pipelines created'),
+    pipelinesClosed: counter('Pipelines closed'),
+    syncsStarted: counter('Container copies ordered'),
+    syncsFailed: counter('Container copies that failed'),
+    blocksDeleted: counter('Blocks whose deletion every replica has applied'),
+    healthyNodes: gauge('Datanodes that send heartbeats'),
+    staleNodes: gauge('Datanodes that have stopped sending heartbeats'),
+    deadNodes: gauge('Datanodes whose replicas are written off'),
+    openPipelines: gauge('Open pipelines'),
+    containers: gauge('Containers'),
+    underReplicatedContainers: gauge('Containers with too few good replicas'),
+    overReplicatedContainers: gauge('Containers with too many replicas'),
+    missingContainers: gauge('Containers with no replica on a running node'),
+    pendingDeletions: gauge('Blocks in the deleted-block log'),
+  },
+});
+
+type Source = () => Cluster | undefined;
+
+const whileLeading = (read: (cluster: Cluster) => number) => (source: Source) => {
+  const cluster = source();
+  return cluster === undefined ? undefined : read(cluster);
+};
+
+const nodesThatAre = (health: string) =>
+  whileLeading(
+    ({ nodes }) => [...nodes.values()].filter((node) => healthOfNode(node) === health).length,
+  );
+
+export const SCM_GAUGES: Readers<Source> = {
+  healthyNodes: nodesThatAre('healthy'),
+  staleNodes: nodesThatAre('stale'),
+  deadNodes: nodesThatAre('dead'),
+  openPipelines: whileLeading(
+    ({ pipelines }) => [...pipelines.values()].filter(({ row }) => row.state === 'open').length,
+  ),
+  containers: whileLeading(({ containers }) => containers.size),
+  underReplicatedContainers: whileLeading(({ totals }) => totals.underReplicated),
+  overReplicatedContainers: whileLeading(({ totals }) => totals.overReplicated),
+  missingContainers: whileLeading(({ totals }) => totals.missing),
+  pendingDeletions: whileLeading(({ totals }) => totals.pending),
+};

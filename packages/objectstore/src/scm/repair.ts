@@ -1,0 +1,130 @@
+/** Decides where a closed container is copied to, and which of its replicas are deleted. Pure. */
+import type { ContainerStatus } from '../rpc/scm-api.js';
+import { canCatchUp, preferring, type Replica, type Survey, scatter } from './replicas.js';
+import {
+  isHealthy,
+  isInService,
+  isLive,
+  type Keepers,
+  membersOf,
+  type NodeState,
+} from './state.js';
+
+const nodeOf = ({ node }: Replica): NodeState => node;
+
+/** Replicas on nodes that are away but not dead. They are not replaced yet. */
+function absent({ all }: Survey): Replica[] {
+  return all.filter(
+    ({ node, report }) => !isLive(node) && node.liveness !== 'dead' && report.isCorrupt !== true,
+  );
+}
+
+/** The nodes that should copy the container now. A bad replica is repaired where it is. */
+export function chooseTargets(facts: Survey): NodeState[] {
+  const { view, row, best, good, writing, syncing, awaited } = facts;
+  if (row.state !== 'closed' || best[0] === undefined) return [];
+  const settled = [...good.map(nodeOf), ...writing, ...syncing.filter(isHealthy)];
+  const holders = new Set(settled.filter(isInService));
+  const lacking = view.replicas - [...holders].filter(isLive).length;
+  if (lacking <= 0) return [];
+
+  const { usedBytes } = best[0].report;
+  const candidates = [...view.nodes.values()].filter((node) => {
+    const local = node.replicas.get(row.id);
+    if (!isLive(node) || !isInService(node) || holders.has(node)) return false;
+    if (local?.state === 'open') return false;
+    if ((node.syncFailures.get(row.id)?.retryAtMs ?? 0) > view.nowMs) return false;
+    const reserve = local === undefined ? view.settings.minFreeBytes : 0;
+    return node.freeBytes >= usedBytes - (local?.usedBytes ?? 0) + reserve;
+  });
+  const inPlace = candidates.filter((node) => node.replicas.has(row.id)).slice(0, lacking);
+  const expected = [...inPlace, ...absent(facts).map(nodeOf), ...awaited];
+  for (const node of expected) if (isInService(node)) holders.add(node);
+  // Each node's chance is in proportion to its free space.
+  const cost = (node: NodeState): number => -Math.log(scatter(row.id, node)) / node.freeBytes;
+  const fresh = candidates
+    .filter((node) => !node.replicas.has(row.id))
+    .sort((a, b) => cost(a) - cost(b))
+    .slice(0, Math.max(0, view.replicas - holders.size));
+  return [...inPlace, ...fresh];
+}
+
+/**
+ * The target becomes equal to the first source that answers, so all must have the best content.
+ * Only a target that is its own first source may take single blocks from any replica.
+ */
+export function chooseSources({ row, live, best, good }: Survey, target: NodeState): NodeState[] {
+  const others = (replicas: readonly Replica[]): NodeState[] =>
+    replicas
+      .map(nodeOf)
+      .filter((node) => node !== target)
+      .sort((a, b) => scatter(row.id, a) - scatter(row.id, b));
+  const sources = [...others(good), ...others(best)];
+  const isOwnSource = best.some(({ node }) => node === target);
+  return [...new Set(isOwnSource ? [target, ...sources, ...others(live)] : sources)];
+}
+
+/** The replicas that stay, if the container has more than it needs. */
+export function chooseKeepers(facts: Survey): Keepers | undefined {
+  const { view, row, container, live, good, syncing } = facts;
+  if (row.state !== 'closed' || live.length <= view.replicas || syncing.length > 0) {
+    return undefined;
+  }
+  const nodes = good.map(nodeOf).filter(isInService);
+  if (nodes.length < view.replicas) return undefined;
+  const { keepers } = container;
+  const stillGood = (id: string): boolean =>
+    nodes.some((node) => node.row.id === id && node.returnedAtMs <= (keepers?.sinceMs ?? 0));
+  if (keepers?.nodeIds.length === view.replicas && keepers.nodeIds.every(stillGood)) return keepers;
+  const roomiest = nodes.sort((a, b) => b.freeBytes - a.freeBytes).slice(0, view.replicas);
+  return { nodeIds: roomiest.map((node) => node.row.id), sinceMs: view.nowMs };
+}
+
+/**
+ * The nodes that should delete their replica now. Each keeper must have confirmed its own just now,
+ * and long enough after it was chosen for any earlier command to delete it to have taken effect.
+ */
+export function chooseExcess({ view, live }: Survey, keepers: Keepers | undefined): NodeState[] {
+  if (keepers === undefined) return [];
+  const { trimDelayMs, heartbeatMs } = view.settings;
+  const notBeforeMs = Math.max(keepers.sinceMs + trimDelayMs, view.nowMs - 2 * heartbeatMs);
+  if (keepers.nodeIds.some((id) => (view.nodes.get(id)?.heardAtMs ?? -1) < notBeforeMs)) return [];
+  return live
+    .filter(({ node, report }) => report.state !== 'open' && !keepers.nodeIds.includes(node.row.id))
+    .map(nodeOf);
+}
+
+export function healthOf(facts: Survey): ContainerStatus['health'] {
+  const { view, row, all, good, writing, awaited } = facts;
+  const reachable = all.filter(({ node }) => isHealthy(node));
+  let holders: NodeState[];
+  if (row.state === 'closed') {
+    const sound = absent(facts).filter(
+      ({ report }) => report.state === 'closed' && canCatchUp(row, report),
+    );
+    holders = [...[...good, ...sound].map(nodeOf), ...writing, ...awaited];
+  } else {
+    const pipeline = view.pipelines.get(row.pipelineId);
+    holders = (pipeline === undefined ? [] : membersOf(view, pipeline)).filter(
+      (node) =>
+        node.replicas.get(row.id)?.isCorrupt !== true &&
+        (!node.hasReported || writing.includes(node)),
+    );
+  }
+  const healthy = [...new Set(holders)].filter(isHealthy);
+  if (healthy.length === 0 && reachable.length === 0) return 'missing';
+  if (healthy.filter(isInService).length < view.replicas) return 'underReplicated';
+  return reachable.length > view.replicas ? 'overReplicated' : 'healthy';
+}
+
+/** Where to read, best first. Dead nodes are listed only if there is no other. */
+export function rankForReading(replicas: readonly Replica[]): NodeState[] {
+  const penalty = ({ node, report }: Replica): number =>
+    (isLive(node) ? 0 : 8) +
+    (report.state === 'closed' ? 0 : 4) +
+    (report.isCorrupt === true ? 2 : 0) +
+    scatter(report.containerId, node);
+  return preferring(replicas, ({ node }) => node.liveness !== 'dead')
+    .toSorted((a, b) => penalty(a) - penalty(b))
+    .map(nodeOf);
+}

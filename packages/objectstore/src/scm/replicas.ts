@@ -1,0 +1,102 @@
+/** Sorts the replicas of one container into the classes that decisions use. Pure. */
+import type { ReplicaReport } from '../rpc/scm-api.js';
+import type { ContainerRow } from './rows.js';
+import {
+  type ClusterView,
+  type ContainerState,
+  isAwaited,
+  isLive,
+  membersOf,
+  type NodeState,
+} from './state.js';
+
+export interface Replica {
+  readonly node: NodeState;
+  readonly report: ReplicaReport;
+}
+
+export interface Survey {
+  readonly view: ClusterView;
+  readonly container: Readonly<ContainerState>;
+  readonly row: ContainerRow;
+  /** All that were reported, also by nodes that have died since. */
+  readonly all: readonly Replica[];
+  readonly live: readonly Replica[];
+  /** The live, closed replicas with the latest content. They may be corrupt. */
+  readonly best: readonly Replica[];
+  /** Those of them that are not corrupt. */
+  readonly good: readonly Replica[];
+  /** Members of its pipeline that have it open, or will get it from the log. */
+  readonly writing: readonly NodeState[];
+  /** Nodes that are copying it. */
+  readonly syncing: readonly NodeState[];
+  readonly awaited: readonly NodeState[];
+}
+
+export function replicasOf(view: ClusterView, containerId: number): Replica[] {
+  const replicas: Replica[] = [];
+  for (const node of view.nodes.values()) {
+    const report = node.replicas.get(containerId);
+    if (report !== undefined) replicas.push({ node, report });
+  }
+  return replicas;
+}
+
+/**
+ * Orders closed replicas by content. Those that were closed by force come below any other, since
+ * only the others are sure to have every acknowledged block.
+ */
+export function rankOf(row: ContainerRow, { commitSequenceId }: ReplicaReport): number {
+  const forced = row.forced?.commitSequenceIds ?? [];
+  const position = forced.indexOf(commitSequenceId);
+  return position < 0 ? commitSequenceId : position - forced.length;
+}
+
+/** The log still has every deletion that the replica lacks. */
+export const canCatchUp = (row: ContainerRow, report: ReplicaReport): boolean =>
+  report.deletionSequence >= row.droppedDeletion;
+
+export function survey(view: ClusterView, container: ContainerState): Survey {
+  const { row } = container;
+  const all = replicasOf(view, row.id);
+  const live = all.filter(({ node }) => isLive(node));
+  const closed = live.filter(({ report }) => report.state === 'closed');
+  const topRank = Math.max(...closed.map(({ report }) => rankOf(row, report)));
+  const latest = closed.filter(({ report }) => rankOf(row, report) === topRank);
+  const best = preferring(latest, ({ report }) => canCatchUp(row, report));
+  const good = best.filter(({ report }) => report.isCorrupt !== true);
+  const nodes = [...view.nodes.values()];
+  const syncing = nodes.filter((node) => node.liveness !== 'dead' && node.syncs.has(row.id));
+  const awaited = nodes.filter(isAwaited);
+  const writing = writersOf(view, container);
+  return { view, container, row, all, live, best, good, writing, syncing, awaited };
+}
+
+function writersOf(view: ClusterView, { row, sinceMs }: ContainerState): NodeState[] {
+  const pipeline = view.pipelines.get(row.pipelineId);
+  if (pipeline === undefined) return [];
+  return membersOf(view, pipeline).filter((node) => {
+    if (node.liveness === 'dead' || !node.pipelines.has(row.pipelineId)) return false;
+    const report = node.replicas.get(row.id);
+    if (report !== undefined) return report.state === 'open';
+    if (row.state !== 'closed' || !isLive(node)) return true;
+    return view.nowMs < Math.max(sinceMs, node.returnedAtMs) + view.settings.closeTimeoutMs;
+  });
+}
+
+/** The items that pass the test, or all if none does. */
+export function preferring<Item>(
+  items: readonly Item[],
+  test: (item: Item) => boolean,
+): readonly Item[] {
+  const preferred = items.filter(test);
+  return preferred.length > 0 ? preferred : items;
+}
+
+/** A fixed number in (0, 1] for each pair, which spreads containers over nodes. */
+export function scatter(containerId: number, node: NodeState): number {
+  let hash = Math.imul(containerId, 0x9e3779b1) ^ Number.parseInt(node.row.id.slice(0, 8), 16);
+  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
+  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
+  return (((hash ^ (hash >>> 16)) >>> 0) + 1) / 2 ** 32;
+}

@@ -1,0 +1,251 @@
+import type { DatanodeCommand } from '../rpc/scm-api.js';
+import type { Cluster } from './cluster.js';
+import { dropDeletions, readDeletions } from './deletion-log.js';
+import {
+  chooseFinalization,
+  deletionBacklog,
+  isEmpty,
+  lastDroppableDeletion,
+  nextState,
+} from './lifecycle.js';
+import { chooseExcess, chooseKeepers, chooseSources, chooseTargets, healthOf } from './repair.js';
+import { replicasOf, type Survey, survey } from './replicas.js';
+import {
+  type ContainerState,
+  isLive,
+  leaderOf,
+  MAX_REPLICAS,
+  type NodeState,
+  refOf,
+} from './state.js';
+
+/** Limits of one reply. */
+const MAX_CONTAINERS = 256;
+const MAX_DELETED_BLOCKS = 20_000;
+/** Reviews pause when this many rows wait to be logged. */
+const MAX_CHANGES = 5000;
+
+/** What a container needs from the datanodes. */
+interface Needs {
+  readonly facts: Survey | undefined;
+  readonly commands: ReadonlyMap<NodeState, DatanodeCommand>;
+  readonly backlog: ReadonlyMap<NodeState, number>;
+  readonly targets: readonly NodeState[];
+}
+
+/**
+ * Reviews containers when something about them changes, a bounded number at a time. A review only
+ * notes which nodes have work. The commands are decided again when that node's heartbeat arrives,
+ * so none is based on old reports, and each is repeated until a report shows its effect.
+ */
+export class ReplicationManager {
+  readonly #cluster: Cluster;
+  /** Containers whose needs may change with time alone. */
+  readonly #waiting = new Set<number>();
+  #sweep: Iterator<number> | undefined;
+  #sweptAtMs = 0;
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+  }
+
+  /** The health of some containers is out of date. */
+  get isBehind(): boolean {
+    return this.#cluster.needsSweep || this.#sweep !== undefined || this.#cluster.changed.size > 0;
+  }
+
+  /** Schedules the reviews that are due by time. */
+  wake(): void {
+    const cluster = this.#cluster;
+    if (cluster.changed.size === 0) {
+      for (const id of this.#waiting) cluster.changed.add(id);
+      this.#waiting.clear();
+    }
+    // Free space may have appeared for a copy.
+    const isDue = cluster.nowMs - this.#sweptAtMs > cluster.settings.staleAfterMs;
+    if (isDue && cluster.totals.underReplicated > 0) cluster.needsSweep = true;
+  }
+
+  /** Reviews up to `limit` changed containers, and as many of a sweep. */
+  review(limit: number): void {
+    const cluster = this.#cluster;
+    for (let count = 0; count < limit && cluster.changeCount < MAX_CHANGES; count++) {
+      if (this.#sweep === undefined && cluster.needsSweep) {
+        cluster.needsSweep = false;
+        this.#sweep = cluster.containers.keys();
+      }
+      if (this.#sweep === undefined) break;
+      this.#sweptAtMs = cluster.nowMs;
+      const next = this.#sweep.next();
+      if (next.done === true) this.#sweep = undefined;
+      else this.#review(next.value);
+    }
+    let count = 0;
+    for (const id of cluster.changed) {
+      if (count++ >= limit || cluster.changeCount >= MAX_CHANGES) break;
+      this.#review(id);
+    }
+  }
+
+  commandsFor(node: NodeState): DatanodeCommand[] {
+    const cluster = this.#cluster;
+    const commands = this.#syncsFor(node);
+    let blocksLeft = MAX_DELETED_BLOCKS;
+    for (const containerId of firstOf(node.work, MAX_CONTAINERS)) {
+      if (blocksLeft <= 0) break;
+      node.work.delete(containerId);
+      const { facts, commands: wanted, backlog } = this.#review(containerId);
+      const command = wanted.get(node);
+      const applied = backlog.get(node);
+      if (command !== undefined) commands.push(command);
+      if (command?.kind === 'deleteContainer') {
+        // A write proves that this member still leads, before an excess replica is deleted.
+        if (facts !== undefined) cluster.update({});
+      } else if (facts !== undefined && applied !== undefined) {
+        const { row } = facts;
+        const deletions = readDeletions(cluster, row, applied, blocksLeft);
+        if (deletions.length === 0) continue;
+        for (const { localIds } of deletions) blocksLeft -= localIds.length + 1;
+        const pipeline = row.state === 'open' ? { pipelineId: row.pipelineId } : {};
+        commands.push({ kind: 'deleteBlocks', containerId, ...pipeline, deletions });
+      }
+    }
+    return commands;
+  }
+
+  #syncsFor(node: NodeState): DatanodeCommand[] {
+    const commands: DatanodeCommand[] = [];
+    let reviews = 0;
+    for (const [urgency, queue] of node.repairs.entries()) {
+      for (const containerId of firstOf(queue, MAX_CONTAINERS)) {
+        if (reviews++ >= MAX_CONTAINERS || !this.#maySync(node, urgency)) return commands;
+        queue.delete(containerId);
+        const { facts, targets } = this.#review(containerId);
+        if (facts === undefined || !targets.includes(node)) continue;
+        if (urgencyOf(facts) > urgency) continue;
+        queue.delete(containerId);
+        node.syncs.set(containerId, 0);
+        this.#cluster.options.count('syncsStarted', 1);
+        const sources = chooseSources(facts, node).map(refOf);
+        commands.push({ kind: 'syncContainer', containerId, sources });
+      }
+    }
+    return commands;
+  }
+
+  /** Leaves the cluster's last slots to nodes with more endangered containers. */
+  #maySync(node: NodeState, urgency: number): boolean {
+    const { syncsPerNode, syncsInAll } = this.#cluster.settings;
+    let taken = 0;
+    for (const other of this.#cluster.nodes.values()) {
+      if (!isLive(other)) continue;
+      const queues = other === node ? [] : other.repairs.slice(0, urgency);
+      const moreUrgent = queues.reduce((sum, queue) => sum + queue.size, 0);
+      taken += Math.max(other.syncs.size, Math.min(syncsPerNode, other.syncs.size + moreUrgent));
+    }
+    return node.syncs.size < syncsPerNode && taken < syncsInAll;
+  }
+
+  #review(containerId: number): Needs {
+    const cluster = this.#cluster;
+    cluster.changed.delete(containerId);
+    const container = cluster.containers.get(containerId);
+    const facts = container === undefined ? undefined : this.#advance(container);
+    const needs =
+      container === undefined || facts === undefined
+        ? this.#needsOfUnlisted(containerId)
+        : this.#needsOf(container, facts);
+    for (const node of [...needs.commands.keys(), ...needs.backlog.keys()]) {
+      node.work.add(containerId);
+    }
+    if (facts !== undefined) {
+      for (const node of needs.targets) node.repairs[urgencyOf(facts)]?.add(containerId);
+    }
+    return needs;
+  }
+
+  /** Makes the changes that are due in the container's row. Undefined if it was deleted. */
+  #advance(container: ContainerState): Survey | undefined {
+    const cluster = this.#cluster;
+    let facts = survey(cluster, container);
+    const state = nextState(facts);
+    if (state !== container.row.state) {
+      cluster.updateContainer(container, { state });
+      facts = survey(cluster, container);
+    }
+    const isUnused = isEmpty(facts);
+    const last = isUnused ? container.row.lastDeletion : lastDroppableDeletion(facts);
+    dropDeletions(cluster, container, last);
+    if (container.row.droppedDeletion < last) {
+      this.#waiting.add(container.row.id);
+    } else if (isUnused) {
+      cluster.deleteContainer(container);
+      return undefined;
+    }
+    return facts.row === container.row ? facts : survey(cluster, container);
+  }
+
+  #needsOf(container: ContainerState, facts: Survey): Needs {
+    const cluster = this.#cluster;
+    const { id: containerId, pipelineId, state } = facts.row;
+    const commands = new Map<NodeState, DatanodeCommand>();
+    const pipeline = state === 'closing' ? cluster.pipelines.get(pipelineId) : undefined;
+    const leader = pipeline === undefined ? undefined : leaderOf(cluster, pipeline);
+    if (leader !== undefined) {
+      commands.set(leader, { kind: 'closeContainer', containerId, pipelineId });
+    }
+    for (const { node, report } of facts.live) {
+      // The node lost the pipeline's log, so nothing else will seal this replica.
+      if (report.state !== 'open' || node.pipelines.has(pipelineId)) continue;
+      commands.set(node, { kind: 'closePipeline', pipelineId, containerIds: [] });
+    }
+    const finalization = chooseFinalization(facts);
+    if (finalization?.forced !== undefined) {
+      const { address } = finalization.node.row;
+      const what = `container ${containerId} lost too many replicas before it was closed`;
+      cluster.log('warn', `${what}: using the one on ${address}, which may lack the last writes`);
+      cluster.updateContainer(container, { forced: finalization.forced });
+    }
+    if (finalization !== undefined) {
+      commands.set(finalization.node, { kind: 'finalizeContainer', containerId });
+    }
+    container.keepers = finalization === undefined ? chooseKeepers(facts) : undefined;
+    for (const node of chooseExcess(facts, container.keepers)) {
+      commands.set(node, { kind: 'deleteContainer', containerId });
+    }
+    cluster.setHealth(container, healthOf(facts));
+    if (container.keepers !== undefined || this.#dependsOnTime(facts)) {
+      this.#waiting.add(containerId);
+    }
+    const targets = finalization === undefined ? chooseTargets(facts) : [];
+    return { facts, commands, backlog: deletionBacklog(facts), targets };
+  }
+
+  #dependsOnTime({ row, writing }: Survey): boolean {
+    if (row.state !== 'closed') return row.state === 'closing';
+    if (writing.some(isLive)) return true;
+    const { nodes, nowMs } = this.#cluster;
+    return [...nodes.values()].some(
+      (node) => (node.syncFailures.get(row.id)?.retryAtMs ?? 0) > nowMs,
+    );
+  }
+
+  /** Only a tombstone lets a replica be deleted: one that is merely unknown stays. */
+  #needsOfUnlisted(containerId: number): Needs {
+    const commands = new Map<NodeState, DatanodeCommand>();
+    if (this.#cluster.tombstones.has(containerId)) {
+      for (const { node } of replicasOf(this.#cluster, containerId)) {
+        commands.set(node, { kind: 'deleteContainer', containerId });
+      }
+    }
+    return { facts: undefined, commands, backlog: new Map(), targets: [] };
+  }
+}
+
+const urgencyOf = ({ good }: Survey): number => Math.min(MAX_REPLICAS, good.length);
+
+function firstOf(ids: ReadonlySet<number>, limit: number): number[] {
+  const first: number[] = [];
+  for (const id of ids) if (first.push(id) >= limit) break;
+  return first;
+}

@@ -1,0 +1,96 @@
+/** Tells clients where to write and where to read. Pure. */
+import type { ContainerLocation, Exclusions, Pipeline } from '../model/blocks.js';
+import { StoreError } from '../model/errors.js';
+import { openContainersOf } from './pipelines.js';
+import { defectOf, eligibleNodes, isClusterFull, isWritable } from './placement.js';
+import { rankForReading } from './repair.js';
+import { preferring, replicasOf } from './replicas.js';
+import {
+  type ClusterView,
+  isAwaited,
+  isHealthy,
+  isLive,
+  leaderOf,
+  majorityOf,
+  membersOf,
+  type NodeState,
+  type PipelineState,
+  refOf,
+} from './state.js';
+
+/** A pipeline is avoided when another has this many times its free space. */
+const FREE_SPACE_RATIO = 10;
+
+export interface WritableContainer {
+  readonly containerId: number;
+  readonly pipeline: Pipeline;
+}
+
+export function describePipeline(view: ClusterView, pipeline: PipelineState): Pipeline {
+  const { id, members } = pipeline.row;
+  const leader = leaderOf(view, pipeline);
+  return leader === undefined ? { id, members } : { id, members, leaderId: leader.row.id };
+}
+
+/** Excluded pipelines and nodes are avoided only while there are others. */
+export function chooseWritable(view: ClusterView, exclude: Exclusions): WritableContainer[] {
+  const { containerIds = [], pipelineIds = [], nodeIds = [] } = exclude;
+  const offered = (pipeline: PipelineState): number[] =>
+    openContainersOf(view, pipeline).filter((id) => !containerIds.includes(id));
+  let pipelines: readonly PipelineState[] = [...view.pipelines.values()].filter(
+    (pipeline) => isWritable(view, pipeline) && offered(pipeline).length > 0,
+  );
+  const preferences: ((pipeline: PipelineState) => boolean)[] = [
+    ({ row }) => !pipelineIds.includes(row.id),
+    (pipeline) => defectOf(view, pipeline) === undefined,
+    ({ row }) => !row.members.some(({ id }) => nodeIds.includes(id)),
+    (pipeline) => membersOf(view, pipeline).every(isLive),
+    (pipeline) => leaderOf(view, pipeline) !== undefined,
+  ];
+  for (const test of preferences) pipelines = preferring(pipelines, test);
+  const freeBytesOf = (pipeline: PipelineState): number =>
+    Math.min(...membersOf(view, pipeline).map(({ freeBytes }) => freeBytes));
+  const most = Math.max(...pipelines.map(freeBytesOf));
+  return pipelines
+    .filter((pipeline) => freeBytesOf(pipeline) * FREE_SPACE_RATIO >= most)
+    .flatMap((state) => {
+      const pipeline = describePipeline(view, state);
+      return offered(state).map((containerId, turn) => ({ turn, containerId, pipeline }));
+    })
+    .sort((a, b) => a.turn - b.turn)
+    .map(({ containerId, pipeline }) => ({ containerId, pipeline }));
+}
+
+/** Why there is no container to write to. */
+export function notWritable(view: ClusterView): StoreError {
+  if (isClusterFull(view)) {
+    const next = 'Delete objects, free disk space, or add a node';
+    return new StoreError('ClusterFull', `too few datanodes have free space. ${next}`);
+  }
+  const available = eligibleNodes(view).length;
+  const needed = majorityOf(view.replicas);
+  const why =
+    available < needed
+      ? `writes need ${needed} running datanodes, and the cluster has ${available}`
+      : 'no pipeline is open yet';
+  return new StoreError('Unavailable', why);
+}
+
+export function locate(view: ClusterView, containerId: number): ContainerLocation {
+  const row = view.containers.get(containerId)?.row;
+  const replicas = replicasOf(view, containerId);
+  const pipeline = row === undefined ? undefined : view.pipelines.get(row.pipelineId);
+  let nodes = rankForReading(replicas);
+  if (pipeline !== undefined && row?.state !== 'closed') {
+    // Members may have blocks that they have not reported yet, and the leader has them first.
+    const leader = leaderOf(view, pipeline);
+    const order = (node: NodeState): number => (node === leader ? 0 : isLive(node) ? 1 : 2);
+    const members = membersOf(view, pipeline).sort((a, b) => order(a) - order(b));
+    nodes = [...new Set([...members, ...nodes])];
+  } else if (row !== undefined && !replicas.some(({ report }) => report.state === 'closed')) {
+    if ([...view.nodes.values()].some((node) => isAwaited(node) && isHealthy(node))) {
+      throw new StoreError('Unavailable', 'the SCM is waiting for the reports of datanodes');
+    }
+  }
+  return { containerId, replicas: nodes.map(refOf) };
+}

@@ -1,0 +1,130 @@
+/**
+ * What the SCM keeps in its log and its database. The leader decides on a copy in memory and logs
+ * the changed rows, so the log has one command, and followers decide nothing.
+ */
+import type { TermIndex } from 'kontiki';
+import type { ServiceDefinition } from '../db/definition.js';
+import { numberKey } from '../db/keys.js';
+import { type Reader, type Table, table } from '../db/types.js';
+import type { NodeRef } from '../model/blocks.js';
+import { StoreError } from '../model/errors.js';
+import type { NodeStatus, PipelineStatus } from '../rpc/scm-api.js';
+import type { Empty } from '../rpc/service.js';
+
+export interface ClusterRow {
+  readonly replicas: number;
+  readonly nextContainerId: number;
+  readonly nextLocalId: number;
+}
+
+export interface NodeRow extends NodeRef {
+  readonly service: NodeStatus['service'];
+  /** So that a new leader does not wait for its report. */
+  readonly isDead: boolean;
+}
+
+/** A node that was removed while it ran. It is ignored until it starts again. */
+export interface RemovedRow {
+  readonly id: string;
+  readonly startId: string;
+}
+
+export interface PipelineRow {
+  readonly id: string;
+  /** The suggested leader is the first. */
+  readonly members: readonly NodeRef[];
+  readonly state: PipelineStatus['state'];
+}
+
+/** A container was closed without proof that its replica has every acknowledged block. */
+export interface ForcedClose {
+  /** Of each replica that was chosen; a later one is better. */
+  readonly commitSequenceIds: readonly number[];
+  /** Of the last one. */
+  readonly logEnd?: TermIndex;
+}
+
+export interface ContainerRow {
+  readonly id: number;
+  readonly state: 'open' | 'closing' | 'closed';
+  readonly pipelineId: string;
+  /** The size of that pipeline. */
+  readonly memberCount: number;
+  /** The log has the deletions after `droppedDeletion`, up to `lastDeletion`. */
+  readonly droppedDeletion: number;
+  readonly lastDeletion: number;
+  /** The number of blocks in them. */
+  readonly pendingBlocks: number;
+  readonly forced?: ForcedClose;
+}
+
+export const TERM = table<number>('term');
+export const CLUSTER = table<ClusterRow>('cluster');
+export const NODES = table<NodeRow>('node');
+export const REMOVED = table<RemovedRow>('removed');
+export const PIPELINES = table<PipelineRow>('pipeline');
+export const CONTAINERS = table<ContainerRow>('container');
+/** The ids of deleted containers. */
+export const TOMBSTONES = table<number>('tombstone');
+/** Local ids, by container and sequence number. They are read on demand. */
+export const DELETIONS = table<readonly number[]>('deletion');
+
+export const deletionKey = (containerId: number, sequence: number): string =>
+  numberKey(containerId) + numberKey(sequence);
+
+/** A null row is deleted. */
+export type RowChange = readonly [tablePrefix: string, key: string, row: unknown];
+
+export interface Update {
+  /** The term of the leader whose state the changes come from. */
+  readonly term: number;
+  readonly changes: readonly RowChange[];
+}
+
+export interface ScmLog {
+  update(args: Update): Empty;
+}
+
+export const SCM_DEFINITION: ServiceDefinition<ScmLog, object> = {
+  name: 'scm',
+  formatVersion: 1,
+  commands: {
+    update: {
+      // Only the leader's own journal calls it.
+      parse: (args) => args as Update,
+      apply(tx, { term, changes }) {
+        const latest = tx.get(TERM, '') ?? 0;
+        if (term < latest) throw new StoreError('Closed', `the leadership of term ${term} ended`);
+        if (term > latest) tx.put(TERM, '', term);
+        for (const [prefix, key, row] of changes) {
+          if (row === null) tx.delete({ prefix }, key);
+          else tx.put({ prefix }, key, row);
+        }
+        return {};
+      },
+    },
+  },
+  queries: {},
+};
+
+export interface StoredRows {
+  readonly cluster: ClusterRow | undefined;
+  readonly nodes: readonly NodeRow[];
+  readonly removed: readonly RemovedRow[];
+  readonly pipelines: readonly PipelineRow[];
+  readonly containers: readonly ContainerRow[];
+  readonly tombstones: readonly number[];
+}
+
+export async function loadRows(reader: Reader): Promise<StoredRows> {
+  const all = async <Row>(rows: Table<Row>): Promise<Row[]> =>
+    (await reader.scan(rows).take(Number.POSITIVE_INFINITY)).map(([, row]) => row);
+  return {
+    cluster: reader.get(CLUSTER, ''),
+    nodes: await all(NODES),
+    removed: await all(REMOVED),
+    pipelines: await all(PIPELINES),
+    containers: await all(CONTAINERS),
+    tombstones: await all(TOMBSTONES),
+  };
+}

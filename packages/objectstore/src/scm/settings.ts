@@ -1,0 +1,79 @@
+import { StoreError } from '../model/errors.js';
+
+const MIB = 1024 * 1024;
+const MAX_PIPELINES_PER_NODE = 40;
+
+export interface ScmSettings {
+  /** The time between the heartbeats of an idle datanode. */
+  readonly heartbeatMs: number;
+  /** After this long without a heartbeat, a node gets no new pipelines or copies. */
+  readonly silentAfterMs: number;
+  /** After this long, its pipelines are replaced. */
+  readonly staleAfterMs: number;
+  /** After this long, its containers are copied to other nodes. */
+  readonly deadAfterMs: number;
+  /** The pipelines that each node should be a member of, up to 40. */
+  readonly pipelinesPerNode: number;
+  /** The open containers of each pipeline. */
+  readonly containersPerPipeline: number;
+  /** A container is closed at this size. */
+  readonly containerBytes: number;
+  /** A container is closed at this number of blocks. */
+  readonly containerBlocks: number;
+  /** A node is full when none of its disks has this much free space. */
+  readonly minFreeBytes: number;
+  /** How long the members of a pipeline have to close a container through their log. */
+  readonly closeTimeoutMs: number;
+  /** The container copies that one node may receive at a time. */
+  readonly syncsPerNode: number;
+  /** The container copies that may run in the cluster at a time. */
+  readonly syncsInAll: number;
+  /** The pause after a failed copy. It doubles with each failure, up to 64 times. */
+  readonly syncRetryMs: number;
+  /** How long the remaining replicas must have been good before an excess one is deleted. */
+  readonly trimDelayMs: number;
+}
+
+export const DEFAULT_SCM_SETTINGS: ScmSettings = {
+  heartbeatMs: 1000,
+  silentAfterMs: 4000,
+  staleAfterMs: 30_000,
+  deadAfterMs: 300_000,
+  pipelinesPerNode: 2,
+  containersPerPipeline: 2,
+  containerBytes: 1024 * MIB,
+  containerBlocks: 100_000,
+  minFreeBytes: 32 * MIB,
+  closeTimeoutMs: 10_000,
+  syncsPerNode: 2,
+  syncsInAll: 16,
+  syncRetryMs: 2000,
+  trimDelayMs: 10_000,
+};
+
+/** Adds the defaults, and refuses values that cannot work. */
+export function resolveSettings(given: Partial<ScmSettings> = {}): ScmSettings {
+  const merged = { ...DEFAULT_SCM_SETTINGS, ...given };
+  for (const [name, value] of Object.entries(merged)) {
+    if (!Object.hasOwn(DEFAULT_SCM_SETTINGS, name)) throw invalid(name, 'does not exist');
+    if (!Number.isSafeInteger(value) || value < 1) throw invalid(name, 'must be an integer from 1');
+  }
+  // A shorter timeout shortens the defaults of those that must come before it.
+  const { deadAfterMs } = merged;
+  const before = (name: keyof ScmSettings, limit: number): number =>
+    given[name] ?? Math.min(merged[name], Math.ceil(limit));
+  const staleAfterMs = before('staleAfterMs', deadAfterMs / 2);
+  const silentAfterMs = before('silentAfterMs', staleAfterMs);
+  const heartbeatMs = before('heartbeatMs', silentAfterMs / 4);
+  if (heartbeatMs >= silentAfterMs) throw invalid('heartbeatMs', 'must be below silentAfterMs');
+  if (silentAfterMs > staleAfterMs) throw invalid('silentAfterMs', 'must not exceed staleAfterMs');
+  if (staleAfterMs > deadAfterMs) throw invalid('staleAfterMs', 'must not exceed deadAfterMs');
+  if (merged.pipelinesPerNode > MAX_PIPELINES_PER_NODE) {
+    throw invalid('pipelinesPerNode', `must not exceed ${MAX_PIPELINES_PER_NODE}`);
+  }
+  return { ...merged, heartbeatMs, silentAfterMs, staleAfterMs };
+}
+
+function invalid(name: string, what: string): StoreError {
+  return new StoreError('InvalidConfiguration', `the SCM setting ${name} ${what}`);
+}

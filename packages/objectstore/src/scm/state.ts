@@ -1,0 +1,140 @@
+/** The leader's picture of the cluster: the stored rows, and what heartbeats have told it. */
+import type { NodeRef } from '../model/blocks.js';
+import type {
+  ContainerStatus,
+  DiskReport,
+  PipelineReport,
+  ReplicaReport,
+} from '../rpc/scm-api.js';
+import type { ContainerRow, NodeRow, PipelineRow } from './rows.js';
+import type { ScmSettings } from './settings.js';
+
+export type Liveness = 'responsive' | 'silent' | 'stale' | 'dead';
+
+export interface NodeState {
+  row: NodeRow;
+  liveness: Liveness;
+  /** This leader has a full report from the node's current process. */
+  hasReported: boolean;
+  /** Absent until this leader hears from the node. */
+  startId?: string;
+  /** The last heartbeat, or else the start of this leadership. */
+  heardAtMs: number;
+  /** When the node last started or came back. */
+  returnedAtMs: number;
+  disks: readonly DiskReport[];
+  /** Of its emptiest working disk. */
+  freeBytes: number;
+  bytesWritten: number;
+  bytesRead: number;
+  pipelines: ReadonlyMap<string, PipelineReport>;
+  replicas: Map<number, ReplicaReport>;
+  /** The bytes copied so far, by container. */
+  syncs: Map<number, number>;
+  readonly syncFailures: Map<number, { count: number; retryAtMs: number; message: string }>;
+  /** Containers that may have a command for this node. */
+  readonly work: Set<number>;
+  /** Containers that it may have to copy, by their number of good replicas. */
+  readonly repairs: readonly Set<number>[];
+}
+
+export interface PipelineState {
+  row: PipelineRow;
+  /** When it entered its state, as far as this leader knows. */
+  sinceMs: number;
+  /** The last time that it had a leader, or too few members to elect one. */
+  leaderSeenAtMs: number;
+  /** Its containers that are open or closing. */
+  readonly containerIds: Set<number>;
+  /** Those that it had when it began to close. */
+  drainingIds: readonly number[];
+}
+
+/** The replicas that stay when the others are deleted, and since when they have been good. */
+export interface Keepers {
+  readonly nodeIds: readonly string[];
+  readonly sinceMs: number;
+}
+
+export interface ContainerState {
+  row: ContainerRow;
+  /** When it entered its state, as far as this leader knows. */
+  sinceMs: number;
+  health: ContainerStatus['health'];
+  keepers: Keepers | undefined;
+}
+
+/** What decisions are made from. */
+export interface ClusterView {
+  readonly settings: ScmSettings;
+  /** The time since this leadership began, without pauses of this process. */
+  readonly nowMs: number;
+  readonly replicas: number;
+  readonly nodes: ReadonlyMap<string, Readonly<NodeState>>;
+  readonly pipelines: ReadonlyMap<string, Readonly<PipelineState>>;
+  readonly containers: ReadonlyMap<number, Readonly<ContainerState>>;
+}
+
+export const MAX_REPLICAS = 3;
+
+export function newNode(row: NodeRow, nowMs: number): NodeState {
+  return {
+    row,
+    liveness: row.isDead ? 'dead' : 'responsive',
+    hasReported: false,
+    heardAtMs: nowMs,
+    returnedAtMs: nowMs,
+    disks: [],
+    freeBytes: 0,
+    bytesWritten: 0,
+    bytesRead: 0,
+    pipelines: new Map(),
+    replicas: new Map(),
+    syncs: new Map(),
+    syncFailures: new Map(),
+    work: new Set(),
+    repairs: Array.from({ length: MAX_REPLICAS + 1 }, () => new Set()),
+  };
+}
+
+export const majorityOf = (count: number): number => Math.floor(count / 2) + 1;
+
+export const refOf = ({ row }: NodeState): NodeRef => ({ id: row.id, address: row.address });
+
+/** Its reports are current, and it will receive commands. */
+export const isLive = (node: NodeState): boolean =>
+  node.hasReported && node.liveness === 'responsive';
+
+/** It runs, or has been away only briefly. */
+export const isHealthy = (node: NodeState): boolean =>
+  node.liveness === 'responsive' || node.liveness === 'silent';
+
+/** It may hold replicas that this leader does not know of, and is not written off. */
+export const isAwaited = (node: NodeState): boolean =>
+  !node.hasReported && node.liveness !== 'dead';
+
+export const isInService = (node: NodeState): boolean => node.row.service === 'inService';
+
+export const isFull = (view: ClusterView, node: NodeState): boolean =>
+  node.hasReported && node.freeBytes < view.settings.minFreeBytes;
+
+/** The members that have not been removed from the cluster. */
+export function membersOf(view: ClusterView, pipeline: PipelineState): NodeState[] {
+  return pipeline.row.members.flatMap(({ id }) => view.nodes.get(id) ?? []);
+}
+
+export function leaderOf(view: ClusterView, pipeline: PipelineState): NodeState | undefined {
+  const claimants = membersOf(view, pipeline).filter(
+    (node) => isLive(node) && node.pipelines.get(pipeline.row.id)?.isLeader === true,
+  );
+  return claimants.sort((a, b) => b.heardAtMs - a.heardAtMs)[0];
+}
+
+/** As far as is known, enough members run to commit a write. */
+export function hasQuorum(view: ClusterView, pipeline: PipelineState): boolean {
+  const running = membersOf(view, pipeline).filter(
+    (node) =>
+      node.liveness === 'responsive' && (!node.hasReported || node.pipelines.has(pipeline.row.id)),
+  );
+  return running.length >= majorityOf(pipeline.row.members.length);
+}
