@@ -43,7 +43,11 @@ const replica = v.object({
   isCorrupt: flag,
   usedBytes: amount,
   blockCount: count,
-  commitSequenceId: count,
+  // A replica without a block may give Raft's index of no entry.
+  commitSequenceId: v.pipe(
+    amount,
+    v.transform((index) => Math.max(0, index)),
+  ),
   deletionSequence: count,
   logEnd: v.optional(v.object({ term: amount, index: amount })),
 });

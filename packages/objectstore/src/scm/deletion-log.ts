@@ -28,7 +28,7 @@ export function logDeletions(cluster: Cluster, blocks: readonly BlockId[]): void
   }
 }
 
-/** The committed deletions after `applied`, with about `maxBlocks` blocks. Dropped ones are empty. */
+/** Committed deletions after `applied`, up to about `maxBlocks`. Dropped ones are empty. */
 export function readDeletions(
   cluster: Cluster,
   row: ContainerRow,

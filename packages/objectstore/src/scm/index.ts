@@ -135,7 +135,7 @@ class Scm implements ServiceRole {
       logger,
       nowMs: () => runtime.clock.nowMs(),
       readDeletion: (key) => this.#service.database.get(DELETIONS, key),
-      count: (event, amount) => this.#counters[event].inc(amount),
+      count: (event, amount) => this.#counters[event].increment(amount),
     });
     const journal = new Journal((changes) => this.#write({ term, changes }, signal));
     this.#leader = { manager, journal, signal };

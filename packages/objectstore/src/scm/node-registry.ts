@@ -172,7 +172,8 @@ export class NodeRegistry {
       highestId = Math.max(highestId, report.containerId);
     }
     // The id of a container that the SCM does not know must not be given to another.
-    if (highestId >= cluster.row.nextContainerId) cluster.update({ nextContainerId: highestId + 1 });
+    if (highestId >= cluster.row.nextContainerId)
+      cluster.update({ nextContainerId: highestId + 1 });
   }
 
   #receiveSyncs(node: NodeState, { syncs, failedSyncs }: Heartbeat): void {

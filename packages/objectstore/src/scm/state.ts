@@ -1,11 +1,6 @@
 /** The leader's picture of the cluster: the stored rows, and what heartbeats have told it. */
 import type { NodeRef } from '../model/blocks.js';
-import type {
-  ContainerStatus,
-  DiskReport,
-  PipelineReport,
-  ReplicaReport,
-} from '../rpc/scm-api.js';
+import type { ContainerStatus, DiskReport, PipelineReport, ReplicaReport } from '../rpc/scm-api.js';
 import type { ContainerRow, NodeRow, PipelineRow } from './rows.js';
 import type { ScmSettings } from './settings.js';
 

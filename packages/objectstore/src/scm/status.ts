@@ -92,12 +92,13 @@ function clusterFindings(cluster: Cluster): Finding[] {
     const what = `Uploads need ${needed} with free space, and the cluster has ${available}`;
     findings.push(error(what, 'Start the nodes that are down, or add a node'));
   } else if (registered < replicas) {
-    const what = `The cluster has ${counted(registered, 'datanode')} for ${counted(replicas, 'replica')}`;
+    const what = `The cluster has fewer datanodes (${registered}) than replicas (${replicas})`;
     findings.push(warning(what, 'Add a node, or lower the replica count'));
   }
   if (totals.missing > 0) {
     const what = `No running node has a replica of ${counted(totals.missing, 'container')}`;
-    const next = 'Start the nodes that are down. `kontiki-objectstore fsck` lists the affected keys';
+    const next =
+      'Start the nodes that are down. `kontiki-objectstore fsck` lists the affected keys';
     findings.push(error(what, next));
   }
   if (totals.underReplicated > 0) {
@@ -143,7 +144,7 @@ function nodeFindings(cluster: Cluster, node: NodeState): Finding[] {
     (id) => !cluster.containers.has(id) && !cluster.tombstones.has(id),
   );
   if (unknown.length > 0) {
-    const what = `${address} has ${counted(unknown.length, 'container')} that the SCM does not know`;
+    const what = `${address} has ${counted(unknown.length, 'container')} unknown to the SCM`;
     findings.push(warning(what, 'They are kept. Check whether the SCM lost its data'));
   }
   return findings;
