@@ -40,6 +40,7 @@ const SECTIONS = [
     title: 'Network and TLS errors',
     holds: ({ path }) => /^(rpc|proto)\//.test(path),
   },
+  { title: 'Typed state machine errors', holds: ({ path }) => path.startsWith('typed/') },
   { title: 'Recipe errors', holds: ({ path }) => path.startsWith('recipes/') },
   {
     title: 'Test kit errors (`kontiki/testing`)',

@@ -15,7 +15,7 @@ export const TIERS = [
   ['statemachine'],
   ['rpc'],
   ['server', 'client'],
-  ['testing', 'examples', 'recipes', 'opentelemetry', 'inspect', 'internal'],
+  ['typed', 'testing', 'examples', 'recipes', 'opentelemetry', 'inspect', 'internal'],
   ['cli'],
 ];
 

@@ -1,7 +1,7 @@
 /**
  * Kontiki: Raft consensus for Node.js, compatible with Apache Ratis on the wire and on disk.
- * Servers are made by `RaftServer.create`, clients by `RaftClient`; an application is a
- * `StateMachine`, most easily a `BaseStateMachine`.
+ * Start with `defineStateMachine`, `startNode` and `connect`. Beneath them are `BaseStateMachine`,
+ * `RaftServer` and `RaftClient`, which work with bytes.
  *
  * @module kontiki
  */
@@ -350,3 +350,36 @@ export type {
   StartupOption,
   StoredConfiguration,
 } from './storage/types.js';
+export {
+  type Call,
+  type CallInput,
+  type CallsOf,
+  CallTimeoutError,
+  type ClientHandle,
+  type ClientOf,
+  type Codec,
+  type CommandContext,
+  CommandError,
+  type Commands,
+  type ConnectOptions,
+  connect,
+  defineStateMachine,
+  type ErrorClasses,
+  type InputOf,
+  InvalidInputError,
+  jsonCodec,
+  type NodeOptions,
+  type Queries,
+  type RaftNode,
+  type SchemaResult,
+  type Schemas,
+  type StandardSchema,
+  type StateMachineDefinition,
+  type StateMachineSpec,
+  StateVersionError,
+  startNode,
+  type TypedCallOptions,
+  type TypedMachineOptions,
+  UnknownCommandError,
+  UnsupportedValueError,
+} from './typed/index.js';

@@ -8,14 +8,17 @@ import { COUNTER_GROUP_ID, CounterStateMachine } from '../examples/counter/index
 import { FileStoreStateMachine } from '../examples/filestore/index.js';
 import { RaftGroupId } from '../protocol/ids.js';
 import { StoreStateMachine } from '../recipes/index.js';
+import { DEFAULT_GROUP_NAME } from '../runtime/group-name.js';
 import type { StateMachine } from '../statemachine/types.js';
+import { isDefinition } from '../typed/program.js';
+import type { StateMachineDefinition } from '../typed/types.js';
 import { badArgument, CliError } from './cli-error.js';
 
 /**
  * The group id of the arithmetic and file store examples and of custom state machines (spec:
  * examples 1).
  */
-export const DEMO_GROUP_ID = RaftGroupId.parse('demoRaftGroup123');
+export const DEMO_GROUP_ID = RaftGroupId.parse(DEFAULT_GROUP_NAME);
 
 /** The state machines that ship with the command. */
 const BUILT_IN = ['counter', 'filestore', 'arithmetic', 'store'] as const;
@@ -39,8 +42,9 @@ function isClass(value: (...args: never[]) => unknown): boolean {
   return METHODS.some((name) => name in prototype);
 }
 
-/** Gets a state machine from a module's default export: a class, a factory or an instance. */
-function fromExport(exported: unknown, groupId: RaftGroupId): unknown {
+/** Gets a state machine from a default export: a definition, class, factory or instance. */
+function fromExport(exported: unknown, groupId: RaftGroupId, logger: Logger): unknown {
+  if (isDefinition(exported)) return (exported as StateMachineDefinition).create({ logger });
   if (typeof exported !== 'function') return exported;
   if (isClass(exported as () => unknown)) return new (exported as new () => unknown)();
   return (exported as (groupId: RaftGroupId) => unknown)(groupId);
@@ -70,10 +74,14 @@ function locationOf(error: unknown, path: string): string {
   return error instanceof SyntaxError ? `; \`node --check ${path}\` shows where` : '';
 }
 
-async function ofModule(path: string, groupId: RaftGroupId): Promise<MachineFactory> {
+async function ofModule(
+  path: string,
+  groupId: RaftGroupId,
+  logger: Logger,
+): Promise<MachineFactory> {
   const exported = await importModule(path);
   // Create the first instance now, so that a bad export fails before anything starts.
-  const first = await fromExport(exported, groupId);
+  const first = await fromExport(exported, groupId, logger);
   if (!isStateMachine(first)) {
     throw badArgument(
       `the default export of --stateMachine ${path} is not a state machine, ` +
@@ -82,7 +90,7 @@ async function ofModule(path: string, groupId: RaftGroupId): Promise<MachineFact
   }
   let isTaken = false;
   return () => {
-    const machine = isTaken ? fromExport(exported, groupId) : first;
+    const machine = isTaken ? fromExport(exported, groupId, logger) : first;
     isTaken = true;
     if (isStateMachine(machine)) return machine;
     throw badArgument(
@@ -102,7 +110,7 @@ export async function machineFactory(
   if (name === 'counter') return () => new CounterStateMachine({ logger });
   if (name === 'filestore') return () => new FileStoreStateMachine({ logger });
   if (name === 'store') return () => new StoreStateMachine({ logger });
-  return ofModule(name, groupId);
+  return ofModule(name, groupId, logger);
 }
 
 /** The group id of a state machine when none is given. */

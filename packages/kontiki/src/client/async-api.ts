@@ -49,7 +49,10 @@ export class AsyncApi {
     return this.#ordered.send(type, messageBytes(message), undefined, options?.signal);
   }
 
-  /** An ordered read, which sees the state after all earlier requests of this client. */
+  /**
+   * An ordered read, which sees every write that has been acknowledged. To see this client's
+   * writes in flight too, use `sendReadAfterWrite`.
+   */
   sendReadOnly(message: MessageInput, options?: ReadOptions): Promise<RaftClientReply> {
     return this.#ordered.send(READ, messageBytes(message), options?.serverId, options?.signal);
   }

@@ -1,5 +1,9 @@
 import { KontikiError, messageOf } from '../common/errors.js';
 
+const HINT =
+  '. To send an error to the client instead, throw a StateMachineException, or use ' +
+  'defineStateMachine';
+
 /**
  * The state machine cannot load the snapshot on disk, or saves snapshots that it has no method to
  * load.
@@ -32,7 +36,13 @@ export class StateMachineFailedError extends KontikiError {
   readonly logIndex: number;
 
   constructor(logIndex: number, cause: unknown) {
-    super(`applying entry ${logIndex} failed: ${messageOf(cause)}`, { cause });
+    const hint = cause instanceof KontikiError ? '' : HINT;
+    super(
+      `applying entry ${logIndex} failed: ${messageOf(cause)}. This is fatal, because the entry ` +
+        'is committed and may be half applied, and a restart applies it again. No data is lost: ' +
+        `restart with a state machine that can apply it${hint}`,
+      { cause },
+    );
     this.logIndex = logIndex;
   }
 }

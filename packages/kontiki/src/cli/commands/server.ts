@@ -67,7 +67,7 @@ export function addServerCommand(program: Command, io: ConsoleIo): void {
       new Option(
         '-m, --stateMachine <name>',
         'counter, filestore, arithmetic, store, or the path of a module whose default export is ' +
-          'a state machine, its class, or a factory function',
+          'a definition, a state machine, its class, or a factory function',
       )
         .argParser(collect((text) => text))
         .makeOptionMandatory(),

@@ -186,7 +186,10 @@ test('any other throw is fatal, and nothing more is applied', () => {
   f.updater.setCommitIndex(2);
   f.updater.step();
   f.updater.step();
-  assert.equal(f.failures[0]?.message, 'applying entry 1 failed: fatal');
+  assert.match(
+    f.failures[0]?.message ?? '',
+    /^applying entry 1 failed: fatal\. This is fatal, because .* throw a StateMachineException/,
+  );
   assert.equal(f.updater.appliedIndex, 0);
   assert.equal(f.calls.includes('apply 2'), false);
 });

@@ -1,0 +1,61 @@
+import { KontikiError } from '../common/errors.js';
+
+/**
+ * A typed state machine was given a value that it cannot store or send, such as a function or an
+ * instance of a class. Nothing was changed.
+ *
+ * What to do: use plain objects, arrays, Map, Set, Date, Uint8Array and primitives.
+ */
+export class UnsupportedValueError extends KontikiError {
+  readonly code = 'KONTIKI_UNSUPPORTED_VALUE';
+}
+
+/**
+ * The input of a command or query cannot be decoded, or does not match its schema. Nothing was
+ * logged.
+ *
+ * What to do: correct the input; the message names the fields.
+ */
+export class InvalidInputError extends KontikiError {
+  readonly code = 'KONTIKI_INVALID_INPUT';
+}
+
+/**
+ * The server's definition has no command or query of this name. A leader rejects the call. A server
+ * that finds the command in its log stops serving the group, since skipping it would corrupt its
+ * state.
+ *
+ * What to do: upgrade all servers before the clients that use a new command.
+ */
+export class UnknownCommandError extends KontikiError {
+  readonly code = 'KONTIKI_UNKNOWN_COMMAND';
+}
+
+/**
+ * A call, a log entry or a snapshot needs a version of the definition that the server does not
+ * have, or the state was migrated while the call was in flight. Nothing was changed.
+ *
+ * What to do: follow the message: upgrade the server, give its definition `previous`, or call
+ * again.
+ */
+export class StateVersionError extends KontikiError {
+  readonly code = 'KONTIKI_STATE_VERSION';
+}
+
+/**
+ * A call of a typed client got no reply in time; `cause` is the last failure. A command may have
+ * been applied, or may still be.
+ *
+ * What to do: check that a majority of the servers is running, or raise `timeoutMs`.
+ */
+export class CallTimeoutError extends KontikiError {
+  readonly code = 'KONTIKI_CALL_TIMEOUT';
+}
+
+/**
+ * An error that a command or query threw on the server, with its `name`, `message`, `code` and
+ * other enumerable properties. The state is unchanged.
+ */
+export class CommandError extends Error {
+  declare readonly code?: string | number;
+}

@@ -1,0 +1,29 @@
+export { type ClientHandle, type ClientOf, type ConnectOptions, connect } from './client.js';
+export { type Codec, jsonCodec } from './codec.js';
+export { defineStateMachine } from './define.js';
+export {
+  CallTimeoutError,
+  CommandError,
+  InvalidInputError,
+  StateVersionError,
+  UnknownCommandError,
+  UnsupportedValueError,
+} from './errors.js';
+export { type NodeOptions, type RaftNode, startNode } from './node.js';
+export type {
+  Call,
+  CallInput,
+  CallsOf,
+  CommandContext,
+  Commands,
+  ErrorClasses,
+  InputOf,
+  Queries,
+  SchemaResult,
+  Schemas,
+  StandardSchema,
+  StateMachineDefinition,
+  StateMachineSpec,
+  TypedCallOptions,
+  TypedMachineOptions,
+} from './types.js';

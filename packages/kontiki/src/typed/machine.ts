@@ -1,0 +1,216 @@
+import { InvalidArgumentError } from '../common/errors.js';
+import { printable } from '../common/printable.js';
+import type { StateMachineBody } from '../proto/wire/types.js';
+import { BaseStateMachine } from '../statemachine/base-state-machine.js';
+import type { SnapshotInfo, TransactionContext } from '../statemachine/types.js';
+import { LoggedContext } from './context.js';
+import { StateVersionError } from './errors.js';
+import {
+  encodeEntry,
+  encodeRequest,
+  encodeResult,
+  MIGRATE,
+  parseEntry,
+  parseRequest,
+  ReplyStatus,
+  type Request,
+  timeOf,
+} from './messages.js';
+import { type Handler, migrations, type Program, programAt } from './program.js';
+import { readSnapshot, snapshotContent } from './snapshot-file.js';
+import { Edit, State } from './state/state.js';
+import { Capture } from './state/tokens.js';
+import { errorReply, refusalOf } from './thrown.js';
+import type { CommandContext, TypedMachineOptions } from './types.js';
+import { decodeInput, handlerOf, validated } from './validate.js';
+
+function requireSynchronous(result: unknown, name: string): void {
+  if (!(result instanceof Promise)) return;
+  // The caller is told below; its later rejection must not end the process.
+  result.catch(() => undefined);
+  throw new InvalidArgumentError(`${name} returned a promise, but must be synchronous`);
+}
+
+/**
+ * Runs a definition. Each log entry names the version that runs it, and the state is migrated by
+ * the first entry of a later version, so its history is the same on every server whenever each was
+ * upgraded. A server that lacks an entry's version or command fails instead of skipping it.
+ */
+export class TypedStateMachine extends BaseStateMachine {
+  readonly snapshotsByDefault = true;
+  readonly #newest: Program;
+  /** Undefined until the first command, whose version chooses the initial state. */
+  #state: State | undefined;
+  #version = 0;
+  /** The time of the latest command. */
+  #nowMs = 0;
+
+  constructor(program: Program, { fileSystem, logger }: TypedMachineOptions) {
+    super({ ...(fileSystem && { fs: fileSystem }), ...(logger && { logger }) });
+    this.#newest = program;
+    // Fail now, not on every server at the first command.
+    State.of(program.initial(), 'initial');
+  }
+
+  override startTransaction(context: TransactionContext): Promise<void> | void {
+    try {
+      return this.#start(context)?.catch((error: unknown) => {
+        context.exception = refusalOf(error);
+      });
+    } catch (error) {
+      context.exception = refusalOf(error);
+    }
+  }
+
+  applyTransaction(context: TransactionContext): Uint8Array {
+    // Whatever throws here depends on this server's code, and is fatal.
+    const entry = parseEntry(context.logData);
+    if (entry.version < this.#version) {
+      const text = `the state was migrated to version ${this.#version} meanwhile: call again`;
+      return errorReply(new StateVersionError(text), {});
+    }
+    const program = programAt(this.#newest, entry.version);
+    const handler = entry.name === MIGRATE ? undefined : handlerOf(program, 'command', entry.name);
+    const input = decodeInput(entry, program);
+    if (this.#state === undefined) {
+      this.#state = State.of(program.initial(), 'initial');
+      this.#version = program.version;
+    }
+    if (program.version > this.#version) {
+      const failure = this.#migrate(this.#state, program);
+      if (failure !== undefined) return failure;
+    }
+    if (handler === undefined) return encodeResult(null, program.codec);
+    this.#nowMs = Math.max(this.#nowMs, timeOf(entry));
+    const logged = new LoggedContext(entry, this.#nowMs, context.logEntry?.index ?? -1);
+    return this.#run(this.#state, program, entry.name, handler, input, logged);
+  }
+
+  query(message: Uint8Array): Promise<Uint8Array> | Uint8Array {
+    const failed = (error: unknown) => errorReply(error, this.#newest.errors);
+    try {
+      const reply = this.#query(parseRequest(message));
+      return reply instanceof Promise ? reply.catch(failed) : reply;
+    } catch (error) {
+      return failed(error);
+    }
+  }
+
+  override async takeSnapshot(captured?: () => void): Promise<number> {
+    const state = this.#state;
+    const capture = state && new Capture(state);
+    const header = { version: this.#version, nowMs: this.#nowMs };
+    const at = this.lastAppliedTermIndex;
+    if (state !== undefined) state.observer = capture;
+    try {
+      captured?.();
+      const { timers } = this.server.runtime;
+      const content = snapshotContent(header, capture, this.#newest.codec, timers);
+      return await this.saveSnapshot(content, at);
+    } finally {
+      if (state !== undefined) state.observer = undefined;
+    }
+  }
+
+  override toStateMachineLogEntryString(body: StateMachineBody): string {
+    const size = super.toStateMachineLogEntryString(body);
+    try {
+      return `${printable(parseEntry(body.logData).name)}, ${size}`;
+    } catch {
+      return size; // another state machine wrote the entry
+    }
+  }
+
+  protected override async loadSnapshot({ files: [file] }: SnapshotInfo): Promise<void> {
+    if (file === undefined) return;
+    await this.snapshots.verify(file);
+    const newest = this.#newest;
+    const { version, nowMs, state } = await readSnapshot(this.fs, file, newest.codec);
+    if (version > 0) programAt(newest, version);
+    this.#state = state;
+    this.#version = version;
+    this.#nowMs = nowMs;
+  }
+
+  /** Checks a command, and logs it with its version, the time and a seed. */
+  #start(context: TransactionContext): Promise<void> | undefined {
+    const request = parseRequest(context.logData);
+    const { name, bytes, inputStart } = request;
+    const program = programAt(this.#newest, Math.max(request.version, this.#version));
+    const schema = name === MIGRATE ? undefined : handlerOf(program, 'command', name).schema;
+    const input = decodeInput(request, program);
+    if (schema === undefined) return this.#log(context, bytes, program);
+    return validated(name, schema, input, (output) => {
+      const checked = encodeRequest(bytes.subarray(0, inputStart), output, program.codec);
+      decodeInput(parseRequest(checked), program);
+      return this.#log(context, checked, program);
+    });
+  }
+
+  #log(context: TransactionContext, request: Uint8Array, { version }: Program): undefined {
+    const { clock, random } = this.server.runtime;
+    context.logData = encodeEntry(request, version, Math.floor(clock.wallTimeMs()), random);
+  }
+
+  #query(request: Request): Promise<Uint8Array> | Uint8Array {
+    const program = programAt(this.#newest, Math.max(request.version, this.#version));
+    const { name } = request;
+    const handler = handlerOf(program, 'query', name);
+    const run = (input: unknown): Uint8Array => {
+      const state = this.#state ?? State.of(program.initial(), 'initial');
+      if (state !== this.#state || this.#version === program.version) {
+        return this.#run(state, program, name, handler, input, undefined);
+      }
+      if (this.#version < program.version) return Uint8Array.of(ReplyStatus.NEEDS_MIGRATION);
+      throw new StateVersionError('the state was migrated meanwhile: call again');
+    };
+    const input = decodeInput(request, program);
+    return handler.schema === undefined ? run(input) : validated(name, handler.schema, input, run);
+  }
+
+  /** Runs a command, which has a context, or a query. Only a command's changes are kept. */
+  #run(
+    state: State,
+    { codec, errors }: Program,
+    name: string,
+    { run }: Handler,
+    input: unknown,
+    context: CommandContext | undefined,
+  ): Uint8Array {
+    const edit = new Edit(state);
+    let reply: Uint8Array;
+    let commit: (() => void) | undefined;
+    try {
+      const result = run(edit.root, input, context);
+      requireSynchronous(result, name);
+      reply = encodeResult(edit.plain(result), codec);
+      if (context !== undefined) commit = edit.prepare();
+    } catch (error) {
+      if (this.logger.isEnabled('debug')) this.logger.log('debug', `${name} threw`, { error });
+      return errorReply(error, errors, (value) => edit.plain(value));
+    }
+    commit?.();
+    return reply;
+  }
+
+  /** Returns an error reply if a `migrate` throws; the state then keeps its version. */
+  #migrate(before: State, { version, errors }: Program): Uint8Array | undefined {
+    const steps = migrations(this.#newest, this.#version, version);
+    let state = before;
+    try {
+      for (const { migrate } of steps) {
+        if (migrate === undefined) continue;
+        const migrated = migrate(State.of(state.root, 'migrate').root);
+        requireSynchronous(migrated, 'migrate');
+        state = State.of(migrated, 'migrate');
+      }
+    } catch (error) {
+      this.logger.log('error', `the migration to version ${version} failed`, { error });
+      return errorReply(error, errors);
+    }
+    this.logger.log('info', `migrated the state from version ${this.#version} to ${version}`);
+    this.#state = state;
+    this.#version = version;
+    return undefined;
+  }
+}

@@ -1,0 +1,128 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import {
+  connect,
+  defineStateMachine,
+  NULL_LOGGER,
+  type StateMachineDefinition,
+  StateVersionError,
+  startNode,
+} from '#src/index.js';
+import { eventually, findFreePorts, MiniCluster } from '#src/testing/index.js';
+
+const v1 = defineStateMachine({
+  initial: () => ({ total: 0 }),
+  commands: { add: (state, n: number) => (state.total += n) },
+  queries: { total: ({ total }) => total },
+});
+
+/** Its `add` has another effect, so a replay with the wrong version shows. */
+const v2 = defineStateMachine({
+  version: 2,
+  previous: v1,
+  migrate: ({ total }) => ({ cents: total * 100 }),
+  initial: () => ({ cents: 0 }),
+  commands: { add: (state, n: number) => (state.cents += n) },
+  queries: { total: ({ cents }) => cents },
+});
+
+/** Starts one server again and again in the same folder. */
+async function starterOf(t: TestContext, hasSnapshots: boolean) {
+  const dir = mkdtempSync(join(tmpdir(), 'kontiki-typed-'));
+  t.after(() => rmSync(dir, { recursive: true, force: true }));
+  const peers = `n0:127.0.0.1:${(await findFreePorts(1))[0]}`;
+  const options = {
+    'raft.server.snapshot.trigger-when-stop.enabled': hasSnapshots,
+    'raft.server.rpc.timeout.min': 50,
+    'raft.server.rpc.timeout.max': 100,
+  };
+  return (definition: StateMachineDefinition) =>
+    startNode(definition, { id: 'n0', peers, dir, options, logger: NULL_LOGGER });
+}
+
+for (const hasSnapshots of [true, false]) {
+  const source = hasSnapshots ? 'a snapshot' : 'the log';
+  test(`the first new client migrates a state that was loaded from ${source}`, async (t) => {
+    const start = await starterOf(t, hasSnapshots);
+    {
+      await using node = await start(v1);
+      await using old = await connect(v1, node.address);
+      await using early = await connect(v2, node.address);
+      await old.add(3);
+      await assert.rejects(early.add(1), StateVersionError);
+      await assert.rejects(early.total(), /upgrade all servers before any client/);
+    }
+    {
+      await using node = await start(v2);
+      await using old = await connect(v1, node.address);
+      await using current = await connect(v2, node.address);
+      assert.equal(await old.add(1), 4);
+      assert.equal(await current.total(), 400);
+      assert.equal(await old.add(1), 401);
+    }
+    await using node = await start(v2);
+    await using client = await connect(v2, node.address);
+    assert.equal(await client.total(), 401);
+  });
+}
+
+test('a server refuses a snapshot that it cannot continue from', async (t) => {
+  const start = await starterOf(t, true);
+  {
+    await using node = await start(v2);
+    await using client = await connect(v2, node.address);
+    await client.add(1);
+  }
+  const startAndClose = async (one: StateMachineDefinition) => (await start(one)).close();
+  await assert.rejects(startAndClose(v1), /version 2 of the state machine is needed/);
+  const v3 = defineStateMachine({ version: 3, initial: () => ({}), commands: {} });
+  await assert.rejects(startAndClose(v3), /keep version 2 in its definition as "previous"/);
+});
+
+test('a migration that throws leaves the old version running', async () => {
+  const broken = defineStateMachine({
+    version: 2,
+    previous: v1,
+    migrate(old): object {
+      old.total = -1;
+      throw new Error('a bug');
+    },
+    initial: () => ({}),
+    commands: { reset() {} },
+  });
+  await using cluster = await MiniCluster.start({
+    servers: 1,
+    stateMachine: (_id, _group, context) => broken.create(context),
+  });
+  await using old = await connect(v1, cluster.client());
+  await using current = await connect(broken, cluster.client());
+  await old.add(1);
+  await assert.rejects(current.reset(), /a bug/);
+  assert.equal(await old.add(1), 2);
+});
+
+test('a server that lacks a logged command stops, and catches up once upgraded', async () => {
+  const extended = defineStateMachine({
+    initial: v1.initial,
+    commands: { double: (state) => (state.total = 2 * state.total + 2) },
+    queries: { total: ({ total }) => total },
+  });
+  let ofLast: StateMachineDefinition = v1;
+  await using cluster = await MiniCluster.start({
+    servers: 2,
+    listeners: 1,
+    stateMachine: (id, _group, context) => (id === 'n2' ? ofLast : extended).create(context),
+  });
+  await using client = await connect(extended, cluster.client());
+  assert.equal(await client.double(), 2);
+  const failure = () => cluster.server('n2').getDivision(client.raft.groupId).failure;
+  await eventually('the old server stops', failure);
+  assert.match(failure()!.message, /no command "double".*upgrade all servers/);
+  ofLast = extended;
+  await cluster.restartServer('n2');
+  const reply = await client.raft.io().sendReadOnly(extended.encode('total'), { serverId: 'n2' });
+  assert.equal(extended.decode(reply.message), 2);
+});
