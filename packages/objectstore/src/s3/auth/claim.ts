@@ -1,0 +1,66 @@
+import { timingSafeEqual } from 'node:crypto';
+import { S3Error } from '../errors.js';
+import type { Headers } from '../http/request.js';
+
+export const MAX_SKEW_MS = 15 * 60_000;
+
+/** Checks the signatures inside an aws-chunked body. Each one covers the one before it. */
+export interface ChunkVerifier {
+  /** `hash` is the SHA-256 of the chunk's data in hex. Throws SignatureDoesNotMatch. */
+  verifyChunk(hash: string, signature: string): void;
+  verifyTrailer(hash: string, signature: string): void;
+}
+
+/** Who a request says that it comes from. */
+export interface Claim {
+  readonly accessKeyId: string;
+  /** The headers of the request, with those that a presigned URL carries in its query. */
+  readonly headers: Headers;
+  /** Throws unless the request was signed with this secret, and is valid at this time. */
+  verify(secret: string, nowMs: number): ChunkVerifier | undefined;
+}
+
+/** Compares in constant time. */
+export function isSameSignature(expected: string, given: string): boolean {
+  const left = Buffer.from(expected);
+  const right = Buffer.from(given);
+  return left.length === right.length && timingSafeEqual(left, right);
+}
+
+export function signatureMismatch(fields: Readonly<Record<string, string>>): S3Error {
+  return new S3Error(
+    'SignatureDoesNotMatch',
+    'The signature is not the one that we calculated. Check the secret key, and that no proxy ' +
+      'changes the Host header or the path.',
+    { fields },
+  );
+}
+
+export function unknownAccessKey(id: string): S3Error {
+  return new S3Error('InvalidAccessKeyId', 'This access key does not exist, or was revoked.', {
+    fields: { AWSAccessKeyId: id },
+  });
+}
+
+export function missingDate(): S3Error {
+  return new S3Error('AccessDenied', 'A signed request needs a valid x-amz-date or Date header.');
+}
+
+export function checkSkew(timeMs: number, nowMs: number): void {
+  if (Math.abs(timeMs - nowMs) <= MAX_SKEW_MS) return;
+  const message = "The request's time is more than 15 minutes off. Set the client's clock.";
+  throw new S3Error('RequestTimeTooSkewed', message, {
+    fields: {
+      RequestTime: new Date(timeMs).toISOString(),
+      ServerTime: new Date(nowMs).toISOString(),
+      MaxAllowedSkewMilliseconds: MAX_SKEW_MS,
+    },
+  });
+}
+
+export function checkExpiry(expiresMs: number, nowMs: number): void {
+  if (nowMs < expiresMs) return;
+  throw new S3Error('AccessDenied', 'Request has expired', {
+    fields: { ServerTime: new Date(nowMs).toISOString() },
+  });
+}

@@ -1,0 +1,235 @@
+import { createHmac, hash } from 'node:crypto';
+import { S3Error } from '../errors.js';
+import { parseHttpDate, uriDecode, uriEncode } from '../http/encoding.js';
+import type { Headers, S3Request } from '../http/request.js';
+import {
+  type ChunkVerifier,
+  type Claim,
+  checkExpiry,
+  checkSkew,
+  isSameSignature,
+  MAX_SKEW_MS,
+  missingDate,
+  signatureMismatch,
+} from './claim.js';
+
+export const ALGORITHM = 'AWS4-HMAC-SHA256';
+const EMPTY_SHA256 = 'e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855';
+const MAX_EXPIRES_SECONDS = 604_800;
+const MAX_CACHED_KEYS = 1024;
+
+export interface Credential {
+  readonly accessKeyId: string;
+  /** `date/region/s3/aws4_request`. */
+  readonly scope: string;
+}
+
+interface Signed extends Credential {
+  /** As in `20240131T235959Z`. */
+  readonly time: string;
+  readonly signedHeaders: string;
+  readonly payloadHash: string;
+  readonly signature: string;
+}
+
+export const CREDENTIAL_FORM = 'the credential must be ACCESS-KEY/YYYYMMDD/REGION/s3/aws4_request';
+
+/** Any region is accepted. */
+export function parseCredential(text: string | undefined): Credential | undefined {
+  const match = /^(.{1,256})\/(\d{8}\/[^/]{0,64}\/s3\/aws4_request)$/.exec(text ?? '');
+  return match === null ? undefined : { accessKeyId: match[1] ?? '', scope: match[2] ?? '' };
+}
+
+const signingKeys = new Map<string, Buffer>();
+
+/** The signature in hex. */
+export function signV4(secret: string, scope: string, text: string): string {
+  const name = `${scope}/${secret}`;
+  let key = signingKeys.get(name);
+  if (key === undefined) {
+    key = Buffer.from(`AWS4${secret}`);
+    for (const part of scope.split('/')) key = createHmac('sha256', key).update(part).digest();
+    if (signingKeys.size >= MAX_CACHED_KEYS) signingKeys.clear();
+    signingKeys.set(name, key);
+  }
+  return createHmac('sha256', key).update(text).digest('hex');
+}
+
+function parseTime(time: string): number | undefined {
+  const iso = time.replace(/^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/, '$1-$2-$3T$4:$5:$6Z');
+  const timeMs = iso === time ? Number.NaN : Date.parse(iso);
+  return Number.isNaN(timeMs) ? undefined : timeMs;
+}
+
+export function headerClaimV4(request: S3Request, authorization: string): Claim {
+  const malformed = (problem: string): S3Error =>
+    new S3Error('AuthorizationHeaderMalformed', `The Authorization header is wrong: ${problem}.`);
+  const { headers } = request;
+  const credential = parseCredential(/[ ,]Credential=([^ ,]+)/.exec(authorization)?.[1]);
+  const signedHeaders = /[ ,]SignedHeaders=([^ ,]+)/.exec(authorization)?.[1];
+  const signature = /[ ,]Signature=([^ ,]+)/.exec(authorization)?.[1];
+  if (credential === undefined) throw malformed(CREDENTIAL_FORM);
+  if (signedHeaders === undefined || signature === undefined) {
+    throw malformed('it needs Credential, SignedHeaders and Signature');
+  }
+  let time = headers.get('x-amz-date') ?? headers.get('date') ?? '';
+  let timeMs = parseTime(time);
+  if (timeMs === undefined) {
+    timeMs = parseHttpDate(time);
+    if (timeMs === undefined) throw missingDate();
+    time = new Date(timeMs).toISOString().replace(/[-:]|\.\d+/g, '');
+  }
+  const payloadHash = headers.get('x-amz-content-sha256');
+  if (payloadHash === undefined) {
+    throw new S3Error('InvalidRequest', 'A signed request needs the header x-amz-content-sha256.');
+  }
+  const { accessKeyId, scope } = credential;
+  return {
+    accessKeyId,
+    headers,
+    verify(secret, nowMs) {
+      checkSkew(timeMs, nowMs);
+      if (!scope.startsWith(time.slice(0, 8))) {
+        throw malformed('the date of the credential is not that of the request');
+      }
+      const signed = { accessKeyId, scope, time, signedHeaders, payloadHash, signature };
+      return verifyRequest(request, signed, secret);
+    },
+  };
+}
+
+export function queryClaimV4(request: S3Request, headers: Headers): Claim {
+  const malformed = (problem: string): S3Error =>
+    new S3Error('AuthorizationQueryParametersError', `The presigned URL is wrong: ${problem}.`);
+  const required = (name: string): string => {
+    const value = request.query.get(name);
+    if (value === undefined) throw malformed(`it has no ${name}`);
+    return value;
+  };
+  if (required('X-Amz-Algorithm') !== ALGORITHM) throw malformed(`it must use ${ALGORITHM}`);
+  const credential = parseCredential(required('X-Amz-Credential'));
+  if (credential === undefined) throw malformed(CREDENTIAL_FORM);
+  const time = required('X-Amz-Date');
+  const timeMs = parseTime(time);
+  if (timeMs === undefined || !credential.scope.startsWith(time.slice(0, 8))) {
+    throw malformed('X-Amz-Date must be YYYYMMDDTHHMMSSZ, on the date of the credential');
+  }
+  if (!/^-?\d+$/.test(required('X-Amz-Expires'))) throw malformed('X-Amz-Expires is no number');
+  const seconds = Number(required('X-Amz-Expires'));
+  const signedHeaders = required('X-Amz-SignedHeaders');
+  const signature = required('X-Amz-Signature');
+  const isHashSigned = signedHeaders.split(';').includes('x-amz-content-sha256');
+  const payloadHash =
+    (isHashSigned ? headers.get('x-amz-content-sha256') : undefined) ??
+    request.query.get('X-Amz-Content-Sha256') ??
+    'UNSIGNED-PAYLOAD';
+  return {
+    accessKeyId: credential.accessKeyId,
+    headers,
+    verify(secret, nowMs) {
+      if (seconds < 1 || seconds > MAX_EXPIRES_SECONDS) {
+        const message = `X-Amz-Expires must be from 1 to ${MAX_EXPIRES_SECONDS} seconds.`;
+        throw new S3Error('AccessDenied', message);
+      }
+      if (timeMs > nowMs + MAX_SKEW_MS)
+        throw new S3Error('AccessDenied', 'Request is not yet valid');
+      checkExpiry(timeMs + seconds * 1000, nowMs);
+      const signed = { ...credential, time, signedHeaders, payloadHash, signature };
+      return verifyRequest(request, signed, secret);
+    },
+  };
+}
+
+function verifyRequest(request: S3Request, signed: Signed, secret: string): ChunkVerifier {
+  const { method, rawPath, headers } = request;
+  const { time, scope, signedHeaders, signature } = signed;
+  const names = signedHeaders.split(';');
+  checkSignedHeaders(headers, names);
+  let rest = `\n${canonicalQuery(request)}\n`;
+  for (const name of names) rest += `${name}:${canonicalValue(headers.get(name) ?? '')}\n`;
+  rest += `\n${signedHeaders}\n${signed.payloadHash}`;
+
+  const toSign = (canonical: string | Buffer): string =>
+    `${ALGORITHM}\n${time}\n${scope}\n${hash('sha256', canonical)}`;
+  const matches = (canonical: string | Buffer): boolean =>
+    isSameSignature(signV4(secret, scope, toSign(canonical)), signature);
+  const canonical = `${method}\n${canonicalPath(rawPath)}${rest}`;
+  // A client may sign a header as UTF-8 and send it as Latin-1, or sign the path as it sends it.
+  if (
+    matches(canonical) ||
+    matches(Buffer.from(canonical, 'latin1')) ||
+    matches(Buffer.from(`${method}\n${rawPath}${rest}`, 'latin1'))
+  ) {
+    return new SignatureChain(signed, secret);
+  }
+  const bytes = Buffer.from(canonical, 'latin1');
+  throw signatureMismatch({
+    AWSAccessKeyId: signed.accessKeyId,
+    StringToSign: toSign(bytes),
+    SignatureProvided: signature,
+    CanonicalRequest: bytes.toString(),
+  });
+}
+
+function checkSignedHeaders(headers: Headers, names: readonly string[]): void {
+  const unsigned = names.includes('host') ? [] : ['host'];
+  for (const name of headers.keys()) {
+    if (name.startsWith('x-amz-') && name !== 'x-amz-content-sha256' && !names.includes(name)) {
+      unsigned.push(name);
+    }
+  }
+  if (unsigned.length === 0) return;
+  throw new S3Error('AccessDenied', 'The request has headers that must be signed and are not.', {
+    fields: { HeadersNotSigned: unsigned.join(', ') },
+  });
+}
+
+function canonicalPath(rawPath: string): string {
+  if (/^[\w.~/-]*$/.test(rawPath)) return rawPath;
+  return rawPath.replace(/[^/]+/g, (segment) => uriEncode(uriDecode(segment)));
+}
+
+function canonicalQuery({ pairs }: S3Request): string {
+  if (pairs.length === 0) return '';
+  // A space sorts before every character of an encoded name, so this sorts by name, then value.
+  return pairs
+    .filter(([name]) => name !== 'X-Amz-Signature')
+    .map(([name, value]) => `${uriEncode(name)} ${uriEncode(value)}`)
+    .sort()
+    .join('&')
+    .replaceAll(' ', '=');
+}
+
+/** Node has trimmed the value already. */
+function canonicalValue(value: string): string {
+  return value.replace(/[ \t]+/g, ' ');
+}
+
+class SignatureChain implements ChunkVerifier {
+  readonly #signed: Signed;
+  readonly #secret: string;
+  #previous: string;
+
+  constructor(signed: Signed, secret: string) {
+    this.#signed = signed;
+    this.#secret = secret;
+    this.#previous = signed.signature;
+  }
+
+  verifyChunk(dataHash: string, signature: string): void {
+    this.#verify('PAYLOAD', `${EMPTY_SHA256}\n${dataHash}`, signature);
+  }
+
+  verifyTrailer(trailerHash: string, signature: string): void {
+    this.#verify('TRAILER', trailerHash, signature);
+  }
+
+  #verify(kind: string, hashes: string, signature: string): void {
+    const { time, scope } = this.#signed;
+    const text = `${ALGORITHM}-${kind}\n${time}\n${scope}\n${this.#previous}\n${hashes}`;
+    if (!isSameSignature(signV4(this.#secret, scope, text), signature)) {
+      throw signatureMismatch({ StringToSign: text, SignatureProvided: signature });
+    }
+    this.#previous = signature;
+  }
+}

@@ -1,0 +1,120 @@
+/** Moves payloads into the store and into memory, verifying them on the way. */
+import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
+import type { ChecksumAlgorithm, ObjectChecksum } from '../../model/namespace.js';
+import type { WrittenData } from '../../rpc/om-api.js';
+import type { Call, Services } from '../call.js';
+import { S3Error } from '../errors.js';
+import { parseXml, type XmlElement } from '../xml/parse.js';
+import { checksumOf } from './checksums.js';
+import { type DigestName, type Digests, digestsOf } from './digests.js';
+import { type Payload, RequestPayload } from './payload.js';
+
+/** Verified bytes on the datanodes, which no key refers to yet. */
+export interface Stored {
+  readonly data: WrittenData;
+  readonly etag: string;
+  readonly checksum?: ObjectChecksum;
+}
+
+/** The body of PutObject or UploadPart. */
+export function uploadPayload({ exchange, request, verifier, services }: Call): Payload {
+  const { headers } = request;
+  if (!headers.has('content-length') && !headers.has('transfer-encoding')) {
+    throw new S3Error('MissingContentLength', 'An upload needs a Content-Length header.');
+  }
+  const maxBytes = services.settings.maxUploadBytes;
+  return new RequestPayload(exchange, headers, { verifier, maxBytes, tooLarge: 'EntityTooLarge' });
+}
+
+/**
+ * Stores and verifies the payload, and only then calls `commit`. After any failure its blocks are
+ * freed. `algorithm` is that of the checksum to keep.
+ */
+export async function store<Result>(
+  { services, exchange }: Call,
+  payload: Payload,
+  algorithm: ChecksumAlgorithm | undefined,
+  commit: (stored: Stored) => Promise<Result>,
+): Promise<Result> {
+  const names: DigestName[] = ['MD5'];
+  for (const name of payload.digestNames) if (!names.includes(name)) names.push(name);
+  if (algorithm !== undefined && !names.includes(algorithm)) names.push(algorithm);
+  let digests: Digests = {};
+  let data: WrittenData;
+  if (payload.length !== undefined && payload.length <= SMALL_BLOCK_BYTES) {
+    const bytes = await readAll(payload);
+    digests = await digestsOf(names, bytes);
+    payload.verify(digests);
+    data = await services.data.write(bytes);
+  } else {
+    const source = hashed(services, payload, names, (result) => {
+      payload.verify(result);
+      digests = result;
+    });
+    const { signal } = exchange;
+    data = await services.transfers.run(() => services.data.write(source, { signal }));
+  }
+  const etag = digests.MD5?.toString('hex') ?? '';
+  const checksum = checksumOf(digests, algorithm);
+  try {
+    return await commit(checksum === undefined ? { data, etag } : { data, etag, checksum });
+  } catch (error) {
+    services.data.discard(data);
+    throw error;
+  }
+}
+
+/** Yields the payload while a thread hashes it. It ends only after `onEnd` has returned. */
+export async function* hashed(
+  { hashes }: Pick<Services, 'hashes'>,
+  payload: Pick<Payload, 'read'>,
+  names: readonly DigestName[],
+  onEnd: (digests: Digests) => void,
+): AsyncGenerator<Uint8Array> {
+  const job = hashes.start(names);
+  try {
+    for (let bytes = await payload.read(); bytes !== undefined; bytes = await payload.read()) {
+      await job.update(bytes);
+      if (bytes.length > 0) yield bytes;
+    }
+    onEnd(await job.digest());
+  } finally {
+    job.release();
+  }
+}
+
+/** A payload that arrives in many pieces is gathered in one buffer, which doubles as it fills. */
+async function readAll(payload: Payload): Promise<Buffer> {
+  const first = (await payload.read()) ?? new Uint8Array();
+  let all = Buffer.from(first.buffer, first.byteOffset, first.length);
+  let length = first.length;
+  for (let bytes = await payload.read(); bytes !== undefined; bytes = await payload.read()) {
+    const needed = length + bytes.length;
+    if (needed > all.length) {
+      all = Buffer.concat([all], Math.min(2 * needed, payload.length ?? 2 * needed));
+    }
+    all.set(bytes, length);
+    length = needed;
+  }
+  return all.subarray(0, length);
+}
+
+/** The verified body of a request that carries a document, or none. */
+export async function readBody(call: Call, ignoresChecksum = false): Promise<Buffer> {
+  const payload = new RequestPayload(call.exchange, call.request.headers, {
+    verifier: call.verifier,
+    maxBytes: call.services.settings.maxXmlBytes,
+    tooLarge: 'MaxMessageLengthExceeded',
+    ignoresChecksum,
+  });
+  const isSmall = payload.length !== undefined && payload.length <= SMALL_BLOCK_BYTES;
+  const bytes = await (isSmall
+    ? readAll(payload)
+    : call.services.transfers.run(() => readAll(payload)));
+  payload.verify(await digestsOf(payload.digestNames, bytes));
+  return bytes;
+}
+
+export async function readXml(call: Call, ...rootNames: readonly string[]): Promise<XmlElement> {
+  return parseXml(await readBody(call), ...rootNames);
+}

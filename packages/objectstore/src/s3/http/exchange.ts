@@ -1,0 +1,189 @@
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import type { Timers } from 'kontiki';
+import { S3Error } from '../errors.js';
+import type { S3Settings } from '../settings.js';
+
+/** A response is written in slices, so that the idle limit sees the progress of a slow reader. */
+const SLICE_BYTES = 512 * 1024;
+/** An unread request body up to this size is skipped, and the connection is kept. */
+const SKIPPED_BYTES = 256 * 1024;
+
+export interface ExchangeContext {
+  readonly timers: Pick<Timers, 'schedule'>;
+  readonly settings: Pick<S3Settings, 'idleTimeoutMs' | 'lingerMs'>;
+  isClosing(): boolean;
+}
+
+/** The client has closed the connection, or is too slow: there is nobody to answer. */
+export function clientGone(): S3Error {
+  return new S3Error('IncompleteBody', 'The connection closed before the request was complete.');
+}
+
+/** One HTTP request and its response: back-pressure, idle limits, and `100 Continue`. */
+export class Exchange {
+  readonly id: string;
+  readonly message: IncomingMessage;
+  /** Headers for any response to this request, errors included: names and values in turn. */
+  readonly commonHeaders: string[];
+  /** 0 until the head of the response is written. */
+  status = 0;
+  /** Whether that head has a Content-Length, so that no error document can follow it. */
+  hasPromisedLength = false;
+  bytesIn = 0;
+  bytesOut = 0;
+  readonly #socket: Socket;
+  readonly #response: ServerResponse;
+  readonly #context: ExchangeContext;
+  #owesContinue: boolean;
+  #mustClose = false;
+  #controller: AbortController | undefined;
+
+  constructor(
+    id: string,
+    message: IncomingMessage,
+    response: ServerResponse,
+    expectsContinue: boolean,
+    context: ExchangeContext,
+  ) {
+    this.id = id;
+    this.message = message;
+    this.commonHeaders = ['x-amz-request-id', id];
+    this.#socket = message.socket;
+    this.#response = response;
+    this.#owesContinue = expectsContinue;
+    this.#context = context;
+  }
+
+  get isGone(): boolean {
+    return this.#socket.destroyed;
+  }
+
+  get isSecure(): boolean {
+    return 'encrypted' in this.#socket;
+  }
+
+  /** Aborts when the connection closes before the response is complete. */
+  get signal(): AbortSignal {
+    if (this.#controller === undefined) {
+      const controller = new AbortController();
+      this.#controller = controller;
+      const abort = (): void => controller.abort(clientGone());
+      // The socket, because a pipelined response that waits for its turn hears nothing.
+      const socket = this.#socket;
+      if (socket.destroyed) abort();
+      socket.once('close', abort);
+      this.#response.once('finish', () => socket.off('close', abort));
+    }
+    return this.#controller.signal;
+  }
+
+  /** The next bytes of the request body, or undefined at its end. */
+  async read(): Promise<Buffer | undefined> {
+    this.#sendContinue();
+    for (;;) {
+      const chunk: Buffer | null = this.message.read();
+      if (chunk !== null) {
+        this.bytesIn += chunk.length;
+        return chunk;
+      }
+      if (this.message.complete) return undefined;
+      if (!(await this.#wait(this.message, 'readable', this.#context.settings.idleTimeoutMs))) {
+        if (this.isGone) throw clientGone();
+        this.#mustClose = true;
+        throw new S3Error('RequestTimeout', 'The client sent nothing for too long. Try again.');
+      }
+    }
+  }
+
+  /** Writes the head. `Content-Length` comes last: Node alters a Content-Disposition after it. */
+  begin(status: number, headers: readonly string[], length: number | undefined): void {
+    if (status < 400) this.#sendContinue();
+    const all = this.commonHeaders.concat(headers);
+    if (!this.message.complete && !this.#canSkipBody()) this.#mustClose = true;
+    if (this.#mustClose || this.#context.isClosing()) all.push('Connection', 'close');
+    if (length !== undefined) all.push('Content-Length', String(length));
+    this.#response.writeHead(status, all);
+    this.status = status;
+    this.hasPromisedLength = length !== undefined;
+  }
+
+  async write(bytes: Uint8Array): Promise<void> {
+    for (let offset = 0; offset < bytes.length; offset += SLICE_BYTES) {
+      const slice = bytes.subarray(offset, offset + SLICE_BYTES);
+      this.bytesOut += slice.length;
+      if (this.#response.write(slice)) continue;
+      if (!(await this.#wait(this.#response, 'drain', this.#context.settings.idleTimeoutMs))) {
+        this.abort();
+        throw clientGone();
+      }
+    }
+  }
+
+  /** Writes a few bytes, without back-pressure. */
+  writeNow(bytes: Uint8Array): void {
+    this.bytesOut += bytes.length;
+    this.#response.write(bytes);
+  }
+
+  /** Completes the response, and resolves once the connection has taken all of it. */
+  async end(bytes?: Uint8Array): Promise<void> {
+    const response = this.#response;
+    let last = this.message.method === 'HEAD' ? undefined : bytes;
+    if (last !== undefined && (last.length > SLICE_BYTES || this.#mustClose)) {
+      await this.write(last);
+      last = undefined;
+    }
+    if (this.#mustClose) await this.#linger();
+    else if (!this.message.complete) this.message.resume();
+    this.bytesOut += last?.length ?? 0;
+    response.end(last);
+    if (response.writableLength === 0) return;
+    if (!(await this.#wait(response, 'finish', this.#context.settings.idleTimeoutMs))) this.abort();
+  }
+
+  /** Breaks the connection, so that the client cannot take a short body for a whole one. */
+  abort(): void {
+    this.#socket.destroy();
+  }
+
+  #sendContinue(): void {
+    if (!this.#owesContinue) return;
+    this.#owesContinue = false;
+    this.#response.writeContinue();
+  }
+
+  #canSkipBody(): boolean {
+    const { 'content-length': length = 0, 'transfer-encoding': coding } = this.message.headers;
+    return !this.#owesContinue && coding === undefined && Number(length) <= SKIPPED_BYTES;
+  }
+
+  /** Closing with unread bytes would reset the connection, and the client would lose the reply. */
+  async #linger(): Promise<void> {
+    this.#response.flushHeaders();
+    if (this.message.complete) return;
+    // This client was told to send nothing, and may read until the connection ends.
+    if (this.#owesContinue) this.#response.socket?.end();
+    this.message.resume();
+    await this.#wait(this.message, 'end', this.#context.settings.lingerMs);
+  }
+
+  /** True after the event; false after the timeout, or once the connection is closed. */
+  #wait(source: IncomingMessage | ServerResponse, event: string, timeoutMs: number) {
+    const socket = this.#socket;
+    return new Promise<boolean>((resolve) => {
+      if (socket.destroyed) return resolve(false);
+      const settle = (hasHappened: boolean): void => {
+        timer.cancel();
+        source.removeListener(event, succeed);
+        socket.removeListener('close', fail);
+        resolve(hasHappened);
+      };
+      const succeed = (): void => settle(true);
+      const fail = (): void => settle(false);
+      const timer = this.#context.timers.schedule(timeoutMs, fail);
+      source.on(event, succeed);
+      socket.on('close', fail);
+    });
+  }
+}

@@ -1,0 +1,208 @@
+import { once } from 'node:events';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { Server as HttpsServer } from 'node:https';
+import type { AddressInfo, Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
+import type { SecureContextOptions } from 'node:tls';
+import type { Logger, Runtime } from 'kontiki';
+import { formatAddress } from '../../model/address.js';
+import { messageOf, StoreError } from '../../model/errors.js';
+import { S3Error } from '../errors.js';
+import type { S3Settings } from '../settings.js';
+import { XML_DECLARATION } from '../xml/write.js';
+import { httpDate } from './encoding.js';
+import { Exchange, type ExchangeContext } from './exchange.js';
+import { errorReply } from './reply.js';
+
+/** The certificate chain and the private key in PEM, and any other option of Node's TLS. */
+export interface S3Tls extends SecureContextOptions {
+  readonly cert: string | Buffer;
+  readonly key: string | Buffer;
+}
+
+export interface HttpServerOptions {
+  readonly host: string;
+  readonly port: number;
+  readonly tls: S3Tls | undefined;
+  readonly settings: S3Settings;
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  /** Answers a request. It never rejects. */
+  serve(exchange: Exchange): Promise<void>;
+}
+
+/** Listens for HTTP or HTTPS, with limits that fit long transfers. */
+export class HttpServer {
+  readonly #server: Server | HttpsServer;
+  readonly #options: HttpServerOptions;
+  readonly #context: ExchangeContext;
+  readonly #sockets = new Set<Socket>();
+  /** The latest request of each connection. */
+  readonly #exchanges = new WeakMap<Duplex, Exchange>();
+  readonly #idPrefix: string;
+  #lastId = 0;
+  #inFlight = 0;
+  #onIdle: (() => void) | undefined;
+  #closed: Promise<void> | undefined;
+
+  static async listen(options: HttpServerOptions): Promise<HttpServer> {
+    const { host, port, tls, settings, logger } = options;
+    const limits = {
+      requestTimeout: 0,
+      headersTimeout: settings.headersTimeoutMs,
+      keepAliveTimeout: settings.keepAliveTimeoutMs,
+      connectionsCheckingInterval: Math.ceil(settings.headersTimeoutMs / 2),
+      handshakeTimeout: settings.headersTimeoutMs,
+      maxHeaderSize: settings.maxHeaderBytes,
+      requireHostHeader: false,
+    };
+    let server: Server | HttpsServer;
+    if (tls === undefined) {
+      server = createServer(limits);
+    } else {
+      const https = await import('node:https');
+      server = withCertificate(() => https.createServer({ ...tls, ...limits }));
+    }
+    const listener = new HttpServer(server, options);
+    try {
+      await once(server.listen({ host, port, backlog: 4096 }), 'listening');
+    } catch (cause) {
+      throw new StoreError(
+        'InvalidConfiguration',
+        `the S3 gateway cannot listen on ${formatAddress({ host, port })} (${messageOf(cause)}). ` +
+          'Stop the program that uses the port, or choose another address',
+        { cause },
+      );
+    }
+    server.on('error', (error) => logger.log('warn', 'S3 connection not accepted', { error }));
+    return listener;
+  }
+
+  private constructor(server: Server | HttpsServer, options: HttpServerOptions) {
+    const { settings, runtime } = options;
+    this.#server = server;
+    this.#options = options;
+    const isClosing = (): boolean => this.#closed !== undefined;
+    this.#context = { settings, timers: runtime.timers, isClosing };
+    this.#idPrefix = Buffer.from(runtime.random.bytes(4)).toString('hex').toUpperCase();
+    server.maxConnections = settings.maxConnections;
+    // Node would drop the headers beyond its count silently. Their size is limited instead.
+    server.maxHeadersCount = 0;
+    server.on('connection', (socket: Socket) => {
+      this.#sockets.add(socket);
+      socket.once('close', () => this.#sockets.delete(socket));
+    });
+    server.on('request', (message, response) => this.#serve(message, response, false));
+    server.on('checkExpectation', (message, response) => this.#serve(message, response, false));
+    server.on('checkContinue', (message, response) => this.#serve(message, response, true));
+    server.on('clientError', (error, socket) => this.#refuse(error, socket));
+  }
+
+  get port(): number {
+    return (this.#server.address() as AddressInfo).port;
+  }
+
+  get connections(): number {
+    return this.#sockets.size;
+  }
+
+  updateTls(tls: S3Tls): void {
+    const server = this.#server;
+    if (!('setSecureContext' in server)) {
+      throw new StoreError(
+        'InvalidConfiguration',
+        'the S3 gateway was started without TLS. Restart it with a certificate',
+      );
+    }
+    withCertificate(() => server.setSecureContext(tls));
+  }
+
+  close(): Promise<void> {
+    this.#closed ??= this.#close();
+    return this.#closed;
+  }
+
+  async #close(): Promise<void> {
+    const { runtime, settings } = this.#options;
+    const stopped = new Promise((resolve) => this.#server.close(resolve));
+    if (this.#inFlight > 0) {
+      await new Promise<void>((resolve) => {
+        const timer = runtime.timers.schedule(settings.closeGraceMs, resolve);
+        this.#onIdle = () => {
+          timer.cancel();
+          resolve();
+        };
+      });
+    }
+    for (const socket of this.#sockets) socket.destroy();
+    await stopped;
+  }
+
+  #nextId(): string {
+    return this.#idPrefix + (++this.#lastId).toString(16).toUpperCase().padStart(8, '0');
+  }
+
+  #serve(message: IncomingMessage, response: ServerResponse, expectsContinue: boolean): void {
+    const { socket } = message;
+    const id = this.#nextId();
+    const exchange = new Exchange(id, message, response, expectsContinue, this.#context);
+    // Each pipelined request listens for the end of the connection.
+    socket.setMaxListeners(0);
+    this.#exchanges.set(socket, exchange);
+    this.#inFlight++;
+    void this.#options.serve(exchange).then(() => {
+      if (this.#exchanges.get(socket) === exchange) this.#exchanges.delete(socket);
+      if (--this.#inFlight === 0) this.#onIdle?.();
+    });
+  }
+
+  /** Answers what Node's HTTP parser has refused. */
+  #refuse(cause: NodeJS.ErrnoException, socket: Duplex): void {
+    const error = parserError(cause.code ?? '');
+    const exchange = this.#exchanges.get(socket);
+    const canAnswer =
+      exchange === undefined || (exchange.status === 0 && !exchange.message.complete);
+    if (error !== undefined && socket.writable && canAnswer) {
+      const id = exchange?.id ?? this.#nextId();
+      const body = XML_DECLARATION + errorReply(error, '/', id).xml;
+      const head = [
+        'HTTP/1.1 400 Bad Request',
+        `Date: ${httpDate(this.#options.runtime.clock.wallTimeMs())}`,
+        `x-amz-request-id: ${id}`,
+        'Content-Type: application/xml',
+        `Content-Length: ${Buffer.byteLength(body)}`,
+        'Connection: close',
+      ];
+      socket.write(`${head.join('\r\n')}\r\n\r\n${body}`);
+    }
+    socket.destroy();
+  }
+}
+
+/** Undefined for a failure of the connection itself. */
+function parserError(code: string): S3Error | undefined {
+  switch (code) {
+    case 'ERR_HTTP_REQUEST_TIMEOUT':
+      return new S3Error('RequestTimeout', 'The headers of the request took too long.');
+    case 'HPE_HEADER_OVERFLOW':
+      return new S3Error('RequestHeaderSectionTooLarge', 'The headers are too large.');
+    case 'HPE_INVALID_EOF_STATE':
+      return new S3Error('IncompleteBody', 'The request ended before its announced length.');
+    default:
+      if (!code.startsWith('HPE_')) return undefined;
+      return new S3Error('BadRequest', `The request is not valid HTTP (${code}).`);
+  }
+}
+
+function withCertificate<Result>(use: () => Result): Result {
+  try {
+    return use();
+  } catch (cause) {
+    throw new StoreError(
+      'InvalidConfiguration',
+      `the S3 gateway cannot use this certificate and key (${messageOf(cause)}). ` +
+        'Give a PEM certificate chain and the private key that belongs to it',
+      { cause },
+    );
+  }
+}

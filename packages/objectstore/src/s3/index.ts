@@ -1,0 +1,80 @@
+/** The S3 gateway. It keeps no state, so any number of gateways can serve one store. */
+import type { Logger, MetricRegistries, Runtime } from 'kontiki';
+import type { DataAccess } from '../client/data-access.js';
+import type { OmClient } from '../rpc/om-api.js';
+import { HashPool } from './body/hash-pool.js';
+import { Handler } from './handler.js';
+import { Limiter } from './http/limiter.js';
+import { HttpServer, type S3Tls } from './http/server.js';
+import { DEFAULT_S3_SETTINGS, type S3Settings } from './settings.js';
+import { RequestMeter, S3_METRICS } from './telemetry.js';
+
+export { DEFAULT_S3_SETTINGS, S3_METRICS, type S3Settings, type S3Tls };
+
+export interface S3GatewayOptions {
+  readonly om: OmClient;
+  readonly data: DataAccess;
+  readonly host: string;
+  /** 0 chooses a free port. */
+  readonly port: number;
+  /** With it, the port serves HTTPS only. */
+  readonly tls?: S3Tls | undefined;
+  /** Host names under which `BUCKET.NAME` addresses a bucket, besides `localhost`. */
+  readonly domains?: readonly string[] | undefined;
+  /** Called after each request with a line of JSON, without a line feed. */
+  readonly accessLog?: ((line: string) => void) | undefined;
+  readonly metrics: MetricRegistries;
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  readonly settings?: Partial<S3Settings> | undefined;
+}
+
+export interface S3Gateway {
+  readonly port: number;
+  /** New connections get this certificate. If it is unusable, this throws and the old one stays. */
+  updateTls(tls: S3Tls): void;
+  /** Stops listening, lets requests in flight finish for `closeGraceMs`, and then breaks them. */
+  close(): Promise<void>;
+}
+
+export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gateway> {
+  const { om, data, host, tls, accessLog, metrics, runtime, logger } = options;
+  const settings = { ...DEFAULT_S3_SETTINGS, ...options.settings };
+  const domains = ['localhost', ...(options.domains ?? [])]
+    .map((domain) => domain.toLowerCase())
+    .sort((left, right) => right.length - left.length);
+  const hashes = new HashPool(settings, runtime.timers);
+  const requests = new Limiter(settings.maxRequests, settings.queueTimeoutMs, runtime.timers);
+  const transfers = new Limiter(settings.maxTransfers, settings.queueTimeoutMs, runtime.timers);
+  const registry = metrics.acquireSet(S3_METRICS, 'gateway');
+  const services = { om, data, hashes, transfers, settings, runtime };
+  const meter = new RequestMeter(registry);
+  const handler = new Handler({ services, domains, requests, meter, accessLog, logger });
+  let server: HttpServer;
+  try {
+    const listener = { host, port: options.port, tls, settings, runtime, logger };
+    server = await HttpServer.listen({ ...listener, serve: (exchange) => handler.serve(exchange) });
+  } catch (error) {
+    metrics.release(registry.info);
+    throw error;
+  }
+  registry.gauge('connections', () => server.connections);
+  registry.gauge('activeRequests', () => requests.used);
+  registry.gauge('activeTransfers', () => transfers.used);
+  registry.gauge('hashThreads', () => hashes.threadCount);
+
+  let closed: Promise<void> | undefined;
+  const close = async (): Promise<void> => {
+    await server.close();
+    await hashes.close();
+    metrics.release(registry.info);
+  };
+  return {
+    port: server.port,
+    updateTls: (renewed) => server.updateTls(renewed),
+    close() {
+      closed ??= close();
+      return closed;
+    },
+  };
+}

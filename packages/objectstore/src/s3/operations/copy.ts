@@ -1,0 +1,243 @@
+/** CopyObject, which shares the blocks of its source, and UploadPartCopy, which copies bytes. */
+import { isStoreError } from '../../model/errors.js';
+import {
+  type BucketInfo,
+  type ChecksumAlgorithm,
+  type KeyInfo,
+  NULL_VERSION,
+  type ObjectChecksum,
+  S3_VOLUME,
+} from '../../model/namespace.js';
+import {
+  checksumOf,
+  checksumValueXml,
+  checksumXml,
+  requestedAlgorithm,
+} from '../body/checksums.js';
+import type { Payload } from '../body/payload.js';
+import { hashed } from '../body/transfer.js';
+import {
+  accessKeyOf,
+  authorize,
+  type BucketCall,
+  bucketRef,
+  checkExpectedOwner,
+  noSuchBucket,
+  refOf,
+} from '../call.js';
+import { compact } from '../compact.js';
+import { invalidArgument, S3Error } from '../errors.js';
+import { isoDate, parsePairs, uriDecode } from '../http/encoding.js';
+import { type Reply, XML_TYPE } from '../http/reply.js';
+import { checkKey, type Headers, splitBucket, versionIdOf } from '../http/request.js';
+import { etagXml, leaf, root, XML_DECLARATION } from '../xml/write.js';
+import { isPublicAcl } from './acl.js';
+import {
+  COPY_CONDITIONS,
+  checkReadConditions,
+  preconditionFailed,
+  writeConditions,
+} from './conditions.js';
+import { writePart } from './multipart.js';
+import { metadataOf, missingObject, writtenHeaders } from './object-headers.js';
+import { tagsOfHeader } from './tagging.js';
+
+export const COPY_SOURCE = 'x-amz-copy-source';
+const RANGE = 'x-amz-copy-source-range';
+/** How often a copy starts again because its source was overwritten meanwhile. */
+const MAX_ATTEMPTS = 10;
+
+interface Source {
+  readonly bucket: BucketInfo;
+  readonly object: KeyInfo;
+  /** As the request names it. */
+  readonly key: string;
+  readonly versionId: string | undefined;
+}
+
+export function parseCopySource(text: string) {
+  const mark = text.indexOf('?');
+  const path = uriDecode(mark < 0 ? text : text.slice(0, mark));
+  const [bucket, key] = splitBucket(path.replace(/^\//, ''));
+  if (bucket === '' || key === '') {
+    throw invalidArgument(COPY_SOURCE, 'The source of a copy must be BUCKET/KEY.');
+  }
+  checkKey(key);
+  const versionId = versionIdOf(new Map(mark < 0 ? [] : parsePairs(text.slice(mark + 1))));
+  return { bucket, key, versionId };
+}
+
+/** Finds the source, and checks the access to it and the conditions on it. */
+async function findSource(call: BucketCall, withBlocks: boolean): Promise<Source> {
+  const { request, services } = call;
+  const named = parseCopySource(request.headers.get(COPY_SOURCE) ?? '');
+  const args = compact({ volume: S3_VOLUME, ...named, withBlocks });
+  const { bucket, key: object } = await services.om.call('lookup', args);
+  if (bucket === undefined) throw noSuchBucket(named.bucket);
+  authorize(call, 'read', bucket, object);
+  checkExpectedOwner(request, 'x-amz-source-expected-bucket-owner', bucket);
+  const { key, versionId } = named;
+  if (object?.isDeleteMarker && versionId !== undefined) {
+    throw new S3Error('InvalidRequest', 'The source of a copy cannot be a delete marker.');
+  }
+  if (object === undefined || object.isDeleteMarker) throw missingObject(key, versionId);
+  const unmodified = checkReadConditions(request.headers, COPY_CONDITIONS, object);
+  if (unmodified !== undefined) throw preconditionFailed(unmodified);
+  return { bucket, object, key, versionId };
+}
+
+function sourceHeaders({ bucket, object }: Source): string[] {
+  const isShown = bucket.versioning !== undefined || object.versionId !== NULL_VERSION;
+  return isShown ? ['x-amz-copy-source-version-id', object.versionId] : [];
+}
+
+function checkSize({ services }: BucketCall, size: number): void {
+  const { maxUploadBytes } = services.settings;
+  if (size <= maxUploadBytes) return;
+  const message = `One copy may have at most ${maxUploadBytes} bytes. Copy it in parts.`;
+  throw new S3Error('InvalidRequest', message);
+}
+
+function isReplaced(headers: Headers, name: string): boolean {
+  const directive = headers.get(name) ?? 'COPY';
+  if (directive === 'COPY' || directive === 'REPLACE') return directive === 'REPLACE';
+  throw invalidArgument(name, `${name} must be COPY or REPLACE.`);
+}
+
+/** Sends 200 and then spaces while `work` is slow, because clients wait only so long for a byte. */
+async function withHeartbeat<Result>(
+  { exchange, services }: BucketCall,
+  headers: readonly string[],
+  work: Promise<Result>,
+): Promise<Result> {
+  const schedule = () => services.runtime.timers.schedule(services.settings.heartbeatMs, beat);
+  const beat = (): void => {
+    const isFirst = exchange.status === 0;
+    if (isFirst) exchange.begin(200, [...headers, ...XML_TYPE], undefined);
+    exchange.writeNow(Buffer.from(isFirst ? XML_DECLARATION : ' '));
+    timer = schedule();
+  };
+  let timer = schedule();
+  try {
+    return await work;
+  } finally {
+    timer.cancel();
+  }
+}
+
+/** Calls `use` with a range of the source, and ends the read whatever happens. */
+async function withBytes<Result>(
+  { services, exchange }: BucketCall,
+  { blocks }: KeyInfo,
+  range: { readonly start: number; readonly end: number },
+  use: (payload: Payload) => Promise<Result>,
+): Promise<Result> {
+  let chunks: AsyncIterator<Uint8Array> | undefined;
+  const options = { ...range, signal: exchange.signal };
+  try {
+    return await use({
+      length: range.end - range.start,
+      algorithm: undefined,
+      digestNames: [],
+      async read() {
+        chunks ??= services.data.read(blocks, options)[Symbol.asyncIterator]();
+        const next = await chunks.next();
+        return next.done ? undefined : next.value;
+      },
+      // The read has verified the stored checksums.
+      verify: () => undefined,
+    });
+  } finally {
+    await chunks?.return?.();
+  }
+}
+
+async function newChecksum(call: BucketCall, source: Source, algorithm: ChecksumAlgorithm) {
+  const { object } = source;
+  let { checksum }: { checksum?: ObjectChecksum | undefined } = object;
+  if (checksum?.algorithm === algorithm && checksum.type === 'FULL_OBJECT') return checksum;
+  const work = call.services.transfers.run(() =>
+    withBytes(call, object, { start: 0, end: object.size }, async (payload) => {
+      const chunks = hashed(call.services, payload, [algorithm], (digests) => {
+        checksum = checksumOf(digests, algorithm);
+      });
+      while (!(await chunks.next()).done);
+    }),
+  );
+  await withHeartbeat(call, sourceHeaders(source), work);
+  return checksum;
+}
+
+export async function copyObject(call: BucketCall): Promise<Reply> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await copyOnce(call);
+    } catch (error) {
+      if (!isStoreError(error) || !error.details['sourceChanged']) throw error;
+      if (attempt === MAX_ATTEMPTS) {
+        throw new S3Error('SlowDown', 'The source changes faster than it can be copied.');
+      }
+    }
+  }
+}
+
+async function copyOnce(call: BucketCall): Promise<Reply> {
+  const { key, headers } = call.request;
+  if (headers.has(RANGE)) throw invalidArgument(RANGE, 'Only UploadPartCopy takes a range.');
+  const metadata = isReplaced(headers, 'x-amz-metadata-directive') && metadataOf(headers);
+  const tags = isReplaced(headers, 'x-amz-tagging-directive') && tagsOfHeader(headers);
+  const isPublic = isPublicAcl(headers);
+  const algorithm = requestedAlgorithm(headers);
+  const source = await findSource(call, algorithm !== undefined);
+  const { object, versionId } = source;
+  const isItself = source.bucket.id === call.bucket.id && source.key === key && !versionId;
+  if (isItself && !metadata && !tags && !algorithm && !headers.has('x-amz-storage-class')) {
+    const message = 'A copy of an object onto itself must change something, such as its metadata.';
+    throw new S3Error('InvalidRequest', message);
+  }
+  checkSize(call, object.size);
+  const attributes = {
+    ...(metadata || { headers: object.headers ?? [], metadata: object.metadata ?? [] }),
+    tags: tags || (object.tags ?? []),
+    isPublic,
+  };
+  const checksum = algorithm && (await newChecksum(call, source, algorithm));
+  const written = await call.services.om.call('copyKey', {
+    ...refOf(call),
+    ...compact({ checksum, conditions: writeConditions(headers) }),
+    key,
+    source: compact({ ...bucketRef(call, source.bucket), key: source.key, versionId }),
+    sourceObjectId: object.objectId,
+    owner: accessKeyOf(call).user,
+    attributes,
+  });
+  const modified = leaf('LastModified', isoDate(written.modifiedMs));
+  return {
+    headers: [...sourceHeaders(source), ...writtenHeaders(call.bucket, key, written, attributes)],
+    xml: root('CopyObjectResult', modified, etagXml(written.etag), checksumXml(written.checksum)),
+  };
+}
+
+function copiedRange(text: string | undefined, size: number): { start: number; end: number } {
+  if (text === undefined) return { start: 0, end: size };
+  const [, first, last] = /^bytes=(\d+)-(\d+)$/.exec(text) ?? [];
+  if (first === undefined || Number(first) > Number(last)) {
+    throw invalidArgument(RANGE, 'The range of a copy must be bytes=FIRST-LAST.');
+  }
+  if (Number(last) < size) return { start: Number(first), end: Number(last) + 1 };
+  throw new S3Error('InvalidRange', `The range is not inside the source, which has ${size} bytes.`);
+}
+
+export async function uploadPartCopy(call: BucketCall): Promise<Reply> {
+  const source = await findSource(call, true);
+  const range = copiedRange(call.request.headers.get(RANGE), source.object.size);
+  checkSize(call, range.end - range.start);
+  const headers = sourceHeaders(source);
+  const work = withBytes(call, source.object, range, (payload) => writePart(call, payload));
+  const { modifiedMs, etag, checksum } = await withHeartbeat(call, headers, work);
+  const modified = leaf('LastModified', isoDate(modifiedMs));
+  return {
+    headers,
+    xml: root('CopyPartResult', modified, etagXml(etag), checksumValueXml(checksum)),
+  };
+}

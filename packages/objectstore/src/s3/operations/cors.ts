@@ -1,0 +1,119 @@
+import type { CorsRule } from '../../model/namespace.js';
+import { readXml } from '../body/transfer.js';
+import { type BucketCall, type Call, noSuchBucket, refOf } from '../call.js';
+import { compact } from '../compact.js';
+import { invalidArgument, S3Error } from '../errors.js';
+import { isHeaderName } from '../http/encoding.js';
+import type { Reply } from '../http/reply.js';
+import type { S3Request } from '../http/request.js';
+import { malformedXml, type XmlElement } from '../xml/parse.js';
+import { element, leaf, root } from '../xml/write.js';
+
+const MAX_RULES = 100;
+const METHODS = ['GET', 'PUT', 'POST', 'DELETE', 'HEAD'];
+const VARY = ['Vary', 'Origin, Access-Control-Request-Headers, Access-Control-Request-Method'];
+
+export function getBucketCors({ bucket }: BucketCall): Reply {
+  if (bucket.cors === undefined) {
+    throw new S3Error('NoSuchCORSConfiguration', 'The bucket has no CORS configuration.');
+  }
+  const rules = bucket.cors.map((rule) =>
+    element(
+      'CORSRule',
+      leaf('ID', rule.id),
+      rule.allowedOrigins.map((origin) => leaf('AllowedOrigin', origin)),
+      rule.allowedMethods.map((method) => leaf('AllowedMethod', method)),
+      rule.allowedHeaders.map((header) => leaf('AllowedHeader', header)),
+      rule.exposeHeaders.map((header) => leaf('ExposeHeader', header)),
+      leaf('MaxAgeSeconds', rule.maxAgeSeconds),
+    ),
+  );
+  return { xml: root('CORSConfiguration', rules) };
+}
+
+export async function putBucketCors(call: BucketCall): Promise<Reply> {
+  const rules = (await readXml(call, 'CORSConfiguration')).allowOnly('CORSRule').children;
+  if (rules.length === 0) throw malformedXml('it has no CORSRule');
+  if (rules.length > MAX_RULES) {
+    throw invalidArgument('CORSRule', `There may be at most ${MAX_RULES} CORS rules.`);
+  }
+  const cors = rules.map(parseRule);
+  await call.services.om.call('updateBucket', { ...refOf(call), set: { cors } });
+  return {};
+}
+
+function parseRule(xml: XmlElement): CorsRule {
+  const list = (name: string): string[] => xml.all(name).map(({ text }) => text.trim());
+  const invalid = (message: string): S3Error => new S3Error('InvalidRequest', message);
+  const rule = compact({
+    id: xml.textOf('ID'),
+    allowedOrigins: list('AllowedOrigin'),
+    allowedMethods: list('AllowedMethod'),
+    allowedHeaders: list('AllowedHeader'),
+    exposeHeaders: list('ExposeHeader'),
+    maxAgeSeconds: xml.integerOf('MaxAgeSeconds'),
+  });
+  if (rule.allowedOrigins.length === 0 || rule.allowedMethods.length === 0) {
+    throw malformedXml('a CORSRule needs an AllowedOrigin and an AllowedMethod');
+  }
+  if (!rule.allowedMethods.every((method) => METHODS.includes(method))) {
+    throw invalid(`An AllowedMethod must be one of ${METHODS.join(', ')}.`);
+  }
+  if ([...rule.allowedOrigins, ...rule.allowedHeaders].some((one) => one.split('*').length > 2)) {
+    throw invalid('An AllowedOrigin or an AllowedHeader may have only one wildcard.');
+  }
+  if (!rule.exposeHeaders.every(isHeaderName)) throw invalid('An ExposeHeader is no header name.');
+  return rule;
+}
+
+function matches(pattern: string, text: string): boolean {
+  const [start = '', end] = pattern.toLowerCase().split('*');
+  const lower = text.toLowerCase();
+  if (end === undefined) return lower === start;
+  return lower.startsWith(start) && lower.slice(start.length).endsWith(end);
+}
+
+/** The headers of the first rule that allows the request; undefined if none does. */
+function allowingHeaders(rules: readonly CorsRule[], request: S3Request): string[] | undefined {
+  const origin = request.headers.get('origin');
+  if (origin === undefined) return undefined;
+  const method = request.headers.get('access-control-request-method') ?? request.method;
+  const names = request.headers.get('access-control-request-headers')?.match(/[^ \t,]+/g) ?? [];
+  const rule = rules.find(
+    ({ allowedOrigins, allowedMethods, allowedHeaders }) =>
+      allowedMethods.includes(method) &&
+      allowedOrigins.some((pattern) => matches(pattern, origin)) &&
+      names.every((name) => allowedHeaders.some((pattern) => matches(pattern, name))),
+  );
+  if (rule === undefined) return undefined;
+  const headers = rule.allowedOrigins.includes('*')
+    ? ['Access-Control-Allow-Origin', '*']
+    : ['Access-Control-Allow-Origin', origin, 'Access-Control-Allow-Credentials', 'true'];
+  const add = (name: string, values: readonly (string | number)[]): void => {
+    if (values.length > 0) headers.push(`Access-Control-${name}`, values.join(', '));
+  };
+  add('Allow-Methods', rule.allowedMethods);
+  add('Allow-Headers', names);
+  add('Expose-Headers', rule.exposeHeaders);
+  add('Max-Age', rule.maxAgeSeconds === undefined ? [] : [rule.maxAgeSeconds]);
+  return headers;
+}
+
+/** For any response of a bucket with CORS rules. Without `Vary`, caches would mix up origins. */
+export function corsHeaders(rules: readonly CorsRule[], request: S3Request): string[] {
+  return [...(allowingHeaders(rules, request) ?? []), ...VARY];
+}
+
+/** Decides only the status: the headers are those of every response. */
+export function preflight({ request, bucket }: Call): Reply {
+  if (!request.headers.has('origin') || !request.headers.has('access-control-request-method')) {
+    const message = 'A preflight request needs Origin and Access-Control-Request-Method.';
+    throw new S3Error('BadRequest', message);
+  }
+  if (bucket === undefined && request.bucket !== undefined) throw noSuchBucket(request.bucket);
+  if (allowingHeaders(bucket?.cors ?? [], request) !== undefined) return {};
+  throw new S3Error(
+    'AccessForbidden',
+    'No CORS rule of the bucket allows this origin, method and headers.',
+  );
+}

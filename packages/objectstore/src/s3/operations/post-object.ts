@@ -1,0 +1,121 @@
+/** Uploads from an HTML form. */
+import { S3_VOLUME } from '../../model/namespace.js';
+import { unknownAccessKey } from '../auth/claim.js';
+import { checkPolicy, readFormClaim, type SizeRange } from '../auth/post-policy.js';
+import { Form } from '../body/form.js';
+import { type BodySource, RequestPayload } from '../body/payload.js';
+import { authorize, type BucketCall } from '../call.js';
+import { invalidArgument, S3Error } from '../errors.js';
+import { isHeaderName, isHeaderValue, toHeaderBytes, uriEncode } from '../http/encoding.js';
+import type { Reply } from '../http/reply.js';
+import { checkKey, type Headers, objectUrl } from '../http/request.js';
+import { refuseUnsupportedHeaders } from '../unsupported.js';
+import { parseXml } from '../xml/parse.js';
+import { element, etagXml, leaf } from '../xml/write.js';
+import { STORED_HEADERS } from './object-headers.js';
+import { attributesOf, writeObject } from './put-object.js';
+import { tagsOfXml } from './tagging.js';
+
+type Fields = ReadonlyMap<string, string>;
+
+export async function postObject(call: BucketCall): Promise<Reply> {
+  const { request, services, bucket } = call;
+  const contentType = request.headers.get('content-type') ?? '';
+  if (!/^multipart\/form-data/i.test(contentType)) {
+    throw new S3Error('MalformedPOSTRequest', 'A POST to a bucket must be multipart/form-data.');
+  }
+  const { maxFormBytes: maxBytes, maxUploadBytes } = services.settings;
+  const { timers } = services.runtime;
+  const form = await Form.open(call.exchange, { contentType, maxBytes, timers });
+  const { fields } = form;
+  const key = fields.get('key')?.replace(/\$\{filename\}/g, () => form.fileName);
+  if (!key) throw invalidArgument('key', 'The form needs a key before the file.');
+  if ((fields.get('bucket') ?? bucket.name) !== bucket.name) {
+    throw new S3Error('AccessDenied', 'The form names another bucket than the URL.');
+  }
+  const range = await authenticate(
+    call,
+    new Map(fields).set('key', key).set('bucket', bucket.name),
+  );
+  authorize(call, 'write', bucket);
+  checkKey(key);
+
+  const headers = headersOf(fields);
+  refuseUnsupportedHeaders(headers);
+  const tagging = fields.get('tagging');
+  const attributes = {
+    ...attributesOf(headers),
+    ...(tagging && { tags: tagsOfXml(await parseXml(Buffer.from(tagging), 'Tagging')) }),
+  };
+  const payload = new RequestPayload(atLeast(range.min, form), headers, {
+    maxBytes: Math.min(range.max, maxUploadBytes),
+    tooLarge: 'EntityTooLarge',
+  });
+  const result = await writeObject(call, { key, payload, headers, attributes });
+  return successReply(call, fields, key, result.written.etag, result.headers);
+}
+
+/** Only the form's own credentials count: a signature in the headers does not cover its fields. */
+async function authenticate(call: BucketCall, fields: Fields): Promise<SizeRange> {
+  const claim = readFormClaim(fields);
+  call.accessKey = undefined;
+  if (claim === undefined) return { min: 0, max: 0 };
+  const { om, runtime } = call.services;
+  const { accessKeyId } = claim;
+  const { accessKey } = await om.call('lookup', { volume: S3_VOLUME, accessKeyId });
+  if (accessKey === undefined) throw unknownAccessKey(accessKeyId);
+  claim.verify(accessKey.secret);
+  call.accessKey = accessKey;
+  return checkPolicy(claim.policy, fields, runtime.clock.wallTimeMs());
+}
+
+/** The fields that stand for headers of a PUT. */
+function headersOf(fields: Fields): Headers {
+  const headers = new Map<string, string>();
+  for (const [field, text] of fields) {
+    const name = field === 'acl' ? 'x-amz-acl' : field;
+    if (!name.startsWith('x-amz-') && !STORED_HEADERS.has(name) && name !== 'content-md5') continue;
+    const value = toHeaderBytes(text);
+    if (!isHeaderName(name) || !isHeaderValue(value)) {
+      throw invalidArgument(field, 'This field has characters that a header cannot have.');
+    }
+    headers.set(name, value);
+  }
+  return headers;
+}
+
+function atLeast(minBytes: number, source: BodySource): BodySource {
+  let size = 0;
+  return {
+    async read() {
+      const bytes = await source.read();
+      size += bytes?.length ?? 0;
+      if (bytes !== undefined || size >= minBytes) return bytes;
+      throw new S3Error('EntityTooSmall', `The policy asks for at least ${minBytes} bytes.`, {
+        fields: { ProposedSize: size, MinSizeAllowed: minBytes },
+      });
+    },
+  };
+}
+
+function successReply(
+  { bucket, request, exchange }: BucketCall,
+  fields: Fields,
+  key: string,
+  etag: string,
+  headers: readonly string[],
+): Reply {
+  const redirect = fields.get('success_action_redirect') ?? fields.get('redirect') ?? '';
+  if (/^https?:/i.test(redirect) && URL.canParse(redirect)) {
+    const url = new URL(redirect);
+    const added = `bucket=${bucket.name}&key=${uriEncode(key)}&etag=%22${etag}%22`;
+    url.search = url.search === '' ? added : `${url.search}&${added}`;
+    return { status: 303, headers: [...headers, 'Location', url.href] };
+  }
+  const location = objectUrl(request, key, exchange.isSecure);
+  const reply = { headers: [...headers, 'Location', location] };
+  const status = fields.get('success_action_status');
+  if (status !== '201') return { ...reply, status: status === '200' ? 200 : 204 };
+  const names = leaf('Location', location) + leaf('Bucket', bucket.name) + leaf('Key', key);
+  return { ...reply, status: 201, xml: element('PostResponse', names, etagXml(etag)) };
+}

@@ -1,0 +1,89 @@
+import type { Pairs } from '../../model/namespace.js';
+import { readXml } from '../body/transfer.js';
+import { type BucketCall, refOf } from '../call.js';
+import { compact } from '../compact.js';
+import { invalidArgument, S3Error } from '../errors.js';
+import { compareUtf8, parsePairs } from '../http/encoding.js';
+import { NO_CONTENT, type Reply } from '../http/reply.js';
+import { type Headers, versionIdOf } from '../http/request.js';
+import type { XmlElement } from '../xml/parse.js';
+import { element, leaf, root } from '../xml/write.js';
+import { objectOf, versionHeaders } from './object-headers.js';
+
+const MAX_OBJECT_TAGS = 10;
+const MAX_BUCKET_TAGS = 50;
+const MAX_KEY_CHARACTERS = 128;
+const MAX_VALUE_CHARACTERS = 256;
+
+/** Returns the tags sorted by key. */
+export function checkedTags(tags: Pairs, maxCount = MAX_OBJECT_TAGS): Pairs {
+  const invalid = (message: string): S3Error => new S3Error('InvalidTag', message);
+  if (tags.length > maxCount) throw invalid(`There may be at most ${maxCount} tags.`);
+  for (const [key, value] of tags) {
+    if (key === '' || key.length > MAX_KEY_CHARACTERS) {
+      throw invalid(`The key of a tag has 1 to ${MAX_KEY_CHARACTERS} characters.`);
+    }
+    if (value.length > MAX_VALUE_CHARACTERS) {
+      throw invalid(`The value of a tag has at most ${MAX_VALUE_CHARACTERS} characters.`);
+    }
+    if (/[^\t\n\r -\ufffd]/.test(key + value)) throw invalid('A tag has a control character.');
+  }
+  if (new Map(tags).size < tags.length) throw invalid('Two tags have the same key.');
+  return tags.toSorted(([left], [right]) => compareUtf8(left, right));
+}
+
+export function tagsOfHeader(headers: Headers): Pairs {
+  const text = headers.get('x-amz-tagging');
+  if (text === undefined) return [];
+  let tags: Pairs;
+  try {
+    tags = parsePairs(text);
+  } catch {
+    throw invalidArgument('x-amz-tagging', 'The tags must be UTF-8, encoded like a URL query.');
+  }
+  return checkedTags(tags);
+}
+
+export function tagOf(tag: XmlElement): [key: string, value: string] {
+  return [tag.required('Key').text, tag.textOf('Value') ?? ''];
+}
+
+export function tagsOfXml(tagging: XmlElement, maxCount?: number): Pairs {
+  return checkedTags(tagging.required('TagSet').allowOnly('Tag').children.map(tagOf), maxCount);
+}
+
+export function tagsXml(tags: Pairs = []): string[] {
+  return tags.map(([key, value]) => element('Tag', leaf('Key', key), leaf('Value', value)));
+}
+
+export function getBucketTagging({ bucket }: BucketCall): Reply {
+  if (!bucket.tags?.length) throw new S3Error('NoSuchTagSet', 'The bucket has no tags.');
+  return { xml: root('Tagging', element('TagSet', tagsXml(bucket.tags))) };
+}
+
+export async function putBucketTagging(call: BucketCall): Promise<Reply> {
+  const tags = tagsOfXml(await readXml(call, 'Tagging'), MAX_BUCKET_TAGS);
+  await call.services.om.call('updateBucket', { ...refOf(call), set: { tags } });
+  return NO_CONTENT;
+}
+
+export function getObjectTagging(call: BucketCall): Reply {
+  const { tags, versionId } = objectOf(call);
+  const xml = root('Tagging', element('TagSet', tagsXml(tags)));
+  return { headers: versionHeaders(call.bucket, versionId), xml };
+}
+
+export async function putObjectTagging(call: BucketCall): Promise<Reply> {
+  return { headers: await setTags(call, tagsOfXml(await readXml(call, 'Tagging'))) };
+}
+
+export async function deleteObjectTagging(call: BucketCall): Promise<Reply> {
+  return { status: 204, headers: await setTags(call, []) };
+}
+
+async function setTags(call: BucketCall, tags: Pairs): Promise<string[]> {
+  const { key, query } = call.request;
+  objectOf(call);
+  const args = compact({ ...refOf(call), key, versionId: versionIdOf(query), tags });
+  return versionHeaders(call.bucket, (await call.services.om.call('updateKey', args)).versionId);
+}

@@ -1,0 +1,54 @@
+/** The timings and limits of the S3 gateway. */
+export interface S3Settings {
+  /** How long a client may send nothing of a request body, or read nothing of a response. */
+  readonly idleTimeoutMs: number;
+  /** How long a client may take for the TLS handshake, and for the headers of a request. */
+  readonly headersTimeoutMs: number;
+  /** How long an unused connection stays open. Longer than the pools of clients and proxies. */
+  readonly keepAliveTimeoutMs: number;
+  /** How long the body of a refused request is discarded, so that the client sees the error. */
+  readonly lingerMs: number;
+  /** How long `close` waits for the requests in flight. */
+  readonly closeGraceMs: number;
+  /** The interval at which a slow copy sends a space, to keep its client waiting. */
+  readonly heartbeatMs: number;
+  /** Connections beyond this number are closed at once. */
+  readonly maxConnections: number;
+  /** Requests served at a time. Others wait. */
+  readonly maxRequests: number;
+  /** Bodies above 256 KiB transferred at a time. Others wait. */
+  readonly maxTransfers: number;
+  /** How long a request waits for one of these two limits before it gets SlowDown. */
+  readonly queueTimeoutMs: number;
+  /** The size of the request line and the headers together. */
+  readonly maxHeaderBytes: number;
+  /** The size of an XML request body. */
+  readonly maxXmlBytes: number;
+  /** The size of a form before its file. */
+  readonly maxFormBytes: number;
+  /** The size of one PUT, one part or one copy. */
+  readonly maxUploadBytes: number;
+  /** The most threads that hash large bodies. No more are started than there are cores. */
+  readonly maxHashThreads: number;
+  /** How long an unused hash thread lives. */
+  readonly hashThreadIdleMs: number;
+}
+
+export const DEFAULT_S3_SETTINGS: S3Settings = {
+  idleTimeoutMs: 60_000,
+  headersTimeoutMs: 60_000,
+  keepAliveTimeoutMs: 125_000,
+  lingerMs: 5000,
+  closeGraceMs: 10_000,
+  heartbeatMs: 10_000,
+  maxConnections: 10_000,
+  maxRequests: 2048,
+  maxTransfers: 256,
+  queueTimeoutMs: 10_000,
+  maxHeaderBytes: 32 * 1024,
+  maxXmlBytes: 8 * 1024 * 1024,
+  maxFormBytes: 64 * 1024,
+  maxUploadBytes: 5 * 1024 ** 3,
+  maxHashThreads: 4,
+  hashThreadIdleMs: 30_000,
+};

@@ -1,0 +1,106 @@
+/** The metrics and the access log of the gateway. */
+import {
+  type Counter,
+  counter,
+  defineMetrics,
+  gauge,
+  type MetricRegistry,
+  type MetricTimer,
+  timer,
+} from 'kontiki';
+import type { S3Code } from './errors.js';
+import type { Exchange } from './http/exchange.js';
+import type { S3Request } from './http/request.js';
+
+export const S3_METRICS = defineMetrics({
+  application: 'objectstore',
+  component: 's3',
+  description: 'The S3 gateway',
+  metrics: {
+    '<operation>_<status>_requests': counter('Requests answered, by operation and HTTP status', {
+      exportAs: 'requests',
+    }),
+    '<operation>_duration': timer('Time from the head of a request to the end of its response', {
+      exportAs: 'requestDuration',
+    }),
+    receivedBytes: counter('Bytes of request bodies', { unit: 'bytes' }),
+    sentBytes: counter('Bytes of response bodies', { unit: 'bytes' }),
+    connections: gauge('Open connections'),
+    activeRequests: gauge('Requests being served'),
+    activeTransfers: gauge('Large bodies being transferred'),
+    hashThreads: gauge('Threads that hash large bodies'),
+  },
+});
+
+/** The status of a request whose client left before the response, as nginx writes it. */
+const CLIENT_CLOSED = 499;
+
+/** What is known about a request; it fills up while the request is served. */
+export interface Trace {
+  readonly exchange: Exchange;
+  readonly remote: string | undefined;
+  operation: string;
+  request: S3Request | undefined;
+  /** Only once the signature is verified. */
+  caller: { readonly id: string; readonly user: string } | undefined;
+  error: S3Code | undefined;
+}
+
+export class RequestMeter {
+  readonly #registry: MetricRegistry;
+  readonly #bytes: { readonly receivedBytes: Counter; readonly sentBytes: Counter };
+  readonly #operations = new Map<string, { time: MetricTimer; counts: Map<number, Counter> }>();
+
+  constructor(registry: MetricRegistry) {
+    this.#registry = registry;
+    this.#bytes = registry.instruments(S3_METRICS);
+  }
+
+  record({ operation, exchange }: Trace, durationMs: number): void {
+    const status = exchange.status || CLIENT_CLOSED;
+    let meters = this.#operations.get(operation);
+    if (meters === undefined) {
+      const time = this.#registry.timer('<operation>_duration', { operation });
+      meters = { time, counts: new Map() };
+      this.#operations.set(operation, meters);
+    }
+    let count = meters.counts.get(status);
+    if (count === undefined) {
+      const labels = { operation, status: String(status) };
+      count = this.#registry.counter('<operation>_<status>_requests', labels);
+      meters.counts.set(status, count);
+    }
+    count.increment();
+    meters.time.record(durationMs);
+    this.#bytes.receivedBytes.increment(exchange.bytesIn);
+    this.#bytes.sentBytes.increment(exchange.bytesOut);
+  }
+}
+
+/** One line of JSON, without its line feed. It leaves out the query, which may be a credential. */
+export function accessLogLine(trace: Trace, timeMs: number, durationMs: number): string {
+  const { exchange, request, caller } = trace;
+  const line = JSON.stringify({
+    time: new Date(timeMs).toISOString(),
+    requestId: exchange.id,
+    remote: trace.remote,
+    user: caller?.user,
+    accessKeyId: caller?.id,
+    method: exchange.message.method,
+    operation: trace.operation,
+    bucket: request?.bucket,
+    key: request?.key || undefined,
+    versionId: request?.query.get('versionId'),
+    status: exchange.status || CLIENT_CLOSED,
+    error: trace.error,
+    bytesIn: exchange.bytesIn,
+    bytesOut: exchange.bytesOut,
+    durationMs: Math.round(durationMs * 10) / 10,
+    userAgent: request?.headers.get('user-agent'),
+  });
+  // JSON leaves these as they are, and a terminal would obey them.
+  return line.replace(
+    /[\x7f-\x9f\u2028-\u202e\u2066-\u2069]/g,
+    (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+}
