@@ -105,11 +105,12 @@ export async function machineFactory(
   name: string,
   groupId: RaftGroupId,
   logger: Logger,
+  quotaBytes?: number,
 ): Promise<MachineFactory> {
   if (name === 'arithmetic') return () => new ArithmeticStateMachine({ logger });
   if (name === 'counter') return () => new CounterStateMachine({ logger });
   if (name === 'filestore') return () => new FileStoreStateMachine({ logger });
-  if (name === 'store') return () => new StoreStateMachine({ logger });
+  if (name === 'store') return () => new StoreStateMachine({ logger, quotaBytes });
   return ofModule(name, groupId, logger);
 }
 

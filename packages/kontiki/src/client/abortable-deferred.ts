@@ -6,7 +6,7 @@ interface Listeners {
 /** One listener per signal, however many calls share the signal: Node warns about more than ten. */
 const listeners = new WeakMap<AbortSignal, Listeners>();
 
-function listen(signal: AbortSignal, callback: () => void): void {
+export function listen(signal: AbortSignal, callback: () => void): void {
   let known = listeners.get(signal);
   if (known === undefined) {
     const callbacks = new Set<() => void>();
@@ -17,7 +17,7 @@ function listen(signal: AbortSignal, callback: () => void): void {
   known.callbacks.add(callback);
 }
 
-function unlisten(signal: AbortSignal, callback: () => void): void {
+export function unlisten(signal: AbortSignal, callback: () => void): void {
   const known = listeners.get(signal);
   known?.callbacks.delete(callback);
   if (known === undefined || known.callbacks.size > 0) return;

@@ -160,6 +160,13 @@ export class LeaderTracker {
     return next !== undefined;
   }
 
+  /** Sends the next requests elsewhere if `serverId`, which is slow to reply, is the guess. */
+  onSuspected(serverId: RaftPeerId): void {
+    if (serverId !== this.#leaderId) return;
+    this.#unresponsive.add(serverId);
+    this.#leaderId = this.#randomOther(serverId) ?? serverId;
+  }
+
   #remember({ commitInfos }: RaftClientReply): void {
     this.#connections.addPeers(commitInfos.map(({ server }) => server).filter(hasAddress));
   }

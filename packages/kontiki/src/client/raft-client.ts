@@ -161,6 +161,16 @@ export class RaftClient {
     return this.#core.leader.leaderId;
   }
 
+  /**
+   * Sends the next requests to another member if `serverId` is the presumed leader, without waiting
+   * for those in flight to time out.
+   *
+   * @internal
+   */
+  suspectLeader(serverId: RaftPeerId): void {
+    this.#core.leader.onSuspected(serverId);
+  }
+
   /** Replaces the client's TLS material; see `RaftServer.updateTls`. */
   updateTls(tls: ClientTls): void {
     this.#tls.renew(tls, (made, next) => {

@@ -66,6 +66,7 @@ export const LIMITS: Readonly<Record<string, readonly [least: string, greatest: 
   'raft.grpc.server.log.appender.connections': ['1', '1024'],
   'raft.grpc.server.log-appender.connections': ['1', '1024'],
   'kontiki.server.snapshot.auto.trigger.byte-threshold': ['0', ALL],
+  'kontiki.store.quota': ['0', ALL],
   'kontiki.server.close.timeout': ['1ns', EVER],
   'kontiki.server.staging.load.timeout': ['1ns', EVER],
   'kontiki.grpc.server.connections.max': ['16', INT],

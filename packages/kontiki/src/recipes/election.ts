@@ -1,6 +1,9 @@
+import { warnAboutOptions } from '../runtime/option-warnings.js';
 import { LeaseLostError } from './errors.js';
 import type { StoreLease } from './lease.js';
 import { holdFirstPlace } from './lock.js';
+import { CALL_OPTIONS } from './option-types.js';
+import { signalOf } from './signals.js';
 import type { StoreClient } from './store-client.js';
 import type { StoreItem } from './store-item.js';
 import type { StoreValue } from './transaction.js';
@@ -71,6 +74,7 @@ export class Election {
   readonly #prefix: string;
 
   constructor(store: StoreClient, name: string, options: ElectionOptions = {}) {
+    warnAboutOptions('StoreClient.election', options, { ttlMs: 'number' });
     this.#store = store;
     this.name = name;
     this.#options = options;
@@ -80,8 +84,9 @@ export class Election {
   /** Waits until this process is elected. Observers see `value`, for example an address. */
   async campaign(
     value: StoreValue,
-    options: { readonly signal?: AbortSignal } = {},
+    options: ElectionOptions & { readonly signal?: AbortSignal } = {},
   ): Promise<Leadership> {
+    warnAboutOptions('Election.campaign', options, { ...CALL_OPTIONS, ttlMs: 'number' });
     const all = { ...this.#options, ...options, value };
     const { lease, place } = await holdFirstPlace(this.#store, this.#prefix, all);
     return new Leadership(this.#store, lease, place);
@@ -100,6 +105,7 @@ export class Election {
   observe(
     options: Pick<WatchOptions, 'signal'> = {},
   ): AsyncGenerator<StoreItem | undefined, void, undefined> {
-    return followFirst(this.#store, this.#prefix, options);
+    warnAboutOptions('Election.observe', options, CALL_OPTIONS);
+    return followFirst(this.#store, this.#prefix, signalOf(options));
   }
 }

@@ -44,3 +44,13 @@ export class HistoryCompactedError extends KontikiError {
 export class DeliveryLostError extends KontikiError {
   readonly code = 'KONTIKI_DELIVERY_LOST';
 }
+
+/**
+ * The store refused a write because it would exceed its quota. Nothing was changed. Reads and
+ * deletes go on.
+ *
+ * What to do: delete items, or give the servers a larger `kontiki.store.quota` or heap.
+ */
+export class StoreFullError extends KontikiError {
+  readonly code = 'KONTIKI_STORE_FULL';
+}

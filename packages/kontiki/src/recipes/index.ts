@@ -5,28 +5,34 @@
  *
  * @module kontiki/recipes
  */
+
+export { ConnectedStore, connectStore } from './connect-store.js';
+export { Delivery, type ReleaseOptions } from './delivery.js';
 export { Election, type ElectionOptions, Leadership, Office } from './election.js';
 export {
   AnswerTooLargeError,
   DeliveryLostError,
   HistoryCompactedError,
   LeaseLostError,
+  StoreFullError,
 } from './errors.js';
 export { StoreLease } from './lease.js';
-export { HeldLock, type LockOptions } from './lock.js';
+export { HeldLock, type LockCallback, type LockOptions } from './lock.js';
+export { type SendOptions, StoreQueue } from './queue.js';
+export { type ConsumerOptions, QueueConsumer, type ReceiveOptions } from './queue-consumer.js';
+export { type MessageHandler, QueueWorker, type WorkerOptions } from './queue-worker.js';
 export {
-  type ConsumerOptions,
-  Delivery,
-  QueueConsumer,
-  type ReceiveOptions,
-  StoreQueue,
-} from './queue.js';
-export { StoreSnapshotError, StoreStateMachine, StoreVersionError } from './store/index.js';
+  StoreSnapshotError,
+  StoreStateMachine,
+  type StoreStateMachineOptions,
+  StoreVersionError,
+} from './store/index.js';
 export {
   type StoreCallOptions,
   StoreClient,
   type StoreClientOptions,
   type StoreList,
+  type StorePutOptions,
 } from './store-client.js';
 export { type StoreChange, StoreItem } from './store-item.js';
 export type {

@@ -8,6 +8,8 @@ import type { StoreCallOptions, StoreClient } from './store-client.js';
 const RENEWALS = 3;
 /** Renewal attempts are at least the TTL divided by this apart. */
 const MIN_PAUSE_DIVISOR = 100;
+/** A renewal is sent again, to another member, after the TTL divided by this. */
+const HEDGE_DIVISOR = 10;
 /** The client treats a lease as expired slightly early, to allow for clock drift. */
 const SAFE_FRACTION = 0.99;
 /** Maximum delay until expiry is noticed after the machine resumes from suspension. */
@@ -86,7 +88,7 @@ export class StoreLease {
     const timer = timers.schedule(this.ttlMs, giveUp, true);
     try {
       const { signal } = late;
-      await this.#store.writeAtOnce({ case: 'revokeLease', value: this.id }, { signal });
+      await this.#store.writeAtOnce({ case: 'revokeLease', value: this.id }, this.#hedged(signal));
     } finally {
       timer.cancel();
     }
@@ -131,7 +133,7 @@ export class StoreLease {
     const isForItem = this.#isForItem;
     try {
       const keep = { case: 'keepLease', value: this.id } as const;
-      const { problem, leaseItems } = await this.#store.writeAtOnce(keep, { signal });
+      const { problem, leaseItems } = await this.#store.writeAtOnce(keep, this.#hedged(signal));
       if (signal.aborted) return;
       if (problem !== Problem.NONE) this.#lose('the servers no longer have it');
       else if (isForItem && leaseItems === 0) this.#lose('its item was deleted');
@@ -144,6 +146,10 @@ export class StoreLease {
       if (this.isValid) this.#renewLater();
       else this.#lose(messageOf(error));
     }
+  }
+
+  #hedged(signal: AbortSignal): { readonly signal: AbortSignal; readonly hedgeMs: number } {
+    return { signal, hedgeMs: this.ttlMs / HEDGE_DIVISOR };
   }
 
   #lose(reason: string): void {

@@ -1,5 +1,9 @@
+import { InvalidArgumentError, messageOf } from '../common/errors.js';
+import { type OptionTypesOf, requireOptions, typeText } from '../common/option-checks.js';
+import { warnAboutOptions, warnOnce } from '../runtime/option-warnings.js';
 import { LeaseLostError } from './errors.js';
 import type { StoreLease } from './lease.js';
+import { signalOf, withSignals } from './signals.js';
 import type { StoreClient } from './store-client.js';
 import type { StoreValue } from './transaction.js';
 import { enqueue, type Place, placeOf, prefixOf, waitUntilFirst } from './wait-queue.js';
@@ -15,6 +19,15 @@ export interface LockOptions {
   readonly value?: StoreValue;
 }
 
+const LOCK_OPTIONS: OptionTypesOf<LockOptions> = {
+  ttlMs: 'number',
+  signal: 'signal',
+  value: 'any',
+};
+
+/** The work to do while a lock is held. */
+export type LockCallback<T> = (lock: HeldLock) => Promise<T> | T;
+
 /** A lock that this process holds. */
 export class HeldLock {
   readonly name: string;
@@ -25,6 +38,7 @@ export class HeldLock {
    */
   readonly token: number;
   readonly #lease: StoreLease;
+  #isReleased = false;
 
   constructor(name: string, token: number, lease: StoreLease) {
     this.name = name;
@@ -41,8 +55,18 @@ export class HeldLock {
     return this.#lease.isValid;
   }
 
+  /**
+   * Throws LeaseLostError if the lock has ended without being released.
+   *
+   * @internal
+   */
+  assertNotLost(): void {
+    if (!this.#isReleased) this.#lease.assertValid();
+  }
+
   /** Releases the lock to the next waiter. */
   async release(): Promise<void> {
+    this.#isReleased ||= this.isHeld;
     await this.#lease.end();
   }
 
@@ -84,10 +108,9 @@ async function withLease<T>(
   action: (lease: StoreLease, signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const { ttlMs = DEFAULT_TTL_MS, signal } = options;
-  const lease = await store.lease(ttlMs, options);
+  const lease = await store.lease(ttlMs, signalOf(options));
   try {
-    const signals = signal === undefined ? [lease.signal] : [lease.signal, signal];
-    const result = await action(lease, AbortSignal.any(signals));
+    const result = await withSignals([lease.signal, signal], (own) => action(lease, own.signal));
     lease.assertValid();
     return result;
   } catch (error) {
@@ -102,9 +125,34 @@ export async function lock(
   name: string,
   options?: LockOptions,
 ): Promise<HeldLock> {
+  warnAboutOptions('StoreClient.lock', options, LOCK_OPTIONS);
   const prefix = prefixOf('locks', name);
   const { place, lease } = await holdFirstPlace(store, prefix, options);
   return new HeldLock(name, place.token, lease);
+}
+
+/** See `StoreClient.lock` with a callback. */
+export async function withLock<T>(
+  store: StoreClient,
+  name: string,
+  options: LockOptions | undefined,
+  callback: LockCallback<T>,
+): Promise<T> {
+  requireOptions('StoreClient.lock', options, LOCK_OPTIONS);
+  if (typeof callback !== 'function') {
+    throw new InvalidArgumentError(`the callback must be a function, not ${typeText(callback)}`);
+  }
+  const held = await lock(store, name, options);
+  try {
+    const result = await callback(held);
+    held.assertNotLost();
+    return result;
+  } finally {
+    // The callback's result or error matters more: a lock that is not released expires.
+    await held.release().catch((error: unknown) => {
+      warnOnce(`a lock was not released, and will expire: ${messageOf(error)}`);
+    });
+  }
 }
 
 /** See `StoreClient.tryLock`. */
@@ -113,8 +161,10 @@ export async function tryLock(
   name: string,
   options: LockOptions = {},
 ): Promise<HeldLock | undefined> {
+  warnAboutOptions('StoreClient.tryLock', options, LOCK_OPTIONS);
   const prefix = prefixOf('locks', name);
-  if ((await store.list(prefix, { ...options, limit: 1 })).items.length > 0) return undefined;
+  if ((await store.list(prefix, { ...signalOf(options), limit: 1 })).items.length > 0)
+    return undefined;
   const { lease, place, isFirst } = await withLease(store, options, async (own, signal) => {
     const taken = await enqueue(store, prefix, options.value ?? '', own, signal);
     const [first] = (await store.list(prefix, { limit: 1, signal })).items;

@@ -1,41 +1,49 @@
-import { create, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import type { RaftClient } from '../client/index.js';
+import { requireOptions } from '../common/option-checks.js';
 import type { Runtime } from '../common/runtime.js';
 import { RaftIOException } from '../protocol/exceptions.js';
 import { nodeRuntime } from '../runtime/index.js';
+import { warnAboutOptions, warnOnce } from '../runtime/option-warnings.js';
 import { Election, type ElectionOptions } from './election.js';
-import { AnswerTooLargeError, LeaseLostError } from './errors.js';
+import { Expiries, requireDuration } from './expiries.js';
+import { IdleConsumers } from './idle-consumers.js';
+import { jsonOf } from './json-value.js';
 import { StoreLease } from './lease.js';
-import { type HeldLock, type LockOptions, lock, tryLock } from './lock.js';
-import { StoreQueue } from './queue.js';
-import { retried } from './retried.js';
 import {
-  type Command,
-  type CommandResult,
-  CommandResultSchema,
-  CommandSchema,
-  type Operation,
-  type OperationResult,
-  Problem,
-  type QueryResult,
-  QueryResultSchema,
-  QuerySchema,
-} from './store/gen/store_pb.js';
-import { readMessage } from './store/read-message.js';
+  type HeldLock,
+  type LockCallback,
+  type LockOptions,
+  lock,
+  tryLock,
+  withLock,
+} from './lock.js';
+import {
+  CALL_OPTIONS,
+  CLIENT_OPTIONS,
+  LIST_OPTIONS,
+  PUT_OPTIONS,
+  WATCH_OPTIONS,
+} from './option-types.js';
+import { itemsOf, outcomeOf } from './outcome.js';
+import { StoreQueue } from './queue.js';
+import { signalOf } from './signals.js';
+import type { Command, CommandResult, QueryResult } from './store/gen/store_pb.js';
+import { StoreChannel, type StoreQuery } from './store-channel.js';
 import { type StoreChange, StoreItem } from './store-item.js';
 import { keyOf } from './store-key.js';
 import {
+  bytesOf,
   encodeTransaction,
   type ListOptions,
   type PutOptions,
   rangeOf,
+  type StoreCondition,
   type StoreItems,
-  type StoreOperation,
   type StoreTransaction,
   type StoreValue,
   type TransactionOutcome,
 } from './transaction.js';
-import { type WatchOptions, watchStore } from './watch.js';
+import { Watches, type WatchOptions } from './watch.js';
 
 const DELETE_BATCH_SIZE = 1_000;
 /** The default of `raft.client.rpc.request.timeout`. */
@@ -44,6 +52,16 @@ const REQUEST_TIMEOUT_MS = 3_000;
 /** `signal` aborts a call; the request may still be executed. */
 export interface StoreCallOptions {
   readonly signal?: AbortSignal;
+}
+
+export interface StorePutOptions extends PutOptions, StoreCallOptions {
+  /** Appends the revision to the key: see the `put` operation of a transaction. */
+  readonly sequential?: boolean;
+  /**
+   * The item is deleted after at least this long, up to 365 days, unless it is written again. Await
+   * such a put before you write the same key again: it may be overtaken.
+   */
+  readonly ttlMs?: number;
 }
 
 export interface StoreClientOptions {
@@ -64,19 +82,6 @@ export interface StoreList extends StoreItems {
   readonly revision: number;
 }
 
-/** Fills in the value of a put, which servers do not send back. */
-function withWritten(result: OperationResult, asked: Operation | undefined): OperationResult {
-  const operation = asked?.operation;
-  if (operation?.case !== 'put' || operation.value.touch) return result;
-  // Copy, because the caller may reuse its buffer.
-  for (const item of result.items) item.value = new Uint8Array(operation.value.value);
-  return result;
-}
-
-function itemsOf({ items, more }: OperationResult): StoreItems {
-  return { items: items.map((item) => new StoreItem(item)), more };
-}
-
 /**
  * A client for a group that runs a `StoreStateMachine`. Every write is executed once and every read
  * is linearizable, unless the servers are configured otherwise. Calls reject with the errors of the
@@ -86,28 +91,41 @@ export class StoreClient {
   readonly runtime: Runtime;
   /** How long a server holds a watch request open. Used by the recipes. */
   readonly watchMs: number;
-  readonly #client: RaftClient;
-  readonly #onAnswer: (() => void) | undefined;
+  /** @internal */
+  readonly watches: Watches = new Watches(this);
+  /** @internal */
+  readonly expiries: Expiries = new Expiries(this);
+  /** @internal */
+  readonly idleConsumers: IdleConsumers = new IdleConsumers(this);
+  readonly #channel: StoreChannel;
   /** Lease revocations that run in the background. */
   readonly #ending = new Set<Promise<void>>();
 
   constructor(client: RaftClient, options: StoreClientOptions = {}) {
-    this.#client = client;
+    warnAboutOptions('StoreClient', options, CLIENT_OPTIONS);
     this.runtime = options.runtime ?? nodeRuntime();
-    this.#onAnswer = options.onAnswer;
+    this.#channel = new StoreChannel(client, this.runtime, options.onAnswer);
     const { requestTimeoutMs = REQUEST_TIMEOUT_MS } = options;
     this.watchMs = Math.ceil(Math.min(requestTimeoutMs, REQUEST_TIMEOUT_MS) / 2);
   }
 
   /** Reads an item; undefined if it does not exist. */
   async get(key: string, options?: StoreCallOptions): Promise<StoreItem | undefined> {
+    warnAboutOptions('StoreClient.get', options, CALL_OPTIONS);
     const { ranges } = await this.readRanges([{ key: keyOf(key) }], options);
     const item = ranges[0]?.items[0];
     return item === undefined ? undefined : new StoreItem(item);
   }
 
+  /** Reads a value as JSON; undefined if the item does not exist. Throws SyntaxError. */
+  async getJson<T = unknown>(key: string, options?: StoreCallOptions): Promise<T | undefined> {
+    requireOptions('StoreClient.getJson', options, CALL_OPTIONS);
+    return (await this.get(key, options))?.json<T>();
+  }
+
   /** Reads the first page of the items whose key starts with `prefix`, in key order. */
   async list(prefix: string, options?: ListOptions & StoreCallOptions): Promise<StoreList> {
+    warnAboutOptions('StoreClient.list', options, LIST_OPTIONS);
     const { ranges, revision } = await this.readRanges([rangeOf(prefix, options)], options);
     return {
       revision,
@@ -134,19 +152,21 @@ export class StoreClient {
   }
 
   /** Stores a value and returns the item. Rejects with LeaseLostError if its lease has ended. */
-  async put(
-    key: string,
-    value: StoreValue,
-    options: PutOptions & StoreCallOptions = {},
-  ): Promise<StoreItem> {
-    return itemIn(await this.transaction({ do: [{ ...options, put: key, value }] }, options));
+  async put(key: string, value: StoreValue, options: StorePutOptions = {}): Promise<StoreItem> {
+    return itemIn(await this.#put('StoreClient.put', [], key, value, options));
+  }
+
+  /** Stores any value as JSON. Throws InvalidArgumentError if JSON cannot hold it. */
+  async putJson(key: string, value: unknown, options: StorePutOptions = {}): Promise<StoreItem> {
+    requireOptions('StoreClient.putJson', options, PUT_OPTIONS);
+    return this.put(key, jsonOf(value), options);
   }
 
   /** Stores a value only if the key does not exist; otherwise returns undefined. */
   async create(
     key: string,
     value: StoreValue,
-    options: PutOptions & StoreCallOptions = {},
+    options: StorePutOptions = {},
   ): Promise<StoreItem | undefined> {
     return this.compareAndSet(key, 0, value, options);
   }
@@ -159,10 +179,10 @@ export class StoreClient {
     key: string,
     revision: number,
     value: StoreValue,
-    options: PutOptions & StoreCallOptions = {},
+    options: StorePutOptions = {},
   ): Promise<StoreItem | undefined> {
-    const operations: readonly StoreOperation[] = [{ ...options, put: key, value }];
-    const result = await this.transaction({ if: [{ key, revision }], do: operations }, options);
+    const caller = revision === 0 ? 'StoreClient.create' : 'StoreClient.compareAndSet';
+    const result = await this.#put(caller, [{ key, revision }], key, value, options);
     return result.succeeded ? itemIn(result) : undefined;
   }
 
@@ -171,10 +191,11 @@ export class StoreClient {
     key: string,
     options: StoreCallOptions & { readonly revision?: number } = {},
   ): Promise<boolean> {
+    warnAboutOptions('StoreClient.delete', options, { ...CALL_OPTIONS, revision: 'number' });
     const { revision } = options;
     const conditions = revision === undefined ? [] : [{ key, revision }];
     const transaction = { if: conditions, do: [{ delete: key }] };
-    const { succeeded, results } = await this.transaction(transaction, options);
+    const { succeeded, results } = await this.transaction(transaction, signalOf(options));
     return succeeded && (results[0]?.items.length ?? 0) > 0;
   }
 
@@ -183,10 +204,11 @@ export class StoreClient {
    * time, so that other requests are served in between; use a transaction to delete atomically.
    */
   async deletePrefix(prefix: string, options?: StoreCallOptions): Promise<number> {
+    warnAboutOptions('StoreClient.deletePrefix', options, CALL_OPTIONS);
     const step = { deletePrefix: prefix, limit: DELETE_BATCH_SIZE };
     let count = 0;
     for (;;) {
-      const { results } = await this.transaction({ do: [step] }, options);
+      const { results } = await this.transaction({ do: [step] }, signalOf(options));
       const { items = [], more = false } = results[0] ?? {};
       count += items.length;
       if (!more) return count;
@@ -198,18 +220,10 @@ export class StoreClient {
     transaction: StoreTransaction,
     options?: StoreCallOptions,
   ): Promise<TransactionOutcome> {
+    warnAboutOptions('StoreClient.transaction', options, CALL_OPTIONS);
     const value = encodeTransaction(transaction);
     const result = await this.write({ case: 'transaction', value }, options);
-    if (result.problem === Problem.LEASE_NOT_FOUND) throw new LeaseLostError('the lease has ended');
-    if (result.problem === Problem.ANSWER_TOO_LARGE) {
-      throw new AnswerTooLargeError(
-        'the transaction would read, write or delete too much: nothing was changed',
-      );
-    }
-    const { succeeded = false, results = [] } = result.transaction ?? {};
-    const operations = succeeded ? value.operations : value.otherwise;
-    const known = results.map((one, i) => withWritten(one, operations[i]));
-    return { succeeded, revision: result.revision, results: known.map(itemsOf) };
+    return outcomeOf(value, result);
   }
 
   /**
@@ -218,17 +232,32 @@ export class StoreClient {
    * when `signal` is aborted. Throws HistoryCompactedError if the changes are no longer available.
    */
   watch(key: string, options?: WatchOptions): AsyncGenerator<StoreChange, void, undefined> {
-    return watchStore(this, key, options);
+    warnAboutOptions('StoreClient.watch', options, WATCH_OPTIONS);
+    return this.watches.watch(key, options ?? {});
   }
 
   /** Grants a lease that renews itself until it is ended or lost. */
   lease(ttlMs: number, options?: StoreCallOptions): Promise<StoreLease> {
+    warnAboutOptions('StoreClient.lease', options, CALL_OPTIONS);
     return StoreLease.grant(this, ttlMs, options);
   }
 
   /** Waits for the lock, then holds it until it is released or lost. */
-  lock(name: string, options?: LockOptions): Promise<HeldLock> {
-    return lock(this, name, options);
+  lock(name: string, options?: LockOptions): Promise<HeldLock>;
+  /**
+   * Runs `callback` under the lock, releases it, and returns the callback's result. Rejects with
+   * LeaseLostError if the lock was lost before the callback ended.
+   */
+  lock<T>(name: string, callback: LockCallback<T>, options?: LockOptions): Promise<T>;
+  lock<T>(name: string, options: LockOptions, callback: LockCallback<T>): Promise<T>;
+  lock<T>(
+    name: string,
+    second?: LockOptions | LockCallback<T>,
+    third?: LockOptions | LockCallback<T>,
+  ): Promise<HeldLock | T> {
+    if (typeof second === 'function') return withLock(this, name, third as LockOptions, second);
+    if (typeof third === 'function') return withLock(this, name, second, third);
+    return lock(this, name, second);
   }
 
   /** Acquires the lock if no client holds it or waits for it; otherwise returns undefined. */
@@ -270,16 +299,19 @@ export class StoreClient {
    * @internal
    */
   write(command: Command['command'], options?: StoreCallOptions): Promise<CommandResult> {
-    return this.#writeBy(this.#client.async(), command, options);
+    return this.#channel.write(command, options);
   }
 
   /**
-   * Like `write`, but not ordered after the client's other writes. Used by leases.
+   * Like `write`, but for an idempotent command that must not wait. Used by leases.
    *
    * @internal
    */
-  writeAtOnce(command: Command['command'], options?: StoreCallOptions): Promise<CommandResult> {
-    return this.#writeBy(this.#client.io(), command, options);
+  writeAtOnce(
+    command: Command['command'],
+    options: StoreCallOptions & { readonly hedgeMs: number },
+  ): Promise<CommandResult> {
+    return this.#channel.writeHedged(command, options);
   }
 
   /**
@@ -287,20 +319,8 @@ export class StoreClient {
    *
    * @internal
    */
-  async read(
-    query: MessageInitShape<typeof QuerySchema>['query'],
-    options: StoreCallOptions = {},
-  ): Promise<QueryResult> {
-    const content = create(QuerySchema, query === undefined ? {} : { query });
-    const message = toBinary(QuerySchema, content);
-    const { signal } = options;
-    const callOptions = signal === undefined ? {} : { signal };
-    const reply = await retried(
-      this.runtime,
-      () => this.#client.async().sendReadOnlyUnordered(message, callOptions),
-      signal,
-    );
-    return readMessage(QueryResultSchema, this.#present(reply.message));
+  read(query: StoreQuery, options?: StoreCallOptions): Promise<QueryResult> {
+    return this.#channel.read(query, options);
   }
 
   /**
@@ -315,21 +335,34 @@ export class StoreClient {
     return this.read({ case: 'ranges', value: { ranges: [...ranges] } }, options);
   }
 
-  async #writeBy(
-    api: Pick<ReturnType<RaftClient['async']>, 'send'>,
-    command: Command['command'],
-    options?: StoreCallOptions,
-  ): Promise<CommandResult> {
-    const message = toBinary(CommandSchema, create(CommandSchema, { command }));
-    const send = () => api.send(message, options);
-    const reply = await retried(this.runtime, send, options?.signal);
-    return readMessage(CommandResultSchema, this.#present(reply.message));
-  }
-
-  #present(message: Uint8Array | undefined): Uint8Array {
-    this.#onAnswer?.();
-    if (message === undefined) throw new RaftIOException('the store returned an empty reply');
-    return message;
+  #put(
+    caller: string,
+    conditions: readonly StoreCondition[],
+    key: string,
+    value: StoreValue,
+    options: StorePutOptions,
+  ): Promise<TransactionOutcome> {
+    warnAboutOptions(caller, options, PUT_OPTIONS);
+    const { ttlMs, lease, sequential } = options;
+    const own = signalOf(options);
+    const put = (bytes: StoreValue, attached: PutOptions['lease']) => {
+      const operation = {
+        put: key,
+        value: bytes,
+        ...(attached && { lease: attached }),
+        ...(sequential && { sequential }),
+      };
+      return this.transaction({ if: conditions, do: [operation] }, own);
+    };
+    if (typeof ttlMs !== 'number') return put(value, lease);
+    if (lease !== undefined) {
+      warnOnce(`${caller}: option "ttlMs" has no effect together with "lease"`);
+      return put(value, lease);
+    }
+    requireDuration('ttlMs', ttlMs, 1);
+    // A copy, because the caller may reuse its buffer while the lease is granted.
+    const bytes = new Uint8Array(bytesOf(value));
+    return this.expiries.after(ttlMs, own.signal, (expiry) => put(bytes, expiry));
   }
 }
 

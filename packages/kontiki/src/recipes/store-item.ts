@@ -1,6 +1,5 @@
+import { textOf } from './json-value.js';
 import type { Item } from './store/gen/store_pb.js';
-
-const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
 /** An item of the store, as it was when it was read. */
 export class StoreItem {
@@ -27,11 +26,11 @@ export class StoreItem {
 
   /** The value as UTF-8 text. */
   text(): string {
-    return decoder.decode(this.value);
+    return textOf(this.value);
   }
 
   /** The value parsed as JSON. Throws SyntaxError if it is not valid JSON. */
-  json(): unknown {
+  json<T = unknown>(): T {
     return JSON.parse(this.text());
   }
 }

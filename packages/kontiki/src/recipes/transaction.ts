@@ -1,6 +1,9 @@
 import { isUint8Array } from 'node:util/types';
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import { InvalidArgumentError } from '../common/errors.js';
+import { type OptionTypes, typeText } from '../common/option-checks.js';
+import { warnAboutOptions, warnOnce } from '../runtime/option-warnings.js';
+import { RANGE_OPTIONS } from './option-types.js';
 import {
   type ConditionSchema,
   type OperationSchema,
@@ -98,13 +101,61 @@ export interface TransactionOutcome {
   readonly results: readonly StoreItems[];
 }
 
+/** Asks the leader for the oldest free message of a queue. It must be the whole transaction. */
+export class ClaimOperation {
+  /** The key prefix of the queue. */
+  readonly queue: string;
+  readonly leaseId: number;
+
+  constructor(queue: string, leaseId: number) {
+    this.queue = queue;
+    this.leaseId = leaseId;
+  }
+
+  /** Claims are not among the public operations. */
+  asTransaction(): StoreTransaction {
+    return { do: [this as object as StoreOperation] };
+  }
+}
+
+/** The properties of each operation, by the one that names it. */
+const OPERATIONS: Readonly<Record<string, OptionTypes>> = {
+  put: { put: 'any', value: 'any', sequential: 'boolean', lease: 'object' },
+  touch: { touch: 'any' },
+  delete: { delete: 'any' },
+  deletePrefix: { deletePrefix: 'any', limit: 'any' },
+  get: { get: 'any' },
+  list: { list: 'any', ...RANGE_OPTIONS },
+};
+/** The same for conditions. */
+const CONDITIONS: Readonly<Record<string, OptionTypes>> = {
+  exists: { key: 'any', exists: 'boolean' },
+  value: { key: 'any', value: 'any' },
+  revision: { key: 'any', revision: 'any' },
+  createdRevision: { key: 'any', createdRevision: 'any' },
+  version: { key: 'any', version: 'any' },
+};
+const TRANSACTION: OptionTypes = { if: 'object', do: 'object', else: 'object' };
+
+/** Warns about the properties that the first matching kind would ignore. */
+function warnAboutExtras(what: string, given: object, kinds: typeof OPERATIONS): void {
+  for (const name in kinds) {
+    if (!(name in given)) continue;
+    warnAboutOptions(`${what} "${name}"`, given, kinds[name] ?? {});
+    return;
+  }
+}
+
 const encoder = new TextEncoder();
 
 /** Throws InvalidArgumentError for other types, so that undefined is not stored as empty. */
-function bytesOf(value: StoreValue): Uint8Array {
+export function bytesOf(value: StoreValue): Uint8Array {
   if (typeof value === 'string') return encoder.encode(value);
   if (isUint8Array(value)) return value;
-  throw new InvalidArgumentError(`a value must be text or a Uint8Array, not ${typeof value}`);
+  throw new InvalidArgumentError(
+    `a value must be text or a Uint8Array, not ${typeText(value)}; ` +
+      'putJson and sendJson take other values',
+  );
 }
 
 function numberOf(value: number): number {
@@ -116,6 +167,9 @@ function compared<T extends number | StoreValue>(
   comparison: Comparison<T>,
 ): [relation: Relation, value: T] {
   if (typeof comparison === 'object' && comparison !== null) {
+    if (!isUint8Array(comparison) && Object.keys(comparison).length > 1) {
+      warnOnce('a comparison has several relations, but only one counts: use several conditions');
+    }
     if ('equal' in comparison) return [Relation.EQUAL, comparison.equal];
     if ('not' in comparison) return [Relation.NOT_EQUAL, comparison.not];
     if ('less' in comparison) return [Relation.LESS, comparison.less];
@@ -126,6 +180,7 @@ function compared<T extends number | StoreValue>(
 
 function conditionOf(condition: StoreCondition): MessageInitShape<typeof ConditionSchema> {
   const key = keyOf(condition.key);
+  warnAboutExtras('the condition', condition, CONDITIONS);
   if ('exists' in condition) {
     const relation = condition.exists ? Relation.GREATER : Relation.EQUAL;
     return { key, relation, operand: { case: 'revision', value: 0 } };
@@ -166,9 +221,19 @@ export function rangeOf(prefix: string, options: ListOptions = {}) {
   return { key: keyOf(prefix), prefix: true, ...bounds, reverse, keysOnly };
 }
 
-function operationOf(operation: StoreOperation): MessageInitShape<typeof OperationSchema> {
+function operationOf(
+  operation: StoreOperation | ClaimOperation,
+): MessageInitShape<typeof OperationSchema> {
+  if (operation instanceof ClaimOperation) {
+    const value = { queue: operation.queue, leaseId: operation.leaseId };
+    return { operation: { case: 'claim', value } };
+  }
+  warnAboutExtras('the operation', operation, OPERATIONS);
   if ('put' in operation) {
     const { value, sequential = false, lease } = operation;
+    if (typeof lease === 'object' && typeof lease?.id !== 'number') {
+      warnOnce(`option "lease" must be a lease, not ${typeText(lease)}: the item will not expire`);
+    }
     const key = keyOf(operation.put);
     const put = { key, value: bytesOf(value), sequential, leaseId: lease?.id ?? 0 };
     return { operation: { case: 'put', value: put } };
@@ -194,6 +259,7 @@ function operationOf(operation: StoreOperation): MessageInitShape<typeof Operati
 
 /** Encodes a transaction. Throws InvalidArgumentError for input that would be misinterpreted. */
 export function encodeTransaction(transaction: StoreTransaction): Transaction {
+  warnAboutOptions('StoreClient.transaction', transaction, TRANSACTION);
   return create(TransactionSchema, {
     conditions: (transaction.if ?? []).map(conditionOf),
     operations: transaction.do.map(operationOf),

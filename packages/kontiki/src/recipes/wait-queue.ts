@@ -5,7 +5,6 @@ import type { StoreCallOptions, StoreClient } from './store-client.js';
 import { StoreItem } from './store-item.js';
 import { keyOf } from './store-key.js';
 import type { StoreValue } from './transaction.js';
-import { changesAfter, nextChange } from './watch.js';
 
 /** A position in a wait queue. The first position holds the lock or leadership. */
 export interface Place {
@@ -70,7 +69,7 @@ export async function waitUntilFirst(
       place = placeOf(new StoreItem(previous));
       continue;
     }
-    await nextChange(store, previous.key, { after: revision, signal });
+    await store.watches.nextChange(previous.key, { after: revision, signal });
   }
 }
 
@@ -112,7 +111,7 @@ async function* firstFromNow(
   yield items[0];
   let after = page.revision;
   for (;;) {
-    const { changes, revision } = await changesAfter(store, prefix, {
+    const { changes, revision } = await store.watches.changesAfter(prefix, {
       ...options,
       prefix: true,
       after,

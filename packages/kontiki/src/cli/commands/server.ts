@@ -90,8 +90,9 @@ async function makeServer(
 ): Promise<RaftServer> {
   const machines = new Map<string, MachineFactory>();
   const groups: RaftGroup[] = [];
+  const quotaBytes = properties.get('kontiki.store.quota') || undefined;
   for (const { groupId, machine } of pairGroups(options.raftGroup, options.stateMachine)) {
-    machines.set(groupId.uuid, await machineFactory(machine, groupId, logger));
+    machines.set(groupId.uuid, await machineFactory(machine, groupId, logger, quotaBytes));
     groups.push(createGroup(groupId, options.join === true ? [] : options.peers));
   }
   const tls = tlsOf(options);

@@ -62,6 +62,12 @@ export const KONTIKI_KEYS = defineKeys('kontiki', {
     'info',
     'Lowest level that `kontiki server` logs; overrides --log-level and is reloaded on SIGHUP.',
   ),
+  'kontiki.store.quota': size(
+    '0',
+    'Memory that the items of the store of kontiki server may take before it refuses ' +
+      'growth. A program passes quotaBytes to StoreStateMachine instead.',
+    { min: 0, note: '0 is half of the memory' },
+  ),
   'kontiki.monitoring.host': optionalText(
     'Host for the metrics and health endpoints. When not set: all addresses, or loopback if ' +
       'the member has a loopback address.',

@@ -1,7 +1,10 @@
+import { Deque } from '../../common/deque.js';
 import type { Change } from './gen/store_pb.js';
+import { memoryLimits } from './memory-limits.js';
 
 const MAX_CHANGES = 10_000;
-const MAX_BYTES = 16 << 20;
+/** The keys of this many compacted changes are kept, in a quarter of the history's bytes. */
+const MAX_COMPACTED = 100_000;
 /** Approximate limits of one watch reply. */
 const REPLY_CHANGES = 1_000;
 const REPLY_BYTES = 1 << 20;
@@ -16,6 +19,11 @@ function bytesOf({ item }: Change): number {
   return item === undefined ? 0 : item.key.length + item.value.length;
 }
 
+interface CompactedChange {
+  readonly key: string;
+  readonly revision: number;
+}
+
 /** The content of a watch reply. */
 export interface ChangesAfter {
   readonly changes: Change[];
@@ -24,18 +32,23 @@ export interface ChangesAfter {
 }
 
 /**
- * The most recent changes, from which watches resume. Bounded by count and bytes, identically on
- * every server.
+ * The most recent changes, from which watches resume. Bounded by count and bytes. Of older changes
+ * the keys are kept for a while, so that a watch that none of them concerns can go on.
  */
 export class ChangeHistory {
-  #changes: Change[] = [];
+  readonly #bytesMax = memoryLimits().historyBytes;
+  #changes: (Change | undefined)[] = [];
   /** Changes before this position are compacted. */
   #first = 0;
   #bytes = 0;
   #compactedRevision: number;
+  readonly #compacted = new Deque<CompactedChange>();
+  #compactedBytes = 0;
+  #forgottenRevision: number;
 
   constructor(compactedRevision = 0) {
     this.#compactedRevision = compactedRevision;
+    this.#forgottenRevision = compactedRevision;
   }
 
   /** Changes up to this revision are no longer available. */
@@ -43,15 +56,29 @@ export class ChangeHistory {
     return this.#compactedRevision;
   }
 
+  /** Of the changes up to this revision, not even the keys are known. */
+  get forgottenRevision(): number {
+    return this.#forgottenRevision;
+  }
+
+  /** The compacted changes after `revision` whose keys are known, oldest first. */
+  *compactedAfter(revision: number): Iterable<CompactedChange> {
+    for (let i = 0; i < this.#compacted.length; i++) {
+      const change = this.#compacted.at(i);
+      if (change !== undefined && change.revision > revision) yield change;
+    }
+  }
+
   add(change: Change): void {
     this.#changes.push(change);
     this.#bytes += bytesOf(change);
-    while (this.#changes.length - this.#first > MAX_CHANGES || this.#bytes > MAX_BYTES) {
+    while (this.#changes.length - this.#first > MAX_CHANGES || this.#bytes > this.#bytesMax) {
       const oldest = this.#changes[this.#first];
       if (oldest === undefined) break;
-      this.#first += 1;
+      this.#changes[this.#first++] = undefined;
       this.#bytes -= bytesOf(oldest);
       this.#compactedRevision = revisionOf(oldest);
+      this.#keepKey({ key: oldest.item?.key ?? '', revision: revisionOf(oldest) });
     }
     if (this.#first >= TRIM_AT) {
       this.#changes = this.#changes.slice(this.#first);
@@ -61,7 +88,18 @@ export class ChangeHistory {
 
   /** A copy of all retained changes, oldest first. */
   all(): Change[] {
-    return this.#changes.slice(this.#first);
+    return this.#changes.filter((change) => change !== undefined);
+  }
+
+  #keepKey(change: CompactedChange): void {
+    this.#compacted.push(change);
+    this.#compactedBytes += change.key.length;
+    while (this.#compacted.length > MAX_COMPACTED || this.#compactedBytes > this.#bytesMax / 4) {
+      const oldest = this.#compacted.shift();
+      if (oldest === undefined) break;
+      this.#compactedBytes -= oldest.key.length;
+      this.#forgottenRevision = oldest.revision;
+    }
   }
 
   /**

@@ -1,3 +1,3 @@
 export { StoreVersionError } from './newer-version.js';
 export { StoreSnapshotError } from './snapshot.js';
-export { StoreStateMachine } from './store-state-machine.js';
+export { StoreStateMachine, type StoreStateMachineOptions } from './store-state-machine.js';

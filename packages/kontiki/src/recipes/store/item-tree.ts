@@ -5,6 +5,14 @@ import {
   OperationResultSchema,
   type Range,
 } from './gen/store_pb.js';
+import {
+  addItem,
+  type Footprint,
+  type PackedItem,
+  pack,
+  unpack,
+  valueLengthOf,
+} from './packed-item.js';
 import { BTree, compareKeys, firstOf } from './sorted-tree.js';
 
 /** A page of a range ends after this many bytes of keys and values. */
@@ -13,7 +21,7 @@ const PAGE_ITEMS = 10_000;
 const LAST_CODE_UNIT = 0xffff;
 const NO_VALUE = new Uint8Array(0);
 
-type Tree = InstanceType<typeof BTree<string, Item>>;
+type Tree = InstanceType<typeof BTree<string, PackedItem>>;
 
 /** The first key after all keys that start with `prefix`; undefined if there is none. */
 function endOfPrefix(prefix: string): string | undefined {
@@ -26,35 +34,54 @@ function endOfPrefix(prefix: string): string | undefined {
 
 /** Items by key, in the order of the keys' UTF-16 code units. */
 export class ItemTree {
-  readonly #tree: Tree;
-
-  constructor(tree: Tree = new BTree<string, Item>(undefined, compareKeys)) {
-    this.#tree = tree;
-  }
+  readonly #tree: Tree = new BTree<string, PackedItem>(undefined, compareKeys);
+  readonly #footprint: Footprint = { bytes: 0, heapBytes: 0 };
 
   get size(): number {
     return this.#tree.size;
   }
 
+  get footprint(): Readonly<Footprint> {
+    return this.#footprint;
+  }
+
+  has(key: string): boolean {
+    return this.#tree.has(key);
+  }
+
   get(key: string): Item | undefined {
-    return this.#tree.get(key);
+    const packed = this.#tree.get(key);
+    return packed === undefined ? undefined : unpack(key, packed);
+  }
+
+  /** Undefined if there is no such item. */
+  valueLength(key: string): number | undefined {
+    const packed = this.#tree.get(key);
+    return packed === undefined ? undefined : valueLengthOf(packed);
   }
 
   set(item: Item): void {
-    this.#tree.set(item.key, item);
+    this.#subtract(item.key);
+    this.#tree.set(item.key, pack(item));
+    addItem(this.#footprint, item.key, item.value.length, 1);
   }
 
   delete(key: string): void {
+    this.#subtract(key);
     this.#tree.delete(key);
   }
 
+  /** The items as they are now, from a copy-on-write clone that later changes do not affect. */
   values(): Iterable<Item> {
-    return this.#tree.values();
+    const entries = this.#tree.clone().entries();
+    return (function* items() {
+      for (const [key, packed] of entries) yield unpack(key, packed);
+    })();
   }
 
-  /** A copy-on-write clone, unaffected by later changes. */
-  copy(): ItemTree {
-    return new ItemTree(this.#tree.clone());
+  #subtract(key: string): void {
+    const length = this.valueLength(key);
+    if (length !== undefined) addItem(this.#footprint, key, length, -1);
   }
 
   /** The first keys that begin with `prefix`, at most `limit`. */
@@ -82,7 +109,7 @@ export class ItemTree {
   *#inside(range: Range): Iterable<Item> {
     const { key, after, before } = range;
     if (!range.prefix) {
-      const item = this.#tree.get(key);
+      const item = this.get(key);
       if (item !== undefined) yield item;
       return;
     }
@@ -96,7 +123,7 @@ export class ItemTree {
       ? this.#tree.entriesReversed(upperBound, undefined, true)
       : this.#tree.entries(start);
     for (const [at, item] of entries) {
-      if (isInside(at)) yield item;
+      if (isInside(at)) yield unpack(at, item);
       else if (at !== after) return;
     }
   }

@@ -11,11 +11,22 @@ export interface Lease {
   readonly keys: InstanceType<typeof BTree<string, undefined>>;
 }
 
+interface Check {
+  readonly atMs: number;
+  readonly id: number;
+}
+
 /** Leases by id, with their expiry. */
 export class LeaseTable {
   readonly #leases = new Map<number, Lease>();
-  /** No lease expires before this time. */
-  #firstEndMs = Number.POSITIVE_INFINITY;
+  /** When to look at each live lease again. A renewal leaves its check where it is. */
+  readonly #checks = new BTree<Check, undefined>(
+    undefined,
+    (a, b) => a.atMs - b.atMs || a.id - b.id,
+  );
+  readonly #checkOf = new Map<number, Check>();
+  /** Expired leases stay until all their items are deleted. */
+  readonly #ended = new Set<Lease>();
 
   get size(): number {
     return this.#leases.size;
@@ -31,29 +42,40 @@ export class LeaseTable {
 
   add(id: number, ttlMs: number, endMs: number): void {
     this.#leases.set(id, { id, ttlMs, endMs, keys: new BTree(undefined, compareKeys) });
-    this.#firstEndMs = Math.min(this.#firstEndMs, endMs);
+    this.#checkAt(id, endMs);
   }
 
-  remove(id: number): void {
-    this.#leases.delete(id);
+  remove(lease: Lease): void {
+    this.#leases.delete(lease.id);
+    this.#ended.delete(lease);
   }
 
   /** Expires a lease early. */
   end(lease: Lease, nowMs: number): void {
     lease.endMs = nowMs;
-    this.#firstEndMs = Math.min(this.#firstEndMs, nowMs);
+    this.#checkAt(lease.id, undefined);
+    this.#ended.add(lease);
   }
 
   /** The expired leases, in the order in which they were granted. */
   endedAt(nowMs: number): Lease[] {
-    if (nowMs < this.#firstEndMs) return [];
-    const ended: Lease[] = [];
-    this.#firstEndMs = Number.POSITIVE_INFINITY;
-    for (const lease of this.#leases.values()) {
-      if (lease.endMs <= nowMs) ended.push(lease);
-      // Expired leases count too: they stay until all their items are deleted.
-      this.#firstEndMs = Math.min(this.#firstEndMs, lease.endMs);
+    for (let due = this.#checks.minKey(); due && due.atMs <= nowMs; due = this.#checks.minKey()) {
+      const lease = this.#leases.get(due.id);
+      const isLive = lease !== undefined && lease.endMs > nowMs;
+      this.#checkAt(due.id, isLive ? lease.endMs : undefined);
+      if (lease !== undefined && !isLive) this.#ended.add(lease);
     }
-    return ended;
+    return [...this.#ended].sort((a, b) => a.id - b.id);
+  }
+
+  /** Replaces the lease's check; undefined removes it. */
+  #checkAt(id: number, atMs: number | undefined): void {
+    const before = this.#checkOf.get(id);
+    if (before !== undefined) this.#checks.delete(before);
+    this.#checkOf.delete(id);
+    if (atMs === undefined) return;
+    const check = { atMs, id };
+    this.#checks.set(check, undefined);
+    this.#checkOf.set(id, check);
   }
 }

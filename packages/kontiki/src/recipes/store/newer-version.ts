@@ -24,7 +24,9 @@ function isNewCondition(condition: Condition): boolean {
 }
 
 function isNewOperation({ operation }: Operation): boolean {
-  return operation.case === undefined || hasUnknownFields(operation.value);
+  // A leader replaces a claim before it logs the command.
+  if (operation.case === undefined || operation.case === 'claim') return true;
+  return hasUnknownFields(operation.value);
 }
 
 /** Whether a command contains anything that this version does not know. */

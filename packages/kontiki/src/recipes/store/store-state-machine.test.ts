@@ -9,7 +9,13 @@ import {
   temporaryFolder,
   transactionOf,
 } from '../../statemachine/state-machine.test-support.js';
-import { encodeTransaction, type StoreOperation } from '../transaction.js';
+import { eventually } from '../../testing/eventually.js';
+import {
+  ClaimOperation,
+  encodeTransaction,
+  type StoreOperation,
+  type StoreTransaction,
+} from '../transaction.js';
 import {
   CommandSchema,
   type QueryResult,
@@ -17,7 +23,7 @@ import {
   QuerySchema,
   type WatchSchema,
 } from './gen/store_pb.js';
-import { StoreVersionError } from './newer-version.js';
+import { isOfNewerVersion, StoreVersionError } from './newer-version.js';
 import { StoreStateMachine } from './store-state-machine.js';
 
 /** Enough writes to overflow the change history. */
@@ -160,4 +166,78 @@ test('a server stops on a write from a newer version, and accepts none as leader
   store.apply(context.logData);
   // Without a timestamp, this entry comes from a different state machine.
   store.apply(NEW_FIELD);
+});
+
+const QUEUE = 'queues/jobs/';
+
+function transactionBytes(transaction: StoreTransaction): Uint8Array {
+  const value = encodeTransaction(transaction);
+  return toBinary(
+    CommandSchema,
+    create(CommandSchema, { command: { case: 'transaction', value } }),
+  );
+}
+
+test('concurrent claims differ, and are logged as ordinary operations', async (t) => {
+  const store = await Store.open(t);
+  store.write(['1', '2', '3'].map((name) => ({ put: `${QUEUE}messages/${name}`, value: '' })));
+  // As a client of an earlier release claims.
+  store.write([{ put: `${QUEUE}claims/1`, value: '' }]);
+  const start = () => {
+    const context = startedWith(transactionBytes(new ClaimOperation(QUEUE, 7).asTransaction()));
+    store.machine.startTransaction(context);
+    const logged = fromBinary(CommandSchema, context.logData);
+    assert.equal(isOfNewerVersion(logged), false);
+    const { command } = logged;
+    const key = command.case === 'transaction' ? command.value.conditions[0]?.key : 'none';
+    return { context, name: key?.at(-1) };
+  };
+  const [first, second, third] = [start(), start(), start()];
+  assert.deepEqual([first.name, second.name, third.name], ['2', '3', undefined]);
+  store.machine.cancelTransaction(second.context);
+  assert.equal(start().name, '3');
+  store.machine.notifyNotLeader();
+  assert.equal(start().name, '2');
+});
+
+test('a message wakes one client, and the next if that one does not claim it', async (t) => {
+  const store = await Store.open(t);
+  const woken: number[] = [];
+  const value = { queue: QUEUE, count: 5, waitMs: 600_000 };
+  for (const i of [0, 1, 2]) {
+    void store
+      .ask({ case: 'awaitMessages', value })
+      .then(({ available }) => woken.push(10 * i + available));
+  }
+  store.write([{ put: `${QUEUE}messages/1`, value: '' }]);
+  for (let i = 0; i < 20; i++) await Promise.resolve();
+  assert.deepEqual(woken, [1]);
+  await eventually('the others are reminded', () => woken.length === 3);
+  assert.deepEqual(woken, [1, 11, 21]);
+});
+
+test('the quota does not apply to the log or to a snapshot', async (t) => {
+  const storage = storageAt(await temporaryFolder(t));
+  const open = async () => {
+    const machine = new StoreStateMachine({ quotaBytes: 1_000 });
+    t.after(() => machine.close());
+    await machine.initialize(TEST_SERVER, storage);
+    return machine;
+  };
+  // Larger than a block of the snapshot's reader.
+  const put = (key: string) =>
+    transactionBytes({ do: [{ put: key, value: new Uint8Array(3 << 20) }] });
+  const first = await open();
+  const entry = transactionOf(entryAt(1, put('a')));
+  first.applyTransactionSerial(entry);
+  first.applyTransaction(entry);
+  await first.takeSnapshot();
+  const second = await open();
+  assert.deepEqual([second.size, second.usedBytes], [1, first.usedBytes]);
+  const errors = [put('b'), transactionBytes({ do: [{ delete: 'a' }] })].map((command) => {
+    const context = startedWith(command);
+    second.startTransaction(context);
+    return context.exception?.name;
+  });
+  assert.deepEqual(errors, ['StoreFullError', undefined]);
 });

@@ -1,20 +1,25 @@
 import { constants } from 'node:buffer';
 import { create, toBinary } from '@bufbuild/protobuf';
-import { messageOf } from '../../common/errors.js';
+import { InvalidArgumentError, messageOf, toError } from '../../common/errors.js';
 import type { StateMachineBody } from '../../proto/wire/types.js';
 import { IllegalArgumentException, StateMachineException } from '../../protocol/exceptions.js';
 import type { TermIndex } from '../../protocol/term-index.js';
-import { BaseStateMachine } from '../../statemachine/base-state-machine.js';
-import { readableAtOnce, requireReadable } from '../../statemachine/snapshot-content.js';
+import { warnAboutOptions } from '../../runtime/option-warnings.js';
+import {
+  BaseStateMachine,
+  type BaseStateMachineOptions,
+} from '../../statemachine/base-state-machine.js';
+import { readableAtOnce } from '../../statemachine/snapshot-content.js';
 import type {
   SnapshotInfo,
   StateMachineServer,
   TransactionContext,
 } from '../../statemachine/types.js';
 import type { RaftStorage } from '../../storage/types.js';
-import { ChangeReplies } from './change-replies.js';
-import { problemOf, problemOfQuery } from './check-command.js';
+import { problemOf, problemOfClaim, problemOfQuery } from './check-command.js';
+import { claimOf, resolveClaim } from './claim.js';
 import {
+  type AwaitMessages,
   type Command,
   CommandResultSchema,
   CommandSchema,
@@ -24,15 +29,17 @@ import {
   QueryResultSchema,
   QuerySchema,
   type Range,
-  type Watch,
 } from './gen/store_pb.js';
 import { LeaseTicker } from './lease-ticker.js';
+import { memoryLimits } from './memory-limits.js';
+import { MessageWaiters } from './message-waiters.js';
 import { isOfNewerVersion, StoreVersionError } from './newer-version.js';
+import { footprintOf, type Growth, Quota } from './quota.js';
 import { readMessage } from './read-message.js';
 import { ReplySize } from './reply-size.js';
 import { snapshotOf, stateInSteps, stateOf } from './snapshot.js';
 import { StoreState } from './store-state.js';
-import { concerns, Watchers } from './watchers.js';
+import { WatchQueries } from './watch-queries.js';
 
 function withTime(command: Uint8Array, leaderTimeMs: number): Uint8Array {
   // Protobuf fields may come in any order, and the last value wins.
@@ -61,6 +68,20 @@ function parseCommand(message: Uint8Array): Command {
   }
 }
 
+export interface StoreStateMachineOptions extends BaseStateMachineOptions {
+  /**
+   * The memory that the items may take; beyond it, writes that add data fail with StoreFullError.
+   * Default: half of the machine's or container's memory. The size of the heap limits them too.
+   */
+  readonly quotaBytes?: number | undefined;
+}
+
+/** What the leader holds for a write from its start until it is applied or dropped. */
+interface Reservation {
+  readonly growth: Growth;
+  readonly message: string | undefined;
+}
+
 /**
  * A key-value store with transactions, leases and watches, on which locks, elections and queues are
  * built. Its client is `StoreClient`.
@@ -70,15 +91,47 @@ export class StoreStateMachine extends BaseStateMachine {
   readonly snapshotsByDefault: boolean = this.constructor === StoreStateMachine;
   #state = new StoreState();
   #ticker: LeaseTicker | undefined;
-  readonly #replies = new ChangeReplies();
-  readonly #watchers = new Watchers(
+  readonly #quota: Quota;
+  readonly #reservations = new Map<TransactionContext, Reservation>();
+  readonly #watches = new WatchQueries(
+    () => this.#state,
     () => this.server.runtime,
-    (changes) => this.#replies.encode(this.#state.revision, changes),
+    memoryLimits().watchSetBytes,
   );
+  readonly #consumers = new MessageWaiters(
+    () => this.server.runtime,
+    () => this.#state.queues,
+  );
+
+  /** Throws InvalidArgumentError unless `quotaBytes` is a positive number. */
+  constructor(options: StoreStateMachineOptions = {}) {
+    super(options);
+    // A subclass may pass on options of its own.
+    if (new.target === StoreStateMachine) {
+      warnAboutOptions('StoreStateMachine', options, {
+        fs: 'object',
+        logger: 'object',
+        sequentialApplies: 'boolean',
+        quotaBytes: 'any',
+      });
+    }
+    const { bytes, heapBytes } = memoryLimits();
+    const { quotaBytes = bytes } = options;
+    if (typeof quotaBytes !== 'number' || !(quotaBytes > 0)) {
+      throw new InvalidArgumentError(`quotaBytes must be a positive number, not ${quotaBytes}`);
+    }
+    this.#quota = new Quota({ bytes: quotaBytes, heapBytes });
+    this.#use(this.#state);
+  }
 
   /** Number of items. */
   get size(): number {
     return this.#state.items.size;
+  }
+
+  /** The estimated memory of the items and leases, which counts against the quota. */
+  get usedBytes(): number {
+    return footprintOf(this.#state).bytes;
   }
 
   override async initialize(server: StateMachineServer, storage: RaftStorage): Promise<void> {
@@ -86,35 +139,43 @@ export class StoreStateMachine extends BaseStateMachine {
     this.#ticker = new LeaseTicker(server, this.logger, () => this.#state.leases.size > 0);
   }
 
-  /** Rejects invalid commands, and stamps the others with this leader's time. */
+  /** Rejects invalid commands and growth beyond the quota, and stamps the others with the time. */
   override startTransaction(context: TransactionContext): void {
     try {
-      const problem = problemOf(parseCommand(context.logData));
-      if (problem !== undefined) throw new IllegalArgumentException(problem);
+      this.#admit(context);
     } catch (error) {
-      context.exception = error instanceof Error ? error : new Error(String(error));
+      context.exception = toError(error);
       return;
     }
     const now = Math.floor(this.server.runtime.clock.nowMs());
     context.logData = withTime(context.logData, now);
   }
 
+  override cancelTransaction(context: TransactionContext): void {
+    this.#release(context);
+  }
+
   override applyTransaction(context: TransactionContext): Uint8Array {
-    const command = this.#commandOf(context.logData);
-    // An entry without a timestamp was written by a different state machine.
-    if (command.leaderTimeMs > 0 && isOfNewerVersion(command)) {
-      throw new StoreVersionError('a newer version of the store wrote it');
+    try {
+      const command = this.#commandOf(context.logData);
+      // An entry without a timestamp was written by a different state machine.
+      if (command.leaderTimeMs > 0 && isOfNewerVersion(command)) {
+        throw new StoreVersionError('a newer version of the store wrote it');
+      }
+      const { result, changes } = this.#state.apply(command, this.#position(context));
+      this.#watches.changed(changes);
+      return toBinary(CommandResultSchema, result);
+    } finally {
+      this.#release(context);
     }
-    const { result, changes } = this.#state.apply(command, this.#position(context));
-    this.#watchers.changed(changes);
-    return toBinary(CommandResultSchema, result);
   }
 
   override query(message: Uint8Array): Promise<Uint8Array> | Uint8Array {
     const query = parseQuery(message);
     const problem = problemOfQuery(query);
     if (problem !== undefined) throw refusal(problem);
-    if (query.query.case === 'watch') return this.#watch(query.query.value);
+    if (query.query.case === 'watch') return this.#watches.answer(query.query.value);
+    if (query.query.case === 'awaitMessages') return this.#awaitMessages(query.query.value);
     return this.#read(query);
   }
 
@@ -130,22 +191,30 @@ export class StoreStateMachine extends BaseStateMachine {
     if (file === undefined || this.restore !== StoreStateMachine.prototype.restore) {
       return super.loadSnapshot(snapshot);
     }
-    requireReadable(file.sizeBytes, constants.MAX_LENGTH);
-    const content = await this.snapshots.read(file);
-    this.#state = await stateInSteps(content, this.server.runtime.timers);
+    await this.snapshots.verify(file);
+    const opened = await this.fs.open(file.path, 'r');
+    try {
+      const read = (into: Uint8Array, position: number) => opened.read(into, position);
+      this.#use(await stateInSteps(read, this.server.runtime.timers));
+    } finally {
+      await opened.close();
+    }
   }
 
   override restore(content: Uint8Array): void {
-    this.#state = stateOf(content);
+    this.#use(stateOf(content));
   }
 
   override pause(): void {
-    this.#watchers.wakeAll();
+    this.#watches.wakeAll();
+    this.#consumers.wakeAll();
+    this.#releaseAll();
   }
 
   override close(): void {
     this.#ticker?.stop();
-    this.#watchers.wakeAll();
+    this.#watches.wakeAll();
+    this.#consumers.wakeAll();
   }
 
   notifyLeaderReady(): void {
@@ -154,10 +223,46 @@ export class StoreStateMachine extends BaseStateMachine {
 
   notifyNotLeader(): void {
     this.#ticker?.stop();
+    this.#releaseAll();
   }
 
   override toStateMachineLogEntryString({ logData }: StateMachineBody): string {
     return this.#commandOf(logData).command.case ?? 'unknown';
+  }
+
+  #use(state: StoreState): void {
+    this.#state = state;
+    state.queues.onFree = (queue) => this.#consumers.freed(queue);
+  }
+
+  /** Checks a write, and reserves its growth and the message that it claims. */
+  #admit(context: TransactionContext): void {
+    const { queues } = this.#state;
+    const asked = parseCommand(context.logData);
+    const claim = claimOf(asked);
+    const problem = claim === undefined ? problemOf(asked) : problemOfClaim(claim);
+    if (problem !== undefined) throw new IllegalArgumentException(problem);
+    const { command, message } =
+      claim === undefined ? { command: asked, message: undefined } : resolveClaim(claim, queues);
+    const growth = this.#quota.admit(command, this.#state);
+    if (claim !== undefined) context.logData = toBinary(CommandSchema, command);
+    if (message !== undefined) queues.reserve(message);
+    this.#reservations.set(context, { growth, message });
+  }
+
+  /** Ends a write's reservation, if it has one, and wakes consumers for freed messages. */
+  #release(context: TransactionContext): void {
+    const reservation = this.#reservations.get(context);
+    if (reservation !== undefined) {
+      this.#reservations.delete(context);
+      this.#quota.release(reservation.growth);
+      if (reservation.message !== undefined) this.#state.queues.unreserve(reservation.message);
+    }
+    this.#consumers.flush();
+  }
+
+  #releaseAll(): void {
+    for (const context of this.#reservations.keys()) this.#release(context);
   }
 
   /** An unreadable entry was written by a different state machine; every server rejects it. */
@@ -199,33 +304,12 @@ export class StoreStateMachine extends BaseStateMachine {
     });
   }
 
-  #watch(watch: Watch): Promise<Uint8Array> | Uint8Array {
-    const { history, revision } = this.#state;
-    const { afterRevision } = watch;
-    const compactedRevision = this.#compactedFor(afterRevision);
-    if (compactedRevision > 0) {
-      return toBinary(
-        QueryResultSchema,
-        create(QueryResultSchema, { revision, compactedRevision }),
-      );
-    }
-    const found = history.after(afterRevision, revision, (key) => concerns(watch, key));
-    if (found.changes.length > 0 || watch.waitMs === 0 || this.#watchers.isFull) {
-      return this.#replies.encode(found.revision, found.changes);
-    }
-    return new Promise((resolve) => this.#watchers.add(watch, resolve));
-  }
-
-  /**
-   * The revision up to which a watch after `revision` may have missed changes; 0 if none. A future
-   * revision comes from a lost log: the group was restored from a backup, or recovered without its
-   * majority. By default a lagging server cannot mistake a valid revision for a future one, because
-   * a read waits for all earlier commits. With weaker `raft.server.read` settings it can, but
-   * reading again is harmless.
-   */
-  #compactedFor(revision: number): number {
-    const { history } = this.#state;
-    if (revision > this.#state.revision) return revision;
-    return revision < history.compactedRevision ? history.compactedRevision : 0;
+  #awaitMessages(request: AwaitMessages): Promise<Uint8Array> {
+    return new Promise((resolve) => {
+      this.#consumers.add(request, (available) => {
+        const { revision } = this.#state;
+        resolve(toBinary(QueryResultSchema, create(QueryResultSchema, { revision, available })));
+      });
+    });
   }
 }

@@ -19,6 +19,7 @@ import {
 import { ItemTree, withoutValue } from './item-tree.js';
 import { LeaseClock } from './lease-clock.js';
 import { type Lease, LeaseTable } from './lease-table.js';
+import { QueueIndex } from './queue-index.js';
 import { REPLY_ITEMS_MAX, ReplySize } from './reply-size.js';
 import { suffixOf } from './sequential-key.js';
 import { firstOf } from './sorted-tree.js';
@@ -31,6 +32,7 @@ const ENDED_ITEMS = 1_000;
 /** The parts of a store's state. */
 export interface StoreParts {
   readonly items: ItemTree;
+  readonly queues: QueueIndex;
   readonly leases: LeaseTable;
   readonly history: ChangeHistory;
   readonly clock: LeaseClock;
@@ -38,8 +40,10 @@ export interface StoreParts {
 }
 
 export function emptyStore(): StoreParts {
+  const items = new ItemTree();
   return {
-    items: new ItemTree(),
+    items,
+    queues: new QueueIndex(items),
     leases: new LeaseTable(),
     history: new ChangeHistory(),
     clock: new LeaseClock(),
@@ -50,6 +54,7 @@ export function emptyStore(): StoreParts {
 /** The state of the store, a function of the log entries alone. A revision is a log index. */
 export class StoreState {
   readonly items: ItemTree;
+  readonly queues: QueueIndex;
   readonly leases: LeaseTable;
   readonly history: ChangeHistory;
   readonly clock: LeaseClock;
@@ -63,6 +68,7 @@ export class StoreState {
 
   constructor(parts: StoreParts = emptyStore()) {
     this.items = parts.items;
+    this.queues = parts.queues;
     this.leases = parts.leases;
     this.history = parts.history;
     this.clock = parts.clock;
@@ -161,7 +167,7 @@ export class StoreState {
   #rollBack(first: number): void {
     while (this.#changes.length > first) {
       const key = this.#changes.pop()?.item?.key ?? '';
-      this.#replace(key, this.#before.pop());
+      this.#replace(key, this.items.get(key), this.#before.pop());
     }
   }
 
@@ -211,7 +217,7 @@ export class StoreState {
       createdRevision: before?.createdRevision ?? revision,
       version: (before?.version ?? 0) + 1,
     };
-    this.#replace(key, item);
+    this.#replace(key, before, item);
     this.#changed(item, before, false);
     return [item];
   }
@@ -229,7 +235,7 @@ export class StoreState {
   #remove(key: string): Item | undefined {
     const before = this.items.get(key);
     if (before === undefined) return undefined;
-    this.#replace(key, undefined);
+    this.#replace(key, before, undefined);
     this.#changed({ ...withoutValue(before), revision: this.#revision, leaseId: 0 }, before, true);
     return before;
   }
@@ -239,22 +245,21 @@ export class StoreState {
     this.#before.push(before);
   }
 
-  /** Replaces or deletes the item at `key`, and updates the key sets of the leases. */
-  #replace(key: string, item: Item | undefined): void {
-    const before = this.items.get(key);
+  /** Replaces or deletes the item at `key`, and updates the leases' keys and the queue index. */
+  #replace(key: string, before: Item | undefined, item: Item | undefined): void {
     if (before !== undefined) this.leases.get(before.leaseId)?.keys.delete(key);
-    if (item === undefined) {
-      this.items.delete(key);
-      return;
+    if (item === undefined) this.items.delete(key);
+    else {
+      this.leases.get(item.leaseId)?.keys.set(key, undefined);
+      this.items.set(item);
     }
-    this.leases.get(item.leaseId)?.keys.set(key, undefined);
-    this.items.set(item);
+    if (before === undefined || item === undefined) this.queues.update(key);
   }
 
   /** Deletes the items of an expired lease, over several writes if there are many. */
   #clear(lease: Lease): void {
     const left = ENDED_ITEMS - this.#changes.length;
     for (const key of firstOf(lease.keys.keys(), left)) this.#remove(key);
-    if (lease.keys.size === 0) this.leases.remove(lease.id);
+    if (lease.keys.size === 0) this.leases.remove(lease);
   }
 }

@@ -13,7 +13,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file store.proto.
  */
 export const file_store: GenFile = /*@__PURE__*/
-  fileDesc("CgtzdG9yZS5wcm90bxINa29udGlraS5zdG9yZSLPAQoHQ29tbWFuZBIxCgt0cmFuc2FjdGlvbhgBIAEoCzIaLmtvbnRpa2kuc3RvcmUuVHJhbnNhY3Rpb25IABIwCgtncmFudF9sZWFzZRgCIAEoCzIZLmtvbnRpa2kuc3RvcmUuR3JhbnRMZWFzZUgAEhQKCmtlZXBfbGVhc2UYAyABKAFIABIWCgxyZXZva2VfbGVhc2UYBCABKAFIABIOCgR0aWNrGAUgASgISAASFgoObGVhZGVyX3RpbWVfbXMYDyABKAFCCQoHY29tbWFuZCKWAQoLVHJhbnNhY3Rpb24SLAoKY29uZGl0aW9ucxgBIAMoCzIYLmtvbnRpa2kuc3RvcmUuQ29uZGl0aW9uEiwKCm9wZXJhdGlvbnMYAiADKAsyGC5rb250aWtpLnN0b3JlLk9wZXJhdGlvbhIrCglvdGhlcndpc2UYAyADKAsyGC5rb250aWtpLnN0b3JlLk9wZXJhdGlvbiKiAQoJQ29uZGl0aW9uEgsKA2tleRgBIAEoCRIpCghyZWxhdGlvbhgCIAEoDjIXLmtvbnRpa2kuc3RvcmUuUmVsYXRpb24SGgoQY3JlYXRlZF9yZXZpc2lvbhgDIAEoAUgAEhIKCHJldmlzaW9uGAQgASgBSAASEQoHdmVyc2lvbhgFIAEoAUgAEg8KBXZhbHVlGAYgASgMSABCCQoHb3BlcmFuZCKLAQoJT3BlcmF0aW9uEiEKA3B1dBgBIAEoCzISLmtvbnRpa2kuc3RvcmUuUHV0SAASJwoGZGVsZXRlGAIgASgLMhUua29udGlraS5zdG9yZS5EZWxldGVIABIlCgVyYW5nZRgDIAEoCzIULmtvbnRpa2kuc3RvcmUuUmFuZ2VIAEILCglvcGVyYXRpb24iVgoDUHV0EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoDBIQCghsZWFzZV9pZBgDIAEoARISCgpzZXF1ZW50aWFsGAQgASgIEg0KBXRvdWNoGAUgASgIIjQKBkRlbGV0ZRILCgNrZXkYASABKAkSDgoGcHJlZml4GAIgASgIEg0KBWxpbWl0GAMgASgNInYKBVJhbmdlEgsKA2tleRgBIAEoCRIOCgZwcmVmaXgYAiABKAgSDQoFYWZ0ZXIYAyABKAkSDgoGYmVmb3JlGAQgASgJEg8KB3JldmVyc2UYBSABKAgSDQoFbGltaXQYBiABKA0SEQoJa2V5c19vbmx5GAcgASgIInEKBEl0ZW0SCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgMEhgKEGNyZWF0ZWRfcmV2aXNpb24YAyABKAESEAoIcmV2aXNpb24YBCABKAESDwoHdmVyc2lvbhgFIAEoARIQCghsZWFzZV9pZBgGIAEoASJDCg9PcGVyYXRpb25SZXN1bHQSIgoFaXRlbXMYASADKAsyEy5rb250aWtpLnN0b3JlLkl0ZW0SDAoEbW9yZRgCIAEoCCJXChFUcmFuc2FjdGlvblJlc3VsdBIRCglzdWNjZWVkZWQYASABKAgSLwoHcmVzdWx0cxgCIAMoCzIeLmtvbnRpa2kuc3RvcmUuT3BlcmF0aW9uUmVzdWx0IhwKCkdyYW50TGVhc2USDgoGdHRsX21zGAEgASgBIpYBCg1Db21tYW5kUmVzdWx0EhAKCHJldmlzaW9uGAEgASgBEicKB3Byb2JsZW0YAiABKA4yFi5rb250aWtpLnN0b3JlLlByb2JsZW0SNQoLdHJhbnNhY3Rpb24YAyABKAsyIC5rb250aWtpLnN0b3JlLlRyYW5zYWN0aW9uUmVzdWx0EhMKC2xlYXNlX2l0ZW1zGAQgASgNInUKBVF1ZXJ5EisKBnJhbmdlcxgBIAEoCzIZLmtvbnRpa2kuc3RvcmUuUmVhZFJhbmdlc0gAEiUKBXdhdGNoGAIgASgLMhQua29udGlraS5zdG9yZS5XYXRjaEgAEg8KBWxlYXNlGAMgASgBSABCBwoFcXVlcnkiMgoKUmVhZFJhbmdlcxIkCgZyYW5nZXMYASADKAsyFC5rb250aWtpLnN0b3JlLlJhbmdlIk0KBVdhdGNoEgsKA2tleRgBIAEoCRIOCgZwcmVmaXgYAiABKAgSFgoOYWZ0ZXJfcmV2aXNpb24YAyABKAESDwoHd2FpdF9tcxgEIAEoDSI8CgZDaGFuZ2USIQoEaXRlbRgBIAEoCzITLmtvbnRpa2kuc3RvcmUuSXRlbRIPCgdkZWxldGVkGAIgASgIIkIKC0xlYXNlU3RhdHVzEg4KBnR0bF9tcxgBIAEoARIUCgxyZW1haW5pbmdfbXMYAiABKAESDQoFaXRlbXMYAyABKA0ivgEKC1F1ZXJ5UmVzdWx0EhAKCHJldmlzaW9uGAEgASgBEi4KBnJhbmdlcxgCIAMoCzIeLmtvbnRpa2kuc3RvcmUuT3BlcmF0aW9uUmVzdWx0EiYKB2NoYW5nZXMYAyADKAsyFS5rb250aWtpLnN0b3JlLkNoYW5nZRIaChJjb21wYWN0ZWRfcmV2aXNpb24YBCABKAESKQoFbGVhc2UYBSABKAsyGi5rb250aWtpLnN0b3JlLkxlYXNlU3RhdHVzIjkKC0xlYXNlUmVjb3JkEgoKAmlkGAEgASgBEg4KBnR0bF9tcxgCIAEoARIOCgZlbmRfbXMYAyABKAEihAEKDFNuYXBzaG90SGVhZBIPCgd2ZXJzaW9uGAEgASgNEhAKCHJldmlzaW9uGAIgASgBEhoKEmNvbXBhY3RlZF9yZXZpc2lvbhgDIAEoARIPCgd0aW1lX21zGAQgASgBEgwKBHRlcm0YBSABKAESFgoObGVhZGVyX3RpbWVfbXMYBiABKAEiwgEKDlNuYXBzaG90UmVjb3JkEisKBGhlYWQYASABKAsyGy5rb250aWtpLnN0b3JlLlNuYXBzaG90SGVhZEgAEiMKBGl0ZW0YAiABKAsyEy5rb250aWtpLnN0b3JlLkl0ZW1IABInCgZjaGFuZ2UYAyABKAsyFS5rb250aWtpLnN0b3JlLkNoYW5nZUgAEisKBWxlYXNlGAQgASgLMhoua29udGlraS5zdG9yZS5MZWFzZVJlY29yZEgAQggKBnJlY29yZCo7CghSZWxhdGlvbhIJCgVFUVVBTBAAEg0KCU5PVF9FUVVBTBABEggKBExFU1MQAhILCgdHUkVBVEVSEAMqPgoHUHJvYmxlbRIICgROT05FEAASEwoPTEVBU0VfTk9UX0ZPVU5EEAESFAoQQU5TV0VSX1RPT19MQVJHRRACYgZwcm90bzM");
+  fileDesc("CgtzdG9yZS5wcm90bxINa29udGlraS5zdG9yZSLPAQoHQ29tbWFuZBIxCgt0cmFuc2FjdGlvbhgBIAEoCzIaLmtvbnRpa2kuc3RvcmUuVHJhbnNhY3Rpb25IABIwCgtncmFudF9sZWFzZRgCIAEoCzIZLmtvbnRpa2kuc3RvcmUuR3JhbnRMZWFzZUgAEhQKCmtlZXBfbGVhc2UYAyABKAFIABIWCgxyZXZva2VfbGVhc2UYBCABKAFIABIOCgR0aWNrGAUgASgISAASFgoObGVhZGVyX3RpbWVfbXMYDyABKAFCCQoHY29tbWFuZCKWAQoLVHJhbnNhY3Rpb24SLAoKY29uZGl0aW9ucxgBIAMoCzIYLmtvbnRpa2kuc3RvcmUuQ29uZGl0aW9uEiwKCm9wZXJhdGlvbnMYAiADKAsyGC5rb250aWtpLnN0b3JlLk9wZXJhdGlvbhIrCglvdGhlcndpc2UYAyADKAsyGC5rb250aWtpLnN0b3JlLk9wZXJhdGlvbiKiAQoJQ29uZGl0aW9uEgsKA2tleRgBIAEoCRIpCghyZWxhdGlvbhgCIAEoDjIXLmtvbnRpa2kuc3RvcmUuUmVsYXRpb24SGgoQY3JlYXRlZF9yZXZpc2lvbhgDIAEoAUgAEhIKCHJldmlzaW9uGAQgASgBSAASEQoHdmVyc2lvbhgFIAEoAUgAEg8KBXZhbHVlGAYgASgMSABCCQoHb3BlcmFuZCKyAQoJT3BlcmF0aW9uEiEKA3B1dBgBIAEoCzISLmtvbnRpa2kuc3RvcmUuUHV0SAASJwoGZGVsZXRlGAIgASgLMhUua29udGlraS5zdG9yZS5EZWxldGVIABIlCgVyYW5nZRgDIAEoCzIULmtvbnRpa2kuc3RvcmUuUmFuZ2VIABIlCgVjbGFpbRgEIAEoCzIULmtvbnRpa2kuc3RvcmUuQ2xhaW1IAEILCglvcGVyYXRpb24iKAoFQ2xhaW0SDQoFcXVldWUYASABKAkSEAoIbGVhc2VfaWQYAiABKAEiVgoDUHV0EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoDBIQCghsZWFzZV9pZBgDIAEoARISCgpzZXF1ZW50aWFsGAQgASgIEg0KBXRvdWNoGAUgASgIIjQKBkRlbGV0ZRILCgNrZXkYASABKAkSDgoGcHJlZml4GAIgASgIEg0KBWxpbWl0GAMgASgNInYKBVJhbmdlEgsKA2tleRgBIAEoCRIOCgZwcmVmaXgYAiABKAgSDQoFYWZ0ZXIYAyABKAkSDgoGYmVmb3JlGAQgASgJEg8KB3JldmVyc2UYBSABKAgSDQoFbGltaXQYBiABKA0SEQoJa2V5c19vbmx5GAcgASgIInEKBEl0ZW0SCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgMEhgKEGNyZWF0ZWRfcmV2aXNpb24YAyABKAESEAoIcmV2aXNpb24YBCABKAESDwoHdmVyc2lvbhgFIAEoARIQCghsZWFzZV9pZBgGIAEoASJDCg9PcGVyYXRpb25SZXN1bHQSIgoFaXRlbXMYASADKAsyEy5rb250aWtpLnN0b3JlLkl0ZW0SDAoEbW9yZRgCIAEoCCJXChFUcmFuc2FjdGlvblJlc3VsdBIRCglzdWNjZWVkZWQYASABKAgSLwoHcmVzdWx0cxgCIAMoCzIeLmtvbnRpa2kuc3RvcmUuT3BlcmF0aW9uUmVzdWx0IhwKCkdyYW50TGVhc2USDgoGdHRsX21zGAEgASgBIpYBCg1Db21tYW5kUmVzdWx0EhAKCHJldmlzaW9uGAEgASgBEicKB3Byb2JsZW0YAiABKA4yFi5rb250aWtpLnN0b3JlLlByb2JsZW0SNQoLdHJhbnNhY3Rpb24YAyABKAsyIC5rb250aWtpLnN0b3JlLlRyYW5zYWN0aW9uUmVzdWx0EhMKC2xlYXNlX2l0ZW1zGAQgASgNIq0BCgVRdWVyeRIrCgZyYW5nZXMYASABKAsyGS5rb250aWtpLnN0b3JlLlJlYWRSYW5nZXNIABIlCgV3YXRjaBgCIAEoCzIULmtvbnRpa2kuc3RvcmUuV2F0Y2hIABIPCgVsZWFzZRgDIAEoAUgAEjYKDmF3YWl0X21lc3NhZ2VzGAQgASgLMhwua29udGlraS5zdG9yZS5Bd2FpdE1lc3NhZ2VzSABCBwoFcXVlcnkiPgoNQXdhaXRNZXNzYWdlcxINCgVxdWV1ZRgBIAEoCRINCgVjb3VudBgCIAEoDRIPCgd3YWl0X21zGAMgASgNIjIKClJlYWRSYW5nZXMSJAoGcmFuZ2VzGAEgAygLMhQua29udGlraS5zdG9yZS5SYW5nZSJzCgVXYXRjaBILCgNrZXkYASABKAkSDgoGcHJlZml4GAIgASgIEhYKDmFmdGVyX3JldmlzaW9uGAMgASgBEg8KB3dhaXRfbXMYBCABKA0SJAoDc2V0GAUgASgLMhcua29udGlraS5zdG9yZS5XYXRjaFNldCI3CgZUYXJnZXQSCwoDa2V5GAEgASgJEg4KBnByZWZpeBgCIAEoCBIQCghyZXZpc2lvbhgDIAEoASKIAQoIV2F0Y2hTZXQSCgoCaWQYASABKAkSDwoHdmVyc2lvbhgCIAEoARIUCgxiYXNlX3ZlcnNpb24YAyABKAESJQoGcmVtb3ZlGAQgAygLMhUua29udGlraS5zdG9yZS5UYXJnZXQSIgoDYWRkGAUgAygLMhUua29udGlraS5zdG9yZS5UYXJnZXQiPAoGQ2hhbmdlEiEKBGl0ZW0YASABKAsyEy5rb250aWtpLnN0b3JlLkl0ZW0SDwoHZGVsZXRlZBgCIAEoCCJCCgtMZWFzZVN0YXR1cxIOCgZ0dGxfbXMYASABKAESFAoMcmVtYWluaW5nX21zGAIgASgBEg0KBWl0ZW1zGAMgASgNIroCCgtRdWVyeVJlc3VsdBIQCghyZXZpc2lvbhgBIAEoARIuCgZyYW5nZXMYAiADKAsyHi5rb250aWtpLnN0b3JlLk9wZXJhdGlvblJlc3VsdBImCgdjaGFuZ2VzGAMgAygLMhUua29udGlraS5zdG9yZS5DaGFuZ2USGgoSY29tcGFjdGVkX3JldmlzaW9uGAQgASgBEikKBWxlYXNlGAUgASgLMhoua29udGlraS5zdG9yZS5MZWFzZVN0YXR1cxITCgtzZXRfdmVyc2lvbhgGIAEoARITCgtzZXRfdW5rbm93bhgHIAEoCBIlCgZtaXNzZWQYCCADKAsyFS5rb250aWtpLnN0b3JlLlRhcmdldBIWCg5zdG9yZV9yZXZpc2lvbhgJIAEoARIRCglhdmFpbGFibGUYCiABKA0iOQoLTGVhc2VSZWNvcmQSCgoCaWQYASABKAESDgoGdHRsX21zGAIgASgBEg4KBmVuZF9tcxgDIAEoASKEAQoMU25hcHNob3RIZWFkEg8KB3ZlcnNpb24YASABKA0SEAoIcmV2aXNpb24YAiABKAESGgoSY29tcGFjdGVkX3JldmlzaW9uGAMgASgBEg8KB3RpbWVfbXMYBCABKAESDAoEdGVybRgFIAEoARIWCg5sZWFkZXJfdGltZV9tcxgGIAEoASLCAQoOU25hcHNob3RSZWNvcmQSKwoEaGVhZBgBIAEoCzIbLmtvbnRpa2kuc3RvcmUuU25hcHNob3RIZWFkSAASIwoEaXRlbRgCIAEoCzITLmtvbnRpa2kuc3RvcmUuSXRlbUgAEicKBmNoYW5nZRgDIAEoCzIVLmtvbnRpa2kuc3RvcmUuQ2hhbmdlSAASKwoFbGVhc2UYBCABKAsyGi5rb250aWtpLnN0b3JlLkxlYXNlUmVjb3JkSABCCAoGcmVjb3JkKjsKCFJlbGF0aW9uEgkKBUVRVUFMEAASDQoJTk9UX0VRVUFMEAESCAoETEVTUxACEgsKB0dSRUFURVIQAyo+CgdQcm9ibGVtEggKBE5PTkUQABITCg9MRUFTRV9OT1RfRk9VTkQQARIUChBBTlNXRVJfVE9PX0xBUkdFEAJiBnByb3RvMw");
 
 /**
  * One write. The leader adds its time before the command is logged.
@@ -181,6 +181,12 @@ export type Operation = Message<"kontiki.store.Operation"> & {
      */
     value: Range;
     case: "range";
+  } | {
+    /**
+     * @generated from field: kontiki.store.Claim claim = 4;
+     */
+    value: Claim;
+    case: "claim";
   } | { case: undefined; value?: undefined };
 };
 
@@ -190,6 +196,33 @@ export type Operation = Message<"kontiki.store.Operation"> & {
  */
 export const OperationSchema: GenMessage<Operation> = /*@__PURE__*/
   messageDesc(file_store, 3);
+
+/**
+ * Takes the oldest free message of a queue. It must be the whole transaction. The leader logs
+ * ordinary operations in its place, so it never appears in the log.
+ *
+ * @generated from message kontiki.store.Claim
+ */
+export type Claim = Message<"kontiki.store.Claim"> & {
+  /**
+   * The key prefix of the queue.
+   *
+   * @generated from field: string queue = 1;
+   */
+  queue: string;
+
+  /**
+   * @generated from field: double lease_id = 2;
+   */
+  leaseId: number;
+};
+
+/**
+ * Describes the message kontiki.store.Claim.
+ * Use `create(ClaimSchema)` to create a new message.
+ */
+export const ClaimSchema: GenMessage<Claim> = /*@__PURE__*/
+  messageDesc(file_store, 4);
 
 /**
  * @generated from message kontiki.store.Put
@@ -233,7 +266,7 @@ export type Put = Message<"kontiki.store.Put"> & {
  * Use `create(PutSchema)` to create a new message.
  */
 export const PutSchema: GenMessage<Put> = /*@__PURE__*/
-  messageDesc(file_store, 4);
+  messageDesc(file_store, 5);
 
 /**
  * @generated from message kontiki.store.Delete
@@ -264,7 +297,7 @@ export type Delete = Message<"kontiki.store.Delete"> & {
  * Use `create(DeleteSchema)` to create a new message.
  */
 export const DeleteSchema: GenMessage<Delete> = /*@__PURE__*/
-  messageDesc(file_store, 5);
+  messageDesc(file_store, 6);
 
 /**
  * @generated from message kontiki.store.Range
@@ -313,7 +346,7 @@ export type Range = Message<"kontiki.store.Range"> & {
  * Use `create(RangeSchema)` to create a new message.
  */
 export const RangeSchema: GenMessage<Range> = /*@__PURE__*/
-  messageDesc(file_store, 6);
+  messageDesc(file_store, 7);
 
 /**
  * @generated from message kontiki.store.Item
@@ -355,7 +388,7 @@ export type Item = Message<"kontiki.store.Item"> & {
  * Use `create(ItemSchema)` to create a new message.
  */
 export const ItemSchema: GenMessage<Item> = /*@__PURE__*/
-  messageDesc(file_store, 7);
+  messageDesc(file_store, 8);
 
 /**
  * @generated from message kontiki.store.OperationResult
@@ -382,7 +415,7 @@ export type OperationResult = Message<"kontiki.store.OperationResult"> & {
  * Use `create(OperationResultSchema)` to create a new message.
  */
 export const OperationResultSchema: GenMessage<OperationResult> = /*@__PURE__*/
-  messageDesc(file_store, 8);
+  messageDesc(file_store, 9);
 
 /**
  * @generated from message kontiki.store.TransactionResult
@@ -404,7 +437,7 @@ export type TransactionResult = Message<"kontiki.store.TransactionResult"> & {
  * Use `create(TransactionResultSchema)` to create a new message.
  */
 export const TransactionResultSchema: GenMessage<TransactionResult> = /*@__PURE__*/
-  messageDesc(file_store, 9);
+  messageDesc(file_store, 10);
 
 /**
  * @generated from message kontiki.store.GrantLease
@@ -421,7 +454,7 @@ export type GrantLease = Message<"kontiki.store.GrantLease"> & {
  * Use `create(GrantLeaseSchema)` to create a new message.
  */
 export const GrantLeaseSchema: GenMessage<GrantLease> = /*@__PURE__*/
-  messageDesc(file_store, 10);
+  messageDesc(file_store, 11);
 
 /**
  * @generated from message kontiki.store.CommandResult
@@ -457,7 +490,7 @@ export type CommandResult = Message<"kontiki.store.CommandResult"> & {
  * Use `create(CommandResultSchema)` to create a new message.
  */
 export const CommandResultSchema: GenMessage<CommandResult> = /*@__PURE__*/
-  messageDesc(file_store, 11);
+  messageDesc(file_store, 12);
 
 /**
  * A read.
@@ -486,6 +519,12 @@ export type Query = Message<"kontiki.store.Query"> & {
      */
     value: number;
     case: "lease";
+  } | {
+    /**
+     * @generated from field: kontiki.store.AwaitMessages await_messages = 4;
+     */
+    value: AwaitMessages;
+    case: "awaitMessages";
   } | { case: undefined; value?: undefined };
 };
 
@@ -494,7 +533,38 @@ export type Query = Message<"kontiki.store.Query"> & {
  * Use `create(QuerySchema)` to create a new message.
  */
 export const QuerySchema: GenMessage<Query> = /*@__PURE__*/
-  messageDesc(file_store, 12);
+  messageDesc(file_store, 13);
+
+/**
+ * Waits until a queue has free messages. Each one wakes one request.
+ *
+ * @generated from message kontiki.store.AwaitMessages
+ */
+export type AwaitMessages = Message<"kontiki.store.AwaitMessages"> & {
+  /**
+   * @generated from field: string queue = 1;
+   */
+  queue: string;
+
+  /**
+   * How many messages the client would claim.
+   *
+   * @generated from field: uint32 count = 2;
+   */
+  count: number;
+
+  /**
+   * @generated from field: uint32 wait_ms = 3;
+   */
+  waitMs: number;
+};
+
+/**
+ * Describes the message kontiki.store.AwaitMessages.
+ * Use `create(AwaitMessagesSchema)` to create a new message.
+ */
+export const AwaitMessagesSchema: GenMessage<AwaitMessages> = /*@__PURE__*/
+  messageDesc(file_store, 14);
 
 /**
  * @generated from message kontiki.store.ReadRanges
@@ -511,7 +581,7 @@ export type ReadRanges = Message<"kontiki.store.ReadRanges"> & {
  * Use `create(ReadRangesSchema)` to create a new message.
  */
 export const ReadRangesSchema: GenMessage<ReadRanges> = /*@__PURE__*/
-  messageDesc(file_store, 13);
+  messageDesc(file_store, 15);
 
 /**
  * Changes after a revision. Waits for the first one, if there is none yet.
@@ -538,6 +608,14 @@ export type Watch = Message<"kontiki.store.Watch"> & {
    * @generated from field: uint32 wait_ms = 4;
    */
   waitMs: number;
+
+  /**
+   * Narrows the watch, which must cover all its targets. A server that does not know sets, or has
+   * no memory for this one, ignores it.
+   *
+   * @generated from field: kontiki.store.WatchSet set = 5;
+   */
+  set?: WatchSet | undefined;
 };
 
 /**
@@ -545,7 +623,81 @@ export type Watch = Message<"kontiki.store.Watch"> & {
  * Use `create(WatchSchema)` to create a new message.
  */
 export const WatchSchema: GenMessage<Watch> = /*@__PURE__*/
-  messageDesc(file_store, 14);
+  messageDesc(file_store, 16);
+
+/**
+ * @generated from message kontiki.store.Target
+ */
+export type Target = Message<"kontiki.store.Target"> & {
+  /**
+   * @generated from field: string key = 1;
+   */
+  key: string;
+
+  /**
+   * @generated from field: bool prefix = 2;
+   */
+  prefix: boolean;
+
+  /**
+   * In a reply: the last revision at which a change may have been missed.
+   *
+   * @generated from field: double revision = 3;
+   */
+  revision: number;
+};
+
+/**
+ * Describes the message kontiki.store.Target.
+ * Use `create(TargetSchema)` to create a new message.
+ */
+export const TargetSchema: GenMessage<Target> = /*@__PURE__*/
+  messageDesc(file_store, 17);
+
+/**
+ * The keys and prefixes that a client watches with one poll. A server keeps the set between polls.
+ *
+ * @generated from message kontiki.store.WatchSet
+ */
+export type WatchSet = Message<"kontiki.store.WatchSet"> & {
+  /**
+   * Chosen at random by the client.
+   *
+   * @generated from field: string id = 1;
+   */
+  id: string;
+
+  /**
+   * Grows with each change of the set.
+   *
+   * @generated from field: double version = 2;
+   */
+  version: number;
+
+  /**
+   * The version that `remove` and `add` apply to; 0 is the empty set.
+   *
+   * @generated from field: double base_version = 3;
+   */
+  baseVersion: number;
+
+  /**
+   * @generated from field: repeated kontiki.store.Target remove = 4;
+   */
+  remove: Target[];
+
+  /**
+   * @generated from field: repeated kontiki.store.Target add = 5;
+   */
+  add: Target[];
+};
+
+/**
+ * Describes the message kontiki.store.WatchSet.
+ * Use `create(WatchSetSchema)` to create a new message.
+ */
+export const WatchSetSchema: GenMessage<WatchSet> = /*@__PURE__*/
+  messageDesc(file_store, 18);
 
 /**
  * An item as it is since `item.revision`; deleted when `deleted`.
@@ -569,7 +721,7 @@ export type Change = Message<"kontiki.store.Change"> & {
  * Use `create(ChangeSchema)` to create a new message.
  */
 export const ChangeSchema: GenMessage<Change> = /*@__PURE__*/
-  messageDesc(file_store, 15);
+  messageDesc(file_store, 19);
 
 /**
  * @generated from message kontiki.store.LeaseStatus
@@ -600,7 +752,7 @@ export type LeaseStatus = Message<"kontiki.store.LeaseStatus"> & {
  * Use `create(LeaseStatusSchema)` to create a new message.
  */
 export const LeaseStatusSchema: GenMessage<LeaseStatus> = /*@__PURE__*/
-  messageDesc(file_store, 16);
+  messageDesc(file_store, 20);
 
 /**
  * @generated from message kontiki.store.QueryResult
@@ -634,6 +786,41 @@ export type QueryResult = Message<"kontiki.store.QueryResult"> & {
    * @generated from field: kontiki.store.LeaseStatus lease = 5;
    */
   lease?: LeaseStatus | undefined;
+
+  /**
+   * The version of the watch set that was used; 0 if it was ignored.
+   *
+   * @generated from field: double set_version = 6;
+   */
+  setVersion: number;
+
+  /**
+   * The server lacks the base version of the set: the client must send all of it.
+   *
+   * @generated from field: bool set_unknown = 7;
+   */
+  setUnknown: boolean;
+
+  /**
+   * The targets of the set that have compacted changes.
+   *
+   * @generated from field: repeated kontiki.store.Target missed = 8;
+   */
+  missed: Target[];
+
+  /**
+   * For a watch, whose `revision` is lower if not all changes fit into the reply.
+   *
+   * @generated from field: double store_revision = 9;
+   */
+  storeRevision: number;
+
+  /**
+   * The number of messages to claim.
+   *
+   * @generated from field: uint32 available = 10;
+   */
+  available: number;
 };
 
 /**
@@ -641,7 +828,7 @@ export type QueryResult = Message<"kontiki.store.QueryResult"> & {
  * Use `create(QueryResultSchema)` to create a new message.
  */
 export const QueryResultSchema: GenMessage<QueryResult> = /*@__PURE__*/
-  messageDesc(file_store, 17);
+  messageDesc(file_store, 21);
 
 /**
  * @generated from message kontiki.store.LeaseRecord
@@ -668,7 +855,7 @@ export type LeaseRecord = Message<"kontiki.store.LeaseRecord"> & {
  * Use `create(LeaseRecordSchema)` to create a new message.
  */
 export const LeaseRecordSchema: GenMessage<LeaseRecord> = /*@__PURE__*/
-  messageDesc(file_store, 18);
+  messageDesc(file_store, 22);
 
 /**
  * @generated from message kontiki.store.SnapshotHead
@@ -712,7 +899,7 @@ export type SnapshotHead = Message<"kontiki.store.SnapshotHead"> & {
  * Use `create(SnapshotHeadSchema)` to create a new message.
  */
 export const SnapshotHeadSchema: GenMessage<SnapshotHead> = /*@__PURE__*/
-  messageDesc(file_store, 19);
+  messageDesc(file_store, 23);
 
 /**
  * A snapshot is a sequence of these, each prefixed by its length; the head comes first.
@@ -755,7 +942,7 @@ export type SnapshotRecord = Message<"kontiki.store.SnapshotRecord"> & {
  * Use `create(SnapshotRecordSchema)` to create a new message.
  */
 export const SnapshotRecordSchema: GenMessage<SnapshotRecord> = /*@__PURE__*/
-  messageDesc(file_store, 20);
+  messageDesc(file_store, 24);
 
 /**
  * @generated from enum kontiki.store.Relation
