@@ -16,6 +16,9 @@ test('the page about recipes does what it says, from its own text', async (t) =>
     'locked: true others get it: false',
     'the scheduler is at host-1:8080',
     'attempt 1 of to: ada',
+    'session of ada',
+    'no route to grace',
+    'gave up on {"to":"grace"}',
   ]) {
     assert.ok(output.split('\n').includes(line), `${line} is not in:\n${output}`);
   }

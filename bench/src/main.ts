@@ -11,6 +11,7 @@ import { parseGroupsOptions } from './groups/options.js';
 import { publishGroups } from './groups/report.js';
 import { MICRO_HELP, micro } from './micro/micro.js';
 import { type BenchOptions, OPTIONS_HELP, parseOptions, type WorkloadDefaults } from './options.js';
+import { runRecipes } from './recipes/recipes.js';
 import { publish } from './report.js';
 import { runWorkload, type Workload } from './run.js';
 import { runStream, STREAM_HELP } from './stream/stream.js';
@@ -76,6 +77,10 @@ const BENCHMARKS: Readonly<Record<string, Entry>> = {
   groups: {
     help: 'many idle groups: groups [N] [--seconds N] [--plain] [--node-option O] ...',
     run: groups,
+  },
+  recipes: {
+    help: 'the store at scale: recipes [--only watches|claims|memory|disk]',
+    run: runRecipes,
   },
   metrics: {
     help: 'the CPU cost of metrics per write',
