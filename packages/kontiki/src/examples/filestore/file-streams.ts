@@ -48,7 +48,8 @@ export class StreamedFile implements DataStreamSink {
   async writev(chunks: readonly Uint8Array[], offset: number): Promise<void> {
     const end = chunks.reduce((sum, { length }) => sum + length, offset);
     if (end > this.length) throw this.#wrongLength(`at least ${end}`);
-    await this.#file.writev(chunks, offset);
+    const file = this.#file;
+    await (file.writeUncached?.(chunks, offset) ?? file.writev(chunks, offset));
     this.#writtenBytes = end;
     if (!this.#isSyncing && end - this.#syncedBytes >= WRITE_BEHIND_BYTES) {
       this.sync().catch(() => undefined); // the sync of `close` reports it

@@ -1,4 +1,8 @@
+import { allocatePageAligned } from '../../common/page-aligned.js';
+
 const SMALLEST_CLASS = 10;
+/** Buffers of this size and more suit direct I/O. Smaller writes are faster through the cache. */
+const ALIGNED_BYTES_MIN = 512 * 1024;
 /** Memory that a pool keeps for reuse while nobody needs it. */
 const IDLE_BYTES_MAX = 64 * 1024 * 1024;
 
@@ -30,6 +34,7 @@ export class BufferPool {
       this.#idleBytes -= capacity;
       return buffer;
     }
+    if (capacity >= ALIGNED_BYTES_MIN) return allocatePageAligned(capacity, this.#isShared);
     return Buffer.from(
       this.#isShared ? new SharedArrayBuffer(capacity) : new ArrayBuffer(capacity),
     );

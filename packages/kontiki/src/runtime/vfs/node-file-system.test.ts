@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
+import { randomBytes, randomFillSync } from 'node:crypto';
 import { constants } from 'node:fs';
 import {
   mkdir,
   mkdtemp,
+  open,
   readdir,
   readFile,
   readlink,
@@ -15,6 +17,8 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { allocatePageAligned } from '../../common/page-aligned.js';
+import { Descriptor } from './descriptor.js';
 import { systemCodeOf } from './errors.js';
 import { nodeFileSystem } from './node-file-system.js';
 
@@ -74,6 +78,52 @@ test('writeThrough writes durably, even after a rename', async (t) => {
   }
   await file.close();
   if (process.platform === 'linux') assert.deepEqual(await openFlags(path), []);
+});
+
+const PAGE = 4096;
+const pages = (count: number, isShared = false) =>
+  randomFillSync(allocatePageAligned(count * PAGE, isShared));
+
+test('writeUncached writes aligned and other buffers in any order', async (t) => {
+  const path = join(await folderOf(t), 'file');
+  const file = await fs.open(path, 'wx');
+  const batches = [
+    [pages(2), pages(1, true), randomBytes(PAGE), pages(1)],
+    [pages(1), pages(2).subarray(0, PAGE + 1)],
+    [pages(1)],
+    [pages(1).subarray(1), pages(1)],
+    [pages(3).subarray(PAGE)],
+  ];
+  let position = 0;
+  for (const batch of batches) {
+    await file.writeUncached?.(batch, position);
+    position += Buffer.concat(batch).length;
+  }
+  await file.close();
+  assert.ok((await readFile(path)).equals(Buffer.concat(batches.flat())));
+});
+
+test('writeUncached uses direct I/O, and the cache if that is refused', async (t) => {
+  const path = join(await realpath(await folderOf(t)), 'file');
+  const file = await fs.open(path, 'wx');
+  t.after(() => file.close());
+  const direct = await open(path, constants.O_WRONLY | constants.O_DIRECT).catch(() => undefined);
+  t.after(() => direct?.close());
+  if (process.platform !== 'linux' || direct === undefined) return t.skip('no direct I/O here');
+  // These fail with EINVAL unless the memory is aligned.
+  for (const isShared of [false, true]) await direct.write(pages(128, isShared), 0, 128 * PAGE, 0);
+  await direct.close();
+  await file.truncate(0);
+  const [first, second] = [pages(1), pages(1)];
+  await file.writeUncached?.([first], 0);
+  const flags = await openFlags(path);
+  assert.equal(flags.filter((flag) => (flag & constants.O_DIRECT) !== 0).length, 1);
+  const refusal = Object.assign(new Error('refused'), { code: 'EINVAL' });
+  t.mock.method(Descriptor.prototype, 'write', () => Promise.reject(refusal), { times: 1 });
+  await file.writeUncached?.([second], PAGE);
+  await file.close();
+  assert.ok((await readFile(path)).equals(Buffer.concat([first, second])));
+  assert.deepEqual(await openFlags(path), []);
 });
 
 test('allocate extends a file with zeros, and truncate shortens it', async (t) => {

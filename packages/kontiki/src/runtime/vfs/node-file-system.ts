@@ -13,6 +13,7 @@ import {
 } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { isPageAligned } from '../../common/page-aligned.js';
 import { called } from './called.js';
 import { Descriptor } from './descriptor.js';
 import { DirectorySyncs } from './directory-syncs.js';
@@ -25,15 +26,14 @@ const ZERO_BLOCK_BYTES = 1 << 20;
 let zeroBlock: Uint8Array | undefined;
 
 /**
- * Reopens the file with O_DSYNC, so that each write returns once its data is on disk. Linux only:
- * elsewhere such writes do not flush the disk's cache, or do not exist. Returns undefined if the
- * file cannot be reopened, for example without /proc.
+ * Reopens the file for writes with O_DSYNC or O_DIRECT. Linux only: elsewhere such writes do not
+ * flush the disk's cache, or do not exist. Returns undefined if the file cannot be reopened, for
+ * example without /proc, or on a file system without direct I/O.
  */
-async function openSynced(file: Descriptor): Promise<Descriptor | undefined> {
+async function reopen(file: Descriptor, flag: number): Promise<Descriptor | undefined> {
   if (process.platform !== 'linux') return undefined;
   try {
-    const flags = constants.O_WRONLY | constants.O_DSYNC;
-    return await Descriptor.openNow(`/proc/self/fd/${file.fd}`, flags);
+    return await Descriptor.openNow(`/proc/self/fd/${file.fd}`, constants.O_WRONLY | flag);
   } catch {
     return undefined;
   }
@@ -42,6 +42,8 @@ async function openSynced(file: Descriptor): Promise<Descriptor | undefined> {
 class NodeFile implements VirtualFile {
   readonly #file: Descriptor;
   #synced: Promise<Descriptor | undefined> | undefined;
+  #direct: Promise<Descriptor | undefined> | undefined;
+  #refusesDirect = false;
 
   constructor(file: Descriptor) {
     this.#file = file;
@@ -53,11 +55,26 @@ class NodeFile implements VirtualFile {
 
   /** One thread pool task instead of two; each costs two context switches. */
   async writeThrough(buffers: readonly Uint8Array[], position: number): Promise<void> {
-    this.#synced ??= openSynced(this.#file);
+    this.#synced ??= reopen(this.#file, constants.O_DSYNC);
     const synced = await this.#synced;
     if (synced !== undefined) return synced.write(buffers, position);
     await this.#file.write(buffers, position);
     await this.#file.datasync();
+  }
+
+  /** Leading buffers that are page-aligned bypass the page cache; the rest goes through it. */
+  async writeUncached(buffers: readonly Uint8Array[], position: number): Promise<void> {
+    let count = 0;
+    let end = position;
+    for (const buffer of buffers) {
+      if (!isPageAligned(buffer, end)) break;
+      count++;
+      end += buffer.length;
+    }
+    if (count > 0 && (await this.#writeDirect(buffers.slice(0, count), position))) {
+      return this.#file.write(buffers.slice(count), end);
+    }
+    return this.#file.write(buffers, position);
   }
 
   read(buffer: Uint8Array, position: number): Promise<number> {
@@ -95,9 +112,24 @@ class NodeFile implements VirtualFile {
 
   async close(): Promise<void> {
     try {
-      await (await this.#synced)?.close();
+      await Promise.all([this.#synced, this.#direct].map(async (one) => (await one)?.close()));
     } finally {
       await this.#file.close();
+    }
+  }
+
+  /** False if direct I/O is not possible, for example on a disk with larger sectors. */
+  async #writeDirect(buffers: readonly Uint8Array[], position: number): Promise<boolean> {
+    if (this.#refusesDirect) return false;
+    this.#direct ??= reopen(this.#file, constants.O_DIRECT);
+    const direct = await this.#direct;
+    try {
+      await direct?.write(buffers, position);
+      return direct !== undefined;
+    } catch (error) {
+      if (systemCodeOf(error) !== 'EINVAL') throw error;
+      this.#refusesDirect = true;
+      return false;
     }
   }
 }

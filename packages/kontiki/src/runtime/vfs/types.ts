@@ -16,6 +16,12 @@ export interface VirtualFile {
    * Earlier `writev` data still needs `datasync`.
    */
   writeThrough?(buffers: readonly Uint8Array[], position: number): Promise<void>;
+  /**
+   * `writev` for bulk data that is not read again soon. It saves the copy into the page cache where
+   * the system and the buffers allow: on Linux, for the large packets of data streams. The data
+   * still needs `datasync`.
+   */
+  writeUncached?(buffers: readonly Uint8Array[], position: number): Promise<void>;
   sync(): Promise<void>;
   truncate(sizeBytes: number): Promise<void>;
   /**

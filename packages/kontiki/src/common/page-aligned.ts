@@ -1,0 +1,23 @@
+/**
+ * Memory that starts at a page boundary, as direct I/O needs. JavaScript cannot ask for that, but
+ * V8 maps whole pages for a buffer that can be resized. Were that to change, direct writes would be
+ * refused, and the data would go through the page cache.
+ */
+
+/** A multiple of the sector size of common disks. */
+const ALIGNMENT_BYTES = 4096;
+
+type Resizable = new (sizeBytes: number, options: { maxByteLength: number }) => ArrayBufferLike;
+
+/** `isShared`: other threads can see it. */
+export function allocatePageAligned(sizeBytes: number, isShared = false): Buffer {
+  const Memory: Resizable = isShared ? SharedArrayBuffer : ArrayBuffer;
+  return Buffer.from(new Memory(sizeBytes, { maxByteLength: sizeBytes }), 0, sizeBytes);
+}
+
+/** Whether `bytes` are whole pages, both in memory and at this `position` of a file. */
+export function isPageAligned(bytes: Uint8Array, position: number): boolean {
+  const { resizable, growable } = bytes.buffer as { resizable?: boolean; growable?: boolean };
+  if (resizable !== true && growable !== true) return false;
+  return [bytes.byteOffset, bytes.length, position].every((one) => one % ALIGNMENT_BYTES === 0);
+}
