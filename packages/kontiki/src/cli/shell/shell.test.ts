@@ -110,6 +110,8 @@ describe('kontiki sh (spec: shell 1-3)', () => {
     ['a|b|h:1', /^Failed to parse peer's ID and address for: a\|b\|h:1, from option: -peers /],
     ['h:1,h:1', /^Found duplicated address: h:1\. /],
     ['a|h:1,a|h:2', /^Found duplicated ID: a\. /],
+    ['a\u001b|b|h:1', /for: a\\u001b\|b\|h:1, .*\. \nPlease make sure/],
+    ['a\u001b|h:1,a\u001b|h:2', /^Found duplicated ID: a\\u001b\. /],
     ['', /^peers or path can't be empty\.$/],
   ] as const) {
     it(`writes no raft-meta.conf for ${JSON.stringify(peers)}`, async (t) => {

@@ -1,6 +1,6 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { printable } from '../../../common/printable.js';
+import { escaped } from '../../../common/printable.js';
 import { createConfigurationEntry, parseStoredEntry } from '../../../proto/wire/index.js';
 import { createConfiguration } from '../../../protocol/configuration.js';
 import { createPeer, type RaftPeer } from '../../../protocol/peer.js';
@@ -22,21 +22,21 @@ function peersOrProblem(text: string): RaftPeer[] | string {
     const fields = part.split('|');
     if (fields.length > 2) {
       return (
-        `Failed to parse peer's ID and address for: ${part}, from option: -peers ${text}. \n` +
+        escaped`Failed to parse peer's ID and address for: ${part}, from option: -peers ${text}. \n` +
         `Please make sure to provide list of peers in format ${FORM}`
       );
     }
     const address = fields.at(-1) ?? '';
     if (peers.some((peer) => peer.address === address)) {
       return (
-        `Found duplicated address: ${address}. ` +
+        escaped`Found duplicated address: ${address}. ` +
         'Please make sure the address of peer have no duplicated value.'
       );
     }
     const autoId = idOfAddress(address);
     const id = fields.length === 2 ? (fields[0] ?? '') : autoId;
     if (fields.length === 2 && givenIds.has(id)) {
-      return `Found duplicated ID: ${id}. ${UNIQUE_ID}`;
+      return escaped`Found duplicated ID: ${id}. ${UNIQUE_ID}`;
     }
     if (fields.length === 2) givenIds.add(id);
     peers.push(createPeer({ id, address }));
@@ -71,7 +71,7 @@ const RAFT_META_CONF: LocalCommand = {
     }
     const peers = peersOrProblem(peersText);
     if (typeof peers === 'string') {
-      io.out.write(printable(peers));
+      io.out.write(peers);
       return ShellResult.FAILURE;
     }
     const index = await indexIn(join(path, CONFIGURATION_FILE));
