@@ -15,6 +15,9 @@ import { LAST_STEP, STEPS, type Step, TOOLS, WORDS } from './shell-steps.js';
 const SHELL_FILE = 'shell.txt';
 const TOOL_FILES = { java: 'tools-java.txt', kontiki: 'tools-kontiki.txt' } as const;
 
+/** Ratis prints the error of each server that it tries; ours prints those to standard error. */
+const SERVER_ERRORS = /^org\.apache\.ratis\.thirdparty\.io\.grpc\.StatusRuntimeException: .*\n/gm;
+
 /** The differences in our tools' output for Ratis servers, with their reasons. */
 const OTHER_OF_JAVA_SERVERS: ReadonlyMap<string, string> = new Map(
   ['status', 'status --json', 'top', 'top --json'].map((title) => [
@@ -188,17 +191,17 @@ function lazily(run: Outcomes): Outcomes {
 
 const JAVA = lazily(javaOutcomes);
 
-async function compare(title: string, outcomes: Outcomes): Promise<void> {
+async function compare(title: string, outcomes: Outcomes, isOurs: boolean): Promise<void> {
   const expected = (await JAVA()).get(title);
   const actual = (await outcomes()).get(title);
   assert.ok(expected !== undefined, `${SHELL_FILE} has nothing of ${title}: --write records it`);
-  assert.equal(actual, expected);
+  assert.equal(actual, isOurs ? expected.replace(SERVER_ERRORS, '') : expected);
 }
 
 describe("Java's shell with Kontiki servers", () => {
   const outcomes = lazily(javaShell);
   for (const { title } of [...STEPS, LAST_STEP]) {
-    it(title, () => compare(title, outcomes));
+    it(title, () => compare(title, outcomes, false));
   }
 });
 
@@ -209,7 +212,7 @@ for (const [suite, kind] of [
   describe(suite, () => {
     const outcomes = lazily(() => ourCommands(kind));
     for (const { title } of [...STEPS, LAST_STEP, ...WORDS]) {
-      it(title, () => compare(title, outcomes));
+      it(title, () => compare(title, outcomes, true));
     }
     for (const { title } of TOOLS) {
       it(title, async () => {

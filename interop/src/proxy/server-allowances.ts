@@ -53,6 +53,11 @@ export const SERVER_ALLOWANCES: readonly Allowance[] = [
     holds: (java, other) => java === '"gzip"' && other === '"identity"',
   },
   {
+    place: /\.server(Request|Reply)\.identity$/,
+    reason: 'the identity of the group, in a field that Java skips',
+    holds: isAdded,
+  },
+  {
     place: /\.commitInfos\.m\d\./,
     reason: 'nothing is told of members that have not told anything yet; Java says -1',
     holds: isMissing,
