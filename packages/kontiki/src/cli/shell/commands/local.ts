@@ -22,7 +22,8 @@ function peersOrProblem(text: string): RaftPeer[] | string {
     const fields = part.split('|');
     if (fields.length > 2) {
       return (
-        escaped`Failed to parse peer's ID and address for: ${part}, from option: -peers ${text}. \n` +
+        escaped`Failed to parse peer's ID and address for: ${part}, ` +
+        escaped`from option: -peers ${text}. \n` +
         `Please make sure to provide list of peers in format ${FORM}`
       );
     }
