@@ -295,6 +295,11 @@ export {
   type ServerReconfiguration,
   type TlsSlots,
 } from './server/index.js';
+export {
+  readStoredLog,
+  type StoredEntry,
+  type StoredLog,
+} from './server/offline/read-stored-log.js';
 export type { RetryCacheStatistics } from './server/retry-cache/retry-cache.js';
 export {
   BaseStateMachine,

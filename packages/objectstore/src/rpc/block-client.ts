@@ -1,3 +1,4 @@
+import type { TlsOptions } from 'kontiki';
 import type { AllocatedBlock, BlockId, BlockRef, NodeRef } from '../model/blocks.js';
 
 /** How the bytes of a block reach the datanodes. */
@@ -46,6 +47,9 @@ export interface BlockClient {
     from: BlockId,
     options: { readonly limit: number; readonly verify: boolean },
   ): Promise<readonly StoredBlock[]>;
+
+  /** Renews the certificates for new connections. */
+  updateTls(tls: TlsOptions): void;
 
   close(): Promise<void>;
 }

@@ -1,3 +1,4 @@
+import type { LogEntry } from '../../proto/wire/types.js';
 import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
 import type { StorageCorruptedError } from '../errors.js';
 import { joinPath } from '../paths.js';
@@ -18,11 +19,13 @@ export interface SegmentsScan {
 
 /**
  * Reads all segments in a group's directory without changing anything, even where a server would
- * repair crash leftovers. Rejects with the file system's error.
+ * repair crash leftovers. An entry's bytes are valid only during `onEntry`. Rejects with the file
+ * system's error.
  */
 export async function scanSegments(
   fs: VirtualFileSystem,
   groupDirectory: string,
+  onEntry?: (entry: LogEntry) => void,
 ): Promise<SegmentsScan> {
   const directory = joinPath(groupDirectory, 'current');
   const listed = await fs.list(directory);
@@ -41,7 +44,10 @@ export async function scanSegments(
         path,
         name,
         acknowledgedBytes: acknowledgedBytesOf(name.name, marker),
-        onEntry: () => entries++,
+        onEntry: (entry) => {
+          entries++;
+          onEntry?.(entry);
+        },
         knownCommitIndex: () => -1,
       }).scan();
       if (corruption !== undefined) return { entries, corruption };

@@ -1,0 +1,42 @@
+import { stateMachineBodyOf } from '../../proto/wire/index.js';
+import { EntryKind, type LogEntry } from '../../proto/wire/types.js';
+import type { TermIndex } from '../../protocol/term-index.js';
+import { nodeFileSystem, type VirtualFileSystem } from '../../runtime/index.js';
+import { scanSegments } from '../../storage/log/scan-log.js';
+
+/** An entry of a log on disk. */
+export interface StoredEntry extends TermIndex {
+  /** What `startTransaction` logged; undefined for an entry that is not a write. */
+  readonly logData: Uint8Array | undefined;
+}
+
+/** The result of `readStoredLog`. */
+export interface StoredLog {
+  readonly entries: readonly StoredEntry[];
+  /** The last entry, even if it is before `from`; undefined if the log is empty. */
+  readonly last: TermIndex | undefined;
+}
+
+/**
+ * Reads the log in the directory of a group that no server has open, from the index `from` on
+ * (default: all of it), committed or not. It changes nothing. Rejects with StorageCorruptedError,
+ * or with the file system's error.
+ */
+export async function readStoredLog(
+  groupDirectory: string,
+  options: { readonly from?: number; readonly fileSystem?: VirtualFileSystem } = {},
+): Promise<StoredLog> {
+  const { from = 0, fileSystem = nodeFileSystem() } = options;
+  const entries: StoredEntry[] = [];
+  let last: TermIndex | undefined;
+  const onEntry = (entry: LogEntry): void => {
+    const { term, index, kind } = entry;
+    last = { term, index };
+    if (index < from) return;
+    const body = kind === EntryKind.STATE_MACHINE ? stateMachineBodyOf(entry) : undefined;
+    entries.push({ term, index, logData: body && new Uint8Array(body.logData) });
+  };
+  const { corruption } = await scanSegments(fileSystem, groupDirectory, onEntry);
+  if (corruption !== undefined) throw corruption;
+  return { entries, last };
+}

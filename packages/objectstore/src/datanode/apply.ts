@@ -1,0 +1,146 @@
+import type { TermIndex } from 'kontiki';
+import type { Transaction } from '../db/types.js';
+import {
+  Command,
+  type DatanodeRequest,
+  type DatanodeResponse,
+  Result,
+} from '../proto/datanode-types.js';
+import { nameOf } from '../rpc/datanode/reads.js';
+import { hasChunks } from './block-reader.js';
+import type { Container } from './container.js';
+import type { Environment } from './environment.js';
+import type { Tasks } from './limits.js';
+import { APPLIED, createBlock } from './rows.js';
+import type { Store } from './store.js';
+
+export interface ApplierDependencies {
+  readonly environment: Environment;
+  readonly store: Store;
+  readonly tasks: Tasks;
+}
+
+/** Applies the log entries of one pipeline to the index. */
+export class Applier {
+  readonly #deps: ApplierDependencies;
+  readonly #pipelineId: string;
+
+  constructor(dependencies: ApplierDependencies, pipelineId: string) {
+    this.#deps = dependencies;
+    this.#pipelineId = pipelineId;
+  }
+
+  /** Finds the pack records of the entries after `appliedIndex`. */
+  async recover(appliedIndex: number): Promise<void> {
+    const { store } = this.#deps;
+    for (const container of store.unclosed(this.#pipelineId)) {
+      await container.settled();
+      if (container.row.state !== 'open') continue;
+      // The blocks that are not found make the container corrupt when their entries are applied.
+      await container.packs
+        .recover(appliedIndex)
+        .catch((error) => store.onWriteError(container, error));
+    }
+  }
+
+  /**
+   * Before an entry from an earlier run is applied: checks that its bytes are there. Without
+   * `syncWrites`, a power failure may have lost them.
+   */
+  async verify(request: DatanodeRequest): Promise<void> {
+    if (request.command !== Command.PutBlock) return;
+    const { environment, store } = this.#deps;
+    const { containerId, localId } = request;
+    const container = store.ofPipeline(containerId, this.#pipelineId);
+    const found = container.find(localId);
+    if (container.row.state !== 'open' || found === 'deleted') return;
+    const chunks = request.chunks.slice(found?.chunks.length ?? 0);
+    if (await hasChunks(environment, container, { localId, chunks, record: undefined })) {
+      container.syncLater(container.blockPath(localId));
+      container.syncLater();
+    } else if (container.find(localId) !== 'deleted') {
+      container.markCorrupt(`${nameOf(request)} is logged, and its bytes are not here`);
+    }
+  }
+
+  /** Applies an entry, atomically with its position. */
+  apply(request: DatanodeRequest, position: TermIndex): DatanodeResponse {
+    const { environment, store } = this.#deps;
+    const container = store.ofPipeline(request.containerId, this.#pipelineId);
+    return environment.index.write((tx) => {
+      tx.put(APPLIED, this.#pipelineId, position);
+      if (request.command === Command.CloseContainer) return this.#close(tx, container);
+      if (container.row.state !== 'open') {
+        const message = `container ${container.id} is closed`;
+        return { result: Result.CONTAINER_NOT_OPEN, message };
+      }
+      if (request.command === Command.WriteChunk) return { result: Result.SUCCESS };
+      environment.metrics.blockCommits.increment();
+      return request.command === Command.PutBlock
+        ? this.#putBlock(tx, container, request, position.index)
+        : this.#putSmallFile(tx, container, request, position);
+    });
+  }
+
+  #close(tx: Transaction, container: Container): DatanodeResponse {
+    container.isClosing = false;
+    if (container.row.state === 'open') container.update({ state: 'closed', isUntidy: true }, tx);
+    return { result: Result.SUCCESS };
+  }
+
+  #putBlock(
+    tx: Transaction,
+    container: Container,
+    request: DatanodeRequest,
+    commitSequenceId: number,
+  ): DatanodeResponse {
+    const { localId } = request;
+    const found = container.find(localId);
+    if (found === 'deleted') {
+      container.update({ commitSequenceId }, tx);
+      return { result: Result.NO_SUCH_BLOCK, message: `${nameOf(request)} is deleted` };
+    }
+    const own = createBlock(localId, commitSequenceId, request.chunks);
+    const block = found && found.length > own.length ? { ...found, commitSequenceId } : own;
+    container.replace(tx, localId, [found, block], { commitSequenceId });
+    const open = container.openBlocks.get(localId);
+    if (open?.logged?.index === commitSequenceId) {
+      open.logged = undefined;
+      if (request.isLast && open.heldEnd <= block.length) {
+        container.openBlocks.delete(localId);
+        this.#deps.tasks.add(`finish ${nameOf(request)}`, open.finish(block.length));
+      }
+    }
+    return { result: Result.SUCCESS, committed: { commitSequenceId, length: own.length } };
+  }
+
+  #putSmallFile(
+    tx: Transaction,
+    container: Container,
+    request: DatanodeRequest,
+    { term, index: commitSequenceId }: TermIndex,
+  ): DatanodeResponse {
+    const { localId, chunks } = request;
+    const staged = container.packs.staged.get(commitSequenceId);
+    container.packs.staged.delete(commitSequenceId);
+    container.proposed.delete(localId);
+    const found = container.find(localId);
+    if (found !== undefined) {
+      container.update({ commitSequenceId, isUntidy: true }, tx);
+      if (found !== 'deleted') return { result: Result.SUCCESS, committed: found };
+      return { result: Result.NO_SUCH_BLOCK, message: `${nameOf(request)} is deleted` };
+    }
+    const isOwn = staged?.localId === localId && staged.term === term >>> 0;
+    const record = isOwn ? staged.position : undefined;
+    if (record === undefined) {
+      container.markCorrupt(`${nameOf(request)} is logged, and its bytes are not here`);
+    } else if (staged?.chunk === undefined) {
+      // It is from an earlier run, which may have ended before the fsync.
+      container.syncLater(container.packs.pathOf(record[0]));
+    }
+    const block = createBlock(localId, commitSequenceId, chunks, record);
+    const recoverFrom = container.packs.firstStaged ?? record ?? container.row.recoverFrom;
+    container.replace(tx, localId, [undefined, block], { commitSequenceId, recoverFrom });
+    return { result: Result.SUCCESS, committed: block };
+  }
+}

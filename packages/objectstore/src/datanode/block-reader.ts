@@ -1,0 +1,132 @@
+import { type Chunk, sameChunk, sliceChunk } from '../model/checksums.js';
+import { StoreError } from '../model/errors.js';
+import { nameOf } from '../rpc/datanode/reads.js';
+import type { Container } from './container.js';
+import type { Environment } from './environment.js';
+import { readChunkAt } from './open-block.js';
+import { RECORD_HEADER_BYTES } from './packs.js';
+import { type Block, createBlock } from './rows.js';
+
+export const PIECE_BYTES = 1024 * 1024;
+
+/** The ranges, of about `size` bytes and with their checksums, that cover a range of a block. */
+export function* piecesOf(
+  { chunks }: Pick<Block, 'chunks'>,
+  start = 0,
+  end = Number.POSITIVE_INFINITY,
+  size = PIECE_BYTES,
+): Generator<Chunk, void> {
+  for (const chunk of chunks) {
+    const chunkEnd = Math.min(end, chunk.offset + chunk.length);
+    for (let at = Math.max(start, chunk.offset); at < chunkEnd; ) {
+      const piece = sliceChunk(chunk, at, Math.min(chunkEnd, at + size));
+      yield piece;
+      at = piece.offset + piece.length;
+    }
+  }
+}
+
+/**
+ * A block as of the log entry `commitSequenceId` or later. A reader that names an entry proves that
+ * it is committed, so a follower serves it even before it has heard so from its leader.
+ */
+export function findCommitted(
+  container: Container,
+  localId: number,
+  commitSequenceId: number,
+): Block | undefined {
+  const found = container.find(localId);
+  if (found === 'deleted') return undefined;
+  if (found !== undefined && found.commitSequenceId >= commitSequenceId) return found;
+  if (container.row.state !== 'open') return undefined;
+  const staged = container.packs.staged.get(commitSequenceId);
+  if (staged?.localId === localId && staged.chunk !== undefined) {
+    return createBlock(localId, commitSequenceId, [staged.chunk], staged.position);
+  }
+  const logged = container.openBlocks.get(localId)?.logged;
+  if (logged?.index !== commitSequenceId || !logged.isHeld) return undefined;
+  return createBlock(localId, commitSequenceId, logged.chunks);
+}
+
+/** One attempt to read a piece of a block; undefined if it is absent or fails its checksums. */
+export function tryPiece(
+  environment: Environment,
+  container: Container,
+  { localId, record }: Pick<Block, 'localId' | 'record'>,
+  piece: Chunk,
+): Promise<Buffer | undefined> {
+  const path =
+    record === undefined ? container.blockPath(localId) : container.packs.pathOf(record[0]);
+  const base = record === undefined ? 0 : record[1] + RECORD_HEADER_BYTES;
+  return readChunkAt(environment, path, base + piece.offset, piece);
+}
+
+/** Whether the file or record has these chunks. */
+export async function hasChunks(
+  environment: Environment,
+  container: Container,
+  block: Pick<Block, 'localId' | 'record' | 'chunks'>,
+): Promise<boolean> {
+  for (const piece of piecesOf(block)) {
+    if ((await tryPiece(environment, container, block, piece)) === undefined) return false;
+  }
+  return true;
+}
+
+/** Reads and verifies a piece. Throws `NoSuchBlock`, or `Corrupt` and marks the container so. */
+export async function readPiece(
+  environment: Environment,
+  container: Container,
+  block: Block,
+  piece: Chunk,
+): Promise<Buffer> {
+  const { localId } = block;
+  for (let tried = block, isRetry = false; ; isRetry = true) {
+    const data = await tryPiece(environment, container, tried, piece);
+    if (data !== undefined) return data;
+    // It may have been compacted, repaired or deleted during the read.
+    const name = nameOf({ containerId: container.id, localId });
+    const current = container.isReplica ? container.find(localId) : undefined;
+    const end = piece.offset + piece.length;
+    if (typeof current !== 'object' || current.length < end) {
+      throw new StoreError('NoSuchBlock', `${name} is not here`);
+    }
+    if (isRetry && `${current.record}` === `${tried.record}`) {
+      const why = `${name} is missing or fails its checksum between ${piece.offset} and ${end}`;
+      container.markCorrupt(why);
+      throw new StoreError('Corrupt', why);
+    }
+    tried = current;
+  }
+}
+
+/** The bytes of a chunk that the log entry `index` names, applied or not, if they are here. */
+export async function readLogged(
+  environment: Environment,
+  container: Container,
+  { localId, index, chunk }: { localId: number; index: number; chunk: Chunk },
+): Promise<Buffer | undefined> {
+  if (!container.isReplica) return undefined;
+  const staged = container.packs.staged.get(index);
+  if (staged?.localId === localId) {
+    const data = await tryPiece(
+      environment,
+      container,
+      { localId, record: staged.position },
+      chunk,
+    );
+    if (data !== undefined) return data;
+  }
+  const found = container.find(localId);
+  if (found === 'deleted') return undefined;
+  if (found?.chunks.some((own) => sameChunk(own, chunk))) {
+    return readPiece(environment, container, found, chunk).catch((error) => {
+      if (error instanceof StoreError) return undefined;
+      throw error;
+    });
+  }
+  const open = container.openBlocks.get(localId);
+  // A pending commit may be waiting for the very member that asks.
+  if (open?.logged?.isHeld !== false) await open?.settled();
+  return tryPiece(environment, container, { localId, record: undefined }, chunk);
+}

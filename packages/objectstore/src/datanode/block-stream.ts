@@ -1,0 +1,110 @@
+import type { DataStreamSink } from 'kontiki';
+import { MAX_BLOCK_BYTES } from '../model/blocks.js';
+import type { RunningChecksums } from '../model/checksums.js';
+import { decodeRequest, splitFrame } from '../proto/datanode-request.js';
+import { Command, commandName, type DatanodeRequest } from '../proto/datanode-types.js';
+import { nameOf } from '../rpc/datanode/reads.js';
+import { checkIds, notOpen, refusal, writableContainer } from './admission.js';
+import type { Container } from './container.js';
+import type { Environment } from './environment.js';
+import type { OpenBlock } from './open-block.js';
+import type { Store } from './store.js';
+
+/** Ozone's client ends a stream with a copy of its last PutBlock, which is cut off again. */
+const MAX_TRAILER_BYTES = 1024 * 1024 + 4;
+
+/** Writes a data stream to a block's file. Only a PutBlock through Raft commits the bytes. */
+class BlockSink implements DataStreamSink {
+  readonly #environment: Environment;
+  readonly #store: Store;
+  readonly #container: Container;
+  readonly #localId: number;
+  readonly #block: OpenBlock;
+  readonly #stream: RunningChecksums;
+
+  constructor(
+    environment: Environment,
+    store: Store,
+    target: { container: Container; localId: number; block: OpenBlock; stream: RunningChecksums },
+  ) {
+    this.#environment = environment;
+    this.#store = store;
+    this.#container = target.container;
+    this.#localId = target.localId;
+    this.#block = target.block;
+    this.#stream = target.stream;
+  }
+
+  write(data: Uint8Array, offset: number): Promise<void> {
+    return this.writev([data], offset);
+  }
+
+  async writev(parts: readonly Uint8Array[], offset: number): Promise<void> {
+    const { id, disk, row } = this.#container;
+    const length = parts.reduce((sum, part) => sum + part.length, 0);
+    if (offset + length > MAX_BLOCK_BYTES + MAX_TRAILER_BYTES) {
+      throw refusal(`a block has at most ${MAX_BLOCK_BYTES} bytes`);
+    }
+    if (disk === undefined || disk.isExhausted) {
+      throw notOpen(`the disk of container ${id} is full or has failed`);
+    }
+    // The PutBlock will be refused, unless it came before and this is its trailer.
+    if (row.state !== 'open') return;
+    disk.consume(length);
+    this.#environment.metrics.written.increment(length);
+    try {
+      await this.#block.appendToStream(this.#stream, parts);
+    } catch (error) {
+      this.#store.onWriteError(this.#container, error);
+      throw error;
+    }
+  }
+
+  /** Nothing of a stream counts before its PutBlock, which fsyncs it. */
+  sync(): void {}
+
+  close(): void {}
+
+  async cleanUp(): Promise<void> {
+    const container = this.#container;
+    const localId = this.#localId;
+    const isCurrent = container.openBlocks.get(localId) === this.#block;
+    if (!isCurrent || !this.#block.endStream(this.#stream)) return;
+    await this.#block.remove();
+    if (this.#block.heldEnd === 0 && this.#block.logged === undefined) {
+      container.openBlocks.delete(localId);
+    }
+  }
+}
+
+/** Throws unless the message is a StreamInit. */
+export function parseStreamHeader(message: Uint8Array): DatanodeRequest {
+  const request = decodeRequest(splitFrame(message).header);
+  if (request.command !== Command.StreamInit) {
+    throw refusal(`the command ${commandName(request.command)} does not open a data stream`);
+  }
+  checkIds(request);
+  return request;
+}
+
+/** Accepts a data stream for a block that has no bytes yet. */
+export async function openBlockStream(
+  environment: Environment,
+  store: Store,
+  pipelineId: string,
+  header: Uint8Array,
+): Promise<DataStreamSink> {
+  const request = parseStreamHeader(header);
+  const { localId } = request;
+  const container = writableContainer(store, pipelineId, request);
+  const isUsed = container.openBlocks.has(localId) || container.proposed.has(localId);
+  if (isUsed || container.find(localId) !== undefined) {
+    throw notOpen(`${nameOf(request)} was written or deleted before`);
+  }
+  const block = container.openBlock(localId);
+  const stream = await block.openStream().catch((error) => {
+    store.onWriteError(container, error);
+    throw error;
+  });
+  return new BlockSink(environment, store, { container, localId, block, stream });
+}

@@ -1,0 +1,145 @@
+import { setMaxListeners } from 'node:events';
+import { NotLeaderException } from 'kontiki';
+import { messageOf, StoreError } from '../model/errors.js';
+import type { DatanodeCommand, Heartbeat } from '../rpc/scm-api.js';
+import type { Container } from './container.js';
+import { ContainerSync, type SyncDependencies } from './container-sync.js';
+import { deleteBlocks } from './deletion.js';
+import { Semaphore, type Tasks } from './limits.js';
+import type { Maintenance } from './maintenance.js';
+import type { Pipelines } from './pipelines.js';
+
+export interface CommandsDependencies extends SyncDependencies {
+  readonly pipelines: Pipelines;
+  readonly maintenance: Pick<Maintenance, 'resweep'>;
+  readonly tasks: Tasks;
+  onNews(): void;
+}
+
+type CommandOf<Kind> = Extract<DatanodeCommand, { kind: Kind }>;
+
+function subjectOf(command: DatanodeCommand): string {
+  if (command.kind === 'createPipeline') return command.pipeline.id;
+  return command.kind === 'closePipeline' ? command.pipelineId : `${command.containerId}`;
+}
+
+/** Executes the commands of the SCM in the background. */
+export class Commands {
+  /** The heartbeat takes them out. */
+  readonly failedSyncs = new Map<number, string>();
+  readonly #deps: CommandsDependencies;
+  readonly #running = new Set<string>();
+  readonly #syncs = new Map<number, { sync: ContainerSync; controller: AbortController }>();
+  readonly #syncPermits: Semaphore;
+
+  constructor(dependencies: CommandsDependencies) {
+    this.#deps = dependencies;
+    this.#syncPermits = new Semaphore(dependencies.environment.settings.maxSyncs);
+  }
+
+  get syncs(): Heartbeat['syncs'] {
+    return [...this.#syncs].map(([containerId, { sync }]) => ({
+      containerId,
+      copiedBytes: sync.copiedBytes,
+    }));
+  }
+
+  /** A command is dropped while its like is running: the SCM repeats it if it is still needed. */
+  execute(command: DatanodeCommand): void {
+    const name = `${command.kind} ${subjectOf(command)}`;
+    if (this.#running.has(name)) return;
+    this.#running.add(name);
+    const done = this.#run(command).finally(() => this.#running.delete(name));
+    this.#deps.tasks.add(`execute ${name}`, done);
+  }
+
+  stop(): void {
+    for (const { controller } of this.#syncs.values()) {
+      controller.abort(this.#deps.environment.signal.reason);
+    }
+  }
+
+  async #run(command: DatanodeCommand): Promise<void> {
+    const { pipelines } = this.#deps;
+    switch (command.kind) {
+      case 'createPipeline':
+        return pipelines.create(command.pipeline);
+      case 'closePipeline':
+        return pipelines.close(command.pipelineId, command.containerIds);
+      case 'closeContainer':
+        return pipelines.closeContainer(command.pipelineId, command.containerId).catch((error) => {
+          // The next leader gets the command too.
+          if (!(error instanceof NotLeaderException)) throw error;
+        });
+      case 'finalizeContainer':
+        return this.#with(command.containerId, async (container) => {
+          if (container.row.state !== 'sealed' || !container.isReplica) return;
+          container.update({ state: 'closed', logEnd: undefined, isUntidy: true });
+        });
+      case 'syncContainer':
+        return this.#sync(command);
+      case 'deleteBlocks':
+        return this.#deleteBlocks(command);
+      case 'deleteContainer':
+        return this.#deleteContainer(command);
+      default: {
+        const { kind } = command satisfies never as DatanodeCommand;
+        throw new StoreError('NotSupported', `the command ${kind} is unknown: upgrade this node`);
+      }
+    }
+  }
+
+  async #with(id: number, task: (container: Container) => Promise<void>): Promise<void> {
+    const { store, environment } = this.#deps;
+    const container = store.containers.get(id);
+    await container?.exclusive(async () => {
+      environment.signal.throwIfAborted();
+      if (store.containers.get(id) === container) await task(container);
+    });
+  }
+
+  #deleteBlocks({ containerId, pipelineId, deletions }: CommandOf<'deleteBlocks'>): Promise<void> {
+    const { environment, store, pipelines, maintenance } = this.#deps;
+    if (pipelineId !== undefined && pipelines.isRunning(pipelineId)) {
+      store.ofPipeline(containerId, pipelineId);
+    }
+    return this.#with(containerId, async (container) => {
+      await container.ready;
+      await deleteBlocks(environment, container, deletions).catch((error) => {
+        maintenance.resweep(container);
+        throw error;
+      });
+    });
+  }
+
+  #deleteContainer({ containerId }: CommandOf<'deleteContainer'>): Promise<void> {
+    this.#syncs.get(containerId)?.controller.abort(new StoreError('Closed', 'it was deleted'));
+    return this.#with(containerId, async (container) => {
+      if (container.row.state === 'deleted') return;
+      container.update({ state: 'deleted', isUntidy: true });
+      for (const block of container.openBlocks.values()) block.forget();
+      await this.#deps.store.purge(container);
+    });
+  }
+
+  async #sync({ containerId, sources }: CommandOf<'syncContainer'>): Promise<void> {
+    const { environment, store, maintenance, onNews } = this.#deps;
+    const controller = new AbortController();
+    setMaxListeners(0, controller.signal);
+    const sync = new ContainerSync(this.#deps, containerId, sources, controller.signal);
+    this.#syncs.set(containerId, { sync, controller });
+    try {
+      await this.#syncPermits.run(() => sync.run());
+      const text = `container ${containerId} is in sync, after copying ${sync.copiedBytes} bytes`;
+      environment.logger.log('info', text);
+      onNews();
+    } catch (error) {
+      this.failedSyncs.set(containerId, messageOf(error));
+      throw error;
+    } finally {
+      this.#syncs.delete(containerId);
+      const container = store.containers.get(containerId);
+      if (container !== undefined) maintenance.resweep(container);
+    }
+  }
+}

@@ -1,0 +1,279 @@
+import { type NodeRef, SMALL_BLOCK_BYTES } from '../model/blocks.js';
+import { type Chunk, chunksAgree, lengthOf, matchesChunk } from '../model/checksums.js';
+import { isStoreError, messageOf, StoreError } from '../model/errors.js';
+import { type BlockData, type BlockPage, Command, createRequest } from '../proto/datanode-types.js';
+import type { ReadConnections } from '../rpc/datanode/read-connections.js';
+import { listPage, nameOf } from '../rpc/datanode/reads.js';
+import { piecesOf, tryPiece } from './block-reader.js';
+import type { Container } from './container.js';
+import { removeBlockFiles } from './deletion.js';
+import { type Environment, removeFile } from './environment.js';
+import { allFinished, Semaphore, type Throttle } from './limits.js';
+import { createBlock, type PackPosition } from './rows.js';
+import type { Store } from './store.js';
+
+export interface SyncDependencies {
+  readonly environment: Environment;
+  readonly store: Store;
+  readonly connections: ReadConnections;
+  readonly throttle: Throttle;
+  readonly nodeId: string;
+}
+
+const PAGE_BLOCKS = 512;
+/** Blocks in flight, each with at most one piece in memory. */
+const PARALLEL_BLOCKS = 8;
+
+/** One run of the command `syncContainer`. */
+export class ContainerSync {
+  copiedBytes = 0;
+  readonly #deps: SyncDependencies;
+  readonly #id: number;
+  readonly #signal: AbortSignal;
+  /** A source that cannot be reached moves to the end. */
+  readonly #sources: NodeRef[];
+  /** The blocks of which no source has a good copy. */
+  readonly #lost: number[] = [];
+
+  constructor(
+    deps: SyncDependencies,
+    id: number,
+    sources: readonly NodeRef[],
+    signal: AbortSignal,
+  ) {
+    this.#deps = deps;
+    this.#id = id;
+    this.#sources = [...sources];
+    this.#signal = signal;
+  }
+
+  async run(): Promise<void> {
+    const { store } = this.#deps;
+    const [source, first] = await this.#chooseSource();
+    const container =
+      store.containers.get(this.#id) ?? store.create(this.#id, 'copying', undefined);
+    await container.exclusive(async () => {
+      this.#signal.throwIfAborted();
+      try {
+        await this.#prepare(container);
+        await this.#copy(container, source, first);
+      } catch (error) {
+        store.onWriteError(container, error);
+        if (container.row.state === 'copying') container.update({ state: 'deleted' });
+        if (store.containers.get(this.#id) === container) container.update({ isUntidy: true });
+        throw error;
+      }
+    });
+    if (this.#lost.length === 0) return;
+    const name = nameOf({ containerId: this.#id, localId: this.#lost[0] ?? 0 });
+    const more = this.#lost.length > 1 ? ` and ${this.#lost.length - 1} more` : '';
+    throw new StoreError('Corrupt', `no source has a good copy of ${name}${more}`);
+  }
+
+  async #chooseSource(): Promise<[NodeRef, BlockPage]> {
+    const failures: string[] = [];
+    for (const source of [...this.#sources]) {
+      try {
+        return [source, await this.#list(source, 0)];
+      } catch (error) {
+        this.#signal.throwIfAborted();
+        this.#demote(source);
+        failures.push(messageOf(error));
+      }
+    }
+    throw new StoreError('Unavailable', `no source answers: ${failures.join('; ')}`);
+  }
+
+  async #list(source: NodeRef, localId: number, limit = PAGE_BLOCKS): Promise<BlockPage> {
+    const options = { limit, verify: false, signal: this.#signal };
+    const from = { containerId: this.#id, localId };
+    const page = await listPage(this.#deps.connections, source, from, options);
+    if (page.isClosed) return page;
+    throw new StoreError('Unavailable', `the replica at ${source.address} is not closed`);
+  }
+
+  /** Leaves a container that has a directory, and that no log writes to. */
+  async #prepare(container: Container): Promise<void> {
+    const { store, environment } = this.#deps;
+    if (store.containers.get(this.#id) !== container) {
+      throw new StoreError('Unavailable', 'the replica was being deleted');
+    }
+    if (container.row.state === 'open') container.update({ state: 'sealed', logEnd: undefined });
+    await container.settled();
+    if (container.row.state === 'deleted' || container.disk === undefined) {
+      if (store.chooseDisk() === undefined) throw new StoreError('Unavailable', 'no disk works');
+      container.update({ state: 'copying' });
+      await container.clearRows('all');
+      store.create(this.#id, 'copying', container.row.pipelineId);
+    }
+    await container.ready;
+    // Files, or the whole directory, may have been removed while they were open.
+    environment.files.forgetDirectory(container.directory);
+    container.packs.reset();
+    await environment.fs.mkdir(container.directory, { recursive: true });
+    await environment.fs.syncDirectory(`${container.directory}/..`);
+  }
+
+  async #copy(container: Container, source: NodeRef, first: BlockPage): Promise<void> {
+    const { index, runtime } = this.#deps.environment;
+    const { state, deletionSequence } = container.row;
+    // What such a replica lacks, it has deleted. The others still have their tombstones.
+    const isAhead = state === 'closed' && deletionSequence > first.deletionSequence;
+    const permits = new Semaphore(PARALLEL_BLOCKS);
+    for (let page = first, from = 0; ; page = await this.#list(source, from)) {
+      const to = page.blocks.at(-1)?.localId ?? Number.POSITIVE_INFINITY;
+      await this.#removeOthers(container, page.blocks, from, to);
+      if (page.blocks.length === 0) break;
+      const wanted = page.blocks.filter(({ localId }) => {
+        const found = container.find(localId);
+        return found === undefined ? !isAhead : found !== 'deleted';
+      });
+      let hasFailed = false;
+      const syncOne = async (block: BlockData): Promise<void> => {
+        if (hasFailed) return;
+        await this.#syncBlock(container, source, block).catch((error) => {
+          hasFailed = true;
+          throw error;
+        });
+      };
+      await allFinished(wanted.map((block) => permits.run(() => syncOne(block))));
+      await index.capacity();
+      from = to + 1;
+    }
+    await index.flush();
+    this.#signal.throwIfAborted();
+    container.update({
+      state: 'closed',
+      commitSequenceId: first.commitSequenceId,
+      deletionSequence: Math.max(deletionSequence, first.deletionSequence),
+      logEnd: undefined,
+      isCorrupt: this.#lost.length > 0 ? true : undefined,
+      isUntidy: true,
+      scrubbedAtMs: runtime.clock.wallTimeMs(),
+    });
+  }
+
+  /** Removes the local blocks in a range of ids that the source does not have. */
+  async #removeOthers(
+    container: Container,
+    kept: readonly BlockData[],
+    from: number,
+    to: number,
+  ): Promise<void> {
+    const { environment } = this.#deps;
+    const keptIds = new Set(kept.map(({ localId }) => localId));
+    for await (const page of container.blocks(from)) {
+      const others = page.filter(({ localId }) => localId <= to && !keptIds.has(localId));
+      environment.index.write((tx) => {
+        for (const block of others) {
+          container.replace(tx, block.localId, [block, undefined], { isUntidy: true });
+        }
+      });
+      const withFiles = others.filter(({ record }) => record === undefined);
+      await removeBlockFiles(
+        environment,
+        container,
+        withFiles.map(({ localId }) => localId),
+      );
+      if ((page.at(-1)?.localId ?? 0) >= to) break;
+    }
+  }
+
+  async #syncBlock(container: Container, source: NodeRef, wanted: BlockData): Promise<void> {
+    const { environment } = this.#deps;
+    const { localId, commitSequenceId, chunks } = wanted;
+    const found = container.find(localId);
+    const local = typeof found === 'object' ? found : undefined;
+    const agrees = local !== undefined && chunksAgree(local.chunks, chunks);
+    const readLocal = async (piece: Chunk): Promise<Uint8Array | undefined> => {
+      await this.#deps.throttle.take(piece.length, this.#signal);
+      return agrees ? tryPiece(environment, container, local, piece) : undefined;
+    };
+    let isGood = agrees && local.length === lengthOf(chunks);
+    for (const piece of isGood ? piecesOf(wanted) : []) {
+      isGood &&= (await readLocal(piece)) !== undefined;
+    }
+    let record = local?.record;
+    if (!isGood) {
+      try {
+        const read = async (piece: Chunk) => (await readLocal(piece)) ?? this.#fetch(wanted, piece);
+        record = await this.#write(container, wanted, read);
+      } catch (error) {
+        if (!isStoreError(error, 'Corrupt')) throw error;
+        // The source may have deleted it since it was listed; that deletion will come here too.
+        const listed = (await this.#list(source, localId, 1)).blocks[0]?.localId === localId;
+        if (!listed) return;
+        this.#lost.push(localId);
+        // The row stays, so that the replica never passes for one whose block was deleted.
+        if (!agrees) record = undefined;
+      }
+    }
+    if (isGood && local?.commitSequenceId === commitSequenceId) return;
+    const block = createBlock(localId, commitSequenceId, chunks, record);
+    environment.index.write((tx) => container.replace(tx, localId, [found, block]));
+  }
+
+  /** Stores a block in a pack, or replaces its file. */
+  async #write(
+    container: Container,
+    block: BlockData,
+    read: (piece: Chunk) => Promise<Uint8Array>,
+  ): Promise<PackPosition | undefined> {
+    const { environment } = this.#deps;
+    const { fs, files } = environment;
+    const { localId, chunks } = block;
+    const [chunk] = chunks;
+    const { disk } = container;
+    if (chunk === undefined) return undefined;
+    if (disk === undefined || disk.freeBytes === 0) {
+      throw new StoreError(
+        'ClusterFull',
+        `the disk of container ${this.#id} is full or has failed`,
+      );
+    }
+    disk.consume(lengthOf(chunks));
+    if (chunks.length === 1 && chunk.length <= SMALL_BLOCK_BYTES) {
+      return container.packs.append({ localId, chunk, data: await read(chunk) });
+    }
+    const path = container.blockPath(localId);
+    const file = await fs.open(`${path}.new`, 'w');
+    try {
+      for (const piece of piecesOf(block)) await file.writev([await read(piece)], piece.offset);
+      await file.datasync();
+      await fs.rename(`${path}.new`, path);
+    } finally {
+      await file.close();
+      await removeFile(environment, `${path}.new`);
+    }
+    files.forget(path);
+    container.syncLater();
+    return undefined;
+  }
+
+  /** Throws `Corrupt` only if every source has answered, and none has these bytes. */
+  async #fetch({ localId }: BlockData, piece: Chunk): Promise<Uint8Array> {
+    const { connections, environment, nodeId } = this.#deps;
+    let failure = new StoreError('Corrupt', 'no source has a good copy');
+    for (const source of this.#sources.filter(({ id }) => id !== nodeId)) {
+      const request = createRequest(Command.ReadChunk, this.#id, localId);
+      request.chunk = piece;
+      try {
+        const { data } = await connections.to(source).call(request, this.#signal);
+        if (data === undefined || !matchesChunk(piece, data)) continue;
+        this.copiedBytes += data.length;
+        environment.metrics.copied.increment(data.length);
+        return data;
+      } catch (error) {
+        this.#signal.throwIfAborted();
+        if (isStoreError(error, 'Corrupt', 'NoSuchBlock')) continue;
+        this.#demote(source);
+        failure = new StoreError('Unavailable', messageOf(error), { cause: error });
+      }
+    }
+    throw failure;
+  }
+
+  #demote(source: NodeRef): void {
+    this.#sources.push(...this.#sources.splice(this.#sources.indexOf(source), 1));
+  }
+}

@@ -1,0 +1,231 @@
+import { numberKey, numberOfKey } from '../db/keys.js';
+import type { Table, Transaction } from '../db/types.js';
+import type { Chunk } from '../model/checksums.js';
+import type { ReplicaReport } from '../rpc/scm-api.js';
+import type { Disk } from './disks.js';
+import type { Environment } from './environment.js';
+import { Semaphore } from './limits.js';
+import { OpenBlock } from './open-block.js';
+import { Packs, RECORD_HEADER_BYTES } from './packs.js';
+import {
+  BLOCKS,
+  type Block,
+  CONTAINERS,
+  type ContainerRow,
+  fromBlockRow,
+  keyOf,
+  PACKS,
+  TOMBSTONE,
+  toBlockRow,
+} from './rows.js';
+
+/** What a container tells its store. */
+export interface ContainerListener {
+  changed(container: Container, before: ContainerRow): void;
+  syncLater(container: Container, path: string | undefined): void;
+}
+
+/** A block, `deleted` while its tombstone exists, or undefined. */
+export type Found = Block | 'deleted' | undefined;
+
+const PAGE_ROWS = 256;
+const LOCAL_ID_AT = numberKey(0).length;
+
+/** One replica of a container: its rows in the index, and the writes in flight. */
+export class Container {
+  readonly id: number;
+  /** Resolves when its row and directory are durable. */
+  ready: Promise<void> = Promise.resolve();
+  /** By local id. */
+  readonly openBlocks = new Map<number, OpenBlock>();
+  /** Leader: the small blocks that are logged and not applied, by local id. */
+  readonly proposed = new Map<number, Chunk>();
+  /** Leader: its close is logged and not applied. */
+  isClosing = false;
+  readonly #environment: Environment;
+  readonly #listener: ContainerListener;
+  readonly #maintenance = new Semaphore(1);
+  #row: ContainerRow;
+  #disk: Disk | undefined;
+  #directory = '';
+  #packs: Packs | undefined;
+
+  constructor(
+    environment: Environment,
+    listener: ContainerListener,
+    id: number,
+    row: ContainerRow,
+  ) {
+    this.#environment = environment;
+    this.#listener = listener;
+    this.id = id;
+    this.#row = row;
+  }
+
+  get row(): ContainerRow {
+    return this.#row;
+  }
+
+  /** Undefined if its disk has failed or its directory is gone. */
+  get disk(): Disk | undefined {
+    return this.#disk?.failure === undefined ? this.#disk : undefined;
+  }
+
+  get directory(): string {
+    return this.#directory;
+  }
+
+  get packs(): Packs {
+    this.#packs ??= new Packs(this.#environment, this);
+    return this.#packs;
+  }
+
+  /** Whether it is reported and serves reads. */
+  get isReplica(): boolean {
+    const { state } = this.#row;
+    return state !== 'copying' && state !== 'deleted' && this.disk !== undefined;
+  }
+
+  get report(): ReplicaReport | undefined {
+    const { state, usedBytes, blockCount, commitSequenceId, deletionSequence } = this.#row;
+    const { isCorrupt, logEnd } = this.#row;
+    if (state === 'copying' || state === 'deleted' || this.disk === undefined) return undefined;
+    return {
+      ...{ containerId: this.id, state, usedBytes, blockCount, commitSequenceId, deletionSequence },
+      ...(isCorrupt === true && { isCorrupt }),
+      ...(state === 'sealed' && logEnd !== undefined && { logEnd }),
+    };
+  }
+
+  /** Gives it its directory on a disk. */
+  place(disk: Disk): void {
+    if (this.#disk !== undefined) this.#disk.usedBytes -= this.#row.usedBytes;
+    disk.usedBytes += this.#row.usedBytes;
+    this.#disk = disk;
+    this.#directory = `${disk.containersDirectory}/${this.id}`;
+    this.#packs = undefined;
+  }
+
+  /** Runs deletions, compaction and copies one at a time. */
+  exclusive<Result>(task: () => Promise<Result>): Promise<Result> {
+    return this.#maintenance.run(task);
+  }
+
+  /** Has a file, or with no path the directory, fsynced before the next flush of the index. */
+  syncLater(path?: string): void {
+    this.#listener.syncLater(this, path);
+  }
+
+  /** Resolves when no write to its files is pending. */
+  async settled(): Promise<void> {
+    const blocks = [...this.openBlocks.values()].map((block) => block.settled());
+    await Promise.allSettled([this.ready, this.#packs?.settled(), ...blocks]);
+  }
+
+  openBlock(localId: number): OpenBlock {
+    const block = this.openBlocks.get(localId) ?? new OpenBlock(this.#environment, this, localId);
+    this.openBlocks.set(localId, block);
+    return block;
+  }
+
+  blockPath(localId: number): string {
+    return `${this.#directory}/${localId}.block`;
+  }
+
+  find(localId: number): Found {
+    const row = this.#environment.index.get(BLOCKS, keyOf(this.id, localId));
+    if (row === undefined) return undefined;
+    return row === TOMBSTONE ? 'deleted' : fromBlockRow(localId, row);
+  }
+
+  /** Its blocks from a local id on, in pages. A page may be outdated by the time it is used. */
+  async *blocks(from = 0, pageRows = PAGE_ROWS): AsyncGenerator<Block[], void> {
+    for await (const rows of this.#pages(BLOCKS, from, pageRows)) {
+      yield rows.flatMap(([id, row]) => (row === TOMBSTONE ? [] : [fromBlockRow(id, row)]));
+    }
+  }
+
+  update(change: Partial<ContainerRow>, tx?: Transaction): void {
+    const before = this.#row;
+    const row = { ...before, ...change };
+    const key = numberKey(this.id);
+    if (tx === undefined) this.#environment.index.write((own) => own.put(CONTAINERS, key, row));
+    else tx.put(CONTAINERS, key, row);
+    this.#row = row;
+    if (this.#disk !== undefined) this.#disk.usedBytes += row.usedBytes - before.usedBytes;
+    this.#listener.changed(this, before);
+  }
+
+  markCorrupt(why: string): void {
+    if (this.#row.isCorrupt === true || !this.isReplica) return;
+    const { logger, metrics } = this.#environment;
+    logger.log('error', `container ${this.id} is corrupt, and is reported for repair: ${why}`);
+    metrics.corruptions.increment();
+    this.update({ isCorrupt: true });
+  }
+
+  /** Replaces what `find` has just returned for a local id, and keeps the totals. */
+  replace(
+    tx: Transaction,
+    localId: number,
+    [before, after]: readonly [Found, Found],
+    change?: Partial<ContainerRow>,
+  ): void {
+    const key = keyOf(this.id, localId);
+    if (after === undefined) tx.delete(BLOCKS, key);
+    else tx.put(BLOCKS, key, after === 'deleted' ? TOMBSTONE : toBlockRow(after));
+    let { usedBytes, blockCount } = this.#row;
+    if (typeof before === 'object') {
+      usedBytes -= before.length;
+      blockCount--;
+      this.#countRecord(tx, before, -1);
+    }
+    if (typeof after === 'object') {
+      usedBytes += after.length;
+      blockCount++;
+      this.#countRecord(tx, after, 1);
+    }
+    this.update({ ...change, usedBytes, blockCount }, tx);
+  }
+
+  /** Deletes the rows of its blocks and packs, or only the tombstones. */
+  async clearRows(which: 'all' | 'tombstones'): Promise<void> {
+    const { index, signal } = this.#environment;
+    const tables: Table<unknown>[] = which === 'all' ? [BLOCKS, PACKS] : [BLOCKS];
+    for (const rows of tables) {
+      for await (const page of this.#pages(rows, 0, PAGE_ROWS)) {
+        signal.throwIfAborted();
+        const doomed = page.filter(([, row]) => which === 'all' || row === TOMBSTONE);
+        index.write((tx) => {
+          for (const [id] of doomed) tx.delete(rows, keyOf(this.id, id));
+        });
+        await index.capacity();
+      }
+    }
+  }
+
+  #countRecord(tx: Transaction, { localId, length, record }: Block, sign: 1 | -1): void {
+    if (record === undefined) return;
+    const key = keyOf(this.id, record[0]);
+    const [liveBytes, min, max] = tx.get(PACKS, key) ?? [0, localId, localId];
+    const left = liveBytes + sign * (RECORD_HEADER_BYTES + length);
+    if (left <= 0) tx.delete(PACKS, key);
+    else tx.put(PACKS, key, [left, Math.min(min, localId), Math.max(max, localId)]);
+  }
+
+  async *#pages<Row>(
+    rows: Table<Row>,
+    first: number,
+    pageRows: number,
+  ): AsyncGenerator<(readonly [number, Row])[], void> {
+    const prefix = numberKey(this.id);
+    for (let from: string | undefined = keyOf(this.id, first); from !== undefined; ) {
+      const range = { prefix, from };
+      const page: (readonly [string, Row])[] = await this.#environment.index.read((reader) =>
+        reader.scan(rows, range).take(pageRows),
+      );
+      yield page.map(([key, row]) => [numberOfKey(key, LOCAL_ID_AT), row] as const);
+      from = page.length < pageRows ? undefined : `${page.at(-1)?.[0]}\0`;
+    }
+  }
+}

@@ -1,0 +1,243 @@
+import { setMaxListeners } from 'node:events';
+import {
+  GrpcTransport,
+  isCorruption,
+  type MetricRegistry,
+  nodeFileSystem,
+  RaftServer,
+  type RpcServer,
+  type TlsOptions,
+  type VirtualFileSystem,
+} from 'kontiki';
+import { Database } from '../db/database.js';
+import { PORT_OFFSETS, parseAddress } from '../model/address.js';
+import { messageOf, StoreError } from '../model/errors.js';
+import { READ_SERVICE_PATH } from '../proto/datanode-types.js';
+import { READ_LIMITS, ReadConnections } from '../rpc/datanode/read-connections.js';
+import { raftPropertiesOf } from '../rpc/raft-settings.js';
+import type { DatanodeRole, RoleContext } from '../rpc/role.js';
+import type { ScmClient } from '../rpc/scm-api.js';
+import { Commands } from './commands.js';
+import type { Environment } from './environment.js';
+import { Heartbeats } from './heartbeats.js';
+import { LeaderMemory } from './leader-memory.js';
+import { Semaphore, Tasks, Throttle } from './limits.js';
+import { Maintenance } from './maintenance.js';
+import { DATANODE_METRICS } from './metrics.js';
+import { OpenFiles } from './open-files.js';
+import { Pipelines } from './pipelines.js';
+import { ReadRequests } from './read-requests.js';
+import { ReadStream } from './read-service.js';
+import { INDEX_FORMAT } from './rows.js';
+import { type DatanodeSettings, RAFT_DEFAULTS } from './settings.js';
+import { Store } from './store.js';
+
+export interface DatanodeContext extends RoleContext {
+  /** The directories for blocks, one on each disk. The index and the logs are in `directory`. */
+  readonly disks: readonly string[];
+  readonly scm: ScmClient;
+  readonly settings?: Partial<DatanodeSettings> | undefined;
+  /** For blocks and Raft logs, not for the index. Default: that of the machine. */
+  readonly fileSystem?: VirtualFileSystem | undefined;
+}
+
+const MAX_FETCHES = 4;
+const MAX_LARGE_READS = 16;
+const PEER_TIMEOUT_MS = 5000;
+const MAX_CONNECTIONS = 4096;
+const INBOUND_MEMORY_BYTES = 128 * 1024 * 1024;
+
+/** Wires the parts of a datanode together. */
+export class Datanode implements DatanodeRole {
+  readonly raft: RaftServer;
+  readonly #context: DatanodeContext;
+  readonly #environment: Environment;
+  readonly #closer = new AbortController();
+  readonly #tasks: Tasks;
+  readonly #store: Store;
+  readonly #maintenance: Maintenance;
+  readonly #connections: ReadConnections;
+  readonly #pipelines: Pipelines;
+  readonly #commands: Commands;
+  readonly #heartbeats: Heartbeats;
+  readonly #readServer: RpcServer;
+  /** While it is set, the server leaves the groups that it finds on disk alone. */
+  #opensGroupsLater = false;
+  #closing: Promise<void> | undefined;
+
+  private constructor(
+    context: DatanodeContext,
+    { settings, fs, index }: Pick<Environment, 'settings' | 'fs' | 'index'>,
+  ) {
+    const { node, clusterId, runtime, logger, tls, scm } = context;
+    const { signal } = this.#closer;
+    setMaxListeners(0, signal);
+    this.#context = context;
+    this.raft = this.#createServer(fs);
+    const registry = this.raft.metrics.acquireSet(DATANODE_METRICS, node.id, { server: node.id });
+    const metrics = registry.instruments(DATANODE_METRICS);
+    const files = new OpenFiles(fs, settings.maxOpenFiles, logger);
+    const environment = { settings, runtime, logger, metrics, fs, files, index, signal };
+    const onNews = (): void => this.#heartbeats.hurry();
+    const tasks = new Tasks((what, error) => {
+      if (!signal.aborted) logger.log('warn', `failed to ${what}: ${messageOf(error)}`, { error });
+    });
+    const maintenance = new Maintenance(environment, tasks);
+    const store = new Store(
+      environment,
+      { clusterId, nodeId: node.id },
+      { onNews, onUntidy: (container) => maintenance.tidy(container) },
+    );
+    const connections = new ReadConnections({ tls, runtime, timeoutMs: PEER_TIMEOUT_MS });
+    const shared = { environment, store, tasks, connections, nodeId: node.id, onNews };
+    const memory = new LeaderMemory(settings.followerCacheBytes);
+    const fetches = new Semaphore(MAX_FETCHES);
+    const pipelines = new Pipelines({ ...shared, memory, fetches }, this.raft);
+    const throttle = new Throttle(runtime, settings.syncBytesPerSecond);
+    const commands = new Commands({ ...shared, pipelines, maintenance, throttle });
+    this.#environment = environment;
+    this.#tasks = tasks;
+    this.#store = store;
+    this.#maintenance = maintenance;
+    this.#connections = connections;
+    this.#pipelines = pipelines;
+    this.#commands = commands;
+    this.#heartbeats = new Heartbeats({ environment, node, scm, store, pipelines, commands });
+    this.#readServer = this.#createReadServer();
+    this.#observe(registry, memory);
+  }
+
+  static async start(
+    context: DatanodeContext,
+    settings: DatanodeSettings,
+    fs: VirtualFileSystem,
+  ): Promise<Datanode> {
+    try {
+      return await Datanode.#start(context, settings, fs, false);
+    } catch (error) {
+      if (!isCorruption(error)) throw error;
+      context.logger.log('error', `a Raft log is corrupt, and is skipped: ${messageOf(error)}`);
+      return Datanode.#start(context, settings, fs, true);
+    }
+  }
+
+  static async #start(
+    context: DatanodeContext,
+    settings: DatanodeSettings,
+    fs: VirtualFileSystem,
+    opensGroupsLater: boolean,
+  ): Promise<Datanode> {
+    await nodeFileSystem().mkdir(context.directory, { recursive: true });
+    let datanode: Datanode | undefined;
+    const index = await Database.open({
+      directory: `${context.directory}/index`,
+      format: INDEX_FORMAT,
+      runtime: context.runtime,
+      beforeFlush: async () => (datanode === undefined ? undefined : datanode.#store.syncFiles()),
+      onFailure: (error) => context.onFailure(error),
+    });
+    try {
+      datanode = new Datanode(context, { settings, fs, index });
+      await datanode.#open(opensGroupsLater);
+      return datanode;
+    } catch (error) {
+      // The first error is the one to report.
+      await (datanode ?? index).close().catch(() => undefined);
+      throw error;
+    }
+  }
+
+  get isRegistered(): boolean {
+    return this.#heartbeats.isRegistered;
+  }
+
+  updateTls(tls: TlsOptions): void {
+    this.raft.updateTls({ default: tls });
+    this.#readServer.updateTls?.(tls);
+    this.#connections.updateTls(tls);
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  async #open(opensGroupsLater: boolean): Promise<void> {
+    await this.#store.open(this.#context.disks);
+    await this.#pipelines.load();
+    await this.#readServer.listen();
+    this.#opensGroupsLater = opensGroupsLater;
+    await this.raft.start();
+    this.#opensGroupsLater = false;
+    if (opensGroupsLater) await this.#pipelines.recoverEach();
+    this.#maintenance.start(this.#store, () => this.#heartbeats.hurry());
+    this.#heartbeats.start();
+  }
+
+  async #close(): Promise<void> {
+    this.#closer.abort(new StoreError('Closed', 'the datanode is closed'));
+    for (const part of [this.#heartbeats, this.#maintenance, this.#commands, this.#pipelines]) {
+      part.stop();
+    }
+    await Promise.all([this.raft.close(), this.#readServer.close(0)]);
+    await this.#connections.close();
+    await this.#tasks.settled();
+    await Promise.all([...this.#store.containers.values()].map((one) => one.settled()));
+    try {
+      await this.#environment.index.close();
+    } finally {
+      await this.#environment.files.close();
+    }
+  }
+
+  #createServer(fileSystem: VirtualFileSystem): RaftServer {
+    const { node, directory, bindHost, tls, runtime, logger } = this.#context;
+    const properties = raftPropertiesOf(this.#context, 'datanodeRaft', {
+      ...RAFT_DEFAULTS,
+      'raft.netty.dataStream.host': bindHost,
+      'raft.netty.dataStream.port': `${parseAddress(node.address).port + PORT_OFFSETS.dataStream}`,
+    });
+    if (properties.getRaw('raft.server.storage.dir') === undefined) {
+      properties.set('raft.server.storage.dir', [`${directory}/raft`]);
+    }
+    return RaftServer.create({
+      id: node.id,
+      stateMachineRegistry: (groupId) =>
+        this.#opensGroupsLater ? undefined : this.#pipelines.createMachine(groupId),
+      ...{ properties, runtime, logger, fileSystem },
+      ...(tls !== undefined && { tls: { default: tls } }),
+    });
+  }
+
+  #createReadServer(): RpcServer {
+    const { node, bindHost, tls, runtime, logger } = this.#context;
+    const server = new GrpcTransport({ runtime, logger }).createServer({
+      host: bindHost,
+      port: parseAddress(node.address).port + PORT_OFFSETS.datanodeRead,
+      tls,
+      limits: READ_LIMITS,
+      connectionsMax: MAX_CONNECTIONS,
+      inboundMemoryBytes: INBOUND_MEMORY_BYTES,
+    });
+    const service = {
+      requests: new ReadRequests(this.#environment, this.#store),
+      metrics: this.#environment.metrics,
+      largeReads: new Semaphore(MAX_LARGE_READS),
+    };
+    server.addService({
+      streams: { [READ_SERVICE_PATH]: (stream) => new ReadStream(service, stream) },
+    });
+    return server;
+  }
+
+  #observe(registry: MetricRegistry, memory: LeaderMemory): void {
+    const { containers, disks } = this.#store;
+    const working = () => disks.all.filter(({ failure }) => failure === undefined);
+    registry.gauge('containers', () => [...containers.values()].filter((c) => c.isReplica).length);
+    registry.gauge('pipelines', () => this.#pipelines.size);
+    registry.gauge('failedDisks', () => disks.all.length - working().length);
+    registry.gauge('used', () => working().reduce((sum, disk) => sum + disk.usedBytes, 0));
+    registry.gauge('free', () => working().reduce((sum, disk) => sum + disk.freeBytes, 0));
+    registry.gauge('pending', () => memory.pendingBytes);
+  }
+}

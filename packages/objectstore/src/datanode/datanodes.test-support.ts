@@ -1,0 +1,285 @@
+/** Real datanodes in temporary directories, with an SCM that a test scripts. */
+import { randomUUID } from 'node:crypto';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { type Logger, nodeRuntime, RaftGroupId, RaftProperties, type TlsOptions } from 'kontiki';
+import { eventually } from 'kontiki/testing';
+import { PORTS_PER_NODE } from '../model/address.js';
+import type { BlockRef, NodeRef, Pipeline } from '../model/blocks.js';
+import type { BlockClient, WritePath } from '../rpc/block-client.js';
+import { type BlockClientSettings, createBlockClient } from '../rpc/datanode/index.js';
+import type { DatanodeRole } from '../rpc/role.js';
+import type { DatanodeCommand, Heartbeat, ReplicaReport, ScmClient } from '../rpc/scm-api.js';
+import { DATANODE_METRICS, type DatanodeSettings, startDatanode } from './index.js';
+import { LossyFileSystem } from './lossy-file-system.test-support.js';
+
+export const KIB = 1024;
+export const MIB = 1024 * KIB;
+
+const HEARTBEAT_MS = 20;
+const runtime = nodeRuntime();
+const logger: Logger = {
+  isEnabled: () => process.env['DATANODE_TEST_LOG'] !== undefined,
+  log(level, message) {
+    if (this.isEnabled(level)) process.stderr.write(`${level} ${message}\n`);
+  },
+};
+
+export function until(what: string, condition: () => unknown): Promise<unknown> {
+  return eventually(what, async () => Boolean(await condition()), 30_000);
+}
+
+function isFree(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const server = createServer().once('error', () => resolve(false));
+    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)));
+  });
+}
+
+/** Below the ephemeral range, so that no outgoing connection takes a port between restarts. */
+async function freeAddress(): Promise<string> {
+  for (;;) {
+    const port = 12_000 + PORTS_PER_NODE * (runtime.random.nextUint32() % 3000);
+    const ports = Array.from({ length: PORTS_PER_NODE }, (_, n) => isFree(port + n));
+    if ((await Promise.all(ports)).every(Boolean)) return `127.0.0.1:${port}`;
+  }
+}
+
+export interface TestOptions {
+  readonly settings?: Partial<DatanodeSettings>;
+  readonly raft?: Readonly<Record<string, string>>;
+  readonly client?: Partial<BlockClientSettings>;
+  readonly disks?: number;
+  readonly tls?: TlsOptions;
+  /** Use the machine's file system as it is, with its fsyncs. */
+  readonly isReal?: boolean;
+}
+
+export class TestNode {
+  readonly ref: NodeRef;
+  readonly directory: string;
+  readonly lossy = new LossyFileSystem();
+  disks: string[];
+  settings: Partial<DatanodeSettings>;
+  role: DatanodeRole | undefined;
+  /** What the SCM knows of this run. */
+  readonly replicas = new Map<number, ReplicaReport>();
+  heartbeats: Heartbeat[] = [];
+  term = 1;
+  intervalMs = HEARTBEAT_MS;
+  /** The node was told an interval other than the usual one. */
+  isSilenced = false;
+  readonly #options: TestOptions;
+  readonly #commands: DatanodeCommand[] = [];
+
+  constructor(ref: NodeRef, directory: string, options: TestOptions) {
+    this.ref = ref;
+    this.directory = directory;
+    this.#options = options;
+    this.disks = Array.from({ length: options.disks ?? 1 }, (_, n) => `${directory}/disk${n}`);
+    this.settings = { compactionDelayMs: 10, diskReserveBytes: 0, ...options.settings };
+  }
+
+  get last(): Heartbeat | undefined {
+    return this.heartbeats.at(-1);
+  }
+
+  async start(): Promise<void> {
+    const raft = new RaftProperties();
+    for (const [name, text] of Object.entries(this.#options.raft ?? {})) raft.set(name, text);
+    this.heartbeats = [];
+    this.intervalMs = HEARTBEAT_MS;
+    const call = async (_method: string, heartbeat: Heartbeat) => this.#answer(heartbeat);
+    this.role = await startDatanode({
+      ...{ node: this.ref, clusterId: 'cluster', directory: this.directory, raft, runtime, logger },
+      ...{ bindHost: '127.0.0.1', tls: this.#options.tls, disks: this.disks },
+      scm: { call } as ScmClient,
+      settings: this.settings,
+      fileSystem: this.#options.isReal === true ? undefined : this.lossy.fs,
+      onFailure: (error) => logger.log('error', error.message),
+    });
+    await until('a heartbeat', () => this.role?.isRegistered);
+  }
+
+  async stop(): Promise<void> {
+    await this.role?.close();
+    this.role = undefined;
+  }
+
+  /** Cuts the power now. The result stops the node, and leaves only what was durable. */
+  cutPower(): () => Promise<void> {
+    const [index, copy] = [`${this.directory}/index`, `${this.directory}/index-copy`];
+    cpSync(index, copy, { recursive: true });
+    const restore = this.lossy.capture([`${this.directory}/raft`, ...this.disks]);
+    return async () => {
+      await this.stop();
+      restore();
+      rmSync(index, { recursive: true });
+      cpSync(copy, index, { recursive: true });
+      rmSync(copy, { recursive: true });
+    };
+  }
+
+  /** Repeats a command, as the SCM does, until it has had its effect. */
+  async command(command: DatanodeCommand, isDone: () => unknown): Promise<void> {
+    this.#commands.push(command);
+    await until(`${command.kind} at ${this.ref.address}`, isDone);
+    this.#commands.splice(this.#commands.indexOf(command), 1);
+  }
+
+  metric(name: string): number {
+    const registry = this.role?.raft.metrics.acquireSet(DATANODE_METRICS, this.ref.id);
+    return registry?.counter(name).value ?? 0;
+  }
+
+  pipeline(id: string): Heartbeat['pipelines'][number] | undefined {
+    return this.last?.pipelines.find((report) => report.id === id);
+  }
+
+  divisionOf({ id }: Pipeline) {
+    return this.role?.raft.findDivision(RaftGroupId.parse(id));
+  }
+
+  closePipeline({ id }: Pipeline, containerIds: readonly number[] = []): Promise<void> {
+    const command = { kind: 'closePipeline', pipelineId: id, containerIds } as const;
+    return this.command(command, () => this.pipeline(id) === undefined);
+  }
+
+  deleteBlocks(containerId: number, localIds: number[], pipeline?: Pipeline): Promise<void> {
+    const sequence = (this.replicas.get(containerId)?.deletionSequence ?? 0) + 1;
+    const deletions = [{ sequence, localIds }];
+    return this.command(
+      {
+        kind: 'deleteBlocks',
+        containerId,
+        deletions,
+        ...(pipeline && { pipelineId: pipeline.id }),
+      },
+      () => this.replicas.get(containerId)?.deletionSequence === sequence,
+    );
+  }
+
+  containerDirectory(containerId: number): string {
+    return `${this.disks[0]}/containers/${containerId}`;
+  }
+
+  filesOf(containerId: number): string[] {
+    return readdirSync(this.containerDirectory(containerId)).sort();
+  }
+
+  flipBit(containerId: number, name: string, offset: number): void {
+    const path = `${this.containerDirectory(containerId)}/${name}`;
+    const bytes = readFileSync(path);
+    bytes.writeUInt8(bytes.readUInt8(offset) ^ 1, offset);
+    writeFileSync(path, bytes);
+  }
+
+  #answer(heartbeat: Heartbeat) {
+    this.heartbeats.push(heartbeat);
+    if (heartbeat.isFullReport) this.replicas.clear();
+    for (const id of heartbeat.removedContainerIds) this.replicas.delete(id);
+    for (const report of heartbeat.replicas) this.replicas.set(report.containerId, report);
+    const commands = [...this.#commands];
+    this.isSilenced = this.intervalMs !== HEARTBEAT_MS;
+    return { term: this.term, needsFullReport: false, commands, intervalMs: this.intervalMs };
+  }
+}
+
+export class Datanodes {
+  readonly nodes: TestNode[] = [];
+  readonly client: BlockClient;
+  readonly #root = mkdtempSync(`${tmpdir()}/kontiki-datanode-`);
+  readonly #written = new Map<number, Uint8Array>();
+  #lastLocalId = 0;
+
+  private constructor({ tls, client: settings = {} }: TestOptions) {
+    this.client = createBlockClient({ tls, runtime, logger, settings });
+  }
+
+  static async start(count: number, options: TestOptions = {}): Promise<Datanodes> {
+    const cluster = new Datanodes(options);
+    for (let n = 0; n < count; n++) {
+      const ref = { id: randomUUID(), address: await freeAddress() };
+      const node = new TestNode(ref, `${cluster.#root}/${n}`, options);
+      cluster.nodes.push(node);
+      await node.start();
+    }
+    return cluster;
+  }
+
+  node(n: number): TestNode {
+    return this.nodes[n] as TestNode;
+  }
+
+  /** A pipeline whose first member leads. */
+  async pipeline(members = this.nodes): Promise<Pipeline> {
+    const [leader, ...others] = members as [TestNode, ...TestNode[]];
+    const id = randomUUID();
+    const pipeline = { id, members: members.map(({ ref }) => ref), leaderId: leader.ref.id };
+    const create = (node: TestNode) =>
+      node.command({ kind: 'createPipeline', pipeline }, () => node.pipeline(id));
+    await Promise.all(others.map(create));
+    await create(leader);
+    await until('a leader', () => leader.pipeline(id)?.isLeader);
+    return pipeline;
+  }
+
+  newLocalId(): number {
+    return ++this.#lastLocalId;
+  }
+
+  /** Writes random bytes, in uneven parts, to a new block. */
+  async write(
+    pipeline: Pipeline,
+    containerId: number,
+    length: number,
+    path?: WritePath,
+  ): Promise<BlockRef> {
+    const localId = this.newLocalId();
+    const data = runtime.random.bytes(length);
+    const cut = Math.floor(length / 3);
+    this.#written.set(localId, data);
+    const parts = [data.subarray(0, cut), data.subarray(cut)];
+    return this.client.writeBlock({ containerId, localId, pipeline }, parts, { path });
+  }
+
+  async read(node: TestNode, block: BlockRef, start = 0, end = block.length): Promise<Buffer> {
+    const parts: Uint8Array[] = [];
+    for await (const part of this.client.readBlock(node.ref, block, { start, end })) {
+      parts.push(part);
+    }
+    return Buffer.concat(parts);
+  }
+
+  bytesOf({ localId }: BlockRef): Buffer {
+    return Buffer.from(this.#written.get(localId) ?? []);
+  }
+
+  /** Waits until the nodes have applied these blocks, then throws unless they serve them. */
+  async assertStored(blocks: readonly BlockRef[], nodes = this.nodes): Promise<void> {
+    for (const node of nodes) {
+      for (const block of blocks) {
+        const { containerId, commitSequenceId, localId } = block;
+        const applied = () => node.replicas.get(containerId)?.commitSequenceId ?? -1;
+        await until(`block ${localId} at ${node.ref.address}`, () => applied() >= commitSequenceId);
+        if ((await this.read(node, block)).equals(this.bytesOf(block))) continue;
+        throw new Error(`block ${localId} has other bytes at ${node.ref.address}`);
+      }
+    }
+  }
+
+  async closeContainer(pipeline: Pipeline, containerId: number): Promise<void> {
+    const ids = pipeline.members.map(({ id }) => id);
+    const members = this.nodes.filter(({ ref, role }) => ids.includes(ref.id) && role);
+    const isClosed = () => members.every((n) => n.replicas.get(containerId)?.state === 'closed');
+    const command = { kind: 'closeContainer', containerId, pipelineId: pipeline.id } as const;
+    await Promise.all(members.map((node) => node.command(command, isClosed)));
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.client.close();
+    await Promise.all(this.nodes.map((node) => node.stop()));
+    rmSync(this.#root, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,140 @@
+/** Deleting blocks, and reclaiming their space. Callers hold `Container.exclusive`. */
+import { isStoreError } from '../model/errors.js';
+import { readPiece } from './block-reader.js';
+import type { Container } from './container.js';
+import { type Environment, removeFile } from './environment.js';
+import { allFinished } from './limits.js';
+import { type Block, keyOf, PACKS, type PackRow } from './rows.js';
+
+/** A pack is compacted when at most this part of it is live. */
+const LIVE_RATIO = 0.5;
+/** The blocks that compaction moves at a time. */
+const MOVE_BATCH = 64;
+
+export interface Deletion {
+  readonly sequence: number;
+  readonly localIds: readonly number[];
+}
+
+/** Applies those of the deletions that come next. */
+export async function deleteBlocks(
+  environment: Environment,
+  container: Container,
+  deletions: readonly Deletion[],
+): Promise<void> {
+  const { index, metrics } = environment;
+  const withFiles: number[] = [];
+  for (const { sequence, localIds } of deletions) {
+    if (!container.isReplica || sequence !== container.row.deletionSequence + 1) continue;
+    // A closed container takes no write that a tombstone would have to stop.
+    const after = container.row.state === 'closed' ? undefined : 'deleted';
+    index.write((tx) => {
+      for (const localId of new Set(localIds)) {
+        const found = container.find(localId);
+        if (found === 'deleted') continue;
+        container.replace(tx, localId, [found, after]);
+        if (found?.record === undefined) withFiles.push(localId);
+        if (found !== undefined) metrics.blocksDeleted.increment();
+      }
+      container.update({ deletionSequence: sequence, isUntidy: true }, tx);
+    });
+    await index.capacity();
+  }
+  await removeBlockFiles(environment, container, withFiles);
+}
+
+/** Removes the files of blocks, once it is durable that they have no rows. */
+export async function removeBlockFiles(
+  environment: Environment,
+  container: Container,
+  localIds: readonly number[],
+): Promise<void> {
+  if (localIds.length === 0) return;
+  await environment.index.flush();
+  for (const localId of localIds) {
+    environment.signal.throwIfAborted();
+    const open = container.openBlocks.get(localId);
+    container.openBlocks.delete(localId);
+    await (open?.remove() ?? removeFile(environment, container.blockPath(localId)));
+  }
+}
+
+/** Removes the files that no row refers to, and the tombstones of a closed container. */
+export async function sweep(environment: Environment, container: Container): Promise<void> {
+  const { state, logEnd } = container.row;
+  const isFinal = state === 'closed' || (state === 'sealed' && logEnd !== undefined);
+  if (isFinal) {
+    for (const block of container.openBlocks.values()) block.forget();
+    await container.settled();
+    container.openBlocks.clear();
+    container.packs.staged.clear();
+  }
+  const unused: number[] = [];
+  for (const { name } of await environment.fs.list(container.directory)) {
+    if (name.endsWith('.new')) await removeFile(environment, `${container.directory}/${name}`);
+    if (!/^\d+\.block$/.test(name)) continue;
+    const localId = Number.parseInt(name, 10);
+    const found = container.find(localId);
+    const isUnused = found === undefined ? isFinal : found === 'deleted' || found.record;
+    if (isUnused) unused.push(localId);
+  }
+  await removeBlockFiles(environment, container, unused);
+  if (state === 'closed') await container.clearRows('tombstones');
+}
+
+/**
+ * Moves the live blocks out of packs that are mostly garbage, and removes those packs. False if a
+ * pack must wait for log entries to be applied.
+ */
+export async function compact(environment: Environment, container: Container): Promise<boolean> {
+  const { index, fs, metrics } = environment;
+  const { packs } = container;
+  let isComplete = true;
+  for (const pack of await packs.list()) {
+    const key = keyOf(container.id, pack);
+    const { sizeBytes } = await fs.stat(packs.pathOf(pack));
+    if ((index.get(PACKS, key)?.[0] ?? 0) > sizeBytes * LIVE_RATIO) continue;
+    if (!packs.retire(pack)) {
+      isComplete = false;
+      continue;
+    }
+    const row = index.get(PACKS, key);
+    if (row !== undefined) await moveBlocks(environment, container, pack, row);
+    // A corrupt block stays until it is repaired.
+    if (index.get(PACKS, key) !== undefined) continue;
+    // This fsyncs the new pack, and then the index.
+    await index.flush();
+    if (container.disk === undefined) break;
+    await removeFile(environment, packs.pathOf(pack));
+    metrics.compactions.increment();
+  }
+  return isComplete;
+}
+
+async function moveBlocks(
+  environment: Environment,
+  container: Container,
+  pack: number,
+  [, minLocalId, maxLocalId]: PackRow,
+): Promise<void> {
+  const move = async (block: Block): Promise<void> => {
+    const { localId, chunks } = block;
+    const [chunk] = chunks;
+    if (chunk === undefined) return;
+    const data = await readPiece(environment, container, block, chunk).catch((error) => {
+      // That has marked the container.
+      if (!isStoreError(error, 'Corrupt')) throw error;
+    });
+    if (data === undefined) return;
+    const record = await container.packs.append({ localId, chunk, data });
+    environment.index.write((tx) => container.replace(tx, localId, [block, { ...block, record }]));
+  };
+  for await (const page of container.blocks(minLocalId)) {
+    const blocks = page.filter(({ record }) => record?.[0] === pack);
+    while (blocks.length > 0) {
+      environment.signal.throwIfAborted();
+      await allFinished(blocks.splice(0, MOVE_BATCH).map(move));
+    }
+    if ((page.at(-1)?.localId ?? 0) >= maxLocalId) break;
+  }
+}

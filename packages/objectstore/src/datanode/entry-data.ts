@@ -1,0 +1,200 @@
+import { type LogEntry, NoSpaceError } from 'kontiki';
+import type { NodeRef } from '../model/blocks.js';
+import { ChecksumType, type Chunk, matchesChunk } from '../model/checksums.js';
+import { messageOf, StoreError } from '../model/errors.js';
+import { Command, createRequest, type DatanodeRequest } from '../proto/datanode-types.js';
+import type { ReadConnections } from '../rpc/datanode/read-connections.js';
+import { nameOf } from '../rpc/datanode/reads.js';
+import { backoffMs, sleep } from '../rpc/time.js';
+import { readLogged } from './block-reader.js';
+import type { Container } from './container.js';
+import type { Environment } from './environment.js';
+import type { Semaphore } from './limits.js';
+import type { Store } from './store.js';
+
+/**
+ * The state machine data of a PutBlock. With it, the log waits for `EntryData.write`, so that no
+ * member counts towards the majority without the block's bytes.
+ */
+export const COMMIT_MARKER = new Uint8Array(1);
+
+export interface EntryDataDependencies {
+  readonly environment: Environment;
+  readonly store: Store;
+  readonly connections: ReadConnections;
+  /** Bounds the chunks that all pipelines fetch at a time. */
+  readonly fetches: Semaphore;
+  readonly pipelineId: string;
+  /** The other members, the leader first. */
+  peers(): readonly NodeRef[];
+}
+
+/** Stores and reads the bytes that belong to the log entries of one pipeline. */
+export class EntryData {
+  readonly #deps: EntryDataDependencies;
+  /** The entries that are waiting for bytes from other members. */
+  readonly #fetching = new Map<AbortController, number>();
+  #stopReason: Error | undefined;
+  /** Tells entries that were written before the last truncation from those after it. */
+  readonly #truncations: number[] = [];
+
+  constructor(dependencies: EntryDataDependencies) {
+    this.#deps = dependencies;
+  }
+
+  /** Resolves when this member may acknowledge the entry. */
+  async write(entry: LogEntry, request: DatanodeRequest, isVerified: boolean): Promise<void> {
+    const { store, pipelineId } = this.#deps;
+    const container = store.ofPipeline(request.containerId, pipelineId);
+    const { state } = container.row;
+    if (state === 'sealed') {
+      throw new StoreError('Unavailable', `container ${container.id} has missed writes here`);
+    }
+    // In any other state it was closed without this member's log.
+    if (state !== 'open') return;
+    try {
+      if (request.command === Command.PutBlock) await this.#commit(container, entry, request);
+      else await this.#store(container, entry, request, isVerified);
+    } catch (error) {
+      store.onWriteError(container, error);
+      throw error;
+    }
+  }
+
+  /**
+   * The data of an entry, for a follower. Zeros stand for bytes that are gone: the follower sees
+   * that they fail their checksums, and looks for them elsewhere if a commit needs them.
+   */
+  async read({ index }: LogEntry, request: DatanodeRequest): Promise<Uint8Array> {
+    const { containerId, localId, chunk } = request;
+    if (chunk === undefined) return COMMIT_MARKER;
+    const container = this.#deps.store.containers.get(containerId);
+    const data =
+      container && (await readLogged(this.#deps.environment, container, { localId, index, chunk }));
+    if (data !== undefined) return data;
+    if (chunk.checksumType === ChecksumType.NONE && container?.find(localId) !== 'deleted') {
+      throw new StoreError('Corrupt', `a follower needs bytes of ${nameOf(request)} that are gone`);
+    }
+    return new Uint8Array(chunk.length);
+  }
+
+  truncate(index: number): void {
+    this.#truncations.push(index);
+    for (const [controller, waiting] of this.#fetching) {
+      if (waiting >= index) controller.abort(new StoreError('Closed', 'the entry was truncated'));
+    }
+    for (const container of this.#deps.store.unclosed(this.#deps.pipelineId)) {
+      for (const block of container.openBlocks.values()) {
+        // Such a commit has promised bytes that it may now never fetch.
+        if (block.logged === undefined || block.logged.index < index) continue;
+        block.logged = undefined;
+        block.forget();
+      }
+      for (const staged of container.packs.staged.keys()) {
+        if (staged >= index) container.packs.staged.delete(staged);
+      }
+    }
+  }
+
+  /** Ends the fetches, which the close of the group would otherwise wait for. */
+  stop(): void {
+    this.#stopReason ??= new StoreError('Closed', 'the pipeline is stopping');
+    for (const controller of this.#fetching.keys()) controller.abort(this.#stopReason);
+  }
+
+  async #store(
+    container: Container,
+    entry: LogEntry,
+    request: DatanodeRequest,
+    isVerified: boolean,
+  ): Promise<void> {
+    const { localId } = request;
+    const chunk = request.chunk as Chunk;
+    const found = container.find(localId);
+    if (found === 'deleted' || chunk.offset < (found?.length ?? 0)) return;
+    const { disk } = container;
+    if (disk?.isExhausted === true) throw new NoSpaceError(`the disk ${disk.path} is full`);
+    let data = entry.data;
+    if (data !== undefined && !isVerified && !matchesChunk(chunk, data)) data = undefined;
+    disk?.consume(chunk.length);
+    this.#deps.environment.metrics.written.increment(chunk.length);
+    if (request.command === Command.PutSmallFile) {
+      data ??= await this.#fetcher(container, entry, localId)(chunk);
+      if (data !== undefined) await container.packs.append({ localId, chunk, data, entry });
+    } else if (data !== undefined) {
+      const block = container.openBlock(localId);
+      await block.write(chunk, data);
+      // Its PutBlock could not tell whether a power failure has lost it.
+      if (chunk.checksumType === ChecksumType.NONE) await block.sync();
+    }
+  }
+
+  async #commit(container: Container, entry: LogEntry, request: DatanodeRequest): Promise<void> {
+    const { localId, chunks } = request;
+    const found = container.find(localId);
+    if (found === 'deleted') return;
+    const block = container.openBlock(localId);
+    const logged = block.logged?.chunks ?? [];
+    // A retry may repeat an earlier, shorter commit.
+    const commit = {
+      index: entry.index,
+      chunks: logged.length > chunks.length ? logged : chunks,
+      isHeld: false,
+    };
+    const added = chunks.slice(found?.chunks.length ?? 0);
+    await block.commit(commit, added, this.#fetcher(container, entry, localId));
+  }
+
+  #fetcher(container: Container, { index }: LogEntry, localId: number) {
+    const truncations = this.#truncations.length;
+    return async (chunk: Chunk): Promise<Uint8Array | undefined> => {
+      if (this.#stopReason !== undefined) throw this.#stopReason;
+      if (this.#truncations.slice(truncations).some((from) => from <= index)) return undefined;
+      const controller = new AbortController();
+      this.#fetching.set(controller, index);
+      try {
+        const request = createRequest(Command.ReadChunk, container.id, localId, index);
+        request.chunk = chunk;
+        request.isUncommitted = true;
+        return await this.#fetch(container, request, controller.signal);
+      } finally {
+        this.#fetching.delete(controller);
+      }
+    };
+  }
+
+  /** Asks the other members in turn, until one has the chunk or it is no longer needed. */
+  async #fetch(
+    container: Container,
+    request: DatanodeRequest,
+    signal: AbortSignal,
+  ): Promise<Uint8Array | undefined> {
+    const { environment, connections, fetches } = this.#deps;
+    const { runtime, settings, metrics } = environment;
+    const deadlineMs = runtime.clock.nowMs() + settings.fetchTimeoutMs;
+    for (let attempt = 0; ; attempt++) {
+      const { state } = container.row;
+      const isClosed = state !== 'open' && state !== 'sealed';
+      if (isClosed || container.find(request.localId) === 'deleted') return undefined;
+      const failures: string[] = [];
+      for (const peer of this.#deps.peers()) {
+        try {
+          const { data } = await fetches.run(() => connections.to(peer).call(request, signal));
+          if (data === undefined || !matchesChunk(request.chunk as Chunk, data)) {
+            throw new StoreError('Corrupt', `${peer.address} sent other bytes`);
+          }
+          metrics.fetched.increment(data.length);
+          return data;
+        } catch (error) {
+          signal.throwIfAborted();
+          failures.push(messageOf(error));
+        }
+      }
+      if (runtime.clock.nowMs() >= deadlineMs) {
+        const why = `no other member supplies ${nameOf(request)}: ${failures.join('; ')}`;
+        throw new StoreError('Unavailable', why);
+      }
+      await sleep(runtime, backoffMs(attempt), signal);
+    }
+  }
+}

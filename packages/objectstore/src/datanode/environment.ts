@@ -1,0 +1,35 @@
+import type { Logger, Runtime, VirtualFileSystem } from 'kontiki';
+import type { Database } from '../db/database.js';
+import type { DatanodeMetrics } from './metrics.js';
+import type { OpenFiles } from './open-files.js';
+import type { DatanodeSettings } from './settings.js';
+
+/** What all parts of a datanode work with. */
+export interface Environment {
+  readonly settings: DatanodeSettings;
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  readonly metrics: DatanodeMetrics;
+  readonly fs: VirtualFileSystem;
+  readonly files: OpenFiles;
+  /** The block index. */
+  readonly index: Database;
+  /** Aborts when the datanode closes. */
+  readonly signal: AbortSignal;
+}
+
+/** The code of a system error, such as `ENOENT`. */
+export function codeOf(error: unknown): unknown {
+  return (error as { code?: unknown } | undefined)?.code;
+}
+
+/** Removes a file that may not exist. */
+export async function removeFile(
+  { fs, files }: Pick<Environment, 'fs' | 'files'>,
+  path: string,
+): Promise<void> {
+  await fs.unlink(path).catch((error) => {
+    if (codeOf(error) !== 'ENOENT') throw error;
+  });
+  files.forget(path);
+}

@@ -1,0 +1,142 @@
+import type { Timer } from 'kontiki';
+import type { NodeRef } from '../model/blocks.js';
+import { messageOf } from '../model/errors.js';
+import type { Heartbeat, HeartbeatReply, ScmClient } from '../rpc/scm-api.js';
+import { backoffMs } from '../rpc/time.js';
+import type { Commands } from './commands.js';
+import { randomUuid } from './disks.js';
+import type { Environment } from './environment.js';
+import type { Pipelines } from './pipelines.js';
+import type { Store } from './store.js';
+
+export interface HeartbeatsDependencies {
+  readonly environment: Environment;
+  readonly node: NodeRef;
+  readonly scm: ScmClient;
+  readonly store: Store;
+  readonly pipelines: Pick<Pipelines, 'reports'>;
+  readonly commands: Pick<Commands, 'execute' | 'syncs' | 'failedSyncs'>;
+}
+
+/** Changes that come in a burst share a heartbeat. */
+const GATHER_MS = 5;
+/** After this long, a heartbeat is abandoned for one with newer reports. */
+const REPLY_TIMEOUT_MS = 5000;
+const MAX_RETRY_PAUSE_MS = 1000;
+
+/** Reports to the SCM, and passes on its commands. */
+export class Heartbeats {
+  isRegistered = false;
+  readonly #deps: HeartbeatsDependencies;
+  readonly #startId: string;
+  #isFullReportDue = true;
+  #term = 0;
+  #failures = 0;
+  #hasNews = false;
+  /** Undefined while a heartbeat is in flight. */
+  #timer: Timer | undefined;
+  #inFlight: AbortController | undefined;
+
+  constructor(dependencies: HeartbeatsDependencies) {
+    this.#deps = dependencies;
+    this.#startId = randomUuid(dependencies.environment.runtime);
+  }
+
+  start(): void {
+    this.#schedule(0);
+  }
+
+  stop(): void {
+    this.isRegistered = false;
+    this.#timer?.cancel();
+    this.#inFlight?.abort(this.#deps.environment.signal.reason);
+  }
+
+  /** Sends the next heartbeat now. */
+  hurry(): void {
+    if (this.#hasNews) return;
+    this.#hasNews = true;
+    if (this.#timer !== undefined) this.#schedule(GATHER_MS);
+  }
+
+  #schedule(delayMs: number): void {
+    const { runtime, signal } = this.#deps.environment;
+    this.#timer?.cancel();
+    if (!signal.aborted) this.#timer = runtime.timers.schedule(delayMs, () => void this.#beat());
+  }
+
+  async #beat(): Promise<void> {
+    const { environment, commands } = this.#deps;
+    const { runtime, logger, signal } = environment;
+    this.#timer = undefined;
+    this.#hasNews = false;
+    const controller = new AbortController();
+    this.#inFlight = controller;
+    const timeout = runtime.timers.schedule(REPLY_TIMEOUT_MS, () =>
+      controller.abort(new Error(`no reply within ${REPLY_TIMEOUT_MS} ms`)),
+    );
+    try {
+      const heartbeat = this.#collect();
+      // The SCM acts on a report, so a crash must not undo it.
+      await environment.index.flush();
+      const reply = await this.#deps.scm.call('heartbeat', heartbeat, {
+        signal: controller.signal,
+      });
+      signal.throwIfAborted();
+      for (const { containerId } of heartbeat.failedSyncs) commands.failedSyncs.delete(containerId);
+      this.#onReply(reply, heartbeat.isFullReport);
+    } catch (error) {
+      if (signal.aborted) return;
+      const text = `the SCM does not answer heartbeats: ${messageOf(error)}`;
+      if (this.#failures === 0) logger.log('warn', text);
+      this.isRegistered = false;
+      this.#isFullReportDue = true;
+      this.#schedule(backoffMs(this.#failures++, MAX_RETRY_PAUSE_MS));
+    } finally {
+      timeout.cancel();
+    }
+  }
+
+  #onReply(reply: HeartbeatReply, wasFull: boolean): void {
+    this.isRegistered = true;
+    this.#failures = 0;
+    // A leader of an older term has taken reports that the current one needs.
+    const isStale = reply.term < this.#term;
+    this.#isFullReportDue = reply.needsFullReport || isStale;
+    this.#term = Math.max(this.#term, reply.term);
+    if (!isStale) for (const command of reply.commands) this.#deps.commands.execute(command);
+    const isUrgent = this.#hasNews || (this.#isFullReportDue && !wasFull);
+    this.#schedule(isUrgent ? GATHER_MS : reply.intervalMs);
+  }
+
+  #collect(): Heartbeat {
+    const { environment, node, store, pipelines, commands } = this.#deps;
+    const isFullReport = this.#isFullReportDue;
+    const changed = [...store.changed];
+    store.changed.clear();
+    const reportOf = (id: number) => store.containers.get(id)?.report;
+    const ids = isFullReport ? [...store.containers.keys()] : changed;
+    const mustClose = store
+      .unclosed()
+      .filter(({ row, disk }) => row.state === 'open' && (row.isCorrupt || disk?.freeBytes === 0));
+    return {
+      node,
+      startId: this.#startId,
+      disks: store.disks.all.map((disk) => disk.report),
+      pipelines: pipelines.reports,
+      replicas: ids.flatMap((id) => reportOf(id) ?? []),
+      isFullReport,
+      removedContainerIds: changed.filter(
+        (id) => reportOf(id) === undefined && store.containers.get(id)?.row.state !== 'copying',
+      ),
+      closeContainerIds: mustClose.map(({ id }) => id),
+      syncs: commands.syncs,
+      failedSyncs: [...commands.failedSyncs].map(([containerId, message]) => ({
+        containerId,
+        message,
+      })),
+      bytesWritten: environment.metrics.written.value,
+      bytesRead: environment.metrics.read.value,
+    };
+  }
+}

@@ -1,0 +1,34 @@
+import { nodeFileSystem } from 'kontiki';
+import { StoreError } from '../model/errors.js';
+import type { DatanodeRole } from '../rpc/role.js';
+import { Datanode, type DatanodeContext } from './datanode.js';
+import { type DatanodeSettings, DEFAULT_DATANODE_SETTINGS } from './settings.js';
+
+export type { DatanodeContext } from './datanode.js';
+export { DATANODE_METRICS } from './metrics.js';
+export { type DatanodeSettings, DEFAULT_DATANODE_SETTINGS } from './settings.js';
+
+/** These may be 0. */
+const OPTIONAL_AMOUNTS = new Set(['diskReserveBytes', 'followerCacheBytes', 'compactionDelayMs']);
+
+function settingsOf(given: Partial<DatanodeSettings> | undefined): DatanodeSettings {
+  const settings = { ...DEFAULT_DATANODE_SETTINGS, ...given };
+  for (const [name, usual] of Object.entries(DEFAULT_DATANODE_SETTINGS)) {
+    const value = settings[name as keyof DatanodeSettings];
+    const least = OPTIONAL_AMOUNTS.has(name) ? 0 : 1;
+    if (typeof value === typeof usual && (typeof value === 'boolean' || value >= least)) continue;
+    const wanted = typeof usual === 'boolean' ? 'true or false' : `a number from ${least}`;
+    const text = `the datanode setting ${name} must be ${wanted}, not ${value}`;
+    throw new StoreError('InvalidConfiguration', text);
+  }
+  return settings;
+}
+
+/** Starts a datanode. It does not wait for the SCM. */
+export async function startDatanode(context: DatanodeContext): Promise<DatanodeRole> {
+  if (context.disks.length === 0) {
+    throw new StoreError('InvalidConfiguration', 'a datanode needs at least one data directory');
+  }
+  const settings = settingsOf(context.settings);
+  return Datanode.start(context, settings, context.fileSystem ?? nodeFileSystem());
+}

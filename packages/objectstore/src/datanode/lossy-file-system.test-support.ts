@@ -1,0 +1,98 @@
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { nodeFileSystem, type VirtualFile, type VirtualFileSystem } from 'kontiki';
+
+interface Inode {
+  path: string;
+  durable: Buffer;
+}
+
+/**
+ * The machine's file system, which also tracks what a power failure would leave: the names that a
+ * directory's fsync covered, each with the content at its file's last fsync.
+ */
+export class LossyFileSystem {
+  readonly fs: VirtualFileSystem;
+  /** Called before each write and fsync; it may throw or wait. */
+  intercept: (operation: 'write' | 'sync', path: string) => Promise<void> | void = () => undefined;
+  readonly #names = new Map<string, Inode>();
+  readonly #durableNames = new Map<string, Inode>();
+
+  constructor() {
+    const real = nodeFileSystem();
+    const forget = (prefix: string): void => {
+      for (const path of this.#names.keys()) {
+        if (`${path}/`.startsWith(`${prefix}/`)) this.#names.delete(path);
+      }
+    };
+    const tracked: Partial<VirtualFileSystem> = {
+      open: async (path, flags) => this.#track(await real.open(path, flags), path),
+      rename: async (from, to) => {
+        await real.rename(from, to);
+        const inode = this.#names.get(from);
+        this.#names.delete(from);
+        if (inode !== undefined) this.#names.set(to, Object.assign(inode, { path: to }));
+      },
+      unlink: (path) => real.unlink(path).then(() => forget(path)),
+      removeTree: (path) => real.removeTree(path).then(() => forget(path)),
+      syncDirectory: async (given) => {
+        const isInside = (path: string): boolean => dirname(path) === resolve(given);
+        await this.intercept('sync', given);
+        for (const path of this.#durableNames.keys()) {
+          if (isInside(path)) this.#durableNames.delete(path);
+        }
+        for (const [path, inode] of this.#names) {
+          if (isInside(path)) this.#durableNames.set(path, inode);
+        }
+      },
+    };
+    this.fs = new Proxy(real, {
+      get: (target, name: keyof VirtualFileSystem) => tracked[name] ?? target[name]?.bind(target),
+    });
+  }
+
+  /** Returns a function that reduces the files below `roots` to what is durable now. */
+  capture(roots: readonly string[]): () => void {
+    const image = [...this.#durableNames].map(([path, { durable }]) => ({ path, durable }));
+    return () => {
+      for (const root of roots) {
+        for (const entry of readdirSync(root, { recursive: true, withFileTypes: true })) {
+          if (entry.isFile()) rmSync(`${entry.parentPath}/${entry.name}`);
+        }
+      }
+      this.#names.clear();
+      this.#durableNames.clear();
+      for (const { path, durable } of image) {
+        mkdirSync(dirname(path), { recursive: true });
+        writeFileSync(path, durable);
+        const inode = { path, durable };
+        this.#names.set(path, inode);
+        this.#durableNames.set(path, inode);
+      }
+    };
+  }
+
+  #track(file: VirtualFile, path: string): VirtualFile {
+    const inode = this.#names.get(path) ?? { path, durable: Buffer.alloc(0) };
+    this.#names.set(path, inode);
+    const sync = async (): Promise<void> => {
+      await this.intercept('sync', path);
+      // A test may have removed the file behind our back.
+      if (this.#names.get(inode.path) !== inode || !existsSync(inode.path)) return;
+      inode.durable = readFileSync(inode.path);
+    };
+    return {
+      writev: async (buffers, position) => {
+        await this.intercept('write', path);
+        await file.writev(buffers, position);
+      },
+      read: (buffer, position) => file.read(buffer, position),
+      datasync: sync,
+      sync,
+      truncate: (sizeBytes) => file.truncate(sizeBytes),
+      allocate: (sizeBytes) => file.allocate(sizeBytes),
+      size: () => file.size(),
+      close: () => file.close(),
+    };
+  }
+}

@@ -1,0 +1,234 @@
+import {
+  ChecksumType,
+  type Chunk,
+  matchesChunk,
+  RunningChecksums,
+  sameChunk,
+} from '../model/checksums.js';
+import { StoreError } from '../model/errors.js';
+import { codeOf, type Environment, removeFile } from './environment.js';
+import { Semaphore } from './limits.js';
+
+/** What a block uses of its container. */
+export interface BlockOwner {
+  readonly directory: string;
+  readonly ready: Promise<void>;
+  syncLater(path?: string): void;
+}
+
+/** A PutBlock that is in the log. */
+export interface LoggedCommit {
+  readonly index: number;
+  readonly chunks: readonly Chunk[];
+  /** The file has all its bytes. */
+  isHeld: boolean;
+}
+
+/** Supplies a chunk that this member lacks; undefined if the block was deleted meanwhile. */
+export type FetchChunk = (chunk: Chunk) => Promise<Uint8Array | undefined>;
+
+/** The bytes of a chunk in a file, or undefined if they are absent or fail their checksums. */
+export async function readChunkAt(
+  { files }: Pick<Environment, 'files'>,
+  path: string,
+  position: number,
+  chunk: Chunk,
+): Promise<Buffer | undefined> {
+  const data = Buffer.allocUnsafe(chunk.length);
+  try {
+    const count = await files.use(path, 'existing', (file) => file.read(data, position));
+    return count === data.length && matchesChunk(chunk, data) ? data : undefined;
+  } catch (error) {
+    if (codeOf(error) === 'ENOENT' || codeOf(error) === 'EIO') return undefined;
+    throw error;
+  }
+}
+
+/**
+ * The file of a block that is being written, by WriteChunk or by a data stream. Its operations run
+ * in the order of the calls. It remembers which chunks the file has, so that a commit need not read
+ * them back; all of that may be forgotten at any time.
+ */
+export class OpenBlock {
+  readonly path: string;
+  /** The last commit that is not applied yet. */
+  logged: LoggedCommit | undefined;
+  usedAtMs: number;
+  readonly #environment: Environment;
+  readonly #owner: BlockOwner;
+  readonly #order = new Semaphore(1);
+  /** By offset: the chunks that the file has once the queued operations are done. */
+  readonly #held = new Map<number, Chunk>();
+  #heldEnd = 0;
+  /** Changes whenever bytes of the file may be replaced. */
+  #generation = 0;
+  /** The checksums of the data stream that may write to the file. */
+  #stream: RunningChecksums | undefined;
+  #hasDurableName = false;
+  /** What a stream sends after the last commit is Ozone's trailer. */
+  #isFinished = false;
+
+  constructor(environment: Environment, owner: BlockOwner, localId: number) {
+    this.#environment = environment;
+    this.#owner = owner;
+    this.path = `${owner.directory}/${localId}.block`;
+    this.usedAtMs = environment.runtime.clock.nowMs();
+  }
+
+  /** The end of the chunks that are known. */
+  get heldEnd(): number {
+    return this.#heldEnd;
+  }
+
+  get hasStream(): boolean {
+    return this.#stream !== undefined;
+  }
+
+  holds(chunk: Chunk): boolean {
+    if (sameChunk(chunk, this.#held.get(chunk.offset))) return true;
+    if (this.#stream === undefined) return false;
+    if (chunk.checksumType !== ChecksumType.NONE) {
+      return sameChunk(chunk, this.#stream.chunk(chunk.offset, chunk.length));
+    }
+    return chunk.offset + chunk.length <= this.#stream.length;
+  }
+
+  /** Announces a `write`. It ends a data stream. */
+  claim(chunk: Chunk): void {
+    this.#stream = undefined;
+    this.#generation++;
+    if (sameChunk(chunk, this.#held.get(chunk.offset))) return;
+    if (chunk.offset < this.#heldEnd) this.forget();
+    this.#hold(chunk);
+  }
+
+  /** Drops what is known of the file, and ends a data stream. */
+  forget(): void {
+    this.#held.clear();
+    this.#heldEnd = 0;
+    this.#stream = undefined;
+    this.#generation++;
+  }
+
+  write(chunk: Chunk, data: Uint8Array): Promise<void> {
+    this.claim(chunk);
+    return this.#run(() => this.#write([data], chunk.offset));
+  }
+
+  /** Creates the file for a data stream. The result is that stream's handle. */
+  async openStream(): Promise<RunningChecksums> {
+    const stream = new RunningChecksums();
+    this.#stream = stream;
+    try {
+      await this.#run(() => this.#environment.files.use(this.path, 'new', async () => undefined));
+    } catch (error) {
+      if (this.#stream === stream) this.#stream = undefined;
+      throw error;
+    }
+    return stream;
+  }
+
+  appendToStream(stream: RunningChecksums, parts: readonly Uint8Array[]): Promise<void> {
+    return this.#run(async () => {
+      if (this.#isFinished) return;
+      if (this.#stream !== stream) {
+        throw new StoreError('Unavailable', 'the block no longer takes this data stream');
+      }
+      await this.#environment.files.use(this.path, 'existing', (file) =>
+        file.writeUncached === undefined
+          ? file.writev(parts, stream.length)
+          : file.writeUncached(parts, stream.length),
+      );
+      for (const part of parts) stream.add(part);
+    });
+  }
+
+  /** Ends a stream. True if the file is its alone: no log entry refers to it. */
+  endStream(stream: RunningChecksums): boolean {
+    if (this.#stream !== stream) return false;
+    this.#stream = undefined;
+    return this.#held.size === 0 && this.logged === undefined;
+  }
+
+  /** A chunk of the file, verified, after the queued writes. */
+  read(chunk: Chunk): Promise<Buffer | undefined> {
+    return this.#run(() => readChunkAt(this.#environment, this.path, chunk.offset, chunk));
+  }
+
+  /** Looks for these chunks in the file, so that `holds` knows those that are there. */
+  async discover(chunks: readonly Chunk[]): Promise<void> {
+    const generation = this.#generation;
+    for (const chunk of chunks) {
+      if ((await this.read(chunk)) === undefined || generation !== this.#generation) return;
+      this.#hold(chunk);
+    }
+  }
+
+  /** Resolves when the file durably has all `added` chunks of a commit, fetched if need be. */
+  commit(commit: LoggedCommit, added: readonly Chunk[], fetch: FetchChunk): Promise<void> {
+    this.logged = commit;
+    const unknown = added.filter((chunk) => !this.holds(chunk));
+    for (const chunk of added) this.#hold(chunk);
+    return this.#run(async () => {
+      for (const chunk of unknown) {
+        if (await readChunkAt(this.#environment, this.path, chunk.offset, chunk)) continue;
+        this.#stream = undefined;
+        const data = await fetch(chunk);
+        if (data === undefined) return;
+        await this.#write([data], chunk.offset);
+      }
+      if (added.length > 0) await this.sync();
+      commit.isHeld = true;
+    });
+  }
+
+  /** Makes the file and its name durable: now, or without `syncWrites` before the index. */
+  async sync(): Promise<void> {
+    const { files, fs, settings } = this.#environment;
+    if (settings.syncWrites) {
+      await Promise.all([
+        files.use(this.path, 'existing', (file) => file.datasync()),
+        this.#hasDurableName || fs.syncDirectory(this.#owner.directory),
+      ]);
+    } else {
+      this.#owner.syncLater(this.path);
+      if (!this.#hasDurableName) this.#owner.syncLater();
+    }
+    this.#hasDurableName = true;
+  }
+
+  /** After the last commit: cuts off what a data stream has sent beyond the block's length. */
+  finish(length: number): Promise<void> {
+    const stream = this.#stream;
+    this.#isFinished = true;
+    return this.#run(async () => {
+      if (stream === undefined || stream.length <= length || this.#heldEnd > length) return;
+      await this.#environment.files.use(this.path, 'existing', (file) => file.truncate(length));
+    });
+  }
+
+  /** Removes the file after the queued operations. */
+  remove(): Promise<void> {
+    this.forget();
+    return this.#run(() => removeFile(this.#environment, this.path));
+  }
+
+  /** Resolves when the queued operations are done. */
+  settled(): Promise<void> {
+    return this.#order.run(async () => undefined);
+  }
+
+  #hold(chunk: Chunk): void {
+    this.#held.set(chunk.offset, chunk);
+    this.#heldEnd = Math.max(this.#heldEnd, chunk.offset + chunk.length);
+  }
+
+  #write(parts: readonly Uint8Array[], position: number): Promise<void> {
+    return this.#environment.files.use(this.path, 'create', (file) => file.writev(parts, position));
+  }
+
+  #run<Result>(operation: () => Promise<Result>): Promise<Result> {
+    this.usedAtMs = this.#environment.runtime.clock.nowMs();
+    return this.#order.run(() => this.#owner.ready.then(operation));
+  }
+}

@@ -1,0 +1,93 @@
+import type { Logger, VirtualFile, VirtualFileSystem } from 'kontiki';
+import { messageOf } from '../model/errors.js';
+
+/** Whether a file must exist, is created if it does not, or must not exist. */
+export type OpenMode = 'existing' | 'create' | 'new';
+
+interface Entry {
+  readonly file: Promise<VirtualFile>;
+  users: number;
+  isForgotten: boolean;
+}
+
+/** Keeps the most recently used files open, for reading and writing. */
+export class OpenFiles {
+  readonly #fs: VirtualFileSystem;
+  readonly #limit: number;
+  readonly #logger: Logger;
+  /** Least recently used first. */
+  readonly #entries = new Map<string, Entry>();
+  readonly #closing = new Set<Promise<void>>();
+
+  constructor(fs: VirtualFileSystem, limit: number, logger: Logger) {
+    this.#fs = fs;
+    this.#limit = limit;
+    this.#logger = logger;
+  }
+
+  /** The file stays open until `action` has settled. */
+  async use<Result>(
+    path: string,
+    mode: OpenMode,
+    action: (file: VirtualFile) => Promise<Result>,
+  ): Promise<Result> {
+    const known = mode === 'new' ? undefined : this.#entries.get(path);
+    if (known === undefined) this.forget(path);
+    else this.#entries.delete(path);
+    const entry = known ?? { file: this.#open(path, mode), users: 0, isForgotten: false };
+    this.#entries.set(path, entry);
+    entry.users++;
+    if (this.#entries.size > this.#limit) this.forget(this.#entries.keys().next().value as string);
+    let file: VirtualFile;
+    try {
+      file = await entry.file;
+    } catch (error) {
+      if (this.#entries.get(path) === entry) this.#entries.delete(path);
+      // The failed open was that of another caller, whose mode may differ.
+      if (known !== undefined) return this.use(path, mode, action);
+      throw error;
+    }
+    try {
+      return await action(file);
+    } finally {
+      if (--entry.users === 0 && entry.isForgotten) this.#close(path, entry);
+    }
+  }
+
+  /** Closes a file once it is not in use. The next use opens it again. */
+  forget(path: string): void {
+    const entry = this.#entries.get(path);
+    if (entry === undefined) return;
+    this.#entries.delete(path);
+    entry.isForgotten = true;
+    if (entry.users === 0) this.#close(path, entry);
+  }
+
+  forgetDirectory(directory: string): void {
+    const prefix = `${directory}/`;
+    for (const path of this.#entries.keys()) if (path.startsWith(prefix)) this.forget(path);
+  }
+
+  async close(): Promise<void> {
+    for (const path of this.#entries.keys()) this.forget(path);
+    await Promise.all(this.#closing);
+  }
+
+  async #open(path: string, mode: OpenMode): Promise<VirtualFile> {
+    if (mode === 'existing') return this.#fs.open(path, 'r+');
+    try {
+      return await this.#fs.open(path, 'wx+');
+    } catch (error) {
+      if (mode === 'new' || (error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
+      return this.#fs.open(path, 'r+');
+    }
+  }
+
+  #close(path: string, entry: Entry): void {
+    const closing: Promise<void> = entry.file
+      .then((file) => file.close())
+      .catch((error) => this.#logger.log('warn', `cannot close ${path}: ${messageOf(error)}`))
+      .then(() => void this.#closing.delete(closing));
+    this.#closing.add(closing);
+  }
+}

@@ -1,0 +1,216 @@
+/**
+ * Pack files hold the small blocks of a container. A pack is a series of records, and is only ever
+ * appended to, by one run of the process. A record is a header and the block's bytes:
+ *
+ *     0 local id (f64)   8 log index (f64)   16 term (u32)   20 length (u32)
+ *     24 CRC-32C of the bytes                28 CRC-32C of the header up to here
+ *
+ * The log index is 0 for a block that was compacted or copied.
+ */
+import { crc32c } from '@node-rs/crc32';
+import type { TermIndex } from 'kontiki';
+import type { Chunk } from '../model/checksums.js';
+import { codeOf, type Environment } from './environment.js';
+import type { PackPosition } from './rows.js';
+
+export const RECORD_HEADER_BYTES = 32;
+const HEADER_CRC_AT = 28;
+/** Two buffers each, and the system call takes 1024. */
+const MAX_BATCH_RECORDS = 512;
+
+/** The record of a log entry that is not applied yet. */
+export interface StagedRecord extends TermIndex {
+  readonly localId: number;
+  readonly position: PackPosition;
+  /** Set once it is written; unknown after a restart. */
+  chunk: Chunk | undefined;
+}
+
+export interface NewRecord {
+  readonly localId: number;
+  readonly chunk: Chunk;
+  readonly data: Uint8Array;
+  readonly entry?: TermIndex;
+}
+
+/** What packs use of their container. */
+export interface PackOwner {
+  readonly directory: string;
+  readonly ready: Promise<void>;
+  readonly row: { readonly recoverFrom?: PackPosition | undefined };
+  /** Has a file, or with no path the directory, fsynced before the next flush of the index. */
+  syncLater(path?: string): void;
+}
+
+interface Queued {
+  readonly record: NewRecord;
+  resolve(position: PackPosition): void;
+  reject(error: unknown): void;
+}
+
+function headerOf({ localId, data, entry }: NewRecord): Buffer {
+  const header = Buffer.allocUnsafe(RECORD_HEADER_BYTES);
+  header.writeDoubleBE(localId, 0);
+  header.writeDoubleBE(entry?.index ?? 0, 8);
+  header.writeUInt32BE((entry?.term ?? 0) >>> 0, 16);
+  header.writeUInt32BE(data.length, 20);
+  header.writeUInt32BE(crc32c(data), 24);
+  header.writeUInt32BE(crc32c(header.subarray(0, HEADER_CRC_AT)), HEADER_CRC_AT);
+  return header;
+}
+
+/** The intact records of a pack from an offset on. It ends at the first broken header. */
+function* recordsIn(bytes: Buffer, [pack, start]: PackPosition): Generator<StagedRecord> {
+  for (let at = start; at + RECORD_HEADER_BYTES <= bytes.length; ) {
+    const header = bytes.subarray(at, at + RECORD_HEADER_BYTES);
+    if (crc32c(header.subarray(0, HEADER_CRC_AT)) !== header.readUInt32BE(HEADER_CRC_AT)) return;
+    const end = at + RECORD_HEADER_BYTES + header.readUInt32BE(20);
+    if (crc32c(bytes.subarray(at + RECORD_HEADER_BYTES, end)) === header.readUInt32BE(24)) {
+      yield {
+        localId: header.readDoubleBE(0),
+        index: header.readDoubleBE(8),
+        term: header.readUInt32BE(16),
+        position: [pack, at],
+        chunk: undefined,
+      };
+    }
+    at = end;
+  }
+}
+
+/** The pack files of one container. */
+export class Packs {
+  /** By log index, in the order of their positions. */
+  readonly staged = new Map<number, StagedRecord>();
+  readonly #environment: Environment;
+  readonly #owner: PackOwner;
+  readonly #queue: Queued[] = [];
+  #writing: Promise<void> | undefined;
+  #active: { readonly pack: number; sizeBytes: number } | undefined;
+  #lastPack: number | undefined;
+
+  constructor(environment: Environment, owner: PackOwner) {
+    this.#environment = environment;
+    this.#owner = owner;
+  }
+
+  get firstStaged(): PackPosition | undefined {
+    return this.staged.values().next().value?.position;
+  }
+
+  pathOf(pack: number): string {
+    return `${this.#owner.directory}/${pack}.pack`;
+  }
+
+  /** The numbers of the files, in order. */
+  async list(): Promise<number[]> {
+    const entries = await this.#environment.fs.list(this.#owner.directory);
+    const names = entries.map(({ name }) => name).filter((name) => /^\d+\.pack$/.test(name));
+    return names.map((name) => Number.parseInt(name, 10)).sort((a, b) => a - b);
+  }
+
+  /** Records that are appended together share one write and one fsync. */
+  append(record: NewRecord): Promise<PackPosition> {
+    return new Promise((resolve, reject) => {
+      this.#queue.push({ record, resolve, reject });
+      this.#writing ??= this.#drain();
+    });
+  }
+
+  /** Resolves when no append is pending. */
+  async settled(): Promise<void> {
+    await this.#writing;
+  }
+
+  /** Ends the appends to a pack, unless a log entry that is not applied yet has a record in it. */
+  retire(pack: number): boolean {
+    for (const { position } of this.staged.values()) if (position[0] === pack) return false;
+    if (this.#active?.pack === pack) this.#active = undefined;
+    return true;
+  }
+
+  /** For a container that no log writes to any more: the next record starts a new pack. */
+  reset(): void {
+    this.staged.clear();
+    this.#active = undefined;
+  }
+
+  /** Finds the records of the log entries after `appliedIndex`. */
+  async recover(appliedIndex: number): Promise<void> {
+    this.staged.clear();
+    const [first, offset] = this.#owner.row.recoverFrom ?? [0, 0];
+    for (const pack of await this.list()) {
+      if (pack < first) continue;
+      const content = await this.#environment.fs.readFile(this.pathOf(pack)).catch((error) => {
+        // Compacted since it was listed.
+        if (codeOf(error) !== 'ENOENT') throw error;
+        return new Uint8Array(0);
+      });
+      const bytes = Buffer.from(content.buffer, content.byteOffset, content.length);
+      for (const record of recordsIn(bytes, [pack, pack === first ? offset : 0])) {
+        if (record.index > Math.max(0, appliedIndex)) this.#stage(record);
+      }
+    }
+  }
+
+  #stage(record: StagedRecord): void {
+    this.staged.delete(record.index);
+    this.staged.set(record.index, record);
+  }
+
+  async #drain(): Promise<void> {
+    const ready = this.#owner.ready;
+    do {
+      let batch: Queued[] | undefined;
+      try {
+        // This also lets the other entries of the same append request join.
+        await ready;
+        this.#lastPack ??= Math.max(this.#owner.row.recoverFrom?.[0] ?? 0, ...(await this.list()));
+        batch = this.#queue.splice(0, MAX_BATCH_RECORDS);
+        await this.#write(batch, this.#lastPack);
+      } catch (error) {
+        // The pack may end in a partial record, or its fsync has failed.
+        this.#active = undefined;
+        for (const { reject } of batch ?? this.#queue.splice(0)) reject(error);
+      }
+    } while (this.#queue.length > 0);
+    this.#writing = undefined;
+  }
+
+  async #write(batch: readonly Queued[], lastPack: number): Promise<void> {
+    const { files, fs, settings, runtime, metrics } = this.#environment;
+    const startMs = runtime.clock.nowMs();
+    if (this.#active === undefined || this.#active.sizeBytes >= settings.packBytes) {
+      this.#lastPack = lastPack + 1;
+      this.#active = { pack: this.#lastPack, sizeBytes: 0 };
+    }
+    const active = this.#active;
+    const start = active.sizeBytes;
+    const buffers: Uint8Array[] = [];
+    const placed = batch.map(({ record }) => {
+      const { localId, entry, data } = record;
+      const position: PackPosition = [active.pack, active.sizeBytes];
+      active.sizeBytes += RECORD_HEADER_BYTES + data.length;
+      buffers.push(headerOf(record), data);
+      const [term, index] = [(entry?.term ?? 0) >>> 0, entry?.index ?? 0];
+      const staged: StagedRecord = { term, index, localId, position, chunk: undefined };
+      if (entry !== undefined) this.#stage(staged);
+      return staged;
+    });
+    const path = this.pathOf(active.pack);
+    const syncsNow = settings.syncWrites && placed.some(({ index }) => index > 0);
+    await files.use(path, start === 0 ? 'new' : 'existing', async (file) => {
+      if (syncsNow && file.writeThrough !== undefined) return file.writeThrough(buffers, start);
+      await file.writev(buffers, start);
+      if (syncsNow) await file.datasync();
+    });
+    if (start === 0) await fs.syncDirectory(this.#owner.directory);
+    if (!syncsNow) this.#owner.syncLater(path);
+    metrics.packWrites.record(runtime.clock.nowMs() - startMs);
+    for (const [n, { record, resolve }] of batch.entries()) {
+      const staged = placed[n] as StagedRecord;
+      staged.chunk = record.chunk;
+      resolve(staged.position);
+    }
+  }
+}

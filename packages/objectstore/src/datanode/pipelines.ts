@@ -1,0 +1,228 @@
+import {
+  type Division,
+  INITIAL_TERM_INDEX,
+  RaftGroupId,
+  type RaftServer,
+  readStoredLog,
+  type StoredEntry,
+  type TermIndex,
+} from 'kontiki';
+import type { Pipeline } from '../model/blocks.js';
+import { messageOf } from '../model/errors.js';
+import { decodeRequest } from '../proto/datanode-request.js';
+import { Command } from '../proto/datanode-types.js';
+import { groupOf } from '../rpc/datanode/pipeline-group.js';
+import type { PipelineReport } from '../rpc/scm-api.js';
+import { Applier } from './apply.js';
+import { Semaphore } from './limits.js';
+import { APPLIED, PIPELINES, type PipelineRow } from './rows.js';
+import { PipelineMachine, type PipelineMachineDependencies } from './state-machine.js';
+
+interface Member {
+  row: PipelineRow;
+  readonly order: Semaphore;
+  machine?: PipelineMachine;
+  /** Why its group does not run. */
+  failure?: string;
+  /** Its group is being created. */
+  isNew: boolean;
+}
+
+/** This datanode's members of pipelines, from their creation to the sealing of their containers. */
+export class Pipelines {
+  readonly #deps: PipelineMachineDependencies;
+  readonly #server: RaftServer;
+  readonly #members = new Map<string, Member>();
+
+  constructor(dependencies: PipelineMachineDependencies, server: RaftServer) {
+    this.#deps = dependencies;
+    this.#server = server;
+  }
+
+  get size(): number {
+    return this.#members.size;
+  }
+
+  /** Before the server starts: loads the pipelines, and finishes the closes that had begun. */
+  async load(): Promise<void> {
+    const { index } = this.#deps.environment;
+    const all = Number.MAX_SAFE_INTEGER;
+    for (const [id, row] of await index.read((reader) => reader.scan(PIPELINES).take(all))) {
+      const member: Member = { row, order: new Semaphore(1), isNew: false };
+      this.#members.set(id, member);
+      if (row.closingWith !== undefined) await this.#seal(member);
+      else if ((await this.#logDirectory(id)) === undefined) member.failure = 'its log is gone';
+    }
+  }
+
+  /** The state machine registry of the server. */
+  createMachine({ uuid }: RaftGroupId): PipelineMachine | undefined {
+    const member = this.#members.get(uuid);
+    if (member === undefined || member.failure !== undefined) return undefined;
+    member.machine = new PipelineMachine(this.#deps, member.row);
+    return member.machine;
+  }
+
+  /** Opens the groups one by one, so that a broken log fails only its own pipeline. */
+  async recoverEach(): Promise<void> {
+    for (const member of this.#members.values()) {
+      if (member.failure === undefined) await this.#addGroup(member, false);
+    }
+  }
+
+  get reports(): PipelineReport[] {
+    const members = [...this.#members.values()].filter(({ isNew }) => !isNew);
+    return members.map((member) => {
+      const { id } = member.row;
+      const failure = this.#failureOf(member);
+      const isLeader = this.#divisionOf(id)?.isLeaderReady === true;
+      return { id, isLeader, ...(failure !== undefined && { failure }) };
+    });
+  }
+
+  /** Whether this member's log is intact, so that it may create the pipeline's containers. */
+  isRunning(id: string): boolean {
+    const member = this.#members.get(id);
+    return member !== undefined && !member.isNew && member.failure === undefined;
+  }
+
+  async create(pipeline: Pipeline): Promise<void> {
+    if (this.#members.has(pipeline.id)) return;
+    const { environment, nodeId, onNews } = this.#deps;
+    if (!groupOf(pipeline).peers.some(({ id }) => id === nodeId)) {
+      throw new Error('this node is not one of its members');
+    }
+    const member: Member = { row: pipeline, order: new Semaphore(1), isNew: true };
+    this.#members.set(pipeline.id, member);
+    await member.order.run(async () => {
+      environment.index.write((tx) => tx.put(PIPELINES, pipeline.id, pipeline));
+      await environment.index.flush();
+      await this.#addGroup(member, true);
+      member.isNew = false;
+      onNews();
+    });
+  }
+
+  async closeContainer(pipelineId: string, containerId: number): Promise<void> {
+    if (this.#divisionOf(pipelineId)?.isLeaderReady !== true) return;
+    await this.#members.get(pipelineId)?.machine?.closeContainer(containerId);
+  }
+
+  /** See the command `closePipeline`. */
+  async close(id: string, containerIds: readonly number[]): Promise<void> {
+    const member = this.#members.get(id);
+    await member?.order.run(async () => {
+      if (this.#members.get(id) !== member) return;
+      const { index } = this.#deps.environment;
+      member.failure ??= 'it is closing';
+      member.machine?.stop();
+      const division = this.#divisionOf(id);
+      if (division !== undefined) {
+        const keepLog = { deleteDirectory: false, renameDirectory: false };
+        await this.#server.removeGroup(division.groupId, keepLog);
+      }
+      member.row = { ...member.row, closingWith: containerIds };
+      index.write((tx) => tx.put(PIPELINES, id, member.row));
+      await index.flush();
+      await this.#seal(member);
+    });
+  }
+
+  /** Call it before the server is closed. */
+  stop(): void {
+    for (const { machine } of this.#members.values()) machine?.stop();
+  }
+
+  async #addGroup(member: Member, isNew: boolean): Promise<void> {
+    try {
+      await this.#server.addGroup(groupOf(member.row), isNew);
+    } catch (error) {
+      this.#deps.environment.signal.throwIfAborted();
+      member.failure = `its log cannot be opened: ${messageOf(error)}`;
+      const text = `pipeline ${member.row.id} must be closed: ${member.failure}`;
+      this.#deps.environment.logger.log('error', text);
+    }
+  }
+
+  #divisionOf(id: string): Division | undefined {
+    return this.#server.findDivision(RaftGroupId.parse(id));
+  }
+
+  #failureOf({ row, failure, machine }: Member): string | undefined {
+    const known = failure ?? machine?.failure ?? this.#divisionOf(row.id)?.failure?.message;
+    if (known !== undefined) return known;
+    const lost = this.#deps.store.unclosed(row.id).find((one) => one.row.state === 'sealed');
+    return lost && `container ${lost.id} cannot be written here`;
+  }
+
+  /** Applies the rest of the log of a stopped group, seals its containers, and removes it. */
+  async #seal(member: Member): Promise<void> {
+    const { environment, store, tasks, onNews } = this.#deps;
+    const { index, fs } = environment;
+    const { id, closingWith = [] } = member.row;
+    const directory = await this.#logDirectory(id);
+    const logEnd = directory === undefined ? undefined : await this.#applyRest(id, directory);
+    for (const containerId of logEnd === undefined ? [] : closingWith) {
+      store.ofPipeline(containerId, id);
+    }
+    for (const container of store.unclosed(id)) {
+      if (container.row.state !== 'open') continue;
+      // Without the log's end, other files may be all that is left of acknowledged blocks.
+      container.update({ state: 'sealed', logEnd, isUntidy: logEnd !== undefined });
+    }
+    await index.flush();
+    if (directory !== undefined) {
+      await fs.removeTree(directory);
+      await fs.syncDirectory(directory.slice(0, directory.lastIndexOf('/')));
+    }
+    index.write((tx) => {
+      tx.delete(PIPELINES, id);
+      tx.delete(APPLIED, id);
+    });
+    this.#members.delete(id);
+    for (const container of store.containers.values()) {
+      if (container.row.state !== 'deleted' || container.row.pipelineId !== id) continue;
+      const purge = async () => container.row.state === 'deleted' && store.purge(container);
+      tasks.add(`remove container ${container.id}`, container.exclusive(purge));
+    }
+    onNews();
+  }
+
+  /** Returns the end of the log, or undefined if some of it is lost. */
+  async #applyRest(id: string, directory: string): Promise<TermIndex | undefined> {
+    const { index, fs, logger } = this.#deps.environment;
+    const applied = index.get(APPLIED, id) ?? INITIAL_TERM_INDEX;
+    let entries: readonly StoredEntry[];
+    try {
+      const log = await readStoredLog(directory, { from: applied.index + 1, fileSystem: fs });
+      entries = log.entries;
+      const hasGap = entries.some((entry, n) => entry.index !== applied.index + 1 + n);
+      if (hasGap || (log.last === undefined && applied.index >= 0)) {
+        throw new Error('entries are missing');
+      }
+    } catch (error) {
+      logger.log('error', `the log of pipeline ${id} cannot be read: ${messageOf(error)}`);
+      return undefined;
+    }
+    const applier = new Applier(this.#deps, id);
+    await applier.recover(applied.index);
+    for (const { term, index: at, logData } of entries) {
+      const request = logData && decodeRequest(logData);
+      if (request === undefined || request.command === Command.StreamInit) continue;
+      // Only a close that is known to be committed proves that the replica is complete.
+      if (request.command === Command.CloseContainer) continue;
+      await applier.verify(request);
+      applier.apply(request, { term, index: at });
+      await index.capacity();
+    }
+    const { term, index: end } = entries.at(-1) ?? applied;
+    return { term, index: end };
+  }
+
+  async #logDirectory(id: string): Promise<string | undefined> {
+    for (const root of this.#server.properties.get('raft.server.storage.dir')) {
+      if (await this.#deps.environment.fs.exists(`${root}/${id}`)) return `${root}/${id}`;
+    }
+    return undefined;
+  }
+}

@@ -1,0 +1,196 @@
+import { MAX_BLOCK_BYTES, SMALL_BLOCK_BYTES } from '../model/blocks.js';
+import { type Chunk, chunkOf } from '../model/checksums.js';
+import { isStoreError, messageOf, type Reason, StoreError } from '../model/errors.js';
+import {
+  type BlockData,
+  Command,
+  commandName,
+  type DatanodeRequest,
+  type DatanodeResponse,
+  MAX_CHUNK_BYTES,
+  Result,
+} from '../proto/datanode-types.js';
+import { nameOf } from '../rpc/datanode/reads.js';
+import { findCommitted, PIECE_BYTES, piecesOf, readLogged, readPiece } from './block-reader.js';
+import type { Container } from './container.js';
+import type { Environment } from './environment.js';
+import type { Block } from './rows.js';
+import type { Store } from './store.js';
+
+/** The limits of a page of ListBlock: its blocks, their checksums, and what it verifies. */
+const MAX_PAGE_BLOCKS = 1000;
+const MAX_PAGE_CHECKSUM_BYTES = 1024 * 1024;
+const MAX_PAGE_VERIFIED_BYTES = MAX_BLOCK_BYTES / 4;
+const PAGE_ROWS = 128;
+/** About the size of a chunk's description without its checksums. */
+const CHUNK_INFO_BYTES = 64;
+
+const RESULTS: Partial<Record<Reason, number>> = {
+  InvalidArgument: Result.MALFORMED_REQUEST,
+  InvalidRange: Result.UNABLE_TO_FIND_CHUNK,
+  NotSupported: Result.UNSUPPORTED_REQUEST,
+  NoSuchBlock: Result.NO_SUCH_BLOCK,
+  Corrupt: Result.CHECKSUM_MISMATCH,
+};
+
+export function failureOf(error: unknown): DatanodeResponse {
+  const known = isStoreError(error)
+    ? (error.details['result'] ?? RESULTS[error.reason])
+    : undefined;
+  return { result: Number(known ?? Result.IO_EXCEPTION), message: messageOf(error) };
+}
+
+/** Answers the requests of the read port. Its methods throw what `failureOf` translates. */
+export class ReadRequests {
+  readonly #environment: Environment;
+  readonly #store: Store;
+
+  constructor(environment: Environment, store: Store) {
+    this.#environment = environment;
+    this.#store = store;
+  }
+
+  /** Any request but ReadBlock. */
+  async answer(request: DatanodeRequest): Promise<DatanodeResponse> {
+    switch (request.command) {
+      case Command.GetBlock:
+        return { result: Result.SUCCESS, block: this.#block(this.#container(request), request) };
+      case Command.GetSmallFile:
+        return this.#smallFile(request);
+      case Command.ReadChunk:
+        return this.#chunk(request);
+      case Command.ListBlock:
+        return this.#list(request);
+      default: {
+        const name = commandName(request.command);
+        throw new StoreError('NotSupported', `the command ${name} is not supported on this port`);
+      }
+    }
+  }
+
+  /** The responses to ReadBlock. */
+  async *pieces(request: DatanodeRequest): AsyncGenerator<DatanodeResponse, void> {
+    const container = this.#container(request);
+    const block = this.#block(container, request);
+    const { offset, length, limit } = request;
+    if (offset >= block.length) throw outOfRange(request, block);
+    const end = length === 0 ? block.length : offset + length;
+    const size = limit === 0 ? PIECE_BYTES : Math.min(limit, 4 * PIECE_BYTES);
+    for (const chunk of piecesOf(block, offset, end, size)) {
+      const data = await readPiece(this.#environment, container, block, chunk);
+      yield { result: Result.SUCCESS, chunk, data };
+    }
+  }
+
+  #container({ containerId }: DatanodeRequest): Container {
+    const container = this.#store.containers.get(containerId);
+    if (container?.isReplica === true) return container;
+    const details = { result: Result.CONTAINER_NOT_FOUND };
+    throw new StoreError('NoSuchBlock', `container ${containerId} is not here`, { details });
+  }
+
+  #block(container: Container, request: DatanodeRequest): Block {
+    const block = findCommitted(container, request.localId, request.commitSequenceId);
+    if (block !== undefined) return block;
+    if (container.row.commitSequenceId >= request.commitSequenceId) {
+      throw new StoreError('NoSuchBlock', `${nameOf(request)} is not here`);
+    }
+    const text = `this replica has not reached the commit of ${nameOf(request)}`;
+    throw new StoreError('NoSuchBlock', text, { details: { result: Result.UNKNOWN_BCSID } });
+  }
+
+  /** Of a block that has grown beyond a small one, the start. */
+  async #smallFile(request: DatanodeRequest): Promise<DatanodeResponse> {
+    const container = this.#container(request);
+    const block = this.#block(container, request);
+    const [only] = block.chunks;
+    if (only !== undefined && only.length === block.length && only.length <= SMALL_BLOCK_BYTES) {
+      const data = await readPiece(this.#environment, container, block, only);
+      return { result: Result.SUCCESS, chunk: only, data };
+    }
+    const data = await this.#range(container, block, 0, Math.min(block.length, SMALL_BLOCK_BYTES));
+    return { result: Result.SUCCESS, chunk: chunkOf(0, data), data };
+  }
+
+  async #chunk(request: DatanodeRequest): Promise<DatanodeResponse> {
+    const { chunk, localId, commitSequenceId: index } = request;
+    if (chunk === undefined || chunk.length < 1 || chunk.length > MAX_CHUNK_BYTES) {
+      throw new StoreError('InvalidArgument', `ReadChunk reads 1 to ${MAX_CHUNK_BYTES} bytes`);
+    }
+    const container = this.#container(request);
+    if (request.isUncommitted) {
+      const data = await readLogged(this.#environment, container, { localId, index, chunk });
+      if (data !== undefined) return { result: Result.SUCCESS, chunk, data };
+      throw new StoreError('NoSuchBlock', `these bytes of ${nameOf(request)} are not here`);
+    }
+    const block = this.#block(container, request);
+    const end = chunk.offset + chunk.length;
+    if (end > block.length) throw outOfRange(request, block);
+    const data = await this.#range(container, block, chunk.offset, end);
+    return { result: Result.SUCCESS, chunk, data };
+  }
+
+  async #range(container: Container, block: Block, start: number, end: number): Promise<Buffer> {
+    const parts: Buffer[] = [];
+    for (const piece of piecesOf(block, start, end, MAX_CHUNK_BYTES)) {
+      const data = await readPiece(this.#environment, container, block, piece);
+      parts.push(data.subarray(Math.max(0, start - piece.offset), end - piece.offset));
+    }
+    return parts.length === 1 ? (parts[0] as Buffer) : Buffer.concat(parts);
+  }
+
+  async #list(request: DatanodeRequest): Promise<DatanodeResponse> {
+    const container = this.#container(request);
+    const before = container.row;
+    const limit = Math.min(request.limit, MAX_PAGE_BLOCKS);
+    const blocks: BlockData[] = [];
+    let checksumBytes = 0;
+    let verifiedBytes = 0;
+    const isFull = (): boolean =>
+      blocks.length >= limit ||
+      checksumBytes >= MAX_PAGE_CHECKSUM_BYTES ||
+      verifiedBytes >= MAX_PAGE_VERIFIED_BYTES;
+    // An open descriptor would hide that its file is gone.
+    if (request.verify) this.#environment.files.forgetDirectory(container.directory);
+    for await (const page of container.blocks(request.localId, PAGE_ROWS)) {
+      for (const block of page) {
+        if (isFull()) break;
+        const listed = request.verify ? await this.#verified(container, block) : block;
+        if (listed === undefined) continue;
+        blocks.push(listed);
+        checksumBytes += block.chunks.reduce(addChecksums, 0);
+        if (request.verify) verifiedBytes += block.length;
+      }
+      if (isFull()) break;
+    }
+    // The rows of a container that is being deleted would look like a short list.
+    if (this.#container(request) !== container) {
+      throw new StoreError('Unavailable', `container ${container.id} was replaced: list it again`);
+    }
+    const { state, commitSequenceId, deletionSequence } = before;
+    const page = { blocks, isClosed: state === 'closed', commitSequenceId, deletionSequence };
+    return { result: Result.SUCCESS, page };
+  }
+
+  /** Undefined if it was deleted meanwhile. */
+  async #verified(container: Container, block: Block): Promise<BlockData | undefined> {
+    try {
+      for (const piece of piecesOf(block)) {
+        await readPiece(this.#environment, container, block, piece);
+      }
+      return block;
+    } catch (error) {
+      if (isStoreError(error, 'NoSuchBlock')) return undefined;
+      if (isStoreError(error, 'Corrupt')) return { ...block, corruption: error.message };
+      throw error;
+    }
+  }
+}
+
+function addChecksums(sum: number, chunk: Chunk): number {
+  return sum + CHUNK_INFO_BYTES + chunk.checksums.length;
+}
+
+function outOfRange(request: DatanodeRequest, { length }: Block): StoreError {
+  return new StoreError('InvalidRange', `${nameOf(request)} has only ${length} bytes here`);
+}

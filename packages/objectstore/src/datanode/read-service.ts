@@ -1,0 +1,135 @@
+import { type ServerStream, StatusCode, type StreamListener } from 'kontiki';
+import { SMALL_BLOCK_BYTES } from '../model/blocks.js';
+import { messageOf } from '../model/errors.js';
+import { decodeRequest } from '../proto/datanode-request.js';
+import { encodeResponse } from '../proto/datanode-response.js';
+import { Command, type DatanodeRequest, type DatanodeResponse } from '../proto/datanode-types.js';
+import type { Semaphore } from './limits.js';
+import type { DatanodeMetrics } from './metrics.js';
+import { failureOf, type ReadRequests } from './read-requests.js';
+
+export interface ReadServiceDependencies {
+  readonly requests: ReadRequests;
+  readonly metrics: DatanodeMetrics;
+  /** Bounds the reads of more than a small block that all streams have in flight. */
+  readonly largeReads: Semaphore;
+}
+
+/** The requests of a stream in flight. A large read counts as several. */
+const STREAM_CAPACITY = 32;
+const LARGE_READ_WEIGHT = 8;
+/** A stream is not read while this many of its requests wait. */
+const MAX_QUEUED = 256;
+
+function weightOf({ command, chunk }: DatanodeRequest): number {
+  // The responses to ReadBlock must not mix with others.
+  if (command === Command.ReadBlock) return STREAM_CAPACITY;
+  const isLarge = command === Command.ListBlock || (chunk?.length ?? 0) > SMALL_BLOCK_BYTES;
+  return isLarge ? LARGE_READ_WEIGHT : 1;
+}
+
+/** One call of the read service: any number of requests, answered no faster than they are read. */
+export class ReadStream implements StreamListener {
+  readonly #deps: ReadServiceDependencies;
+  readonly #stream: ServerStream;
+  readonly #queue: DatanodeRequest[] = [];
+  #inFlight = 0;
+  #isPaused = false;
+  #isFull = false;
+  #isHalfClosed = false;
+  #hasEnded = false;
+  #onCapacity: (() => void) | undefined;
+
+  constructor(dependencies: ReadServiceDependencies, stream: ServerStream) {
+    this.#deps = dependencies;
+    this.#stream = stream;
+  }
+
+  onMessage(message: Uint8Array): void {
+    try {
+      this.#queue.push(decodeRequest(message));
+    } catch (error) {
+      this.#deps.metrics.failedReads.increment();
+      this.#end(StatusCode.INVALID_ARGUMENT, messageOf(error));
+    }
+    this.#pump();
+  }
+
+  onDrain(): void {
+    this.#isFull = false;
+    this.#onCapacity?.();
+    this.#pump();
+  }
+
+  onHalfClose(): void {
+    this.#isHalfClosed = true;
+    this.#pump();
+  }
+
+  onEnd(): void {
+    this.#hasEnded = true;
+    this.#onCapacity?.();
+  }
+
+  #pump(): void {
+    if (this.#hasEnded) return;
+    for (let next = this.#queue[0]; next !== undefined && !this.#isFull; next = this.#queue[0]) {
+      const weight = weightOf(next);
+      if (this.#inFlight + weight > STREAM_CAPACITY) break;
+      this.#queue.shift();
+      this.#inFlight += weight;
+      void this.#serve(next, weight);
+    }
+    const shouldPause = this.#queue.length >= MAX_QUEUED;
+    if (shouldPause !== this.#isPaused) {
+      this.#isPaused = shouldPause;
+      if (shouldPause) this.#stream.pause();
+      else this.#stream.resume();
+    }
+    const isDone = this.#isHalfClosed && this.#inFlight === 0 && this.#queue.length === 0;
+    if (isDone) this.#end(StatusCode.OK, '');
+  }
+
+  async #serve(request: DatanodeRequest, weight: number): Promise<void> {
+    const { requests, largeReads, metrics } = this.#deps;
+    try {
+      if (request.command === Command.ReadBlock) await this.#sendPieces(request);
+      else if (weight === 1) this.#send(request, await requests.answer(request));
+      else this.#send(request, await largeReads.run(() => requests.answer(request)));
+    } catch (error) {
+      metrics.failedReads.increment();
+      this.#send(request, failureOf(error));
+    }
+    this.#inFlight -= weight;
+    this.#pump();
+  }
+
+  async #sendPieces(request: DatanodeRequest): Promise<void> {
+    const pieces = this.#deps.requests.pieces(request);
+    while (!this.#hasEnded) {
+      // The next piece is read while the last one is sent.
+      const { done, value } = await this.#deps.largeReads.run(() => pieces.next());
+      if (done === true) return;
+      while (this.#isFull && !this.#hasEnded) {
+        await new Promise<void>((resolve) => {
+          this.#onCapacity = resolve;
+        });
+      }
+      this.#send(request, value);
+    }
+  }
+
+  #send(request: DatanodeRequest, response: DatanodeResponse): void {
+    if (this.#hasEnded) return;
+    const head = encodeResponse(request, response);
+    const { data } = response;
+    if (data !== undefined) this.#deps.metrics.read.increment(data.length);
+    if (!this.#stream.send(data === undefined ? head : [head, data])) this.#isFull = true;
+  }
+
+  #end(code: StatusCode, message: string): void {
+    if (this.#hasEnded) return;
+    this.onEnd();
+    this.#stream.end({ code, message, metadata: {} });
+  }
+}

@@ -1,0 +1,113 @@
+/** The tables of the block index. */
+import type { TermIndex } from 'kontiki';
+import { numberKey } from '../db/keys.js';
+import { table } from '../db/types.js';
+import type { Pipeline } from '../model/blocks.js';
+import { type ChecksumType, type Chunk, lengthOf } from '../model/checksums.js';
+import type { BlockData } from '../proto/datanode-types.js';
+import type { ReplicaState } from '../rpc/scm-api.js';
+
+export const INDEX_FORMAT = { name: 'datanode', version: 1 } as const;
+
+/** The random id that ties disks to this index, under the empty key. */
+export const INDEX_ID = table<string>('i');
+
+/** The last path of each disk, by its id. */
+export const DISKS = table<string>('d');
+
+export interface PipelineRow extends Pipeline {
+  /**
+   * Set once the group has stopped for good, since uncommitted entries are applied from then on:
+   * the containers to create if they were never written.
+   */
+  readonly closingWith?: readonly number[];
+}
+
+export const PIPELINES = table<PipelineRow>('p');
+
+/** The last applied entry of each pipeline. */
+export const APPLIED = table<TermIndex>('a');
+
+/** Where a record of a pack file starts. */
+export type PackPosition = readonly [pack: number, offset: number];
+
+export interface ContainerRow {
+  /** A `deleted` row stays while its pipeline exists, so that the log cannot revive it. */
+  readonly state: ReplicaState | 'copying' | 'deleted';
+  readonly diskId: string;
+  readonly pipelineId?: string | undefined;
+  readonly usedBytes: number;
+  readonly blockCount: number;
+  readonly commitSequenceId: number;
+  readonly deletionSequence: number;
+  readonly logEnd?: TermIndex | undefined;
+  readonly isCorrupt?: boolean | undefined;
+  /** It may have files, records or tombstones that nothing needs. */
+  readonly isUntidy?: boolean | undefined;
+  /** No record of a log entry that is not applied yet comes before this one. */
+  readonly recoverFrom?: PackPosition | undefined;
+  readonly scrubbedAtMs: number;
+}
+
+export const CONTAINERS = table<ContainerRow>('c');
+
+type ChunkRow = readonly [length: number, type: ChecksumType, per: number, base64: string];
+
+export type BlockRow = readonly [
+  commitSequenceId: number,
+  chunks: readonly ChunkRow[],
+  record?: PackPosition,
+];
+
+/** In place of a deleted block, until its container is closed. */
+export const TOMBSTONE = 0;
+
+/** By container and local id. */
+export const BLOCKS = table<BlockRow | typeof TOMBSTONE>('b');
+
+/** The bytes of a pack's live records, and a range that has their local ids. */
+export type PackRow = readonly [liveBytes: number, minLocalId: number, maxLocalId: number];
+
+/** By container and pack number. */
+export const PACKS = table<PackRow>('k');
+
+export interface Block extends BlockData {
+  readonly length: number;
+  /** Undefined for a block with a file of its own. */
+  readonly record: PackPosition | undefined;
+}
+
+export function keyOf(containerId: number, id: number): string {
+  return numberKey(containerId) + numberKey(id);
+}
+
+export function createBlock(
+  localId: number,
+  commitSequenceId: number,
+  chunks: readonly Chunk[],
+  record?: PackPosition,
+): Block {
+  return { localId, commitSequenceId, chunks, length: lengthOf(chunks), record };
+}
+
+export function toBlockRow({ commitSequenceId, chunks, record }: Block): BlockRow {
+  const rows = chunks.map(
+    ({ length, checksumType, bytesPerChecksum, checksums }): ChunkRow => [
+      length,
+      checksumType,
+      bytesPerChecksum,
+      checksums.toString('base64'),
+    ],
+  );
+  return record === undefined ? [commitSequenceId, rows] : [commitSequenceId, rows, record];
+}
+
+export function fromBlockRow(localId: number, [commitSequenceId, rows, record]: BlockRow): Block {
+  let end = 0;
+  const chunks = rows.map(([length, checksumType, bytesPerChecksum, text]): Chunk => {
+    end += length;
+    const checksums = Buffer.from(text, 'base64');
+    return { offset: end - length, length, checksumType, bytesPerChecksum, checksums };
+  });
+  return { localId, commitSequenceId, chunks, length: end, record };
+}

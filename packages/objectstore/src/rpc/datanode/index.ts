@@ -1,0 +1,212 @@
+import {
+  type Logger,
+  RaftClient,
+  RaftProperties,
+  type Runtime,
+  type Timer,
+  type TlsOptions,
+} from 'kontiki';
+import {
+  type AllocatedBlock,
+  type BlockId,
+  type BlockRef,
+  MAX_BLOCK_BYTES,
+  type NodeRef,
+  type Pipeline,
+  SMALL_BLOCK_BYTES,
+} from '../../model/blocks.js';
+import { lengthOf } from '../../model/checksums.js';
+import { StoreError } from '../../model/errors.js';
+import type { BlockClient, StoredBlock, WritePath } from '../block-client.js';
+import { groupOf } from './pipeline-group.js';
+import { PipelineWriter } from './pipeline-writer.js';
+import { ReadConnections } from './read-connections.js';
+import { listPage, readBlock } from './reads.js';
+import { SharedTransport } from './shared-transport.js';
+
+export interface BlockClientSettings {
+  /** How long a pipeline may answer nothing before its writes fail. It covers an election. */
+  readonly writeTimeoutMs: number;
+  /** For this long after that, further writes to the pipeline fail at once. */
+  readonly stalledPipelineMs: number;
+  /** How long a datanode may be silent during a read. */
+  readonly readTimeoutMs: number;
+  /** The client of a pipeline is closed when it was not used for this long. */
+  readonly idlePipelineMs: number;
+  /** Above this many pipelines, the clients of the idle ones are closed at once. */
+  readonly maxPipelines: number;
+}
+
+export const DEFAULT_BLOCK_CLIENT_SETTINGS: BlockClientSettings = {
+  writeTimeoutMs: 10_000,
+  stalledPipelineMs: 5000,
+  readTimeoutMs: 5000,
+  idlePipelineMs: 60_000,
+  maxPipelines: 128,
+};
+
+export interface BlockClientOptions {
+  readonly tls: TlsOptions | undefined;
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  /** Settings of the Raft clients. */
+  readonly raft?: RaftProperties;
+  readonly settings?: Partial<BlockClientSettings>;
+}
+
+const RAFT_DEFAULTS: Readonly<Record<string, string>> = {
+  'raft.client.async.outstanding-requests.max': '512',
+  'raft.client.async.experimental.send-dummy-request': 'false',
+  'raft.client.data-stream.outstanding-requests.max': '16',
+  'raft.client.data-stream.request.timeout': '3s',
+};
+
+/** Up to this size, the extra round trips of a data stream cost more than it saves. */
+const RAFT_PATH_BYTES = 512 * 1024;
+
+class DatanodeClient implements BlockClient {
+  readonly #options: BlockClientOptions;
+  readonly #settings: BlockClientSettings;
+  readonly #properties: RaftProperties;
+  readonly #transport: SharedTransport;
+  readonly #reads: ReadConnections;
+  readonly #writers = new Map<string, PipelineWriter>();
+  readonly #stalled = new Map<string, { readonly untilMs: number; readonly error: StoreError }>();
+  readonly #closing = new Set<Promise<void>>();
+  #tls: TlsOptions | undefined;
+  #sweep: Timer | undefined;
+  #isClosed = false;
+
+  constructor(options: BlockClientOptions) {
+    const { tls, runtime } = options;
+    this.#options = options;
+    this.#settings = { ...DEFAULT_BLOCK_CLIENT_SETTINGS, ...options.settings };
+    this.#properties = options.raft?.copy() ?? new RaftProperties();
+    for (const [name, text] of Object.entries(RAFT_DEFAULTS)) {
+      this.#properties.setIfUnset(name, text);
+    }
+    this.#tls = tls;
+    this.#transport = new SharedTransport(runtime);
+    this.#reads = new ReadConnections({ tls, runtime, timeoutMs: this.#settings.readTimeoutMs });
+  }
+
+  async writeBlock(
+    block: AllocatedBlock,
+    data: readonly Uint8Array[],
+    { path, signal }: NonNullable<Parameters<BlockClient['writeBlock']>[2]> = {},
+  ): Promise<BlockRef> {
+    signal?.throwIfAborted();
+    const length = data.reduce((sum, part) => sum + part.length, 0);
+    if (length > MAX_BLOCK_BYTES) {
+      throw new StoreError('LimitExceeded', `a block holds at most ${MAX_BLOCK_BYTES} bytes`);
+    }
+    const write = { id: block, data, length, signal };
+    return await this.#writerOf(block.pipeline).write(write, pathFor(length, path));
+  }
+
+  readBlock(
+    node: NodeRef,
+    block: BlockRef,
+    range: { readonly start: number; readonly end: number },
+    signal?: AbortSignal,
+  ): AsyncIterable<Uint8Array> {
+    return readBlock(this.#reads, node, block, range, signal);
+  }
+
+  async listBlocks(
+    node: NodeRef,
+    from: BlockId,
+    { limit, verify }: { readonly limit: number; readonly verify: boolean },
+  ): Promise<readonly StoredBlock[]> {
+    const found: StoredBlock[] = [];
+    while (found.length < limit) {
+      const next = { ...from, localId: (found.at(-1)?.localId ?? from.localId - 1) + 1 };
+      const page = await listPage(this.#reads, node, next, { limit: limit - found.length, verify });
+      if (page.blocks.length === 0) break;
+      for (const { localId, chunks, corruption } of page.blocks) {
+        const length = lengthOf(chunks);
+        found.push({ localId, length, ...(corruption !== undefined && { corruption }) });
+      }
+    }
+    return found;
+  }
+
+  updateTls(tls: TlsOptions): void {
+    this.#reads.updateTls(tls);
+    for (const { client } of this.#writers.values()) client.updateTls({ default: tls });
+    this.#tls = tls;
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#sweep?.cancel();
+    for (const [id, writer] of this.#writers) this.#release(id, writer);
+    await Promise.all([this.#reads.close(), ...this.#closing]);
+  }
+
+  #writerOf(pipeline: Pipeline): PipelineWriter {
+    const { id, leaderId, members } = pipeline;
+    const known = this.#writers.get(id);
+    if (known !== undefined) return known;
+    if (this.#isClosed) throw new StoreError('Closed', 'the client is closed');
+    const { runtime, logger } = this.#options;
+    const { writeTimeoutMs: timeoutMs, stalledPipelineMs, maxPipelines } = this.#settings;
+    const stalled = this.#stalled.get(id);
+    if (stalled !== undefined && runtime.clock.nowMs() < stalled.untilMs) throw stalled.error;
+    if (this.#writers.size >= maxPipelines) this.#releaseIdle(0);
+    const client = RaftClient.create({
+      group: groupOf(pipeline),
+      ...(leaderId !== undefined && members.some((one) => one.id === leaderId) && { leaderId }),
+      ...(this.#tls !== undefined && { tls: { default: this.#tls } }),
+      properties: this.#properties,
+      transport: this.#transport,
+      runtime,
+      logger,
+    });
+    const onBroken = (error: StoreError | undefined): void => {
+      const untilMs = runtime.clock.nowMs() + stalledPipelineMs;
+      if (error !== undefined) this.#stalled.set(id, { untilMs, error });
+      this.#release(id, writer);
+    };
+    const writer = new PipelineWriter({ pipeline, client, runtime, logger, timeoutMs, onBroken });
+    this.#writers.set(id, writer);
+    this.#scheduleSweep();
+    return writer;
+  }
+
+  #release(id: string, writer: PipelineWriter): void {
+    if (this.#writers.get(id) !== writer) return;
+    this.#writers.delete(id);
+    const closing: Promise<void> = writer.close().finally(() => this.#closing.delete(closing));
+    this.#closing.add(closing);
+  }
+
+  #releaseIdle(idleMs: number): void {
+    for (const [id, writer] of this.#writers) {
+      if (writer.watchdog.isIdle && writer.watchdog.idleMs >= idleMs) this.#release(id, writer);
+    }
+    const nowMs = this.#options.runtime.clock.nowMs();
+    for (const [id, { untilMs }] of this.#stalled) if (untilMs <= nowMs) this.#stalled.delete(id);
+  }
+
+  #scheduleSweep(): void {
+    const { idlePipelineMs } = this.#settings;
+    const sweep = (): void => {
+      this.#sweep = undefined;
+      this.#releaseIdle(idlePipelineMs);
+      if (this.#writers.size > 0) this.#scheduleSweep();
+    };
+    this.#sweep ??= this.#options.runtime.timers.schedule(idlePipelineMs / 2, sweep, true);
+  }
+}
+
+function pathFor(length: number, wanted: WritePath | undefined): WritePath | 'small' {
+  if (length === 0) return 'raft';
+  if (wanted === 'stream') return wanted;
+  if (length <= SMALL_BLOCK_BYTES) return 'small';
+  return wanted ?? (length <= RAFT_PATH_BYTES ? 'raft' : 'stream');
+}
+
+export function createBlockClient(options: BlockClientOptions): BlockClient {
+  return new DatanodeClient(options);
+}

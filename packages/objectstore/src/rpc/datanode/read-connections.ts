@@ -1,0 +1,251 @@
+import {
+  type ClientStream,
+  GrpcTransport,
+  type RpcChannel,
+  type Runtime,
+  type TlsOptions,
+  type TransportLimits,
+} from 'kontiki';
+import { addressOf } from '../../model/address.js';
+import type { NodeRef } from '../../model/blocks.js';
+import { messageOf, type Reason, StoreError } from '../../model/errors.js';
+import { encodeRequest } from '../../proto/datanode-request.js';
+import { decodeResponse } from '../../proto/datanode-response.js';
+import {
+  type DatanodeRequest,
+  type DatanodeResponse,
+  MAX_CHUNK_BYTES,
+  READ_SERVICE_PATH,
+  Result,
+} from '../../proto/datanode-types.js';
+import { CONTROL_LIMITS } from '../transport.js';
+import { Watchdog } from './watchdog.js';
+
+/** The limits of the read port. */
+export const READ_LIMITS: TransportLimits = {
+  ...CONTROL_LIMITS,
+  maxInboundMessageBytes: 2 * MAX_CHUNK_BYTES,
+  maxOutboundMessageBytes: 2 * MAX_CHUNK_BYTES,
+  sendBufferBytes: 1024 * 1024,
+};
+
+export interface ReadConnectionsOptions {
+  readonly tls: TlsOptions | undefined;
+  readonly runtime: Runtime;
+  /** How long a node may be silent while a reply is due. */
+  readonly timeoutMs: number;
+}
+
+const REASONS = new Map<number, Reason>([
+  [Result.UNSUPPORTED_REQUEST, 'NotSupported'],
+  [Result.MALFORMED_REQUEST, 'InvalidArgument'],
+  [Result.CONTAINER_NOT_FOUND, 'NoSuchBlock'],
+  [Result.NO_SUCH_BLOCK, 'NoSuchBlock'],
+  [Result.UNABLE_TO_FIND_CHUNK, 'NoSuchBlock'],
+  [Result.UNKNOWN_BCSID, 'NoSuchBlock'],
+  [Result.CHECKSUM_MISMATCH, 'Corrupt'],
+]);
+
+/** A stream is not read while this many of its responses wait for their consumer. */
+const MAX_QUEUED_RESPONSES = 2;
+/** Above this many connections, the idle ones are closed. */
+const MAX_CONNECTIONS = 256;
+
+type Settle = (outcome: DatanodeResponse | StoreError) => void;
+
+/** The connection to one read port. Single replies share one stream, and are told by trace id. */
+class ReadConnection {
+  readonly channel: RpcChannel;
+  readonly #options: ReadConnectionsOptions;
+  readonly #pending = new Map<string, Settle>();
+  readonly #watchdog: Watchdog;
+  #shared: ClientStream | undefined;
+  #ownStreams = 0;
+  #lastId = 0;
+
+  constructor(channel: RpcChannel, options: ReadConnectionsOptions) {
+    this.channel = channel;
+    this.#options = options;
+    this.#watchdog = new Watchdog(options.runtime, options.timeoutMs, () =>
+      this.#reset(`no reply within ${options.timeoutMs} ms`),
+    );
+  }
+
+  get isIdle(): boolean {
+    return this.#pending.size === 0 && this.#ownStreams === 0;
+  }
+
+  call(request: DatanodeRequest, signal: AbortSignal | undefined): Promise<DatanodeResponse> {
+    return new Promise((resolve, reject) => {
+      signal?.throwIfAborted();
+      const traceId = (++this.#lastId).toString(36);
+      const abort = (): void => reject(signal?.reason);
+      this.#pending.set(traceId, (outcome) => {
+        this.#pending.delete(traceId);
+        this.#watchdog.end();
+        signal?.removeEventListener('abort', abort);
+        if (outcome instanceof StoreError) reject(outcome);
+        else if (outcome.result === Result.SUCCESS) resolve(outcome);
+        else reject(this.#refusal(outcome));
+      });
+      signal?.addEventListener('abort', abort);
+      this.#watchdog.begin();
+      request.traceId = traceId;
+      this.#shared ??= this.#openShared();
+      this.#shared.send(encodeRequest(request));
+    });
+  }
+
+  /** The responses to one request on a stream of its own, with back-pressure. */
+  async *stream(
+    request: DatanodeRequest,
+    signal: AbortSignal | undefined,
+    timeoutMs = this.#options.timeoutMs,
+  ): AsyncGenerator<DatanodeResponse, void> {
+    const queue: Uint8Array[] = [];
+    let ending: { readonly failure: string | undefined } | undefined;
+    let onInput = (): void => undefined;
+    const wake = (): void => onInput();
+    const end = (failure: string | undefined): void => {
+      ending ??= { failure };
+      wake();
+    };
+    const silent = (): void => end(`no reply within ${timeoutMs} ms`);
+    const watchdog = new Watchdog(this.#options.runtime, timeoutMs, silent);
+    const stream = this.channel.openStream(READ_SERVICE_PATH, {
+      onMessage(message) {
+        if (queue.push(message) >= MAX_QUEUED_RESPONSES) stream.pause();
+        wake();
+      },
+      onEnd: (status) => end(status.code === 0 ? undefined : status.message),
+    });
+    this.#ownStreams++;
+    signal?.addEventListener('abort', wake);
+    try {
+      stream.send(encodeRequest(request));
+      stream.halfClose();
+      for (;;) {
+        signal?.throwIfAborted();
+        const message = queue.shift();
+        if (message !== undefined) {
+          if (queue.length === 0) stream.resume();
+          yield this.#decodeSuccess(message);
+        } else if (ending === undefined) {
+          watchdog.begin();
+          await new Promise<void>((resolve) => {
+            onInput = resolve;
+          });
+          watchdog.end();
+        } else if (ending.failure === undefined) return;
+        else throw this.#unreachable(ending.failure);
+      }
+    } finally {
+      this.#ownStreams--;
+      signal?.removeEventListener('abort', wake);
+      watchdog.cancel();
+      stream.cancel();
+    }
+  }
+
+  close(): Promise<void> {
+    this.#watchdog.cancel();
+    this.#reset('the client is closed');
+    return new Promise((done) => this.channel.close(0, done));
+  }
+
+  #openShared(): ClientStream {
+    const stream = this.channel.openStream(READ_SERVICE_PATH, {
+      onMessage: (message) => {
+        this.#watchdog.progress();
+        let response: DatanodeResponse;
+        try {
+          response = decodeResponse(message);
+        } catch (error) {
+          this.#reset(messageOf(error));
+          return;
+        }
+        this.#pending.get(response.traceId ?? '')?.(response);
+      },
+      onEnd: (status) => {
+        if (this.#shared === stream) this.#reset(status.message);
+      },
+    });
+    return stream;
+  }
+
+  #reset(why: string): void {
+    const stream = this.#shared;
+    this.#shared = undefined;
+    stream?.cancel();
+    for (const settle of [...this.#pending.values()]) settle(this.#unreachable(why));
+  }
+
+  #decodeSuccess(message: Uint8Array): DatanodeResponse {
+    let response: DatanodeResponse;
+    try {
+      response = decodeResponse(message);
+    } catch (error) {
+      throw this.#unreachable(messageOf(error));
+    }
+    if (response.result === Result.SUCCESS) return response;
+    throw this.#refusal(response);
+  }
+
+  #refusal({ result, message = `result ${result}` }: DatanodeResponse): StoreError {
+    const text = `the datanode at ${this.channel.target}: ${message}`;
+    return new StoreError(REASONS.get(result) ?? 'Unavailable', text);
+  }
+
+  #unreachable(why: string): StoreError {
+    const text = `cannot read from the datanode at ${this.channel.target}: ${why}`;
+    return new StoreError('Unavailable', text, { details: { isUnreachable: true } });
+  }
+}
+
+/** One connection to each datanode's read port, made on first use. */
+export class ReadConnections {
+  readonly #options: ReadConnectionsOptions;
+  readonly #transport: GrpcTransport;
+  readonly #connections = new Map<string, ReadConnection>();
+  #tls: TlsOptions | undefined;
+  #isClosed = false;
+
+  constructor(options: ReadConnectionsOptions) {
+    this.#options = options;
+    this.#tls = options.tls;
+    this.#transport = new GrpcTransport({ runtime: options.runtime });
+  }
+
+  /** Use the result at once: an idle connection may be closed. */
+  to({ address }: NodeRef): Pick<ReadConnection, 'call' | 'stream'> {
+    if (this.#isClosed) throw new StoreError('Closed', 'the client is closed');
+    let connection = this.#connections.get(address);
+    if (connection === undefined) {
+      if (this.#connections.size >= MAX_CONNECTIONS) this.#closeIdle();
+      const options = { tls: this.#tls, limits: READ_LIMITS };
+      const channel = this.#transport.createChannel(addressOf(address, 'datanodeRead'), options);
+      connection = new ReadConnection(channel, this.#options);
+      this.#connections.set(address, connection);
+    }
+    return connection;
+  }
+
+  updateTls(tls: TlsOptions): void {
+    this.#tls = tls;
+    for (const { channel } of this.#connections.values()) channel.updateTls?.(tls);
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await Promise.all([...this.#connections.values()].map((connection) => connection.close()));
+    this.#connections.clear();
+  }
+
+  #closeIdle(): void {
+    for (const [address, connection] of this.#connections) {
+      if (!connection.isIdle) continue;
+      this.#connections.delete(address);
+      void connection.close();
+    }
+  }
+}

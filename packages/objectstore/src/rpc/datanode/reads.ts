@@ -1,0 +1,91 @@
+import {
+  type BlockId,
+  type BlockRef,
+  type NodeRef,
+  SMALL_BLOCK_BYTES,
+} from '../../model/blocks.js';
+import { matchesChunk } from '../../model/checksums.js';
+import { StoreError } from '../../model/errors.js';
+import {
+  type BlockPage,
+  Command,
+  createRequest,
+  type DatanodeResponse,
+} from '../../proto/datanode-types.js';
+import type { ReadConnections } from './read-connections.js';
+
+/** A page may have to wait for the disk to read all its blocks. */
+const LISTING_TIMEOUT_MS = 60_000;
+
+/** See `BlockClient.readBlock`. */
+export async function* readBlock(
+  connections: ReadConnections,
+  node: NodeRef,
+  block: BlockRef,
+  { start, end }: { readonly start: number; readonly end: number },
+  signal: AbortSignal | undefined,
+): AsyncGenerator<Uint8Array, void> {
+  if (!Number.isSafeInteger(start) || start < 0 || !(start <= end && end <= block.length)) {
+    throw new StoreError('InvalidRange', `${nameOf(block)} has no bytes from ${start} to ${end}`);
+  }
+  if (start === end) return;
+  const { containerId, localId, commitSequenceId } = block;
+  let position = start;
+  if (block.length <= SMALL_BLOCK_BYTES) {
+    const request = createRequest(Command.GetSmallFile, containerId, localId, commitSequenceId);
+    const data = verified(await connections.to(node).call(request, signal), block, start, end);
+    position += data.length;
+    yield data;
+    if (position === end) return;
+  }
+  const request = createRequest(Command.ReadBlock, containerId, localId, commitSequenceId);
+  request.offset = position;
+  request.length = end - position;
+  for await (const response of connections.to(node).stream(request, signal)) {
+    const data = verified(response, block, position, end);
+    position += data.length;
+    yield data;
+  }
+  if (position < end) throw tooShort(block, position);
+}
+
+/** The blocks from `from` on. The page may be shorter than `limit`; an empty one is the end. */
+export async function listPage(
+  connections: ReadConnections,
+  node: NodeRef,
+  from: BlockId,
+  options: { readonly limit: number; readonly verify: boolean; readonly signal?: AbortSignal },
+): Promise<BlockPage> {
+  const request = createRequest(Command.ListBlock, from.containerId, from.localId);
+  request.limit = options.limit;
+  request.verify = options.verify;
+  const timeoutMs = options.verify ? LISTING_TIMEOUT_MS : undefined;
+  for await (const { page } of connections.to(node).stream(request, options.signal, timeoutMs)) {
+    if (page !== undefined) return page;
+  }
+  throw new StoreError('Unavailable', `the datanode at ${node.address} sent no list of blocks`);
+}
+
+/** The bytes of a response from `start` up to `end` of the block. */
+function verified(
+  { chunk, data }: DatanodeResponse,
+  block: BlockId,
+  start: number,
+  end: number,
+): Uint8Array {
+  if (chunk === undefined || data === undefined || !matchesChunk(chunk, data)) {
+    throw new StoreError('Corrupt', `${nameOf(block)} fails its checksum near byte ${start}`);
+  }
+  const { offset, length } = chunk;
+  if (offset > start || offset + length <= start) throw tooShort(block, start);
+  const isWhole = offset === start && offset + length <= end;
+  return isWhole ? data : data.subarray(start - offset, end - offset);
+}
+
+function tooShort(block: BlockId, position: number): StoreError {
+  return new StoreError('NoSuchBlock', `this replica of ${nameOf(block)} lacks byte ${position}`);
+}
+
+export function nameOf({ containerId, localId }: BlockId): string {
+  return `block ${localId} of container ${containerId}`;
+}

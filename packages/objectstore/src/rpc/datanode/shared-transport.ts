@@ -1,0 +1,106 @@
+import {
+  type ChannelState,
+  type ClientStream,
+  GrpcTransport,
+  type RpcChannel,
+  type RpcChannelOptions,
+  type RpcServer,
+  type RpcServerOptions,
+  type RpcTransport,
+  type Runtime,
+  type TlsOptions,
+} from 'kontiki';
+
+interface Shared {
+  readonly channel: RpcChannel;
+  users: number;
+}
+
+/** One user's share of a channel. Closing it ends only that user's streams. */
+class ChannelShare implements RpcChannel {
+  readonly target: string;
+  readonly call: RpcChannel['call'];
+  readonly #channel: RpcChannel;
+  readonly #release: (done: () => void) => void;
+  readonly #streams = new Set<ClientStream>();
+  #isClosed = false;
+
+  constructor(channel: RpcChannel, release: (done: () => void) => void) {
+    this.target = channel.target;
+    this.call = channel.call.bind(channel);
+    this.#channel = channel;
+    this.#release = release;
+  }
+
+  get state(): ChannelState {
+    return this.#isClosed ? 'closed' : this.#channel.state;
+  }
+
+  readonly openStream: RpcChannel['openStream'] = (path, listener, options) => {
+    const stream: ClientStream = this.#channel.openStream(
+      path,
+      {
+        onMessage: (message) => listener.onMessage(message),
+        onDrain: () => listener.onDrain?.(),
+        onEnd: (status) => {
+          this.#streams.delete(stream);
+          listener.onEnd(status);
+        },
+      },
+      options,
+    );
+    this.#streams.add(stream);
+    return stream;
+  };
+
+  updateTls(tls: TlsOptions): void {
+    this.#channel.updateTls?.(tls);
+  }
+
+  resetBackoff(): void {
+    this.#channel.resetBackoff();
+  }
+
+  close(_graceMs: number, done: () => void = () => undefined): void {
+    if (this.#isClosed) {
+      done();
+      return;
+    }
+    this.#isClosed = true;
+    for (const stream of [...this.#streams]) stream.cancel();
+    this.#release(done);
+  }
+}
+
+/** Lets the Raft clients of all pipelines use one connection to each datanode. */
+export class SharedTransport implements RpcTransport {
+  readonly usesNodeTls = true;
+  readonly #transport: GrpcTransport;
+  readonly #channels = new Map<string, Shared>();
+
+  constructor(runtime: Runtime) {
+    this.#transport = new GrpcTransport({ runtime });
+  }
+
+  /** The options of the first user hold for all. */
+  createChannel(target: string, options: RpcChannelOptions): RpcChannel {
+    const shared = this.#channels.get(target) ?? {
+      channel: this.#transport.createChannel(target, options),
+      users: 0,
+    };
+    this.#channels.set(target, shared);
+    shared.users++;
+    return new ChannelShare(shared.channel, (done) => {
+      if (--shared.users > 0) {
+        done();
+        return;
+      }
+      this.#channels.delete(target);
+      shared.channel.close(0, done);
+    });
+  }
+
+  createServer(options: RpcServerOptions): RpcServer {
+    return this.#transport.createServer(options);
+  }
+}
