@@ -75,6 +75,8 @@ export class FollowerInstall {
   #active: { stop(): void } | undefined;
   #ticket: TransferTicket | undefined;
   #failures = 0;
+  /** A transfer has failed. An unreachable follower says nothing against the snapshot. */
+  #isSuspect = false;
   #notBeforeMs = 0;
   #stopped = false;
 
@@ -194,7 +196,7 @@ export class FollowerInstall {
       requestId: uuidText(runtime.random.bytes(16)),
       stateMachineDirectory: storage.stateMachineDirectory,
       retryCacheFile,
-      isSuspect: this.#failures > 0,
+      isSuspect: this.#isSuspect,
       config: config.snapshot.install,
       fs: fileSystem,
       timers: runtime.timers,
@@ -209,6 +211,7 @@ export class FollowerInstall {
       },
       onEnd: (error) => {
         this.#active = undefined;
+        this.#isSuspect = error !== undefined;
         if (error === undefined) this.#installed(index);
         else {
           if (isCorruption(error)) this.#snapshotCorrupted(index);
