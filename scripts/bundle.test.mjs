@@ -64,6 +64,16 @@ test('importing the library loads the entry file, the bundle and no package', ()
   assert.deepEqual(loaded, ['index.js', 'library.js']);
 });
 
+test('Netty RPC is not in the bundle, except for what loads it', () => {
+  const netty = BUNDLED.filter(
+    (module) => module.startsWith('rpc/netty/') && module.endsWith('.js'),
+  );
+  assert.deepEqual(
+    netty.sort(),
+    ['address', 'lazy-transport', 'no-tls'].map((name) => `rpc/netty/${name}.js`),
+  );
+});
+
 test('the help loads no module, and is what the program would print', () => {
   assert.deepEqual(loadedBy('bin/kontiki.cjs', '--help'), []);
   const printed = (file) => execFileSync(process.execPath, [join(HOME, file), '--help']).toString();

@@ -68,6 +68,7 @@ export interface ClientOptions {
   readonly leader?: string;
   /** The number of attempts, 100 ms apart; practically unlimited when absent. */
   readonly attempts?: number;
+  readonly properties?: Readonly<Record<string, string>>;
 }
 
 /** A busy machine replies late; a dead server is detected by its closed connections. */
@@ -91,6 +92,7 @@ export class JavaClient implements LabClient {
       ...options.tls?.files,
       attempts: options.attempts,
       ...PROPERTIES,
+      ...options.properties,
     });
     return new JavaClient(peer);
   }
@@ -209,7 +211,7 @@ export class KontikiClient implements LabClient {
   constructor(options: ClientOptions) {
     this.#client = RaftClients.create({
       group: options.group,
-      options: PROPERTIES,
+      options: { ...PROPERTIES, ...options.properties },
       ...(options.leader === undefined ? {} : { leaderId: options.leader }),
       ...(options.tls === undefined ? {} : { tls: { default: options.tls.options } }),
       ...(options.attempts === undefined

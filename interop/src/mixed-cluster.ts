@@ -127,6 +127,7 @@ export class MixedCluster {
   readonly #properties = new Map<string, Readonly<Record<string, string>>>();
   readonly #clients: LabClient[] = [];
   readonly #ownProcesses: boolean;
+  readonly #rpcType: string;
 
   private constructor(
     options: ClusterOptions,
@@ -138,6 +139,7 @@ export class MixedCluster {
     this.directory = directory;
     this.#certificates = certificates;
     this.#ownProcesses = options.ownProcesses ?? false;
+    this.#rpcType = options.properties?.['raft.rpc.type'] ?? 'GRPC';
     const host = options.addressHost ?? '127.0.0.1';
     const address = (n: number) => `${host}:${ports[n] ?? 0}`;
     const kinds = kindsOf(options);
@@ -287,6 +289,7 @@ export class MixedCluster {
     const client = await openClient(kind, {
       group: this.group,
       tls: this.#certificates.get('client'),
+      properties: { 'raft.rpc.type': this.#rpcType },
       ...(leader === undefined ? {} : { leader }),
       ...options,
     });

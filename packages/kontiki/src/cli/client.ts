@@ -109,7 +109,9 @@ export async function withClient<T>(
   const onTimeout = () => {
     // A TLS port closes a plaintext connection without an error message.
     const mayBeTls = tls === undefined && /does not speak HTTP\/2/.test(lastFailure);
-    const advice = mayBeTls ? '; if it is a TLS port, --tls-ca is missing' : '';
+    const advice = mayBeTls
+      ? '; if it is a TLS port, --tls-ca is missing; if it is Netty RPC, -D raft.rpc.type=NETTY'
+      : '';
     const reason = lastFailure === '' ? '' : `: ${lastFailure}${advice}`;
     inactivity.reject(new CliError(`no reply within ${options.timeout} s${reason}`));
   };

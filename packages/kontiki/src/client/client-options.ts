@@ -45,7 +45,7 @@ export interface RaftClientOptions {
   readonly tls?: ClientTls;
   /** Default: retry forever, without sleep but paced; see RaftClient. */
   readonly retryPolicy?: RetryPolicy;
-  /** Default: gRPC. */
+  /** Default: the one that `raft.rpc.type` names. */
   readonly transport?: RpcTransport;
   /** Where spans are recorded. Default: determined by `raft.otel.tracing.enabled`. */
   readonly tracing?: Tracing;

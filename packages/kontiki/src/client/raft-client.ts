@@ -6,6 +6,7 @@ import { RETRY_FOREVER_NO_SLEEP } from '../protocol/retry/simple-policies.js';
 import { meteredTransport } from '../rpc/metered-transport.js';
 import { Connections } from '../rpc/ratis/client/connections.js';
 import { RequestEncoder } from '../rpc/ratis/client/request-encoder.js';
+import { checkNettyTls, usesNetty } from '../rpc/rpc-type.js';
 import type { CheckedSlots } from '../rpc/tls/slots.js';
 import { type TransportInUse, transportInUse } from '../rpc/transport-in-use.js';
 import { nodeRuntime } from '../runtime/node-runtime.js';
@@ -106,6 +107,8 @@ export class RaftClient {
     });
     for (const warning of properties.takeWarnings()) logger.log('warn', warning);
     const limits = limitsOf(properties);
+    const isNetty = usesNetty(options.transport, properties);
+    if (isNetty) checkNettyTls(options.tls);
     const slots = checkedSlotsOf(options, logger);
     const tls = slots.initial;
     const inUse = transportInUse(options.transport, properties, { runtime, logger });
@@ -120,6 +123,7 @@ export class RaftClient {
     const connections = new Connections(
       {
         transport,
+        usesMainAddress: isNetty,
         client: { tls: tls.client ?? tls.default, limits },
         admin: { tls: tls.admin ?? tls.default, limits },
       },

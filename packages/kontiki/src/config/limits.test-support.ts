@@ -79,6 +79,7 @@ export const LIMITS: Readonly<Record<string, readonly [least: string, greatest: 
   'raft.server.data-stream.async.write.thread.pool.size': ['0', '65536'],
   'raft.server.data-stream.client.pool.size': ['0', '65536'],
   'raft.netty.dataStream.port': ['0', '65535'],
+  'raft.netty.server.port': ['0', '65535'],
   'raft.netty.dataStream.client.worker-group.size': ['1', '65536'],
   'raft.netty.dataStream.server.worker-group.size': ['0', '65536'],
   'raft.netty.dataStream.server.channel.inactive.grace-period': ['0', EVER],

@@ -59,7 +59,7 @@ function checkSizes(properties: RaftProperties): void {
     reject(properties, [bufferKey, entryLimitKey], rule);
   }
   const messageKey = 'raft.grpc.message.size.max';
-  if (properties.get('raft.rpc.type') !== 'GRPC') return;
+  if (!['GRPC', 'NETTY'].includes(properties.get('raft.rpc.type'))) return;
   if (properties.get(messageKey) < entryLimit + MEBIBYTE) {
     reject(properties, [messageKey, entryLimitKey], 'the first must exceed the second by 1MB');
   }

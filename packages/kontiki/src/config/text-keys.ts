@@ -106,7 +106,7 @@ export function rpcTypeName(
     const upper = text.toUpperCase();
     return known.includes(upper) ? upper : text;
   };
-  const range = `${defaultText}, or the name of a transport that the program provides`;
+  const range = `GRPC, NETTY, or the name of a transport that the program provides`;
   return keyOf({ ...textSyntax('text'), parse: normalize }, defaultText, range, meaning);
 }
 

@@ -49,7 +49,9 @@ function noReplyFinding(view: MemberView): Finding | undefined {
         ...base,
         cause: 'tls',
         what: `no secure connection to ${at}: ${reason}`,
-        next: 'compare --tls-ca, --tls-cert and --tls-key with the TLS settings of the server',
+        next:
+          'compare --tls-ca, --tls-cert and --tls-key with the TLS settings of the server; ' +
+          'for a server on Netty RPC, pass -D raft.rpc.type=NETTY',
       };
     case 'accessDenied':
       return {

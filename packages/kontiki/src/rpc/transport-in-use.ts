@@ -1,8 +1,9 @@
 import type { Logger } from '../common/logger.js';
 import type { Runtime } from '../common/runtime.js';
 import type { RaftProperties } from '../config/raft-properties.js';
+import { LazyNettyTransport } from './netty/lazy-transport.js';
 import { RenewableTls } from './renewable-tls.js';
-import { checkDefaultTransport } from './rpc-type.js';
+import { checkDefaultTransport, usesNetty } from './rpc-type.js';
 import { ThreadedTransport } from './threads/index.js';
 import type { NamedSlots } from './tls/slots.js';
 import type { RpcTransport } from './transport.js';
@@ -33,14 +34,19 @@ export function transportInUse(
   properties: RaftProperties,
   context: { readonly runtime: Runtime; readonly logger: Logger },
 ): TransportInUse {
-  if (given !== undefined) {
+  const threadless: RpcTransport | undefined = usesNetty(given, properties)
+    ? new LazyNettyTransport(context)
+    : given;
+  if (threadless !== undefined) {
     const { timers } = context.runtime;
-    const renewable = new RenewableTls(given);
+    const renewable = new RenewableTls(threadless);
     return {
       transport: renewable,
       updateTls: (initial, next) => renewable.update(initial, next),
       afterInput: (callback) =>
-        given.afterInput === undefined ? timers.defer(callback) : given.afterInput(callback),
+        threadless.afterInput === undefined
+          ? timers.defer(callback)
+          : threadless.afterInput(callback),
       // The transport may be shared with other users, which have their own schedules.
       backAt: () => undefined,
       close: () => Promise.resolve(),

@@ -1,3 +1,5 @@
+import { ConfigurationError } from '../config/errors.js';
+import { checkNettyTls } from '../rpc/rpc-type.js';
 import type { RpcServer, RpcTransport, ServiceDefinition, TlsOptions } from '../rpc/transport.js';
 import { memoryBytes, openFilesMax } from '../runtime/index.js';
 import type { ServerConfig } from './shared/server-config.js';
@@ -28,6 +30,23 @@ export interface BoundAddress {
 function hasOwnPort({ listeners }: ServerConfig, name: 'client' | 'admin'): boolean {
   const { port } = listeners[name];
   return port > 0 && port !== listeners.server.port;
+}
+
+/**
+ * Throws ConfigurationError for a protection that Netty RPC cannot give: TLS, or a port that keeps
+ * clients or administrators apart from the other callers.
+ */
+export function checkNettyListener(config: ServerConfig, tls: TlsSlots | undefined): void {
+  checkNettyTls(tls);
+  for (const name of ['client', 'admin'] as const) {
+    const key = `raft.grpc.${name}.port`;
+    if (!hasOwnPort(config, name)) continue;
+    throw new ConfigurationError(
+      key,
+      `raft.rpc.type = NETTY serves every caller on one port, but this server has a separate ` +
+        `${name} port; use GRPC, or set ${key} = -1`,
+    );
+  }
 }
 
 /** Returns the TLS options in effect for a service; undefined means plaintext. */

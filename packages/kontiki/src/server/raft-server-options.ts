@@ -43,7 +43,7 @@ export interface RaftServerOptions {
   readonly authorize?: Authorize;
   /** May serve read-only data streams in place of the state machines. */
   readonly dataStreamResolver?: DataStreamResolver;
-  /** The RPC transport. Default: gRPC. */
+  /** The RPC transport. Default: the one that `raft.rpc.type` names. */
   readonly transport?: RpcTransport;
   /** Records spans. Default: determined by `raft.otel.tracing.enabled`. */
   readonly tracing?: Tracing;

@@ -22,6 +22,7 @@ import { formatAddress } from '../rpc/listen-error.js';
 import { AdminProtocolService } from '../rpc/ratis/server/admin-protocol-service.js';
 import { ClientProtocolService } from '../rpc/ratis/server/client-protocol-service.js';
 import { RaftServerProtocolService } from '../rpc/ratis/server/raft-server-protocol-service.js';
+import { usesNetty } from '../rpc/rpc-type.js';
 import { CheckedSlots } from '../rpc/tls/slots.js';
 import type { ServiceDefinition } from '../rpc/transport.js';
 import { type TransportInUse, transportInUse } from '../rpc/transport-in-use.js';
@@ -38,6 +39,7 @@ import type { DataStreams } from './datastream/data-streams.js';
 import { Division } from './division/division.js';
 import {
   type BoundAddress,
+  checkNettyListener,
   dataStreamSlotOf,
   Listeners,
   type TlsSlots,
@@ -115,6 +117,8 @@ export class RaftServer {
     this.id = options.id;
     this.properties = propertiesOf(options);
     this.#config = readServerConfig(this.properties);
+    if (usesNetty(options.transport, this.properties))
+      checkNettyListener(this.#config, options.tls);
     const certified = certifiedRoles(this.#config, options.tls ?? {});
     const check = accessCheckOf(this.properties, options.tls ?? {}, certified);
     check(this.#config);

@@ -30,8 +30,14 @@ const SERVER_POOL_KEYS = defineKeys('server data stream', {
 });
 
 const RPC_KEYS = defineKeys('netty rpc', {
-  'raft.netty.server.host': optionalText('Host of the NETTY RPC; all addresses when not set.'),
-  'raft.netty.server.port': int('0', 'Port of the NETTY RPC.', PORT),
+  'raft.netty.server.host': optionalText(
+    'Host that Netty RPC listens on. When not set: as raft.grpc.server.host.',
+  ),
+  'raft.netty.server.port': int(
+    '0',
+    'Port that Netty RPC listens on. When not set: as raft.grpc.server.port.',
+    PORT,
+  ),
   'raft.netty.server.use-epoll': bool('true', EPOLL),
   'raft.netty.client.use-epoll': bool('true', EPOLL),
 });

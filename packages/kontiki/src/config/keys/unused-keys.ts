@@ -66,10 +66,6 @@ const GROUPS: readonly UnusedKeys[] = [
     keys: ['raft.netty.dataStream.client.reply.queue.grace-period'],
   },
   {
-    reason: 'The NETTY transport is not implemented: raft.rpc.type accepts only GRPC.',
-    keys: ['raft.netty.server.host', 'raft.netty.server.port'],
-  },
-  {
     reason:
       "A setting of Ratis' example programs; `kontiki server` has command-line options instead.",
     keys: [

@@ -281,16 +281,23 @@ export function transportLimits(properties: RaftProperties): TransportLimits {
 }
 
 function listenerConfig(properties: RaftProperties): ListenerConfig {
-  const host = properties.get('raft.grpc.server.host');
+  const isNetty = properties.get('raft.rpc.type') === 'NETTY';
+  // The settings of gRPC are the fallback: they have the server's own address in its group.
+  const nettyHost = isNetty ? properties.get('raft.netty.server.host') : undefined;
+  const host = nettyHost ?? properties.get('raft.grpc.server.host');
+  const grpcPort = properties.get('raft.grpc.server.port');
+  const hasNettyPort = isNetty && properties.getRaw('raft.netty.server.port') !== undefined;
+  const port = hasNettyPort ? properties.get('raft.netty.server.port') : grpcPort;
+  const portOf = (own: number | undefined) => (own === grpcPort ? port : (own ?? -1));
   return {
-    server: { host, port: properties.get('raft.grpc.server.port') },
+    server: { host, port },
     client: {
       host: properties.get('raft.grpc.client.host') ?? host,
-      port: properties.get('raft.grpc.client.port') ?? -1,
+      port: portOf(properties.get('raft.grpc.client.port')),
     },
     admin: {
       host: properties.get('raft.grpc.admin.host') ?? host,
-      port: properties.get('raft.grpc.admin.port') ?? -1,
+      port: portOf(properties.get('raft.grpc.admin.port')),
     },
   };
 }

@@ -1,3 +1,4 @@
+import { InvalidArgumentError } from '../../common/errors.js';
 import type { Runtime } from '../../common/runtime.js';
 import type { RaftPeerId } from '../../protocol/ids.js';
 import { createPeer, type RaftPeer, RaftPeerRole } from '../../protocol/peer.js';
@@ -5,6 +6,7 @@ import { MemoryStreamNetwork } from '../../rpc/datastream/memory-transport.js';
 import type { DataStreamTransport } from '../../rpc/datastream/types.js';
 import { GrpcTransport } from '../../rpc/grpc/index.js';
 import { MemoryNetwork, MemoryTransport } from '../../rpc/memory/index.js';
+import { LazyNettyTransport } from '../../rpc/netty/lazy-transport.js';
 import type { RpcTransport, TlsOptions } from '../../rpc/transport.js';
 import { createTlsIssuer } from '../certificates.js';
 import { DisturbedTransport } from '../faults/faulty-transport.js';
@@ -16,10 +18,19 @@ const MEMORY_PORT_MIN = 1;
 /** Far from the ports that servers move to. */
 const MEMORY_STREAM_PORT = 60_000;
 
+type Rpc = NonNullable<MiniClusterOptions['rpc']>;
+
+function defaultRpc(): Rpc {
+  const name = process.env['KONTIKI_TEST_RPC'] || 'memory';
+  if (name === 'memory' || name === 'grpc' || name === 'netty') return name;
+  throw new InvalidArgumentError(`KONTIKI_TEST_RPC must be memory, grpc or netty, not ${name}`);
+}
+
 /** The addresses of a cluster, and the transports of its servers and clients. */
 export class ClusterNetwork {
   readonly links: Links;
   readonly #options: MiniClusterOptions;
+  readonly #rpc: Rpc;
   readonly #runtime: Runtime;
   readonly #memory = new MemoryNetwork();
   readonly #streams = new MemoryStreamNetwork();
@@ -28,6 +39,7 @@ export class ClusterNetwork {
 
   constructor(options: MiniClusterOptions, runtime: Runtime) {
     this.#options = options;
+    this.#rpc = options.rpc ?? defaultRpc();
     this.#runtime = runtime;
     this.links = new Links(runtime);
     this.#issue = options.tls === true ? createTlsIssuer() : undefined;
@@ -40,7 +52,7 @@ export class ClusterNetwork {
       ? [MEMORY_PORT_MIN, MEMORY_STREAM_PORT]
       : [MEMORY_PORT_MIN];
     const addresses =
-      this.#options.rpc === 'grpc'
+      this.#rpc !== 'memory'
         ? (await findFreePorts(count * ports.length)).map((port) => `127.0.0.1:${port}`)
         : ports.flatMap((port) => ids.map((id) => `${id}:${port}`));
     return ids.map((id, i) => {
@@ -58,20 +70,29 @@ export class ClusterNetwork {
   /** Creates an address that the server has not used before. */
   async createAddress(id: RaftPeerId): Promise<string> {
     const [port] =
-      this.#options.rpc === 'grpc' ? await findFreePorts(1) : [MEMORY_PORT_MIN + ++this.#moves];
-    const address = `${this.#options.rpc === 'grpc' ? '127.0.0.1' : id}:${port}`;
+      this.#rpc !== 'memory' ? await findFreePorts(1) : [MEMORY_PORT_MIN + ++this.#moves];
+    const address = `${this.#rpc !== 'memory' ? '127.0.0.1' : id}:${port}`;
     this.links.setName(address, id);
     return address;
   }
 
   /** Creates a separate transport for a server or client; link filters refer to it by `name`. */
   transport(name: string): RpcTransport {
-    const inner =
-      this.#options.rpc === 'grpc'
-        ? (this.#options.transport ?? new GrpcTransport({ runtime: this.#runtime }))
-        : new MemoryTransport({ runtime: this.#runtime, network: this.#memory });
-    const dataStreams = this.#options.rpc === 'grpc' ? undefined : this.#streamsOf(name);
+    const inner = this.#createTransport();
+    const dataStreams = this.#rpc === 'memory' ? this.#streamsOf(name) : undefined;
     return Object.assign(new DisturbedTransport(name, inner, this.links), { dataStreams });
+  }
+
+  #createTransport(): RpcTransport {
+    const runtime = this.#runtime;
+    switch (this.#rpc) {
+      case 'memory':
+        return new MemoryTransport({ runtime, network: this.#memory });
+      case 'grpc':
+        return this.#options.transport ?? new GrpcTransport({ runtime });
+      case 'netty':
+        return new LazyNettyTransport({ runtime });
+    }
   }
 
   #streamsOf(from: string): DataStreamTransport {

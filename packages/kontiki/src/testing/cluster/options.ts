@@ -30,8 +30,11 @@ export interface MiniClusterOptions {
   /** Settings for all servers. */
   readonly options?: RaftOptions;
   readonly logger?: Logger;
-  /** The transport: in memory (the default), or gRPC over loopback sockets. */
-  readonly rpc?: 'memory' | 'grpc';
+  /**
+   * The transport: in memory, or gRPC or Netty RPC over loopback sockets. Default: the environment
+   * variable `KONTIKI_TEST_RPC`, else in memory.
+   */
+  readonly rpc?: 'memory' | 'grpc' | 'netty';
   /** With gRPC: one transport shared by all servers and clients. Default: one transport each. */
   readonly transport?: RpcTransport;
   /** With gRPC: use mutual TLS with certificates generated for the cluster. Default: plaintext. */

@@ -9,7 +9,7 @@ import {
   ReconfigurationTimeoutException,
   StateMachineException,
 } from '#src/protocol/exceptions.js';
-import { createPeer, type RaftPeer, RaftPeerRole } from '#src/protocol/peer.js';
+import { type RaftPeer, RaftPeerRole } from '#src/protocol/peer.js';
 import type { RaftClientReply, RoleInfo } from '#src/protocol/requests.js';
 import type { StateMachineServer, TransactionContext } from '#src/statemachine/types.js';
 import type { RaftStorage } from '#src/storage/types.js';
@@ -106,8 +106,8 @@ test('new members that are still starting are added once they are up', async () 
   await using cluster = await start();
   for (let i = 0; i < 10; i++) await cluster.write(bytes(`w${i}`));
   const open = closeGate();
-  const starting = [cluster.startNewServer(), cluster.startNewServer()];
-  const added = ['n3', 'n4'].map((id) => createPeer({ id, address: `${id}:1` }));
+  const added = [await cluster.createPeer(), await cluster.createPeer()];
+  const starting = added.map(({ id }) => cluster.startServer(id));
   const add = () => change(cluster, added, { mode: 'ADD' }).catch(toError);
   const first = add();
   setTimeout(open, 50);

@@ -126,9 +126,9 @@ test('options override the given properties without modifying them', async () =>
   });
 });
 
-test('a transport other than GRPC must be supplied by the program', () => {
-  const options = { 'raft.rpc.type': 'netty' };
-  const refusal = { code: 'KONTIKI_CONFIG_INVALID', key: 'raft.rpc.type', message: /= NETTY: / };
+test('a transport other than GRPC and NETTY must be supplied by the program', () => {
+  const options = { 'raft.rpc.type': 'hadoop' };
+  const refusal = { code: 'KONTIKI_CONFIG_INVALID', key: 'raft.rpc.type', message: /= HADOOP: / };
   const create = () =>
     RaftServer.create({ id: 'n0', group: GROUP, stateMachine: new Nothing(), options });
   assert.throws(create, refusal);

@@ -48,7 +48,7 @@ function checkCommon(cluster: MiniCluster, info: GroupInfoReply, serverId: strin
   assert.equal(info.conf?.old, undefined);
   assert.equal(info.isRaftStorageHealthy, true);
   assert.equal(info.role.self.id, serverId);
-  assert.equal(info.role.self.address, `${serverId}:1`);
+  assert.equal(info.role.self.address, cluster.peer(serverId).address);
   assert.ok(isShort(info.role.roleElapsedMs));
   assert.equal(info.commitInfos[0]?.server.id, serverId);
   assert.equal(ids([...info.commitInfos.map(({ server }) => server)].sort(byId)), 'n0,n1,n2,n3');

@@ -7,13 +7,17 @@ import { ClientId, RaftGroupId } from '#src/protocol/ids.js';
 import { createPeer, type RaftPeer } from '#src/protocol/peer.js';
 import { type AdminOperation, ReplicationLevel } from '#src/protocol/requests.js';
 import { MemoryNetwork, MemoryTransport } from '#src/rpc/memory/index.js';
+import { NettyTransport } from '#src/rpc/netty/transport.js';
 import type { OutgoingMessage, RpcChannel, RpcTransport } from '#src/rpc/transport.js';
 import { nodeRuntime } from '#src/runtime/index.js';
 import type { Division } from '#src/server/division/division.js';
 import { RaftServer } from '#src/server/raft-server.js';
 import { DEFAULT_OPTIONS } from '#src/testing/cluster/options.js';
 import { eventually } from '#src/testing/eventually.js';
+import { findFreePorts } from '#src/testing/process/free-ports.js';
 import { bytes, RecordingStateMachine } from '#src/testing/recording-state-machine.js';
+
+const HOSTS_MAX = 12;
 
 export const GROUP_ID = RaftGroupId.parse('02511d47-d67c-49a3-9011-abb3109a44c1');
 
@@ -53,13 +57,19 @@ export class LooseServers implements AsyncDisposable {
   readonly #root: string;
   readonly #options: RaftOptions;
 
-  private constructor(root: string, options: RaftOptions) {
+  /** Free ports and the hosts that got one, if the servers use Netty RPC. */
+  readonly #ports: readonly number[];
+  readonly #hosts: string[] = [];
+
+  private constructor(root: string, options: RaftOptions, ports: readonly number[]) {
+    this.#ports = ports;
     this.#root = root;
     this.#options = options;
   }
 
   static async create(options: RaftOptions = {}): Promise<LooseServers> {
-    return new LooseServers(await mkdtemp(join(tmpdir(), 'kontiki-loose-')), options);
+    const ports = process.env['KONTIKI_TEST_RPC'] === 'netty' ? await findFreePorts(HOSTS_MAX) : [];
+    return new LooseServers(await mkdtemp(join(tmpdir(), 'kontiki-loose-')), options, ports);
   }
 
   /** The storage directory of the group on a disk. */
@@ -148,7 +158,10 @@ export class LooseServers implements AsyncDisposable {
   }
 
   #transportOf(host: string): RpcTransport {
-    const inner = new MemoryTransport({ runtime: this.#runtime, network: this.#network });
+    const inner =
+      this.#ports.length > 0
+        ? this.#nettyTransport()
+        : new MemoryTransport({ runtime: this.#runtime, network: this.#network });
     return {
       createServer: (options) => inner.createServer(options),
       createChannel: (target, options) => {
@@ -156,6 +169,21 @@ export class LooseServers implements AsyncDisposable {
         const to = this.names.get(name) ?? name;
         return this.#rewritten(inner.createChannel(`${to}:1`, options), host, to);
       },
+    };
+  }
+
+  /** Each host name stands for a port on loopback. */
+  #nettyTransport(): RpcTransport {
+    const netty = new NettyTransport({ runtime: this.#runtime });
+    const portOf = (host = '') => {
+      if (!this.#hosts.includes(host)) this.#hosts.push(host);
+      return this.#ports[this.#hosts.indexOf(host)]!;
+    };
+    return {
+      createServer: (options) =>
+        netty.createServer({ ...options, host: '127.0.0.1', port: portOf(options.host) }),
+      createChannel: (target, options) =>
+        netty.createChannel(`127.0.0.1:${portOf(target.slice(0, -':1'.length))}`, options),
     };
   }
 

@@ -200,7 +200,7 @@ test('COMPARE_AND_SET changes only what the caller has seen', async () => {
 
 test('a dead new peer fails the change, and a concurrent change is refused', async () => {
   await using cluster = await start(3);
-  const dead = createPeer({ id: 'dead', address: 'dead:1' });
+  const dead = await cluster.createPeer();
   const leader = cluster.idOf(await cluster.waitForLeader());
   const first = cluster.admin(leader, changeOf([...cluster.peers, dead]));
   const second = cluster.admin(leader, changeOf(cluster.peers.slice(0, 2)));

@@ -45,7 +45,10 @@ export class Connections {
 
   /** Adds unknown peers and records the latest addresses of known ones. */
   addPeers(peers: readonly RaftPeer[]): void {
-    for (const peer of peers) {
+    for (const given of peers) {
+      const peer = this.#options.usesMainAddress
+        ? { ...given, clientAddress: '', adminAddress: '' }
+        : given;
       // A priority change may list peers without their addresses.
       if (clientAddressOf(peer) === '') continue;
       const known = this.#entries.get(peer.id);

@@ -14,6 +14,8 @@ import { failureOf } from './status-error.js';
 
 export interface ConnectionOptions {
   readonly transport: RpcTransport;
+  /** Ignores the client and admin addresses of peers (spec: wire-netty A6). */
+  readonly usesMainAddress?: boolean;
   readonly client: ChannelOptions;
   readonly admin: ChannelOptions;
 }

@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Map;
 import org.apache.ratis.conf.RaftProperties;
 import org.apache.ratis.grpc.GrpcConfigKeys;
+import org.apache.ratis.netty.NettyConfigKeys;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.protocol.RaftGroup;
 import org.apache.ratis.protocol.RaftPeer;
@@ -37,6 +38,7 @@ final class LabServer {
     final RaftPeer self = named.getPeer(id);
     if (self != null && properties.get(GrpcConfigKeys.Server.PORT_KEY) == null) {
       GrpcConfigKeys.Server.setPort(properties, port(self.getAddress()));
+      NettyConfigKeys.Server.setPort(properties, port(self.getAddress()));
       setOtherPorts(properties, self);
     }
     RaftServerConfigKeys.setStorageDir(properties, Collections.singletonList(new File(command.get("storage"))));
