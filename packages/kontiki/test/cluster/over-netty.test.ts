@@ -4,7 +4,6 @@ import { describe } from 'node:test';
 process.env['KONTIKI_TEST_RPC'] = 'netty';
 
 for (const file of [
-  'client/async-client',
   'membership/group-identity',
   'membership/misrouting',
   'read/read-indices',

@@ -36,7 +36,7 @@ const RPC_KEYS = defineKeys('netty rpc', {
   'raft.netty.server.port': int(
     '0',
     'Port that Netty RPC listens on. When not set: as raft.grpc.server.port.',
-    PORT,
+    { ...PORT, max: 65_535 },
   ),
   'raft.netty.server.use-epoll': bool('true', EPOLL),
   'raft.netty.client.use-epoll': bool('true', EPOLL),
