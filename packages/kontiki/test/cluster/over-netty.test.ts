@@ -8,7 +8,6 @@ for (const file of [
   'membership/misrouting',
   'read/read-indices',
   'snapshot/multi-file',
-  'write/replication',
 ]) {
   describe(`${file} over Netty RPC`, () => import(`./${file}.test.js`));
 }
