@@ -1,0 +1,19 @@
+const SMALL_CHUNK_BYTES = 16 * 1024;
+const MAX_SMALL_CHUNKS = 64;
+
+/** Collects the chunks of one block. Only runs of small chunks are copied, into fewer objects. */
+export class BlockBuffer {
+  readonly chunks: Uint8Array[] = [];
+  length = 0;
+  #smallChunks = 0;
+
+  add(chunk: Uint8Array): void {
+    this.chunks.push(chunk);
+    this.length += chunk.length;
+    this.#smallChunks = chunk.length < SMALL_CHUNK_BYTES ? this.#smallChunks + 1 : 0;
+    if (this.#smallChunks < MAX_SMALL_CHUNKS) return;
+    const joined = Buffer.concat(this.chunks.splice(-MAX_SMALL_CHUNKS));
+    this.chunks.push(joined);
+    this.#smallChunks = joined.length < SMALL_CHUNK_BYTES ? 1 : 0;
+  }
+}

@@ -1,0 +1,70 @@
+import type { Logger, Runtime } from 'kontiki';
+import type { AllocatedBlock, BlockRef, Exclusions } from '../model/blocks.js';
+import { isStoreError, StoreError } from '../model/errors.js';
+import type { BlockClient } from '../rpc/block-client.js';
+import { backoffMs, sleep } from '../rpc/time.js';
+import type { TransferSettings } from './settings.js';
+import { Suspects } from './suspects.js';
+
+export interface BlockWriterDependencies {
+  readonly blocks: Pick<BlockClient, 'writeBlock'>;
+  readonly settings: TransferSettings;
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+}
+
+const AVOID_PIPELINE_MS = 5000;
+const AVOID_CONTAINER_MS = 10_000;
+
+/** Writes the bytes of one block, and takes another block elsewhere after each failure. */
+export class BlockWriter {
+  readonly #deps: BlockWriterDependencies;
+  readonly #pipelines: Suspects<string>;
+  readonly #containers: Suspects<number>;
+
+  constructor(deps: BlockWriterDependencies) {
+    this.#deps = deps;
+    this.#pipelines = new Suspects(deps.runtime.clock, AVOID_PIPELINE_MS);
+    this.#containers = new Suspects(deps.runtime.clock, AVOID_CONTAINER_MS);
+  }
+
+  /** Where writes of this client have failed lately. */
+  get exclusions(): Exclusions {
+    return { pipelineIds: this.#pipelines.list(), containerIds: this.#containers.list() };
+  }
+
+  /** `allocate` gets the block that the previous attempt failed on. */
+  async write<Block extends AllocatedBlock>(
+    data: readonly Uint8Array[],
+    allocate: (failed: Block | undefined) => Block | Promise<Block>,
+    signal: AbortSignal | undefined,
+  ): Promise<{ readonly block: Block; readonly ref: BlockRef }> {
+    const { blocks, settings, runtime, logger } = this.#deps;
+    const path = settings.writePath === 'auto' ? undefined : settings.writePath;
+    const deadlineMs = runtime.clock.nowMs() + settings.retryTimeoutMs;
+    let block: Block | undefined;
+    for (let attempt = 0; ; attempt++) {
+      block = await allocate(block);
+      try {
+        return { block, ref: await blocks.writeBlock(block, data, { path, signal }) };
+      } catch (error) {
+        signal?.throwIfAborted();
+        if (!isStoreError(error) || isStoreError(error, 'Closed', 'InvalidArgument')) throw error;
+        if (error.reason === 'Unavailable') this.#pipelines.add(block.pipeline.id);
+        else this.#containers.add(block.containerId);
+        if (runtime.clock.nowMs() >= deadlineMs) throw gaveUp(error, attempt + 1);
+        logger.log('debug', `writing to container ${block.containerId} failed: ${error.message}`);
+      }
+      if (attempt > 0) await sleep(runtime, backoffMs(attempt, 500), signal);
+    }
+  }
+}
+
+function gaveUp(cause: StoreError, attempts: number): StoreError {
+  return new StoreError(
+    cause.reason === 'ClusterFull' ? 'ClusterFull' : 'Unavailable',
+    `no datanodes took a block in ${attempts} attempts; the last: ${cause.message}. ` +
+      'Run `kontiki-objectstore status` to see which nodes are down or full',
+    { cause },
+  );
+}

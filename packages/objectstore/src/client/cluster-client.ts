@@ -1,0 +1,87 @@
+import type { Logger, RaftProperties, Runtime, TlsOptions } from 'kontiki';
+import { formatAddress, parseAddress } from '../model/address.js';
+import { messageOf, StoreError } from '../model/errors.js';
+import type { Connections } from '../rpc/connections.js';
+import { createBlockClient } from '../rpc/datanode/index.js';
+import type { GroupApi } from '../rpc/group-api.js';
+import { LeaderClient } from '../rpc/leader-client.js';
+import { type ClusterDescription, describeNode } from '../rpc/node-api.js';
+import type { OmApi } from '../rpc/om-api.js';
+import type { ScmApi } from '../rpc/scm-api.js';
+import type { DataAccess } from './data-access.js';
+import { DataReader } from './data-reader.js';
+import { DataWriter } from './data-writer.js';
+import type { TransferSettings } from './settings.js';
+
+export interface ClusterClientOptions {
+  readonly cluster: ClusterDescription;
+  readonly connections: Connections;
+  readonly tls: TlsOptions | undefined;
+  readonly settings: TransferSettings;
+  readonly raft?: RaftProperties | undefined;
+  readonly timeoutMs?: number | undefined;
+  readonly localNodeId?: string | undefined;
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+}
+
+/** The clients of all services of one cluster. The gateways and `ObjectStore` are built on it. */
+export class ClusterClient {
+  readonly clusterId: string;
+  readonly om: LeaderClient<OmApi & GroupApi>;
+  readonly scm: LeaderClient<ScmApi & GroupApi>;
+  readonly blocks: ReturnType<typeof createBlockClient>;
+  readonly data: DataAccess;
+  readonly #writer: DataWriter;
+
+  constructor(options: ClusterClientOptions) {
+    const { cluster, connections, tls, runtime, logger, timeoutMs, raft } = options;
+    const common = { clusterId: cluster.id, connections, runtime, timeoutMs };
+    this.clusterId = cluster.id;
+    this.om = new LeaderClient({ ...common, service: 'om', members: cluster.om });
+    this.scm = new LeaderClient({ ...common, service: 'scm', members: cluster.scm });
+    this.blocks = createBlockClient({ tls, runtime, logger, ...(raft && { raft }) });
+    const deps = { ...options, om: this.om, scm: this.scm, blocks: this.blocks };
+    const reader = new DataReader(deps);
+    const writer = new DataWriter(deps);
+    this.#writer = writer;
+    this.data = {
+      write: (source, writeOptions) => writer.write(source, writeOptions),
+      discard: (data) => writer.discard(data),
+      read: (blocks, readOptions) => reader.read(blocks, readOptions),
+    };
+  }
+
+  /** The connections stay open: they belong to the caller. */
+  async close(): Promise<void> {
+    await this.#writer.close();
+    await this.blocks.close();
+  }
+}
+
+/** Asks all the nodes at once, and returns the first answer that names a cluster. */
+export async function discoverCluster(
+  connections: Pick<Connections, 'send'>,
+  addresses: readonly string[],
+  options: { readonly timeoutMs: number; readonly signal?: AbortSignal | undefined },
+): Promise<ClusterDescription> {
+  const targets = addresses.map((address) => formatAddress(parseAddress(address)));
+  try {
+    return await Promise.any(
+      targets.map(async (address) => {
+        const { cluster } = await describeNode(connections, address, options);
+        if (cluster !== undefined) return cluster;
+        throw new StoreError('Unavailable', `${address} still waits for its peers`);
+      }),
+    );
+  } catch (error) {
+    options.signal?.throwIfAborted();
+    const failures = error instanceof AggregateError ? error.errors : [error];
+    throw new StoreError(
+      'Unavailable',
+      `no object store answers (${failures.map(messageOf).join('; ')}). Check that a node ` +
+        "runs, that this is its cluster address and not its S3 endpoint, and the TLS options",
+      { cause: failures[0] },
+    );
+  }
+}

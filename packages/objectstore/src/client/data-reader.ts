@@ -1,0 +1,156 @@
+import type { Logger, Runtime } from 'kontiki';
+import type { BlockRef, NodeRef } from '../model/blocks.js';
+import { isStoreError, StoreError } from '../model/errors.js';
+import type { BlockClient } from '../rpc/block-client.js';
+import type { ScmClient } from '../rpc/scm-api.js';
+import { backoffMs, sleep } from '../rpc/time.js';
+import type { ReadDataOptions } from './data-access.js';
+import { Locations } from './locations.js';
+import type { TransferSettings } from './settings.js';
+import { Suspects } from './suspects.js';
+
+export interface DataReaderDependencies {
+  readonly scm: ScmClient;
+  readonly blocks: Pick<BlockClient, 'readBlock'>;
+  readonly settings: TransferSettings;
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  /** The node of this process, whose replicas are preferred. */
+  readonly localNodeId?: string | undefined;
+}
+
+/** A range of one block. */
+interface Slice {
+  readonly block: BlockRef;
+  readonly start: number;
+  readonly end: number;
+}
+
+const AVOID_NODE_MS = 10_000;
+/** When every replica is corrupt this many times in a row, no repair is going to help. */
+const CORRUPT_ROUNDS = 3;
+
+/** Reads ranges of keys from whichever replicas answer. */
+export class DataReader {
+  readonly #deps: DataReaderDependencies;
+  readonly #locations: Locations;
+  readonly #suspects: Suspects<string>;
+
+  constructor(deps: DataReaderDependencies) {
+    this.#deps = deps;
+    this.#locations = new Locations(deps);
+    this.#suspects = new Suspects(deps.runtime.clock, AVOID_NODE_MS);
+  }
+
+  read(blocks: readonly BlockRef[], options: ReadDataOptions = {}): AsyncIterable<Uint8Array> {
+    const slices = slicesOf(blocks, options.start ?? 0, options.end ?? Number.POSITIVE_INFINITY);
+    const [only] = slices;
+    return only !== undefined && slices.length === 1
+      ? this.#readSlice(only, options.signal)
+      : this.#readAhead(slices, options.signal);
+  }
+
+  /** The next block is requested, usually from another replica, while this one is consumed. */
+  async *#readAhead(slices: readonly Slice[], outer?: AbortSignal): AsyncGenerator<Uint8Array> {
+    outer?.throwIfAborted();
+    const controller = new AbortController();
+    const abort = (): void => controller.abort(outer?.reason);
+    outer?.addEventListener('abort', abort);
+    const start = (slice: Slice | undefined) => {
+      if (slice === undefined) return undefined;
+      const rest = this.#readSlice(slice, controller.signal);
+      const first = rest.next();
+      // A failure is thrown when its turn comes, or is of no interest by then.
+      first.catch(() => undefined);
+      return { first, rest };
+    };
+    let current = start(slices[0]);
+    let next: typeof current;
+    try {
+      for (let index = 1; current !== undefined; index++) {
+        next = start(slices[index]);
+        const first = await current.first;
+        if (!first.done) yield first.value;
+        yield* current.rest;
+        current = next;
+      }
+    } finally {
+      outer?.removeEventListener('abort', abort);
+      controller.abort();
+      await Promise.allSettled([current?.rest.return(undefined), next?.rest.return(undefined)]);
+    }
+  }
+
+  async *#readSlice(slice: Slice, signal: AbortSignal | undefined): AsyncGenerator<Uint8Array> {
+    const { blocks, settings, runtime } = this.#deps;
+    const { block, end } = slice;
+    let { start } = slice;
+    let deadlineMs: number | undefined;
+    let corruptRounds = 0;
+    for (let round = 0; ; round++) {
+      const failures: StoreError[] = [];
+      for (const node of this.#inOrder(await this.#locations.get(block.containerId), block)) {
+        try {
+          for await (const bytes of blocks.readBlock(node, block, { start, end }, signal)) {
+            start += bytes.length;
+            deadlineMs = undefined;
+            yield bytes;
+          }
+          if (start === end) return;
+          throw new StoreError('Unavailable', `${node.address} ended the block early`);
+        } catch (error) {
+          signal?.throwIfAborted();
+          if (!isStoreError(error) || error.reason === 'Closed') throw error;
+          if (start === end) return;
+          if (error.reason === 'Unavailable') this.#suspects.add(node.id);
+          failures.push(error);
+        }
+      }
+      const isCorrupt = failures.length > 0 && failures.every((one) => one.reason === 'Corrupt');
+      corruptRounds = isCorrupt ? corruptRounds + 1 : 0;
+      deadlineMs ??= runtime.clock.nowMs() + settings.retryTimeoutMs;
+      if (corruptRounds === CORRUPT_ROUNDS || runtime.clock.nowMs() >= deadlineMs) {
+        throw unreadable(block, failures, isCorrupt);
+      }
+      this.#locations.refresh(block.containerId);
+      await sleep(runtime, isCorrupt ? 500 : backoffMs(round, 500), signal);
+    }
+  }
+
+  /** The local replica, then the others in turn by block, then those that failed lately. */
+  #inOrder(replicas: readonly NodeRef[], { localId }: BlockRef): readonly NodeRef[] {
+    const { length } = replicas;
+    if (length < 2) return replicas;
+    const rankOf = (node: NodeRef): number => {
+      const turn = (replicas.indexOf(node) + localId) % length;
+      if (this.#suspects.has(node.id)) return length + turn;
+      return node.id === this.#deps.localNodeId ? -1 : turn;
+    };
+    return replicas.toSorted((a, b) => rankOf(a) - rankOf(b));
+  }
+}
+
+function slicesOf(blocks: readonly BlockRef[], from: number, to: number): Slice[] {
+  const slices: Slice[] = [];
+  let offset = 0;
+  for (const block of blocks) {
+    const start = Math.max(0, from - offset);
+    const end = Math.min(block.length, to - offset);
+    if (start < end) slices.push({ block, start, end });
+    offset += block.length;
+  }
+  if (Number.isFinite(to) && to > offset) {
+    throw new StoreError('InvalidRange', `the range ends at ${to}, and the data at ${offset}`);
+  }
+  return slices;
+}
+
+function unreadable(block: BlockRef, failures: StoreError[], isCorrupt: boolean): StoreError {
+  const tried = failures.map(({ message }) => message).join('; ') || 'no replica is known';
+  return new StoreError(
+    isCorrupt ? 'Corrupt' : 'Unavailable',
+    `block ${block.localId} of container ${block.containerId} cannot be read: ${tried}. ` +
+      'Run `kontiki-objectstore status` and `kontiki-objectstore fsck`',
+    { cause: failures.at(-1) },
+  );
+}

@@ -1,0 +1,118 @@
+import { SMALL_BLOCK_BYTES } from '../model/blocks.js';
+import { isStoreError, messageOf, StoreError } from '../model/errors.js';
+import type { OmClient, WrittenData } from '../rpc/om-api.js';
+import { BlockBuffer } from './block-buffer.js';
+import { BlockWriter, type BlockWriterDependencies } from './block-writer.js';
+import type { ByteSource, WriteDataOptions } from './data-access.js';
+import { type LeasedBlock, Leases } from './leases.js';
+import { Upload, type UploadDependencies } from './upload.js';
+
+export interface DataWriterDependencies extends BlockWriterDependencies {
+  readonly om: OmClient;
+}
+
+/** The size of blocks while memory is short. No upload ever waits for another's memory. */
+const SHORT_BLOCK_BYTES = 2 * 1024 * 1024;
+const ABORT_TIMEOUT_MS = 5000;
+
+/** Cuts a stream of bytes into blocks, and writes them. */
+export class DataWriter {
+  readonly #deps: DataWriterDependencies;
+  readonly #writer: BlockWriter;
+  readonly #leases: Leases;
+  readonly #uploadDeps: UploadDependencies;
+  readonly #aborts = new Set<Promise<unknown>>();
+  #heldBytes = 0;
+
+  constructor(deps: DataWriterDependencies) {
+    this.#deps = deps;
+    this.#writer = new BlockWriter(deps);
+    this.#leases = new Leases(deps.om, deps.runtime.clock);
+    this.#uploadDeps = {
+      ...deps,
+      writer: this.#writer,
+      release: (bytes) => {
+        this.#heldBytes -= bytes;
+      },
+      abort: (openId) => this.#abort(openId),
+    };
+  }
+
+  async write(source: ByteSource, options: WriteDataOptions = {}): Promise<WrittenData> {
+    const { blockBytes, parallelBlocks, uploadMemoryBytes } = this.#deps.settings;
+    let buffer = new BlockBuffer();
+    let upload: Upload | undefined;
+    const send = (): Upload => {
+      upload ??= new Upload(this.#uploadDeps, options);
+      upload.add(buffer);
+      buffer = new BlockBuffer();
+      return upload;
+    };
+    try {
+      options.signal?.throwIfAborted();
+      for await (const chunk of source instanceof Uint8Array ? [source] : source) {
+        options.signal?.throwIfAborted();
+        if (!(chunk instanceof Uint8Array)) throw notBytes(chunk);
+        for (let offset = 0; offset < chunk.length; ) {
+          const end = Math.min(chunk.length, offset + blockBytes - buffer.length);
+          buffer.add(end - offset === chunk.length ? chunk : chunk.subarray(offset, end));
+          this.#heldBytes += end - offset;
+          offset = end;
+          const isShort = this.#heldBytes > uploadMemoryBytes && buffer.length >= SHORT_BLOCK_BYTES;
+          if (isShort || buffer.length === blockBytes) {
+            await send().drain(isShort ? 0 : parallelBlocks - 1);
+          }
+        }
+      }
+      if (upload === undefined && buffer.length <= SMALL_BLOCK_BYTES) {
+        return await this.#writeSmall(buffer, options);
+      }
+      return await (upload === undefined || buffer.length > 0 ? send() : upload).finish();
+    } catch (error) {
+      await upload?.fail(error);
+      throw error;
+    } finally {
+      this.#heldBytes -= buffer.length;
+    }
+  }
+
+  /** A leased block is freed when its lease expires. */
+  discard({ openId }: WrittenData): void {
+    if (openId !== undefined) this.#abort(openId);
+  }
+
+  /** Waits for the aborts that are running. */
+  async close(): Promise<void> {
+    await Promise.all(this.#aborts);
+  }
+
+  async #writeSmall(buffer: BlockBuffer, options: WriteDataOptions): Promise<WrittenData> {
+    if (buffer.length === 0) return { size: 0, blocks: [] };
+    const { block, ref } = await this.#writer.write<LeasedBlock>(
+      buffer.chunks,
+      (failed) => this.#leases.take(() => this.#writer.exclusions, failed),
+      options.signal,
+    );
+    options.onProgress?.(ref.length);
+    return { size: ref.length, blocks: [ref], leaseId: block.leaseId };
+  }
+
+  #abort(openId: number): void {
+    const { om, logger } = this.#deps;
+    const aborted = om
+      .call('abortKey', { openId }, { timeoutMs: ABORT_TIMEOUT_MS })
+      .catch((error) => {
+        const level = isStoreError(error, 'Closed') ? 'debug' : 'warn';
+        logger.log(level, `a failed upload keeps its blocks until it expires: ${messageOf(error)}`);
+      })
+      .finally(() => this.#aborts.delete(aborted));
+    this.#aborts.add(aborted);
+  }
+}
+
+function notBytes(chunk: unknown): StoreError {
+  return new StoreError(
+    'InvalidArgument',
+    `the body yielded a ${typeof chunk}: expected bytes. Read the source without an encoding`,
+  );
+}

@@ -1,0 +1,63 @@
+import type { Clock } from 'kontiki';
+import type { AllocatedBlock, Exclusions } from '../model/blocks.js';
+import type { BlockLease, OmClient } from '../rpc/om-api.js';
+
+export interface LeasedBlock extends AllocatedBlock {
+  readonly leaseId: number;
+}
+
+const FIRST_COUNT = 8;
+const MAX_COUNT = 512;
+
+/**
+ * Hands out the block ids of small keys from a lease, so that they need no open key. A client that
+ * uses up its leases takes larger ones.
+ */
+export class Leases {
+  readonly #om: OmClient;
+  readonly #clock: Clock;
+  #current: { lease: BlockLease; used: number; startedMs: number } | undefined;
+  #renewal: Promise<void> | undefined;
+  #count = FIRST_COUNT;
+
+  constructor(om: OmClient, clock: Clock) {
+    this.#om = om;
+    this.#clock = clock;
+  }
+
+  /** Drops the lease of `failed`, if it is still the current one. */
+  async take(exclusions: () => Exclusions, failed: LeasedBlock | undefined): Promise<LeasedBlock> {
+    if (failed !== undefined && failed.leaseId === this.#current?.lease.leaseId) {
+      this.#current = undefined;
+    }
+    for (let isFresh = false; ; isFresh = true) {
+      const block = this.#next(isFresh);
+      if (block !== undefined) return block;
+      this.#renewal ??= this.#renew(exclusions()).finally(() => {
+        this.#renewal = undefined;
+      });
+      await this.#renewal;
+    }
+  }
+
+  /** The second half of a lease's time is left for writes and commits. */
+  #next(isFresh: boolean): LeasedBlock | undefined {
+    const current = this.#current;
+    if (current === undefined) return undefined;
+    const { leaseId, containerId, pipeline, firstLocalId, count, validMs } = current.lease;
+    const isUsedUp = current.used === count;
+    if (isUsedUp || (!isFresh && this.#clock.nowMs() > current.startedMs + validMs / 2)) {
+      this.#count = isUsedUp ? Math.min(MAX_COUNT, count * 4) : FIRST_COUNT;
+      this.#current = undefined;
+      return undefined;
+    }
+    const localId = firstLocalId + current.used++;
+    return { leaseId, containerId, pipeline, localId };
+  }
+
+  async #renew(exclude: Exclusions): Promise<void> {
+    const startedMs = this.#clock.nowMs();
+    const lease = await this.#om.call('leaseBlocks', { count: this.#count, exclude });
+    this.#current = { lease, used: 0, startedMs };
+  }
+}

@@ -1,0 +1,56 @@
+import type { Logger, Runtime } from 'kontiki';
+import type { NodeRef } from '../model/blocks.js';
+import { messageOf } from '../model/errors.js';
+import type { ScmClient } from '../rpc/scm-api.js';
+
+const MAX_CONTAINERS = 10_000;
+const FRESH_MS = 10_000;
+
+/**
+ * Caches where containers are. An old entry is used while it is refreshed, so that reads go on
+ * while the SCM has no leader.
+ */
+export class Locations {
+  readonly #deps: { scm: ScmClient; runtime: Runtime; logger: Logger };
+  readonly #cache = new Map<number, { replicas: readonly NodeRef[]; atMs: number }>();
+  readonly #fetches = new Map<number, Promise<readonly NodeRef[]>>();
+
+  constructor(deps: { scm: ScmClient; runtime: Runtime; logger: Logger }) {
+    this.#deps = deps;
+  }
+
+  get(containerId: number): readonly NodeRef[] | Promise<readonly NodeRef[]> {
+    const cached = this.#cache.get(containerId);
+    if (cached === undefined) return this.#fetch(containerId);
+    if (this.#deps.runtime.clock.nowMs() - cached.atMs > FRESH_MS) this.refresh(containerId);
+    return cached.replicas;
+  }
+
+  /** Asks the SCM again, in the background. */
+  refresh(containerId: number): void {
+    if (this.#fetches.has(containerId)) return;
+    this.#fetch(containerId).catch((error) => {
+      this.#deps.logger.log('debug', `container ${containerId} not located: ${messageOf(error)}`);
+    });
+  }
+
+  #fetch(containerId: number): Promise<readonly NodeRef[]> {
+    let fetch = this.#fetches.get(containerId);
+    if (fetch === undefined) {
+      fetch = this.#ask(containerId).finally(() => this.#fetches.delete(containerId));
+      this.#fetches.set(containerId, fetch);
+    }
+    return fetch;
+  }
+
+  async #ask(containerId: number): Promise<readonly NodeRef[]> {
+    const { scm, runtime } = this.#deps;
+    const { locations } = await scm.call('locateContainers', { containerIds: [containerId] });
+    const replicas = locations[0]?.replicas ?? [];
+    this.#cache.delete(containerId);
+    this.#cache.set(containerId, { replicas, atMs: runtime.clock.nowMs() });
+    const [oldest = 0] = this.#cache.keys();
+    if (this.#cache.size > MAX_CONTAINERS) this.#cache.delete(oldest);
+    return replicas;
+  }
+}
