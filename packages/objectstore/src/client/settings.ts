@@ -1,3 +1,7 @@
+import { MAX_BLOCK_BYTES } from '../model/blocks.js';
+import { StoreError } from '../model/errors.js';
+import { withDefaults } from '../rpc/options.js';
+
 /** How a client moves bytes. Its memory is bounded by these, whatever the size of a key. */
 export interface TransferSettings {
   /** The size of the blocks that it writes. */
@@ -19,3 +23,20 @@ export const DEFAULT_TRANSFER_SETTINGS: TransferSettings = {
   retryTimeoutMs: 45_000,
   writePath: 'auto',
 };
+
+const MIN_BLOCK_BYTES = 64 * 1024;
+
+/** Throws `InvalidConfiguration` for a value that is out of range. */
+export function transferSettingsOf(given?: Partial<TransferSettings>): TransferSettings {
+  const settings = withDefaults('transfer', DEFAULT_TRANSFER_SETTINGS, given);
+  const { blockBytes, parallelBlocks, writePath } = settings;
+  const refuse = (rule: string): never => {
+    throw new StoreError('InvalidConfiguration', `the setting transfer.${rule}`);
+  };
+  if (!Number.isInteger(blockBytes) || blockBytes < MIN_BLOCK_BYTES || blockBytes > MAX_BLOCK_BYTES) {
+    refuse(`blockBytes must be from ${MIN_BLOCK_BYTES} to ${MAX_BLOCK_BYTES}`);
+  }
+  if (parallelBlocks < 1) refuse('parallelBlocks must be at least 1');
+  if (!['auto', 'raft', 'stream'].includes(writePath)) refuse('writePath is auto, raft or stream');
+  return settings;
+}

@@ -1,0 +1,120 @@
+import { StoreError } from '../model/errors.js';
+import type { AccessKey } from '../model/namespace.js';
+import { checkOptions, flag, signal, text, texts } from '../rpc/options.js';
+import { generateCredentials } from './access-keys.js';
+import type { ClusterClient } from './cluster-client.js';
+import { type FsckOptions, type FsckReport, fsck } from './fsck.js';
+import { ABORTABLE, type Abortable } from './object-options.js';
+import { allPages, PAGE_SIZE } from './pages.js';
+import { type ClusterStatus, readStatus } from './status.js';
+
+export interface AccessKeyOptions {
+  /** Owns the buckets that the key creates. */
+  readonly user: string;
+  /** Default: generated. */
+  readonly id?: string | undefined;
+  readonly secret?: string | undefined;
+  readonly isAdmin?: boolean | undefined;
+  readonly isReadOnly?: boolean | undefined;
+  /** The only buckets that the key may use. */
+  readonly buckets?: readonly string[] | undefined;
+}
+
+export type AccessKeyInfo = Omit<AccessKey, 'secret'>;
+
+/** Operates a cluster. A node is named by its address, or by its id or the start of it. */
+export class ClusterAdmin {
+  readonly #cluster: ClusterClient;
+
+  /** @internal */
+  constructor(cluster: ClusterClient) {
+    this.#cluster = cluster;
+  }
+
+  /** Answers within seconds, also when the OM or the SCM has no majority. */
+  async status(options: Abortable = {}): Promise<ClusterStatus> {
+    checkOptions('status', options, ABORTABLE);
+    return await readStatus(this.#cluster, options.signal);
+  }
+
+  /** Checks that every block of every key has its replicas, and that no space has leaked. */
+  async fsck(options: FsckOptions = {}): Promise<FsckReport> {
+    checkOptions('fsck', options, { verify: flag, signal });
+    return await fsck(this.#cluster, options);
+  }
+
+  async createAccessKey(options: AccessKeyOptions): Promise<Omit<AccessKey, 'createdMs'>> {
+    const entries = { user: text, id: text, secret: text, isAdmin: flag, isReadOnly: flag };
+    checkOptions('createAccessKey', options, { ...entries, buckets: texts });
+    const generated = generateCredentials();
+    const { user, id = generated.id, secret = generated.secret, buckets } = options;
+    const key = {
+      id,
+      secret,
+      user,
+      ...(options.isAdmin && { isAdmin: true }),
+      ...(options.isReadOnly && { isReadOnly: true }),
+      ...(buckets && { buckets }),
+    };
+    await this.#cluster.om.call('createAccessKey', { key });
+    return key;
+  }
+
+  listAccessKeys(): Promise<AccessKeyInfo[]> {
+    return allPages((last: AccessKeyInfo | undefined) =>
+      this.#cluster.om.call('listAccessKeys', { limit: PAGE_SIZE, ...(last && { after: last.id }) }),
+    );
+  }
+
+  /** With its secret. */
+  async getAccessKey(id: string): Promise<AccessKey> {
+    const { accessKey } = await this.#cluster.om.call('lookup', { accessKeyId: id, volume: 's3v' });
+    if (accessKey !== undefined) return accessKey;
+    throw new StoreError('NoSuchAccessKey', `there is no access key ${id}: list the keys`);
+  }
+
+  async revokeAccessKey(id: string): Promise<void> {
+    await this.#cluster.om.call('revokeAccessKey', { id });
+  }
+
+  /** From 1 to 3. Existing data is copied in the background; `status` warns until that is done. */
+  async setReplicas(replicas: number): Promise<void> {
+    await this.#cluster.scm.call('setReplicas', { replicas });
+  }
+
+  /** Starts to move a node's data away. `status` shows it as decommissioned when that is done. */
+  async decommissionNode(node: string): Promise<void> {
+    await this.#cluster.scm.call('decommissionNode', { nodeId: (await this.#find(node)).id });
+  }
+
+  async recommissionNode(node: string): Promise<void> {
+    await this.#cluster.scm.call('recommissionNode', { nodeId: (await this.#find(node)).id });
+  }
+
+  /** Takes a decommissioned or lost node out of the cluster, with its OM and SCM memberships. */
+  async removeNode(node: string): Promise<void> {
+    const { om, scm } = this.#cluster;
+    const { id: nodeId, isDatanode } = await this.#find(node);
+    if (isDatanode) await scm.call('removeNode', { nodeId });
+    await om.call('removeMember', { nodeId });
+    await scm.call('removeMember', { nodeId });
+  }
+
+  async #find(name: string): Promise<{ id: string; isDatanode: boolean }> {
+    const { om, scm } = this.#cluster;
+    const [{ nodes }, ...groups] = await Promise.all([
+      scm.call('getStatus', {}),
+      scm.call('getMembers', {}),
+      om.call('getMembers', {}),
+    ]);
+    const all = [...nodes, ...groups.flatMap(({ members }) => members)];
+    const matches = all.filter(({ id, address }) => address === name || id.startsWith(name));
+    const [id, ...others] = new Set(matches.map((node) => node.id));
+    if (id !== undefined && others.length === 0 && name !== '') {
+      return { id, isDatanode: nodes.some((node) => node.id === id) };
+    }
+    const known = [...new Set(all.map((node) => `${node.address} (${node.id})`))].join(', ');
+    const what = id === undefined ? 'no node' : 'more than one node';
+    throw new StoreError('NoSuchNode', `${name} names ${what}; there are ${known}`);
+  }
+}

@@ -1,0 +1,186 @@
+/** Compares the blocks that the OM accounts for with those that the datanodes hold. */
+import type { NodeRef } from '../model/blocks.js';
+import { isStoreError, messageOf } from '../model/errors.js';
+import type { StoredBlock } from '../rpc/block-client.js';
+import type { OmQueries } from '../rpc/om-api.js';
+import type { ContainerStatus } from '../rpc/scm-api.js';
+import type { ClusterClient } from './cluster-client.js';
+import { itemsOf, PAGE_SIZE } from './pages.js';
+
+export interface FsckOptions {
+  /** Reads every replica of every block, and verifies its checksums. Default: true. */
+  readonly verify?: boolean | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface FsckProblem {
+  /**
+   * `lost`: a block of a key has no good replica on a running node. `underReplicated`: it has too
+   * few. `corrupt`: one replica of it is bad. `leaked`: a node holds a block that nothing accounts
+   * for. `unreachable`: a replica could not be examined.
+   */
+  readonly kind: 'lost' | 'underReplicated' | 'corrupt' | 'leaked' | 'unreachable';
+  readonly containerId: number;
+  readonly localId?: number;
+  /** The address of the replica. */
+  readonly node?: string;
+  readonly detail: string;
+}
+
+export interface FsckReport {
+  readonly schema: 'kontiki.objectstore.fsck/1';
+  readonly isHealthy: boolean;
+  /** The wanted number. */
+  readonly replicas: number;
+  readonly containers: number;
+  /** The blocks that keys and parts use, and their bytes. */
+  readonly blocks: number;
+  readonly bytes: number;
+  /** Blocks on datanodes whose upload or deletion is in progress. They are no problem. */
+  readonly pendingBlocks: number;
+  readonly counts: Readonly<Record<FsckProblem['kind'], number>>;
+  /** The first 1,000. */
+  readonly problems: readonly FsckProblem[];
+}
+
+type Cluster = Pick<ClusterClient, 'om' | 'scm' | 'blocks'>;
+type Accounted = ReturnType<OmQueries['listBlocks']>['items'][number];
+
+interface Examination {
+  blocks: number;
+  bytes: number;
+  pendingBlocks: number;
+  readonly problems: FsckProblem[];
+}
+
+const MAX_PROBLEMS = 1000;
+/** A verified page is read whole within one call. */
+const VERIFIED_PAGE = 256;
+
+/** The cluster may be in use. Memory grows with the blocks of one container. */
+export async function fsck(cluster: Cluster, options: FsckOptions): Promise<FsckReport> {
+  const { replicas } = await cluster.scm.call('getStatus', {}, { signal: options.signal });
+  const counts = { lost: 0, underReplicated: 0, corrupt: 0, leaked: 0, unreachable: 0 };
+  const totals = { containers: 0, blocks: 0, bytes: 0, pendingBlocks: 0 };
+  const problems: FsckProblem[] = [];
+  for (let id = await nextContainer(cluster, 0); id !== undefined; ) {
+    let found = await examine(cluster, id, replicas, options);
+    if (found.problems.length > 0) {
+      // What a write or a deletion in flight explains does not show twice.
+      const earlier = new Set(found.problems.map(identityOf));
+      found = await examine(cluster, id, replicas, options);
+      const lasting = found.problems.filter((problem) => earlier.has(identityOf(problem)));
+      for (const { kind } of lasting) counts[kind]++;
+      problems.push(...lasting.slice(0, MAX_PROBLEMS - problems.length));
+    }
+    totals.containers++;
+    totals.blocks += found.blocks;
+    totals.bytes += found.bytes;
+    totals.pendingBlocks += found.pendingBlocks;
+    id = await nextContainer(cluster, id);
+  }
+  const isHealthy = problems.length === 0;
+  return { schema: 'kontiki.objectstore.fsck/1', isHealthy, replicas, ...totals, counts, problems };
+}
+
+const identityOf = ({ kind, localId, node }: FsckProblem): string => `${kind} ${localId} ${node}`;
+
+/** The next container that the SCM or the OM knows. */
+async function nextContainer({ om, scm }: Cluster, previous: number): Promise<number | undefined> {
+  const after = { containerId: previous, localId: Number.MAX_SAFE_INTEGER };
+  const pages = await Promise.all([
+    scm.call('listContainers', { after: previous, limit: 1 }),
+    om.call('listBlocks', { ...(previous > 0 && { after }), limit: 1 }),
+  ]);
+  const ids = pages.flatMap(({ items }) => items.map(({ containerId }) => containerId));
+  return ids.length === 0 ? undefined : Math.min(...ids);
+}
+
+/**
+ * A block is first with the OM, then on the datanodes, and its deletion passes from the OM to the
+ * SCM to the datanodes. The order of the reads below follows from that.
+ */
+async function examine(
+  cluster: Cluster,
+  containerId: number,
+  wanted: number,
+  options: FsckOptions,
+): Promise<Examination> {
+  const found: Examination = { blocks: 0, bytes: 0, pendingBlocks: 0, problems: [] };
+  const add = (kind: FsckProblem['kind'], detail: string, more: object = {}): void => {
+    found.problems.push({ kind, containerId, ...more, detail });
+  };
+  const before = await accountedBlocks(cluster, containerId);
+  const replicas = new Map<string, Map<number, StoredBlock>>();
+  const holders = (await containerStatus(cluster, containerId))?.replicas ?? [];
+  for (const { node } of holders.filter(({ isAlive }) => isAlive)) {
+    try {
+      replicas.set(node.address, await storedBlocks(cluster, node, containerId, options));
+    } catch (error) {
+      if (!isStoreError(error)) throw error;
+      add('unreachable', messageOf(error), { node: node.address });
+    }
+  }
+  const after = await accountedBlocks(cluster, containerId);
+  const isDeleting = ((await containerStatus(cluster, containerId))?.pendingDeletions ?? 0) > 0;
+
+  for (const { localId, state, length = 0 } of before.values()) {
+    if (state !== 'used' || after.get(localId)?.state !== 'used') continue;
+    found.blocks++;
+    found.bytes += length;
+    let good = 0;
+    for (const [node, blocks] of replicas) {
+      const stored = blocks.get(localId);
+      if (stored?.corruption !== undefined) add('corrupt', stored.corruption, { localId, node });
+      else if (stored !== undefined && stored.length >= length) good++;
+    }
+    const detail = `${good} of ${wanted} replicas are good`;
+    if (good < wanted) add(good === 0 ? 'lost' : 'underReplicated', detail, { localId });
+  }
+  const pending = new Set<number>();
+  for (const [node, blocks] of replicas) {
+    for (const { localId, length } of blocks.values()) {
+      const state = (after.get(localId) ?? before.get(localId))?.state;
+      if (state === undefined && !isDeleting) add('leaked', `${length} bytes`, { localId, node });
+      else if (state !== 'used') pending.add(localId);
+    }
+  }
+  found.pendingBlocks = pending.size;
+  return found;
+}
+
+async function containerStatus({ scm }: Cluster, id: number): Promise<ContainerStatus | undefined> {
+  const { items } = await scm.call('listContainers', { after: id - 1, limit: 1 });
+  return items.find(({ containerId }) => containerId === id);
+}
+
+async function accountedBlocks(
+  { om }: Cluster,
+  containerId: number,
+): Promise<Map<number, Accounted>> {
+  const blocks = new Map<number, Accounted>();
+  const all = itemsOf((last: Accounted | undefined) => {
+    const after = last && { after: { containerId, localId: last.localId } };
+    return om.call('listBlocks', { containerId, limit: PAGE_SIZE, ...after });
+  });
+  for await (const block of all) blocks.set(block.localId, block);
+  return blocks;
+}
+
+async function storedBlocks(
+  { blocks }: Cluster,
+  node: NodeRef,
+  containerId: number,
+  { verify = true, signal }: FsckOptions,
+): Promise<Map<number, StoredBlock>> {
+  const stored = new Map<number, StoredBlock>();
+  const limit = verify ? VERIFIED_PAGE : PAGE_SIZE;
+  for (let localId = 0; ; ) {
+    signal?.throwIfAborted();
+    const page = await blocks.listBlocks(node, { containerId, localId }, { limit, verify });
+    const last = page.at(-1);
+    if (last === undefined) return stored;
+    for (const block of page) stored.set(block.localId, block);
+    localId = last.localId + 1;
+  }
+}

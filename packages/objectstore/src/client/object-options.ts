@@ -1,0 +1,113 @@
+/** The options of `ObjectStore`'s methods, and their checks. */
+import type { Logger, RaftOptions, TlsOptions } from 'kontiki';
+import * as v from 'valibot';
+import type { BucketLayout } from '../model/namespace.js';
+import { anyObject, callback, flag, signal, text, whole } from '../rpc/options.js';
+import type { TransferSettings } from './settings.js';
+
+export interface Abortable {
+  readonly signal?: AbortSignal | undefined;
+}
+export const ABORTABLE = { signal };
+
+export interface ConnectOptions extends Abortable {
+  /** A certificate from the cluster's CA, if the cluster uses mutual TLS. */
+  readonly tls?: TlsOptions | undefined;
+  /** Owns the buckets and keys that this client creates. Default: `admin`. */
+  readonly user?: string | undefined;
+  /** Default: 5,000. */
+  readonly connectTimeoutMs?: number | undefined;
+  /** For each call to the OM or the SCM, with its retries. Default: 45,000. */
+  readonly timeoutMs?: number | undefined;
+  readonly transfer?: Partial<TransferSettings> | undefined;
+  /** Settings of the Raft clients that write to the datanodes. */
+  readonly raft?: RaftOptions | undefined;
+  readonly logger?: Logger | undefined;
+}
+export const CONNECT_OPTIONS = {
+  signal,
+  tls: anyObject,
+  user: text,
+  connectTimeoutMs: whole,
+  timeoutMs: whole,
+  transfer: anyObject,
+  raft: anyObject,
+  logger: anyObject,
+};
+
+export interface CreateBucketOptions extends Abortable {
+  /** Default: `flat`. `directories` has atomic renames of directories, for `ofs://`. */
+  readonly layout?: BucketLayout | undefined;
+  /** Succeeds if the bucket exists. */
+  readonly ifMissing?: boolean | undefined;
+}
+export const CREATE_BUCKET_OPTIONS = {
+  signal,
+  layout: v.optional(v.picklist(['flat', 'directories'])),
+  ifMissing: flag,
+};
+
+export interface Progress {
+  /** Durable so far, for an upload; delivered so far, for a download. */
+  readonly bytes: number;
+  /** Undefined while the size of a stream is unknown. */
+  readonly totalBytes: number | undefined;
+}
+
+export interface PutOptions extends Abortable {
+  readonly contentType?: string | undefined;
+  readonly metadata?: Readonly<Record<string, string>> | undefined;
+  readonly tags?: Readonly<Record<string, string>> | undefined;
+  /** Writes only if the key has this entity tag; otherwise `PreconditionFailed`. */
+  readonly ifMatch?: string | undefined;
+  /** With `*`, writes only if the key does not exist; otherwise `PreconditionFailed`. */
+  readonly ifNoneMatch?: string | undefined;
+  /** The size of a stream. It is shown in the progress, and a stream of another size fails. */
+  readonly size?: number | undefined;
+  readonly onProgress?: ((progress: Progress) => void) | undefined;
+}
+const strings = v.optional(v.record(v.string(), v.string()));
+export const PUT_OPTIONS = {
+  signal,
+  contentType: text,
+  metadata: strings,
+  tags: strings,
+  ifMatch: text,
+  ifNoneMatch: text,
+  size: whole,
+  onProgress: callback,
+};
+
+export interface VersionOptions extends Abortable {
+  readonly versionId?: string | undefined;
+}
+export const VERSION_OPTIONS = { signal, versionId: text };
+
+export interface GetOptions extends VersionOptions {
+  /** The first byte. Default: 0. */
+  readonly start?: number | undefined;
+  /** The last byte, inclusive as in `fs.createReadStream`. Default: the last of the key. */
+  readonly end?: number | undefined;
+  readonly onProgress?: ((progress: Progress) => void) | undefined;
+}
+export const GET_OPTIONS = { ...VERSION_OPTIONS, start: whole, end: whole, onProgress: callback };
+
+export interface DeleteOptions extends VersionOptions {
+  /** In a bucket of directories, deletes a directory with all that it holds. */
+  readonly recursive?: boolean | undefined;
+}
+export const DELETE_OPTIONS = { ...VERSION_OPTIONS, recursive: flag };
+
+export interface RenameOptions extends Abortable {
+  readonly overwrite?: boolean | undefined;
+}
+export const RENAME_OPTIONS = { signal, overwrite: flag };
+
+export interface ListOptions extends Abortable {
+  readonly prefix?: string | undefined;
+  /** Keys that have it after the prefix are rolled up into one entry with `isPrefix`. */
+  readonly delimiter?: string | undefined;
+  /** Starts after this key. */
+  readonly after?: string | undefined;
+}
+export const LIST_OPTIONS = { signal, prefix: text, delimiter: text, after: text };

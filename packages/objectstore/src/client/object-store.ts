@@ -1,0 +1,275 @@
+import { Readable } from 'node:stream';
+import { NULL_LOGGER, nodeRuntime, RaftProperties } from 'kontiki';
+import { DEFAULT_PORT } from '../model/address.js';
+import { fromErrorRecord, isStoreError, StoreError } from '../model/errors.js';
+import {
+  type BucketInfo,
+  type KeyInfo,
+  type KeySummary,
+  S3_VOLUME,
+  type VolumeInfo,
+} from '../model/namespace.js';
+import { Connections } from '../rpc/connections.js';
+import type { OmClient, Written } from '../rpc/om-api.js';
+import { checkOptions } from '../rpc/options.js';
+import { ClusterAdmin } from './admin.js';
+import { ClusterClient, discoverCluster } from './cluster-client.js';
+import type { ByteSource } from './data-access.js';
+import { MultipartUpload } from './multipart-upload.js';
+import { ABORTABLE, CONNECT_OPTIONS, CREATE_BUCKET_OPTIONS, PUT_OPTIONS, GET_OPTIONS, VERSION_OPTIONS, DELETE_OPTIONS, RENAME_OPTIONS, LIST_OPTIONS, type Abortable, type ConnectOptions, type CreateBucketOptions, type DeleteOptions, type GetOptions, type ListOptions, type PutOptions, type RenameOptions, type VersionOptions } from './object-options.js';
+import { allPages, compareNames, PAGE_SIZE } from './pages.js';
+import { parseBucket } from './paths.js';
+import { attributesOf, conditionsOf, writeBody } from './put.js';
+import { transferSettingsOf } from './settings.js';
+
+/** The user of the first access key, and of clients that name none. */
+export const DEFAULT_USER = 'admin';
+
+export type ListEntry =
+  | (KeySummary & { readonly isPrefix?: undefined })
+  | { readonly key: string; readonly isPrefix: true };
+
+/** A stream of a key's bytes, with the key's description. */
+export type Download = Readable & { readonly info: KeyInfo };
+
+/**
+ * A client of the object store, over its cluster ports. It has the rights of an administrator. A
+ * bucket is named `bucket`, in the volume that S3 serves, or `/volume/bucket`. Methods wait out
+ * elections and failed nodes, and reject with StoreError.
+ */
+export class ObjectStore implements AsyncDisposable {
+  /** Nodes, access keys, status and `fsck`. */
+  readonly admin: ClusterAdmin;
+  readonly #cluster: ClusterClient;
+  readonly #om: OmClient;
+  readonly #user: string;
+  readonly #release: () => Promise<void>;
+
+  /** @internal */
+  constructor(cluster: ClusterClient, user: string, release: () => Promise<void>) {
+    this.#cluster = cluster;
+    this.#om = cluster.om;
+    this.#user = user;
+    this.#release = release;
+    this.admin = new ClusterAdmin(cluster);
+  }
+
+  /** Connects through any of the nodes, as `host:port`, and finds the others. */
+  static async connect(
+    addresses: string | readonly string[] = `127.0.0.1:${DEFAULT_PORT}`,
+    options: ConnectOptions = {},
+  ): Promise<ObjectStore> {
+    checkOptions('ObjectStore.connect', options, CONNECT_OPTIONS);
+    const { tls, signal, timeoutMs, logger = NULL_LOGGER, connectTimeoutMs = 5000 } = options;
+    const seeds = typeof addresses === 'string' ? addresses.split(',') : addresses;
+    const settings = transferSettingsOf(options.transfer);
+    const raft = RaftProperties.from(options.raft ?? {});
+    const runtime = nodeRuntime();
+    const connections = new Connections({ tls, runtime });
+    try {
+      const found = await discoverCluster(connections, seeds, { timeoutMs: connectTimeoutMs, signal });
+      const common = { connections, tls, settings, raft, timeoutMs, runtime, logger };
+      const cluster = new ClusterClient({ ...common, cluster: found });
+      return new ObjectStore(cluster, options.user ?? DEFAULT_USER, async () => {
+        await cluster.close();
+        await connections.close();
+      });
+    } catch (error) {
+      await connections.close();
+      throw error;
+    }
+  }
+
+  async createVolume(volume: string, options: Abortable = {}): Promise<void> {
+    checkOptions('createVolume', options, ABORTABLE);
+    await this.#om.call('createVolume', { volume, owner: this.#user }, options);
+  }
+
+  async deleteVolume(volume: string, options: Abortable = {}): Promise<void> {
+    checkOptions('deleteVolume', options, ABORTABLE);
+    await this.#om.call('deleteVolume', { volume }, options);
+  }
+
+  async listVolumes(options: Abortable = {}): Promise<VolumeInfo[]> {
+    checkOptions('listVolumes', options, ABORTABLE);
+    return await allPages((last: VolumeInfo | undefined) =>
+      this.#om.call('listVolumes', { limit: PAGE_SIZE, ...(last && { after: last.name }) }, options),
+    );
+  }
+
+  async createBucket(bucket: string, options: CreateBucketOptions = {}): Promise<BucketInfo> {
+    checkOptions('createBucket', options, CREATE_BUCKET_OPTIONS);
+    const { layout = 'flat', ifMissing, signal } = options;
+    const name = parseBucket(bucket);
+    try {
+      return await this.#om.call('createBucket', { ...name, layout, owner: this.#user }, { signal });
+    } catch (error) {
+      if (!ifMissing || !isStoreError(error, 'BucketExists')) throw error;
+      return await this.#om.call('getBucket', name, { signal });
+    }
+  }
+
+  async getBucket(bucket: string, options: Abortable = {}): Promise<BucketInfo> {
+    checkOptions('getBucket', options, ABORTABLE);
+    return await this.#om.call('getBucket', parseBucket(bucket), options);
+  }
+
+  /** The bucket must be empty. */
+  async deleteBucket(bucket: string, options: Abortable = {}): Promise<void> {
+    checkOptions('deleteBucket', options, ABORTABLE);
+    await this.#om.call('deleteBucket', parseBucket(bucket), options);
+  }
+
+  async listBuckets(volume = S3_VOLUME, options: Abortable = {}): Promise<BucketInfo[]> {
+    checkOptions('listBuckets', options, ABORTABLE);
+    return await allPages((last: BucketInfo | undefined) => {
+      const args = { volume, limit: PAGE_SIZE, ...(last && { after: last.name }) };
+      return this.#om.call('listBuckets', args, options);
+    });
+  }
+
+  /**
+   * Stores a key, which becomes visible as a whole once its bytes are durable. The body is text,
+   * bytes, or a stream or another iterable of bytes.
+   */
+  async put(
+    bucket: string,
+    key: string,
+    body: string | ByteSource,
+    options: PutOptions = {},
+  ): Promise<Written> {
+    checkOptions('put', options, PUT_OPTIONS);
+    const name = parseBucket(bucket);
+    const target = { ...name, key };
+    const rest = { owner: this.#user, attributes: attributesOf(options), ...conditionsOf(options) };
+    return await writeBody(this.#cluster.data, body, options, {
+      check: () => this.#om.call('getBucket', name, { signal: options.signal }),
+      commit: (data) =>
+        this.#om.call('commitKey', { ...target, ...rest, data }, { signal: options.signal }),
+    });
+  }
+
+  /** Starts an upload whose parts may be written in any order, and by several tasks. */
+  async createMultipartUpload(
+    bucket: string,
+    key: string,
+    options: Pick<PutOptions, 'contentType' | 'metadata' | 'tags' | 'signal'> = {},
+  ): Promise<MultipartUpload> {
+    const { contentType, metadata, tags, signal } = PUT_OPTIONS;
+    checkOptions('createMultipartUpload', options, { contentType, metadata, tags, signal });
+    const target = { ...parseBucket(bucket), key };
+    const args = { ...target, owner: this.#user, attributes: attributesOf(options) };
+    const { uploadId } = await this.#om.call('createMultipartUpload', args, { signal: options.signal });
+    return new MultipartUpload(this.#cluster, { ...target, uploadId });
+  }
+
+  /** Streams the version that is current now, or a range of it. Every byte is verified. */
+  async get(bucket: string, key: string, options: GetOptions = {}): Promise<Download> {
+    checkOptions('get', options, GET_OPTIONS);
+    const { signal, onProgress, start = 0 } = options;
+    const info = await this.#getKey(bucket, key, options, true);
+    if (info.isDirectory) throw new StoreError('NotAFile', `${key} is a directory: list it`);
+    const end = Math.min(info.size, (options.end ?? info.size) + 1);
+    if (start > end) {
+      throw new StoreError('InvalidRange', `no range starts at ${start} and ends at ${end - 1}`);
+    }
+    const destroyed = new AbortController();
+    const chunks = this.#cluster.data.read(info.blocks, { start, end, signal: destroyed.signal });
+    async function* counted(): AsyncGenerator<Uint8Array> {
+      let bytes = 0;
+      for await (const chunk of chunks) {
+        bytes += chunk.length;
+        onProgress?.({ bytes, totalBytes: end - start });
+        yield chunk;
+      }
+    }
+    const stream = Readable.from(counted(), { objectMode: false, ...(signal && { signal }) });
+    // A generator that waits for a datanode would otherwise delay the stream's end.
+    const destroy = stream._destroy.bind(stream);
+    stream._destroy = (error, done) => {
+      destroyed.abort(error ?? undefined);
+      destroy(error, done);
+    };
+    return Object.assign(stream, { info });
+  }
+
+  /** Reads a key, or a range of it, into memory. */
+  async getBytes(bucket: string, key: string, options: GetOptions = {}): Promise<Buffer> {
+    const chunks: Uint8Array[] = [];
+    for await (const chunk of await this.get(bucket, key, options)) chunks.push(chunk);
+    return Buffer.concat(chunks);
+  }
+
+  /** Describes a key; undefined if it does not exist. */
+  async head(
+    bucket: string,
+    key: string,
+    options: VersionOptions = {},
+  ): Promise<KeyInfo | undefined> {
+    checkOptions('head', options, VERSION_OPTIONS);
+    try {
+      return await this.#getKey(bucket, key, options, false);
+    } catch (error) {
+      if (isStoreError(error, 'NoSuchKey', 'NoSuchVersion')) return undefined;
+      throw error;
+    }
+  }
+
+  /** Resolves to false if there was no such key. */
+  async delete(bucket: string, key: string, options: DeleteOptions = {}): Promise<boolean> {
+    checkOptions('delete', options, DELETE_OPTIONS);
+    const { versionId, recursive = false, signal } = options;
+    const keys = [{ key, recursive, ...(versionId !== undefined && { versionId }) }];
+    const args = { ...parseBucket(bucket), keys, owner: this.#user };
+    const [result] = (await this.#om.call('deleteKeys', args, { signal })).results;
+    if (result?.error !== undefined) throw fromErrorRecord(result.error);
+    return result?.existed ?? false;
+  }
+
+  /** Renames a key or a directory atomically. */
+  async rename(
+    bucket: string,
+    key: string,
+    to: string,
+    options: RenameOptions = {},
+  ): Promise<void> {
+    checkOptions('rename', options, RENAME_OPTIONS);
+    const { overwrite = false, signal } = options;
+    await this.#om.call('renameKey', { ...parseBucket(bucket), key, to, overwrite }, { signal });
+  }
+
+  /** Yields the keys in the order of their UTF-8 bytes, fetching a page at a time. */
+  async *list(bucket: string, options: ListOptions = {}): AsyncGenerator<ListEntry> {
+    checkOptions('list', options, LIST_OPTIONS);
+    const { prefix = '', delimiter = '', signal } = options;
+    const args = { ...parseBucket(bucket), prefix, delimiter, limit: PAGE_SIZE };
+    for (let after = options.after ?? ''; ; ) {
+      const page = await this.#om.call('listKeys', { ...args, after }, { signal });
+      const prefixes = page.prefixes.map((key) => ({ key, isPrefix: true as const }));
+      const entries: ListEntry[] = [...page.items, ...prefixes];
+      if (prefixes.length > 0) entries.sort((a, b) => compareNames(a.key, b.key));
+      yield* entries;
+      if (!page.isTruncated) return;
+      after = entries.at(-1)?.key ?? after;
+    }
+  }
+
+  close(): Promise<void> {
+    return this.#release();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  #getKey(
+    bucket: string,
+    key: string,
+    { versionId, signal }: VersionOptions,
+    withBlocks: boolean,
+  ): Promise<KeyInfo> {
+    const version = versionId === undefined ? {} : { versionId };
+    const args = { ...parseBucket(bucket), key, withBlocks, ...version };
+    return this.#om.call('getKey', args, { signal });
+  }
+}

@@ -1,0 +1,104 @@
+/** How a node finds or forms its cluster. */
+import { createHash } from 'node:crypto';
+import { type Logger, RaftGroupId, type Runtime } from 'kontiki';
+import { messageOf, StoreError } from '../model/errors.js';
+import type { Connections } from '../rpc/connections.js';
+import { type ClusterDescription, describeNode, type NodeDescription } from '../rpc/node-api.js';
+import { backoffMs, sleep } from '../rpc/time.js';
+
+export interface BootstrapContext {
+  readonly self: NodeDescription;
+  readonly join: readonly string[];
+  readonly connections: Pick<Connections, 'send'>;
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  readonly signal: AbortSignal;
+}
+
+const DESCRIBE_TIMEOUT_MS = 2000;
+const REPORT_EVERY_MS = 10_000;
+
+/**
+ * A cluster is formed only when every peer answers and none belongs to one. A node whose directory
+ * was wiped therefore joins as a new node, and never starts a second cluster.
+ */
+export async function findCluster(context: BootstrapContext): Promise<ClusterDescription> {
+  const { self, join, runtime, logger, signal } = context;
+  let reportedMs = Number.NEGATIVE_INFINITY;
+  for (let attempt = 0; ; attempt++) {
+    const { nodes, failures } = await askOthers(context);
+    const existing = nodes.find(({ cluster }) => cluster !== undefined)?.cluster;
+    if (existing !== undefined) return existing;
+    if (join.length === 0 && failures.length === 0) return formCluster(self, nodes);
+    if (runtime.clock.nowMs() - reportedMs > REPORT_EVERY_MS) {
+      reportedMs = runtime.clock.nowMs();
+      const why = failures.join('; ') || `${join.join(', ')} has not formed one yet`;
+      logger.log('warn', `waiting for ${join.length > 0 ? 'the cluster' : 'all peers'}: ${why}`);
+    }
+    await sleep(runtime, backoffMs(attempt), signal);
+  }
+}
+
+/** Refuses `peers` and `join` that lead to another cluster than the stored one. */
+export async function checkCluster(
+  context: BootstrapContext,
+  cluster: ClusterDescription,
+): Promise<void> {
+  const known = [...cluster.om, ...cluster.scm];
+  if (seedsOf(context).every((address) => known.includes(address))) return;
+  const members = (await askOthers(context)).nodes.filter((node) => node.cluster !== undefined);
+  const [other] = members;
+  if (other === undefined || members.some((node) => node.cluster?.id === cluster.id)) return;
+  throw new StoreError(
+    'WrongCluster',
+    `this node's directory belongs to the cluster ${cluster.id}, and ${other.address} to another. ` +
+      'Clusters cannot be merged: correct the address, or start this node on an empty directory',
+  );
+}
+
+function seedsOf({ self, join }: BootstrapContext): string[] {
+  return [...self.peers, ...join].filter((address) => address !== self.address);
+}
+
+async function askOthers(
+  context: BootstrapContext,
+): Promise<{ nodes: NodeDescription[]; failures: string[] }> {
+  const { connections, signal } = context;
+  const options = { timeoutMs: DESCRIBE_TIMEOUT_MS, signal };
+  const answers = await Promise.allSettled(
+    seedsOf(context).map((address) => describeNode(connections, address, options)),
+  );
+  signal.throwIfAborted();
+  return {
+    nodes: answers.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : [])),
+    failures: answers.flatMap((one) => (one.status === 'rejected' ? [messageOf(one.reason)] : [])),
+  };
+}
+
+/** Every founder computes the same description. */
+function formCluster(self: NodeDescription, others: readonly NodeDescription[]): ClusterDescription {
+  const stranger = others.find(({ peers }) => peers.join() !== self.peers.join());
+  if (stranger !== undefined) {
+    throw new StoreError(
+      'InvalidConfiguration',
+      `${stranger.address} was started with the peers [${stranger.peers.join(', ')}], and this ` +
+        `node with [${self.peers.join(', ')}]. Give all of them the same --peers`,
+    );
+  }
+  const founders = [self, ...others]
+    .map(({ id, address, roles }) => ({ id, address, roles }))
+    .sort((a, b) => (a.id < b.id ? -1 : 1));
+  const withRole = (role: 'om' | 'scm'): string[] => {
+    const members = founders.filter(({ roles }) => roles.includes(role));
+    if (members.length > 0) return members.map(({ address }) => address);
+    throw new StoreError(
+      'InvalidConfiguration',
+      `a new cluster needs a node with the role ${role}: add that role, or use --join`,
+    );
+  };
+  const digest = createHash('sha256').update(JSON.stringify(founders)).digest();
+  digest[6] = 0x40 | ((digest[6] ?? 0) & 0x0f);
+  digest[8] = 0x80 | ((digest[8] ?? 0) & 0x3f);
+  const id = RaftGroupId.of(digest.subarray(0, 16)).uuid;
+  return { id, founders, om: withRole('om'), scm: withRole('scm') };
+}

@@ -1,0 +1,156 @@
+/** `node.json`: who this node is, and which cluster it belongs to. */
+import { existsSync } from 'node:fs';
+import { mkdir, open, readFile, rename } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
+import { type FileLock, nodeFileSystem } from 'kontiki';
+import * as v from 'valibot';
+import { messageOf, StoreError } from '../model/errors.js';
+import { type ClusterDescription, ROLE_NAMES, type RoleName } from '../rpc/node-api.js';
+
+const FORMAT_VERSION = 1;
+const FILE_NAME = 'node.json';
+
+export interface NodeRecord {
+  readonly id: string;
+  readonly address: string;
+  readonly roles: readonly RoleName[];
+  readonly cluster?: ClusterDescription;
+  /** The roles whose directories exist. One that is missing later was lost. */
+  readonly startedRoles: readonly RoleName[];
+  /** The node has become a member of its groups, and has set the replica count. */
+  readonly isSetUp: boolean;
+}
+
+const roles = v.array(v.picklist(ROLE_NAMES));
+const node = { id: v.pipe(v.string(), v.uuid()), address: v.string(), roles };
+const SCHEMA = v.object({
+  ...node,
+  cluster: v.optional(
+    v.object({
+      id: v.pipe(v.string(), v.uuid()),
+      founders: v.array(v.object(node)),
+      om: v.array(v.string()),
+      scm: v.array(v.string()),
+    }),
+  ),
+  startedRoles: roles,
+  isSetUp: v.boolean(),
+});
+
+const REJOIN =
+  'If the cluster has other nodes, move the whole directory away and start again with --join: ' +
+  'the node then gets its data back from them';
+
+/** A node's directory, locked against other processes. */
+export class NodeDirectory {
+  readonly path: string;
+  readonly #lock: FileLock;
+  #record: NodeRecord | undefined;
+  #writing: Promise<unknown> = Promise.resolve();
+
+  private constructor(path: string, lock: FileLock) {
+    this.path = path;
+    this.#lock = lock;
+  }
+
+  static async open(given: string): Promise<NodeDirectory> {
+    const path = resolve(given);
+    let lock: FileLock | undefined;
+    try {
+      await createDirectory(path);
+      lock = await nodeFileSystem().tryLock(join(path, 'in_use.lock'), String(process.pid));
+    } catch (cause) {
+      const what = `cannot use the directory ${path}: ${messageOf(cause)}`;
+      throw new StoreError('InvalidConfiguration', `${what}. Name a writable one`, { cause });
+    }
+    if (lock === undefined) {
+      const next = 'Stop it, or give this node a directory of its own';
+      throw new StoreError('InvalidConfiguration', `another node is using ${path}. ${next}`);
+    }
+    const directory = new NodeDirectory(path, lock);
+    try {
+      directory.#record = await readRecord(path);
+    } catch (error) {
+      await lock.release();
+      throw error;
+    }
+    return directory;
+  }
+
+  /** Undefined before the first start. */
+  get record(): NodeRecord | undefined {
+    return this.#record;
+  }
+
+  /** Replaces the file atomically and durably. */
+  save(record: NodeRecord): Promise<void> {
+    this.#record = record;
+    const write = async (): Promise<void> => {
+      const path = join(this.path, FILE_NAME);
+      const content = { formatVersion: FORMAT_VERSION, ...record };
+      const file = await open(`${path}.tmp`, 'w');
+      try {
+        await file.writeFile(`${JSON.stringify(content, undefined, 2)}\n`);
+        await file.sync();
+      } finally {
+        await file.close();
+      }
+      await rename(`${path}.tmp`, path);
+      await nodeFileSystem().syncDirectory(this.path);
+    };
+    const written = this.#writing.then(write, write);
+    this.#writing = written;
+    return written;
+  }
+
+  async close(): Promise<void> {
+    await Promise.allSettled([this.#writing]);
+    await this.#lock.release();
+  }
+}
+
+/** Durably, with its parents, and for this user only: it will hold secrets. */
+export async function createDirectory(path: string): Promise<void> {
+  const first = await mkdir(path, { recursive: true, mode: 0o700 });
+  if (first === undefined) return;
+  for (let made = path; made.length >= first.length; made = dirname(made)) {
+    await nodeFileSystem().syncDirectory(dirname(made));
+  }
+}
+
+async function readRecord(directory: string): Promise<NodeRecord | undefined> {
+  const path = join(directory, FILE_NAME);
+  const present = ROLE_NAMES.filter((role) => existsSync(join(directory, role)));
+  if (!existsSync(path)) {
+    const stored = present.filter((role) => role !== 's3');
+    if (stored.length === 0) return undefined;
+    const what = `${directory} has the data of a node (${stored.join(', ')}), but no ${FILE_NAME}`;
+    throw new StoreError('Corrupt', `${what}. Restore that file. ${REJOIN}`);
+  }
+  const record = parseRecord(path, await readFile(path, 'utf8'));
+  const lost = record.startedRoles.filter((role) => !present.includes(role));
+  if (lost.length === 0) return record;
+  // A member that forgot its votes and acknowledgements could make the cluster lose writes.
+  const what = `${directory} has lost its folder ${lost.join(', ')}`;
+  throw new StoreError('Corrupt', `${what}. Mount or restore it. ${REJOIN}`);
+}
+
+function parseRecord(path: string, text: string): NodeRecord {
+  const corrupt = (why: string): StoreError =>
+    new StoreError('Corrupt', `${path} is unreadable: ${why}. Restore it. ${REJOIN}`);
+  let content: { formatVersion?: unknown } | null;
+  try {
+    content = JSON.parse(text.replace(/^\uFEFF/, ''));
+  } catch {
+    throw corrupt('it is not JSON in UTF-8');
+  }
+  const version = content?.formatVersion;
+  if (typeof version !== 'number') throw corrupt('it has no formatVersion');
+  if (version !== FORMAT_VERSION) {
+    const what = `${path} has format version ${version}, and this release reads ${FORMAT_VERSION}`;
+    throw new StoreError('UnsupportedFormat', `${what}. Start the release that wrote it`);
+  }
+  const parsed = v.safeParse(SCHEMA, content);
+  if (!parsed.success) throw corrupt(`${v.getDotPath(parsed.issues[0])} is invalid`);
+  return parsed.output as NodeRecord;
+}

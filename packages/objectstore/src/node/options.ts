@@ -1,0 +1,134 @@
+import type { Logger, RaftOptions, TlsOptions } from 'kontiki';
+import * as v from 'valibot';
+import type { Credentials } from '../client/access-keys.js';
+import type { TransferSettings } from '../client/settings.js';
+import type { DatanodeSettings } from '../datanode/index.js';
+import type { OmSettings } from '../om/index.js';
+import { ROLE_NAMES, type RoleName } from '../rpc/node-api.js';
+import { anyObject, callback, checkOptions, flag, signal, text, texts } from '../rpc/options.js';
+import type { S3Settings } from '../s3/index.js';
+import type { ScmSettings } from '../scm/index.js';
+
+/** The options of the OM, the SCM or the datanode. */
+export interface RoleOptions<Settings> {
+  /**
+   * Whether a follower appends one batch of log entries at a time, each after the previous one is
+   * durable. Default: false, so that appends overlap.
+   */
+  readonly compose?: boolean | undefined;
+  /** Any other settings of the role's Raft server. */
+  readonly raft?: RaftOptions | undefined;
+  readonly settings?: Partial<Settings> | undefined;
+}
+
+export interface ListenOptions {
+  /** Default: 127.0.0.1. */
+  readonly host?: string | undefined;
+  /** 0 picks a free port. */
+  readonly port?: number | undefined;
+}
+
+/** A certificate chain and its key, in PEM. */
+export interface HttpsOptions {
+  readonly cert: string | Buffer;
+  readonly key: string | Buffer;
+}
+
+/** The default port is 9878. */
+export interface S3Options extends ListenOptions {
+  readonly tls?: HttpsOptions | undefined;
+  /** Domains below which host names are buckets. Default: `localhost`. */
+  readonly domains?: readonly string[] | undefined;
+  /** Gets one line for each request. */
+  readonly accessLog?: ((line: string) => void) | undefined;
+  readonly settings?: Partial<S3Settings> | undefined;
+}
+
+export interface NodeOptions {
+  /** Holds the node's identity, metadata and Raft logs, and by default its blocks. */
+  readonly directory: string;
+  /** A directory on each disk for blocks. */
+  readonly disks?: readonly string[] | undefined;
+  /**
+   * `host:port`, at which nodes and clients reach this node. It listens on this port and the next
+   * five. Default: the one of `peers` that is this machine's, the stored one, or 127.0.0.1:9854.
+   */
+  readonly address?: string | undefined;
+  /** Short for the default address with this port. */
+  readonly port?: number | undefined;
+  /** The interface for the cluster's ports. Default: the host of the address. */
+  readonly bindHost?: string | undefined;
+  /** The addresses of the nodes that form a new cluster together, this one included. */
+  readonly peers?: readonly string[] | undefined;
+  /** The addresses of any nodes of a running cluster. */
+  readonly join?: readonly string[] | undefined;
+  /**
+   * Default: the stored ones; at the first start all four, but a joining node is an OM and an SCM
+   * only while they have fewer than three members.
+   */
+  readonly roles?: readonly RoleName[] | undefined;
+  /** Sets the cluster's replica count. Default: 1, and 3 from the time it has three nodes. */
+  readonly replicas?: number | undefined;
+  /** Mutual TLS for the cluster's ports. Without it they listen on loopback only. */
+  readonly tls?: TlsOptions | undefined;
+  /** Lets ports without authentication listen beyond loopback. Anyone there has full control. */
+  readonly insecure?: boolean | undefined;
+  /** An administrator's access key. Default: the first start generates one. */
+  readonly accessKey?: Credentials | undefined;
+  /** Buckets to create if they are missing. */
+  readonly buckets?: readonly string[] | undefined;
+  readonly s3?: S3Options | undefined;
+  /** Serves `/metrics`, `/livez` and `/readyz`. Default: off. */
+  readonly monitoring?: ListenOptions | undefined;
+  readonly om?: RoleOptions<OmSettings> | undefined;
+  readonly scm?: RoleOptions<ScmSettings> | undefined;
+  readonly datanode?: RoleOptions<DatanodeSettings> | undefined;
+  /** How the gateways move bytes. */
+  readonly transfer?: Partial<TransferSettings> | undefined;
+  /** Keys as in `ozone-site.xml`. They override the options above. */
+  readonly properties?: Readonly<Record<string, string>> | undefined;
+  readonly logger?: Logger | undefined;
+  /** Aborts the start, which otherwise waits for the other nodes as long as it takes. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+const port = v.optional(v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(65_535)));
+const listen = { host: text, port };
+const role = v.optional(v.strictObject({ compose: flag, raft: anyObject, settings: anyObject }));
+
+const NODE_OPTIONS: Readonly<Record<keyof NodeOptions, v.GenericSchema>> = {
+  directory: v.pipe(v.string(), v.minLength(1)),
+  disks: texts,
+  address: text,
+  port,
+  bindHost: text,
+  peers: texts,
+  join: texts,
+  roles: v.optional(v.pipe(v.array(v.picklist(ROLE_NAMES)), v.minLength(1))),
+  replicas: v.optional(v.picklist([1, 2, 3])),
+  tls: anyObject,
+  insecure: flag,
+  accessKey: v.optional(v.strictObject({ id: v.string(), secret: v.string() })),
+  buckets: texts,
+  s3: v.optional(
+    v.strictObject({
+      ...listen,
+      tls: anyObject,
+      domains: texts,
+      accessLog: callback,
+      settings: anyObject,
+    }),
+  ),
+  monitoring: v.optional(v.strictObject(listen)),
+  om: role,
+  scm: role,
+  datanode: role,
+  transfer: anyObject,
+  properties: v.optional(v.record(v.string(), v.string())),
+  logger: anyObject,
+  signal,
+};
+
+export function checkNodeOptions(options: NodeOptions): void {
+  checkOptions('startNode', options, NODE_OPTIONS);
+}

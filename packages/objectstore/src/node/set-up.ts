@@ -1,0 +1,131 @@
+/** The calls with which a starting node takes its place in the cluster. */
+import type { Logger, Runtime } from 'kontiki';
+import { type Credentials, generateCredentials } from '../client/access-keys.js';
+import type { ClusterClient } from '../client/cluster-client.js';
+import { DEFAULT_USER, type ObjectStore } from '../client/object-store.js';
+import { isStoreError } from '../model/errors.js';
+import { S3_VOLUME } from '../model/namespace.js';
+import type { ClusterDescription } from '../rpc/node-api.js';
+import type { CallOptions } from '../rpc/service.js';
+import { sleep } from '../rpc/time.js';
+import type { NodeRecord } from './node-file.js';
+
+export interface SetUpContext {
+  readonly client: Pick<ClusterClient, 'om' | 'scm'>;
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  readonly signal: AbortSignal;
+}
+
+const FULL_SIZE = 3;
+const REPORT_EVERY_MS = 10_000;
+
+/** Repeats a call for as long as the cluster is unavailable, and says so now and then. */
+export async function untilAvailable<Result>(
+  { runtime, logger, signal }: Omit<SetUpContext, 'client'>,
+  call: (options: CallOptions) => Promise<Result>,
+): Promise<Result> {
+  for (;;) {
+    try {
+      return await call({ signal, timeoutMs: REPORT_EVERY_MS });
+    } catch (error) {
+      if (!isStoreError(error, 'Unavailable')) throw error;
+      logger.log('warn', `waiting for the cluster: ${error.message}`);
+    }
+    await sleep(runtime, 100, signal);
+  }
+}
+
+/** Whether a joining node is needed in the OM and the SCM. It replaces a member at its address. */
+export async function isMemberNeeded(context: SetUpContext, address: string): Promise<boolean> {
+  const { om } = context.client;
+  const { members } = await untilAvailable(context, (call) => om.call('getMembers', {}, call));
+  return members.length < FULL_SIZE || members.some((member) => member.address === address);
+}
+
+/**
+ * Joins the groups of the node's roles, and gives a cluster of three nodes three replicas. It runs
+ * before the datanode starts, so that a new cluster never stores anything with fewer.
+ */
+export async function takePlace(
+  context: SetUpContext,
+  { id, address, roles }: NodeRecord,
+  { founders }: ClusterDescription,
+): Promise<void> {
+  const { om, scm } = context.client;
+  const node = { id, address };
+  const isFounder = founders.some((founder) => founder.id === id);
+  let replicas = 1;
+  if (isFounder) {
+    const datanodes = founders.filter((founder) => founder.roles.includes('datanode')).length;
+    replicas = Math.min(FULL_SIZE, datanodes || FULL_SIZE);
+  }
+  if (!isFounder && roles.includes('om')) {
+    await untilAvailable(context, (call) => om.call('addMember', { node }, call));
+  }
+  if (!isFounder && roles.includes('scm')) {
+    await untilAvailable(context, (call) => scm.call('addMember', { node }, call));
+  }
+  if (!isFounder && roles.includes('datanode')) {
+    const { nodes } = await untilAvailable(context, (call) => scm.call('getStatus', {}, call));
+    const isNew = nodes.every((other) => other.address !== address);
+    if (isNew && nodes.length === FULL_SIZE - 1) replicas = FULL_SIZE;
+  }
+  if (replicas === 1) return;
+  const args = { replicas, ifLower: true };
+  await untilAvailable(context, (call) => scm.call('setReplicas', args, call));
+}
+
+export interface FirstKey extends Credentials {
+  /** This start created it. */
+  readonly isNew: boolean;
+}
+
+/** Creates the preset key, replacing its secret if that has changed. */
+export async function presetKey(context: SetUpContext, preset: Credentials): Promise<FirstKey> {
+  const { om } = context.client;
+  const key = { ...preset, user: DEFAULT_USER, isAdmin: true };
+  return await untilAvailable(context, async (call) => {
+    for (;;) {
+      const args = { accessKeyId: key.id, volume: S3_VOLUME };
+      const { accessKey } = await om.call('lookup', args, call);
+      if (accessKey?.secret === key.secret) return { ...preset, isNew: false };
+      try {
+        if (accessKey !== undefined) await om.call('revokeAccessKey', { id: key.id }, call);
+        await om.call('createAccessKey', { key }, call);
+        return { ...preset, isNew: true };
+      } catch (error) {
+        // Another node is doing the same.
+        if (!isStoreError(error, 'AccessKeyExists', 'NoSuchAccessKey')) throw error;
+      }
+    }
+  });
+}
+
+/** Generates a key at the cluster's first start; later finds the oldest administrator's key. */
+export async function firstKey(
+  context: SetUpContext,
+  store: Pick<ObjectStore, 'admin'>,
+): Promise<FirstKey | undefined> {
+  const generated = generateCredentials();
+  const args = { key: { ...generated, user: DEFAULT_USER, isAdmin: true }, ifNone: true };
+  return await untilAvailable(context, async (call) => {
+    const { isCreated } = await context.client.om.call('createAccessKey', args, call);
+    if (isCreated) return { ...generated, isNew: true };
+    const keys = (await store.admin.listAccessKeys()).filter(({ isAdmin }) => isAdmin);
+    const [oldest] = keys.sort((a, b) => a.createdMs - b.createdMs);
+    if (oldest === undefined) return undefined;
+    const { id, secret } = await store.admin.getAccessKey(oldest.id);
+    return { id, secret, isNew: id === generated.id };
+  });
+}
+
+/** A full cluster is ready too: it reads and deletes. */
+export async function untilWritable(context: SetUpContext): Promise<void> {
+  try {
+    await untilAvailable(context, (call) => context.client.scm.call('writableContainers', {}, call));
+  } catch (error) {
+    if (!isStoreError(error, 'ClusterFull')) throw error;
+    context.logger.log('warn', error.message);
+  }
+}
