@@ -1,6 +1,70 @@
 /**
- * A replicated object store that speaks S3 and the protocols of Apache Ozone.
+ * A replicated object store that speaks S3 and the protocols of Apache Ozone. `startObjectStore`
+ * runs one for a test, `startNode` runs a node of a cluster, and `ObjectStore` is the client.
  *
  * @module kontiki-objectstore
  */
-export {};
+export type { Credentials } from './client/access-keys.js';
+export { type AccessKeyInfo, type AccessKeyOptions, ClusterAdmin } from './client/admin.js';
+export type { ByteSource } from './client/data-access.js';
+export type { FsckOptions, FsckProblem, FsckReport } from './client/fsck.js';
+export { MultipartUpload } from './client/multipart-upload.js';
+export type {
+  Abortable,
+  ConnectOptions,
+  CreateBucketOptions,
+  DeleteOptions,
+  GetOptions,
+  ListOptions,
+  Progress,
+  PutOptions,
+  RenameOptions,
+  VersionOptions,
+} from './client/object-options.js';
+export { type Download, type ListEntry, ObjectStore } from './client/object-store.js';
+export type { TransferSettings } from './client/settings.js';
+export type { ClusterStatus, Finding } from './client/status.js';
+export type { DatanodeSettings } from './datanode/index.js';
+export type { BlockId, BlockRef, NodeRef, Pipeline } from './model/blocks.js';
+export { type ErrorDetails, isStoreError, type Reason, StoreError } from './model/errors.js';
+export type {
+  AccessKey,
+  BucketInfo,
+  BucketLayout,
+  BucketSettings,
+  ChecksumAlgorithm,
+  ChecksumType,
+  CorsRule,
+  KeyAttributes,
+  KeyInfo,
+  KeySummary,
+  LifecycleRule,
+  ObjectChecksum,
+  Pairs,
+  PartInfo,
+  Quota,
+  VolumeInfo,
+} from './model/namespace.js';
+export {
+  type EmbeddedStore,
+  type ObjectStoreOptions,
+  type S3ClientConfig,
+  startObjectStore,
+} from './node/embedded.js';
+export type {
+  HttpsOptions,
+  ListenOptions,
+  NodeOptions,
+  RoleOptions,
+  S3Options,
+} from './node/options.js';
+export { type PortRange, reservePorts } from './node/ports.js';
+export type { FirstKey } from './node/set-up.js';
+export { type StoreNode, startNode } from './node/store-node.js';
+export type { OmSettings } from './om/index.js';
+export type { GroupMembers } from './rpc/group-api.js';
+export type { RoleName } from './rpc/node-api.js';
+export type { OmStatistics, Written } from './rpc/om-api.js';
+export type { DiskReport, NodeStatus, PipelineStatus, StorageStatus } from './rpc/scm-api.js';
+export type { S3Settings } from './s3/index.js';
+export type { ScmSettings } from './scm/index.js';

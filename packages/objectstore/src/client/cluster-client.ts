@@ -1,4 +1,4 @@
-import type { Logger, RaftProperties, Runtime, TlsOptions } from 'kontiki';
+import type { Logger, RaftProperties, Runtime, Timer, TlsOptions } from 'kontiki';
 import { formatAddress, parseAddress } from '../model/address.js';
 import { messageOf, StoreError } from '../model/errors.js';
 import type { Connections } from '../rpc/connections.js';
@@ -23,7 +23,11 @@ export interface ClusterClientOptions {
   readonly localNodeId?: string | undefined;
   readonly runtime: Runtime;
   readonly logger: Logger;
+  /** Called every ten seconds with the addresses of a service's members. */
+  readonly onMembers?: (service: 'om' | 'scm', addresses: readonly string[]) => void;
 }
+
+const MEMBERS_EVERY_MS = 10_000;
 
 /** The clients of all services of one cluster. The gateways and `ObjectStore` are built on it. */
 export class ClusterClient {
@@ -33,6 +37,8 @@ export class ClusterClient {
   readonly blocks: ReturnType<typeof createBlockClient>;
   readonly data: DataAccess;
   readonly #writer: DataWriter;
+  readonly #closed = new AbortController();
+  #timer: Timer | undefined;
 
   constructor(options: ClusterClientOptions) {
     const { cluster, connections, tls, runtime, logger, timeoutMs, raft } = options;
@@ -50,12 +56,37 @@ export class ClusterClient {
       discard: (data) => writer.discard(data),
       read: (blocks, readOptions) => reader.read(blocks, readOptions),
     };
+    this.#followMembers(options);
   }
 
   /** The connections stay open: they belong to the caller. */
   async close(): Promise<void> {
+    this.#closed.abort();
+    this.#timer?.cancel();
     await this.#writer.close();
     await this.blocks.close();
+  }
+
+  /** A client outlives the members that it started with. */
+  #followMembers(options: ClusterClientOptions): void {
+    const { runtime, logger, onMembers } = options;
+    const call = { signal: this.#closed.signal, timeoutMs: MEMBERS_EVERY_MS / 2 };
+    const ask = async (service: 'om' | 'scm'): Promise<void> => {
+      const client: LeaderClient<GroupApi> = this[service];
+      try {
+        const { members } = await client.call('getMembers', {}, call);
+        const addresses = members.map(({ address }) => address);
+        client.learn(addresses);
+        onMembers?.(service, addresses);
+      } catch (error) {
+        logger.log('debug', `the members of the ${service} are unknown: ${messageOf(error)}`);
+      }
+    };
+    const refresh = (): void => {
+      this.#followMembers(options);
+      void Promise.all([ask('om'), ask('scm')]);
+    };
+    this.#timer = runtime.timers.schedule(MEMBERS_EVERY_MS, refresh, true);
   }
 }
 

@@ -186,8 +186,9 @@ export class ReplicatedService<CommandApi, QueryApi> {
         parseAddress(node.address);
         await this.#removeMembers(({ id, address }) => address === node.address && id !== node.id);
         const { members } = this;
-        const isMember = members.some(({ id }) => id === node.id);
-        if (!isMember) await this.#member.setMembers(members, [...members, node]);
+        const others = members.filter(({ id }) => id !== node.id);
+        const isMember = members.some(({ id, address }) => id === node.id && address === node.address);
+        if (!isMember) await this.#member.setMembers(members, [...others, node]);
         return {};
       }
       case 'removeMember': {

@@ -60,10 +60,10 @@ export async function takePlace(
     const datanodes = founders.filter((founder) => founder.roles.includes('datanode')).length;
     replicas = Math.min(FULL_SIZE, datanodes || FULL_SIZE);
   }
-  if (!isFounder && roles.includes('om')) {
+  if (roles.includes('om')) {
     await untilAvailable(context, (call) => om.call('addMember', { node }, call));
   }
-  if (!isFounder && roles.includes('scm')) {
+  if (roles.includes('scm')) {
     await untilAvailable(context, (call) => scm.call('addMember', { node }, call));
   }
   if (!isFounder && roles.includes('datanode')) {

@@ -1,0 +1,97 @@
+import { rmSync } from 'node:fs';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { ObjectStore } from '../client/object-store.js';
+import { StoreError } from '../model/errors.js';
+import type { NodeOptions } from './options.js';
+import { reservePorts } from './ports.js';
+import { type StoreNode, startNode } from './store-node.js';
+
+export interface ObjectStoreOptions
+  extends Omit<NodeOptions, 'directory' | 'address' | 'port' | 'peers' | 'join' | 'roles'> {
+  /** Default: a temporary one, which is removed at the end. */
+  readonly directory?: string | undefined;
+}
+
+/** The argument of the AWS SDK's `new S3Client(...)`. */
+export interface S3ClientConfig {
+  endpoint: string;
+  region: string;
+  forcePathStyle: boolean;
+  credentials: { accessKeyId: string; secretAccessKey: string };
+}
+
+/** A single node in this process. */
+export interface EmbeddedStore extends AsyncDisposable {
+  readonly endpoint: string;
+  readonly config: S3ClientConfig;
+  /** The same as environment variables, for child processes. */
+  readonly env: Readonly<Record<string, string>>;
+  readonly client: ObjectStore;
+  readonly node: StoreNode;
+  close(): Promise<void>;
+}
+
+const REGION = 'us-east-1';
+
+/** Temporary directories to remove if the process exits without closing their stores. */
+const temporary = new Set<string>();
+const REMOVE = { recursive: true, force: true, maxRetries: 3 };
+
+function removeTemporary(): void {
+  for (const directory of temporary) rmSync(directory, REMOVE);
+}
+
+/** Starts a real, durable store on free loopback ports, for tests and local development. */
+export async function startObjectStore(options: ObjectStoreOptions = {}): Promise<EmbeddedStore> {
+  const ports = await reservePorts();
+  let created: string | undefined;
+  let node: StoreNode | undefined;
+  const close = async (): Promise<void> => {
+    try {
+      await node?.close();
+    } finally {
+      await ports.release();
+      if (created !== undefined) await rm(created, REMOVE);
+      if (created !== undefined) temporary.delete(created);
+      if (temporary.size === 0) process.off('exit', removeTemporary);
+    }
+  };
+  try {
+    let { directory } = options;
+    if (directory === undefined) {
+      created = await mkdtemp(join(tmpdir(), 'kontiki-objectstore-'));
+      directory = created;
+      if (temporary.size === 0) process.on('exit', removeTemporary);
+      temporary.add(created);
+    }
+    const s3 = { port: 0, ...options.s3 };
+    node = await startNode({ ...options, directory, port: ports.port, s3 });
+    return { ...accessTo(node), client: node.client, node, close, [Symbol.asyncDispose]: close };
+  } catch (error) {
+    await close();
+    throw error;
+  }
+}
+
+function accessTo(node: StoreNode): Pick<EmbeddedStore, 'endpoint' | 'config' | 'env'> {
+  const { s3Endpoint: endpoint, accessKey } = node;
+  if (endpoint === undefined || accessKey === undefined) {
+    throw new StoreError(
+      'InvalidConfiguration',
+      "this directory's node has no S3 gateway or no administrator's key: use startNode",
+    );
+  }
+  const credentials = { accessKeyId: accessKey.id, secretAccessKey: accessKey.secret };
+  return {
+    endpoint,
+    config: { endpoint, region: REGION, forcePathStyle: true, credentials },
+    env: {
+      AWS_ENDPOINT_URL: endpoint,
+      AWS_REGION: REGION,
+      AWS_ACCESS_KEY_ID: accessKey.id,
+      AWS_SECRET_ACCESS_KEY: accessKey.secret,
+    },
+  };
+}

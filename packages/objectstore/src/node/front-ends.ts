@@ -1,0 +1,51 @@
+/** The ports that users reach. Each front end is loaded only if it is wanted. */
+import { type MetricRegistries, withPrefix } from 'kontiki';
+import { formatAddress } from '../model/address.js';
+import { withDefaults } from '../rpc/options.js';
+import type { S3Gateway } from '../s3/index.js';
+import type { Resources } from './resources.js';
+import type { RoleEnvironment } from './roles.js';
+
+export const DEFAULT_S3_PORT = 9878;
+export const DEFAULT_HOST = '127.0.0.1';
+
+export interface FrontEnds {
+  readonly s3?: S3Gateway & { readonly endpoint: string };
+}
+
+export interface FrontEndEnvironment extends RoleEnvironment {
+  readonly metrics: MetricRegistries;
+  readonly resources: Resources;
+}
+
+export async function startFrontEnds(environment: FrontEndEnvironment): Promise<FrontEnds> {
+  const { roles } = environment.record;
+  return { ...(roles.includes('s3') && { s3: await startS3(environment) }) };
+}
+
+/** A URL that reaches a server from this machine. */
+export function localUrl(isSecure: boolean, host: string, port: number): string {
+  const reachable = host === '0.0.0.0' || host === '::' ? DEFAULT_HOST : host;
+  return `${isSecure ? 'https' : 'http'}://${formatAddress({ host: reachable, port })}`;
+}
+
+async function startS3(environment: FrontEndEnvironment): Promise<NonNullable<FrontEnds['s3']>> {
+  const { options, client, metrics, runtime, logger, resources } = environment;
+  const { host = DEFAULT_HOST, port = DEFAULT_S3_PORT, tls, domains, accessLog } = options.s3 ?? {};
+  const { DEFAULT_S3_SETTINGS, startS3Gateway } = await import('../s3/index.js');
+  const gateway = await startS3Gateway({
+    om: client.om,
+    data: client.data,
+    host,
+    port,
+    ...(tls && { tls }),
+    ...(domains && { domains }),
+    ...(accessLog && { accessLog }),
+    settings: withDefaults('s3', DEFAULT_S3_SETTINGS, options.s3?.settings),
+    metrics,
+    runtime,
+    logger: withPrefix(logger, 's3'),
+  });
+  resources.add('S3 gateway', gateway);
+  return Object.assign(gateway, { endpoint: localUrl(tls !== undefined, host, gateway.port) });
+}

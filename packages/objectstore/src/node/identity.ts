@@ -1,0 +1,38 @@
+import { randomUUID } from 'node:crypto';
+import { StoreError } from '../model/errors.js';
+import { ROLE_NAMES, type RoleName } from '../rpc/node-api.js';
+import type { NodeRecord } from './node-file.js';
+
+/** The record for this start. Refuses changes that the rest of the cluster could not follow. */
+export function recordFor(
+  stored: NodeRecord | undefined,
+  address: string,
+  given: readonly RoleName[] | undefined,
+): NodeRecord {
+  const roles = ROLE_NAMES.filter((role) => (given ?? stored?.roles ?? ROLE_NAMES).includes(role));
+  if (stored?.cluster === undefined) {
+    return { id: stored?.id ?? randomUUID(), address, roles, startedRoles: [], isSetUp: false };
+  }
+  const dropped = stored.startedRoles.filter((role) => !roles.includes(role));
+  if (dropped.length > 0) {
+    throw new StoreError(
+      'InvalidConfiguration',
+      `this node has data for the role ${dropped.join(', ')}, which --roles leaves out. To give ` +
+        'it up, decommission and remove the node, and join again on an empty directory',
+    );
+  }
+  const hasNewRole = roles.some((role) => !stored.roles.includes(role));
+  const record = { ...stored, roles, isSetUp: stored.isSetUp && !hasNewRole };
+  if (address === stored.address) return record;
+  if (stored.startedRoles.length === 0) return { ...record, address };
+  const { cluster } = stored;
+  if ([...cluster.om, ...cluster.scm].some((member) => member !== stored.address)) {
+    throw new StoreError(
+      'InvalidConfiguration',
+      `the cluster knows this node as ${stored.address}, not ${address}. Start it there, or join ` +
+        'a new node at the new address and remove this one. Only a single node can move',
+    );
+  }
+  const moved = { ...cluster, om: [address], scm: [address] };
+  return { ...record, address, cluster: moved, isSetUp: false };
+}

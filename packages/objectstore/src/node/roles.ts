@@ -1,0 +1,77 @@
+import { join, resolve } from 'node:path';
+import { type Logger, type Runtime, withPrefix } from 'kontiki';
+import type { ClusterClient } from '../client/cluster-client.js';
+import { DEFAULT_DATANODE_SETTINGS, startDatanode } from '../datanode/index.js';
+import type { ServiceContext } from '../db/replicated-service.js';
+import { DEFAULT_OM_SETTINGS, startOm } from '../om/index.js';
+import type { Connections } from '../rpc/connections.js';
+import type { ClusterDescription } from '../rpc/node-api.js';
+import { withDefaults } from '../rpc/options.js';
+import type { DatanodeRole, ServiceRole } from '../rpc/role.js';
+import { DEFAULT_SCM_SETTINGS, startScm } from '../scm/index.js';
+import { createDirectory, type NodeRecord } from './node-file.js';
+import type { NodeOptions } from './options.js';
+import { type RaftRoleName, raftPropertiesFor } from './raft-properties.js';
+
+/** What the roles of one node are started from. */
+export interface RoleEnvironment {
+  readonly options: NodeOptions;
+  readonly directory: string;
+  readonly record: NodeRecord;
+  readonly cluster: ClusterDescription;
+  readonly bindHost: string;
+  readonly connections: Connections;
+  readonly client: ClusterClient;
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  onFailure(error: Error): void;
+}
+
+/** Throws for a setting that a role would refuse, before anything is started or stored. */
+export function checkRoleOptions(options: NodeOptions): void {
+  withDefaults('om', DEFAULT_OM_SETTINGS, options.om?.settings);
+  withDefaults('scm', DEFAULT_SCM_SETTINGS, options.scm?.settings);
+  withDefaults('datanode', DEFAULT_DATANODE_SETTINGS, options.datanode?.settings);
+  for (const role of ['om', 'scm', 'datanode'] as const) raftPropertiesFor(role, options);
+}
+
+export async function startScmRole(environment: RoleEnvironment): Promise<ServiceRole> {
+  const settings = withDefaults('scm', DEFAULT_SCM_SETTINGS, environment.options.scm?.settings);
+  return await startScm({ ...(await contextOf('scm', environment)), settings });
+}
+
+export async function startOmRole(environment: RoleEnvironment): Promise<ServiceRole> {
+  const { options, client } = environment;
+  const settings = withDefaults('om', DEFAULT_OM_SETTINGS, options.om?.settings);
+  return await startOm({ ...(await contextOf('om', environment)), scm: client.scm, settings });
+}
+
+export async function startDatanodeRole(environment: RoleEnvironment): Promise<DatanodeRole> {
+  const { options, client, directory } = environment;
+  const settings = withDefaults('datanode', DEFAULT_DATANODE_SETTINGS, options.datanode?.settings);
+  const disks = (options.disks ?? [join(directory, 'blocks')]).map((disk) => resolve(disk));
+  const context = await contextOf('datanode', environment);
+  return await startDatanode({ ...context, disks, scm: client.scm, settings });
+}
+
+async function contextOf(role: RaftRoleName, environment: RoleEnvironment): Promise<ServiceContext> {
+  const { options, record, cluster, bindHost, connections, runtime, onFailure } = environment;
+  const directory = join(environment.directory, role);
+  await createDirectory(directory);
+  const founders = cluster.founders
+    .filter(({ roles }) => roles.includes(role))
+    .map(({ id, address }) => ({ id, address: id === record.id ? record.address : address }));
+  return {
+    node: { id: record.id, address: record.address },
+    clusterId: cluster.id,
+    directory,
+    bindHost,
+    tls: options.tls,
+    raft: raftPropertiesFor(role, options),
+    founders: founders.some(({ id }) => id === record.id) ? founders : [],
+    connections,
+    runtime,
+    logger: withPrefix(environment.logger, role),
+    onFailure,
+  };
+}

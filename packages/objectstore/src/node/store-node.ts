@@ -1,0 +1,191 @@
+import { setMaxListeners } from 'node:events';
+import {
+  type Logger,
+  MetricRegistries,
+  type MetricRegistry,
+  NULL_LOGGER,
+  nodeRuntime,
+  type RaftServer,
+  type TlsOptions,
+} from 'kontiki';
+import { DEFAULT_USER, ObjectStore } from '../client/object-store.js';
+import { transferSettingsOf } from '../client/settings.js';
+import { PORTS_PER_NODE, parseAddress } from '../model/address.js';
+import { StoreError } from '../model/errors.js';
+import type { RoleName } from '../rpc/node-api.js';
+import { DEFAULT_HOST, type FrontEnds, localUrl, startFrontEnds } from './front-ends.js';
+import { recordFor } from './identity.js';
+import { NodeCore } from './node-core.js';
+import { NodeDirectory } from './node-file.js';
+import { checkNodeOptions, type HttpsOptions, type NodeOptions } from './options.js';
+import { resolveAddresses } from './own-address.js';
+import { applyOzoneProperties } from './ozone-properties.js';
+import { Resources } from './resources.js';
+import { checkRoleOptions } from './roles.js';
+import { type FirstKey, firstKey, presetKey, untilAvailable, untilWritable } from './set-up.js';
+
+/** A running node. */
+export interface StoreNode extends AsyncDisposable {
+  readonly id: string;
+  readonly address: string;
+  readonly clusterId: string;
+  readonly roles: readonly RoleName[];
+  /** The URL of the S3 gateway, with the role `s3`. */
+  readonly s3Endpoint: string | undefined;
+  readonly monitoringUrl: string | undefined;
+  /** The preset access key, or else the oldest of an administrator. */
+  readonly accessKey: FirstKey | undefined;
+  /** A client that runs in this node, and is closed with it. */
+  readonly client: ObjectStore;
+  /** The Raft server of each role, for inspection. */
+  readonly raftServers: Readonly<Partial<Record<'om' | 'scm' | 'datanode', RaftServer>>>;
+  /** Resolves when the node has stopped: to the error, if it stopped by itself. */
+  readonly stopped: Promise<Error | undefined>;
+  /** Renews the certificates of the cluster's ports, or of HTTPS. Open connections stay. */
+  updateTls(tls: { readonly cluster?: TlsOptions; readonly https?: HttpsOptions }): void;
+  /** Finishes the requests in flight, hands over leaderships, and stops. */
+  close(): Promise<void>;
+}
+
+const READY_TIMEOUT_MS = 2000;
+
+/**
+ * Starts a node, and resolves when the store can be written to. In a cluster that takes a majority
+ * of the nodes, and all `peers` at the first start.
+ */
+export async function startNode(given: NodeOptions): Promise<StoreNode> {
+  checkNodeOptions(given);
+  const logger = given.logger ?? NULL_LOGGER;
+  const options = applyOzoneProperties(given, logger);
+  checkRoleOptions(options);
+  transferSettingsOf(options.transfer);
+  const life = new NodeLife(logger);
+  const abort = (): void => life.controller.abort(options.signal?.reason);
+  options.signal?.throwIfAborted();
+  options.signal?.addEventListener('abort', abort);
+  try {
+    return await start(options, life);
+  } catch (error) {
+    // The failure to start is the one to report; those of closing are in the log.
+    await life.close().catch(() => undefined);
+    throw error;
+  } finally {
+    options.signal?.removeEventListener('abort', abort);
+  }
+}
+
+/** The state of a node from its start to its stop. */
+class NodeLife {
+  readonly controller = new AbortController();
+  readonly resources: Resources;
+  readonly logger: Logger;
+  readonly stopped: Promise<Error | undefined>;
+  isReady = false;
+  #stop: (failure: Error | undefined) => void = () => undefined;
+  #failure: Error | undefined;
+  #closing: Promise<void> | undefined;
+
+  constructor(logger: Logger) {
+    this.logger = logger;
+    this.resources = new Resources(logger);
+    this.stopped = new Promise((resolve) => {
+      this.#stop = resolve;
+    });
+    setMaxListeners(0, this.controller.signal);
+  }
+
+  /** A start that is in progress sees the abort, and closes the node itself. */
+  fail(error: Error): void {
+    if (this.#failure !== undefined || this.#closing !== undefined) return;
+    this.#failure = error;
+    this.logger.log('error', `the node stops: ${error.message}`, { error });
+    this.controller.abort(error);
+    if (this.isReady) this.close().catch(() => undefined);
+  }
+
+  close(): Promise<void> {
+    this.isReady = false;
+    this.controller.abort(new StoreError('Closed', 'the node is closed'));
+    this.#closing ??= this.resources.close().finally(() => this.#stop(this.#failure));
+    return this.#closing;
+  }
+}
+
+async function start(options: NodeOptions, life: NodeLife): Promise<StoreNode> {
+  const { resources, logger } = life;
+  const { signal } = life.controller;
+  const runtime = nodeRuntime();
+  const directory = resources.add('directory', await NodeDirectory.open(options.directory));
+  const addresses = await resolveAddresses(options, directory.record?.address);
+  const onFailure = (error: Error): void => life.fail(error);
+  const deps = { options, addresses, directory, resources, runtime, logger, signal, onFailure };
+  const core = new NodeCore(deps, recordFor(directory.record, addresses.address, options.roles));
+  const metrics = new MetricRegistries();
+  const monitoringUrl = await monitor(options, addresses.address, life, core, metrics);
+
+  const environment = await core.start();
+  const { client, record, cluster } = environment;
+  resources.add('leaderships', { close: () => handOver(core) });
+  const store = new ObjectStore(client, DEFAULT_USER, () => Promise.resolve());
+  const setUp = { client, runtime, logger, signal };
+  const accessKey = await (options.accessKey === undefined
+    ? firstKey(setUp, store)
+    : presetKey(setUp, options.accessKey));
+  for (const bucket of options.buckets ?? []) {
+    await untilAvailable(setUp, () => store.createBucket(bucket, { ifMissing: true, signal }));
+  }
+  const frontEnds: FrontEnds = await startFrontEnds({ ...environment, metrics, resources });
+  await untilWritable(setUp);
+  signal.throwIfAborted();
+  life.isReady = true;
+  return {
+    id: record.id,
+    address: record.address,
+    clusterId: cluster.id,
+    roles: record.roles,
+    s3Endpoint: frontEnds.s3?.endpoint,
+    monitoringUrl,
+    accessKey,
+    client: store,
+    raftServers: Object.fromEntries(core.running.map(([name, { raft }]) => [name, raft])),
+    stopped: life.stopped,
+    updateTls({ cluster: clusterTls, https }) {
+      if (clusterTls !== undefined) core.updateTls(clusterTls);
+      if (https !== undefined) frontEnds.s3?.updateTls(https);
+    },
+    close: () => life.close(),
+    [Symbol.asyncDispose]: () => life.close(),
+  };
+}
+
+async function handOver(core: NodeCore): Promise<void> {
+  await Promise.all(core.running.map(([, { raft }]) => raft.handOver()));
+}
+
+/** Starts before the node has joined, so that a supervisor sees that it is alive. */
+async function monitor(
+  options: NodeOptions,
+  address: string,
+  life: NodeLife,
+  core: NodeCore,
+  metrics: MetricRegistries,
+): Promise<string | undefined> {
+  if (options.monitoring === undefined) return undefined;
+  const { host = DEFAULT_HOST, port = parseAddress(address).port + PORTS_PER_NODE } =
+    options.monitoring;
+  const { startMonitoring } = await import('./monitoring.js');
+  const registries = (): (readonly [string, MetricRegistry[]])[] => [
+    ['gateway', metrics.list()],
+    ...core.running.map(([name, { raft }], index) => {
+      // All servers measure the same process.
+      const isWanted = (one: MetricRegistry) => index === 0 || one !== raft.processMetrics;
+      return [name, raft.metrics.list().filter(isWanted)] as const;
+    }),
+  ];
+  const checkReady = async (): Promise<void> => {
+    if (!life.isReady) throw new StoreError('Unavailable', 'the node is starting or stopping');
+    await core.checkReady(READY_TIMEOUT_MS);
+  };
+  const monitoring = await startMonitoring({ host, port, registries, checkReady });
+  return localUrl(false, host, life.resources.add('monitoring port', monitoring).port);
+}
