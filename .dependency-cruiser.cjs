@@ -102,7 +102,7 @@ function separationRules(layers) {
       from: { path: '^(bench|interop|packages)/', pathNot: '^packages/kontiki/' },
       to: {
         path: `^${source}/`,
-        pathNot: `^${source}/((testing|examples|recipes|inspect|internal)/)?index\\.ts$`,
+        pathNot: `^${source}/((testing|examples|recipes|inspect|internal|cli)/)?index\\.ts$`,
       },
     },
   ];

@@ -48,6 +48,7 @@ export const STORE_TIERS = [
   ['client'],
   ['ozone', 's3'],
   ['node'],
+  ['testing'],
   ['cli'],
 ];
 

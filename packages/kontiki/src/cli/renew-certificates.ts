@@ -3,8 +3,7 @@ import { messageOf } from '../common/errors.js';
 import type { Logger } from '../common/logger.js';
 import type { TlsSlots } from '../server/index.js';
 import { lineOf } from './cli-error.js';
-import type { CommonOptions } from './options.js';
-import { TLS_FILE_OPTIONS, tlsOf } from './tls-files.js';
+import { TLS_FILE_OPTIONS, type TlsFiles, tlsOf } from './tls-files.js';
 
 const CHECK_MS = 5_000;
 
@@ -18,18 +17,32 @@ function stampOf(path: string): string {
   }
 }
 
-/**
- * Reloads the TLS files of a server when they change, and on SIGHUP. Files are replaced one at a
- * time, so they are read only when two checks in a row find them the same. Unusable files are
- * logged and tried again, and the server keeps the old material. Returns a function that stops it.
- */
+/** Reloads the TLS files of a server; see `watchCertificates`. */
 export function renewCertificates(
   server: { updateTls(tls: TlsSlots): void },
-  options: CommonOptions,
+  options: TlsFiles,
   logger: Logger,
   checkMs = CHECK_MS,
 ): () => void {
   const paths = TLS_FILE_OPTIONS.flatMap(([key]) => options[key] ?? []);
+  const load = (): void => {
+    const tls = tlsOf(options);
+    if (tls !== undefined) server.updateTls({ default: tls });
+  };
+  return watchCertificates(paths, load, logger, checkMs);
+}
+
+/**
+ * Calls `load` when the files change, and on SIGHUP. Files are replaced one at a time, so they are
+ * read only when two checks in a row find them the same. If `load` throws, that is logged and it is
+ * tried again. Returns a function that stops the watch.
+ */
+export function watchCertificates(
+  paths: readonly string[],
+  load: () => void,
+  logger: Logger,
+  checkMs = CHECK_MS,
+): () => void {
   if (paths.length === 0) return () => undefined;
   const stamps = () => paths.map(stampOf).join();
   let loaded = stamps();
@@ -38,8 +51,7 @@ export function renewCertificates(
   const reload = () => {
     const found = stamps();
     try {
-      const tls = tlsOf(options);
-      if (tls !== undefined) server.updateTls({ default: tls });
+      load();
       loaded = found;
       failure = undefined;
       logger.log('info', 'reloaded the certificates; new connections use them');

@@ -1,0 +1,11 @@
+/**
+ * For commands that are built on Kontiki: the same TLS options, signals and error lines as the
+ * `kontiki` command has.
+ *
+ * @module kontiki/cli
+ */
+export { badArgument, CliError, ExitCode, lineOf } from './cli-error.js';
+export { endProcess } from './end-process.js';
+export { renewCertificates, watchCertificates } from './renew-certificates.js';
+export { onStopSignal } from './stop-signals.js';
+export { TLS_FILE_OPTIONS, type TlsFiles, tlsOf, variableOf } from './tls-files.js';

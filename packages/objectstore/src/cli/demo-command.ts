@@ -1,0 +1,14 @@
+import type { Command } from 'commander';
+import { integer } from './arguments.js';
+import type { DemoFlags } from './demo.js';
+
+export function addDemoCommand(program: Command): void {
+  program
+    .command('demo')
+    .description('start three nodes, kill one during an upload, and verify the download')
+    .option('--size <MiB>', 'the size of the upload', integer(64, 100_000), 256)
+    .action(async (flags: DemoFlags) => {
+      const { runDemo } = await import('./demo.js');
+      await runDemo(flags);
+    });
+}

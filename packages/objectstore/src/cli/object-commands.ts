@@ -1,0 +1,202 @@
+import { once } from 'node:events';
+import { basename } from 'node:path';
+import { type Command, Option } from 'commander';
+import { badArgument } from 'kontiki/cli';
+import type { ListEntry, ObjectStore } from '../client/object-store.js';
+import { parseBucket, parseKeyPath } from '../client/paths.js';
+import { isStoreError, StoreError } from '../model/errors.js';
+import type { BucketLayout } from '../model/namespace.js';
+import { pairs } from './arguments.js';
+import { type ClientFlags, clientCommand, withStore } from './client-command.js';
+import { ProgressBar, printJson, printLine, printTable, sizeText } from './output.js';
+import { openSource, save, targetOf } from './transfers.js';
+
+interface PutFlags extends ClientFlags {
+  readonly contentType?: string;
+  readonly metadata?: readonly (readonly [string, string])[];
+  readonly ifMissing?: boolean;
+}
+type RecursiveFlags = ClientFlags & { readonly recursive?: boolean };
+
+const PATH_HELP = 'BUCKET/KEY, or /VOLUME/BUCKET/KEY';
+const PARALLEL_DELETES = 64;
+
+export function addObjectCommands(program: Command): void {
+  clientCommand(program, 'put', 'upload a file')
+    .argument('<file>', 'a file, or - for standard input')
+    .argument('<path>', `${PATH_HELP}; the file's name is added after a final slash`)
+    .option('--content-type <type>', 'the media type')
+    .option('--metadata <name=value>', 'user metadata; may be repeated', pairs)
+    .option('--if-missing', 'fail if the key exists')
+    .action(put);
+  clientCommand(program, 'get', 'download a key')
+    .argument('<path>', PATH_HELP)
+    .argument('[file]', 'a file, a directory, or - for standard output')
+    .option('--version-id <id>', 'an older version')
+    .action(get);
+  clientCommand(program, 'ls', 'list buckets or keys')
+    .argument('[path]', 'BUCKET/PREFIX; / lists the volumes, and /VOLUME its buckets')
+    .option('-r, --recursive', 'list all keys below the prefix')
+    .action(ls);
+  clientCommand(program, 'rm', 'delete a key')
+    .argument('<path>', PATH_HELP)
+    .option('-r, --recursive', 'also delete all keys below KEY/')
+    .action(remove);
+  const layout = new Option('--layout <layout>', '`directories` is for ofs://');
+  clientCommand(program, 'mb', 'create a bucket, and its volume if that is missing')
+    .argument('<bucket>', 'BUCKET, or /VOLUME/BUCKET')
+    .addOption(layout.choices(['flat', 'directories']).default('flat'))
+    .action(makeBucket);
+  clientCommand(program, 'rb', 'delete an empty bucket')
+    .argument('<bucket>', 'BUCKET, or /VOLUME/BUCKET')
+    .action((path: string, flags: ClientFlags) =>
+      withStore(flags, async (store, signal) => {
+        await store.deleteBucket(bucketOf(path), { signal });
+        report(flags, { bucket: path }, `deleted the bucket ${path}`);
+      }),
+    );
+}
+
+function report(flags: ClientFlags, value: object, text: string): void {
+  if (flags.json) printJson(value);
+  else printLine(text);
+}
+
+function bucketOf(path: string): string {
+  const { bucket, key } = parseKeyPath(path);
+  if (key !== '') throw badArgument(`${path} names a key: write BUCKET or /VOLUME/BUCKET`);
+  return bucket;
+}
+
+function keyOf(path: string): { bucket: string; key: string } {
+  const parsed = parseKeyPath(path);
+  if (parsed.key === '') throw badArgument(`${path} names no key: write ${PATH_HELP}`);
+  return parsed;
+}
+
+function put(file: string, path: string, flags: PutFlags): Promise<void> {
+  const { bucket, key: given } = parseKeyPath(path);
+  const isFolder = given === '' || given.endsWith('/');
+  if (isFolder && file === '-') throw badArgument(`${path} names no key: write ${PATH_HELP}`);
+  const key = isFolder ? given + basename(file) : given;
+  return withStore(flags, async (store, signal) => {
+    const { body, size } = await openSource(file);
+    const bar = new ProgressBar('uploading');
+    const written = await store
+      .put(bucket, key, body, {
+        size,
+        signal,
+        contentType: flags.contentType,
+        metadata: flags.metadata && Object.fromEntries(flags.metadata),
+        ifNoneMatch: flags.ifMissing ? '*' : undefined,
+        onProgress: ({ bytes, totalBytes }) => bar.update(bytes, totalBytes),
+      })
+      .finally(() => bar.end());
+    report(flags, { bucket, key, ...written }, `stored ${bucket}/${key} (${sizeText(written.size)})`);
+  });
+}
+
+async function get(
+  path: string,
+  given: string | undefined,
+  flags: ClientFlags & { readonly versionId?: string },
+): Promise<void> {
+  const { bucket, key } = keyOf(path);
+  const file = await targetOf(key, given);
+  if (file === '-' && flags.json) throw badArgument('with --json, name a file for the bytes');
+  await withStore(flags, async (store, signal) => {
+    const bar = new ProgressBar('downloading');
+    const download = await store.get(bucket, key, {
+      signal,
+      versionId: flags.versionId,
+      onProgress: file === '-' ? undefined : ({ bytes, totalBytes }) => bar.update(bytes, totalBytes),
+    });
+    await save(download, file).finally(() => bar.end());
+    const { size, etag, versionId } = download.info;
+    const text = `saved ${file} (${sizeText(size)})`;
+    if (file !== '-') report(flags, { bucket, key, file, size, etag, versionId }, text);
+  });
+}
+
+function ls(path: string | undefined, flags: RecursiveFlags): Promise<void> {
+  return withStore(flags, async (store, signal) => {
+    const volume = /^\/([^/]+)\/?$/.exec(path ?? '')?.[1];
+    if (path === '/') {
+      for (const one of await store.listVolumes({ signal })) report(flags, one, `/${one.name}`);
+    } else if (path === undefined || volume !== undefined) {
+      await listBuckets(store, volume, flags);
+    } else {
+      const { bucket, key: prefix } = parseKeyPath(path);
+      const delimiter = flags.recursive ? '' : '/';
+      for await (const entry of store.list(bucket, { prefix, delimiter, signal })) {
+        report(flags, entry, entryText(entry));
+        if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain', { signal });
+      }
+    }
+  });
+}
+
+async function listBuckets(
+  store: ObjectStore,
+  volume: string | undefined,
+  flags: ClientFlags,
+): Promise<void> {
+  const buckets = await store.listBuckets(volume);
+  if (flags.json) for (const bucket of buckets) printJson(bucket);
+  else printTable(buckets.map((one) => [one.name, `${one.keyCount} keys`, sizeText(one.usedBytes)]));
+}
+
+function entryText(entry: ListEntry): string {
+  if (entry.isPrefix) return `${' '.repeat(33)}${entry.key}`;
+  const time = new Date(entry.modifiedMs).toISOString().replace(/\.\d+Z$/, 'Z');
+  return `${time} ${sizeText(entry.size).padStart(10)}  ${entry.key}`;
+}
+
+function remove(path: string, flags: RecursiveFlags): Promise<void> {
+  const { bucket, key } = flags.recursive ? parseKeyPath(path) : keyOf(path);
+  return withStore(flags, async (store, signal) => {
+    const deleted = flags.recursive
+      ? await removeTree(store, bucket, key.replace(/\/$/, ''), signal)
+      : Number(await store.delete(bucket, key, { signal }));
+    if (deleted === 0 && !flags.recursive) {
+      throw new StoreError('NoSuchKey', `there is no key ${path}; for a prefix, add --recursive`);
+    }
+    report(flags, { bucket, key, deleted }, `deleted ${deleted} ${deleted === 1 ? 'key' : 'keys'}`);
+  });
+}
+
+/** A directory counts as one key. */
+async function removeTree(
+  store: ObjectStore,
+  bucket: string,
+  root: string,
+  signal: AbortSignal,
+): Promise<number> {
+  const hasDirectories = (await store.getBucket(bucket, { signal })).layout === 'directories';
+  let deleted = 0;
+  const batch: string[] = root === '' ? [] : [root];
+  const flush = async (): Promise<void> => {
+    const removals = batch.splice(0).map((key) => store.delete(bucket, key, { recursive: true, signal }));
+    deleted += (await Promise.all(removals)).filter(Boolean).length;
+  };
+  await flush();
+  const options = { prefix: root && `${root}/`, delimiter: hasDirectories ? '/' : '', signal };
+  for await (const { key, isPrefix } of store.list(bucket, options)) {
+    if (batch.push(isPrefix ? key.slice(0, -1) : key) === PARALLEL_DELETES) await flush();
+  }
+  await flush();
+  return deleted;
+}
+
+function makeBucket(path: string, flags: ClientFlags & { layout: BucketLayout }): Promise<void> {
+  const bucket = bucketOf(path);
+  return withStore(flags, async (store, signal) => {
+    const create = () => store.createBucket(bucket, { layout: flags.layout, signal });
+    const info = await create().catch(async (error) => {
+      if (!isStoreError(error, 'NoSuchVolume')) throw error;
+      await store.createVolume(parseBucket(bucket).volume, { signal });
+      return await create();
+    });
+    report(flags, info, `created the bucket ${bucket}`);
+  });
+}

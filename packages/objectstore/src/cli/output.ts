@@ -1,0 +1,69 @@
+import { printable } from 'kontiki';
+
+const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
+
+export function sizeText(bytes: number): string {
+  const power = Math.min(UNITS.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
+  return `${(bytes / 1024 ** power).toFixed(power === 0 ? 0 : 1)} ${UNITS[power]}`;
+}
+
+/** Prints one line. Whatever names it holds cannot control the terminal. */
+export function printLine(text = ''): void {
+  process.stdout.write(`${printable(text)}\n`);
+}
+
+/** `printable` writes the escapes of JSON, so the line stays valid. */
+export function printJson(value: unknown): void {
+  printLine(JSON.stringify(value));
+}
+
+/** Prints rows in aligned columns. */
+export function printTable(rows: readonly (readonly (string | number)[])[]): void {
+  const cells = rows.map((row) => row.map((cell) => printable(String(cell))));
+  const widths = (cells[0] ?? []).map((_, column) =>
+    cells.reduce((width, row) => Math.max(width, row[column]?.length ?? 0), 0),
+  );
+  for (const row of cells) {
+    const padded = row.map((cell, column) => cell.padEnd(widths[column] ?? 0));
+    printLine(padded.join('  ').trimEnd());
+  }
+}
+
+const BAR_COLUMNS = 30;
+const REDRAW_MS = 100;
+
+/** A progress bar on a terminal. Elsewhere it prints a line for each quarter, if `isVerbose`. */
+export class ProgressBar {
+  readonly #label: string;
+  readonly #isVerbose: boolean;
+  readonly #startedMs = performance.now();
+  #drawnMs = 0;
+  #quarters = 0;
+
+  constructor(label: string, isVerbose = false) {
+    this.#label = printable(label);
+    this.#isVerbose = isVerbose;
+  }
+
+  update(bytes: number, totalBytes: number | undefined): void {
+    const nowMs = performance.now();
+    const share = totalBytes ? bytes / totalBytes : undefined;
+    const filled = Math.round((share ?? 0) * BAR_COLUMNS);
+    const bar = share === undefined ? '' : `[${'#'.repeat(filled).padEnd(BAR_COLUMNS, '.')}] `;
+    const rate = sizeText((bytes * 1000) / Math.max(1, nowMs - this.#startedMs));
+    const line = `${this.#label} ${bar}${sizeText(bytes)}, ${rate}/s`;
+    if (process.stderr.isTTY && (nowMs - this.#drawnMs > REDRAW_MS || share === 1)) {
+      this.#drawnMs = nowMs;
+      process.stderr.write(`\r\x1b[K${line}`);
+    } else if (!process.stderr.isTTY && this.#isVerbose && (share ?? 0) * 4 >= this.#quarters + 1) {
+      this.#quarters = Math.floor((share ?? 0) * 4);
+      printLine(line);
+    }
+  }
+
+  /** Ends the bar's line, so that other output can follow. */
+  end(): void {
+    if (this.#drawnMs > 0) process.stderr.write('\n');
+    this.#drawnMs = 0;
+  }
+}

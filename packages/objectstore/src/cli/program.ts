@@ -1,0 +1,59 @@
+import { readFileSync } from 'node:fs';
+import { Command, CommanderError } from 'commander';
+import { ConfigurationError, ConfigurationFileError } from 'kontiki';
+import { CliError, ExitCode, lineOf } from 'kontiki/cli';
+import { isStoreError } from '../model/errors.js';
+import { addAdminCommands } from './admin-commands.js';
+import { addDemoCommand } from './demo-command.js';
+import { addKeyCommands } from './key-commands.js';
+import { addObjectCommands } from './object-commands.js';
+import { addStartCommand } from './start-command.js';
+import { addStatusCommands } from './status-commands.js';
+
+const NAME = 'kontiki-objectstore';
+
+function createProgram(): Command {
+  const manifest = readFileSync(new URL('../../package.json', import.meta.url), 'utf8');
+  const program = new Command(NAME)
+    .description("A replicated object store that speaks S3 and Apache Ozone's protocols")
+    .version((JSON.parse(manifest) as { version: string }).version)
+    .exitOverride()
+    .configureOutput({ outputError: () => undefined });
+  addStartCommand(program);
+  addDemoCommand(program);
+  addObjectCommands(program);
+  addStatusCommands(program);
+  addKeyCommands(program);
+  addAdminCommands(program);
+  return program;
+}
+
+/** Runs one command, and returns its exit status. A failure is one line on standard error. */
+export async function runCommand(args: readonly string[]): Promise<number> {
+  try {
+    await createProgram().parseAsync([...args], { from: 'user' });
+    return Number(process.exitCode ?? ExitCode.OK);
+  } catch (error) {
+    if (error instanceof CommanderError) {
+      if (error.exitCode === 0) return ExitCode.OK;
+      const reason = lineOf(error.message.replace(/^error: /, ''));
+      if (error.code !== 'commander.help') console.error(`${NAME}: ${reason}; see --help`);
+      return ExitCode.BAD_ARGUMENT;
+    }
+    if (args.includes('--json')) {
+      const code = (error as { code?: unknown } | undefined)?.code;
+      console.log(JSON.stringify({ error: { code, message: lineOf(error) } }));
+    }
+    console.error(`${NAME}: ${lineOf(error)}`);
+    return exitCodeOf(error);
+  }
+}
+
+function exitCodeOf(error: unknown): number {
+  if (error instanceof CliError) return error.exitCode;
+  const isUsage =
+    isStoreError(error, 'InvalidArgument', 'InvalidName', 'InvalidConfiguration') ||
+    error instanceof ConfigurationError ||
+    error instanceof ConfigurationFileError;
+  return isUsage ? ExitCode.BAD_ARGUMENT : ExitCode.FAILURE;
+}

@@ -1,0 +1,14 @@
+import { runCommand } from './program.js';
+
+const args = process.argv.slice(2);
+const isNode = args[0] === 'start';
+
+// A node goes on when nobody reads its output; a command ends with its reader, as in `ls | head`.
+process.stderr.on('error', () => undefined);
+process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+  if (isNode) return;
+  if (error.code !== 'EPIPE') process.stderr.write(`cannot write: ${error.message}\n`);
+  process.exit(error.code === 'EPIPE' ? 0 : 1);
+});
+process.exitCode = await runCommand(args);
+if (isNode) await (await import('kontiki/cli')).endProcess();

@@ -1,0 +1,44 @@
+import { type Command, Option } from 'commander';
+import { LOG_LEVELS } from 'kontiki';
+import { addTlsOptions, integer, list, pairs, port, repeated } from './arguments.js';
+import type { StartFlags } from './start-options.js';
+
+const DEFAULT_DIRECTORY = 'objectstore-data';
+
+const ENVIRONMENT_HELP = `
+KONTIKI_ACCESS_KEY and KONTIKI_SECRET_KEY preset the administrator's access key.`;
+
+export function addStartCommand(program: Command): void {
+  const command = program
+    .command('start')
+    .description('run a node; without options, a durable store on this machine')
+    .option('--dir <directory>', `where the node keeps its data (default: ./${DEFAULT_DIRECTORY})`)
+    .option('--disk <directory>', 'a directory for blocks, one for each disk; repeatable', repeated)
+    .option('--bucket <names>', 'create these buckets if they are missing', list)
+    .option('--s3-host <host>', 'the interface for S3 (default: 127.0.0.1)')
+    .option('--s3-port <port>', 'the port for S3 (default: 9878)', port)
+    .option('--s3-domain <domains>', 'domains below which host names are buckets', list)
+    .option('--https-cert <file>', 'serve S3 over HTTPS with this PEM certificate chain')
+    .option('--https-key <file>', 'the key of that certificate')
+    .option('--access-log <file>', 'append a line for each S3 request; - is standard output')
+    .option('--peers <addresses>', 'form a cluster of these nodes, this one included', list)
+    .option('--join <addresses>', 'join the running cluster of any of these nodes', list)
+    .option('--address <host:port>', "this node's address (default: 127.0.0.1:9854)")
+    .option('--port <port>', "the first of the node's six cluster ports", integer(1, 65_529))
+    .option('--bind <host>', "the interface for the cluster ports (default: the address's host)")
+    .option('--roles <roles>', 'some of om, scm, datanode and s3 (default: all)', list)
+    .option('--replicas <count>', 'set the replica count (default: 3 with three nodes)', integer(1, 3))
+    .option('--insecure', 'let ports without authentication listen beyond loopback')
+    .option('--metrics-host <host>', 'the interface for /metrics and /readyz (default: 127.0.0.1)')
+    .option('--metrics-port <port>', 'their port (default: the one after the cluster ports)', port)
+    .option('--conf <file>', 'read an ozone-site.xml or a properties file; repeatable', repeated)
+    .option('--set <name=value>', 'a setting such as scm.containerBytes, or a key of --conf', pairs)
+    .addOption(new Option('--log-level <level>', 'what to log').choices(LOG_LEVELS).default('warn'))
+    .option('--json', 'print one line of JSON when the node is ready')
+    .addHelpText('after', ENVIRONMENT_HELP)
+    .action(async (flags: StartFlags) => {
+      const { runNode } = await import('./run-node.js');
+      await runNode(flags, DEFAULT_DIRECTORY);
+    });
+  addTlsOptions(command);
+}

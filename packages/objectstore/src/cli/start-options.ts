@@ -1,0 +1,125 @@
+/** Turns the flags of `start` into the options of a node. */
+import { readFileSync } from 'node:fs';
+import { type Logger, type LogLevel, readConfigurationFile } from 'kontiki';
+import { badArgument, CliError, ExitCode, lineOf, type TlsFiles, tlsOf } from 'kontiki/cli';
+import type { Credentials } from '../client/access-keys.js';
+import type { HttpsOptions, NodeOptions } from '../node/options.js';
+import { ROLE_NAMES, type RoleName } from '../rpc/node-api.js';
+
+export interface StartFlags extends TlsFiles {
+  readonly dir?: string;
+  readonly disk?: readonly string[];
+  readonly bucket?: readonly string[];
+  readonly s3Host?: string;
+  readonly s3Port?: number;
+  readonly s3Domain?: readonly string[];
+  readonly httpsCert?: string;
+  readonly httpsKey?: string;
+  readonly accessLog?: string;
+  readonly peers?: readonly string[];
+  readonly join?: readonly string[];
+  readonly address?: string;
+  readonly port?: number;
+  readonly bind?: string;
+  readonly roles?: readonly string[];
+  readonly replicas?: number;
+  readonly insecure?: boolean;
+  readonly metricsHost?: string;
+  readonly metricsPort?: number;
+  readonly conf?: readonly string[];
+  readonly set?: readonly (readonly [string, string])[];
+  readonly logLevel: LogLevel;
+  readonly json?: boolean;
+}
+
+const SETTING = /^(om|scm|datanode|s3|transfer)\.(\w+)$/;
+
+export function nodeOptionsOf(
+  flags: StartFlags,
+  defaultDirectory: string,
+  logger: Logger,
+): NodeOptions {
+  const entries = [...readConfiguration(flags.conf ?? [], logger), ...(flags.set ?? [])];
+  const settingsOf = (part: string): Record<string, never> =>
+    Object.fromEntries(
+      entries.flatMap(([key, value]) => {
+        const [, owner, name] = SETTING.exec(key) ?? [];
+        return owner === part ? [[name, valueOf(value)]] : [];
+      }),
+    );
+  const properties = Object.fromEntries(entries.filter(([key]) => !SETTING.test(key)));
+  return {
+    directory: flags.dir ?? properties['ozone.metadata.dirs'] ?? defaultDirectory,
+    disks: flags.disk,
+    address: flags.address,
+    port: flags.port,
+    bindHost: flags.bind,
+    peers: flags.peers,
+    join: flags.join,
+    roles: flags.roles?.map(roleOf),
+    replicas: flags.replicas,
+    tls: tlsOf(flags),
+    insecure: flags.insecure,
+    accessKey: presetKey(),
+    buckets: flags.bucket,
+    s3: {
+      host: flags.s3Host,
+      port: flags.s3Port,
+      domains: flags.s3Domain,
+      tls: httpsOf(flags),
+      settings: settingsOf('s3'),
+    },
+    monitoring: { host: flags.metricsHost, port: flags.metricsPort },
+    om: { settings: settingsOf('om') },
+    scm: { settings: settingsOf('scm') },
+    datanode: { settings: settingsOf('datanode') },
+    transfer: settingsOf('transfer'),
+    properties,
+    logger,
+  };
+}
+
+export function httpsOf({ httpsCert, httpsKey }: StartFlags): HttpsOptions | undefined {
+  if (httpsCert === undefined && httpsKey === undefined) return undefined;
+  if (httpsCert === undefined || httpsKey === undefined) {
+    throw badArgument('--https-cert and --https-key must be given together');
+  }
+  const read = (flag: string, file: string): Buffer => {
+    if (file.includes('-----BEGIN')) throw badArgument(`${flag} takes a file, not its content`);
+    try {
+      return readFileSync(file);
+    } catch (cause) {
+      throw new CliError(`cannot read ${flag}: ${lineOf(cause)}`, ExitCode.FAILURE, { cause });
+    }
+  };
+  return { cert: read('--https-cert', httpsCert), key: read('--https-key', httpsKey) };
+}
+
+function readConfiguration(files: readonly string[], logger: Logger): [string, string][] {
+  if (files.length === 0) return [];
+  // Every key is ours to judge: the node reports those without effect.
+  const { properties, settings, warnings } = readConfigurationFile(files, {
+    applicationPrefixes: [''],
+  });
+  for (const warning of warnings) logger.log('warn', warning);
+  return [...settings].map(([key, { value }]) => [key, properties.getExpanded(key) ?? value]);
+}
+
+/** What is neither a number nor a boolean stays text, which its setting may then refuse. */
+function valueOf(text: string): unknown {
+  if (text === 'true' || text === 'false') return text === 'true';
+  return /^\d+(\.\d+)?(e\d+)?$/.test(text) ? Number(text) : text;
+}
+
+function roleOf(name: string): RoleName {
+  const role = ROLE_NAMES.find((one) => one === name);
+  if (role !== undefined) return role;
+  throw badArgument(`--roles: there is no role ${name}; there are ${ROLE_NAMES.join(', ')}`);
+}
+
+function presetKey(): Credentials | undefined {
+  const { KONTIKI_ACCESS_KEY: id, KONTIKI_SECRET_KEY: secret } = process.env;
+  if (id && secret) return { id, secret };
+  if (!id && !secret) return undefined;
+  throw badArgument('set both KONTIKI_ACCESS_KEY and KONTIKI_SECRET_KEY, or neither');
+}

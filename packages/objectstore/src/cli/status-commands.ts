@@ -1,0 +1,87 @@
+import type { Command } from 'commander';
+import { ExitCode } from 'kontiki/cli';
+import type { FsckReport } from '../client/fsck.js';
+import type { ClusterStatus } from '../client/status.js';
+import type { GroupMembers } from '../rpc/group-api.js';
+import { type ClientFlags, clientCommand, withStore } from './client-command.js';
+import { printJson, printLine, printTable, sizeText } from './output.js';
+
+export function addStatusCommands(program: Command): void {
+  clientCommand(program, 'status', 'show nodes, space and problems; exits with 1 on an error').action(
+    (flags: ClientFlags) =>
+      withStore(flags, async (store, signal) => {
+        const status = await store.admin.status({ signal });
+        (flags.json ? printJson : printStatus)(status);
+        const hasError = status.findings.some(({ severity }) => severity === 'error');
+        if (hasError) process.exitCode = ExitCode.FAILURE;
+      }),
+  );
+  clientCommand(program, 'fsck', 'check every replica of every block; exits with 1 on a problem')
+    .option('--quick', 'compare the indexes only, without reading the bytes')
+    .action((flags: ClientFlags & { readonly quick?: boolean }) =>
+      withStore(flags, async (store, signal) => {
+        const report = await store.admin.fsck({ verify: !flags.quick, signal });
+        (flags.json ? printJson : printFsck)(report);
+        if (!report.isHealthy) process.exitCode = ExitCode.FAILURE;
+      }),
+    );
+}
+
+function memberText(group: GroupMembers | undefined, id: string): string {
+  if (group === undefined) return '?';
+  if (group.leaderId === id) return 'leader';
+  return group.members.some((member) => member.id === id) ? 'member' : '-';
+}
+
+function printStatus({ clusterId, om, scm, storage, findings }: ClusterStatus): void {
+  printLine(`Cluster ${clusterId}`);
+  if (om !== undefined) {
+    printLine(`${om.buckets} buckets, ${om.keys} keys, ${sizeText(om.usedBytes)}`);
+  }
+  if (storage !== undefined) {
+    const { containers, pipelines, replicas, repairs } = storage;
+    printLine(
+      `Replicas: ${replicas}. Pipelines: ${pipelines.length}. Containers: ${containers.total} ` +
+        `(${containers.underReplicated} under-replicated, ${containers.missing} missing, ` +
+        `${repairs.length} being copied)`,
+    );
+  }
+  const all = [...(om?.members ?? []), ...(scm?.members ?? []), ...(storage?.nodes ?? [])];
+  const rows = [...new Map(all.map(({ id, address }) => [id, address]))].map(([id, address]) => {
+    const node = storage?.nodes.find((one) => one.id === id);
+    const sum = (field: 'usedBytes' | 'freeBytes'): string =>
+      node === undefined ? '-' : sizeText(node.disks.reduce((total, disk) => total + disk[field], 0));
+    const service = node?.service === 'inService' ? '' : `, ${node?.service}`;
+    const datanode = node === undefined ? '-' : node.health + service;
+    const groups = [memberText(om, id), memberText(scm, id)];
+    return [address, id.slice(0, 8), ...groups, datanode, sum('usedBytes'), sum('freeBytes')];
+  });
+  printLine();
+  printTable([['NODE', 'ID', 'OM', 'SCM', 'DATANODE', 'USED', 'FREE'], ...rows.sort()]);
+  printLine();
+  for (const { severity, what, next } of findings) {
+    printLine(`${severity}: ${what}`);
+    printLine(`  next: ${next}`);
+  }
+  if (findings.length === 0) printLine('No problems found.');
+}
+
+function printFsck(report: FsckReport): void {
+  const { containers, blocks, bytes, replicas, pendingBlocks, counts, problems } = report;
+  for (const { kind, containerId, localId, node, detail } of problems) {
+    const block = localId === undefined ? '' : `, block ${localId}`;
+    printLine(`${kind}: container ${containerId}${block}${node ? ` on ${node}` : ''}: ${detail}`);
+  }
+  printLine(
+    `Checked ${blocks} blocks (${sizeText(bytes)}) in ${containers} containers; ` +
+      `${pendingBlocks} more are being written or deleted.`,
+  );
+  if (report.isHealthy) {
+    const each = replicas === 1 ? 'its one replica' : `${replicas} good replicas`;
+    printLine(`Every block has ${each}, and no space has leaked.`);
+    return;
+  }
+  const found = Object.entries(counts).filter(([, count]) => count > 0);
+  printLine(`Problems: ${found.map(([kind, count]) => `${count} ${kind}`).join(', ')}.`);
+  printLine('Start the nodes that are down. Replicas are repaired while a good one exists: see `status`.');
+}
