@@ -232,16 +232,23 @@ test('a follower that lags because its state machine is slow', async () => {
   assert.match(finding?.what ?? '', /its state machine applies them slowly/);
 });
 
-test('members that were started with different peer lists', async (t) => {
-  // The leader must not list n0, or it would replicate the right configuration to it.
+test('a member that was started with another peer list, and has no entries', async (t) => {
+  // The leader must not list n0, or it would replicate the right configuration to it. And n0 must
+  // not elect itself, or it would have a history of its own.
+  const absent = createPeer({ id: 'n9', address: `127.0.0.1:${await freePorts(1)}` });
+  const peers = await serveThree(t, (id, all) => ({
+    group: createGroup(GROUP, id === 'n0' ? [...all.slice(0, 1), absent] : all.slice(1)),
+  }));
+  const [finding] = await finds([['mismatchedPeers', 'n0']], peers);
+  assert.match(finding?.next ?? '', /^it has no entries yet: start n0 with the same --peers/);
+});
+
+test('members that were started with different peer lists, and each formed a group', async (t) => {
   const peers = await serveThree(t, (id, all) => ({
     group: createGroup(GROUP, id === 'n0' ? all.slice(0, 1) : all.slice(1)),
   }));
-  // Until n0 has elected itself it has no entries, and the advice is just to restart it.
-  await eventually('n0 leads itself', async () => {
-    const [finding] = await finds([['mismatchedPeers', 'n0']], peers);
-    return /^remove n0 from the group .*, start it with --join, and add/.test(finding?.next ?? '');
-  });
+  const [finding] = await finds([['splitGroup', 'n0']], peers);
+  assert.match(finding?.next ?? '', /decide whose data to keep.*--join/);
 });
 
 test('a corrupt log in the files of a member that does not start', async () => {
