@@ -44,7 +44,8 @@ export function addAdminCommands(program: Command): void {
       withStore(flags, async ({ admin }) => {
         await admin.setReplicas(replicas);
         if (flags.json) printJson({ replicas });
-        else printLine(`the replica count is ${replicas}; \`status\` shows the progress of copying`);
+        else
+          printLine(`the replica count is ${replicas}; \`status\` shows the progress of copying`);
       }),
     );
 }

@@ -92,7 +92,11 @@ function put(file: string, path: string, flags: PutFlags): Promise<void> {
         onProgress: ({ bytes, totalBytes }) => bar.update(bytes, totalBytes),
       })
       .finally(() => bar.end());
-    report(flags, { bucket, key, ...written }, `stored ${bucket}/${key} (${sizeText(written.size)})`);
+    report(
+      flags,
+      { bucket, key, ...written },
+      `stored ${bucket}/${key} (${sizeText(written.size)})`,
+    );
   });
 }
 
@@ -109,7 +113,8 @@ async function get(
     const download = await store.get(bucket, key, {
       signal,
       versionId: flags.versionId,
-      onProgress: file === '-' ? undefined : ({ bytes, totalBytes }) => bar.update(bytes, totalBytes),
+      onProgress:
+        file === '-' ? undefined : ({ bytes, totalBytes }) => bar.update(bytes, totalBytes),
     });
     await save(download, file).finally(() => bar.end());
     const { size, etag, versionId } = download.info;
@@ -143,7 +148,8 @@ async function listBuckets(
 ): Promise<void> {
   const buckets = await store.listBuckets(volume);
   if (flags.json) for (const bucket of buckets) printJson(bucket);
-  else printTable(buckets.map((one) => [one.name, `${one.keyCount} keys`, sizeText(one.usedBytes)]));
+  else
+    printTable(buckets.map((one) => [one.name, `${one.keyCount} keys`, sizeText(one.usedBytes)]));
 }
 
 function entryText(entry: ListEntry): string {
@@ -176,7 +182,9 @@ async function removeTree(
   let deleted = 0;
   const batch: string[] = root === '' ? [] : [root];
   const flush = async (): Promise<void> => {
-    const removals = batch.splice(0).map((key) => store.delete(bucket, key, { recursive: true, signal }));
+    const removals = batch
+      .splice(0)
+      .map((key) => store.delete(bucket, key, { recursive: true, signal }));
     deleted += (await Promise.all(removals)).filter(Boolean).length;
   };
   await flush();

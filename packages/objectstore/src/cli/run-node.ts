@@ -19,7 +19,8 @@ export async function runNode(flags: StartFlags, defaultDirectory: string): Prom
   onStopSignal(() => controller.abort());
   // A parent that started this process with an IPC channel takes it along when it dies.
   process.on('disconnect', () => controller.abort());
-  const accessLog = flags.accessLog === undefined ? undefined : openAccessLog(flags.accessLog, logger);
+  const accessLog =
+    flags.accessLog === undefined ? undefined : openAccessLog(flags.accessLog, logger);
   try {
     const s3 = { ...options.s3, accessLog: accessLog?.write };
     await using node = await startNode({ ...options, s3, signal });
@@ -44,7 +45,7 @@ function watchFiles(node: StoreNode, flags: StartFlags, logger: Logger): void {
   watchCertificates(paths, () => node.updateTls({ https: httpsOf(flags) }), logger);
 }
 
-/** Output may end up in a log: a secret is printed when it is made, and later only to a terminal. */
+/** Output may end up in a log: a secret is printed when it is new, later only to a terminal. */
 function secretToShow({ accessKey }: StoreNode, options: NodeOptions): string | undefined {
   if (options.accessKey !== undefined) return undefined;
   return accessKey?.isNew || process.stdout.isTTY ? accessKey?.secret : undefined;
@@ -75,7 +76,8 @@ function printWelcome(node: StoreNode, options: NodeOptions): void {
   printLine();
   printTable(rows.flatMap(([name = '', value]) => (value === undefined ? [] : [[name, value]])));
   if (s3Endpoint === undefined || accessKey === undefined) return;
-  const show = `kontiki-objectstore key show ${shellWord(accessKey.id)} --node ${shellWord(address)}`;
+  const words = ['kontiki-objectstore', 'key', 'show', accessKey.id, '--node', address];
+  const show = words.map(shellWord).join(' ');
   const secretWord = secret === undefined ? '"$KONTIKI_SECRET_KEY"' : shellWord(secret);
   const variables =
     secret === undefined && options.accessKey === undefined

@@ -27,7 +27,11 @@ export function addStartCommand(program: Command): void {
     .option('--port <port>', "the first of the node's six cluster ports", integer(1, 65_529))
     .option('--bind <host>', "the interface for the cluster ports (default: the address's host)")
     .option('--roles <roles>', 'some of om, scm, datanode and s3 (default: all)', list)
-    .option('--replicas <count>', 'set the replica count (default: 3 with three nodes)', integer(1, 3))
+    .option(
+      '--replicas <count>',
+      'set the replica count (default: 3 with three nodes)',
+      integer(1, 3),
+    )
     .option('--insecure', 'let ports without authentication listen beyond loopback')
     .option('--metrics-host <host>', 'the interface for /metrics and /readyz (default: 127.0.0.1)')
     .option('--metrics-port <port>', 'their port (default: the one after the cluster ports)', port)

@@ -44,7 +44,7 @@ export function nodeOptionsOf(
     Object.fromEntries(
       entries.flatMap(([key, value]) => {
         const [, owner, name] = SETTING.exec(key) ?? [];
-        return owner === part ? [[name, valueOf(value)]] : [];
+        return owner === part ? [[name, settingValue(value)]] : [];
       }),
     );
   const properties = Object.fromEntries(entries.filter(([key]) => !SETTING.test(key)));
@@ -106,7 +106,7 @@ function readConfiguration(files: readonly string[], logger: Logger): [string, s
 }
 
 /** What is neither a number nor a boolean stays text, which its setting may then refuse. */
-function valueOf(text: string): unknown {
+function settingValue(text: string): unknown {
   if (text === 'true' || text === 'false') return text === 'true';
   return /^\d+(\.\d+)?(e\d+)?$/.test(text) ? Number(text) : text;
 }

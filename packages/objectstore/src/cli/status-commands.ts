@@ -7,14 +7,17 @@ import { type ClientFlags, clientCommand, withStore } from './client-command.js'
 import { printJson, printLine, printTable, sizeText } from './output.js';
 
 export function addStatusCommands(program: Command): void {
-  clientCommand(program, 'status', 'show nodes, space and problems; exits with 1 on an error').action(
-    (flags: ClientFlags) =>
-      withStore(flags, async (store, signal) => {
-        const status = await store.admin.status({ signal });
-        (flags.json ? printJson : printStatus)(status);
-        const hasError = status.findings.some(({ severity }) => severity === 'error');
-        if (hasError) process.exitCode = ExitCode.FAILURE;
-      }),
+  clientCommand(
+    program,
+    'status',
+    'show nodes, space and problems; exits with 1 on an error',
+  ).action((flags: ClientFlags) =>
+    withStore(flags, async (store, signal) => {
+      const status = await store.admin.status({ signal });
+      (flags.json ? printJson : printStatus)(status);
+      const hasError = status.findings.some(({ severity }) => severity === 'error');
+      if (hasError) process.exitCode = ExitCode.FAILURE;
+    }),
   );
   clientCommand(program, 'fsck', 'check every replica of every block; exits with 1 on a problem')
     .option('--quick', 'compare the indexes only, without reading the bytes')
@@ -50,7 +53,9 @@ function printStatus({ clusterId, om, scm, storage, findings }: ClusterStatus): 
   const rows = [...new Map(all.map(({ id, address }) => [id, address]))].map(([id, address]) => {
     const node = storage?.nodes.find((one) => one.id === id);
     const sum = (field: 'usedBytes' | 'freeBytes'): string =>
-      node === undefined ? '-' : sizeText(node.disks.reduce((total, disk) => total + disk[field], 0));
+      node === undefined
+        ? '-'
+        : sizeText(node.disks.reduce((total, disk) => total + disk[field], 0));
     const service = node?.service === 'inService' ? '' : `, ${node?.service}`;
     const datanode = node === undefined ? '-' : node.health + service;
     const groups = [memberText(om, id), memberText(scm, id)];
@@ -83,5 +88,7 @@ function printFsck(report: FsckReport): void {
   }
   const found = Object.entries(counts).filter(([, count]) => count > 0);
   printLine(`Problems: ${found.map(([kind, count]) => `${count} ${kind}`).join(', ')}.`);
-  printLine('Start the nodes that are down. Replicas are repaired while a good one exists: see `status`.');
+  printLine(
+    'Start the nodes that are down. Replicas are repaired while a good one exists: see `status`.',
+  );
 }

@@ -62,7 +62,10 @@ export class ClusterAdmin {
 
   listAccessKeys(): Promise<AccessKeyInfo[]> {
     return allPages((last: AccessKeyInfo | undefined) =>
-      this.#cluster.om.call('listAccessKeys', { limit: PAGE_SIZE, ...(last && { after: last.id }) }),
+      this.#cluster.om.call('listAccessKeys', {
+        limit: PAGE_SIZE,
+        ...(last && { after: last.id }),
+      }),
     );
   }
 

@@ -111,7 +111,7 @@ export async function discoverCluster(
     throw new StoreError(
       'Unavailable',
       `no object store answers (${failures.map(messageOf).join('; ')}). Check that a node ` +
-        "runs, that this is its cluster address and not its S3 endpoint, and the TLS options",
+        'runs, that this is its cluster address and not its S3 endpoint, and the TLS options',
       { cause: failures[0] },
     );
   }

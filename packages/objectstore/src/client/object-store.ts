@@ -16,7 +16,26 @@ import { ClusterAdmin } from './admin.js';
 import { ClusterClient, discoverCluster } from './cluster-client.js';
 import type { ByteSource } from './data-access.js';
 import { MultipartUpload } from './multipart-upload.js';
-import { ABORTABLE, CONNECT_OPTIONS, CREATE_BUCKET_OPTIONS, PUT_OPTIONS, GET_OPTIONS, VERSION_OPTIONS, DELETE_OPTIONS, RENAME_OPTIONS, LIST_OPTIONS, type Abortable, type ConnectOptions, type CreateBucketOptions, type DeleteOptions, type GetOptions, type ListOptions, type PutOptions, type RenameOptions, type VersionOptions } from './object-options.js';
+import {
+  ABORTABLE,
+  type Abortable,
+  CONNECT_OPTIONS,
+  type ConnectOptions,
+  CREATE_BUCKET_OPTIONS,
+  type CreateBucketOptions,
+  DELETE_OPTIONS,
+  type DeleteOptions,
+  GET_OPTIONS,
+  type GetOptions,
+  LIST_OPTIONS,
+  type ListOptions,
+  PUT_OPTIONS,
+  type PutOptions,
+  RENAME_OPTIONS,
+  type RenameOptions,
+  VERSION_OPTIONS,
+  type VersionOptions,
+} from './object-options.js';
 import { allPages, compareNames, PAGE_SIZE } from './pages.js';
 import { parseBucket } from './paths.js';
 import { attributesOf, conditionsOf, writeBody } from './put.js';
@@ -67,7 +86,10 @@ export class ObjectStore implements AsyncDisposable {
     const runtime = nodeRuntime();
     const connections = new Connections({ tls, runtime });
     try {
-      const found = await discoverCluster(connections, seeds, { timeoutMs: connectTimeoutMs, signal });
+      const found = await discoverCluster(connections, seeds, {
+        timeoutMs: connectTimeoutMs,
+        signal,
+      });
       const common = { connections, tls, settings, raft, timeoutMs, runtime, logger };
       const cluster = new ClusterClient({ ...common, cluster: found });
       return new ObjectStore(cluster, options.user ?? DEFAULT_USER, async () => {
@@ -93,7 +115,11 @@ export class ObjectStore implements AsyncDisposable {
   async listVolumes(options: Abortable = {}): Promise<VolumeInfo[]> {
     checkOptions('listVolumes', options, ABORTABLE);
     return await allPages((last: VolumeInfo | undefined) =>
-      this.#om.call('listVolumes', { limit: PAGE_SIZE, ...(last && { after: last.name }) }, options),
+      this.#om.call(
+        'listVolumes',
+        { limit: PAGE_SIZE, ...(last && { after: last.name }) },
+        options,
+      ),
     );
   }
 
@@ -102,7 +128,11 @@ export class ObjectStore implements AsyncDisposable {
     const { layout = 'flat', ifMissing, signal } = options;
     const name = parseBucket(bucket);
     try {
-      return await this.#om.call('createBucket', { ...name, layout, owner: this.#user }, { signal });
+      return await this.#om.call(
+        'createBucket',
+        { ...name, layout, owner: this.#user },
+        { signal },
+      );
     } catch (error) {
       if (!ifMissing || !isStoreError(error, 'BucketExists')) throw error;
       return await this.#om.call('getBucket', name, { signal });
@@ -159,7 +189,9 @@ export class ObjectStore implements AsyncDisposable {
     checkOptions('createMultipartUpload', options, { contentType, metadata, tags, signal });
     const target = { ...parseBucket(bucket), key };
     const args = { ...target, owner: this.#user, attributes: attributesOf(options) };
-    const { uploadId } = await this.#om.call('createMultipartUpload', args, { signal: options.signal });
+    const { uploadId } = await this.#om.call('createMultipartUpload', args, {
+      signal: options.signal,
+    });
     return new MultipartUpload(this.#cluster, { ...target, uploadId });
   }
 

@@ -33,7 +33,11 @@ export function transferSettingsOf(given?: Partial<TransferSettings>): TransferS
   const refuse = (rule: string): never => {
     throw new StoreError('InvalidConfiguration', `the setting transfer.${rule}`);
   };
-  if (!Number.isInteger(blockBytes) || blockBytes < MIN_BLOCK_BYTES || blockBytes > MAX_BLOCK_BYTES) {
+  if (
+    !Number.isInteger(blockBytes) ||
+    blockBytes < MIN_BLOCK_BYTES ||
+    blockBytes > MAX_BLOCK_BYTES
+  ) {
     refuse(`blockBytes must be from ${MIN_BLOCK_BYTES} to ${MAX_BLOCK_BYTES}`);
   }
   if (parallelBlocks < 1) refuse('parallelBlocks must be at least 1');

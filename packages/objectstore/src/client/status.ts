@@ -35,7 +35,9 @@ export async function readStatus(
   signal?.throwIfAborted();
   const findings = [
     ...(names.status === 'rejected' ? [silent('OM', names.reason)] : groupFindings(names.value[0])),
-    ...(storage.status === 'rejected' ? [silent('SCM', storage.reason)] : storage.value[1].findings),
+    ...(storage.status === 'rejected'
+      ? [silent('SCM', storage.reason)]
+      : storage.value[1].findings),
   ];
   return {
     schema: 'kontiki.objectstore.status/1',

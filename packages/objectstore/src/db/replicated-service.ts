@@ -187,7 +187,9 @@ export class ReplicatedService<CommandApi, QueryApi> {
         await this.#removeMembers(({ id, address }) => address === node.address && id !== node.id);
         const { members } = this;
         const others = members.filter(({ id }) => id !== node.id);
-        const isMember = members.some(({ id, address }) => id === node.id && address === node.address);
+        const isMember = members.some(
+          ({ id, address }) => id === node.id && address === node.address,
+        );
         if (!isMember) await this.#member.setMembers(members, [...others, node]);
         return {};
       }

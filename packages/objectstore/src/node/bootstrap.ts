@@ -51,7 +51,7 @@ export async function checkCluster(
   if (other === undefined || members.some((node) => node.cluster?.id === cluster.id)) return;
   throw new StoreError(
     'WrongCluster',
-    `this node's directory belongs to the cluster ${cluster.id}, and ${other.address} to another. ` +
+    `this node belongs to the cluster ${cluster.id}, and ${other.address} to another. ` +
       'Clusters cannot be merged: correct the address, or start this node on an empty directory',
   );
 }
@@ -76,7 +76,10 @@ async function askOthers(
 }
 
 /** Every founder computes the same description. */
-function formCluster(self: NodeDescription, others: readonly NodeDescription[]): ClusterDescription {
+function formCluster(
+  self: NodeDescription,
+  others: readonly NodeDescription[],
+): ClusterDescription {
   const stranger = others.find(({ peers }) => peers.join() !== self.peers.join());
   if (stranger !== undefined) {
     throw new StoreError(

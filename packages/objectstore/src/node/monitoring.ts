@@ -77,6 +77,9 @@ function withRole(registry: MetricRegistry, role: string): MetricRegistry {
 }
 
 function send(response: ServerResponse, status: number, text: string): void {
-  const headers = { 'content-type': 'text/plain; charset=utf-8', 'x-content-type-options': 'nosniff' };
+  const headers = {
+    'content-type': 'text/plain; charset=utf-8',
+    'x-content-type-options': 'nosniff',
+  };
   response.writeHead(status, headers).end(`${text}\n`);
 }

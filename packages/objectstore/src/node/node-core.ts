@@ -158,19 +158,21 @@ export class NodeCore {
   /** Both starts settle before a failure is thrown, so that whatever started gets closed. */
   async #startServices(environment: RoleEnvironment): Promise<void> {
     const { resources } = this.#deps;
-    const starts = SERVICES.filter((name) => this.#record.roles.includes(name)).map(async (name) => {
-      const role = await (name === 'om' ? startOmRole : startScmRole)(environment);
-      this.roles[name] = role;
-      this.#control.register(name, role.handle);
-      this.#client?.[name].learn([this.#record.address]);
-      resources.add(name, {
-        close: () => {
-          this.#noteMembers(name, this.#localMembers(name));
-          this.#control.unregister(name);
-          return role.close();
-        },
-      });
-    });
+    const starts = SERVICES.filter((name) => this.#record.roles.includes(name)).map(
+      async (name) => {
+        const role = await (name === 'om' ? startOmRole : startScmRole)(environment);
+        this.roles[name] = role;
+        this.#control.register(name, role.handle);
+        this.#client?.[name].learn([this.#record.address]);
+        resources.add(name, {
+          close: () => {
+            this.#noteMembers(name, this.#localMembers(name));
+            this.#control.unregister(name);
+            return role.close();
+          },
+        });
+      },
+    );
     for (const result of await Promise.allSettled(starts)) {
       if (result.status === 'rejected') throw result.reason;
     }

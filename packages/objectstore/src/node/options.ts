@@ -85,7 +85,7 @@ export interface NodeOptions {
   readonly datanode?: RoleOptions<DatanodeSettings> | undefined;
   /** How the gateways move bytes. */
   readonly transfer?: Partial<TransferSettings> | undefined;
-  /** Keys as in `ozone-site.xml`. They override the options above. */
+  /** Keys as in `ozone-site.xml`. Raft keys override the options above; others yield to them. */
   readonly properties?: Readonly<Record<string, string>> | undefined;
   readonly logger?: Logger | undefined;
   /** Aborts the start, which otherwise waits for the other nodes as long as it takes. */

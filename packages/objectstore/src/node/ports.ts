@@ -42,6 +42,6 @@ export async function reservePorts(): Promise<PortRange> {
   const last = LOWEST_PORT + RANGE_COUNT * RANGE_PORTS - 1;
   throw new StoreError(
     'Unavailable',
-    `no ${RANGE_PORTS} consecutive ports from ${LOWEST_PORT} to ${last} are free: close some stores`,
+    `no ten consecutive ports from ${LOWEST_PORT} to ${last} are free: close some stores`,
   );
 }

@@ -9,6 +9,8 @@ import type { ClusterDescription } from '../rpc/node-api.js';
 import { withDefaults } from '../rpc/options.js';
 import type { DatanodeRole, ServiceRole } from '../rpc/role.js';
 import { DEFAULT_SCM_SETTINGS, startScm } from '../scm/index.js';
+import { omSettings } from '../om/settings.js';
+import { resolveSettings as scmSettings } from '../scm/settings.js';
 import { createDirectory, type NodeRecord } from './node-file.js';
 import type { NodeOptions } from './options.js';
 import { type RaftRoleName, raftPropertiesFor } from './raft-properties.js';
@@ -29,14 +31,15 @@ export interface RoleEnvironment {
 
 /** Throws for a setting that a role would refuse, before anything is started or stored. */
 export function checkRoleOptions(options: NodeOptions): void {
-  withDefaults('om', DEFAULT_OM_SETTINGS, options.om?.settings);
+  omSettings(withDefaults('om', DEFAULT_OM_SETTINGS, options.om?.settings));
   withDefaults('scm', DEFAULT_SCM_SETTINGS, options.scm?.settings);
+  scmSettings(options.scm?.settings);
   withDefaults('datanode', DEFAULT_DATANODE_SETTINGS, options.datanode?.settings);
   for (const role of ['om', 'scm', 'datanode'] as const) raftPropertiesFor(role, options);
 }
 
 export async function startScmRole(environment: RoleEnvironment): Promise<ServiceRole> {
-  const settings = withDefaults('scm', DEFAULT_SCM_SETTINGS, environment.options.scm?.settings);
+  const settings = scmSettings(environment.options.scm?.settings);
   return await startScm({ ...(await contextOf('scm', environment)), settings });
 }
 
@@ -54,7 +57,10 @@ export async function startDatanodeRole(environment: RoleEnvironment): Promise<D
   return await startDatanode({ ...context, disks, scm: client.scm, settings });
 }
 
-async function contextOf(role: RaftRoleName, environment: RoleEnvironment): Promise<ServiceContext> {
+async function contextOf(
+  role: RaftRoleName,
+  environment: RoleEnvironment,
+): Promise<ServiceContext> {
   const { options, record, cluster, bindHost, connections, runtime, onFailure } = environment;
   const directory = join(environment.directory, role);
   await createDirectory(directory);

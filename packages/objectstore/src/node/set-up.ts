@@ -123,7 +123,9 @@ export async function firstKey(
 /** A full cluster is ready too: it reads and deletes. */
 export async function untilWritable(context: SetUpContext): Promise<void> {
   try {
-    await untilAvailable(context, (call) => context.client.scm.call('writableContainers', {}, call));
+    await untilAvailable(context, (call) =>
+      context.client.scm.call('writableContainers', {}, call),
+    );
   } catch (error) {
     if (!isStoreError(error, 'ClusterFull')) throw error;
     context.logger.log('warn', error.message);

@@ -42,7 +42,10 @@ export interface StoreNode extends AsyncDisposable {
   /** Resolves when the node has stopped: to the error, if it stopped by itself. */
   readonly stopped: Promise<Error | undefined>;
   /** Renews the certificates of the cluster's ports, or of HTTPS. Open connections stay. */
-  updateTls(tls: { readonly cluster?: TlsOptions | undefined; readonly https?: HttpsOptions | undefined }): void;
+  updateTls(tls: {
+    readonly cluster?: TlsOptions | undefined;
+    readonly https?: HttpsOptions | undefined;
+  }): void;
   /** Finishes the requests in flight, hands over leaderships, and stops. */
   close(): Promise<void>;
 }

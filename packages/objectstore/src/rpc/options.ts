@@ -33,7 +33,10 @@ export function withDefaults<Settings extends object>(
   for (const [key, value] of entries) {
     if (!Object.hasOwn(defaults, key)) {
       const known = Object.keys(defaults).join(', ');
-      throw new StoreError('InvalidConfiguration', `no setting ${name}.${key}; there are: ${known}`);
+      throw new StoreError(
+        'InvalidConfiguration',
+        `no setting ${name}.${key}; there are: ${known}`,
+      );
     }
     const type = typeof defaults[key as keyof Settings];
     const isNegative = typeof value === 'number' && !(value >= 0);

@@ -1,0 +1,144 @@
+import assert from 'node:assert/strict';
+import { cp, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { ClassicLevel } from 'classic-level';
+import fc from 'fast-check';
+import { nodeRuntime } from 'kontiki';
+import { Database, type DatabaseOptions } from './database.js';
+import { numberKey, textKey, textOfKey } from './keys.js';
+import { table } from './types.js';
+
+const ROWS = table<unknown>('r');
+const OTHER = table<unknown>('s');
+
+async function setUp(t: TestContext) {
+  const folder = await mkdtemp(join(tmpdir(), 'kontiki-db-'));
+  const opened: Database[] = [];
+  const failures: Error[] = [];
+  t.after(async () => {
+    for (const database of opened) await database.close();
+    await rm(folder, { recursive: true });
+  });
+  const open = async (name = 'db', more: Partial<DatabaseOptions> = {}) => {
+    const database = await Database.open({
+      directory: join(folder, name),
+      format: { name: 'test', version: 1 },
+      runtime: nodeRuntime(),
+      onFailure: (error) => failures.push(error),
+      ...more,
+    });
+    opened.push(database);
+    return database;
+  };
+  return { folder, open, failures };
+}
+
+const all = (database: Database) => database.read((reader) => reader.scan(ROWS).take(10_000));
+
+test('scans and seeks agree with a sorted map, whatever is flushed', async (t) => {
+  const database = await (await setUp(t)).open();
+  const name = fc.string({ unit: fc.constantFrom('a', 'b', '\0', '～', '😀'), maxLength: 3 });
+  const step = fc.tuple(fc.constantFrom('put', 'put', 'put', 'delete', 'flush'), name, fc.nat());
+  const model = new Map<string, number>();
+  const compare = (a: string, b: string) => Buffer.compare(Buffer.from(a), Buffer.from(b));
+  database.write((tx) => tx.put(OTHER, '', 0));
+  const property = fc.asyncProperty(fc.array(step), name, name, async (steps, prefix, to) => {
+    for (const [kind, key, value] of steps) {
+      if (kind === 'flush') await database.flush();
+      else if (kind === 'put') database.write((tx) => tx.put(ROWS, textKey(key), value));
+      else database.write((tx) => tx.delete(ROWS, textKey(key)));
+      if (kind === 'put') model.set(key, value);
+      else if (kind === 'delete') model.delete(key);
+    }
+    const start = [...prefix].slice(0, 1).join('');
+    const sorted = [...model].filter(([key]) => key.startsWith(start)).sort(([a], [b]) => compare(a, b));
+    const expected = sorted.filter(([key], index) => index < 2 || compare(key, to) >= 0);
+    const found = await database.read(async (reader) => {
+      const cursor = reader.scan(ROWS, { prefix: textKey(start) });
+      const first = await cursor.take(2);
+      cursor.seek(textKey(to));
+      return [...first, ...(await cursor.take(1000))];
+    });
+    assert.deepEqual(found.map(([key, value]) => [textOfKey(key), value]), expected);
+  });
+  await fc.assert(property, { numRuns: 60 });
+});
+
+test('a reader keeps its state while others write and flush', async (t) => {
+  const database = await (await setUp(t)).open();
+  database.write((tx) => tx.put(ROWS, 'flushed', 1));
+  await database.flush();
+  database.write((tx) => tx.put(ROWS, 'pending', 1));
+  await database.read(async (reader) => {
+    const cursor = reader.scan(ROWS);
+    database.write((tx) => {
+      for (const key of ['flushed', 'pending', 'new']) tx.put(ROWS, key, 2);
+    });
+    await database.flush();
+    assert.deepEqual(await cursor.take(9), [['flushed', 1], ['pending', 1]]);
+    assert.deepEqual(['flushed', 'pending', 'new'].map((key) => reader.get(ROWS, key)), [1, 1, undefined]);
+  });
+});
+
+test('a transaction sees its own writes, and leaves nothing if it throws', async (t) => {
+  const database = await (await setUp(t)).open();
+  const failing = database.write(async (tx) => {
+    tx.put(ROWS, 'a', 1);
+    assert.deepEqual(await tx.scan(ROWS).next(), ['a', 1]);
+    assert.equal(database.get(ROWS, 'a'), undefined);
+    throw new RangeError('refused');
+  });
+  await assert.rejects(failing, RangeError);
+  assert.deepEqual(await all(database), []);
+});
+
+test('a write during a flush is kept for the next one, after `beforeFlush` ran', async (t) => {
+  const { folder, open } = await setUp(t);
+  let during = (): void => undefined;
+  const database = await open('db', { beforeFlush: async () => during() });
+  database.write((tx) => tx.put(ROWS, 'a', 1));
+  during = () => database.write((tx) => tx.put(ROWS, 'a', 2));
+  await database.flush();
+  during = () => undefined;
+  assert.equal(database.get(ROWS, 'a'), 2);
+  await database.flush();
+  await cp(join(folder, 'db'), join(folder, 'copy'), { recursive: true });
+  assert.deepEqual(await all(await open('copy')), [['a', 2]]);
+});
+
+test('another format version is refused by name', async (t) => {
+  const { open } = await setUp(t);
+  await (await open('db', { format: { name: 'test', version: 2 } })).close();
+  await assert.rejects(open(), { reason: 'UnsupportedFormat', message: /version 2.*version 1/ });
+});
+
+test('a record with wrong bytes stops the database', async (t) => {
+  const { folder, open, failures } = await setUp(t);
+  const first = await open();
+  first.write((tx) => tx.put(ROWS, 'a', 100));
+  await first.close();
+  const level = new ClassicLevel(join(folder, 'db'));
+  await level.put('r/a', (await level.get('r/a'))!.replace(/100$/, '101'));
+  await level.close();
+  const database = await open();
+  assert.throws(() => database.get(ROWS, 'a'), { reason: 'Corrupt' });
+  assert.throws(() => database.get(ROWS, 'b'), { reason: 'Corrupt' });
+  assert.equal(failures.length, 1);
+});
+
+test("a batch that LevelDB drops from the middle of its log is noticed", async (t) => {
+  const { folder, open } = await setUp(t);
+  const database = await open();
+  for (let index = 0; index < 4; index++) {
+    database.write((tx) => tx.put(ROWS, numberKey(index), 'x'.repeat(40_000)));
+    await database.flush();
+  }
+  await database.close();
+  const log = (await readdir(join(folder, 'db'))).find((name) => name.endsWith('.log'))!;
+  const bytes = await readFile(join(folder, 'db', log));
+  bytes[60_000]! ^= 1;
+  await writeFile(join(folder, 'db', log), bytes);
+  await assert.rejects(open(), { reason: 'Corrupt', message: /a batch of writes is missing/ });
+});
