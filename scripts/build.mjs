@@ -14,6 +14,7 @@ import { dirname, join, relative, sep } from 'node:path';
 import { parseArgs } from 'node:util';
 import { build } from 'esbuild';
 import { cleanStale } from './clean-stale.mjs';
+import { unlessUnchanged } from './lib/build-stamp.mjs';
 import { bundleLibrary } from './lib/bundle.mjs';
 import { listFiles, REPOSITORY } from './lib/files.mjs';
 import { inDependencyOrder, workspaces } from './lib/workspaces.mjs';
@@ -132,7 +133,10 @@ if (values.declarations) {
   for (const workspace of chosen) {
     for (const [sourceFolder, outFolder] of TREES) {
       if (!existsSync(join(workspace.home, sourceFolder))) continue;
-      modules += await buildTree(workspace, sourceFolder, outFolder);
+      const folders = [sourceFolder, outFolder, UNBUNDLED];
+      modules += await unlessUnchanged(workspace.home, folders, () =>
+        buildTree(workspace, sourceFolder, outFolder),
+      );
     }
   }
   console.log(`build: ${modules} files in ${((performance.now() - started) / 1000).toFixed(1)} s`);

@@ -13,7 +13,7 @@ interface CreateFlags extends ClientFlags {
 export function addKeyCommands(program: Command): void {
   const key = program.command('key').description('manage the access keys for S3 and the console');
   clientCommand(key, 'create', 'create an access key, and print its secret')
-    .argument('<user>', 'the user, who owns the buckets that the key creates')
+    .argument('[user]', 'the user, whose buckets the key may use', 'admin')
     .option('--bucket <names>', 'limit the key to these buckets', list)
     .option('--read-only', 'limit the key to reading')
     .option('--admin', "allow every user's buckets, and administration in the console")

@@ -41,6 +41,12 @@ const DEFAULTS: Readonly<Record<string, string>> = {
   'raft.server.retrycache.expirytime': '100ms',
 };
 
+/** A sole founder need not wait. If others have joined since, pre-vote protects their leader. */
+const ALONE: Readonly<Record<string, string>> = {
+  'raft.server.rpc.first-election.timeout.min': '1ms',
+  'raft.server.rpc.first-election.timeout.max': '2ms',
+};
+
 /** This node's member of the Raft group of the OM or the SCM, called in process. */
 export class RaftMember {
   readonly server: RaftServer;
@@ -63,7 +69,8 @@ export class RaftMember {
     this.#clientId = ClientId.of(runtime.random.bytes(16));
     const digest = createHash('sha256').update(`${name}/${clusterId}`).digest();
     this.groupId = RaftGroupId.of(digest.subarray(0, 16));
-    const properties = raftPropertiesOf(context, `${name}Raft`, DEFAULTS);
+    const defaults = founders.length === 1 ? { ...DEFAULTS, ...ALONE } : DEFAULTS;
+    const properties = raftPropertiesOf(context, `${name}Raft`, defaults);
     if (properties.getRaw('raft.server.storage.dir') === undefined) {
       properties.set('raft.server.storage.dir', [`${directory}/raft`]);
     }
