@@ -2,7 +2,7 @@ import type { Logger, Runtime } from 'kontiki';
 import type { AllocatedBlock, BlockRef, Exclusions } from '../model/blocks.js';
 import { isStoreError, StoreError } from '../model/errors.js';
 import type { BlockClient } from '../rpc/block-client.js';
-import { backoffMs, sleep } from '../rpc/time.js';
+import { backoffMs, sleep, unlessAborted } from '../rpc/time.js';
 import type { TransferSettings } from './settings.js';
 import { Suspects } from './suspects.js';
 
@@ -36,7 +36,7 @@ export class BlockWriter {
   /** `allocate` gets the block that the previous attempt failed on. */
   async write<Block extends AllocatedBlock>(
     data: readonly Uint8Array[],
-    allocate: (failed: Block | undefined) => Block | Promise<Block>,
+    allocate: (failed: Block | undefined) => Promise<Block>,
     signal: AbortSignal | undefined,
   ): Promise<{ readonly block: Block; readonly ref: BlockRef }> {
     const { blocks, settings, runtime, logger } = this.#deps;
@@ -44,7 +44,7 @@ export class BlockWriter {
     const deadlineMs = runtime.clock.nowMs() + settings.retryTimeoutMs;
     let block: Block | undefined;
     for (let attempt = 0; ; attempt++) {
-      block = await allocate(block);
+      block = await unlessAborted(allocate(block), signal);
       try {
         return { block, ref: await blocks.writeBlock(block, data, { path, signal }) };
       } catch (error) {

@@ -91,7 +91,8 @@ export class Upload {
     const { signal } = this.#controller;
     let allocation: Promise<{ blocks: readonly AllocatedBlock[] }>;
     if (this.#opening === undefined) {
-      const opened = om.call('openKey', { blockCount: 1, exclude: writer.exclusions }, { signal });
+      // Not aborted: without the reply, the open key could not be freed.
+      const opened = om.call('openKey', { blockCount: 1, exclude: writer.exclusions });
       this.#opening = opened.then(({ openId, validMs }) => {
         this.#renewLater(openId, validMs);
         return openId;

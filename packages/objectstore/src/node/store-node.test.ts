@@ -90,7 +90,7 @@ test('unsafe and mistaken options are refused before anything is stored', async 
     [{ bindHost: '0.0.0.0' }, /without TLS, anyone who reaches 0\.0\.0\.0/],
     [{ properties: { 'ozone.security.enabled': 'true' } }, /there is no Kerberos/],
     [{ properties: { 'ozone.scm.container.size': 'big' } }, /write a size such as 5GB/],
-    [{ properties: { [`hdds.ratis.${COMPOSE}`]: 'yes' } }, /compose\.enabled/],
+    [{ properties: { 'hdds.ratis.raft.server.log.purge.gap': 'x' } }, /purge\.gap/],
     [{ om: { settings: { leaseMS: 1 } } }, /no setting om\.leaseMS; there are/],
     [{ bucket: 'one' }, /unknown option "bucket"/],
     [{ peers: ['127.0.0.1:1', '127.0.0.1:2'] }, /overlap/],
