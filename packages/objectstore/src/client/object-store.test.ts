@@ -48,7 +48,9 @@ test('a stream of tiny chunks is stored, and progress reaches its size', async (
     bytes.subarray(index * 37, index * 37 + 37),
   );
   const seen: number[] = [];
-  await store.put('main', 'tiny', Readable.from(chunks), { onProgress: ({ bytes }) => seen.push(bytes) });
+  await store.put('main', 'tiny', Readable.from(chunks), {
+    onProgress: ({ bytes }) => seen.push(bytes),
+  });
   assert.deepEqual([seen.length, seen.at(-1)], [2, bytes.length]);
   assert.ok(bytes.equals(await store.getBytes('main', 'tiny')));
 });
@@ -62,7 +64,11 @@ test('an upload reads no further ahead than its window', async () => {
       yield Buffer.alloc(BLOCK);
     }
   }
-  await store.put('main', 'window', body(), { onProgress: ({ bytes }) => { durable = bytes; } });
+  await store.put('main', 'window', body(), {
+    onProgress: ({ bytes }) => {
+      durable = bytes;
+    },
+  });
   assert.equal(ahead, 2 * BLOCK);
 });
 
@@ -88,22 +94,30 @@ test('a download ends on abort', async () => {
   await store.put('main', 'aborted', randomBytes(4 * BLOCK));
   const controller = new AbortController();
   const download = await store.get('main', 'aborted', { signal: controller.signal });
-  await assert.rejects(download.forEach(() => controller.abort()), { name: 'AbortError' });
+  await assert.rejects(download.map(() => controller.abort()).toArray(), { name: 'AbortError' });
 });
 
 test('of racing conditional writes, one wins', async () => {
   const puts = ['a', 'b', 'c', 'd'].map((text) =>
-    store.put('main', 'race', text, { ifNoneMatch: '*' }).then(() => text, (error) => error.reason),
+    store.put('main', 'race', text, { ifNoneMatch: '*' }).then(
+      () => text,
+      (error) => error.reason,
+    ),
   );
   const results = await Promise.all(puts);
   const winner = String(await store.getBytes('main', 'race'));
-  assert.deepEqual(results.filter((result) => result !== 'PreconditionFailed'), [winner]);
+  assert.deepEqual(
+    results.filter((result) => result !== 'PreconditionFailed'),
+    [winner],
+  );
 });
 
 test('a listing pages through keys and prefixes in byte order', async () => {
   await store.createBucket('listing');
   const many = Array.from({ length: 1001 }, (_, index) => `k${String(index).padStart(4, '0')}`);
-  await Promise.all([...many, 'a/1', 'a/2', '😀', '～'].map((key) => store.put('listing', key, '')));
+  await Promise.all(
+    [...many, 'a/1', 'a/2', '😀', '～'].map((key) => store.put('listing', key, '')),
+  );
   assert.deepEqual(await keysOf('listing', { delimiter: '/' }), ['a/', ...many, '～', '😀']);
 });
 

@@ -53,7 +53,9 @@ test('scans and seeks agree with a sorted map, whatever is flushed', async (t) =
       else if (kind === 'delete') model.delete(key);
     }
     const start = [...prefix].slice(0, 1).join('');
-    const sorted = [...model].filter(([key]) => key.startsWith(start)).sort(([a], [b]) => compare(a, b));
+    const sorted = [...model]
+      .filter(([key]) => key.startsWith(start))
+      .sort(([a], [b]) => compare(a, b));
     const expected = sorted.filter(([key], index) => index < 2 || compare(key, to) >= 0);
     const found = await database.read(async (reader) => {
       const cursor = reader.scan(ROWS, { prefix: textKey(start) });
@@ -61,7 +63,10 @@ test('scans and seeks agree with a sorted map, whatever is flushed', async (t) =
       cursor.seek(textKey(to));
       return [...first, ...(await cursor.take(1000))];
     });
-    assert.deepEqual(found.map(([key, value]) => [textOfKey(key), value]), expected);
+    assert.deepEqual(
+      found.map(([key, value]) => [textOfKey(key), value]),
+      expected,
+    );
   });
   await fc.assert(property, { numRuns: 60 });
 });
@@ -77,8 +82,14 @@ test('a reader keeps its state while others write and flush', async (t) => {
       for (const key of ['flushed', 'pending', 'new']) tx.put(ROWS, key, 2);
     });
     await database.flush();
-    assert.deepEqual(await cursor.take(9), [['flushed', 1], ['pending', 1]]);
-    assert.deepEqual(['flushed', 'pending', 'new'].map((key) => reader.get(ROWS, key)), [1, 1, undefined]);
+    assert.deepEqual(await cursor.take(9), [
+      ['flushed', 1],
+      ['pending', 1],
+    ]);
+    assert.deepEqual(
+      ['flushed', 'pending', 'new'].map((key) => reader.get(ROWS, key)),
+      [1, 1, undefined],
+    );
   });
 });
 
@@ -128,7 +139,7 @@ test('a record with wrong bytes stops the database', async (t) => {
   assert.equal(failures.length, 1);
 });
 
-test("a batch that LevelDB drops from the middle of its log is noticed", async (t) => {
+test('a batch that LevelDB drops from the middle of its log is noticed', async (t) => {
   const { folder, open } = await setUp(t);
   const database = await open();
   for (let index = 0; index < 4; index++) {

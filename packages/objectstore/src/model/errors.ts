@@ -77,7 +77,10 @@ export class StoreError extends KontikiError {
 
 /** Whether `error` is a StoreError with one of these reasons; with none given, of any reason. */
 export function isStoreError(error: unknown): error is StoreError;
-export function isStoreError<R extends Reason>(error: unknown, ...reasons: readonly R[]): error is StoreError & { readonly reason: R };
+export function isStoreError<R extends Reason>(
+  error: unknown,
+  ...reasons: readonly R[]
+): error is StoreError & { readonly reason: R };
 export function isStoreError(error: unknown, ...reasons: readonly Reason[]): boolean {
   return error instanceof StoreError && (reasons.length === 0 || reasons.includes(error.reason));
 }

@@ -32,7 +32,8 @@ test('a single node grows to three, and can then be replaced by a fourth', async
   await store.admin.decommissionNode(join[0]!);
   await eventually(
     'the first node is decommissioned',
-    async () => (await store.admin.status()).storage?.nodes.some((node) => node.service === 'decommissioned'),
+    async () =>
+      (await store.admin.status()).storage?.nodes.some((node) => node.service === 'decommissioned'),
     WAIT_MS,
   );
   await store.admin.removeNode(join[0]!);
@@ -76,7 +77,10 @@ test('with mutual TLS, the cluster works and refuses a client without a certific
   await cluster.form();
   await (await fill(await cluster.connect(), 'tls'))();
   for (const tls of [undefined, createTlsIssuer()('stranger')]) {
-    await assert.rejects(ObjectStore.connect(cluster.addresses, { tls }), /no object store answers/);
+    await assert.rejects(
+      ObjectStore.connect(cluster.addresses, { tls }),
+      /no object store answers/,
+    );
   }
   for (const node of cluster.nodes) node?.updateTls({ cluster: issue('node') });
   await (await fill(await cluster.connect(), 'renewed'))();

@@ -17,9 +17,15 @@ const scaled =
   (text: string): number | undefined => {
     const [, amount, unit = ''] = /^(\d+(?:\.\d+)?) ?([a-z]*)$/.exec(text.toLowerCase()) ?? [];
     const factor = Object.hasOwn(units, unit) ? units[unit] : undefined;
-    return amount === undefined || factor === undefined ? undefined : Math.round(Number(amount) * factor);
+    return amount === undefined || factor === undefined
+      ? undefined
+      : Math.round(Number(amount) * factor);
   };
-const split = (text: string): string[] => text.split(',').map((part) => part.trim()).filter(Boolean);
+const split = (text: string): string[] =>
+  text
+    .split(',')
+    .map((part) => part.trim())
+    .filter(Boolean);
 const withPort = (text: string) => (/:\d+$/.test(text) ? parseAddress(text) : undefined);
 
 const TIME: Reader = ['a time such as 30s', scaled(TIME_MS)];
@@ -38,7 +44,10 @@ const PATHS: Reader = [
 const PORT: Reader = ['HOST:PORT', (text) => withPort(text)?.port];
 const HOST: Reader = ['a host', (text) => text || undefined];
 const FACTORS: Readonly<Record<string, number>> = { 1: 1, 3: 3, ONE: 1, THREE: 3 };
-const FACTOR: Reader = ['1 or 3 (there is no erasure coding)', (text) => Number(FACTORS[text]) || undefined];
+const FACTOR: Reader = [
+  '1 or 3 (there is no erasure coding)',
+  (text) => Number(FACTORS[text]) || undefined,
+];
 
 /** Each key, the option that it sets, and how its value is read. */
 export const OZONE_KEYS: Readonly<Record<string, readonly [option: string, reader: Reader]>> = {
@@ -82,12 +91,15 @@ export function applyOzoneProperties(given: NodeOptions, logger: Logger): NodeOp
       options = withDefault(options, path.split('.'), value);
     } else if (Object.hasOwn(PROTECTIONS, key) && text.toLowerCase() !== 'false') {
       if (key === 'hdds.grpc.tls.enabled' && given.tls !== undefined) continue;
-      throw invalid(`${key} is "${text}", but ${PROTECTIONS[key]}. Remove the key to run without it`);
+      throw invalid(
+        `${key} is "${text}", but ${PROTECTIONS[key]}. Remove the key to run without it`,
+      );
     } else if (!(['om', 'scm', 'datanode'] as const).some((role) => raftKeyOf(role, key))) {
       ignored.push(key);
     }
   }
-  if (ignored.length > 0) logger.log('warn', `these keys have no effect here: ${ignored.join(', ')}`);
+  if (ignored.length > 0)
+    logger.log('warn', `these keys have no effect here: ${ignored.join(', ')}`);
   return withSilenceTimeout(options);
 }
 

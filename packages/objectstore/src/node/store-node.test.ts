@@ -17,7 +17,10 @@ test('a single node keeps its data and its key over restarts, also on another po
   await using cluster = await inProcessCluster(2);
   const first = await cluster.start(0, { buckets: ['kept'] });
   await first.client.put('kept', 'a', 'before');
-  await assert.rejects(cluster.start(1, { directory: cluster.directoryOf(0) }), /another node is using/);
+  await assert.rejects(
+    cluster.start(1, { directory: cluster.directoryOf(0) }),
+    /another node is using/,
+  );
   await cluster.stop(0);
   const moved = await cluster.start(1, { directory: cluster.directoryOf(0) });
   assert.deepEqual(moved.accessKey, { ...first.accessKey, isNew: false });
@@ -30,7 +33,10 @@ test('a single node keeps its data and its key over restarts, also on another po
   await rename(om!, `${om}.away`);
   await assert.rejects(cluster.start(0), /has lost its folder om\. Mount or restore it/);
   await rename(`${om}.away`, om!);
-  await assert.rejects(cluster.start(0, { roles: ['s3'] }), /has data for the role om, scm, datanode/);
+  await assert.rejects(
+    cluster.start(0, { roles: ['s3'] }),
+    /has data for the role om, scm, datanode/,
+  );
   const text = await readFile(file!, 'utf8');
   await writeFile(file!, text.replace('"formatVersion": 1', '"formatVersion": 2'));
   await assert.rejects(cluster.start(0), { reason: 'UnsupportedFormat' });
@@ -41,8 +47,14 @@ test('a single node keeps its data and its key over restarts, also on another po
 test('compose is off by default, and each way to set it reaches its own Raft server', async () => {
   const cases: [Partial<NodeOptions>, boolean[]][] = [
     [{}, [false, false, false]],
-    [{ scm: { compose: true }, properties: { [`hdds.ratis.${COMPOSE}`]: 'true' } }, [true, false, true]],
-    [{ om: { compose: true }, properties: { [`ozone.scm.ha.ratis.${COMPOSE}`]: 'true' } }, [true, true, false]],
+    [
+      { scm: { compose: true }, properties: { [`hdds.ratis.${COMPOSE}`]: 'true' } },
+      [true, false, true],
+    ],
+    [
+      { om: { compose: true }, properties: { [`ozone.scm.ha.ratis.${COMPOSE}`]: 'true' } },
+      [true, true, false],
+    ],
     [
       {
         datanode: { compose: true },
@@ -80,7 +92,10 @@ test("Ozone's prefixes set any Raft key of one role, and other keys are reported
   await using store = await startObjectStore({ properties, logger });
   assert.deepEqual(settingOf(store.node, connections), [1, 2, 4]);
   assert.deepEqual(settingOf(store.node, workers), [1, 0, 0]);
-  assert.ok(warnings.includes('these keys have no effect here: ozone.recon.address'), `${warnings}`);
+  assert.ok(
+    warnings.includes('these keys have no effect here: ozone.recon.address'),
+    `${warnings}`,
+  );
 });
 
 test('unsafe and mistaken options are refused before anything is stored', async () => {
@@ -106,7 +121,11 @@ test('a node reports readiness, and metrics without duplicate series', async () 
   const get = (path: string) => fetch(`${store.node.monitoringUrl}${path}`);
   assert.equal((await get('/readyz')).status, 200);
   const text = await (await get('/metrics')).text();
-  const series = text.split('\n').filter((line) => /^\w/.test(line)).map((line) => line.replace(/ \S+$/, ''));
+  const series = text
+    .split('\n')
+    .filter((line) => /^\w/.test(line))
+    .map((line) => line.replace(/ \S+$/, ''));
   assert.equal(new Set(series).size, series.length);
-  for (const role of ['om', 'scm', 'datanode']) assert.ok(text.includes(`store_role="${role}"`), role);
+  for (const role of ['om', 'scm', 'datanode'])
+    assert.ok(text.includes(`store_role="${role}"`), role);
 });

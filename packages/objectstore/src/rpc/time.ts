@@ -22,7 +22,10 @@ export function backoffMs(attempt: number, maxMs = 250): number {
 }
 
 /** Stops waiting for `promise`, which goes on, when the signal aborts. */
-export function unlessAborted<Value>(promise: Promise<Value>, signal?: AbortSignal): Promise<Value> {
+export function unlessAborted<Value>(
+  promise: Promise<Value>,
+  signal?: AbortSignal,
+): Promise<Value> {
   if (signal === undefined) return promise;
   return new Promise((resolve, reject) => {
     const abort = (): void => reject(signal.reason);
