@@ -40,9 +40,9 @@ const BAD: readonly (readonly [args: readonly string[], line: string])[] = [
       SEE_SERVER,
   ],
   [
-    [...SERVER, '-m', 'counter', '-g', 'short'],
-    "kontiki server: option '-g, --raftGroup <id>' argument 'short' is invalid. " +
-      `group id: "short" is not a UUID, nor text of 16 bytes; ${SEE_SERVER}`,
+    [...SERVER, '-m', 'counter', '-g', ''],
+    "kontiki server: option '-g, --raftGroup <id>' argument '' is invalid. " +
+      `a group is named by text or a RaftGroupId, not empty text; ${SEE_SERVER}`,
   ],
   [
     [...SERVER, '-m', 'counter', '-m', 'filestore', '-g', 'demoRaftGroup123'],

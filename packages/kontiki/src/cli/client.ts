@@ -31,7 +31,7 @@ export interface ClientOptions extends CommonOptions {
 export function addClientOptions(command: Command, groupId: RaftGroupId, text: string): Command {
   command
     .addOption(
-      new Option('-g, --raftGroup <id>', 'group id, a UUID or 16 characters')
+      new Option('-g, --raftGroup <id>', 'group name or UUID')
         .argParser(parseGroupId)
         .default(groupId, text),
     )

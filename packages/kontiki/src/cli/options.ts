@@ -1,9 +1,9 @@
 import { type Command, InvalidArgumentError as InvalidOption, Option } from 'commander';
 import { messageOf } from '../common/errors.js';
 import { LOG_LEVELS, type LogLevel } from '../common/logger.js';
-import { RaftGroupId } from '../protocol/ids.js';
 import type { RaftPeer } from '../protocol/peer.js';
 import { parsePeers } from '../protocol/peer-syntax.js';
+import { groupIdOf } from '../runtime/group-name.js';
 import { createConsoleLogger, type LevelledLogger } from '../runtime/node-logger.js';
 import type { ConsoleIo } from './console-io.js';
 import { MEMBER_FORM, PEER_FORM, parseMembers } from './members.js';
@@ -66,7 +66,7 @@ function parseDefinition(text: string): readonly [string, string] {
   return [text.slice(0, at).trim(), text.slice(at + 1)];
 }
 
-export const parseGroupId = parsedBy((text) => RaftGroupId.parse(text));
+export const parseGroupId = parsedBy(groupIdOf);
 
 /** A server needs the ids of its peers. */
 const SERVER_PEERS = [PEER_FORM, parsePeers] as const;

@@ -49,6 +49,14 @@ const COMMANDS: Readonly<Record<string, CommandEntry>> = {
     description: 'run a command while holding a lock (servers: --stateMachine store)',
     load: async () => (await import('./commands/lock.js')).addLockCommand,
   },
+  member: {
+    description: 'list, add, remove, promote and replace the members of a group',
+    load: async () => (await import('./commands/member.js')).addMemberCommand,
+  },
+  leader: {
+    description: 'transfer the leadership of a group',
+    load: async () => (await import('./commands/leader.js')).addLeaderCommand,
+  },
   storage: {
     description: 'inspect, repair, back up and restore storage directories',
     load: async () => (await import('./commands/storage.js')).addStorageCommand,
@@ -136,7 +144,9 @@ export async function createProgram(args: readonly string[], io: ConsoleIo): Pro
     else (await load())(program, io);
     program.commands.find((command) => command.name() === name)?.description(description);
   }
-  if (!isOverview(args)) (await import('./examples-help.js')).addExamples(program);
+  if (isOverview(args)) return program;
+  (await import('./examples-help.js')).addExamples(program);
+  (await import('./kebab-aliases.js')).addKebabAliases(program);
   return program;
 }
 

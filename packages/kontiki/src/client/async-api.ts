@@ -9,6 +9,8 @@ import {
   READ,
   READ_AFTER_WRITE,
   READ_NON_LINEARIZABLE,
+  READ_OPTIONS,
+  signalOf,
   writeType,
 } from './request-types.js';
 import type { UnorderedAsync } from './unordered-async.js';
@@ -19,6 +21,8 @@ export interface WriteOptions extends CallOptions {
    */
   readonly replication?: ReplicationLevel;
 }
+
+const WRITE_OPTIONS = { signal: 'signal', replication: 'number' } as const;
 
 export interface ReadOptions extends CallOptions {
   /** Sends the read to this server only. */
@@ -46,7 +50,12 @@ export class AsyncApi {
   /** An ordered write. */
   send(message: MessageInput, options?: WriteOptions): Promise<RaftClientReply> {
     const type = writeType(options?.replication ?? ReplicationLevel.MAJORITY);
-    return this.#ordered.send(type, messageBytes(message), undefined, options?.signal);
+    return this.#ordered.send(
+      type,
+      messageBytes(message),
+      undefined,
+      signalOf('async().send', options, WRITE_OPTIONS),
+    );
   }
 
   /**
@@ -54,7 +63,12 @@ export class AsyncApi {
    * writes in flight too, use `sendReadAfterWrite`.
    */
   sendReadOnly(message: MessageInput, options?: ReadOptions): Promise<RaftClientReply> {
-    return this.#ordered.send(READ, messageBytes(message), options?.serverId, options?.signal);
+    return this.#ordered.send(
+      READ,
+      messageBytes(message),
+      options?.serverId,
+      signalOf('async().sendReadOnly', options, READ_OPTIONS),
+    );
   }
 
   /**
@@ -63,7 +77,12 @@ export class AsyncApi {
    */
   sendReadAfterWrite(message: MessageInput, options?: CallOptions): Promise<RaftClientReply> {
     const content = messageBytes(message);
-    return this.#ordered.send(READ_AFTER_WRITE, content, undefined, options?.signal);
+    return this.#ordered.send(
+      READ_AFTER_WRITE,
+      content,
+      undefined,
+      signalOf('async().sendReadAfterWrite', options),
+    );
   }
 
   /** An ordered read at the leader that may be stale, regardless of the servers' read option. */
@@ -72,12 +91,22 @@ export class AsyncApi {
     options?: CallOptions,
   ): Promise<RaftClientReply> {
     const content = messageBytes(message);
-    return this.#ordered.send(READ_NON_LINEARIZABLE, content, undefined, options?.signal);
+    return this.#ordered.send(
+      READ_NON_LINEARIZABLE,
+      content,
+      undefined,
+      signalOf('async().sendReadOnlyNonLinearizable', options),
+    );
   }
 
   /** A read that waits for no other request. */
   sendReadOnlyUnordered(message: MessageInput, options?: ReadOptions): Promise<RaftClientReply> {
-    return this.#unordered.send(READ, messageBytes(message), options?.serverId, options?.signal);
+    return this.#unordered.send(
+      READ,
+      messageBytes(message),
+      options?.serverId,
+      signalOf('async().sendReadOnlyUnordered', options, READ_OPTIONS),
+    );
   }
 
   /** Reads the state of one server, which must have committed `minIndex`. */
@@ -88,7 +117,12 @@ export class AsyncApi {
     options?: CallOptions,
   ): Promise<RaftClientReply> {
     const type = { kind: 'staleRead', minIndex } as const;
-    return this.#ordered.send(type, messageBytes(message), serverId, options?.signal);
+    return this.#ordered.send(
+      type,
+      messageBytes(message),
+      serverId,
+      signalOf('async().sendStaleRead', options),
+    );
   }
 
   /**
@@ -101,11 +135,16 @@ export class AsyncApi {
     options?: CallOptions,
   ): Promise<RaftClientReply> {
     const type = { kind: 'watch', index, replication } as const;
-    return this.#unordered.send(type, undefined, undefined, options?.signal);
+    return this.#unordered.send(type, undefined, undefined, signalOf('async().watch', options));
   }
 
   /** Forwards a serialized data stream request to the leader. Used by the data stream client. */
   sendForward(request: Uint8Array, options?: CallOptions): Promise<RaftClientReply> {
-    return this.#ordered.send(FORWARD, request, undefined, options?.signal);
+    return this.#ordered.send(
+      FORWARD,
+      request,
+      undefined,
+      signalOf('async().sendForward', options),
+    );
   }
 }

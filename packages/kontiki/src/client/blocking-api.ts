@@ -11,6 +11,8 @@ import {
   READ,
   READ_AFTER_WRITE,
   READ_NON_LINEARIZABLE,
+  READ_OPTIONS,
+  signalOf,
   writeType,
 } from './request-types.js';
 
@@ -29,12 +31,24 @@ export class BlockingApi {
   /** A write that resolves once a majority has replicated it. */
   send(message: MessageInput, options?: CallOptions): Promise<RaftClientReply> {
     const type = writeType(ReplicationLevel.MAJORITY);
-    return sendBlocking(this.#core, type, messageBytes(message), undefined, options?.signal);
+    return sendBlocking(
+      this.#core,
+      type,
+      messageBytes(message),
+      undefined,
+      signalOf('io().send', options),
+    );
   }
 
   sendReadOnly(message: MessageInput, options?: ReadOptions): Promise<RaftClientReply> {
     const content = messageBytes(message);
-    return sendBlocking(this.#core, READ, content, options?.serverId, options?.signal);
+    return sendBlocking(
+      this.#core,
+      READ,
+      content,
+      options?.serverId,
+      signalOf('io().sendReadOnly', options, READ_OPTIONS),
+    );
   }
 
   /** A read at the leader that may be stale, regardless of the servers' read option. */
@@ -43,13 +57,25 @@ export class BlockingApi {
     options?: CallOptions,
   ): Promise<RaftClientReply> {
     const content = messageBytes(message);
-    return sendBlocking(this.#core, READ_NON_LINEARIZABLE, content, undefined, options?.signal);
+    return sendBlocking(
+      this.#core,
+      READ_NON_LINEARIZABLE,
+      content,
+      undefined,
+      signalOf('io().sendReadOnlyNonLinearizable', options),
+    );
   }
 
   /** A read that sees the client's own earlier writes. */
   sendReadAfterWrite(message: MessageInput, options?: CallOptions): Promise<RaftClientReply> {
     const content = messageBytes(message);
-    return sendBlocking(this.#core, READ_AFTER_WRITE, content, undefined, options?.signal);
+    return sendBlocking(
+      this.#core,
+      READ_AFTER_WRITE,
+      content,
+      undefined,
+      signalOf('io().sendReadAfterWrite', options),
+    );
   }
 
   /** Reads the state of one server, which must have committed `minIndex`. */
@@ -60,7 +86,13 @@ export class BlockingApi {
     options?: CallOptions,
   ): Promise<RaftClientReply> {
     const type = { kind: 'staleRead', minIndex } as const;
-    return sendBlocking(this.#core, type, messageBytes(message), serverId, options?.signal);
+    return sendBlocking(
+      this.#core,
+      type,
+      messageBytes(message),
+      serverId,
+      signalOf('io().sendStaleRead', options),
+    );
   }
 
   /**
@@ -73,6 +105,6 @@ export class BlockingApi {
     options?: CallOptions,
   ): Promise<RaftClientReply> {
     const type = { kind: 'watch', index, replication } as const;
-    return sendBlocking(this.#core, type, undefined, undefined, options?.signal);
+    return sendBlocking(this.#core, type, undefined, undefined, signalOf('io().watch', options));
   }
 }

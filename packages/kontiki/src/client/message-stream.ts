@@ -5,6 +5,7 @@ import {
   StreamException,
 } from '../protocol/exceptions.js';
 import { type RaftClientReply, ReplicationLevel } from '../protocol/requests.js';
+import { warnAboutOptions } from '../runtime/option-warnings.js';
 import { AbortableDeferred } from './abortable-deferred.js';
 import type { ClientCore } from './client-core.js';
 import type { OrderedAsync } from './ordered-async.js';
@@ -14,6 +15,7 @@ import {
   type MessageInput,
   messageBytes,
   problemOfContent,
+  signalOf,
   writeType,
 } from './request-types.js';
 
@@ -66,12 +68,13 @@ export class MessageOutputStream {
     message: MessageInput,
     options?: CallOptions & { readonly endOfRequest?: boolean },
   ): Promise<RaftClientReply> {
-    return this.#send(messageBytes(message), options?.endOfRequest ?? false, options?.signal);
+    const signal = signalOf('sendAsync', options, { signal: 'signal', endOfRequest: 'boolean' });
+    return this.#send(messageBytes(message), options?.endOfRequest ?? false, signal);
   }
 
   /** Ends the open message and the stream. Resolves to the reply of the last write. */
   closeAsync(options?: CallOptions): Promise<RaftClientReply> {
-    const reply = this.#lastWrite ?? this.#send(undefined, true, options?.signal);
+    const reply = this.#lastWrite ?? this.#send(undefined, true, signalOf('closeAsync', options));
     this.#isClosed = true;
     return reply;
   }
@@ -237,6 +240,7 @@ export class MessageStreamApi {
     message: MessageInput,
     options?: CallOptions & { readonly submessageBytes?: number },
   ): Promise<RaftClientReply> {
+    warnAboutOptions('streamAsync', options, { signal: 'signal', submessageBytes: 'number' });
     const size = options?.submessageBytes ?? this.#core.settings.submessageBytes;
     if (!Number.isInteger(size) || size <= 0) {
       throw new InvalidArgumentError(`submessage size ${size} is not a positive whole number`);
@@ -245,7 +249,8 @@ export class MessageStreamApi {
     const problem = problemOfContent(bytes);
     if (problem !== undefined) throw new InvalidArgumentError(problem);
     const stream = this.stream();
-    if (bytes.length === 0) return stream.sendAsync(bytes, { ...options, endOfRequest: true });
+    const call = options?.signal === undefined ? {} : { signal: options.signal };
+    if (bytes.length === 0) return stream.sendAsync(bytes, { ...call, endOfRequest: true });
     const parts: Promise<RaftClientReply>[] = [];
     for (let offset = 0; offset < bytes.length; offset += size) {
       parts.push(stream.sendAsync(bytes.subarray(offset, offset + size), options));

@@ -11,6 +11,7 @@ import type { CheckedSlots } from '../rpc/tls/slots.js';
 import { type TransportInUse, transportInUse } from '../rpc/transport-in-use.js';
 import { nodeRuntime } from '../runtime/node-runtime.js';
 import { tracingOf } from '../runtime/open-telemetry.js';
+import { warnAboutOptions } from '../runtime/option-warnings.js';
 import { PROCESS_LOOKUPS } from '../runtime/process-lookups.js';
 import { AdminApi } from './admin/admin-api.js';
 import { GroupManagementApi } from './admin/group-management-api.js';
@@ -21,6 +22,7 @@ import { BlockingApi } from './blocking-api.js';
 import { callIdsOf } from './call-ids.js';
 import { ClientCore } from './client-core.js';
 import {
+  CLIENT_OPTIONS,
   type ClientTls,
   checkedSlotsOf,
   dataStreamSlotOf,
@@ -98,6 +100,7 @@ export class RaftClient {
    * for unusable TLS material.
    */
   static create(options: RaftClientOptions): RaftClient {
+    warnAboutOptions('RaftClient.create', options, CLIENT_OPTIONS);
     processRuntime ??= nodeRuntime();
     const runtime = options.runtime ?? processRuntime;
     const logger = options.logger === undefined ? NULL_LOGGER : guarded(options.logger);

@@ -1,4 +1,6 @@
+import type { OptionTypes } from '../common/option-checks.js';
 import { ReplicationLevel, type RequestType } from '../protocol/requests.js';
+import { warnAboutOptions } from '../runtime/option-warnings.js';
 
 /**
  * Options of every call. Aborting `signal` rejects the call's promise immediately with the signal's
@@ -6,6 +8,19 @@ import { ReplicationLevel, type RequestType } from '../protocol/requests.js';
  */
 export interface CallOptions {
   readonly signal?: AbortSignal;
+}
+
+const CALL_OPTIONS: OptionTypes = { signal: 'signal' };
+export const READ_OPTIONS: OptionTypes = { ...CALL_OPTIONS, serverId: 'string' };
+
+/** The signal in the options of a call. Warns about options that are not among `types`. */
+export function signalOf(
+  caller: string,
+  options: CallOptions | undefined,
+  types: OptionTypes = CALL_OPTIONS,
+): AbortSignal | undefined {
+  warnAboutOptions(caller, options, types);
+  return options?.signal;
 }
 
 /**

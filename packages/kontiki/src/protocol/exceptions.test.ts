@@ -43,7 +43,7 @@ test('keeps the wording of messages that other programs match (spec: client 14)'
     [
       'n0@g is in LEADER state but not ready yet.',
       'Request with call Id 7 and log index 9 is not yet replicated to ALL_COMMITTED',
-      'java.lang.Error from Server n0@g: bad',
+      'error from Server n0@g: bad',
       'RangeError: bad',
     ],
   );

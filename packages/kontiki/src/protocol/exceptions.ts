@@ -1,11 +1,23 @@
 import { KontikiError } from '../common/errors.js';
 import type { CallId, RaftPeerId } from './ids.js';
+import { withoutJavaNames } from './java-names.js';
 import { peerText, type RaftPeer } from './peer.js';
 import type { CommitInfo, ReplicationLevel } from './requests.js';
 
 /** Base class of the exceptions shared with Ratis. `javaClass` is the class name on the wire. */
 export abstract class RaftException extends KontikiError {
   abstract readonly javaClass: string;
+  readonly #wireMessage: string;
+
+  constructor(message: string, options?: { cause?: unknown }) {
+    super(withoutJavaNames(String(message ?? '')), options);
+    this.#wireMessage = message;
+  }
+
+  /** The message on the wire. It may name Java classes, where `message` has plain words. */
+  get wireMessage(): string {
+    return this.#wireMessage;
+  }
 }
 
 const PACKAGE = 'org.apache.ratis.protocol.exceptions';
@@ -18,7 +30,9 @@ const PACKAGE = 'org.apache.ratis.protocol.exceptions';
  */
 export class NotLeaderException extends RaftException {
   readonly code = 'RAFT_NOT_LEADER';
-  readonly javaClass = `${PACKAGE}.NotLeaderException`;
+  get javaClass(): string {
+    return `${PACKAGE}.NotLeaderException`;
+  }
   readonly suggestedLeader: RaftPeer | undefined;
   readonly peers: readonly RaftPeer[];
 
@@ -38,7 +52,9 @@ export class NotLeaderException extends RaftException {
  */
 export class LeaderNotReadyException extends RaftException {
   readonly code = 'RAFT_LEADER_NOT_READY';
-  readonly javaClass = `${PACKAGE}.LeaderNotReadyException`;
+  get javaClass(): string {
+    return `${PACKAGE}.LeaderNotReadyException`;
+  }
   /** Peer id and 16-byte group id of the leader. */
   readonly peerId: RaftPeerId;
   readonly groupIdBytes: Uint8Array;
@@ -57,7 +73,9 @@ export class LeaderNotReadyException extends RaftException {
  */
 export class NotReplicatedException extends RaftException {
   readonly code = 'RAFT_NOT_REPLICATED';
-  readonly javaClass = `${PACKAGE}.NotReplicatedException`;
+  get javaClass(): string {
+    return `${PACKAGE}.NotReplicatedException`;
+  }
   readonly callId: CallId;
   readonly replication: ReplicationLevel;
   readonly logIndex: number;
@@ -83,7 +101,9 @@ export class NotReplicatedException extends RaftException {
  */
 export class StateMachineException extends RaftException {
   readonly code = 'RAFT_STATE_MACHINE';
-  readonly javaClass = `${PACKAGE}.StateMachineException`;
+  get javaClass(): string {
+    return `${PACKAGE}.StateMachineException`;
+  }
   /**
    * Class name of the cause on the wire: a fully qualified Java name or a JavaScript error name.
    */
@@ -117,7 +137,9 @@ export class StateMachineException extends RaftException {
  */
 export class AlreadyClosedException extends RaftException {
   readonly code = 'RAFT_ALREADY_CLOSED';
-  readonly javaClass = `${PACKAGE}.AlreadyClosedException`;
+  get javaClass(): string {
+    return `${PACKAGE}.AlreadyClosedException`;
+  }
 }
 /**
  * The group already exists on this server.
@@ -126,7 +148,9 @@ export class AlreadyClosedException extends RaftException {
  */
 export class AlreadyExistsException extends RaftException {
   readonly code = 'RAFT_ALREADY_EXISTS';
-  readonly javaClass = `${PACKAGE}.AlreadyExistsException`;
+  get javaClass(): string {
+    return `${PACKAGE}.AlreadyExistsException`;
+  }
 }
 /**
  * A data stream failed. The message names the cause, and `serverId` the
@@ -136,7 +160,9 @@ export class AlreadyExistsException extends RaftException {
  */
 export class DataStreamException extends RaftException {
   readonly code = 'RAFT_DATA_STREAM';
-  readonly javaClass = `${PACKAGE}.DataStreamException`;
+  get javaClass(): string {
+    return `${PACKAGE}.DataStreamException`;
+  }
 
   /** Where the failure began, as the message says: Ratis wraps it once for each hop. */
   get serverId(): RaftPeerId | undefined {
@@ -150,7 +176,9 @@ export class DataStreamException extends RaftException {
  */
 export class GroupMismatchException extends RaftException {
   readonly code = 'RAFT_GROUP_MISMATCH';
-  readonly javaClass = `${PACKAGE}.GroupMismatchException`;
+  get javaClass(): string {
+    return `${PACKAGE}.GroupMismatchException`;
+  }
 }
 /**
  * The server does not authorize the caller's certificate for this role.
@@ -160,7 +188,9 @@ export class GroupMismatchException extends RaftException {
  */
 export class AccessDeniedException extends RaftException {
   readonly code = 'RAFT_ACCESS_DENIED';
-  readonly javaClass = 'java.nio.file.AccessDeniedException';
+  get javaClass(): string {
+    return 'java.nio.file.AccessDeniedException';
+  }
 }
 /**
  * A leadership transfer is in progress.
@@ -169,7 +199,9 @@ export class AccessDeniedException extends RaftException {
  */
 export class LeaderSteppingDownException extends RaftException {
   readonly code = 'RAFT_LEADER_STEPPING_DOWN';
-  readonly javaClass = `${PACKAGE}.LeaderSteppingDownException`;
+  get javaClass(): string {
+    return `${PACKAGE}.LeaderSteppingDownException`;
+  }
 }
 /**
  * The retry policy gave up after `attemptCount` attempts; `cause` is the last failure. The request
@@ -179,7 +211,9 @@ export class LeaderSteppingDownException extends RaftException {
  */
 export class RaftRetryFailureException extends RaftException {
   readonly code = 'RAFT_RETRY_FAILURE';
-  readonly javaClass = `${PACKAGE}.RaftRetryFailureException`;
+  get javaClass(): string {
+    return `${PACKAGE}.RaftRetryFailureException`;
+  }
   readonly attemptCount: number;
 
   constructor(message: string, attemptCount: number, options?: { readonly cause?: unknown }) {
@@ -194,7 +228,9 @@ export class RaftRetryFailureException extends RaftException {
  */
 export class ReadException extends RaftException {
   readonly code = 'RAFT_READ';
-  readonly javaClass = `${PACKAGE}.ReadException`;
+  get javaClass(): string {
+    return `${PACKAGE}.ReadException`;
+  }
 }
 /**
  * The server could not obtain the read index for a linearizable read.
@@ -203,7 +239,9 @@ export class ReadException extends RaftException {
  */
 export class ReadIndexException extends RaftException {
   readonly code = 'RAFT_READ_INDEX';
-  readonly javaClass = `${PACKAGE}.ReadIndexException`;
+  get javaClass(): string {
+    return `${PACKAGE}.ReadIndexException`;
+  }
 }
 /**
  * Another membership change is in progress.
@@ -212,7 +250,9 @@ export class ReadIndexException extends RaftException {
  */
 export class ReconfigurationInProgressException extends RaftException {
   readonly code = 'RAFT_RECONFIGURATION_IN_PROGRESS';
-  readonly javaClass = `${PACKAGE}.ReconfigurationInProgressException`;
+  get javaClass(): string {
+    return `${PACKAGE}.ReconfigurationInProgressException`;
+  }
 }
 /**
  * New members made no progress; the old configuration stays in effect.
@@ -221,7 +261,9 @@ export class ReconfigurationInProgressException extends RaftException {
  */
 export class ReconfigurationTimeoutException extends RaftException {
   readonly code = 'RAFT_RECONFIGURATION_TIMEOUT';
-  readonly javaClass = `${PACKAGE}.ReconfigurationTimeoutException`;
+  get javaClass(): string {
+    return `${PACKAGE}.ReconfigurationTimeoutException`;
+  }
 }
 /**
  * Too many writes or watches are pending; the request was not executed.
@@ -231,7 +273,9 @@ export class ReconfigurationTimeoutException extends RaftException {
  */
 export class ResourceUnavailableException extends RaftException {
   readonly code = 'RAFT_RESOURCE_UNAVAILABLE';
-  readonly javaClass = `${PACKAGE}.ResourceUnavailableException`;
+  get javaClass(): string {
+    return `${PACKAGE}.ResourceUnavailableException`;
+  }
 }
 /**
  * The server hosts the group, but the group is starting, closing or has failed.
@@ -240,7 +284,9 @@ export class ResourceUnavailableException extends RaftException {
  */
 export class ServerNotReadyException extends RaftException {
   readonly code = 'RAFT_SERVER_NOT_READY';
-  readonly javaClass = `${PACKAGE}.ServerNotReadyException`;
+  get javaClass(): string {
+    return `${PACKAGE}.ServerNotReadyException`;
+  }
 }
 /**
  * The membership change was rejected; the message gives the reason.
@@ -249,7 +295,9 @@ export class ServerNotReadyException extends RaftException {
  */
 export class SetConfigurationException extends RaftException {
   readonly code = 'RAFT_SET_CONFIGURATION';
-  readonly javaClass = `${PACKAGE}.SetConfigurationException`;
+  get javaClass(): string {
+    return `${PACKAGE}.SetConfigurationException`;
+  }
 }
 /**
  * The server has not committed up to the minimum index of the stale read.
@@ -258,7 +306,9 @@ export class SetConfigurationException extends RaftException {
  */
 export class StaleReadException extends RaftException {
   readonly code = 'RAFT_STALE_READ';
-  readonly javaClass = `${PACKAGE}.StaleReadException`;
+  get javaClass(): string {
+    return `${PACKAGE}.StaleReadException`;
+  }
 }
 /**
  * A chunk of a message stream is missing or duplicated.
@@ -267,7 +317,9 @@ export class StaleReadException extends RaftException {
  */
 export class StreamException extends RaftException {
   readonly code = 'RAFT_STREAM';
-  readonly javaClass = `${PACKAGE}.StreamException`;
+  get javaClass(): string {
+    return `${PACKAGE}.StreamException`;
+  }
 }
 /**
  * No reply arrived in time. The request may have been executed.
@@ -277,7 +329,9 @@ export class StreamException extends RaftException {
  */
 export class TimeoutIOException extends RaftException {
   readonly code = 'RAFT_TIMEOUT';
-  readonly javaClass = `${PACKAGE}.TimeoutIOException`;
+  get javaClass(): string {
+    return `${PACKAGE}.TimeoutIOException`;
+  }
 }
 /**
  * The leadership transfer was rejected or failed; the message gives the reason.
@@ -286,7 +340,9 @@ export class TimeoutIOException extends RaftException {
  */
 export class TransferLeadershipException extends RaftException {
   readonly code = 'RAFT_TRANSFER_LEADERSHIP';
-  readonly javaClass = `${PACKAGE}.TransferLeadershipException`;
+  get javaClass(): string {
+    return `${PACKAGE}.TransferLeadershipException`;
+  }
 }
 /**
  * A network or disk operation failed locally or on a peer, or an error occurred that has no class
@@ -296,7 +352,9 @@ export class TransferLeadershipException extends RaftException {
  */
 export class RaftIOException extends RaftException {
   readonly code = 'RAFT_IO';
-  readonly javaClass = 'java.io.IOException';
+  get javaClass(): string {
+    return 'java.io.IOException';
+  }
 }
 /**
  * The protocol does not allow the request in the current state.
@@ -305,7 +363,9 @@ export class RaftIOException extends RaftException {
  */
 export class IllegalStateException extends RaftException {
   readonly code = 'RAFT_ILLEGAL_STATE';
-  readonly javaClass = 'java.lang.IllegalStateException';
+  get javaClass(): string {
+    return 'java.lang.IllegalStateException';
+  }
 }
 /**
  * The request has an invalid argument.
@@ -314,7 +374,9 @@ export class IllegalStateException extends RaftException {
  */
 export class IllegalArgumentException extends RaftException {
   readonly code = 'RAFT_ILLEGAL_ARGUMENT';
-  readonly javaClass = 'java.lang.IllegalArgumentException';
+  get javaClass(): string {
+    return 'java.lang.IllegalArgumentException';
+  }
 }
 /**
  * The server does not support the operation.
@@ -323,7 +385,9 @@ export class IllegalArgumentException extends RaftException {
  */
 export class UnsupportedOperationException extends RaftException {
   readonly code = 'RAFT_UNSUPPORTED';
-  readonly javaClass = 'java.lang.UnsupportedOperationException';
+  get javaClass(): string {
+    return 'java.lang.UnsupportedOperationException';
+  }
 }
 /**
  * A message contains a term or index above 2^53 - 1.
@@ -332,5 +396,7 @@ export class UnsupportedOperationException extends RaftException {
  */
 export class NumberOutOfRangeException extends RaftException {
   readonly code = 'RAFT_NUMBER_OUT_OF_RANGE';
-  readonly javaClass = 'java.io.IOException';
+  get javaClass(): string {
+    return 'java.io.IOException';
+  }
 }

@@ -1,5 +1,6 @@
 import { InvalidArgumentError } from '../common/errors.js';
 import type { Logger } from '../common/logger.js';
+import type { OptionTypesOf } from '../common/option-checks.js';
 import type { Runtime } from '../common/runtime.js';
 import type { Tracing } from '../common/tracing.js';
 import { RaftProperties } from '../config/raft-properties.js';
@@ -52,6 +53,25 @@ export interface RaftServerOptions {
   /** Receives the server's log messages. Default: nothing is logged. */
   readonly logger?: Logger;
 }
+
+export const SERVER_OPTIONS: OptionTypesOf<RaftServerOptions> = {
+  id: 'string',
+  group: 'object',
+  groups: 'object',
+  stateMachine: 'object',
+  stateMachineRegistry: 'function',
+  options: 'object',
+  properties: 'object',
+  startupOption: 'string',
+  tls: 'object',
+  authorize: 'function',
+  dataStreamResolver: 'any',
+  transport: 'object',
+  tracing: 'object',
+  runtime: 'object',
+  fileSystem: 'object',
+  logger: 'object',
+};
 
 /**
  * Returns the groups in the options. Throws InvalidArgumentError if this server is not a member of

@@ -28,6 +28,7 @@ import type { ServiceDefinition } from '../rpc/transport.js';
 import { type TransportInUse, transportInUse } from '../rpc/transport-in-use.js';
 import { nodeFileSystem, nodeRuntime, type VirtualFileSystem } from '../runtime/index.js';
 import { tracingOf } from '../runtime/open-telemetry.js';
+import { warnAboutOptions } from '../runtime/option-warnings.js';
 import type { StateMachine, StateMachineRegistry } from '../statemachine/types.js';
 import { discoverGroups, finishRemovals } from '../storage/index.js';
 import type { StartupOption } from '../storage/types.js';
@@ -53,6 +54,7 @@ import {
   propertiesOf,
   type RaftServerOptions,
   registryOf,
+  SERVER_OPTIONS,
 } from './raft-server-options.js';
 import { removeDivision } from './remove-division.js';
 import { RequestRouter } from './request-router.js';
@@ -175,6 +177,7 @@ export class RaftServer {
    * invalid options, and TlsConfigurationError on an unusable TLS slot.
    */
   static create(options: RaftServerOptions): RaftServer {
+    warnAboutOptions('RaftServer.create', options, SERVER_OPTIONS);
     return new RaftServer(options);
   }
 

@@ -144,7 +144,7 @@ export function toStorageError(thrown: unknown, action: string): KontikiError {
 const EXHAUSTION_CODES = ['EMFILE', 'ENFILE', 'ENOMEM'];
 
 /** Yields an error and its chain of causes, since higher layers wrap errors. */
-function* causesOf(thrown: unknown): Generator<unknown> {
+export function* causesOf(thrown: unknown): Generator<unknown> {
   for (let error = thrown; error !== undefined; ) {
     yield error;
     error = error instanceof Error ? error.cause : undefined;

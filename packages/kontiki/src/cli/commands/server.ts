@@ -15,6 +15,7 @@ import { StorageCorruptedError, StorageLockedError } from '../../storage/errors.
 import { badArgument, CliError, lineOf } from '../cli-error.js';
 import { loadServerConfiguration, locatingErrors } from '../configuration.js';
 import type { ConsoleIo } from '../console-io.js';
+import { watchNpx } from '../launcher.js';
 import { type MachineFactory, machineFactory, pairGroups } from '../machines.js';
 import {
   addCommonOptions,
@@ -53,7 +54,7 @@ export function addServerCommand(program: Command, io: ConsoleIo): void {
     .addOption(
       new Option(
         '-g, --raftGroup <id>',
-        'group id, a UUID or 16 characters; repeatable, in pairs with --stateMachine',
+        'group name or UUID; repeatable, in pairs with --stateMachine',
       )
         .argParser(collect(parseGroupId))
         .default([], "the example's own, or demoRaftGroup123 for a module"),
@@ -123,7 +124,7 @@ async function runServer(options: ServerCommandOptions, io: ConsoleIo): Promise<
   const { properties } = loaded;
   logger.level = levelOf(properties, options.logLevel);
   const server = await locatingErrors(loaded, () => makeServer(options, properties, logger));
-  const stopped = untilStopped(server);
+  const stopped = untilStopped(server, logger);
   const ignoreHangups = reloadOnHangup(server, logger, options.logLevel, loaded, load);
   const keepCertificates = renewCertificates(server, options, logger);
   const releases: (() => void)[] = [];
@@ -172,16 +173,21 @@ interface Stop {
 }
 
 /**
- * Resolves on a stop signal, and rejects when all groups have failed. A server that is still
- * starting is closed immediately.
+ * Resolves on a stop signal or the end of `npx`, and rejects when all groups have failed. A server
+ * that is still starting is closed immediately.
  */
-function untilStopped(server: RaftServer): Stop {
+function untilStopped(server: RaftServer, logger: Logger): Stop {
   const { promise, resolve, reject } = createDeferred();
   let isStopping = false;
-  const stopListening = onStopSignal(() => {
+  const stop = () => {
     isStopping = true;
     if (!server.isStarted) void server.close();
     resolve();
+  };
+  const stopListening = onStopSignal(stop);
+  const stopWatching = watchNpx(() => {
+    logger.log('warn', `${server.id}: stopping, because the npx that started it has ended`);
+    stop();
   });
   // This timer also keeps the process alive after the server has closed itself.
   const check = setInterval(() => {
@@ -200,6 +206,7 @@ function untilStopped(server: RaftServer): Stop {
   const forget = () => {
     clearInterval(check);
     stopListening();
+    stopWatching();
   };
   return { promise, isAsked: () => isStopping, forget };
 }

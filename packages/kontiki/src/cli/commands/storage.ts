@@ -14,7 +14,9 @@ import {
   recoverGroup,
   type StorageReport,
 } from '../../server/offline/index.js';
-import { CliError } from '../cli-error.js';
+import { diskAdvice } from '../../storage/disk-advice.js';
+import { StorageLockedError } from '../../storage/errors.js';
+import { CliError, lineOf } from '../cli-error.js';
 import type { ConsoleIo } from '../console-io.js';
 import { groupDirectoryOf } from '../group-directory.js';
 import { PEER_FORM } from '../members.js';
@@ -26,6 +28,10 @@ import { giveToOwner } from './storage-owner.js';
 
 interface CheckOptions {
   readonly json?: boolean;
+}
+
+interface BackupOptions {
+  readonly online?: boolean;
 }
 
 interface RecoverOptions {
@@ -81,9 +87,11 @@ export function addStorageCommand(program: Command, io: ConsoleIo): void {
     )
     .option('--yes', 'apply the change; without it, only show the plan')
     .action((directory: string, options: MoveOptions) => runMove(directory, options, io));
-  add('backup <dir> <target>', "copy a group's directory, and verify the copy").action(
-    (directory: string, target: string) => runBackup(directory, target, io),
-  );
+  add('backup <dir> <target>', "copy a group's directory, and verify the copy")
+    .option('--online', 'copy it while its server runs')
+    .action((directory: string, target: string, options: BackupOptions) =>
+      runBackup(directory, target, options, io),
+    );
   add('restore <backup>', "restore a backup into a server's storage directory")
     .requiredOption('-s, --storage <dir>', 'storage directory of the server')
     .addOption(
@@ -185,9 +193,27 @@ async function runRecover(
   if (copy !== undefined) io.out.write(escaped`The old configuration is kept as ${copy}.\n`);
 }
 
-async function runBackup(directory: string, target: string, io: ConsoleIo): Promise<void> {
-  const { bytes } = await copyStorage(groupDirectoryOf(directory), resolve(target), INSPECTION);
-  io.out.write(`copied and checked ${bytes} bytes\n`);
+async function runBackup(
+  directory: string,
+  target: string,
+  { online = false }: BackupOptions,
+  io: ConsoleIo,
+): Promise<void> {
+  const options = { ...INSPECTION, isOnline: online };
+  try {
+    const { bytes, report } = await copyStorage(
+      groupDirectoryOf(directory),
+      resolve(target),
+      options,
+    );
+    io.out.write(`copied and checked ${bytes} bytes\n`);
+    if (online) io.out.write(`last entry ${lastEntryText(report)}\n`);
+  } catch (cause) {
+    const isLocked = cause instanceof StorageLockedError;
+    const advice = isLocked ? ', or pass --online' : diskAdvice(cause, resolve(target));
+    if (advice === '') throw cause;
+    throw new CliError(lineOf(cause) + advice, undefined, { cause });
+  }
 }
 
 const RESTORE_RISK = `This resets a member to its state at the time of the backup.
@@ -195,7 +221,7 @@ const RESTORE_RISK = `This resets a member to its state at the time of the backu
 - It forgets all later votes and acknowledged entries: if other members of the group
   still run, or are restarted with their current data, the group can lose writes.
 - It is safe when all servers of the group are stopped, and every member gets the same backup.
-- To replace one member of a working group, add a new one: kontiki sh peer add.
+- To replace one member of a working group, add a new one: kontiki member replace.
 - To start a separate group next to the old one, give it new member ids: --peers.
 `;
 

@@ -15,7 +15,7 @@ export function addInspectOptions(command: Command): Command {
     .addOption(
       new Option(
         '-g, --raftGroup <id>',
-        'group id, a UUID or 16 characters; not needed when the members serve one group',
+        'group name or UUID; not needed when the members serve one group',
       ).argParser(parseGroupId),
     )
     .addOption(

@@ -1,4 +1,5 @@
 import { badArgument } from '../cli-error.js';
+import { kebabCase } from '../kebab-case.js';
 
 /** One option of a shell command; every option takes a value (spec: shell 2.3). */
 export interface ShellOption {
@@ -41,7 +42,7 @@ interface Named {
 }
 
 function findOption(options: readonly ShellOption[], name: string): ShellOption | undefined {
-  const exact = options.find((option) => option.name === name);
+  const exact = options.find((option) => option.name === name || kebabCase(option.name) === name);
   if (exact !== undefined) return exact;
   const begun = options.filter((option) => option.long === true && option.name.startsWith(name));
   return name !== '' && begun.length === 1 ? begun[0] : undefined;

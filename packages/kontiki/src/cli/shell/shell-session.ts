@@ -32,7 +32,7 @@ const CHANGED = /is different than the request|not those that the request expect
 /** An error as text, with its Java class name. */
 export function javaTextOf(thrown: unknown): string {
   return thrown instanceof RaftException
-    ? `${thrown.javaClass}: ${thrown.message}`
+    ? `${thrown.javaClass}: ${thrown.wireMessage}`
     : lineOf(thrown);
 }
 

@@ -4,6 +4,7 @@ import type { RaftPeer } from '../../protocol/peer.js';
 import type { RaftClientReply, SetConfigurationMode } from '../../protocol/requests.js';
 import type { ClientCore } from '../client-core.js';
 import type { CallOptions } from '../request-types.js';
+import { signalOf } from '../request-types.js';
 import { sendAdmin } from './admin-call.js';
 
 /** The new configuration of a group. */
@@ -86,7 +87,7 @@ export class AdminApi {
       operation,
       serverId: undefined,
       toLeader: true,
-      signal: options?.signal,
+      signal: signalOf('setConfiguration', options),
     });
   }
 
@@ -106,7 +107,7 @@ export class AdminApi {
       firstServerId: options?.leaderId,
       toLeader: true,
       timeoutMs,
-      signal: options?.signal,
+      signal: signalOf('transferLeadership', options, { signal: 'signal', leaderId: 'string' }),
     });
   }
 }

@@ -3,6 +3,7 @@ import type { RaftGroupId, RaftPeerId } from '../../protocol/ids.js';
 import type { GroupInfoReply, GroupListReply, RaftClientReply } from '../../protocol/requests.js';
 import type { ClientCore } from '../client-core.js';
 import type { CallOptions } from '../request-types.js';
+import { signalOf } from '../request-types.js';
 import { sendAdmin } from './admin-call.js';
 
 export interface GroupAddOptions extends CallOptions {
@@ -42,7 +43,7 @@ export class GroupManagementApi {
       serverId: this.#serverId,
       toLeader: false,
       groupId: group.groupId,
-      signal: options?.signal,
+      signal: signalOf('groupManagement().add', options, { signal: 'signal', format: 'boolean' }),
     });
   }
 
@@ -61,7 +62,11 @@ export class GroupManagementApi {
       serverId: this.#serverId,
       toLeader: false,
       groupId,
-      signal: options?.signal,
+      signal: signalOf('groupManagement().remove', options, {
+        signal: 'signal',
+        deleteDirectory: 'boolean',
+        renameDirectory: 'boolean',
+      }),
     });
   }
 
@@ -71,7 +76,7 @@ export class GroupManagementApi {
       operation: { kind: 'groupList' },
       serverId: this.#serverId,
       toLeader: false,
-      signal: options?.signal,
+      signal: signalOf('groupManagement().list', options),
     });
   }
 
@@ -82,7 +87,7 @@ export class GroupManagementApi {
       serverId: this.#serverId,
       toLeader: false,
       ...(groupId === undefined ? {} : { groupId }),
-      signal: options?.signal,
+      signal: signalOf('groupManagement().info', options),
     });
   }
 }

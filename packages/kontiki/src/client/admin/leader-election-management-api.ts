@@ -2,6 +2,7 @@ import type { RaftPeerId } from '../../protocol/ids.js';
 import type { AdminOperation, RaftClientReply } from '../../protocol/requests.js';
 import type { ClientCore } from '../client-core.js';
 import type { CallOptions } from '../request-types.js';
+import { signalOf } from '../request-types.js';
 import { sendAdmin } from './admin-call.js';
 
 /** Controls whether one server may start elections. */
@@ -29,7 +30,7 @@ export class LeaderElectionManagementApi {
       operation,
       serverId: this.#serverId,
       toLeader: false,
-      signal: options?.signal,
+      signal: signalOf('leaderElectionManagement()', options),
     });
   }
 }

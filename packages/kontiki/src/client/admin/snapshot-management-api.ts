@@ -3,6 +3,7 @@ import type { RaftPeerId } from '../../protocol/ids.js';
 import type { RaftClientReply } from '../../protocol/requests.js';
 import type { ClientCore } from '../client-core.js';
 import type { CallOptions } from '../request-types.js';
+import { signalOf } from '../request-types.js';
 import { sendAdmin } from './admin-call.js';
 
 export interface SnapshotOptions extends CallOptions {
@@ -42,7 +43,11 @@ export class SnapshotManagementApi {
       // Set even when a server is named, as in Ratis (spec: wire-grpc 2.4).
       toLeader: true,
       timeoutMs,
-      signal: options?.signal,
+      signal: signalOf('snapshotManagement().create', options, {
+        signal: 'signal',
+        force: 'boolean',
+        creationGap: 'number',
+      }),
     });
   }
 }

@@ -1,13 +1,16 @@
 import { Readable } from 'node:stream';
 import { InvalidArgumentError } from '../../common/errors.js';
+import type { OptionTypesOf } from '../../common/option-checks.js';
 import { UnsupportedOperationException } from '../../protocol/exceptions.js';
 import type { RaftPeerId } from '../../protocol/ids.js';
 import type { TlsOptions } from '../../rpc/transport.js';
+import { warnAboutOptions } from '../../runtime/option-warnings.js';
 import {
   type CallOptions,
   type MessageInput,
   messageBytes,
   problemOfContent,
+  READ_OPTIONS,
 } from '../request-types.js';
 import { type DataStreamOptions, DataStreamOutput } from './data-stream-output.js';
 import type { StreamClient, StreamClientOptions } from './stream-client.js';
@@ -16,6 +19,15 @@ export interface ReadStreamOptions extends CallOptions {
   /** Asks this server and no other. Default: the leader. */
   readonly serverId?: RaftPeerId;
 }
+
+const STREAM_OPTIONS: OptionTypesOf<DataStreamOptions> = {
+  routingTable: 'object',
+  primary: 'string',
+  sync: 'boolean',
+  commit: 'boolean',
+  packetBytes: 'number',
+  signal: 'signal',
+};
 
 let loading: Promise<typeof import('./stream-client.js')> | undefined;
 
@@ -46,6 +58,7 @@ export class DataStreamApi {
    * not retried. Throws InvalidArgumentError.
    */
   stream(header: MessageInput = '', options: DataStreamOptions = {}): DataStreamOutput {
+    warnAboutOptions('dataStream().stream', options, STREAM_OPTIONS);
     const bytes = checkedBytes(header);
     const { routingTable, primary } = options;
     if (primary !== undefined && routingTable !== undefined && primary !== routingTable.primary) {
@@ -64,6 +77,7 @@ export class DataStreamApi {
    * checks it as it does any read, and sends no faster than it is consumed.
    */
   streamReadOnly(query: MessageInput, options: ReadStreamOptions = {}): Readable {
+    warnAboutOptions('streamReadOnly', options, READ_OPTIONS);
     const bytes = checkedBytes(query);
     const controller = new AbortController();
     let chunks: AsyncGenerator<Uint8Array, void> | undefined;

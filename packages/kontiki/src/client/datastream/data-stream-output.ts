@@ -6,6 +6,7 @@ import type { ClientId, RaftPeerId } from '../../protocol/ids.js';
 import type { CommitInfo, RaftClientReply } from '../../protocol/requests.js';
 import type { RoutingTable } from '../../protocol/routing-table.js';
 import { createDeferred, type Deferred } from '../../runtime/deferred.js';
+import { warnAboutOptions } from '../../runtime/option-warnings.js';
 import type { Upload } from './upload.js';
 
 const PACKET_BYTES = 1024 * 1024;
@@ -96,6 +97,7 @@ export class DataStreamOutput extends Writable {
    * pending.
    */
   writePacket(data: Uint8Array, options: PacketOptions = {}): Promise<PacketReply> {
+    warnAboutOptions('writePacket', options, { sync: 'boolean', close: 'boolean' });
     if (!(data instanceof Uint8Array)) {
       return Promise.reject(new InvalidArgumentError('a packet must be a Uint8Array'));
     }

@@ -148,7 +148,8 @@ describe('Exceptions in the status', () => {
     const metadata = { 'exception-type': 'java.lang.NullPointerException' };
     const error = exceptionOfTrailers(metadata, 'oh', cause);
     assert.ok(error instanceof exceptions.RaftIOException);
-    assert.equal(error.message, 'java.lang.NullPointerException: oh');
+    assert.equal(error.message, 'null pointer error: oh');
+    assert.equal(trailersOfException(error).message, 'java.lang.NullPointerException: oh');
     assert.equal(error.cause, cause);
   });
 

@@ -105,11 +105,11 @@ function serializeException(exception: RaftException): Uint8Array | undefined {
     const { cause } = exception;
     return serialize(AlreadyClosedExceptionProtoSchema, {
       exceptionClassName: cause instanceof RaftException ? cause.javaClass : exception.javaClass,
-      errorMsg: exception.message,
+      errorMsg: exception.wireMessage,
       stacktrace: EMPTY_STACK_TRACE,
     });
   }
-  const { javaClass: className, message: errorMessage } = exception;
+  const { javaClass: className, wireMessage: errorMessage } = exception;
   return serialize(ThrowableProtoSchema, { className, errorMessage });
 }
 

@@ -64,7 +64,8 @@ export function trailersOfException(
     if (failed.callId > 0) metadata[CALL_ID_TRAILER] = String(failed.callId);
     if (failed.heartbeat !== undefined) metadata[HEARTBEAT_TRAILER] = String(failed.heartbeat);
   }
-  return { message: truncated(messageOf(error)), metadata };
+  const message = error instanceof RaftException ? error.wireMessage : messageOf(error);
+  return { message: truncated(message), metadata };
 }
 
 /**

@@ -81,7 +81,7 @@ test('the fields of a packet have their meaning', () => {
     ['s0 9', 's1 9'],
   );
   const { message } = failureOfReply('s9', decoded('exception-reply'));
-  assert.equal(message, 'java.io.IOException from Server s0: disk full');
+  assert.equal(message, 'I/O error from Server s0: disk full');
   assert.match(failureOfReply('s9', decoded('mismatch-reply')).message, /s9: it or one of its/);
 });
 

@@ -13,6 +13,7 @@ import { sharedAddressOf } from '../../protocol/misrouting.js';
 import { INVALID_INDEX, type TermIndex } from '../../protocol/term-index.js';
 import type { VirtualFileSystem } from '../../runtime/index.js';
 import type { StateMachine } from '../../statemachine/types.js';
+import { withDiskAdvice } from '../../storage/disk-advice.js';
 import {
   isNewStorage,
   namedError,
@@ -145,7 +146,8 @@ export async function openDivision(options: DivisionOpenOptions): Promise<Opened
     await log?.close();
     await storage.close();
     if (isNewStorage(storage)) await removeNew(options, storage.rootDirectory);
-    throw namedError(error, `${group.groupId} cannot be opened`);
+    const named = namedError(error, `${group.groupId} cannot be opened`);
+    throw withDiskAdvice(named, storage.rootDirectory);
   }
 }
 

@@ -1,4 +1,4 @@
-import { messageOf, toError } from '../../common/errors.js';
+import { toError } from '../../common/errors.js';
 import { type Logger, withPrefix } from '../../common/logger.js';
 import type { VoteReply, VoteRequest } from '../../core/messages.js';
 import type { AppendEntriesRequestMessage, LogEntry } from '../../proto/wire/types.js';
@@ -26,6 +26,7 @@ import {
 } from '../../rpc/ratis/server/handler.js';
 import type { RequestCheck } from '../../rpc/ratis/server/identity-check.js';
 import type { StateMachine, StateMachineEvents } from '../../statemachine/types.js';
+import { withDiskAdvice } from '../../storage/disk-advice.js';
 import { namedError, RaftLogIOException } from '../../storage/index.js';
 import type { RaftLogListener } from '../../storage/types.js';
 import { StateMachineCalls } from '../apply/state-machine-calls.js';
@@ -504,9 +505,10 @@ export class Division {
    */
   #fail(error: Error): void {
     if (this.#failure !== undefined || this.#closing !== undefined) return;
-    this.#failure = namedError(error, `${this.memberId} cannot continue`);
+    const named = namedError(error, `${this.memberId} cannot continue`);
+    this.#failure = withDiskAdvice(named, this.storageDirectory ?? 'its storage');
     this.#state = 'EXCEPTION';
-    this.#logger.log('error', `closing after a failure: ${messageOf(error)}`, { error });
+    this.#logger.log('error', `closing after a failure: ${named.message}`, { error });
     this.#closeSoon();
   }
 

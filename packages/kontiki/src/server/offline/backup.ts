@@ -1,7 +1,13 @@
 import { dirname, relative, resolve, sep } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { InvalidArgumentError } from '../../common/errors.js';
-import { StorageCorruptedError, StorageExistsError } from '../../storage/errors.js';
+import {
+  StorageCorruptedError,
+  StorageExistsError,
+  StorageUnavailableError,
+} from '../../storage/errors.js';
 import { joinPath } from '../../storage/paths.js';
+import { copyRunning } from './copy-running.js';
 import { copyTree } from './copy-tree.js';
 import { type InspectOptions, inspectStorage, type StorageReport } from './inspect-storage.js';
 import { LOCK_FILE, whileLocked } from './locked.js';
@@ -9,24 +15,61 @@ import { LOCK_FILE, whileLocked } from './locked.js';
 export interface CopyOptions extends InspectOptions {
   /** The source is a backup, which may be read-only or have several readers. Default: false. */
   readonly isFromBackup?: boolean;
+  /** The source's server may be running; it is not locked or disturbed. Default: false. */
+  readonly isOnline?: boolean;
   /** Modifies the complete copy before it is renamed into place. If it rejects, no copy is left. */
   readonly finish?: (copy: string, report: StorageReport) => Promise<unknown>;
 }
 
 export interface CopiedStorage {
   readonly bytes: number;
+  readonly report: StorageReport;
 }
 
 /** The name suffix of a copy in progress. */
 const PARTIAL = '.partial';
+const ONLINE_ATTEMPTS = 10;
+const RETRY_MS = 200;
 
 /** True for files of a running server or an interrupted transfer. */
 function isTransient(path: string): boolean {
   return path === LOCK_FILE || path === 'tmp';
 }
 
+/** An online copy that met a change of the files looks corrupt, so it is tried again. */
+async function verifiedCopy(
+  from: string,
+  to: string,
+  options: CopyOptions,
+): Promise<CopiedStorage> {
+  const { fs, isOnline = false } = options;
+  if (isOnline && !(await fs.exists(joinPath(from, 'current')))) {
+    throw new StorageUnavailableError(`${from} is no group's directory: it has no current/`);
+  }
+  for (let attempt = 1; ; attempt++) {
+    const isLast = !isOnline || attempt === ONLINE_ATTEMPTS;
+    await fs.removeTree(to);
+    try {
+      const bytes = await (isOnline ? copyRunning : copyTree)(fs, from, to, isTransient);
+      if (bytes !== undefined) {
+        const report = await inspectStorage(to, options);
+        if (report.canStart && report.problems.length === 0) return { bytes, report };
+        throw new StorageCorruptedError(from, undefined, report.problems.join('; '));
+      }
+    } catch (error) {
+      if (isLast || !(error instanceof StorageCorruptedError)) throw error;
+    }
+    if (isLast) {
+      throw new StorageUnavailableError(
+        `${from} changed during each of ${attempt} copies: try again, or stop its server first`,
+      );
+    }
+    await sleep(RETRY_MS);
+  }
+}
+
 /**
- * Copies a stopped server's storage root for one group to a new directory, and verifies the copy. A
+ * Copies a server's storage root for one group to a new directory, and verifies the copy. A
  * backup is itself a storage root, so this also restores. Rejects with StorageLockedError or
  * StorageExistsError, or with StorageCorruptedError if a server could not start from the copy,
  * which is then removed.
@@ -46,21 +89,17 @@ export async function copyStorage(
     // A partial copy must never look complete, even if the process is killed.
     const partial = to + PARTIAL;
     try {
-      await fs.removeTree(partial);
-      const bytes = await copyTree(fs, from, partial, isTransient);
-      const report = await inspectStorage(partial, options);
-      if (!report.canStart || report.problems.length > 0) {
-        throw new StorageCorruptedError(from, undefined, report.problems.join('; '));
-      }
-      await options.finish?.(partial, report);
+      const copied = await verifiedCopy(from, partial, options);
+      await options.finish?.(partial, copied.report);
       await fs.rename(partial, to);
       await fs.syncDirectory(dirname(to));
-      return { bytes };
+      return copied;
     } catch (error) {
       await fs.removeTree(partial);
       throw error;
     }
   };
+  if (options.isOnline === true) return await copy();
   // A supposed backup may still be a server's own directory, so honor its lock file.
   const skipsLock = options.isFromBackup === true && !(await fs.exists(joinPath(from, LOCK_FILE)));
   return skipsLock ? await copy() : await whileLocked(fs, from, 'kontiki storage', copy);

@@ -9,6 +9,7 @@ import {
 import { INVALID_INDEX } from '../../protocol/term-index.js';
 import { takeSnapshotOf } from '../../statemachine/take-snapshot.js';
 import type { StateMachine } from '../../statemachine/types.js';
+import { diskAdvice } from '../../storage/disk-advice.js';
 import type { RaftLog, RaftStorage } from '../../storage/types.js';
 import type { StateMachineCalls } from '../apply/state-machine-calls.js';
 import type { Updater } from '../apply/updater.js';
@@ -38,7 +39,7 @@ export interface SnapshotsDependencies {
   readonly meter: Pick<DivisionMeter, 'stateMachine'>;
   readonly stateMachine: StateMachine;
   readonly calls: Pick<StateMachineCalls, 'run'>;
-  readonly storage: Pick<RaftStorage, 'persistConfiguration'>;
+  readonly storage: Pick<RaftStorage, 'persistConfiguration' | 'rootDirectory'>;
   readonly log: Pick<RaftLog, 'purge' | 'startIndex'>;
   readonly engine: Pick<
     RaftEngine,
@@ -249,7 +250,8 @@ export class Snapshots {
     try {
       await this.#take(captured);
     } catch (error) {
-      this.#deps.logger.log('error', `no snapshot: ${messageOf(error)}`, { error });
+      const advice = diskAdvice(error, this.#deps.storage.rootDirectory);
+      this.#deps.logger.log('error', `no snapshot: ${messageOf(error)}${advice}`, { error });
       this.#failWaiters(round, toError(error));
     }
     this.#running = false;

@@ -6,6 +6,7 @@ import type { RaftConfiguration } from '../../protocol/configuration.js';
 import { systemCodeOf } from '../../runtime/vfs/errors.js';
 import type { FileLock, VirtualFileSystem } from '../../runtime/vfs/types.js';
 import { putFile, replaceFile, TEMPORARY_SUFFIX } from '../atomic-file.js';
+import { withDiskAdvice } from '../disk-advice.js';
 import {
   NoSpaceError,
   StorageExistsError,
@@ -89,7 +90,8 @@ export class StorageRoot implements RaftStorage {
       return root;
     } catch (error) {
       await root.close();
-      throw toUnavailableError(error, `${root.rootDirectory} cannot be used`);
+      const named = toUnavailableError(error, `${root.rootDirectory} cannot be used`);
+      throw withDiskAdvice(named, root.rootDirectory);
     }
   }
 
@@ -268,6 +270,10 @@ export class StorageRoot implements RaftStorage {
       // Fails when something else has the name.
       await this.#fs.mkdir(rootDirectory, { recursive: true });
       if (await this.#fs.isWritable(rootDirectory)) return;
+      // Only a failed write tells a read-only disk from a missing permission.
+      const probe = joinPath(rootDirectory, 'probe.tmp');
+      await this.#fs.mkdir(probe, { recursive: false });
+      await this.#fs.removeTree(probe);
     } catch (error) {
       logger.log('debug', `${rootDirectory} cannot be used`, { error });
       cause = error;
@@ -282,7 +288,10 @@ export class StorageRoot implements RaftStorage {
   async #checkSpace(): Promise<void> {
     const { rootDirectory, freeSpaceMinBytes } = this.#options;
     if ((await this.#fs.freeBytes(rootDirectory)) >= freeSpaceMinBytes) return;
-    throw new NoSpaceError(`less than ${freeSpaceMinBytes} bytes are free at ${rootDirectory}`);
+    throw new NoSpaceError(
+      `less than ${freeSpaceMinBytes} bytes are free at ${rootDirectory}: free space, ` +
+        'or lower raft.server.storage.free-space.min',
+    );
   }
 
   async #format(): Promise<void> {
