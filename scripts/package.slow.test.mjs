@@ -5,7 +5,6 @@
 import assert from 'node:assert/strict';
 import {
   existsSync,
-  mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
@@ -82,18 +81,12 @@ async function followReadme(folder) {
   assert.equal(npx('--version').trim(), manifestOf(library).version);
   assert.match(npx('demo'), /nothing lost, nothing applied twice/);
 
-  writeFileSync(join(folder, 'first.mjs'), firstProgram(await findFreePorts(3)));
-  // The program keeps its directories.
-  const temporary = join(folder, 'tmp');
-  mkdirSync(temporary);
-  const inFolder = `data:text/javascript,process.env.TMPDIR=${JSON.stringify(temporary)}`;
-  const output = runIn(folder, process.execPath, '--import', inFolder, 'first.mjs');
-  assert.match(output, /^ticket 1 at log index \d+\n1 issued$/m);
-
+  writeFileSync(join(folder, 'first.mts'), firstProgram(await findFreePorts(3)));
   // Without declarations, the import is an error under --strict.
-  const options = '--noEmit --strict --allowJs --checkJs --skipLibCheck --types node'.split(' ');
-  writeFileSync(join(folder, 'typed.ts'), readFileSync(join(folder, 'first.mjs')));
-  runIn(folder, process.execPath, TSC, ...options, '--module', 'nodenext', 'first.mjs', 'typed.ts');
+  const options = '--strict --module nodenext --target es2022 --types node'.split(' ');
+  runIn(folder, process.execPath, TSC, ...options, 'first.mts');
+  const output = runIn(folder, process.execPath, 'first.mjs');
+  assert.equal(output, 'a1 has only 500 cents\n500\n');
 
   const home = join(folder, 'node_modules/kontiki');
   assert.deepEqual(deadLinks(home, 'README.md'), []);

@@ -9,6 +9,8 @@ test('the README does what it says, typed by a reader', async (t) => {
     ['npm ci && npm run demo', 'true'],
     ['npm ci && npm test', 'true'],
     ['npx kontiki', 'kontiki'],
+    // The declarations may not be built; the test of the package checks the types.
+    ['npx tsc', 'node_modules/.bin/tsc --noCheck --noResolve'],
     ...ports.map((port, i) => [`:600${i}`, `:${port}`]),
   ]);
 });

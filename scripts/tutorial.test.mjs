@@ -28,6 +28,10 @@ test('the tutorial does what it says, typed by a reader', async (t) => {
       'npm install /path/to/clone/kontiki-0.1.0.tgz',
       `npm install --prefer-offline --no-audit --no-fund ${pack(folder)}`,
     ],
+    // The compiler of this repository stands in. The test of the bank checks the types.
+    ['npm install --save-dev typescript @types/node', 'true'],
+    ['{ tsc ', `{ ${join(REPOSITORY, 'node_modules/.bin/tsc')} --noCheck --noResolve `],
+    [' --types node', ''],
     ...ports.map((port, i) => [`:600${i}`, `:${port}`]),
     // All the page's hosts are this machine.
     ...[0, 1, 2].map((i) => [`host${i}:`, '127.0.0.1:']),

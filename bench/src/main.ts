@@ -21,6 +21,7 @@ import { runMetrics } from './workloads/metrics.js';
 import { runSnapshot, SNAPSHOT_DEFAULTS } from './workloads/snapshot.js';
 import { publishSnapshot } from './workloads/snapshot-report.js';
 import { runSyncs, SYNCS_DEFAULTS } from './workloads/syncs.js';
+import { runTyped } from './workloads/typed.js';
 import { WRITES_DEFAULTS, writesWorkload } from './workloads/writes.js';
 
 interface Entry {
@@ -57,6 +58,10 @@ const BENCHMARKS: Readonly<Record<string, Entry>> = {
   writes: {
     help: 'values of 128 bytes, 256 in flight, durable',
     run: withDefaults(WRITES_DEFAULTS, loadOf(writesWorkload)),
+  },
+  typed: {
+    help: "the typed API's share of the raw API's write rate",
+    run: withDefaults(WRITES_DEFAULTS, runTyped),
   },
   files: {
     help: 'file store writes of 1 MiB, 8 in flight, durable',

@@ -14,7 +14,7 @@ export interface Workload {
   readonly stateMachine: string;
   readonly properties: Readonly<Record<string, string>>;
   /** Binds the workload to a client. */
-  readonly prepare: (client: RaftClient) => PreparedWorkload;
+  readonly prepare: (client: RaftClient) => PreparedWorkload | Promise<PreparedWorkload>;
   /** Formats a request rate. */
   readonly unit: (perSecond: number) => string;
 }
@@ -77,7 +77,7 @@ export async function runWorkload(workload: Workload, options: BenchOptions): Pr
       'raft.client.async.outstanding-requests.max': Math.max(2, options.inFlight),
     });
     await using client = cluster.client({ properties });
-    const prepared = workload.prepare(client);
+    const prepared = await workload.prepare(client);
     const meter = new UsageMeter(cluster, await waitUntilApplied(cluster, client));
     const load = await closedLoop({
       inFlight: options.inFlight,

@@ -58,6 +58,6 @@ export function projectWith(folder, what) {
 /** The first program of the README, listening on these ports. */
 export function firstProgram(ports) {
   const readme = readFileSync(join(REPOSITORY, 'README.md'), 'utf8');
-  const [, program] = /^```js\n(\/\/ first\.mjs\n.*?)^```$/ms.exec(readme);
+  const [, program] = /^```ts\n(\/\/ first\.mts\n.*?)^```$/ms.exec(readme);
   return program.replace(/:600(\d)/g, (_, i) => `:${ports[i]}`);
 }

@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { REPOSITORY } from './files.mjs';
 
-const BLOCK = /^( *)```(js|sh|text)\n(.*?)^ *```$/gms;
-const FILE_NAME = /^\/\/ (\S+\.mjs)\n/;
+const BLOCK = /^( *)```(js|ts|sh|text)\n(.*?)^ *```$/gms;
+const FILE_NAME = /^\/\/ (\S+\.m[jt]s)\n/;
 const DONE = 'the commands are done';
 /** How long to wait for a server's expected output. */
 const PRINTED_AFTER_MS = 300_000;
@@ -15,10 +15,18 @@ const PRINTED_AFTER_MS = 300_000;
 /** The code blocks of a page in their order; those within lists have lost their indent. */
 function blocksOf(page) {
   const text = readFileSync(join(REPOSITORY, 'docs', page), 'utf8');
-  return [...text.matchAll(BLOCK)].map(([, indent, kind, body]) => ({
+  const blocks = [...text.matchAll(BLOCK)].map(([, indent, kind, body]) => ({
     kind,
     body: body.replaceAll(new RegExp(`^${indent}`, 'gm'), ''),
   }));
+  // TypeScript without a file name is a fragment.
+  return blocks.filter(({ kind, body }) => kind !== 'ts' || FILE_NAME.test(body));
+}
+
+/** The text of the files that a page has the reader save, by name. */
+export function filesOfPage(page) {
+  const files = blocksOf(page).map(({ body }) => [FILE_NAME.exec(body)?.[1], body]);
+  return new Map(files.filter(([name]) => name !== undefined));
 }
 
 /** The shell commands of a page, block by block. */
@@ -109,9 +117,10 @@ export class PageShell {
 }
 
 /**
- * Follows a page as a reader would, in an empty folder, for test `t`: a `js` block that starts with
- * `// NAME.mjs` is written to that file, `sh` blocks run in one shell, and `text` blocks are the
- * expected output. `replacements` are pairs of a text that must change, such as a port, and its
+ * Follows a page as a reader would, in an empty folder, for test `t`: a block that starts with
+ * `// NAME.mjs` or `.mts` is written to that file, `sh` blocks run in one shell, and `text` blocks
+ * are the expected output.
+ * `replacements` are pairs of a text that must change, such as a port, and its
  * substitute.
  */
 export async function followPage(t, page, replacements = []) {

@@ -110,7 +110,7 @@ async function totalsOfWrite(options: BenchOptions): Promise<Totals> {
   });
   try {
     await using client = cluster.client();
-    const prepared = workload.prepare(client);
+    const prepared = await workload.prepare(client);
     await waitUntilApplied(cluster, client);
     await write(prepared, options.inFlight, 0, WARMUP_WRITES);
     const from = await totalsOfAll(ports);

@@ -253,9 +253,9 @@ export class MessageStreamApi {
     if (bytes.length === 0) return stream.sendAsync(bytes, { ...call, endOfRequest: true });
     const parts: Promise<RaftClientReply>[] = [];
     for (let offset = 0; offset < bytes.length; offset += size) {
-      parts.push(stream.sendAsync(bytes.subarray(offset, offset + size), options));
+      parts.push(stream.sendAsync(bytes.subarray(offset, offset + size), call));
     }
-    parts.push(stream.closeAsync(options));
+    parts.push(stream.closeAsync(call));
     const replies = await Promise.all(parts);
     return replies[replies.length - 1] as RaftClientReply;
   }
