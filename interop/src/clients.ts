@@ -144,7 +144,7 @@ function asPeerError(error: unknown): unknown {
   if (error instanceof RaftException) {
     return new PeerCallError({
       type: error.javaClass,
-      message: error.message,
+      message: error.wireMessage,
       ...(error instanceof NotLeaderException
         ? { leader: error.suggestedLeader?.id ?? null, peers: error.peers.map(({ id }) => id) }
         : {}),

@@ -84,7 +84,7 @@ for (const version of ['3.3.0', '3.2.1'] as readonly RatisVersion[]) {
         const wire = kontiki.decodeClientReply(Buffer.from(sent, 'base64'));
         const reply = kontiki.clientReplyFromWire(wire);
         assert.equal(reply.exception?.javaClass, expected.type);
-        assert.equal(reply.exception?.message, expected.message);
+        assert.equal(reply.exception?.wireMessage, expected.message);
         const back = kontiki.encodeClientReply(kontiki.clientReplyToWire(reply));
         const bytes = Buffer.from(back).toString('base64');
         assert.deepEqual(await java.command('exceptionOfReply', { bytes }), expected);

@@ -1,4 +1,4 @@
-import { KontikiError } from '../common/errors.js';
+import { KontikiError, messageOf } from '../common/errors.js';
 import type { CallId, RaftPeerId } from './ids.js';
 import { withoutJavaNames } from './java-names.js';
 import { peerText, type RaftPeer } from './peer.js';
@@ -18,6 +18,11 @@ export abstract class RaftException extends KontikiError {
   get wireMessage(): string {
     return this.#wireMessage;
   }
+}
+
+/** The message of anything thrown, as Ratis would send or print it. */
+export function wireMessageOf(thrown: unknown): string {
+  return thrown instanceof RaftException ? thrown.wireMessage : messageOf(thrown);
 }
 
 const PACKAGE = 'org.apache.ratis.protocol.exceptions';

@@ -1,5 +1,6 @@
 import { messageOf } from '../../common/errors.js';
 import { escaped, printable } from '../../common/printable.js';
+import { wireMessageOf } from '../../protocol/exceptions.js';
 import { adminAddressOf } from '../../protocol/peer.js';
 import { TlsConfigurationError } from '../../rpc/tls/errors.js';
 import { lineOf } from '../cli-error.js';
@@ -94,7 +95,7 @@ async function runWords(context: ShellContext, words: readonly string[]): Promis
   } catch (error) {
     // A local file problem, unlike the errors that Ratis' shell prints here.
     if (error instanceof TlsConfigurationError) throw error;
-    io.out.write(escaped`${messageOf(error)}\n`);
+    io.out.write(escaped`${wireMessageOf(error)}\n`);
     return ShellResult.FAILURE;
   }
 }

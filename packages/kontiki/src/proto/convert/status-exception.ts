@@ -1,5 +1,5 @@
-import { InvalidArgumentError, messageOf } from '../../common/errors.js';
-import { RaftException, RaftIOException } from '../../protocol/exceptions.js';
+import { InvalidArgumentError } from '../../common/errors.js';
+import { RaftException, RaftIOException, wireMessageOf } from '../../protocol/exceptions.js';
 import type { CallId } from '../../protocol/ids.js';
 import { exceptionOfClass, travelsByClass } from './exception-class.js';
 import { toCallId } from './numbers.js';
@@ -64,8 +64,7 @@ export function trailersOfException(
     if (failed.callId > 0) metadata[CALL_ID_TRAILER] = String(failed.callId);
     if (failed.heartbeat !== undefined) metadata[HEARTBEAT_TRAILER] = String(failed.heartbeat);
   }
-  const message = error instanceof RaftException ? error.wireMessage : messageOf(error);
-  return { message: truncated(message), metadata };
+  return { message: truncated(wireMessageOf(error)), metadata };
 }
 
 /**

@@ -2,7 +2,7 @@
 import { messageOf, toError } from '../../common/errors.js';
 import { clientReplyFromWire } from '../../proto/convert/client-reply.js';
 import { decodeClientReply } from '../../proto/wire/client-reply.js';
-import { DataStreamException, RaftException } from '../../protocol/exceptions.js';
+import { DataStreamException, RaftException, wireMessageOf } from '../../protocol/exceptions.js';
 import type { RaftPeerId } from '../../protocol/ids.js';
 import type { Packet } from './types.js';
 
@@ -11,7 +11,8 @@ export function streamFailure(serverId: RaftPeerId, thrown: unknown): DataStream
   if (thrown instanceof DataStreamException && thrown.serverId !== undefined) return thrown;
   const cause = toError(thrown);
   const name = cause instanceof RaftException ? cause.javaClass : cause.name;
-  return new DataStreamException(`${name} from Server ${serverId}: ${cause.message}`, { cause });
+  const text = `${name} from Server ${serverId}: ${wireMessageOf(cause)}`;
+  return new DataStreamException(text, { cause });
 }
 
 /** The exception in a reply that reports a failure. */

@@ -337,7 +337,7 @@ test('a message stream becomes one write', async () => {
   assert.equal((await send('ab', 0, false)).success, true);
   assert.equal((await send('cd', 1, false)).success, true);
   const { exception } = await send('xx', 3, false);
-  assert.match(exception?.message ?? '', /StreamException .*part 3 is not 2/);
+  assert.match(exception?.wireMessage ?? '', /StreamException .*part 3 is not 2/);
   assert.equal(text((await send('ef', 2, true)).message), '1');
   assert.deepEqual(machineOf(cluster).applied, ['abcdef']);
 });

@@ -89,7 +89,7 @@ async function start(t: TestContext, more: Partial<RaftServerOptions> = {}) {
       { address: dataStreamAddress, packetBytesMax: 1 << 20 },
       {
         onPacket: (packet) => {
-          waiting.shift()?.(packet.head.success ? 'ok' : failureOfReply('n0', packet).message);
+          waiting.shift()?.(packet.head.success ? 'ok' : failureOfReply('n0', packet).wireMessage);
           packet.release();
         },
         onClose: () => waiting.shift()?.('closed'),

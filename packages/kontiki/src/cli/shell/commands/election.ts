@@ -1,5 +1,6 @@
 import { messageOf } from '../../../common/errors.js';
 import { TimeDuration } from '../../../config/time-duration.js';
+import { wireMessageOf } from '../../../protocol/exceptions.js';
 import type { RaftPeer } from '../../../protocol/peer.js';
 import type { RaftClientReply } from '../../../protocol/requests.js';
 import { type ParentCommand, type RemoteCommand, ShellResult, usageOf } from '../shell-command.js';
@@ -91,7 +92,7 @@ const STEP_DOWN: RemoteCommand = {
       session.printLine('Step down leader successfully');
       return ShellResult.OK;
     } catch (error) {
-      const reason = messageOf(error);
+      const reason = wireMessageOf(error);
       session.printLine(`caught an error when executing step down leader: ${reason}`);
       return ShellResult.FAILURE;
     }
