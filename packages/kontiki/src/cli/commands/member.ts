@@ -23,6 +23,8 @@ import { parsedBy } from '../options.js';
 type Plan = (current: Members) => Members;
 
 const NEW_SERVER = `the new server, started with --join: ${PEER_FORM}`;
+/** A server that has just started may be too slow for the leader, which then changes nothing. */
+const ATTEMPTS = 3;
 const MEMBER = "the member's id or address";
 
 /** `kontiki member`: lists and changes the members of a running group. */
@@ -127,7 +129,12 @@ async function change(options: GroupOptions, io: ConsoleIo, plan: Plan): Promise
   io.out.write(escaped`voters: ${names(wanted.voters)}${listeners}\n`);
 }
 
-async function apply(session: GroupSession, view: GroupView, wanted: Members): Promise<void> {
+async function apply(
+  session: GroupSession,
+  view: GroupView,
+  wanted: Members,
+  attempt = 1,
+): Promise<void> {
   const before = new Set([...view.voters, ...view.listeners].map(({ id }) => id));
   const added = [...wanted.voters, ...wanted.listeners].filter(({ id }) => !before.has(id));
   requireMajority(view, wanted, added);
@@ -147,6 +154,9 @@ async function apply(session: GroupSession, view: GroupView, wanted: Members): P
       { signal: session.signal },
     );
   } catch (cause) {
+    if (cause instanceof ReconfigurationTimeoutException && attempt < ATTEMPTS) {
+      return await apply(session, view, wanted, attempt + 1);
+    }
     // A retry at the next leader fails its comparison if the first attempt took effect.
     const isRefused = cause instanceof SetConfigurationException;
     if (isRefused && isSame(await session.settledView(), wanted)) return;
