@@ -1,7 +1,10 @@
 /** The store at scale. One server, so that its usage can be read. */
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import type { StoreClient } from 'kontiki/recipes';
+import type { ServerUsage } from './server.js';
+import { SNAPSHOT_INDEX, writeSnapshot } from './snapshot-file.js';
 import { StoreProcess } from './store-process.js';
 
 const WATCHES = 10_000;
@@ -95,25 +98,18 @@ async function claims(server: StoreProcess): Promise<void> {
 }
 
 async function memory(server: StoreProcess): Promise<void> {
+  const show = (when: string, { items, rssBytes, stallMs }: ServerUsage) => {
+    const figures = `${megabytes(rssBytes)} resident, longest stall ${Math.round(stallMs)} ms`;
+    console.log(`${items} keys of ${KEY_BYTES} bytes, ${when}: ${figures}`);
+  };
+  const { client } = await server.connect();
+  const name = `snapshot.1_${SNAPSHOT_INDEX}`;
+  writeSnapshot(join(server.directory, client.groupId.uuid, 'sm', name), KEYS, KEY_BYTES);
+  show('loaded from a snapshot', await server.restart());
   const store = await server.connect();
-  await server.usage();
-  // A multiplier that is coprime to KEYS scatters the keys.
-  const keyOf = (i: number) => `${(i * 7_919) % KEYS}/`.padEnd(KEY_BYTES, 'k');
-  for (let i = 0; i < KEYS; i += BATCH) {
-    const puts = Array.from({ length: BATCH }, (_, n) => ({
-      put: keyOf(i + n),
-      value: `${i + n}`,
-    }));
-    await store.transaction({ do: puts });
-  }
+  await store.put('0'.repeat(KEY_BYTES), '');
   await store.client.snapshotManagement().create(60_000, { force: true });
-  const written = await server.usage();
-  const loaded = await server.restart();
-  for (const [when, usage] of Object.entries({ written: written, 'loaded again': loaded })) {
-    const resident = `${megabytes(usage.rssBytes)} resident`;
-    const stall = `longest stall ${Math.round(usage.stallMs)} ms`;
-    console.log(`${usage.items} keys of ${KEY_BYTES} bytes, ${when}: ${resident}, ${stall}`);
-  }
+  show('saved in a new one', await server.usage());
 }
 
 async function disk(server: StoreProcess): Promise<void> {

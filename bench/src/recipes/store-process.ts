@@ -11,12 +11,12 @@ import type { ServerUsage } from './server.js';
 /** A store in a process of its own, with a temporary folder. */
 export class StoreProcess {
   readonly #address: string;
-  readonly #directory = mkdtempSync(join(tmpdir(), 'kontiki-bench-recipes-'));
+  readonly directory = mkdtempSync(join(tmpdir(), 'kontiki-bench-recipes-'));
   readonly #clients: ConnectedStore[] = [];
   #child: ChildProcess | undefined;
   readonly #cleanUp = (): void => {
     this.#child?.kill('SIGKILL');
-    rmSync(this.#directory, { recursive: true, force: true, maxRetries: 5 });
+    rmSync(this.directory, { recursive: true, force: true, maxRetries: 5 });
   };
 
   private constructor(address: string) {
@@ -34,7 +34,7 @@ export class StoreProcess {
   /** Kills the server and starts it again. Returns its usage once it has loaded its snapshot. */
   async restart(): Promise<ServerUsage> {
     await this.#stop();
-    this.#child = fork(new URL('./server.js', import.meta.url), [this.#address, this.#directory]);
+    this.#child = fork(new URL('./server.js', import.meta.url), [this.#address, this.directory]);
     return (await nextMessage(this.#child)) as ServerUsage;
   }
 
@@ -53,7 +53,7 @@ export class StoreProcess {
 
   /** The total size of the files whose names start with `name`. */
   diskBytes(name: string): number {
-    return readdirSync(this.#directory, { recursive: true, withFileTypes: true })
+    return readdirSync(this.directory, { recursive: true, withFileTypes: true })
       .filter((entry) => entry.isFile() && entry.name.startsWith(name))
       .map((entry) => statSync(join(entry.parentPath, entry.name), { throwIfNoEntry: false }))
       .reduce((sum, stats) => sum + (stats?.size ?? 0), 0);
