@@ -7,7 +7,7 @@ import { listPage, nameOf } from '../rpc/datanode/reads.js';
 import { piecesOf, tryPiece } from './block-reader.js';
 import type { Container } from './container.js';
 import { removeBlockFiles } from './deletion.js';
-import { type Environment, removeFile } from './environment.js';
+import { type Environment, makeDirectory, removeFile } from './environment.js';
 import { allFinished, Semaphore, type Throttle } from './limits.js';
 import { createBlock, type PackPosition } from './rows.js';
 import type { Store } from './store.js';
@@ -103,15 +103,14 @@ export class ContainerSync {
     if (container.row.state === 'deleted' || container.disk === undefined) {
       if (store.chooseDisk() === undefined) throw new StoreError('Unavailable', 'no disk works');
       container.update({ state: 'copying' });
-      await container.clearRows('all');
+      await store.clear(container);
       store.create(this.#id, 'copying', container.row.pipelineId);
     }
     await container.ready;
     // Files, or the whole directory, may have been removed while they were open.
     environment.files.forgetDirectory(container.directory);
     container.packs.reset();
-    await environment.fs.mkdir(container.directory, { recursive: true });
-    await environment.fs.syncDirectory(`${container.directory}/..`);
+    await makeDirectory(environment.fs, container.directory);
   }
 
   async #copy(container: Container, source: NodeRef, first: BlockPage): Promise<void> {

@@ -4,8 +4,10 @@ import {
   isCorruption,
   type MetricRegistry,
   nodeFileSystem,
+  RaftLogIOException,
   RaftServer,
   type RpcServer,
+  StorageNotFormattedError,
   type TlsOptions,
   type VirtualFileSystem,
 } from 'kontiki';
@@ -115,8 +117,10 @@ export class Datanode implements DatanodeRole {
     try {
       return await Datanode.#start(context, settings, fs, false);
     } catch (error) {
-      if (!isCorruption(error)) throw error;
-      context.logger.log('error', `a Raft log is corrupt, and is skipped: ${messageOf(error)}`);
+      const isOfLog =
+        error instanceof StorageNotFormattedError || error instanceof RaftLogIOException;
+      if (!isOfLog && !isCorruption(error)) throw error;
+      context.logger.log('error', `a Raft log is broken, and is skipped: ${messageOf(error)}`);
       return Datanode.#start(context, settings, fs, true);
     }
   }

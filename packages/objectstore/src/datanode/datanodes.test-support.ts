@@ -1,7 +1,7 @@
 /** Real datanodes in temporary directories, with an SCM that a test scripts. */
 import { randomUUID } from 'node:crypto';
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { type Logger, nodeRuntime, RaftGroupId, RaftProperties, type TlsOptions } from 'kontiki';
 import { eventually } from 'kontiki/testing';
@@ -30,19 +30,30 @@ export function until(what: string, condition: () => unknown): Promise<unknown> 
   return eventually(what, async () => Boolean(await condition()), 30_000);
 }
 
-function isFree(port: number): Promise<boolean> {
+function bind(port: number): Promise<Server | undefined> {
   return new Promise((resolve) => {
-    const server = createServer().once('error', () => resolve(false));
-    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)));
+    const server = createServer().once('error', () => resolve(undefined));
+    server.listen(port, '127.0.0.1', () => resolve(server.unref()));
   });
 }
 
-/** Below the ephemeral range, so that no outgoing connection takes a port between restarts. */
-async function freeAddress(): Promise<string> {
+const release = (server: Server | undefined) =>
+  server && new Promise((closed) => server.close(closed));
+
+/**
+ * Below the ephemeral range, so that no outgoing connection takes a port between restarts. The
+ * control port stays bound, which keeps other tests away.
+ */
+async function reserveAddress(): Promise<{ address: string; guard: Server }> {
   for (;;) {
-    const port = 12_000 + PORTS_PER_NODE * (runtime.random.nextUint32() % 3000);
-    const ports = Array.from({ length: PORTS_PER_NODE }, (_, n) => isFree(port + n));
-    if ((await Promise.all(ports)).every(Boolean)) return `127.0.0.1:${port}`;
+    const port = 12_000 + PORTS_PER_NODE * (runtime.random.nextUint32() % 1000);
+    const guard = await bind(port);
+    if (guard === undefined) continue;
+    const probes = Array.from({ length: PORTS_PER_NODE - 1 }, (_, n) => bind(port + 1 + n));
+    const others = await Promise.all(probes);
+    await Promise.all(others.map(release));
+    if (others.every(Boolean)) return { address: `127.0.0.1:${port}`, guard };
+    await release(guard);
   }
 }
 
@@ -87,7 +98,9 @@ export class TestNode {
 
   async start(): Promise<void> {
     const raft = new RaftProperties();
-    for (const [name, text] of Object.entries(this.#options.raft ?? {})) raft.set(name, text);
+    for (const [name, text] of Object.entries(this.#options.raft ?? {})) {
+      raft.setIfUnset(name, text);
+    }
     this.heartbeats = [];
     this.intervalMs = HEARTBEAT_MS;
     const call = async (_method: string, heartbeat: Heartbeat) => this.#answer(heartbeat);
@@ -191,6 +204,7 @@ export class Datanodes {
   readonly client: BlockClient;
   readonly #root = mkdtempSync(`${tmpdir()}/kontiki-datanode-`);
   readonly #written = new Map<number, Uint8Array>();
+  readonly #guards: Server[] = [];
   #lastLocalId = 0;
 
   private constructor({ tls, client: settings = {} }: TestOptions) {
@@ -200,7 +214,9 @@ export class Datanodes {
   static async start(count: number, options: TestOptions = {}): Promise<Datanodes> {
     const cluster = new Datanodes(options);
     for (let n = 0; n < count; n++) {
-      const ref = { id: randomUUID(), address: await freeAddress() };
+      const { address, guard } = await reserveAddress();
+      cluster.#guards.push(guard);
+      const ref = { id: randomUUID(), address };
       const node = new TestNode(ref, `${cluster.#root}/${n}`, options);
       cluster.nodes.push(node);
       await node.start();
@@ -280,6 +296,7 @@ export class Datanodes {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.client.close();
     await Promise.all(this.nodes.map((node) => node.stop()));
+    await Promise.all(this.#guards.map(release));
     rmSync(this.#root, { recursive: true, force: true });
   }
 }

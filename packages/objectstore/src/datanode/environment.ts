@@ -1,3 +1,4 @@
+import { dirname } from 'node:path';
 import type { Logger, Runtime, VirtualFileSystem } from 'kontiki';
 import type { Database } from '../db/database.js';
 import type { DatanodeMetrics } from './metrics.js';
@@ -32,4 +33,12 @@ export async function removeFile(
     if (codeOf(error) !== 'ENOENT') throw error;
   });
   files.forget(path);
+}
+
+/** Durably creates a directory that may exist. Not its parent, whose absence means a lost disk. */
+export async function makeDirectory(fs: VirtualFileSystem, path: string): Promise<void> {
+  await fs.mkdir(path, { recursive: false }).catch((error) => {
+    if (codeOf(error) !== 'EEXIST') throw error;
+  });
+  await fs.syncDirectory(dirname(path));
 }

@@ -55,7 +55,7 @@ export class LossyFileSystem {
   capture(roots: readonly string[]): () => void {
     const image = [...this.#durableNames].map(([path, { durable }]) => ({ path, durable }));
     return () => {
-      for (const root of roots) {
+      for (const root of roots.filter(existsSync)) {
         for (const entry of readdirSync(root, { recursive: true, withFileTypes: true })) {
           if (entry.isFile()) rmSync(`${entry.parentPath}/${entry.name}`);
         }

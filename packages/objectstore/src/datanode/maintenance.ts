@@ -91,7 +91,9 @@ export class Maintenance {
         // The records of truncated entries.
         const applied = environment.index.get(APPLIED, pipelineId ?? '')?.index ?? -1;
         const { staged } = container.packs;
-        for (const index of staged.keys()) if (index <= applied) staged.delete(index);
+        for (const index of staged.keys()) {
+          if (index <= applied || state !== 'open') staged.delete(index);
+        }
         if (!(await compact(environment, container)) || container.row.state !== state) return;
         container.update({ isUntidy: undefined });
       }

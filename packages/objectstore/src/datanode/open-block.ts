@@ -135,7 +135,7 @@ export class OpenBlock {
         throw new StoreError('Unavailable', 'the block no longer takes this data stream');
       }
       await this.#environment.files.use(this.path, 'existing', (file) =>
-        file.writeUncached === undefined
+        file.writeUncached === undefined || !this.#environment.settings.uncachedStreams
           ? file.writev(parts, stream.length)
           : file.writeUncached(parts, stream.length),
       );

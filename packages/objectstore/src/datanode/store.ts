@@ -2,7 +2,7 @@ import { numberKey, numberOfKey } from '../db/keys.js';
 import { messageOf } from '../model/errors.js';
 import { Container, type ContainerListener } from './container.js';
 import { type Disk, type DiskOwner, Disks } from './disks.js';
-import { codeOf, type Environment } from './environment.js';
+import { codeOf, type Environment, makeDirectory } from './environment.js';
 import { CONTAINERS, type ContainerRow, PIPELINES } from './rows.js';
 
 /** What a store tells its datanode. */
@@ -110,9 +110,7 @@ export class Store {
       return container;
     }
     container.place(disk);
-    const made = fs
-      .mkdir(container.directory, { recursive: true })
-      .then(() => fs.syncDirectory(disk.containersDirectory));
+    const made = makeDirectory(fs, container.directory);
     const settled = made.catch((error) => this.onWriteError(container, error));
     this.#newDirectories.add(settled);
     void settled.then(() => this.#newDirectories.delete(settled));
@@ -124,6 +122,18 @@ export class Store {
 
   /** Removes the files and rows of a deleted container, and its own row if no log can name it. */
   async purge(container: Container): Promise<void> {
+    const { index } = this.#environment;
+    // After an earlier purge, a new replica may have its directory and its keys.
+    if (this.containers.get(container.id) !== container) return;
+    await this.clear(container);
+    const { pipelineId } = container.row;
+    if (pipelineId !== undefined && index.get(PIPELINES, pipelineId) !== undefined) return;
+    index.write((tx) => tx.delete(CONTAINERS, numberKey(container.id)));
+    this.containers.delete(container.id);
+  }
+
+  /** Removes the files and the blocks of a container that is no replica any more. */
+  async clear(container: Container): Promise<void> {
     const { fs, files, index } = this.#environment;
     await Promise.all([index.flush(), container.settled()]);
     const { disk, directory } = container;
@@ -135,11 +145,6 @@ export class Store {
     await container.clearRows('all');
     container.openBlocks.clear();
     container.update({ usedBytes: 0, blockCount: 0 });
-    const { pipelineId } = container.row;
-    if (pipelineId !== undefined && index.get(PIPELINES, pipelineId) !== undefined) return;
-    if (this.containers.get(container.id) !== container) return;
-    index.write((tx) => tx.delete(CONTAINERS, numberKey(container.id)));
-    this.containers.delete(container.id);
   }
 
   /** Draws the consequences of a failed write or fsync. */

@@ -167,6 +167,7 @@ export class PipelineWriter {
         });
         for (const part of piece) running.add(part);
         await written;
+        if (!output.destroyed) this.watchdog.progress();
       }
       await output.close();
       this.watchdog.progress();
