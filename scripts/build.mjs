@@ -24,6 +24,8 @@ const TREES = [
   ['src', 'dist'],
   ['test', 'build-test'],
 ];
+/** The packages whose main entry point loads hundreds of modules. */
+const BUNDLED = ['kontiki', 'kontiki-objectstore'];
 /** The bundled modules one by one, for the tools that replace one of them with a mutant. */
 const UNBUNDLED = 'build-modules';
 /** Below `dist`: the output of `kontiki --help`, which `bin/kontiki.cjs` prints. */
@@ -70,7 +72,7 @@ async function buildTree({ home, manifest }, sourceFolder, outFolder) {
   const outputs = new Map([...compiled].map(([name, { text }]) => [name, text]));
   let generated = [];
   const isLibrary = manifest.name === 'kontiki' && sourceFolder === 'src';
-  if (isLibrary) {
+  if (BUNDLED.includes(manifest.name) && sourceFolder === 'src') {
     const { files, modules } = await bundleLibrary(home, compiled);
     const unbundled = new Set(modules);
     for (const name of listFiles(join(home, UNBUNDLED)).filter((one) => !unbundled.has(one))) {

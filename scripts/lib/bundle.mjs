@@ -1,6 +1,6 @@
 /**
- * Puts everything that `import 'kontiki'` loads into one file, `dist/library.js`: Node spends far
- * more on finding and linking hundreds of modules than on running them.
+ * Puts all that a package's main entry point loads into one file, `dist/library.js`: Node spends
+ * far more on finding and linking hundreds of modules than on running them.
  *
  * Each bundled module keeps its file in `dist`, which re-exports its names from the bundle. So
  * there is one copy of each class, whichever entry point or module it is imported from.
@@ -97,6 +97,7 @@ function noticesOf(home, inputs) {
     .filter((path) => path.includes(`node_modules/${PROTOBUF}/`))
     .map((path) => /^(\/\/.*\n)*/.exec(readFileSync(join(home, path), 'utf8'))[0])
     .filter((notice) => notice.includes('Copyright'));
+  if (notices.length === 0) return '';
   return `// This file includes parts of ${PROTOBUF}:\n${[...new Set(notices)].join('//\n')}`;
 }
 

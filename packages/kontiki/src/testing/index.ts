@@ -44,6 +44,7 @@ export type {
   RaftLogConfig,
   RaftLogListener,
 } from '../storage/types.js';
+export { createTlsIssuer } from './certificates.js';
 export { ClusterAssertionError, MultipleLeadersError } from './cluster/errors.js';
 export type { ServersWithRoles } from './cluster/leadership.js';
 export {

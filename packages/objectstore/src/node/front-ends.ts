@@ -1,8 +1,8 @@
-/** The ports that users reach. Each front end is loaded only if it is wanted. */
+/** The ports that users reach. The optional ones are loaded only if they are wanted. */
 import { type MetricRegistries, withPrefix } from 'kontiki';
 import { formatAddress } from '../model/address.js';
 import { withDefaults } from '../rpc/options.js';
-import type { S3Gateway } from '../s3/index.js';
+import { DEFAULT_S3_SETTINGS, type S3Gateway, startS3Gateway } from '../s3/index.js';
 import type { Resources } from './resources.js';
 import type { RoleEnvironment } from './roles.js';
 
@@ -32,7 +32,6 @@ export function localUrl(isSecure: boolean, host: string, port: number): string 
 async function startS3(environment: FrontEndEnvironment): Promise<NonNullable<FrontEnds['s3']>> {
   const { options, client, metrics, runtime, logger, resources } = environment;
   const { host = DEFAULT_HOST, port = DEFAULT_S3_PORT, tls, domains, accessLog } = options.s3 ?? {};
-  const { DEFAULT_S3_SETTINGS, startS3Gateway } = await import('../s3/index.js');
   const gateway = await startS3Gateway({
     om: client.om,
     data: client.data,
