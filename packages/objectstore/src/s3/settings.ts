@@ -2,7 +2,7 @@
 export interface S3Settings {
   /** How long a client may send nothing of a request body, or read nothing of a response. */
   readonly idleTimeoutMs: number;
-  /** How long a client may take for the TLS handshake, and for the headers of a request. */
+  /** How long a client may take for the TLS handshake, the headers, and the fields of a form. */
   readonly headersTimeoutMs: number;
   /** How long an unused connection stays open. Longer than the pools of clients and proxies. */
   readonly keepAliveTimeoutMs: number;

@@ -55,10 +55,16 @@ export function signV4(secret: string, scope: string, text: string): string {
   return createHmac('sha256', key).update(text).digest('hex');
 }
 
+/** Most requests have the time of the one before. */
+let lastTime: { readonly time: string; readonly timeMs: number } | undefined;
+
 function parseTime(time: string): number | undefined {
+  if (time === lastTime?.time) return lastTime.timeMs;
   const iso = time.replace(/^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/, '$1-$2-$3T$4:$5:$6Z');
   const timeMs = iso === time ? Number.NaN : Date.parse(iso);
-  return Number.isNaN(timeMs) ? undefined : timeMs;
+  if (Number.isNaN(timeMs)) return undefined;
+  lastTime = { time, timeMs };
+  return timeMs;
 }
 
 export function headerClaimV4(request: S3Request, authorization: string): Claim {

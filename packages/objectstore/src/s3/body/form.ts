@@ -1,5 +1,5 @@
 import type { Writable } from 'node:stream';
-import type { Timers } from 'kontiki';
+import type { Runtime, Timers } from 'kontiki';
 import { messageOf } from '../../model/errors.js';
 import { invalidArgument, S3Error } from '../errors.js';
 import type { BodySource } from './payload.js';
@@ -8,7 +8,9 @@ export interface FormOptions {
   readonly contentType: string;
   /** The most bytes before the file. */
   readonly maxBytes: number;
-  readonly timers: Pick<Timers, 'defer'>;
+  /** How long they may take in all: until they are there, the sender is not authenticated. */
+  readonly timeoutMs: number;
+  readonly runtime: Runtime;
 }
 
 function malformed(cause: unknown): S3Error {
@@ -41,8 +43,8 @@ export class Form {
     } catch (error) {
       throw malformed(error);
     }
-    const form = new Form(source, parser, options.timers);
-    await form.#readFields(options.maxBytes);
+    const form = new Form(source, parser, options.runtime.timers);
+    await form.#readFields(options);
     return form;
   }
 
@@ -80,8 +82,12 @@ export class Form {
     return chunks.length > 1 ? Buffer.concat(chunks) : chunks[0];
   }
 
-  async #readFields(maxBytes: number): Promise<void> {
+  async #readFields({ maxBytes, timeoutMs, runtime: { clock } }: FormOptions): Promise<void> {
+    const deadlineMs = clock.nowMs() + timeoutMs;
     for (let size = 0; this.#state === 'fields'; ) {
+      if (clock.nowMs() > deadlineMs) {
+        throw new S3Error('RequestTimeout', 'The fields of the form took too long. Try again.');
+      }
       const bytes = await this.#source.read();
       const head = bytes?.subarray(0, maxBytes - size);
       await this.#parse(head);

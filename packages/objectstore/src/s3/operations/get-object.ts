@@ -12,6 +12,7 @@ import { checkReadConditions, READ_CONDITIONS } from './conditions.js';
 import { MAX_PAGE_ENTRIES, STORAGE_CLASS_XML } from './listing.js';
 import {
   addMetadata,
+  cachingHeaders,
   expirationHeaders,
   objectOf,
   STORED_HEADERS,
@@ -97,8 +98,7 @@ export async function getObject(call: BucketCall): Promise<Reply | undefined> {
   const headers = versionHeaders(bucket, object.versionId);
   headers.push('ETag', `"${object.etag}"`, 'Last-Modified', httpDate(object.modifiedMs));
   if (checkReadConditions(request.headers, READ_CONDITIONS, object) !== undefined) {
-    const caching = object.headers?.filter(([name]) => /^(cache-control|expires)$/.test(name));
-    return { status: 304, headers: headers.concat(caching?.flat() ?? []) };
+    return { status: 304, headers: headers.concat(cachingHeaders(object)) };
   }
   const selection = select(request, object);
   const { start, end, isPartial } = selection;

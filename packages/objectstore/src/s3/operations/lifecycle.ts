@@ -91,8 +91,7 @@ function parseFilter(rule: XmlElement): LifecycleRule['filter'] {
   if (filter.children.length > 1) throw malformedXml('several predicates need an And around them');
   const and = filter.child('And')?.allowOnly(...PREDICATES);
   const holder = and ?? filter;
-  const tags = holder.all('Tag').map(tagOf);
-  checkedTags(tags);
+  const tags = checkedTags(holder.all('Tag').map(tagOf));
   const sizeGreaterThan = holder.integerOf('ObjectSizeGreaterThan');
   const sizeLessThan = holder.integerOf('ObjectSizeLessThan');
   const least = sizeGreaterThan ?? 0;

@@ -63,6 +63,14 @@ function headerValue(stored: string): string | undefined {
   return isHeaderValue(bytes) ? bytes : undefined;
 }
 
+/** The stored headers that a 304 repeats. */
+export function cachingHeaders({ headers = [] }: KeyInfo): string[] {
+  return headers.flatMap(([name, stored]) => {
+    const value = name === 'cache-control' || name === 'expires' ? headerValue(stored) : undefined;
+    return value === undefined ? [] : [name, value];
+  });
+}
+
 /** Adds the stored headers and the metadata. `overrides` is by lower-case name. */
 export function addMetadata(headers: string[], object: KeyInfo, overrides?: Headers): void {
   for (const [name, spelling] of STORED_HEADERS) {

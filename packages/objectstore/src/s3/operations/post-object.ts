@@ -24,9 +24,9 @@ export async function postObject(call: BucketCall): Promise<Reply> {
   if (!/^multipart\/form-data/i.test(contentType)) {
     throw new S3Error('MalformedPOSTRequest', 'A POST to a bucket must be multipart/form-data.');
   }
-  const { maxFormBytes: maxBytes, maxUploadBytes } = services.settings;
-  const { timers } = services.runtime;
-  const form = await Form.open(call.exchange, { contentType, maxBytes, timers });
+  const { maxFormBytes: maxBytes, headersTimeoutMs: timeoutMs, maxUploadBytes } = services.settings;
+  const { runtime } = services;
+  const form = await Form.open(call.exchange, { contentType, maxBytes, timeoutMs, runtime });
   const { fields } = form;
   const key = fields.get('key')?.replace(/\$\{filename\}/g, () => form.fileName);
   if (!key) throw invalidArgument('key', 'The form needs a key before the file.');

@@ -15,7 +15,6 @@ const MAX_BUCKET_TAGS = 50;
 const MAX_KEY_CHARACTERS = 128;
 const MAX_VALUE_CHARACTERS = 256;
 
-/** Returns the tags sorted by key. */
 export function checkedTags(tags: Pairs, maxCount = MAX_OBJECT_TAGS): Pairs {
   const invalid = (message: string): S3Error => new S3Error('InvalidTag', message);
   if (tags.length > maxCount) throw invalid(`There may be at most ${maxCount} tags.`);
@@ -29,7 +28,7 @@ export function checkedTags(tags: Pairs, maxCount = MAX_OBJECT_TAGS): Pairs {
     if (/[^\t\n\r -\ufffd]/.test(key + value)) throw invalid('A tag has a control character.');
   }
   if (new Map(tags).size < tags.length) throw invalid('Two tags have the same key.');
-  return tags.toSorted(([left], [right]) => compareUtf8(left, right));
+  return tags;
 }
 
 export function tagsOfHeader(headers: Headers): Pairs {
@@ -56,9 +55,14 @@ export function tagsXml(tags: Pairs = []): string[] {
   return tags.map(([key, value]) => element('Tag', leaf('Key', key), leaf('Value', value)));
 }
 
+function taggingXml(tags: Pairs = []): string {
+  const sorted = tags.toSorted(([left], [right]) => compareUtf8(left, right));
+  return root('Tagging', element('TagSet', tagsXml(sorted)));
+}
+
 export function getBucketTagging({ bucket }: BucketCall): Reply {
   if (!bucket.tags?.length) throw new S3Error('NoSuchTagSet', 'The bucket has no tags.');
-  return { xml: root('Tagging', element('TagSet', tagsXml(bucket.tags))) };
+  return { xml: taggingXml(bucket.tags) };
 }
 
 export async function putBucketTagging(call: BucketCall): Promise<Reply> {
@@ -69,8 +73,7 @@ export async function putBucketTagging(call: BucketCall): Promise<Reply> {
 
 export function getObjectTagging(call: BucketCall): Reply {
   const { tags, versionId } = objectOf(call);
-  const xml = root('Tagging', element('TagSet', tagsXml(tags)));
-  return { headers: versionHeaders(call.bucket, versionId), xml };
+  return { headers: versionHeaders(call.bucket, versionId), xml: taggingXml(tags) };
 }
 
 export async function putObjectTagging(call: BucketCall): Promise<Reply> {

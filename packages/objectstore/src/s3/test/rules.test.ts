@@ -1,0 +1,31 @@
+/** The behaviour of the gateway, rule by rule, on one real store. */
+import { after } from 'node:test';
+import { describeBodies } from './rules/bodies.test-support.js';
+import { describeBrowsers } from './rules/browsers.test-support.js';
+import { describeBuckets } from './rules/buckets.test-support.js';
+import { describeGateway } from './rules/gateway.test-support.js';
+import { describeHttp } from './rules/http.test-support.js';
+import { describeListing } from './rules/listing.test-support.js';
+import { describeMultipart, MIN_PART_BYTES } from './rules/multipart.test-support.js';
+import { describeObjects } from './rules/objects.test-support.js';
+import { describeSignatures } from './rules/signatures.test-support.js';
+import { describeVersions } from './rules/versions.test-support.js';
+import { startTestStore } from './store.test-support.js';
+
+const store = await startTestStore({
+  minPartBytes: MIN_PART_BYTES,
+  dayMs: 200,
+  maintenanceIntervalMs: 100,
+});
+after(() => store.close());
+
+describeHttp(store);
+describeSignatures(store);
+describeBodies(store);
+describeBuckets(store);
+describeObjects(store);
+describeListing(store);
+describeMultipart(store);
+describeVersions(store);
+describeBrowsers(store);
+describeGateway(store);

@@ -1,0 +1,96 @@
+/** A real store with two users, and as many gateways as a test wants. */
+import assert from 'node:assert/strict';
+import { setTimeout as delay } from 'node:timers/promises';
+import { MetricRegistries, NULL_LOGGER, nodeRuntime } from 'kontiki';
+import { ClusterClient, discoverCluster } from '../../client/cluster-client.js';
+import { transferSettingsOf } from '../../client/settings.js';
+import type { AccessKey } from '../../model/namespace.js';
+import { startObjectStore } from '../../node/embedded.js';
+import type { OmSettings } from '../../om/index.js';
+import { Connections } from '../../rpc/connections.js';
+import { type S3GatewayOptions, startS3Gateway } from '../index.js';
+import { type Credentials, HttpClient } from './http-client.test-support.js';
+
+export type TestStore = Awaited<ReturnType<typeof startTestStore>>;
+
+async function connect(address: string) {
+  const common = { tls: undefined, runtime: nodeRuntime(), logger: NULL_LOGGER };
+  const connections = new Connections(common);
+  const cluster = await discoverCluster(connections, [address], { timeoutMs: 60_000 });
+  const settings = transferSettingsOf();
+  const client = new ClusterClient({ ...common, cluster, connections, settings });
+  const close = async (): Promise<void> => {
+    await client.close();
+    await connections.close();
+  };
+  return { om: client.om, data: client.data, close };
+}
+
+export async function startTestStore(settings: Partial<OmSettings> = {}) {
+  const store = await startObjectStore({ om: { settings } });
+  const { om, data, close } = await connect(store.node.address);
+  const port = Number(new URL(store.endpoint).port);
+  let count = 0;
+
+  async function createKey(key: Omit<AccessKey, 'id' | 'secret' | 'createdMs'>) {
+    const id = `TESTKEY${++count}`;
+    const secret = `test/secret+of-key-${count}`;
+    await om.call('createAccessKey', { key: { ...key, id, secret } });
+    return new HttpClient(port, { accessKeyId: id, secretAccessKey: secret });
+  }
+
+  const alice = await createKey({ user: 'alice' });
+  return {
+    om,
+    data,
+    port,
+    alice,
+    bob: await createKey({ user: 'bob' }),
+    anonymous: new HttpClient(port),
+    credentials: alice.credentials as Credentials,
+    createKey,
+    /** Creates a bucket of Alice's, and returns its path. */
+    async bucket(headers: Record<string, string> = {}): Promise<string> {
+      const path = `/bucket-${++count}`;
+      await alice.put(path, '', headers);
+      return path;
+    },
+    /** Starts another gateway. `client` is Alice. */
+    async gateway(options: Partial<S3GatewayOptions> = {}) {
+      const metrics = new MetricRegistries();
+      const basics = { host: '127.0.0.1', port: 0, runtime: nodeRuntime(), logger: NULL_LOGGER };
+      const gateway = await startS3Gateway({ om, data, metrics, ...basics, ...options });
+      return {
+        ...gateway,
+        client: new HttpClient(gateway.port, alice.credentials),
+        metric: (name: string) => {
+          const sample = metrics
+            .list()[0]!
+            .snapshot()
+            .find((one) => one.name === name);
+          return sample !== undefined && 'value' in sample ? sample.value : undefined;
+        },
+        [Symbol.asyncDispose]: gateway.close,
+      };
+    },
+    async close(): Promise<void> {
+      await close();
+      await store.close();
+    },
+  };
+}
+
+export async function eventually(what: string, isTrue: () => unknown): Promise<void> {
+  const deadlineMs = Date.now() + 60_000;
+  while (!(await isTrue())) {
+    assert.ok(Date.now() < deadlineMs, `still waiting: ${what}`);
+    await delay(20);
+  }
+}
+
+/** An XML element. */
+export const x = (name: string, ...content: (string | number | boolean)[]): string =>
+  `<${name}>${content.join('')}</${name}>`;
+
+export const versioning = (status: string): string =>
+  x('VersioningConfiguration', x('Status', status));
