@@ -207,7 +207,8 @@ export class Datanodes {
   readonly #guards: Server[] = [];
   #lastLocalId = 0;
 
-  private constructor({ tls, client: settings = {} }: TestOptions) {
+  private constructor({ tls, client }: TestOptions) {
+    const settings = { writeTimeoutMs: 60_000, readTimeoutMs: 60_000, ...client };
     this.client = createBlockClient({ tls, runtime, logger, settings });
   }
 

@@ -85,7 +85,15 @@ export class OzoneClient {
 
   constructor(pipeline: Pipeline) {
     const { leaderId = '' } = pipeline;
-    this.raft = RaftClient.create({ group: groupOf(pipeline), leaderId, retryPolicy: NO_RETRY });
+    this.raft = RaftClient.create({
+      group: groupOf(pipeline),
+      leaderId,
+      retryPolicy: NO_RETRY,
+      options: {
+        'raft.client.rpc.request.timeout': '60s',
+        'raft.client.data-stream.request.timeout': '60s',
+      },
+    });
   }
 
   async send(request: Request, data?: Uint8Array) {

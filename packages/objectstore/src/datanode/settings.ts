@@ -39,7 +39,7 @@ export interface DatanodeSettings {
 
 export const DEFAULT_DATANODE_SETTINGS: DatanodeSettings = {
   syncWrites: true,
-  uncachedStreams: false,
+  uncachedStreams: true,
   diskCapacityBytes: Number.POSITIVE_INFINITY,
   diskReserveBytes: 512 * MIB,
   diskCheckMs: 2000,

@@ -1,11 +1,14 @@
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
+import type { TlsOptions } from 'kontiki';
+import { createCertificateAuthority, Gate } from 'kontiki/testing';
+import type { BlockRef } from '../model/blocks.js';
 import { Datanodes, KIB, MIB, until } from './datanodes.test-support.js';
 
 test('blocks of every size and path reach all members, and are read in ranges', async () => {
   await using cluster = await Datanodes.start(3, { isReal: true });
   const pipeline = await cluster.pipeline();
-  const blocks = [];
+  const blocks: BlockRef[] = [];
   for (const path of ['raft', 'stream'] as const) {
     for (const length of [0, 1, 4 * KIB, 256 * KIB, 256 * KIB + 1, 5 * MIB + 7]) {
       blocks.push(await cluster.write(pipeline, 1, length, path));
@@ -48,17 +51,15 @@ test('concurrent small blocks share fsyncs of one pack', async () => {
   const pipeline = await cluster.pipeline();
   // A client sends nothing more until its first request is answered.
   await cluster.write(pipeline, 1, KIB);
-  const gate = { syncs: 0, open: (): void => undefined };
-  const opened = new Promise<void>((resolve) => {
-    gate.open = resolve;
-  });
+  const gate = new Gate();
+  gate.close();
   cluster.node(0).lossy.intercept = (operation, path) =>
-    operation === 'sync' && path.endsWith('.pack') && ++gate.syncs ? opened : undefined;
+    operation === 'sync' && path.endsWith('.pack') ? gate.pass() : undefined;
   const writes = Array.from({ length: 100 }, () => cluster.write(pipeline, 1, 4 * KIB));
   await until('all writes', () => cluster.node(0).last?.bytesWritten === 401 * KIB);
   gate.open();
   await cluster.assertStored(await Promise.all(writes));
-  ok(gate.syncs <= 2, `${gate.syncs} fsyncs`);
+  ok(gate.passes <= 2, `${gate.passes} fsyncs`);
   deepEqual(cluster.node(0).filesOf(1), ['1.pack']);
 });
 
@@ -133,4 +134,41 @@ test('writes above the byte limit of the process wait, and then succeed', async 
     [KIB, 2 * MIB, KIB].map((length) => cluster.write(pipeline, n + 1, length, 'raft')),
   );
   await cluster.assertStored(await Promise.all(writes));
+});
+
+test('a member whose disk hangs holds up one data stream, and no later write', async () => {
+  await using cluster = await Datanodes.start(3, { client: { writeTimeoutMs: 600_000 } });
+  const pipeline = await cluster.pipeline();
+  const blocks = [await cluster.write(pipeline, 1, KIB)];
+  const gate = new Gate();
+  gate.close();
+  cluster.node(2).lossy.intercept = (_operation, path) =>
+    path.endsWith('.block') ? gate.pass() : undefined;
+  blocks.push(await cluster.write(pipeline, 1, MIB, 'stream'));
+  const before = cluster.node(0).metric('written');
+  blocks.push(await cluster.write(pipeline, 1, MIB, 'stream'));
+  // A failed stream would have written the bytes twice.
+  equal(cluster.node(0).metric('written') - before, MIB);
+  gate.open();
+  await cluster.assertStored(blocks);
+});
+
+test('every port works with mutual TLS, also after a renewal', async () => {
+  const authority = createCertificateAuthority('test');
+  const issue = (): TlsOptions => {
+    const { certificatePem, keyPem } = authority.issue({
+      commonName: 'node',
+      ipAddresses: ['127.0.0.1'],
+    });
+    const own = { certificateChain: certificatePem, privateKey: keyPem };
+    return { ...own, trustCertificates: authority.certificatePem, mutual: true };
+  };
+  await using cluster = await Datanodes.start(2, { tls: issue() });
+  for (const containerId of [1, 2]) {
+    const pipeline = await cluster.pipeline();
+    const small = await cluster.write(pipeline, containerId, KIB);
+    await cluster.assertStored([small, await cluster.write(pipeline, containerId, MIB)]);
+    for (const { role } of cluster.nodes) role?.updateTls(issue());
+    cluster.client.updateTls(issue());
+  }
 });

@@ -1,6 +1,7 @@
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { Gate } from 'kontiki/testing';
 import type { BlockRef, Pipeline } from '../model/blocks.js';
 import { Datanodes, KIB, MIB, type TestNode, until } from './datanodes.test-support.js';
 
@@ -11,17 +12,6 @@ async function writeEachKind(cluster: Datanodes, pipeline: Pipeline): Promise<Bl
     await cluster.write(pipeline, 1, MIB + 5, 'stream'),
     await cluster.write(pipeline, 1, 4 * KIB),
   ];
-}
-
-/** Blocks the operations on matching files until the result is called. */
-function hold(node: TestNode, wanted: 'write' | 'sync', pattern: RegExp) {
-  const gate = { count: 0, release: (): void => undefined };
-  const released = new Promise<void>((resolve) => {
-    gate.release = resolve;
-  });
-  node.lossy.intercept = (operation, path) =>
-    operation === wanted && pattern.test(path) && ++gate.count ? released : undefined;
-  return gate;
 }
 
 /** Heartbeats flush the index. Without them it is behind the log, for up to a second. */
@@ -55,10 +45,13 @@ test('without syncWrites, a snapshot is durable and lost bytes are reported', as
   const pipeline = await cluster.pipeline();
   const kept = await writeEachKind(cluster, pipeline);
   await node.divisionOf(pipeline)?.takeSnapshot(1, 0);
-  const gate = hold(node, 'sync', /\.(pack|block)$/);
+  const gate = new Gate();
+  gate.close();
+  node.lossy.intercept = (operation, path) =>
+    operation === 'sync' && /\.(pack|block)$/.test(path) ? gate.pass() : undefined;
   const lost = await writeEachKind(cluster, pipeline);
   const finish = node.cutPower();
-  gate.release();
+  gate.open();
   await finish();
   await node.start();
   await cluster.assertStored(kept);
