@@ -340,6 +340,30 @@ test('it installs few dependencies', (context) => {
   assert.ok(names.length <= MAX_PACKAGES, names.join('\n'));
 });
 
+const STORE_PROGRAM = `import { startObjectStore } from 'kontiki-objectstore';
+
+await using store = await startObjectStore({ buckets: ['test'], console: { port: 0 } });
+await store.client.put('test', 'key', 'stored');
+const page: Response = await fetch(store.node.consoleUrl ?? '');
+const refusal: Response = await fetch(\`\${store.endpoint}/test/key\`);
+console.log(String(await store.client.getBytes('test', 'key')), page.status, refusal.status);
+`;
+
+test('the object store and the console run when installed, with their types', () => {
+  const folder = join(root, 'with-store');
+  const others = ['console', 'objectstore'].map((name) => pack(join(clone, 'packages', name)));
+  const names = others.flatMap(({ files }) => files.map(({ path }) => path));
+  assert.deepEqual(names.filter((name) => /\.test[.-]|(^|\/)src\/|\.map$/.test(name)), []);
+  projectWith(folder, packed.path, ...others.map(({ path }) => path));
+  const npx = (...args) => runIn(folder, 'npx', '--offline', ...args);
+  assert.match(npx('kontiki-console', '--help'), /--peers/);
+  assert.match(npx('kontiki-objectstore', 'demo', '--size', '64'), /They match/);
+  writeFileSync(join(folder, 'store.mts'), STORE_PROGRAM);
+  const options = '--strict --module nodenext --target es2022 --types node'.split(' ');
+  runIn(folder, process.execPath, TSC, ...options, 'store.mts');
+  assert.equal(runIn(folder, process.execPath, 'store.mjs'), 'stored 200 403\n');
+});
+
 test('the reports of the API are in step with the declarations', () => {
   node(join(clone, 'scripts/api-report.mjs'), '--check');
 });

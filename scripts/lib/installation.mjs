@@ -45,11 +45,11 @@ export function freshClone(folder) {
 }
 
 /** Makes `folder` a project that has installed `what`. */
-export function projectWith(folder, what) {
+export function projectWith(folder, ...what) {
   mkdirSync(folder);
   const manifest = { name: 'project', private: true, type: 'module' };
   writeFileSync(join(folder, 'package.json'), JSON.stringify(manifest));
-  runIn(folder, 'npm', 'install', ...NPM_OPTIONS, what);
+  runIn(folder, 'npm', 'install', ...NPM_OPTIONS, ...what);
   // Users bring the types of Node themselves.
   const types = join('node_modules', '@types');
   symlinkSync(join(REPOSITORY, types), join(folder, types), 'junction');

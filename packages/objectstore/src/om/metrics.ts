@@ -2,7 +2,7 @@ import { defineMetrics, type MetricRegistry } from 'kontiki';
 import type { OmStatistics } from '../rpc/om-api.js';
 
 export const OM_METRICS = defineMetrics({
-  application: 'kontiki',
+  application: 'objectstore',
   component: 'om',
   description: 'The object manager',
   metrics: {

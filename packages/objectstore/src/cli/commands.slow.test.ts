@@ -1,0 +1,122 @@
+import assert from 'node:assert/strict';
+import { execFile, spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { after, before, test } from 'node:test';
+import { type EmbeddedStore, startObjectStore } from '../node/embedded.js';
+import { reservePorts } from '../node/ports.js';
+import { COMMAND_PATH } from '../testing/node-process.js';
+
+let folder: string;
+let store: EmbeddedStore;
+
+before(async () => {
+  folder = await mkdtemp(join(tmpdir(), 'kontiki-commands-'));
+  store = await startObjectStore({ buckets: ['files'] });
+});
+after(async () => {
+  await store.close();
+  await rm(folder, { recursive: true });
+});
+
+function run(...args: string[]): Promise<{ status: unknown; out: string; err: string }> {
+  const options = { cwd: folder, env: { ...process.env, KONTIKI_NODE: store.node.address } };
+  return new Promise((resolve) => {
+    execFile(process.execPath, [COMMAND_PATH, ...args], options, (error, out, err) =>
+      resolve({ status: error?.code ?? 0, out, err }),
+    );
+  });
+}
+
+async function json(...args: string[]) {
+  const { status, out, err } = await run(...args, '--json');
+  assert.equal(status, 0, err);
+  return out.split('\n').filter(Boolean).map((line) => JSON.parse(line));
+}
+
+test('put, ls, get, fsck, status and rm', async () => {
+  const bytes = randomBytes(2_000_000);
+  await writeFile(join(folder, 'in.bin'), bytes);
+  assert.equal((await json('put', 'in.bin', 's3://files/a/'))[0].key, 'a/in.bin');
+  await store.client.put('files', 'a/\x1b[2J\n', '');
+  await store.client.put('files', 'about', '');
+  const [listing, text, [report], status] = await Promise.all([
+    json('ls', 'files'),
+    run('ls', '-r', 'files/a/'),
+    json('fsck'),
+    run('status'),
+    json('get', 'files/a/in.bin', 'out.bin'),
+  ]);
+  assert.deepEqual(listing.map(({ key }) => key), ['a/', 'about']);
+  assert.match(text.out, /^\S+ +0 B {2}a\/\\u001b\[2J\\n\n\S+ +1\.9 MiB {2}a\/in\.bin\n$/);
+  assert.deepEqual([report.isHealthy, report.bytes], [true, bytes.length]);
+  assert.match(status.out, /1 buckets, 3 keys.*leader +leader +healthy/s);
+  assert.ok(bytes.equals(await readFile(join(folder, 'out.bin'))));
+  assert.equal((await json('rm', '-r', 'files/a'))[0].deleted, 2);
+  assert.equal((await store.client.head('files', 'about'))?.size, 0);
+});
+
+test('a failure is one line and a status, and leaves no file', async () => {
+  await store.client.put('files', 'x/..', 'dots');
+  const [missing, dots, usage, setting] = await Promise.all([
+    run('get', 'files/missing', '--json'),
+    run('get', 'files/x/..'),
+    run('lss'),
+    run('start', '--dir', 'unused', '--set', 'scm.containerBytes=1GB'),
+  ]);
+  assert.deepEqual([missing, dots, usage, setting].map(({ status }) => status), [1, 2, 2, 2]);
+  assert.equal(JSON.parse(missing.out).error.code, 'KONTIKI_STORE_NO_SUCH_KEY');
+  assert.match(dots.err, /^kontiki-objectstore: the key x\/\.\. does not end in a usable file name.*\n$/);
+  assert.match(usage.err, /unknown command 'lss'.*Did you mean ls/);
+  assert.match(setting.err, /scm\.containerBytes must be a number/);
+  const left = (await readdir(folder)).filter((name) => /missing|unused/.test(name));
+  assert.deepEqual(left, []);
+});
+
+test('access keys are created, listed without secrets, and revoked', async () => {
+  const [key] = await json('key', 'create', 'reader', '--read-only', '--bucket', 'files');
+  const { out } = await run('key', 'list');
+  assert.match(out, new RegExp(`${key.id} +reader +read +files`));
+  assert.equal(out.includes(key.secret), false);
+  await json('key', 'revoke', key.id);
+  await assert.rejects(store.client.admin.getAccessKey(key.id), { reason: 'NoSuchAccessKey' });
+});
+
+test('start reads ozone-site.xml, prints the secret once, and stops on SIGTERM', async (t) => {
+  const range = await reservePorts();
+  t.after(() => range.release());
+  const properties = {
+    'ozone.metadata.dirs': join(folder, 'site'),
+    'ozone.s3g.http-address': `127.0.0.1:${range.port + 8}`,
+    'ozone.recon.address': 'recon:9891',
+  };
+  const xml = Object.entries(properties).map(
+    ([name, value]) => `<property><name>${name}</name><value>${value}</value></property>`,
+  );
+  await writeFile(join(folder, 'ozone-site.xml'), `<configuration>${xml.join('')}</configuration>`);
+  const start = async () => {
+    const args = [COMMAND_PATH, 'start', '--conf', 'ozone-site.xml', '--port', String(range.port)];
+    const child = spawn(process.execPath, args, { cwd: folder });
+    t.after(() => child.kill('SIGKILL'));
+    const lines: string[] = [];
+    for (const stream of [child.stdout, child.stderr]) {
+      createInterface(stream).on('line', (line) => {
+        lines.push(line);
+        if (line.startsWith('  aws ')) child.kill('SIGTERM');
+      });
+    }
+    assert.deepEqual(await once(child, 'close'), [0, null], lines.join('\n'));
+    return lines.join('\n');
+  };
+  const first = await start();
+  assert.match(first, /these keys have no effect here: ozone\.recon\.address/);
+  assert.match(first, new RegExp(`aws --endpoint-url http://127.0.0.1:${range.port + 8} s3 mb`));
+  const [, secret] = /AWS_SECRET_ACCESS_KEY=(\w{40}) /.exec(first)!;
+  const second = await start();
+  assert.equal(second.includes(secret!), false);
+  assert.match(second, /export \$\(kontiki-objectstore key show KT\w+ --node /);
+});
