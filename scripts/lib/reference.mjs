@@ -7,12 +7,14 @@ import { join } from 'node:path';
 import { build } from 'esbuild';
 import { dependenciesPage } from './dependencies.mjs';
 import { errorsPage } from './errors-page.mjs';
+import { STORE_SOURCES, storeSettingsPage } from './store-settings-page.mjs';
 
 const SOURCE = 'packages/kontiki/src/config/markdown.ts';
 const METRICS_SOURCE = 'packages/kontiki/src/metrics/markdown.ts';
 const PAGE = 'docs/configuration.md';
 const METRICS_PAGE = 'docs/metrics.md';
 const ERRORS_PAGE = 'docs/errors.md';
+const STORE_SETTINGS_PAGE = 'docs/objectstore/settings.md';
 const LICENCES = 'contributing/dependencies.md';
 const PAGE_WITH_TABLE = 'docs/divergence.md';
 const BLOCK = /(<!-- generated: keys without effect -->\n)[\s\S]*?(<!-- end of generated -->)/;
@@ -50,6 +52,9 @@ async function expectedPages(root) {
   if (existsSync(join(root, METRICS_SOURCE))) {
     const { metricsPage } = await loadMarkdown(root, METRICS_SOURCE);
     pages.set(METRICS_PAGE, metricsPage());
+  }
+  if (existsSync(join(root, STORE_SOURCES))) {
+    pages.set(STORE_SETTINGS_PAGE, await storeSettingsPage(root));
   }
   if (existsSync(join(root, 'package-lock.json'))) pages.set(LICENCES, dependenciesPage(root));
   return pages;
