@@ -353,7 +353,10 @@ test('the object store and the console run when installed, with their types', ()
   const folder = join(root, 'with-store');
   const others = ['console', 'objectstore'].map((name) => pack(join(clone, 'packages', name)));
   const names = others.flatMap(({ files }) => files.map(({ path }) => path));
-  assert.deepEqual(names.filter((name) => /\.test[.-]|(^|\/)src\/|\.map$/.test(name)), []);
+  assert.deepEqual(
+    names.filter((name) => /\.test[.-]|(^|\/)src\/|\.map$/.test(name)),
+    [],
+  );
   projectWith(folder, packed.path, ...others.map(({ path }) => path));
   const npx = (...args) => runIn(folder, 'npx', '--offline', ...args);
   assert.match(npx('kontiki-console', '--help'), /--peers/);

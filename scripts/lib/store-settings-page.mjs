@@ -30,9 +30,10 @@ const INTRODUCTION = `# Object store settings
 
 <!-- Generated from the sources by \`npm run generate\`; do not edit. -->
 
-Set one with \`kontiki-objectstore start --set NAME=VALUE\`, or in the options of \`startNode\`, as in
-\`{ scm: { settings: { containerBytes } } }\`. Values are plain numbers: milliseconds or bytes, as the name says. Give all nodes the
-same settings. Raft settings and \`ozone-site.xml\` are on the page for [Ozone users](ozone.md).
+Set one with \`kontiki-objectstore start --set NAME=VALUE\`, or in the options of \`startNode\`, as
+in \`{ scm: { settings: { containerBytes } } }\`. Values are plain numbers: milliseconds or bytes,
+as the name says. Give all nodes the same settings. Raft settings and \`ozone-site.xml\` are on the
+page for [Ozone users](ozone.md).
 `;
 
 function defaultText(name, value) {
@@ -66,7 +67,10 @@ export async function storeSettingsPage(root) {
     );
     const rows = Object.entries(await defaultsOf(root, file)).map(([name, value]) => {
       if (!comments.has(name)) throw new Error(`${file}: ${name} has no comment`);
-      const meaning = comments.get(name).replace(/\s*\n *\*? */g, ' ').trim();
+      const meaning = comments
+        .get(name)
+        .replace(/\s*\n *\*? */g, ' ')
+        .trim();
       return `| \`${prefix}.${name}\` | ${defaultText(name, value)} | ${meaning} |\n`;
     });
     return `\n## ${title}\n\n| setting | default | meaning |\n|---|---|---|\n${rows.join('')}`;

@@ -85,7 +85,7 @@ test('the home page is made of the README, which must have what it needs', () =>
   assert.ok(features.length >= 4);
   assert.match(features.at(-1).details, /<a href="https:/);
   for (const { details } of features) assert.doesNotMatch(details, /\]\(|`|\n/);
-  assert.match(page, /extends BaseStateMachine/);
+  assert.match(page, /defineStateMachine\(/);
   assert.throws(() => homePage(readme.replace('## A first state machine', '## Else')), /README/);
 });
 

@@ -35,7 +35,10 @@ function run(...args: string[]): Promise<{ status: unknown; out: string; err: st
 async function json(...args: string[]) {
   const { status, out, err } = await run(...args, '--json');
   assert.equal(status, 0, err);
-  return out.split('\n').filter(Boolean).map((line) => JSON.parse(line));
+  return out
+    .split('\n')
+    .filter(Boolean)
+    .map((line) => JSON.parse(line));
 }
 
 test('put, ls, get, fsck, status and rm', async () => {
@@ -51,7 +54,10 @@ test('put, ls, get, fsck, status and rm', async () => {
     run('status'),
     json('get', 'files/a/in.bin', 'out.bin'),
   ]);
-  assert.deepEqual(listing.map(({ key }) => key), ['a/', 'about']);
+  assert.deepEqual(
+    listing.map(({ key }) => key),
+    ['a/', 'about'],
+  );
   assert.match(text.out, /^\S+ +0 B {2}a\/\\u001b\[2J\\n\n\S+ +1\.9 MiB {2}a\/in\.bin\n$/);
   assert.deepEqual([report.isHealthy, report.bytes], [true, bytes.length]);
   assert.match(status.out, /1 buckets, 3 keys.*leader +leader +healthy/s);
@@ -68,9 +74,15 @@ test('a failure is one line and a status, and leaves no file', async () => {
     run('lss'),
     run('start', '--dir', 'unused', '--set', 'scm.containerBytes=1GB'),
   ]);
-  assert.deepEqual([missing, dots, usage, setting].map(({ status }) => status), [1, 2, 2, 2]);
+  assert.deepEqual(
+    [missing, dots, usage, setting].map(({ status }) => status),
+    [1, 2, 2, 2],
+  );
   assert.equal(JSON.parse(missing.out).error.code, 'KONTIKI_STORE_NO_SUCH_KEY');
-  assert.match(dots.err, /^kontiki-objectstore: the key x\/\.\. does not end in a usable file name.*\n$/);
+  assert.match(
+    dots.err,
+    /^kontiki-objectstore: the key x\/\.\. does not end in a usable file name.*\n$/,
+  );
   assert.match(usage.err, /unknown command 'lss'.*Did you mean ls/);
   assert.match(setting.err, /scm\.containerBytes must be a number/);
   const left = (await readdir(folder)).filter((name) => /missing|unused/.test(name));
