@@ -1,6 +1,12 @@
 import { resolve } from 'node:path';
 import { createConsoleLogger, type Logger } from 'kontiki';
-import { onStopSignal, renewCertificates, watchCertificates } from 'kontiki/cli';
+import {
+  onStopSignal,
+  renewCertificates,
+  tuneServerProcess,
+  watchCertificates,
+  watchNpx,
+} from 'kontiki/cli';
 import type { NodeOptions } from '../node/options.js';
 import { type StoreNode, startNode } from '../node/store-node.js';
 import { openAccessLog } from './access-log.js';
@@ -17,6 +23,10 @@ export async function runNode(flags: StartFlags, defaultDirectory: string): Prom
     signal.addEventListener('abort', () => done(undefined));
   });
   onStopSignal(() => controller.abort());
+  watchNpx(() => {
+    logger.log('warn', 'stopping, because the npx that started this node has ended');
+    controller.abort();
+  });
   // A parent that started this process with an IPC channel takes it along when it dies.
   process.on('disconnect', () => controller.abort());
   const accessLog =
@@ -25,6 +35,7 @@ export async function runNode(flags: StartFlags, defaultDirectory: string): Prom
     const s3 = { ...options.s3, accessLog: accessLog?.write };
     await using node = await startNode({ ...options, s3, signal });
     watchFiles(node, flags, logger);
+    tuneServerProcess();
     if (flags.json) printJson(readyLine(node, options));
     else printWelcome(node, options);
     const failure = await Promise.race([isStopped, node.stopped]);
