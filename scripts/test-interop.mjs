@@ -57,7 +57,7 @@ if (missing !== undefined) {
 }
 const output = join(REPOSITORY, 'interop', 'dist');
 const files = readdirSync(output, { recursive: true })
-  .filter((name) => name.endsWith('.test.js'))
+  .filter((name) => name.endsWith('.test.js') && !name.startsWith('ozone'))
   .filter((name) => positionals.length === 0 || positionals.some((part) => name.includes(part)))
   .map((name) => join(output, name))
   .sort();

@@ -59,6 +59,7 @@ export interface OmPorts {
 
 /** The host of `ofs://` addresses, with `clientProperties`. */
 export const SERVICE_ID = 'store';
+export const GRPC_TRANSPORT = 'org.apache.hadoop.ozone.om.protocolPB.GrpcOmTransportFactory';
 
 /** The settings of a client of these OMs on loopback. */
 export function clientProperties(
@@ -75,10 +76,7 @@ export function clientProperties(
     properties[`ozone.om.address.${SERVICE_ID}.om${index}`] = `127.0.0.1:${rpcPort}`;
     if (grpcPort) properties[`ozone.om.grpc.port.${SERVICE_ID}.om${index}`] = grpcPort;
   }
-  if (transport === 'grpc') {
-    const factory = 'org.apache.hadoop.ozone.om.protocolPB.GrpcOmTransportFactory';
-    properties['ozone.om.transport.class'] = factory;
-  }
+  if (transport === 'grpc') properties['ozone.om.transport.class'] = GRPC_TRANSPORT;
   return properties;
 }
 

@@ -55,13 +55,16 @@ export type {
   HttpsOptions,
   ListenOptions,
   NodeOptions,
+  OzoneOptions,
   RoleOptions,
   S3Options,
 } from './node/options.js';
+export type { OzoneAddress } from './node/ozone.js';
 export { type PortRange, reservePorts } from './node/ports.js';
 export type { FirstKey } from './node/set-up.js';
 export { type StoreNode, startNode } from './node/store-node.js';
 export type { OmSettings } from './om/index.js';
+export type { OzoneSettings } from './ozone/settings.js';
 export type { GroupMembers } from './rpc/group-api.js';
 export type { RoleName } from './rpc/node-api.js';
 export type { OmStatistics, Written } from './rpc/om-api.js';

@@ -7,6 +7,7 @@ import {
   watchCertificates,
   watchNpx,
 } from 'kontiki/cli';
+import { formatAddress } from '../model/address.js';
 import type { NodeOptions } from '../node/options.js';
 import { type StoreNode, startNode } from '../node/store-node.js';
 import { openAccessLog } from './access-log.js';
@@ -63,13 +64,13 @@ function secretToShow({ accessKey }: StoreNode, options: NodeOptions): string | 
 }
 
 function readyLine(node: StoreNode, options: NodeOptions): object {
-  const { id, address, clusterId, roles, s3Endpoint, monitoringUrl } = node;
+  const { id, address, clusterId, roles, s3Endpoint, ozone, monitoringUrl } = node;
   const credentials = { accessKeyId: node.accessKey?.id, secretKey: secretToShow(node, options) };
-  return { id, address, clusterId, roles, s3Endpoint, monitoringUrl, ...credentials };
+  return { id, address, clusterId, roles, s3Endpoint, ozone, monitoringUrl, ...credentials };
 }
 
 function printWelcome(node: StoreNode, options: NodeOptions): void {
-  const { s3Endpoint, accessKey, address } = node;
+  const { s3Endpoint, accessKey, address, ozone } = node;
   const secret = secretToShow(node, options);
   const hint =
     options.accessKey === undefined
@@ -79,6 +80,8 @@ function printWelcome(node: StoreNode, options: NodeOptions): void {
     ['  S3 endpoint', s3Endpoint],
     ['  Access key', accessKey?.id],
     ['  Secret key', accessKey && (secret ?? hint)],
+    ['  Ozone OM', ozone && formatAddress({ ...ozone, port: ozone.rpcPort })],
+    ['  Ozone gRPC', ozone && formatAddress({ ...ozone, port: ozone.grpcPort })],
     ['  Node', `${address} (${node.roles.join(', ')})`],
     ['  Metrics', node.monitoringUrl && `${node.monitoringUrl}/metrics`],
     ['  Data', resolve(options.directory)],

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { type Logger, type LogLevel, readConfigurationFile } from 'kontiki';
 import { badArgument, CliError, ExitCode, lineOf, type TlsFiles, tlsOf } from 'kontiki/cli';
 import type { Credentials } from '../client/access-keys.js';
-import type { HttpsOptions, NodeOptions } from '../node/options.js';
+import type { HttpsOptions, NodeOptions, OzoneOptions } from '../node/options.js';
 import { ROLE_NAMES, type RoleName } from '../rpc/node-api.js';
 
 export interface StartFlags extends TlsFiles {
@@ -16,6 +16,10 @@ export interface StartFlags extends TlsFiles {
   readonly httpsCert?: string;
   readonly httpsKey?: string;
   readonly accessLog?: string;
+  readonly ozone?: boolean;
+  readonly ozoneHost?: string;
+  readonly ozonePort?: number;
+  readonly ozoneGrpcPort?: number;
   readonly peers?: readonly string[];
   readonly join?: readonly string[];
   readonly address?: string;
@@ -32,7 +36,8 @@ export interface StartFlags extends TlsFiles {
   readonly json?: boolean;
 }
 
-const SETTING = /^(om|scm|datanode|s3|transfer)\.(\w+)$/;
+/** The capital letter tells `ozone.blockBytes` from a key such as `ozone.replication`. */
+const SETTING = /^(om|scm|datanode|s3|transfer|ozone(?=\.[a-z]+[A-Z]))\.(\w+)$/;
 
 export function nodeOptionsOf(
   flags: StartFlags,
@@ -69,6 +74,7 @@ export function nodeOptionsOf(
       tls: httpsOf(flags),
       settings: settingsOf('s3'),
     },
+    ozone: ozoneOf(flags, settingsOf('ozone')),
     monitoring: { host: flags.metricsHost, port: flags.metricsPort },
     om: { settings: settingsOf('om') },
     scm: { settings: settingsOf('scm') },
@@ -77,6 +83,13 @@ export function nodeOptionsOf(
     properties,
     logger,
   };
+}
+
+function ozoneOf(flags: StartFlags, settings: Record<string, never>): OzoneOptions | undefined {
+  const ports = { host: flags.ozoneHost, rpcPort: flags.ozonePort, grpcPort: flags.ozoneGrpcPort };
+  if (flags.ozone) return { ...ports, settings };
+  if (Object.values({ ...ports, ...settings }).every((one) => one === undefined)) return undefined;
+  throw badArgument("the ports and settings for Ozone's clients need --ozone");
 }
 
 export function httpsOf({ httpsCert, httpsKey }: StartFlags): HttpsOptions | undefined {

@@ -21,7 +21,7 @@ export class Locations {
 
   get(containerId: number): readonly NodeRef[] | Promise<readonly NodeRef[]> {
     const cached = this.#cache.get(containerId);
-    if (cached === undefined) return this.#fetch(containerId);
+    if (cached === undefined) return this.fetch(containerId);
     if (this.#deps.runtime.clock.nowMs() - cached.atMs > FRESH_MS) this.refresh(containerId);
     return cached.replicas;
   }
@@ -29,12 +29,13 @@ export class Locations {
   /** Asks the SCM again, in the background. */
   refresh(containerId: number): void {
     if (this.#fetches.has(containerId)) return;
-    this.#fetch(containerId).catch((error) => {
+    this.fetch(containerId).catch((error) => {
       this.#deps.logger.log('debug', `container ${containerId} not located: ${messageOf(error)}`);
     });
   }
 
-  #fetch(containerId: number): Promise<readonly NodeRef[]> {
+  /** Asks the SCM again. */
+  fetch(containerId: number): Promise<readonly NodeRef[]> {
     let fetch = this.#fetches.get(containerId);
     if (fetch === undefined) {
       fetch = this.#ask(containerId).finally(() => this.#fetches.delete(containerId));

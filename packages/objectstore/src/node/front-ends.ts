@@ -3,6 +3,7 @@ import { type MetricRegistries, withPrefix } from 'kontiki';
 import { formatAddress } from '../model/address.js';
 import { withDefaults } from '../rpc/options.js';
 import { DEFAULT_S3_SETTINGS, type S3Gateway, startS3Gateway } from '../s3/index.js';
+import { type OzoneAddress, startOzone } from './ozone.js';
 import type { Resources } from './resources.js';
 import type { RoleEnvironment } from './roles.js';
 
@@ -11,6 +12,7 @@ export const DEFAULT_HOST = '127.0.0.1';
 
 export interface FrontEnds {
   readonly s3?: S3Gateway & { readonly endpoint: string };
+  readonly ozone?: OzoneAddress;
 }
 
 export interface FrontEndEnvironment extends RoleEnvironment {
@@ -20,7 +22,12 @@ export interface FrontEndEnvironment extends RoleEnvironment {
 
 export async function startFrontEnds(environment: FrontEndEnvironment): Promise<FrontEnds> {
   const { roles } = environment.record;
-  return { ...(roles.includes('s3') && { s3: await startS3(environment) }) };
+  return {
+    ...(roles.includes('s3') && { s3: await startS3(environment) }),
+    ...(environment.options.ozone && {
+      ozone: await startOzone(environment, environment.resources),
+    }),
+  };
 }
 
 /** A URL that reaches a server from this machine. */

@@ -4,6 +4,7 @@ import type { Credentials } from '../client/access-keys.js';
 import type { TransferSettings } from '../client/settings.js';
 import type { DatanodeSettings } from '../datanode/index.js';
 import type { OmSettings } from '../om/index.js';
+import type { OzoneSettings } from '../ozone/settings.js';
 import { ROLE_NAMES, type RoleName } from '../rpc/node-api.js';
 import { anyObject, callback, checkOptions, flag, signal, text, texts } from '../rpc/options.js';
 import type { S3Settings } from '../s3/index.js';
@@ -44,6 +45,17 @@ export interface S3Options extends ListenOptions {
   readonly settings?: Partial<S3Settings> | undefined;
 }
 
+/** The ports for Apache Ozone's clients. They have no authentication; 0 picks a free port. */
+export interface OzoneOptions {
+  /** Default: the interface of the cluster's ports, which these clients need too. */
+  readonly host?: string | undefined;
+  /** For Hadoop RPC. Default: 9862. */
+  readonly rpcPort?: number | undefined;
+  /** Default: 8981. */
+  readonly grpcPort?: number | undefined;
+  readonly settings?: Partial<OzoneSettings> | undefined;
+}
+
 export interface NodeOptions {
   /** Holds the node's identity, metadata and Raft logs, and by default its blocks. */
   readonly directory: string;
@@ -78,6 +90,8 @@ export interface NodeOptions {
   /** Buckets to create if they are missing. */
   readonly buckets?: readonly string[] | undefined;
   readonly s3?: S3Options | undefined;
+  /** Serves Apache Ozone's clients. Default: off. */
+  readonly ozone?: OzoneOptions | undefined;
   /** Serves `/metrics`, `/livez` and `/readyz`. Default: off. */
   readonly monitoring?: ListenOptions | undefined;
   readonly om?: RoleOptions<OmSettings> | undefined;
@@ -118,6 +132,9 @@ const NODE_OPTIONS: Readonly<Record<keyof NodeOptions, v.GenericSchema>> = {
       accessLog: callback,
       settings: anyObject,
     }),
+  ),
+  ozone: v.optional(
+    v.strictObject({ host: text, rpcPort: port, grpcPort: port, settings: anyObject }),
   ),
   monitoring: v.optional(v.strictObject(listen)),
   om: role,

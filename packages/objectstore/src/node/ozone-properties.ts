@@ -3,6 +3,7 @@ import type { Logger } from 'kontiki';
 import { parseAddress } from '../model/address.js';
 import { StoreError } from '../model/errors.js';
 import type { NodeOptions } from './options.js';
+import { DEFAULT_OZONE_RPC_PORT } from './ozone.js';
 import { raftKeyOf } from './raft-properties.js';
 
 type Value = string | number | boolean | readonly string[];
@@ -42,6 +43,7 @@ const PATHS: Reader = [
   (text) => split(text).map((path) => path.replace(/^(\[\w+\])?(file:(\/\/)?)?/, '')),
 ];
 const PORT: Reader = ['HOST:PORT', (text) => withPort(text)?.port];
+const OM_PORT: Reader = ['HOST:PORT', (text) => withPort(text)?.port ?? DEFAULT_OZONE_RPC_PORT];
 const HOST: Reader = ['a host', (text) => text || undefined];
 const FACTORS: Readonly<Record<string, number>> = { 1: 1, 3: 3, ONE: 1, THREE: 3 };
 const FACTOR: Reader = [
@@ -58,6 +60,9 @@ export const OZONE_KEYS: Readonly<Record<string, readonly [option: string, reade
   'ozone.s3g.http-address': ['s3.port', PORT],
   'ozone.s3g.http-bind-host': ['s3.host', HOST],
   'ozone.s3g.domain.name': ['s3.domains', LIST],
+  'ozone.om.address': ['ozone.rpcPort', OM_PORT],
+  'ozone.om.grpc.port': ['ozone.grpcPort', COUNT],
+  'ozone.scm.block.size': ['ozone.settings.blockBytes', SIZE],
   'hdds.heartbeat.interval': ['scm.settings.heartbeatMs', TIME],
   'ozone.scm.stale.node.interval': ['scm.settings.staleAfterMs', TIME],
   'ozone.scm.dead.node.interval': ['scm.settings.deadAfterMs', TIME],
@@ -84,7 +89,10 @@ export function applyOzoneProperties(given: NodeOptions, logger: Logger): NodeOp
   for (const [key, raw] of Object.entries(given.properties ?? {})) {
     const text = raw.trim();
     const known = Object.hasOwn(OZONE_KEYS, key) ? OZONE_KEYS[key] : undefined;
-    if (known !== undefined) {
+    if (known?.[0].startsWith('ozone.') && given.ozone === undefined) {
+      // A key never opens ports that have no authentication.
+      ignored.push(`${key} (without --ozone)`);
+    } else if (known !== undefined) {
       const [path, [expected, read]] = known;
       const value = read(text);
       if (value === undefined) throw invalid(`${key} is "${text}": write ${expected}`);

@@ -19,6 +19,7 @@ import { NodeCore } from './node-core.js';
 import { NodeDirectory } from './node-file.js';
 import { checkNodeOptions, type HttpsOptions, type NodeOptions } from './options.js';
 import { resolveAddresses } from './own-address.js';
+import { checkOzoneOptions, type OzoneAddress } from './ozone.js';
 import { applyOzoneProperties } from './ozone-properties.js';
 import { Resources } from './resources.js';
 import { checkRoleOptions } from './roles.js';
@@ -32,6 +33,8 @@ export interface StoreNode extends AsyncDisposable {
   readonly roles: readonly RoleName[];
   /** The URL of the S3 gateway, with the role `s3`. */
   readonly s3Endpoint: string | undefined;
+  /** With the option `ozone`. */
+  readonly ozone: OzoneAddress | undefined;
   readonly monitoringUrl: string | undefined;
   /** The preset access key, or else the oldest of an administrator. */
   readonly accessKey: FirstKey | undefined;
@@ -61,6 +64,7 @@ export async function startNode(given: NodeOptions): Promise<StoreNode> {
   const logger = given.logger ?? NULL_LOGGER;
   const options = applyOzoneProperties(given, logger);
   checkRoleOptions(options);
+  checkOzoneOptions(options);
   transferSettingsOf(options.transfer);
   const life = new NodeLife(logger);
   const abort = (): void => life.controller.abort(options.signal?.reason);
@@ -147,6 +151,7 @@ async function start(options: NodeOptions, life: NodeLife): Promise<StoreNode> {
     clusterId: cluster.id,
     roles: record.roles,
     s3Endpoint: frontEnds.s3?.endpoint,
+    ozone: frontEnds.ozone,
     monitoringUrl,
     accessKey,
     client: store,

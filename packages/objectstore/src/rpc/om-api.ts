@@ -51,6 +51,16 @@ export interface UploadRef extends KeyRef {
 export interface Conditions {
   readonly ifMatch?: readonly string[];
   readonly ifNoneMatch?: readonly string[];
+  /** The `objectId` that the key must still have. */
+  readonly ifObjectId?: number;
+}
+
+/** What a writer says when it opens a key, and does not repeat when it commits. */
+export interface WriteIntent {
+  readonly owner: string;
+  readonly etag?: string;
+  readonly attributes?: KeyAttributes;
+  readonly conditions?: Conditions;
 }
 
 /**
@@ -150,6 +160,8 @@ export interface OmCommands {
     target?: KeyRef & { uploadId?: string; file?: { overwrite: boolean; parents: boolean } };
     /** For Ozone's clients, which cannot renew: the upload is valid for a week. */
     isLongLived?: boolean;
+    /** `commitKey` takes its owner, and what it lacks itself. The metadata of both are joined. */
+    intent?: WriteIntent;
   }): { openId: number; blocks: readonly AllocatedBlock[]; validMs: number };
   /** Also renews the upload; `blockCount` may be 0. Fails with `UploadExpired`. */
   allocateBlocks(args: { openId: number; blockCount: number; exclude?: Exclusions }): {
@@ -197,8 +209,11 @@ export interface OmCommands {
   deleteKeys(args: BucketRef & { keys: readonly KeyToDelete[]; owner?: string }): {
     results: readonly Deleted[];
   };
-  /** Atomic, also for a directory of any size. Fails with `KeyExists` unless `overwrite`. */
-  renameKey(args: KeyRef & { to: string; overwrite?: boolean }): Empty;
+  /**
+   * Atomic, also for a directory of any size. Fails with `KeyExists` unless `overwrite`. With
+   * `intoDirectory`, a `to` that is a directory receives the key, as in Hadoop.
+   */
+  renameKey(args: KeyRef & { to: string; overwrite?: boolean; intoDirectory?: boolean }): Empty;
   /** With its parents; succeeds if it exists. Fails with `KeyExists` on a file. */
   createDirectory(args: KeyRef & { owner: string }): Empty;
 

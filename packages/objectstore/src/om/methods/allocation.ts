@@ -2,17 +2,28 @@
 import * as v from 'valibot';
 import type { Reader } from '../../db/types.js';
 import type { AllocatedBlock, Exclusions } from '../../model/blocks.js';
-import type { BlockLease, OmCommands } from '../../rpc/om-api.js';
+import type { BlockLease, Conditions, OmCommands } from '../../rpc/om-api.js';
 import { count } from '../../rpc/parse.js';
 import type { ArgsOf } from '../../rpc/service.js';
 import type { OmSettings } from '../settings.js';
 import { closeOpenKey, createLease, createOpenKey, extendOpenKey } from '../state/allocations.js';
 import { requireBucket } from '../state/buckets.js';
 import { checkedSlot, keyExists, namesDirectory, noParent, notAFile } from '../state/entries.js';
+import { checkConditions } from '../state/key-writes.js';
 import { MAX_BLOCKS_PER_CALL } from '../state/limits.js';
 import { requireUpload } from '../state/uploads.js';
 import { fields, type PreparedCommand, type SomeCommands } from './method-types.js';
-import { between, exclusions, flag, keyRef, optionalName } from './schemas.js';
+import {
+  attributes,
+  between,
+  conditions,
+  etag,
+  exclusions,
+  flag,
+  keyRef,
+  optionalName,
+  owner,
+} from './schemas.js';
 
 /** Gives out block ids that nobody else has had. */
 export interface BlockSupply {
@@ -39,14 +50,15 @@ export function allocationCommands(
       exclude: exclusions,
       target: v.optional(target),
       isLongLived: flag,
+      intent: v.optional(v.object({ owner, etag: v.optional(etag), attributes, conditions })),
     }),
     prepare: async ({ blockCount, exclude, isLongLived }) => ({
       blocks: await supply.blocks(blockCount, exclude),
       validMs: isLongLived ? settings.longLivedOpenKeyMs : settings.openKeyMs,
     }),
-    apply(tx, { target }, { timeMs, prepared: { blocks, validMs } }) {
-      if (target !== undefined) checkTarget(tx, target);
-      const openId = createOpenKey(tx, validMs, timeMs);
+    apply(tx, { target, intent }, { timeMs, prepared: { blocks, validMs } }) {
+      if (target !== undefined) checkTarget(tx, target, intent?.conditions);
+      const openId = createOpenKey(tx, validMs, timeMs, intent);
       extendOpenKey(tx, openId, blocks, timeMs);
       return { openId, blocks, validMs };
     },
@@ -83,6 +95,7 @@ export function allocationCommands(
 function checkTarget(
   reader: Reader,
   target: NonNullable<ArgsOf<OmCommands, 'openKey'>['target']>,
+  conditions: Conditions | undefined,
 ): void {
   const { key, uploadId, file } = target;
   const bucket = requireBucket(reader, target);
@@ -94,7 +107,7 @@ function checkTarget(
   if (file === undefined && namesDirectory(bucket, key)) return;
   const slot = checkedSlot(reader, bucket, key);
   if (slot?.row?.kind === 'directory') throw notAFile(key);
-  if (file === undefined) return;
-  if (slot === undefined && !file.parents) throw noParent(key);
-  if (slot?.row !== undefined && !file.overwrite) throw keyExists(key);
+  if (slot === undefined && file?.parents === false) throw noParent(key);
+  if (slot?.row !== undefined && file?.overwrite === false) throw keyExists(key);
+  checkConditions({ key, row: slot?.row }, conditions);
 }

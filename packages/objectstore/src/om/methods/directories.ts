@@ -43,7 +43,7 @@ export const directoryCommands: SomeCommands<'createDirectory' | 'renameKey'> = 
     },
   },
   renameKey: {
-    parse: fields({ ...keyRef, to: name, overwrite: flag }),
+    parse: fields({ ...keyRef, to: name, overwrite: flag, intoDirectory: flag }),
     async apply(tx, args, { timeMs }) {
       const bucket = requireBucket(tx, args);
       if (bucket.versioning !== undefined) {
@@ -52,8 +52,9 @@ export const directoryCommands: SomeCommands<'createDirectory' | 'renameKey'> = 
       }
       const from = findSlot(tx, bucket, args.key);
       if (from?.row === undefined) throw noSuchKey(args.key);
-      const to = checkedSlot(tx, bucket, args.to);
-      if (to === undefined) throw noParent(args.to);
+      const target = args.intoDirectory ? placeIn(tx, from, args.to) : args.to;
+      const to = checkedSlot(tx, bucket, target);
+      if (to === undefined) throw noParent(target);
       if (to.rowKey === from.rowKey) return {};
       if (to.parents.includes(from.row.id)) {
         const message = `${quoted(args.key)} cannot move into itself: choose another target`;
@@ -115,6 +116,15 @@ export function makeDirectory(
   const slot = makeSlot(tx, bucket, key, creator);
   if (slot.row !== undefined && slot.row.kind !== 'directory') throw keyExists(key);
   return { slot, row: slot.row ?? putDirectory(tx, slot.rowKey, creator) };
+}
+
+/** The path of `from` inside `to` if that is another directory; otherwise `to`. */
+function placeIn(reader: Reader, { bucket, key, rowKey }: Slot, to: string): string {
+  if (bucket.layout === 'flat') return to;
+  const name = key.slice(key.lastIndexOf('/') + 1);
+  if (to === '') return name;
+  const slot = findSlot(reader, bucket, to);
+  return slot?.row?.kind === 'directory' && slot.rowKey !== rowKey ? `${slot.key}/${name}` : to;
 }
 
 /** A file can replace a file, and a directory an empty directory. */

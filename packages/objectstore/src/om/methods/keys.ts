@@ -3,8 +3,9 @@ import * as v from 'valibot';
 import { textKey } from '../../db/keys.js';
 import { StoreError } from '../../model/errors.js';
 import type { KeyAttributes } from '../../model/namespace.js';
+import type { WriteIntent } from '../../rpc/om-api.js';
 import { count } from '../../rpc/parse.js';
-import { commitData, discardData } from '../state/allocations.js';
+import { commitData, discardData, intentOf } from '../state/allocations.js';
 import { bucketInfo, findBucket, requireBucket, withinQuota } from '../state/buckets.js';
 import { retainContent } from '../state/content.js';
 import { findSlot, namesDirectory, notAFile } from '../state/entries.js';
@@ -30,7 +31,8 @@ export const keyCommands: SomeCommands<'commitKey' | 'copyKey' | 'updateKey'> = 
       attributes,
       conditions,
     }),
-    apply(tx, args, { timeMs }) {
+    apply(tx, given, { timeMs }) {
+      const args = withIntent(given, intentOf(tx, given.data));
       const { key, data, owner, etag } = args;
       return commitData(tx, { data, target: [args.volume, args.bucket, key], timeMs }, (claim) => {
         const bucket = requireBucket(tx, args);
@@ -139,6 +141,13 @@ export const keyQueries: SomeQueries<'getKey' | 'lookup'> = {
     },
   },
 };
+
+function withIntent<Args extends WriteIntent>(args: Args, intent: WriteIntent | undefined): Args {
+  if (intent === undefined) return args;
+  const [early, late] = [compact(intent.attributes), compact(args.attributes)];
+  const metadata = [...new Map([...(early?.metadata ?? []), ...(late?.metadata ?? [])])];
+  return { ...intent, ...args, owner: intent.owner, attributes: { ...early, ...late, metadata } };
+}
 
 /** Leaves out what is empty, to keep the row small. */
 export function compact(attributes: KeyAttributes = {}): KeyAttributes | undefined {

@@ -54,7 +54,9 @@ export const uploadRef = { ...keyRef, uploadId: name };
 export const pageArgs = { prefix: optionalName, after: optionalName, limit: pageLimit };
 export const listArgs = { ...bucketRef, ...pageArgs, delimiter: optionalName };
 
-export const conditions = v.optional(v.object({ ifMatch: etags, ifNoneMatch: etags }));
+export const conditions = v.optional(
+  v.object({ ifMatch: etags, ifNoneMatch: etags, ifObjectId: v.optional(count) }),
+);
 
 export const attributes = v.optional(
   v.object({

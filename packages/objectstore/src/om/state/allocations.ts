@@ -3,7 +3,7 @@ import { numberKey, numberOfKey } from '../../db/keys.js';
 import type { Transaction } from '../../db/types.js';
 import type { BlockId } from '../../model/blocks.js';
 import { StoreError } from '../../model/errors.js';
-import type { WrittenData } from '../../rpc/om-api.js';
+import type { WriteIntent, WrittenData } from '../../rpc/om-api.js';
 import { freeBlocks, NEVER_COMMITTED, storeContent } from './content.js';
 import { addCount, admit, nextId } from './counters.js';
 import { MAX_BLOCKS_PER_OPEN_KEY } from './limits.js';
@@ -26,13 +26,22 @@ import {
 /** How long the commit of an open key can be repeated. */
 const RECEIPT_MS = 60 * 60_000;
 
-export function createOpenKey(tx: Transaction, validMs: number, timeMs: number): number {
+export function createOpenKey(
+  tx: Transaction,
+  validMs: number,
+  timeMs: number,
+  intent?: WriteIntent,
+): number {
   admit(tx, 'openKeys');
   const openId = nextId(tx);
   const expiresMs = timeMs + validMs;
-  tx.put(OPEN_KEYS, numberKey(openId), { expiresMs, validMs, allocations: 0, blocks: 0 });
+  tx.put(OPEN_KEYS, numberKey(openId), { expiresMs, validMs, allocations: 0, blocks: 0, intent });
   setDeadline(tx, expiresMs, openId, 'openKey');
   return openId;
+}
+
+export function intentOf(tx: Transaction, { openId }: WrittenData): WriteIntent | undefined {
+  return openId === undefined ? undefined : tx.get(OPEN_KEYS, numberKey(openId))?.intent;
 }
 
 /** Adds blocks to an open key, and renews it. */
@@ -55,7 +64,7 @@ export function extendOpenKey(
   const expiresMs = Math.max(open.expiresMs, timeMs + open.validMs);
   clearDeadline(tx, open.expiresMs, openId);
   setDeadline(tx, expiresMs, openId, 'openKey');
-  tx.put(OPEN_KEYS, numberKey(openId), { expiresMs, validMs: open.validMs, allocations, blocks });
+  tx.put(OPEN_KEYS, numberKey(openId), { ...open, expiresMs, allocations, blocks });
 }
 
 /** Frees the blocks that an open key still holds, and returns their number. */

@@ -22,9 +22,16 @@ export function writeKey(
   return writtenOf(addVersion(tx, slot, version, timeMs));
 }
 
-export function checkConditions({ key, row }: Slot, conditions: Conditions | undefined): void {
+export function checkConditions(
+  { key, row }: Pick<Slot, 'key' | 'row'>,
+  conditions: Conditions | undefined,
+): void {
   if (conditions === undefined) return;
-  const { ifMatch, ifNoneMatch } = conditions;
+  const { ifMatch, ifNoneMatch, ifObjectId } = conditions;
+  if (ifObjectId !== undefined && row?.id !== ifObjectId) {
+    const message = `${quoted(key)} was overwritten or deleted meanwhile: read it before you retry`;
+    throw new StoreError('PreconditionFailed', message);
+  }
   if (ifMatch !== undefined) {
     if (row === undefined) throw noSuchKey(key);
     if (!matchesEtag(row, ifMatch)) throw otherEtag(key);

@@ -51,6 +51,8 @@ export type StoredBlock = readonly [
 /** The bytes of a key or a part: its only block, or the id of a block list. */
 export type Content = StoredBlock | number;
 
+import type { WriteIntent } from '../../rpc/om-api.js';
+
 /** A version of a key, a delete marker or a directory. */
 export interface KeyRow {
   /** Grows in commit order. */
@@ -96,6 +98,7 @@ export interface OpenKeyRow {
   /** Its rows in `ALLOCATIONS`. */
   readonly allocations: number;
   readonly blocks: number;
+  readonly intent?: WriteIntent | undefined;
 }
 
 export interface LeaseRow {

@@ -1,0 +1,64 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { describe, it } from 'node:test';
+import { BLOCK_BYTES, GRPC, OFS, sharedLab } from './lab.js';
+
+const ROOT = `${OFS}/vol/files`;
+
+describe('ofs:// on a single node', () => {
+  const shared = sharedLab(1);
+  const list = async (...args: string[]) =>
+    (await shared().ok('fs', '-ls', '-C', ...args)).replaceAll(`${ROOT}/`, '').trim().split('\n');
+
+  it('makes the volume, the bucket and directories with ozone fs', async () => {
+    const lab = shared();
+    await lab.run('fs', ['-mkdir', '-p', `${ROOT}/a/b`]);
+    assert.equal((await lab.store.head('/vol/files', 'a/b'))?.isDirectory, true);
+  });
+
+  it('puts and gets files, by Raft and as a stream', async () => {
+    const lab = shared();
+    const ways = { raft: [], stream: ['-D', 'ozone.fs.datastream.enabled=true', '-D', GRPC] };
+    for (const [name, flags] of Object.entries(ways)) {
+      const [{ path, bytes }, copy] = [lab.file(BLOCK_BYTES + 77), lab.path()];
+      await lab.ok('fs', ...flags, '-put', path, `${ROOT}/a/${name}`);
+      await lab.ok('fs', ...flags, '-get', `${ROOT}/a/${name}`, copy);
+      assert.ok(readFileSync(copy).equals(bytes));
+      assert.ok((await lab.store.getBytes('/vol/files', `a/${name}`)).equals(bytes));
+    }
+    assert.match(await lab.fails('fs', '-put', lab.file(1).path, `${ROOT}/a/raft`), /File exists/);
+  });
+
+  it('reads from the middle of a file, and sets its time', async () => {
+    const lab = shared();
+    await lab.store.put('/vol/files', 'a/b/text', `${'-'.repeat(100_000)}${'x'.repeat(1024)}`);
+    assert.equal(await lab.ok('fs', '-tail', `${ROOT}/a/b/text`), 'x'.repeat(1024));
+    await lab.ok('fs', '-touch', '-m', '-t', '20200615:120000', `${ROOT}/a/b/text`);
+    assert.match(await lab.ok('fs', '-stat', '%b %y', `${ROOT}/a/b/text`), /^101024 2020-06-1/);
+  });
+
+  it('lists in pages', async () => {
+    const names = Array.from({ length: 7 }, (_, index) => `many/${index}`);
+    for (const name of names) await shared().store.put('/vol/files', name, '');
+    const small = ['-D', 'ozone.fs.listing.page.size=3'];
+    const output = await shared().ok('fs', ...small, '-ls', '-C', `${ROOT}/many`);
+    assert.equal(output, names.map((name) => `${ROOT}/${name}\n`).join(''));
+  });
+
+  it('moves and removes directories', async () => {
+    const lab = shared();
+    await lab.ok('fs', '-mv', `${ROOT}/a`, `${ROOT}/z`);
+    assert.deepEqual(await list('-R', `${ROOT}/z`), ['z/b', 'z/b/text', 'z/raft', 'z/stream']);
+    assert.match(await lab.fails('fs', '-rmdir', `${ROOT}/z`), /not empty/);
+    await lab.ok('fs', '-rm', '-r', '-skipTrash', `${ROOT}/z`);
+    assert.deepEqual(await list(ROOT), ['many']);
+    assert.match(await lab.fails('fs', '-cat', `${ROOT}/z/raft`), /No such file/);
+  });
+
+  it('refuses three replicas by name', async () => {
+    const lab = shared();
+    const three = ['--type', 'RATIS', '--replication', 'THREE'];
+    const output = await lab.fails('sh', 'key', 'put', ...three, '/vol/files/k', lab.file(1).path);
+    assert.match(output, /^NOT_SUPPORTED_OPERATION .*factor THREE/);
+  });
+});

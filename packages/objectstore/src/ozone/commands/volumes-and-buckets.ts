@@ -1,0 +1,216 @@
+import { isFieldSet } from '@bufbuild/protobuf';
+import {
+  type BucketInfo,
+  type BucketLayout,
+  type Quota,
+  S3_VOLUME,
+  type VolumeInfo,
+} from '../../model/namespace.js';
+import { NodeType, StorageTypeProto } from '../../proto/gen/hdds_pb.js';
+import { ListVolumeRequest_Scope as Scope } from '../../proto/gen/om_commands_pb.js';
+import { Status } from '../../proto/gen/om_pb.js';
+import {
+  BucketArgsSchema,
+  BucketInfoSchema,
+  BucketLayoutProto,
+  type BucketInfo as BucketMessage,
+} from '../../proto/gen/om_types_pb.js';
+import { nameOf, required, unsupported } from '../refusals.js';
+import { type Commands, keyValuesOf, pageLimit, pairsOf } from './command.js';
+
+/**
+ * That of Ozone 2.2.0. A version includes all lower ones, so a lower number would take away light
+ * listings, tags and conditional writes. Erasure coding (2) and hsync (7) are refused by name.
+ */
+const OM_VERSION = 12;
+const NO_QUOTA = -1n;
+
+export function volumeMessage({ name, id, owner, createdMs, metadata, quota }: VolumeInfo) {
+  return {
+    volume: name,
+    adminName: owner,
+    ownerName: owner,
+    objectID: BigInt(id),
+    creationTime: BigInt(createdMs),
+    modificationTime: BigInt(createdMs),
+    quotaInBytes: BigInt.asUintN(64, BigInt(quota.bytes ?? NO_QUOTA)),
+    quotaInNamespace: BigInt(quota.keys ?? NO_QUOTA),
+    metadata: keyValuesOf(metadata),
+  };
+}
+
+function bucketMessage(bucket: BucketInfo) {
+  const { OBJECT_STORE, FILE_SYSTEM_OPTIMIZED } = BucketLayoutProto;
+  return {
+    volumeName: bucket.volume,
+    bucketName: bucket.name,
+    owner: bucket.owner,
+    objectID: BigInt(bucket.id),
+    isVersionEnabled: bucket.versioning === 'enabled',
+    storageType: StorageTypeProto.DISK,
+    bucketLayout: bucket.layout === 'flat' ? OBJECT_STORE : FILE_SYSTEM_OPTIMIZED,
+    creationTime: BigInt(bucket.createdMs),
+    modificationTime: BigInt(bucket.createdMs),
+    usedBytes: BigInt(bucket.usedBytes),
+    usedNamespace: BigInt(bucket.keyCount),
+    quotaInBytes: BigInt(bucket.quota?.bytes ?? NO_QUOTA),
+    quotaInNamespace: BigInt(bucket.quota?.keys ?? NO_QUOTA),
+    metadata: keyValuesOf(bucket.metadata),
+  };
+}
+
+/** A negative number means none, also in an unsigned field; so does the 0 of an absent field. */
+function quotaOf(given: { quotaInBytes: bigint; quotaInNamespace: bigint }): Quota {
+  const limit = (value: bigint): number =>
+    Math.min(Number(BigInt.asIntN(64, value)), Number.MAX_SAFE_INTEGER);
+  const [bytes, keys] = [limit(given.quotaInBytes), limit(given.quotaInNamespace)];
+  return { ...(bytes > 0 && { bytes }), ...(keys > 0 && { keys }) };
+}
+
+function layoutOf(info: BucketMessage): BucketLayout {
+  if (!isFieldSet(info, BucketInfoSchema.field.bucketLayout)) return 'directories';
+  if (info.bucketLayout === BucketLayoutProto.LEGACY) {
+    throw unsupported('the bucket layout LEGACY', 'use FILE_SYSTEM_OPTIMIZED or OBJECT_STORE');
+  }
+  return info.bucketLayout === BucketLayoutProto.OBJECT_STORE ? 'flat' : 'directories';
+}
+
+function refuseBucketOptions(info: BucketMessage): void {
+  const refuse = (what: string) => unsupported(what, 'create the bucket without');
+  if (info.sourceVolume || info.sourceBucket) {
+    throw unsupported('bucket links', 'use the source bucket');
+  }
+  if (info.beinfo !== undefined) throw refuse('bucket encryption');
+  if (info.metadata.some(({ key, value }) => key === 'gdprEnabled' && /^true$/i.test(value))) {
+    throw refuse('GDPR encryption');
+  }
+  if (info.isVersionEnabled) throw refuse("Ozone's bucket versioning");
+  if (info.storageType !== StorageTypeProto.DISK) {
+    throw refuse(`the storage type ${nameOf(StorageTypeProto, info.storageType)}`);
+  }
+}
+
+export const volumeCommands: Commands = {
+  ServiceList: {
+    run: async (_request, { host }) => ({
+      serviceListResponse: {
+        serviceInfo: [
+          { nodeType: NodeType.OM, hostname: host, OMVersion: OM_VERSION, serverDefaults: {} },
+        ],
+      },
+    }),
+  },
+  GetS3VolumeContext: {
+    async run(_request, { om, user }) {
+      const volumeInfo = volumeMessage(await om.call('getVolume', { volume: S3_VOLUME }));
+      return { getS3VolumeContextResponse: { volumeInfo, userPrincipal: user } };
+    },
+  },
+  CreateVolume: {
+    statuses: { InvalidName: Status.INVALID_VOLUME_NAME },
+    async run({ createVolumeRequest }, { om, user }) {
+      const info = required(createVolumeRequest?.volumeInfo, 'volumeInfo');
+      await om.call('createVolume', {
+        volume: info.volume,
+        owner: info.ownerName || user,
+        metadata: pairsOf(info.metadata),
+        quota: quotaOf(info),
+      });
+      return {};
+    },
+  },
+  InfoVolume: {
+    async run({ infoVolumeRequest }, { om }) {
+      const volume = required(infoVolumeRequest, 'infoVolumeRequest').volumeName;
+      const volumeInfo = volumeMessage(await om.call('getVolume', { volume }));
+      return { infoVolumeResponse: { volumeInfo } };
+    },
+  },
+  DeleteVolume: {
+    async run({ deleteVolumeRequest }, { om }) {
+      const volume = required(deleteVolumeRequest, 'deleteVolumeRequest').volumeName;
+      await om.call('deleteVolume', { volume });
+      return {};
+    },
+  },
+  ListVolume: {
+    async run({ listVolumeRequest }, { om, user }) {
+      const request = required(listVolumeRequest, 'listVolumeRequest');
+      const { items } = await om.call('listVolumes', {
+        ...(request.scope !== Scope.VOLUMES_BY_CLUSTER && { owner: request.userName || user }),
+        prefix: request.prefix,
+        after: request.prevKey,
+        limit: pageLimit(request.maxKeys),
+      });
+      return { listVolumeResponse: { volumeInfo: items.map(volumeMessage) } };
+    },
+  },
+};
+
+export const bucketCommands: Commands = {
+  CreateBucket: {
+    statuses: { InvalidName: Status.INVALID_BUCKET_NAME },
+    async run({ createBucketRequest }, { om, placement, user }) {
+      const info = required(createBucketRequest?.bucketInfo, 'bucketInfo');
+      refuseBucketOptions(info);
+      if (info.defaultReplicationConfig) await placement.check(info.defaultReplicationConfig);
+      const quota = quotaOf(info);
+      await om.call('createBucket', {
+        volume: info.volumeName,
+        bucket: info.bucketName,
+        owner: info.owner || user,
+        layout: layoutOf(info),
+        metadata: pairsOf(info.metadata),
+        ...(Object.keys(quota).length > 0 && { settings: { quota } }),
+      });
+      return {};
+    },
+  },
+  InfoBucket: {
+    async run({ infoBucketRequest }, { om }) {
+      const request = required(infoBucketRequest, 'infoBucketRequest');
+      const ref = { volume: request.volumeName, bucket: request.bucketName };
+      return { infoBucketResponse: { bucketInfo: bucketMessage(await om.call('getBucket', ref)) } };
+    },
+  },
+  SetBucketProperty: {
+    async run({ setBucketPropertyRequest }, { om }) {
+      const args = required(setBucketPropertyRequest?.bucketArgs, 'bucketArgs');
+      const given = BucketArgsSchema.fields.filter((one) => isFieldSet(args, one));
+      const names = given.map(({ name }) => name);
+      const other = names.find((name) => !/^(volumeName|bucketName|quotaIn\w+)$/.test(name));
+      if (other !== undefined) {
+        throw unsupported(`SetBucketProperty with ${other}`, 'only the quota can be changed');
+      }
+      const ref = { volume: args.volumeName, bucket: args.bucketName };
+      const bucket = await om.call('getBucket', ref);
+      const chosen = (name: 'quotaInBytes' | 'quotaInNamespace'): bigint =>
+        (names.includes(name) ? args : bucketMessage(bucket))[name];
+      const quota = quotaOf({
+        quotaInBytes: chosen('quotaInBytes'),
+        quotaInNamespace: chosen('quotaInNamespace'),
+      });
+      await om.call('updateBucket', { ...ref, bucketId: bucket.id, set: { quota } });
+      return {};
+    },
+  },
+  DeleteBucket: {
+    async run({ deleteBucketRequest }, { om }) {
+      const request = required(deleteBucketRequest, 'deleteBucketRequest');
+      await om.call('deleteBucket', { volume: request.volumeName, bucket: request.bucketName });
+      return {};
+    },
+  },
+  ListBuckets: {
+    async run({ listBucketsRequest }, { om }) {
+      const request = required(listBucketsRequest, 'listBucketsRequest');
+      const { items } = await om.call('listBuckets', {
+        volume: request.volumeName,
+        prefix: request.prefix,
+        after: request.startKey,
+        limit: request.hasSnapshot ? 0 : pageLimit(request.count),
+      });
+      return { listBucketsResponse: { bucketInfo: items.map(bucketMessage) } };
+    },
+  },
+};

@@ -1,0 +1,133 @@
+/** The commands that write a key or a file. */
+import { isFieldSet } from '@bufbuild/protobuf';
+import type { AllocatedBlock, Exclusions } from '../../model/blocks.js';
+import { isStoreError } from '../../model/errors.js';
+import type { ExcludeListProto, PipelineID } from '../../proto/gen/hdds_pb.js';
+import { Status } from '../../proto/gen/om_pb.js';
+import { type KeyArgs, KeyArgsSchema } from '../../proto/gen/om_types_pb.js';
+import type { Conditions, OmCommands } from '../../rpc/om-api.js';
+import type { ArgsOf } from '../../rpc/service.js';
+import { pipelineMessage, replicationOf } from '../placement.js';
+import { required, unsupported } from '../refusals.js';
+import { type Call, type Commands, keyArgsOf } from './command.js';
+import { attributesOf, locationMessage, withoutQuotes, writtenDataOf } from './key-messages.js';
+
+type Target = NonNullable<ArgsOf<OmCommands, 'openKey'>['target']>;
+
+const MAX_EXCLUSIONS = 1000;
+const IF_ABSENT: Conditions = { ifNoneMatch: ['*'] };
+
+function emptyBlockMessage(block: AllocatedBlock, { settings }: Call) {
+  const empty = { ...block, length: settings.blockBytes, commitSequenceId: 0 };
+  return locationMessage(empty, pipelineMessage(block.pipeline));
+}
+
+/** A generation is the `updateID` of a key; 0 asks that there is no such key. */
+export function conditionsOf(args: KeyArgs): Conditions | undefined {
+  const { expectedDataGeneration, expectedETag } = KeyArgsSchema.field;
+  if (isFieldSet(args, expectedETag)) return { ifMatch: [withoutQuotes(args.expectedETag)] };
+  if (!isFieldSet(args, expectedDataGeneration)) return undefined;
+  const ifObjectId = Number(args.expectedDataGeneration);
+  return ifObjectId === 0 ? IF_ABSENT : { ifObjectId };
+}
+
+/** One block is allocated at a time, so that each is on a pipeline that works when it is needed. */
+async function open(call: Call, args: KeyArgs, target: Target, conditions?: Conditions) {
+  await call.placement.check(args);
+  const owner = args.ownerName || call.user;
+  const { openId, blocks } = await call.om.call('openKey', {
+    blockCount: 1,
+    target,
+    isLongLived: true,
+    intent: { owner, ...attributesOf(args), ...(conditions && { conditions }) },
+  });
+  const keyInfo = {
+    volumeName: args.volumeName,
+    bucketName: args.bucketName,
+    keyName: args.keyName,
+    dataSize: args.dataSize,
+    ownerName: owner,
+    metadata: args.metadata,
+    ...replicationOf(blocks[0]?.pipeline.members.length ?? 1),
+    // The OM sets both when the key is committed.
+    creationTime: 0n,
+    modificationTime: 0n,
+    keyLocationList: [
+      { version: 0n, keyLocations: blocks.map((block) => emptyBlockMessage(block, call)) },
+    ],
+  };
+  return { keyInfo, ID: BigInt(openId), openVersion: 0n };
+}
+
+function uuidOf({ id, uuid128 }: PipelineID): string {
+  if (uuid128 === undefined) return id;
+  return [uuid128.mostSigBits, uuid128.leastSigBits]
+    .map((half) => BigInt.asUintN(64, half).toString(16).padStart(16, '0'))
+    .join('')
+    .replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
+}
+
+function exclusionsOf(list: ExcludeListProto): Exclusions {
+  return {
+    containerIds: list.containerIds
+      .map(Number)
+      .sort((a, b) => b - a)
+      .slice(0, MAX_EXCLUSIONS),
+    pipelineIds: list.pipelineIds.slice(-MAX_EXCLUSIONS).map(uuidOf),
+    nodeIds: list.datanodes.slice(-MAX_EXCLUSIONS),
+  };
+}
+
+export const writeCommands: Commands = {
+  CreateKey: {
+    async run({ createKeyRequest }, call) {
+      const { args, ref } = keyArgsOf(createKeyRequest);
+      const target = args.isMultipartKey ? { ...ref, uploadId: args.multipartUploadID } : ref;
+      const conditions = conditionsOf(args);
+      try {
+        return { createKeyResponse: await open(call, args, target, conditions) };
+      } catch (error) {
+        if (!isStoreError(error, 'PreconditionFailed')) throw error;
+        const other = conditions?.ifMatch ? Status.ETAG_MISMATCH : Status.KEY_NOT_FOUND;
+        const status = conditions === IF_ABSENT ? Status.KEY_ALREADY_EXISTS : other;
+        return { status, message: error.message };
+      }
+    },
+  },
+  CreateFile: {
+    statuses: { KeyExists: Status.FILE_ALREADY_EXISTS },
+    async run({ createFileRequest }, call) {
+      const { args, ref } = keyArgsOf(createFileRequest);
+      const request = required(createFileRequest, 'createFileRequest');
+      const file = { overwrite: request.isOverwrite, parents: request.isRecursive };
+      // Of two writers that must not overwrite, the second one to commit fails.
+      const conditions = file.overwrite ? undefined : IF_ABSENT;
+      return { createFileResponse: await open(call, args, { ...ref, file }, conditions) };
+    },
+  },
+  AllocateBlock: {
+    async run({ allocateBlockRequest }, call) {
+      const { clientID, excludeList } = required(allocateBlockRequest, 'allocateBlockRequest');
+      const { blocks } = await call.om.call('allocateBlocks', {
+        openId: Number(clientID),
+        blockCount: 1,
+        ...(excludeList && { exclude: exclusionsOf(excludeList) }),
+      });
+      const keyLocation = emptyBlockMessage(blocks[0] as AllocatedBlock, call);
+      return { allocateBlockResponse: { keyLocation } };
+    },
+  },
+  CommitKey: {
+    async run({ commitKeyRequest }, { om, user }) {
+      const { args, ref } = keyArgsOf(commitKeyRequest);
+      const { clientID, hsync, recovery } = required(commitKeyRequest, 'commitKeyRequest');
+      if (hsync || recovery) {
+        const what = hsync ? 'hsync' : 'lease recovery';
+        throw unsupported(what, 'a file appears when it is closed; unset ozone.fs.hsync.enabled');
+      }
+      const data = writtenDataOf(args, clientID);
+      await om.call('commitKey', { ...ref, data, owner: user, ...attributesOf(args) });
+      return {};
+    },
+  },
+};

@@ -1,0 +1,34 @@
+/**
+ * Runs Apache Ozone's Java clients against the object store, one test file after the other. Each
+ * file downloads what it needs from Maven Central.
+ *
+ *   node scripts/test-ozone.mjs [FILE_FILTER ...]
+ *
+ * Without a JDK or Maven it says so and passes, unless CI is set.
+ */
+import { spawnSync } from 'node:child_process';
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { REPOSITORY } from './lib/files.mjs';
+
+const FOLDER = join(REPOSITORY, 'interop', 'dist', 'ozone');
+
+const missing = ['javac', 'mvn'].find((tool) => spawnSync('which', [tool]).status !== 0);
+if (missing !== undefined) {
+  const isCi = (process.env.CI ?? '') !== '';
+  console.log(`test-ozone: ${isCi ? 'cannot run' : 'skipped'}, ${missing} was not found`);
+  process.exit(isCi ? 1 : 0);
+}
+const all = readdirSync(FOLDER).filter((name) => name.endsWith('.test.js'));
+const filters = process.argv.slice(2);
+const unknown = filters.find((part) => !all.some((name) => name.includes(part)));
+if (unknown !== undefined) {
+  const names = all.map((name) => name.replace('.test.js', '')).join(', ');
+  console.error(`test-ozone: no test file matches ${unknown}; there are ${names}`);
+  process.exit(1);
+}
+const files = all
+  .filter((name) => filters.length === 0 || filters.some((part) => name.includes(part)))
+  .map((name) => join(FOLDER, name));
+const options = ['--enable-source-maps', '--test', '--test-concurrency=1', '--test-reporter=spec'];
+process.exit(spawnSync(process.execPath, [...options, ...files], { stdio: 'inherit' }).status ?? 1);
