@@ -54,7 +54,8 @@ export class Lab {
         ...['--ozone-grpc-port', String(portsOf(port).grpcPort)],
         ...args,
       ],
-      onLog: (index, line) => process.env['KONTIKI_TEST_LOG'] && process.stderr.write(`${index} ${line}\n`),
+      onLog: (index, line) =>
+        process.env['KONTIKI_TEST_LOG'] && process.stderr.write(`${index} ${line}\n`),
     });
     return new Lab(cluster, await ObjectStore.connect(cluster.addresses));
   }
