@@ -63,6 +63,13 @@ async function otherGroup(
   );
 }
 
+/** A TLS port or a Netty RPC port closes a plaintext gRPC connection without an error message. */
+function plaintextAdvice(failure: string): string {
+  return /does not speak HTTP\/2/.test(failure)
+    ? '; if it is a TLS port, --tls-ca is missing; if it is Netty RPC, -D raft.rpc.type=NETTY'
+    : '';
+}
+
 /** Controls the inactivity timeout of a client command. */
 export interface InactivityTimeout {
   /** How long one attempt waits for its reply. */
@@ -107,11 +114,7 @@ export async function withClient<T>(
   });
   const inactivity = createDeferred<never>();
   const onTimeout = () => {
-    // A TLS port closes a plaintext connection without an error message.
-    const mayBeTls = tls === undefined && /does not speak HTTP\/2/.test(lastFailure);
-    const advice = mayBeTls
-      ? '; if it is a TLS port, --tls-ca is missing; if it is Netty RPC, -D raft.rpc.type=NETTY'
-      : '';
+    const advice = tls === undefined ? plaintextAdvice(lastFailure) : '';
     const reason = lastFailure === '' ? '' : `: ${lastFailure}${advice}`;
     inactivity.reject(new CliError(`no reply within ${options.timeout} s${reason}`));
   };

@@ -11,6 +11,9 @@ const SYNC_MEAN_MAX_MS = 50;
 
 const REROUTE =
   'make each host name and address point to the server with that id; members then reconnect';
+const GET_ACCESS =
+  'pass an administrator certificate with --tls-cert and --tls-key, or add yours to ' +
+  'kontiki.access.administrators in the --conf of the servers, and send them SIGHUP';
 
 function noReplyFinding(view: MemberView): Finding | undefined {
   const { peer, silence, reason = '', groups } = view;
@@ -58,10 +61,7 @@ function noReplyFinding(view: MemberView): Finding | undefined {
         ...base,
         cause: 'accessDenied',
         what: `${at} denies access to this certificate: ${reason}`,
-        next:
-          'pass an administrator certificate with --tls-cert and --tls-key, or add yours to ' +
-          'kontiki.access.administrators in the --conf of the servers, and send them ' +
-          'SIGHUP',
+        next: GET_ACCESS,
       };
     case 'otherGroup': {
       const others = groups.length === 0 ? 'none' : groups.map(({ uuid }) => uuid).join(', ');

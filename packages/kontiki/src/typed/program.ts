@@ -97,16 +97,16 @@ function handlersOf({ commands, queries = {}, schemas = {} }: AnySpec): Map<stri
 }
 
 /** Throws InvalidArgumentError. */
-export function compile(spec: AnySpec): Program {
-  requireOptions('defineStateMachine', spec, SPEC);
-  if (spec?.initial === undefined)
+export function compile(source: AnySpec): Program {
+  requireOptions('defineStateMachine', source, SPEC);
+  if (source?.initial === undefined)
     refuse('"initial" is missing: a function that creates the state');
-  if (spec.commands === undefined) refuse('"commands" is missing');
-  const { initial, version = 1, migrate, errors = {}, codec = jsonCodec } = spec;
+  if (source.commands === undefined) refuse('"commands" is missing');
+  const { initial, version = 1, migrate, errors = {}, codec = jsonCodec } = source;
   if (!Number.isInteger(version) || version < 1 || version > VERSION_MAX) {
     refuse(`"version" must be a whole number from 1 to ${VERSION_MAX}, not ${version}`);
   }
-  const previous = spec.previous && programOf(spec.previous, 'defineStateMachine: "previous"');
+  const previous = source.previous && programOf(source.previous, 'defineStateMachine: "previous"');
   if (previous !== undefined && previous.version !== version - 1) {
     refuse(`"previous" has version ${previous.version}, so "version" must be one higher`);
   }
@@ -122,7 +122,7 @@ export function compile(spec: AnySpec): Program {
   for (const [name, type] of Object.entries(errors)) {
     if (!(type?.prototype instanceof Error)) refuse(`errors.${name} must be a subclass of Error`);
   }
-  return { version, initial, handlers: handlersOf(spec), errors, codec, previous, migrate };
+  return { version, initial, handlers: handlersOf(source), errors, codec, previous, migrate };
 }
 
 /** The program of a version. Throws StateVersionError if `newest` does not lead back to it. */

@@ -1,4 +1,4 @@
-import { allocatePageAligned } from '../../common/page-aligned.js';
+import { allocatePageAligned } from '../../runtime/page-aligned.js';
 
 const SMALLEST_CLASS = 10;
 /** Buffers of this size and more suit direct I/O. Smaller writes are faster through the cache. */

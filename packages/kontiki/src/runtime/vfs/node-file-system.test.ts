@@ -17,7 +17,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { allocatePageAligned } from '../../common/page-aligned.js';
+import { allocatePageAligned } from '../page-aligned.js';
 import { Descriptor } from './descriptor.js';
 import { systemCodeOf } from './errors.js';
 import { nodeFileSystem } from './node-file-system.js';

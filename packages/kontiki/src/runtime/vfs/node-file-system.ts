@@ -13,7 +13,7 @@ import {
 } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isPageAligned } from '../../common/page-aligned.js';
+import { isPageAligned } from '../page-aligned.js';
 import { called } from './called.js';
 import { Descriptor } from './descriptor.js';
 import { DirectorySyncs } from './directory-syncs.js';
