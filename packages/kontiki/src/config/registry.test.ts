@@ -52,6 +52,7 @@ const NARROWER: Readonly<Record<string, string>> = {
   'raft.grpc.server.port': '0..65535',
   'raft.grpc.server.worker-group.size': '0..256',
   'raft.netty.dataStream.port': '0..65535',
+  'raft.netty.server.port': '0..65535',
   'raft.server.log.purge.preservation.log.num': '>= 0',
   'raft.server.snapshot.auto.trigger.threshold': '>= 1',
 };

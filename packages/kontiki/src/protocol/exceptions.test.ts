@@ -15,6 +15,7 @@ const SPECIAL = [
   'StateMachine',
 ].map((name) => `${name}Exception`);
 const SIMPLE = Object.entries(exceptions)
+  .filter(([, value]) => value.prototype instanceof Error)
   .filter(([name]) => name !== 'RaftException' && !SPECIAL.includes(name))
   .map(([name, value]) => [name, value as unknown as Simple] as const);
 

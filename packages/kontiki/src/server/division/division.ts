@@ -196,12 +196,12 @@ export class Division {
   }
 
   /**
-   * The first group commit index received since the start; undefined until one is received.
+   * What the group had committed when this server joined in; undefined until a leader says.
    *
    * @internal
    */
-  get firstCommitHeard(): number | undefined {
-    return this.#core?.parts.commitInfos.firstReceived;
+  get catchUpIndex(): number | undefined {
+    return this.#core?.parts.commitInfos.catchUpIndex;
   }
 
   get retryCacheStatistics() {

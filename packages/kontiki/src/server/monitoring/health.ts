@@ -58,8 +58,11 @@ function unreadyReason(division: Division, selfId: string): string | undefined {
   if (!division.group.peers.some(({ id }) => id === selfId)) return 'this server is not a member';
   if (isLeader) return isLeaderReady ? undefined : 'the leader is not ready yet';
   if (leaderId === undefined) return 'knows no leader';
+  // Snapshot transfers and stand-in heartbeats name the leader, but not what it has committed.
+  const { catchUpIndex } = division;
+  if (catchUpIndex === undefined) return `does not know yet what ${leaderId} has committed`;
   // No lag is allowed here: a rolling restart stops the next server once this one is ready.
-  const missed = (division.firstCommitHeard ?? appliedIndex) - appliedIndex;
+  const missed = catchUpIndex - appliedIndex;
   if (missed > 0) return `lacks ${missed} entries that it missed before its start`;
   const leader = division.commitInfos.find(({ server }) => server.id === leaderId);
   const lag = (leader?.commitIndex ?? appliedIndex) - appliedIndex;

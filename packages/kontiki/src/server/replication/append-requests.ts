@@ -51,9 +51,9 @@ export interface AppendRequestsDependencies {
   readonly config: ServerConfig;
   readonly meter: Pick<DivisionMeter, 'server'>;
   readonly tracing: Tracing | undefined;
-  readonly log: Pick<RaftLog, 'whenDrained'>;
+  readonly log: Pick<RaftLog, 'whenDrained' | 'lastIndex'>;
   readonly engine: Pick<RaftEngine, 'onAppendRequest'>;
-  readonly commitInfos: Pick<CommitInfos, 'merge'>;
+  readonly commitInfos: Pick<CommitInfos, 'merge' | 'trackCatchUp'>;
   nowMs(): number;
   submit(input: () => void): boolean;
 }
@@ -126,7 +126,7 @@ export class AppendRequests {
   }
 
   #take(request: AppendEntriesRequestMessage, sink: AppendSink): void {
-    const { engine, commitInfos, nowMs } = this.#deps;
+    const { engine, commitInfos, log, nowMs } = this.#deps;
     const { previousTerm, previousIndex } = request;
     let entries: EntryHeader[];
     try {
@@ -139,6 +139,7 @@ export class AppendRequests {
     }
     const id = this.#nextId++;
     const arrivedMs = nowMs();
+    commitInfos.trackCatchUp(request.commitInfos, log.lastIndex, arrivedMs);
     this.#hold(id, request, sink, arrivedMs);
     engine.onAppendRequest(
       id,

@@ -45,14 +45,20 @@ test('merging keeps the maximum, and decodes a repeated peer once', () => {
   assert.equal(decoded, 1);
 });
 
-test('the commit index of the first message is remembered', () => {
+test('the index to catch up with is that of the first list, unless that was stale', () => {
   const infos = create('n0');
-  infos.merge([]);
-  assert.equal(infos.firstReceived, undefined);
   const server = codec.encode(peers[2] as RaftPeer);
-  infos.merge([{ server, commitIndex: 9 }]);
-  infos.merge([{ server, commitIndex: 10 }]);
-  assert.equal(infos.firstReceived, 9);
+  const after = (commitIndex: number, lastIndex: number, nowMs: number) => {
+    infos.trackCatchUp([{ server, commitIndex }], lastIndex, nowMs);
+    return infos.catchUpIndex;
+  };
+  infos.trackCatchUp([], 0, 0);
+  assert.equal(infos.catchUpIndex, undefined);
+  assert.equal(after(2, 2, 60_000), 2);
+  assert.equal(after(9, 3, 60_001), 9, 'committed before the log had it');
+  assert.equal(after(5, 3, 60_002), 9);
+  assert.equal(after(10, 10, 60_003), 9, 'an ordinary commit');
+  assert.equal(after(50, 10, 70_000), 9, 'ordinary lag, long after the start');
 });
 
 test('a list is rebuilt only after a change', () => {

@@ -11,6 +11,9 @@ export interface PeerCodec {
   decode(bytes: Uint8Array): RaftPeer;
 }
 
+/** A fresh message follows a stale one after a round trip, or after a request timeout. */
+const SETTLE_MS = 5_000;
+
 /**
  * The highest known commit index of each server. The lists sent in messages are rebuilt only when
  * an index changes, and are immutable once returned.
@@ -19,7 +22,8 @@ export class CommitInfos {
   readonly #self: RaftPeerId;
   readonly #codec: PeerCodec;
   readonly #known = new Map<RaftPeerId, number>();
-  #firstReceived: number | undefined;
+  #catchUpIndex: number | undefined;
+  #settledAtMs = Number.POSITIVE_INFINITY;
   #peers: readonly RaftPeer[] = [];
   #encoded: readonly Uint8Array[] = [];
   #list: readonly CommitInfo[] | undefined;
@@ -48,9 +52,24 @@ export class CommitInfos {
     this.#changed();
   }
 
-  /** The group's commit index in the first message from a leader since the start, if any. */
-  get firstReceived(): number | undefined {
-    return this.#firstReceived;
+  /** What the group had committed when this server joined in; undefined until a leader says. */
+  get catchUpIndex(): number | undefined {
+    return this.#catchUpIndex;
+  }
+
+  /**
+   * Derives `catchUpIndex` from a leader's list. The first list may have waited for the connection
+   * and be stale. So for a while, one that is ahead of the log's `lastIndex` raises the result.
+   */
+  trackCatchUp(messages: readonly CommitInfoMessage[], lastIndex: number, nowMs: number): void {
+    if (nowMs > this.#settledAtMs || messages.length === 0) return;
+    const committed = Math.max(...messages.map(({ commitIndex }) => commitIndex));
+    if (this.#catchUpIndex === undefined) {
+      this.#catchUpIndex = committed;
+      this.#settledAtMs = nowMs + SETTLE_MS;
+    } else if (committed > lastIndex) {
+      this.#catchUpIndex = Math.max(this.#catchUpIndex, committed);
+    }
   }
 
   /** Merges the list of a message. Throws what the decoder throws on a malformed peer. */
@@ -65,8 +84,6 @@ export class CommitInfos {
       }
       this.update(seen.id, message.commitIndex);
     }
-    if (this.#firstReceived !== undefined || messages.length === 0) return;
-    this.#firstReceived = Math.max(...messages.map(({ commitIndex }) => commitIndex));
   }
 
   /** The servers that leaders have listed, which this server's log may not name yet. */
