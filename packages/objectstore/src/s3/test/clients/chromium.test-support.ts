@@ -12,6 +12,7 @@ import { digest } from '../http-client.test-support.js';
 import { ca, FILES, store, testBothProtocols } from './setting.test-support.js';
 
 process.env['AWS_EC2_METADATA_DISABLED'] = 'true';
+process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] = 'true';
 const executablePath = process.env['CHROMIUM'] ?? '/usr/bin/chromium';
 // A sandbox of its own needs rights that containers do not have; the pages are our own.
 const browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] });
