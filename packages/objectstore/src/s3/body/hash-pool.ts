@@ -76,12 +76,13 @@ class ThreadJob implements HashJob {
   }
 
   async update(bytes: Uint8Array): Promise<void> {
-    const source = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-    for (let offset = 0; offset < source.length; ) {
+    for (let offset = 0; offset < bytes.length; ) {
       this.#slab ??= this.#pool.freeSlabs.pop() ?? Buffer.from(new SharedArrayBuffer(SLAB_BYTES));
-      const copied = source.copy(this.#slab, this.#filled, offset);
-      offset += copied;
-      this.#filled += copied;
+      const piece = bytes.subarray(offset, offset + SLAB_BYTES - this.#filled);
+      // Into shared memory, `copy` and `set` go byte by byte unless both sides are aligned.
+      this.#slab.fill(piece, this.#filled, this.#filled + piece.length);
+      offset += piece.length;
+      this.#filled += piece.length;
       if (this.#filled < SLAB_BYTES) continue;
       this.#replies.push(this.#send(false));
       if (this.#replies.length < SLABS_IN_FLIGHT) continue;
