@@ -154,7 +154,8 @@ export function describeBodies(store: TestStore): void {
       await alice.put(`${b}/k`, 'hello', { 'x-amz-checksum-crc32': 'NhCmhg==' });
       const mode = { 'x-amz-checksum-mode': 'ENABLED' };
       const seen = async (headers: Record<string, string>) => {
-        const got = (await alice.send('HEAD', `${b}/k`, { headers })).headers;
+        const status = 'range' in headers ? 206 : 200;
+        const got = (await alice.expect(status, `HEAD ${b}/k`, { headers })).headers;
         return [got['x-amz-checksum-crc32'], got['x-amz-checksum-type']];
       };
       assert.deepEqual(await seen(mode), ['NhCmhg==', 'FULL_OBJECT']);
