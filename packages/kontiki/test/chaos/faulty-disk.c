@@ -18,6 +18,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -198,10 +199,26 @@ SETTLED(ssize_t, preadv, (int fd, const struct iovec *to, int count, off_t at), 
 SETTLED(ssize_t, preadv64, (int fd, const struct iovec *to, int count, off_t at), (fd, to, count, at))
 SETTLED(int, ftruncate, (int fd, off_t size), (fd, size))
 SETTLED(int, ftruncate64, (int fd, off_t size), (fd, size))
+
+/* The next file with this descriptor must inherit neither writes nor errors. */
+static void release(int fd) {
+  if (fd >= 0 && fd < DESCRIPTORS) settle_for_sync(fd);
+}
 int close(int fd) {
-  settle(fd);
-  if (fd >= 0 && fd < DESCRIPTORS) lost[fd] = 0;
+  release(fd);
   return REAL(close)(fd);
+}
+/* Node closes files this way. */
+long syscall(long number, ...) {
+  static long (*next)(long, ...);
+  long a[6];
+  va_list more;
+  va_start(more, number);
+  for (int i = 0; i < 6; i++) a[i] = va_arg(more, long);
+  va_end(more);
+  if (next == NULL) next = REAL(syscall);
+  if (number == SYS_close) release((int)a[0]);
+  return next(number, a[0], a[1], a[2], a[3], a[4], a[5]);
 }
 
 int open(const char *path, int flags, ...) {

@@ -77,6 +77,22 @@ test('reads see earlier writes, and syncs and writes fail on demand', options, a
   assert.equal(readFileSync(join(folder, 'n1/storage/a'), 'utf8'), 'abce');
 });
 
+test('a closed file leaves nothing to the next with its descriptor', options, async () => {
+  const [child] = await run(
+    'n3',
+    `import { open } from 'node:fs/promises';
+     const closed = await open('a', 'w');
+     await closed.write(Buffer.from('held'), 0, 4, 0);
+     await closed.close();
+     const next = await open('b', 'w');
+     await next.datasync();
+     console.log('synced');`,
+  );
+  if (child.exitCode === null) await once(child, 'exit');
+  const read = (name: string) => readFileSync(join(folder, 'n3/storage', name), 'utf8');
+  assert.deepEqual([read('a'), read('b')], ['held', '']);
+});
+
 test('a full disk fails the next sync, whichever call flushed the file', options, async (t) => {
   const storage = join(folder, 'n2/storage');
   const disk = SmallDisk.mount(storage, 1);
