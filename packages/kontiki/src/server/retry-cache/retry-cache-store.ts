@@ -152,7 +152,8 @@ export class RetryCacheStore<P extends object> {
     }
     const isKnown = log !== undefined && knownIndex !== INVALID_INDEX;
     if (isKnown && (await this.#readLogged(log, knownIndex + 1, index))) return true;
-    this.#logger.log('warn', unknownText(index, failures.join('; ')));
+    const level = this.#cache.outlastsRestart ? 'warn' : 'debug';
+    this.#logger.log(level, unknownText(index, failures.join('; ')));
     return false;
   }
 

@@ -48,6 +48,11 @@ export class RetryCache<P extends object> {
     this.#records = new RetryRecords(expiryMs);
   }
 
+  /** False if results expire within a second: such a server relies on no stored ones. */
+  get outlastsRestart(): boolean {
+    return this.#expiryMs > 1000;
+  }
+
   get statistics(): RetryCacheStatistics {
     const size = this.#records.size + this.#pending.size;
     return { size, hits: this.#hits, misses: this.#misses };
