@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SeededRandom } from 'kontiki/testing';
-import { readEverything, untilEmpty, untilRepaired } from './checks.js';
+import { readEverything, untilEmpty, untilRepaired, type Waiting } from './checks.js';
 import { FAULTS, type Fault, type FaultName } from './faults.js';
 import { History } from './history.js';
 import { BUCKET, WAIT_MS } from './settings.js';
@@ -16,6 +16,8 @@ export interface ChaosOptions {
   readonly requiresLossyDisk: boolean;
   /** Gets the faults and the progress, as they happen. */
   onEvent(line: string): void;
+  /** Gets what a check is still waiting for. */
+  onWaiting(line: string): void;
   /** Gets the nodes' logs. */
   onLog(node: number, line: string): void;
 }
@@ -25,6 +27,7 @@ export class ChaosRun {
   readonly #options: ChaosOptions;
   readonly #findings: string[] = [];
   readonly #failed = new AbortController();
+  readonly #waiting: Waiting;
   readonly #bed: TestBed;
   readonly #history: History;
   readonly #workload: Workload;
@@ -38,6 +41,7 @@ export class ChaosRun {
     });
     const history = new History({ excuses: (...args) => bed.excuses(...args), onFinding });
     this.#options = options;
+    this.#waiting = { signal: this.#failed.signal, onWaiting: options.onWaiting };
     this.#bed = bed;
     this.#history = history;
     this.#workload = new Workload({ history, seed, endpoints: () => bed.endpoints, onFinding });
@@ -100,7 +104,7 @@ export class ChaosRun {
       if (round.length === 0) round.push(...order.shuffle(faults));
       const name = round.pop() as FaultName;
       const fault: Fault = FAULTS[name];
-      if (fault.isDestructive) await untilRepaired(bed, signal);
+      if (fault.isDestructive) await untilRepaired(bed, this.#waiting);
       const node = order.below(NODES.length);
       const random = new SeededRandom(order.nextUint32());
       const note = (text: string): void => onEvent(`  ${text}`);
@@ -112,15 +116,14 @@ export class ChaosRun {
 
   async #finish(): Promise<void> {
     const { onEvent } = this.#options;
-    const { signal } = this.#failed;
     await this.#workload.stop();
     onEvent('the faults and the load have ended');
-    const { blocks, containers } = await untilRepaired(this.#bed, signal);
+    const { blocks, containers } = await untilRepaired(this.#bed, this.#waiting);
     onEvent(`fsck: ${blocks} blocks in ${containers} containers have three good replicas`);
     const keys = await readEverything(this.#bed, this.#history);
     onEvent(`${keys.length} objects were read back`);
     await Promise.all(keys.map((key) => this.#bed.store.delete(BUCKET, key)));
-    await untilEmpty(this.#bed, signal);
+    await untilEmpty(this.#bed, this.#waiting);
     onEvent('all were deleted: nothing is pending, and the disks are empty');
   }
 }

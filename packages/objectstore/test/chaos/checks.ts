@@ -8,12 +8,17 @@ import type { History } from './history.js';
 import { BUCKET, WAIT_MS } from './settings.js';
 import { NODES, namesIn, type TestBed } from './test-bed.js';
 
+export interface Waiting {
+  readonly signal: AbortSignal;
+  onWaiting(why: string): void;
+}
+
 const POLL_MS = 500;
 
 /** Polls until `complaint` has none. Otherwise rejects with the last one. */
 async function until(
   what: string,
-  signal: AbortSignal,
+  { signal, onWaiting }: Waiting,
   complaint: () => Promise<unknown>,
 ): Promise<void> {
   const deadlineMs = performance.now() + WAIT_MS;
@@ -23,17 +28,17 @@ async function until(
       throw error;
     });
     if (last === undefined) return;
-    if (performance.now() > deadlineMs) {
-      throw new Error(`not within ${WAIT_MS} ms: ${what}: ${JSON.stringify(last).slice(0, 3000)}`);
-    }
+    const why = `${what}: ${JSON.stringify(last).slice(0, 3000)}`;
+    if (performance.now() > deadlineMs) throw new Error(`not within ${WAIT_MS} ms: ${why}`);
+    onWaiting(`waiting for ${why}`);
     await sleep(POLL_MS, undefined, { signal });
   }
 }
 
 /** Waits until every block, and every write from now on, has three good replicas. */
-export async function untilRepaired(bed: TestBed, signal: AbortSignal): Promise<FsckReport> {
+export async function untilRepaired(bed: TestBed, waiting: Waiting): Promise<FsckReport> {
   let report: FsckReport | undefined;
-  await until('three good replicas', signal, async () => {
+  await until('three good replicas', waiting, async () => {
     const { findings, storage, om, scm } = await bed.store.admin.status();
     if (findings.length > 0) return findings;
     if (om?.members.length !== 3 || scm?.members.length !== 3) return { om, scm };
@@ -71,8 +76,8 @@ export async function readEverything(bed: TestBed, history: History): Promise<st
 }
 
 /** After all keys were deleted: waits until nothing is pending, and the disks are empty. */
-export function untilEmpty(bed: TestBed, signal: AbortSignal): Promise<void> {
-  return until('all space is reclaimed', signal, async () => {
+export function untilEmpty(bed: TestBed, waiting: Waiting): Promise<void> {
+  return until('empty disks', waiting, async () => {
     await bed.gateways[0]?.abortUploads();
     const { om, storage, findings } = await bed.store.admin.status();
     if (om === undefined || storage === undefined || findings.length > 0) return findings;

@@ -6,7 +6,7 @@ export type Value = string;
 
 const HEADER_BYTES = 32;
 
-export function valueOf(tag: string, sizeBytes: number): Value {
+export function valueFor(tag: string, sizeBytes: number): Value {
   return `${tag}:${Math.max(HEADER_BYTES, sizeBytes)}`;
 }
 

@@ -30,6 +30,8 @@ export interface Endpoint {
   delete(key: string): Promise<void>;
 }
 
+/** The SDK would print errors that it also throws. */
+const ignore = (): void => undefined;
 const inTime = () => ({ signal: AbortSignal.timeout(WAIT_MS) });
 
 export function clientEndpoint(name: string, store: ObjectStore): Endpoint {
@@ -70,6 +72,7 @@ export class Gateway implements Endpoint {
       credentials: { accessKeyId: id, secretAccessKey: secret },
       defaultsMode: 'legacy',
       maxAttempts: 1,
+      logger: { debug: ignore, info: ignore, warn: ignore, error: ignore },
     });
   }
 

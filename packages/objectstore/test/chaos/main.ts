@@ -51,6 +51,7 @@ async function main(): Promise<boolean> {
       print(line);
       keep(line);
     },
+    onWaiting: (text) => keep(`${new Date().toISOString()} ${text}`),
     onLog(node, line) {
       if ((logEnds[node]?.push(line) ?? 0) > LOG_END_LINES) logEnds[node]?.shift();
       keep(`node${node + 1} ${line}`);
@@ -74,4 +75,5 @@ async function main(): Promise<boolean> {
 }
 
 process.env['AWS_EC2_METADATA_DISABLED'] = 'true';
+process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] = 'true';
 runCommand('chaos:objectstore', main);

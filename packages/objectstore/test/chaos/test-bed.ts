@@ -139,7 +139,9 @@ export class TestBed {
   excuses({ node }: Endpoint, sinceMs: number): boolean {
     if (node !== undefined && this.#wasDown(node, sinceMs)) return true;
     const recent = this.#outages.filter(({ toMs }) => toMs >= sinceMs);
-    return recent.some((a) => recent.some((b) => a !== b && a.fromMs < b.toMs && b.fromMs < a.toMs));
+    return recent.some((a) =>
+      recent.some((b) => a !== b && a.fromMs < b.toMs && b.fromMs < a.toMs),
+    );
   }
 
   async close(): Promise<void> {

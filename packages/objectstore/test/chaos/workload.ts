@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SeededRandom } from 'kontiki/testing';
-import { type Value, valueOf } from './contents.js';
+import { type Value, valueFor } from './contents.js';
 import type { Endpoint } from './endpoints.js';
 import { FAILED, type History } from './history.js';
 import { BLOCK_BYTES } from './settings.js';
@@ -46,7 +46,7 @@ export class Workload {
   }
 
   newValue(sizeBytes: number): Value {
-    return valueOf(`w${++this.#writes}`, sizeBytes);
+    return valueFor(`w${++this.#writes}`, sizeBytes);
   }
 
   #repeat(step: (random: SeededRandom) => Promise<void>): void {
@@ -67,7 +67,9 @@ export class Workload {
   /** A small object, one of several blocks, or one of two parts. */
   #write(random: SeededRandom, key: string): Promise<boolean> {
     const isSmall = random.chance(65);
-    const sizeBytes = isSmall ? random.below(20_000) : BLOCK_BYTES + random.below(1.5 * BLOCK_BYTES);
+    const sizeBytes = isSmall
+      ? random.below(20_000)
+      : BLOCK_BYTES + random.below(1.5 * BLOCK_BYTES);
     const splitAt = !isSmall && random.chance(40) ? 1 + random.below(sizeBytes - 1) : undefined;
     const value = this.newValue(sizeBytes);
     return this.#deps.history.put(this.#anyEndpoint(random), key, value, splitAt);
