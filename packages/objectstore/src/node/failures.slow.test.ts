@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually } from 'kontiki/testing';
 import type { ObjectStore } from '../client/object-store.js';
 import { isStoreError } from '../model/errors.js';
@@ -44,7 +45,8 @@ async function untilStorage(
   let last: StorageStatus | undefined;
   const check = async () => {
     last = (await store.admin.status()).storage;
-    return last !== undefined && holds(last) && last;
+    if (last !== undefined && holds(last)) return last;
+    return await sleep(100, false as const);
   };
   return await eventually(() => `${what}: ${JSON.stringify(last)}`, check, WAIT_MS);
 }

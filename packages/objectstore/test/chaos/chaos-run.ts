@@ -1,6 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SeededRandom } from 'kontiki/testing';
-import { readEverything, untilEmpty, untilRepaired, type Waiting } from './checks.js';
+import {
+  readEverything,
+  untilEmpty,
+  untilRepaired,
+  untilReplicated,
+  type Waiting,
+} from './checks.js';
 import { FAULTS, type Fault, type FaultName } from './faults.js';
 import { History } from './history.js';
 import { BUCKET, WAIT_MS } from './settings.js';
@@ -16,7 +22,7 @@ export interface ChaosOptions {
   readonly requiresLossyDisk: boolean;
   /** Gets the faults and the progress, as they happen. */
   onEvent(line: string): void;
-  /** Gets what a check is still waiting for. */
+  /** Gets slow requests, and what a check is still waiting for. */
   onWaiting(line: string): void;
   /** Gets the nodes' logs. */
   onLog(node: number, line: string): void;
@@ -39,7 +45,11 @@ export class ChaosRun {
       ...{ settings, requiresLossyDisk, onLog, onCrash: onFinding },
       onSkipped: (what, why) => onEvent(`without ${what}: ${why}`),
     });
-    const history = new History({ excuses: (...args) => bed.excuses(...args), onFinding });
+    const history = new History({
+      excuses: (...args) => bed.excuses(...args),
+      onFinding,
+      onSlow: options.onWaiting,
+    });
     this.#options = options;
     this.#waiting = { signal: this.#failed.signal, onWaiting: options.onWaiting };
     this.#bed = bed;
@@ -60,7 +70,7 @@ export class ChaosRun {
     const verdict = this.#history.check();
     const { answered, excused, slowestMs } = this.#history.counts;
     this.#options.onEvent(
-      `${answered} requests answered, the slowest with a majority up in ${Math.round(slowestMs)} ` +
+      `${answered} requests answered, the slowest with a majority up in ${slowestMs} ` +
         `ms; ${excused} failed as allowed; ${this.#workload.races} races; history: ${verdict}`,
     );
     return [...this.#findings];
@@ -99,12 +109,16 @@ export class ChaosRun {
     const order = new SeededRandom(seed);
     const endMs = performance.now() + durationMs;
     const round: FaultName[] = [];
+    let wasDamaged = false;
     do {
       await sleep(order.between(1000, 3000), undefined, { signal });
       if (round.length === 0) round.push(...order.shuffle(faults));
       const name = round.pop() as FaultName;
       const fault: Fault = FAULTS[name];
-      if (fault.isDestructive) await untilRepaired(bed, this.#waiting);
+      if (fault.isDestructive) {
+        await (wasDamaged ? untilRepaired : untilReplicated)(bed, this.#waiting);
+        wasDamaged = true;
+      }
       const node = order.below(NODES.length);
       const random = new SeededRandom(order.nextUint32());
       const note = (text: string): void => onEvent(`  ${text}`);

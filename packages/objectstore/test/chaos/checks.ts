@@ -35,15 +35,24 @@ async function until(
   }
 }
 
+async function complaintOfStatus({ store }: TestBed): Promise<unknown> {
+  const { findings, storage, om, scm } = await store.admin.status();
+  if (findings.length > 0) return findings;
+  if (om?.members.length !== 3 || scm?.members.length !== 3) return { om, scm };
+  return storage?.pipelines.find(({ members }) => members.length < 3);
+}
+
+/** Waits until the SCM counts three replicas of everything. It cannot know of recent damage. */
+export function untilReplicated(bed: TestBed, waiting: Waiting): Promise<void> {
+  return until('three replicas', waiting, () => complaintOfStatus(bed));
+}
+
 /** Waits until every block, and every write from now on, has three good replicas. */
 export async function untilRepaired(bed: TestBed, waiting: Waiting): Promise<FsckReport> {
   let report: FsckReport | undefined;
   await until('three good replicas', waiting, async () => {
-    const { findings, storage, om, scm } = await bed.store.admin.status();
-    if (findings.length > 0) return findings;
-    if (om?.members.length !== 3 || scm?.members.length !== 3) return { om, scm };
-    const narrow = storage?.pipelines.filter(({ members }) => members.length < 3) ?? [];
-    if (narrow.length > 0) return narrow;
+    const complaint = await complaintOfStatus(bed);
+    if (complaint !== undefined) return complaint;
     report = await bed.store.admin.fsck();
     return report.isHealthy && report.replicas === 3 ? undefined : report;
   });

@@ -14,6 +14,7 @@ export interface HistoryDependencies {
   /** Whether the faults since then allow a request at this endpoint to fail. */
   excuses(endpoint: Endpoint, sinceMs: number): boolean;
   onFinding(what: string): void;
+  onSlow(what: string): void;
 }
 
 /** S3 does not say whether a deleted key existed. */
@@ -24,6 +25,8 @@ const MODEL: typeof keyValueModel = {
       ? { state: undefined, output: undefined }
       : keyValueModel.apply(state, input),
 };
+
+const SLOW_MS = 4000;
 
 export const FAILED = Symbol('failed');
 
@@ -106,7 +109,11 @@ export class History {
       call.ok(output);
       this.counts.answered++;
       if (!this.#deps.excuses(endpoint, startMs)) {
-        this.counts.slowestMs = Math.max(this.counts.slowestMs, performance.now() - startMs);
+        const tookMs = Math.round(performance.now() - startMs);
+        this.counts.slowestMs = Math.max(this.counts.slowestMs, tookMs);
+        if (tookMs > SLOW_MS) {
+          this.#deps.onSlow(`${JSON.stringify(input)} at the ${endpoint.name} took ${tookMs} ms`);
+        }
       }
       return output;
     } catch (error) {
