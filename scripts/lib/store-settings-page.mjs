@@ -11,6 +11,7 @@ const PARTS = [
   ['scm', 'Storage container manager', 'scm'],
   ['datanode', 'Datanode', 'datanode'],
   ['s3', 'S3 gateway', 's3'],
+  ['ozone', "Ports for Ozone's clients", 'ozone'],
   ['transfer', 'Transfers of clients and gateways', 'client'],
 ];
 const FIELD = /^ {2}\/\*\*((?:(?!\*\/)[\s\S])*)\*\/\n {2}readonly (\w+):/gm;

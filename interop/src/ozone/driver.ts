@@ -53,7 +53,7 @@ export class Driver {
 
   static async start(configuration: string): Promise<Driver> {
     const main = { jar: await compile(), name: 'Driver' };
-    return new Driver(launch('sh', { configuration, main, isQuickStart: true }));
+    return new Driver(launch('sh', { configuration, main, isQuickStart: true, isArchived: true }));
   }
 
   /** Resolves to what the command printed. It must succeed. */

@@ -78,7 +78,9 @@ export class Lab {
     await prepare([program]);
     const { properties, jvmOptions = [] } = options;
     const configuration = this.#configure(properties);
-    const finished = await run(program, { configuration, args, jvmOptions, isQuickStart: true });
+    // The others run once or twice.
+    const start = { isQuickStart: true, isArchived: program === 's3a' };
+    const finished = await run(program, { configuration, args, jvmOptions, ...start });
     const { status, stdout, stderr } = finished;
     assert.equal(status, 0, `${program} ${args.join(' ')}\n${stdout}\n${stderr.slice(-6000)}`);
     return finished;

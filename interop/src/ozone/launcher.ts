@@ -42,6 +42,8 @@ const JVM_OPTIONS = [
 const QUICK_START = [
   '-XX:TieredStopAtLevel=1',
   '-XX:+UseSerialGC',
+  '-XX:+UnlockDiagnosticVMOptions',
+  '-XX:-BytecodeVerificationRemote',
   '-Xshare:auto',
   '-Xlog:disable',
 ];
@@ -125,8 +127,10 @@ export interface LaunchOptions {
   readonly configuration: string;
   readonly args?: readonly string[];
   readonly jvmOptions?: readonly string[];
-  /** See `QUICK_START`. The first such run of a program also archives its classes. */
+  /** See `QUICK_START`. */
   readonly isQuickStart?: boolean;
+  /** Starts from an archive of its classes. Making that costs the first run as much as a start. */
+  readonly isArchived?: boolean;
   /** Runs this class of this jar instead, on the program's class path. */
   readonly main?: { readonly jar: string; readonly name: string };
   readonly env?: Readonly<Record<string, string>>;
@@ -160,7 +164,7 @@ export function launch(program: Program, options: LaunchOptions): ChildProcessWi
   const sharing = existsSync(archive)
     ? `-XX:SharedArchiveFile=${archive}`
     : `-XX:ArchiveClassesAtExit=${draft}`;
-  const args = [...(options.isQuickStart ? [sharing] : []), ...javaArguments(program, options)];
+  const args = [...(options.isArchived ? [sharing] : []), ...javaArguments(program, options)];
   const env = { ...process.env, LC_ALL: 'C.UTF-8', AWS_EC2_METADATA_DISABLED: 'true' };
   const child = spawn('java', args, {
     cwd: options.configuration,
