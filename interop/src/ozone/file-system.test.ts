@@ -61,4 +61,24 @@ describe('ofs:// on a single node', () => {
     const output = await lab.fails('sh', 'key', 'put', ...three, '/vol/files/k', lab.file(1).path);
     assert.match(output, /^NOT_SUPPORTED_OPERATION .*factor THREE/);
   });
+
+  it('clears a quota, and deletes a bucket and its volume', async () => {
+    const lab = shared();
+    await lab.ok(
+      'sh',
+      'bucket',
+      'create',
+      '/vol/limited',
+      '--quota',
+      '1GB',
+      '--namespace-quota',
+      '9',
+    );
+    await lab.ok('sh', 'bucket', 'clrquota', '/vol/limited', '--space-quota');
+    assert.deepEqual((await lab.store.getBucket('/vol/limited')).quota, { keys: 9 });
+    await lab.ok('sh', 'bucket', 'delete', '/vol/limited');
+    await lab.ok('fs', '-rm', '-r', '-skipTrash', ROOT);
+    await lab.ok('sh', 'volume', 'delete', '/vol');
+    assert.equal((await lab.store.listVolumes()).length, 1);
+  });
 });

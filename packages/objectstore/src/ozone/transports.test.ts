@@ -112,7 +112,9 @@ describe('Hadoop RPC', () => {
 
   it('drops a connection that never completes a frame', async () => {
     await using front = await frontEnd({ idleTimeoutMs: 20 });
-    assert.equal(await front.connection.next(), undefined);
+    front.connection.socket.resume();
+    await front.connection.closed;
+    assert.equal(front.connection.socket.destroyed, true);
   });
 });
 
