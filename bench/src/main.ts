@@ -14,6 +14,7 @@ import { type BenchOptions, OPTIONS_HELP, parseOptions, type WorkloadDefaults } 
 import { runRecipes } from './recipes/recipes.js';
 import { publish } from './report.js';
 import { runWorkload, type Workload } from './run.js';
+import { STORE_BENCHMARKS, STORE_HELP } from './store/options.js';
 import { runStream, STREAM_HELP } from './stream/stream.js';
 import { FILES_DEFAULTS, filesWorkload } from './workloads/files.js';
 import { HISTORY_DEFAULTS, runHistories } from './workloads/history.js';
@@ -47,6 +48,15 @@ async function groups(args: readonly string[]): Promise<void> {
   const options = parseGroupsOptions(args);
   publishGroups(await measureGroups(options), options.json);
 }
+
+/** Those of the object store. Further names may follow the first. */
+const STORE_ENTRIES = Object.entries(STORE_BENCHMARKS).map(([name, help]): [string, Entry] => {
+  const run: Entry['run'] = async (args) => {
+    const { runStoreBenchmarks } = await import('./store/store.js');
+    if (!(await runStoreBenchmarks([name, ...args]))) process.exitCode = 1;
+  };
+  return [name, { help, run }];
+});
 
 const BENCHMARKS: Readonly<Record<string, Entry>> = {
   compare: {
@@ -102,11 +112,12 @@ const BENCHMARKS: Readonly<Record<string, Entry>> = {
     help: 'the linearizability checker on histories of 10,000 operations',
     run: withDefaults(HISTORY_DEFAULTS, async ({ inFlight }) => runHistories(inFlight)),
   },
+  ...Object.fromEntries(STORE_ENTRIES),
 };
 
 function usage(): string {
   const names = Object.entries(BENCHMARKS).map(([name, { help }]) => `  ${name.padEnd(9)}${help}`);
-  const help = [COMPARE_HELP, STREAM_HELP, OPTIONS_HELP, MICRO_HELP].join('');
+  const help = [COMPARE_HELP, STREAM_HELP, STORE_HELP, OPTIONS_HELP, MICRO_HELP].join('');
   return `npm run bench -- NAME [options]\n\n${names.join('\n')}\n${help}`;
 }
 

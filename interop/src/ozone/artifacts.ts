@@ -29,6 +29,13 @@ const HADOOP = [
   `org.apache.hadoop:hadoop-client-runtime:${HADOOP_VERSION}`,
   'org.slf4j:slf4j-reload4j:1.7.36',
 ];
+/** Ozone's own Ratis 3.2.1 lacks the compose switch, and would always take the slower path. */
+const NEWER_RATIS = [
+  ...['client', 'common', 'grpc', 'metrics-api', 'netty', 'proto', 'server', 'server-api'].map(
+    (module) => `!org.apache.ratis:ratis-${module}:3.2.2`,
+  ),
+  '!org.apache.ratis:ratis-thirdparty-misc:1.0.11',
+];
 
 const ARTIFACTS = {
   /** `ozone sh`, the client library and the file system. */
@@ -38,7 +45,7 @@ const ARTIFACTS = {
   admin: ozone('ozone-cli-admin'),
   scm: ozone('hdds-server-scm'),
   om: ozone('ozone-manager'),
-  datanode: ozone('ozone-datanode'),
+  datanode: [...NEWER_RATIS, ...ozone('ozone-datanode')],
   s3g: ozone('ozone-s3gateway'),
   /** TestDFSIO on `ofs://`. */
   hadoop: [

@@ -1,0 +1,94 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { createCertificateAuthority } from 'kontiki/testing';
+import { StoreCluster } from 'kontiki-objectstore/testing';
+import type { RoleProcess } from './meter.js';
+import type { StoreOptions } from './options.js';
+import type { S3Endpoint } from './s3-connection.js';
+import { inDirectory } from './workspace.js';
+
+/** In the range of ports that is reserved for a node, the one after S3's. */
+const OZONE_PORT_OFFSET = 8;
+
+export interface KontikiCluster {
+  /** Holds all data. */
+  readonly directory: string;
+  readonly addresses: readonly string[];
+  readonly processes: readonly RoleProcess[];
+  /** The PEM files of the CA, a certificate and its key; none without TLS. */
+  readonly tlsFiles: readonly string[];
+  readonly s3: S3Endpoint;
+  /** Of the nodes that are OMs. They are open with `servesOzone`. */
+  readonly ozonePorts: readonly number[];
+}
+
+export interface KontikiSetup {
+  /** Each as NAME=VALUE. */
+  readonly settings?: readonly string[];
+  readonly servesOzone?: boolean;
+}
+
+/** The role of each process. A `node` has all of them. */
+function rolesOf({ datanodes, separateRoles }: StoreOptions): string[] {
+  const times = (count: number, role: string) => Array.from({ length: count }, () => role);
+  const members = datanodes < 3 ? 1 : 3;
+  if (!separateRoles) return [...times(members, 'node'), ...times(datanodes - members, 'datanode')];
+  return ['s3', ...times(members, 'om'), ...times(members, 'scm'), ...times(datanodes, 'datanode')];
+}
+
+function writeCertificates(directory: string): string[] {
+  const ca = createCertificateAuthority('kontiki bench');
+  const own = ca.issue({ commonName: 'node', dnsNames: ['localhost'], ipAddresses: ['127.0.0.1'] });
+  return [ca.certificatePem, own.certificatePem, own.keyPem].map((pem, index) => {
+    const path = join(directory, `${index}.pem`);
+    writeFileSync(path, pem, { mode: 0o600 });
+    return path;
+  });
+}
+
+export function s3EndpointOf({ nodes, credentials }: StoreCluster): S3Endpoint {
+  return { port: nodes[0]?.s3Port ?? 0, ...credentials };
+}
+
+/** Starts processes of `kontiki-objectstore start`, runs `action`, and cleans up. */
+export function withKontiki(
+  options: StoreOptions,
+  { settings = [], servesOzone = false }: KontikiSetup,
+  action: (cluster: KontikiCluster) => Promise<void>,
+): Promise<void> {
+  const roles = rolesOf(options);
+  const isOm = (index: number) => roles[index] === 'node' || roles[index] === 'om';
+  return inDirectory(options.directory, async (directory) => {
+    const tlsFiles = options.tls ? writeCertificates(directory) : [];
+    const args = (index: number, port: number): string[] => [
+      ...(roles[index] === 'node' ? [] : [`--roles=${roles[index]}`]),
+      `--replicas=${options.replicas}`,
+      ...tlsFiles.map((file, at) => `--tls-${['ca', 'cert', 'key'][at]}=${file}`),
+      ...[...settings, ...options.settings].map((setting) => `--set=${setting}`),
+      ...(servesOzone && isOm(index)
+        ? ['--ozone', `--ozone-port=${port + OZONE_PORT_OFFSET}`, '--ozone-grpc-port=0']
+        : []),
+    ];
+    let isReady = false;
+    await using cluster = await StoreCluster.start({
+      size: roles.length,
+      parentDirectory: directory,
+      args,
+      onLog: (index, line) => {
+        if (isReady) console.error(`  process ${index + 1}: ${line}`);
+      },
+    });
+    const { nodes, addresses } = cluster;
+    isReady = true;
+    await action({
+      directory,
+      addresses,
+      processes: nodes.map(({ pid = -1 }, index) => ({ role: roles[index] ?? '', pid })),
+      tlsFiles,
+      s3: s3EndpointOf(cluster),
+      ozonePorts: nodes.filter((_, at) => isOm(at)).map(({ port }) => port + OZONE_PORT_OFFSET),
+    }).finally(() => {
+      isReady = false;
+    });
+  });
+}

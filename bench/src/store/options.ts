@@ -1,0 +1,118 @@
+import { tmpdir } from 'node:os';
+import { parseArgs } from 'node:util';
+
+export const STORE_BENCHMARKS = {
+  upload: 'object store: one large file, beside Apache Ozone',
+  dfsio: 'object store: parallel writers, then readers, beside Apache Ozone',
+  keys: 'object store: keys of 4 KiB, beside Apache Ozone',
+  s3: 'object store: seven S3 workloads, beside SeaweedFS and Garage',
+  node: 'object store: start-up time, and memory when idle and under load',
+  million: 'object store: memory, restart and listing with a million keys',
+} as const;
+export type BenchmarkName = keyof typeof STORE_BENCHMARKS;
+
+export const STORE_HELP = `
+Options of upload, dfsio, keys, s3, node and million (name several to run them together):
+  --only NAMES        of kontiki, ozone, seaweedfs and garage, separated by commas (all)
+  --size SIZE         of the file of upload (1GB), and of the multipart object of s3 (512MiB)
+  --files N           dfsio: files, all in parallel (8)
+  --file-size SIZE    dfsio: the size of each (64MiB)
+  --connections LIST  dfsio: appender connections per peer, a row each (1,2,4)
+  --compose LIST      upload: off, on or both; all else uses the first (off,on)
+  --seconds N         of each timed measurement, and of its warm-up (8)
+  --in-flight N       small requests at a time (32)
+  --keys N            million: the final number of keys (1000000); s3: keys to list (3000)
+  --replicas N        1 to 3; Ozone has 1 or 3 (3)
+  --datanodes N       up to 12 (the number of replicas)
+  --tls               mutual TLS in Kontiki's cluster; Ozone's clients then get no rows against it
+  --separate-roles    a process for each of Kontiki's roles, to see what each uses
+  --set NAME=VALUE    passed to kontiki-objectstore start; repeatable
+  --programs DIR      has weed and garage (default: install them with micromamba)
+  --directory DIR     for the servers' data (the temporary directory)
+`;
+
+const SYSTEMS = ['kontiki', 'ozone', 'seaweedfs', 'garage'] as const;
+export type SystemName = (typeof SYSTEMS)[number];
+
+export interface StoreOptions {
+  readonly benchmarks: readonly BenchmarkName[];
+  readonly systems: readonly SystemName[];
+  readonly uploadBytes: number;
+  readonly multipartBytes: number;
+  readonly files: number;
+  readonly fileBytes: number;
+  readonly connections: readonly number[];
+  readonly compose: readonly boolean[];
+  readonly seconds: number;
+  readonly inFlight: number;
+  readonly millionKeys: number;
+  readonly listedKeys: number;
+  readonly replicas: number;
+  readonly datanodes: number;
+  readonly tls: boolean;
+  readonly separateRoles: boolean;
+  readonly settings: readonly string[];
+  readonly programs: string | undefined;
+  readonly directory: string;
+}
+
+function whole(name: string, text: string, min: number, max: number): number {
+  if (/^\d+$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text);
+  throw new Error(`--${name} must be a whole number from ${min} to ${max}, not ${text}`);
+}
+
+function size(name: string, text: string): number {
+  const [, amount, prefix = '', binary] = /^([1-9]\d{0,5})([KMG])(i?)B$/.exec(text) ?? [];
+  if (amount === undefined) throw new Error(`--${name} takes a size such as 40GB, not ${text}`);
+  return Number(amount) * (binary ? 1024 : 1000) ** ('KMG'.indexOf(prefix) + 1);
+}
+
+function among<T extends string>(what: string, words: string[], known: readonly T[]): T[] {
+  return [...new Set(words)].map((word) => {
+    const found = known.find((one) => one === word);
+    if (found === undefined) throw new Error(`${what} takes ${known.join(', ')}, not ${word}`);
+    return found;
+  });
+}
+
+/** Throws on a benchmark or an option that is unknown or out of range. */
+export function parseStoreOptions(args: readonly string[]): StoreOptions {
+  const text = (value: string) => ({ type: 'string', default: value }) as const;
+  const optional = { type: 'string' } as const;
+  const flag = { type: 'boolean', default: false } as const;
+  const { values, positionals } = parseArgs({
+    args: [...args],
+    allowPositionals: true,
+    options: {
+      ...{ only: text(SYSTEMS.join()), directory: text(tmpdir()), programs: optional },
+      ...{ size: optional, files: text('8'), 'file-size': text('64MiB'), keys: optional },
+      ...{ connections: text('1,2,4'), compose: text('off,on'), seconds: text('8') },
+      ...{ 'in-flight': text('32'), replicas: text('3'), datanodes: optional },
+      ...{ tls: flag, 'separate-roles': flag },
+      set: { type: 'string', multiple: true, default: [] },
+    },
+  });
+  const replicas = whole('replicas', values.replicas, 1, 3);
+  const names = Object.keys(STORE_BENCHMARKS) as BenchmarkName[];
+  return {
+    benchmarks: among('the list of benchmarks', positionals, names),
+    systems: among('--only', values.only.split(','), SYSTEMS),
+    uploadBytes: size('size', values.size ?? '1GB'),
+    multipartBytes: size('size', values.size ?? '512MiB'),
+    files: whole('files', values.files, 1, 64),
+    fileBytes: size('file-size', values['file-size']),
+    connections: values.connections.split(',').map((one) => whole('connections', one, 1, 16)),
+    compose: among('--compose', values.compose.split(','), ['off', 'on']).map((is) => is === 'on'),
+    seconds: whole('seconds', values.seconds, 1, 600),
+    inFlight: whole('in-flight', values['in-flight'], 1, 1024),
+    millionKeys: whole('keys', values.keys ?? '1000000', 10, 100_000_000),
+    listedKeys: whole('keys', values.keys ?? '3000', 10, 100_000_000),
+    replicas,
+    datanodes: whole('datanodes', values.datanodes ?? values.replicas, replicas, 12),
+    tls: values.tls,
+    separateRoles: values['separate-roles'],
+    settings: values.set,
+    programs: values.programs,
+    directory: values.directory,
+  };
+}

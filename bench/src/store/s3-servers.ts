@@ -1,0 +1,110 @@
+/** Three nodes with three copies of SeaweedFS and of Garage, otherwise at their defaults. */
+import { execFile, spawnSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import type { KontikiCluster } from './kontiki-cluster.js';
+import { step } from './markdown.js';
+import type { StoreOptions } from './options.js';
+import { REGION } from './s3-connection.js';
+import { Servers } from './servers.js';
+import { retry } from './workspace.js';
+
+export type S3Service = Pick<KontikiCluster, 'directory' | 'processes' | 's3'>;
+type Action = (service: S3Service) => Promise<void>;
+
+export const START_TIMEOUT_MS = 90_000;
+const PACKAGES = ['seaweedfs=4.18', 'garage=2.2'];
+const HOST = '127.0.0.1';
+const NODES = [0, 1, 2];
+const CACHE = process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache');
+const PREFIX = join(CACHE, 'kontiki', 's3-servers');
+
+const programOf = ({ programs }: StoreOptions, name: string): string =>
+  join(programs ?? join(PREFIX, 'bin'), name);
+const hex = (bytes: number): string => randomBytes(bytes).toString('hex');
+
+/** Installs the two from conda-forge, unless they are there. */
+export function installS3Servers(options: StoreOptions): void {
+  const isThere = ['weed', 'garage'].every((name) => existsSync(programOf(options, name)));
+  if (isThere || options.programs !== undefined) return;
+  step(`installing ${PACKAGES.join(' and ')} in ${PREFIX}`);
+  const args = ['create', '--yes', '--quiet', '--prefix', PREFIX, '--channel', 'conda-forge'];
+  const { status } = spawnSync('micromamba', [...args, ...PACKAGES], { stdio: ['ignore', 2, 2] });
+  if (status === 0) return;
+  throw new Error('cannot install SeaweedFS and Garage: install micromamba, or use --programs');
+}
+
+export function withSeaweedFs(options: StoreOptions, action: Action): Promise<void> {
+  return Servers.run(options.directory, async (servers) => {
+    const { directory, processes } = servers;
+    const s3 = { port: 8333, id: hex(10), secret: hex(20) };
+    const credentials = [{ accessKey: s3.id, secretKey: s3.secret }];
+    const identities = [{ name: 'bench', credentials, actions: ['Admin', 'Read', 'Write'] }];
+    writeFileSync(join(directory, 's3.json'), JSON.stringify({ identities }));
+    for (const node of NODES) {
+      const home = join(directory, `node${node}`);
+      mkdirSync(home);
+      const flags = {
+        ...{ ip: HOST, 'ip.bind': HOST, dir: home, filer: true, s3: true },
+        'master.port': 9333 + node,
+        'master.peers': NODES.map((peer) => `${HOST}:${9333 + peer}`).join(),
+        'master.defaultReplication': '002',
+        'master.telemetry': false,
+        'volume.port': 8080 + node,
+        // The default of 8 runs out as soon as a bucket and the filer have claimed theirs.
+        'volume.max': 100,
+        'filer.port': 8888 + node,
+        'filer.localSocket': join(home, 'filer.sock'),
+        's3.port': s3.port + node,
+        's3.port.iceberg': 0,
+        's3.localSocket': join(home, 's3.sock'),
+        's3.config': join(directory, 's3.json'),
+      };
+      const args = Object.entries(flags).map(([name, value]) => `-${name}=${value}`);
+      servers.start('node', programOf(options, 'weed'), ['-logtostderr', 'server', ...args]);
+    }
+    await action({ directory, processes, s3 });
+  });
+}
+
+export function withGarage(options: StoreOptions, action: Action): Promise<void> {
+  return Servers.run(options.directory, async (servers) => {
+    const { directory, processes } = servers;
+    const program = programOf(options, 'garage');
+    const s3 = { port: 3900, id: `GK${hex(12)}`, secret: hex(32) };
+    const rpcSecret = hex(32);
+    const fileOf = (node: number) => join(directory, `node${node}.toml`);
+    const garage = (node: number, ...args: string[]): Promise<string> =>
+      retry(START_TIMEOUT_MS, async () => {
+        const { stdout } = await promisify(execFile)(program, ['-c', fileOf(node), ...args]);
+        return stdout.trim();
+      });
+    for (const node of NODES) {
+      const lines = [
+        `metadata_dir = ${JSON.stringify(join(directory, `meta${node}`))}`,
+        `data_dir = ${JSON.stringify(join(directory, `data${node}`))}`,
+        'replication_factor = 3',
+        `rpc_bind_addr = "${HOST}:${3910 + node}"`,
+        `rpc_public_addr = "${HOST}:${3910 + node}"`,
+        `rpc_secret = "${rpcSecret}"`,
+        '[s3_api]',
+        `s3_region = "${REGION}"`,
+        `api_bind_addr = "${HOST}:${s3.port + node}"`,
+      ];
+      writeFileSync(fileOf(node), `${lines.join('\n')}\n`, { mode: 0o600 });
+      servers.start('node', program, ['-c', fileOf(node), 'server']);
+    }
+    for (const node of NODES) {
+      const address = await garage(node, 'node', 'id', '--quiet');
+      for (const other of NODES.slice(0, node)) await garage(other, 'node', 'connect', address);
+      await garage(0, 'layout', 'assign', '-z', `zone${node}`, '-c', '100G', address.slice(0, 16));
+    }
+    await garage(0, 'layout', 'apply', '--version', '1');
+    await garage(0, 'key', 'import', '--yes', s3.id, s3.secret);
+    await garage(0, 'key', 'allow', '--create-bucket', s3.id);
+    await action({ directory, processes, s3 });
+  });
+}

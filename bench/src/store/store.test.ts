@@ -1,0 +1,67 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Content } from './content.js';
+import { runLoop } from './loop.js';
+import { extreme, figure, quotient, verdict } from './markdown.js';
+import { parseStoreOptions } from './options.js';
+import { ReplyParser } from './reply-parser.js';
+import { dfsioFigures } from './transfer-report.js';
+import { nameOf, planRuns } from './transfer-runs.js';
+
+test('refuses options that are out of range', () => {
+  assert.throws(() => parseStoreOptions(['upload', 'down']), /not down/);
+  assert.throws(() => parseStoreOptions(['upload', '--size', '0GB']), /such as 40GB/);
+  assert.throws(() => parseStoreOptions(['dfsio', '--datanodes', '2']), /from 3 to 12/);
+});
+
+test('uploads a huge file once, and reads it back', () => {
+  const options = parseStoreOptions('upload --size 40GB --replicas 1 --only kontiki'.split(' '));
+  assert.deepEqual([options.uploadBytes, options.datanodes], [40e9, 1]);
+  const runs = planRuns(options).map((run) => [nameOf(run), run.reads]);
+  assert.deepEqual(runs, [['Kontiki, data streams', true]]);
+});
+
+test('prints a dash for a figure that cannot be computed', () => {
+  for (const value of [quotient(1, 0), quotient(0, 0), extreme('max', [undefined])]) {
+    assert.deepEqual([figure(value), verdict(value, 'at least', 3)[1]], ['–', '–']);
+  }
+  assert.deepEqual([figure(1234.5), figure(1.234, 's')], ['1,235', '1.23 s']);
+});
+
+test("computes TestDFSIO's figures", () => {
+  assert.deepEqual(dfsioFigures({ seconds: 4, taskSeconds: [1, 4] }, 20e6), [8, 12.5, 7.5]);
+});
+
+test('notices misplaced and missing bytes', () => {
+  const content = new Content();
+  const verifier = content.verifier(1, 0, 200);
+  verifier.take(content.slice(1, 0, 100));
+  assert.throws(() => verifier.take(content.slice(1, 100 + 2 ** 24, 100)), /wrong bytes/);
+  assert.throws(() => verifier.finish(), /ended at 100/);
+});
+
+test('a loop stops at the first failure', async () => {
+  const started: number[] = [];
+  const loop = runLoop({ inFlight: 1, count: 9 }, async (index) => {
+    if (started.push(index) === 2) throw new Error('refused');
+  });
+  await assert.rejects(loop, /refused/);
+  assert.deepEqual(started, [0, 1]);
+});
+
+test('parses a reply in pieces of any size', () => {
+  const replies = [
+    'HTTP/1.1 206 OK\r\nContent-Length: 7\r\n\r\na\r\n\r\nbc',
+    'HTTP/1.1 206 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\na\r\n\r\n\r\n2\r\nbc\r\n0\r\n\r\n',
+  ];
+  for (const reply of replies.map((text) => Buffer.from(text))) {
+    for (let size = 1; size <= reply.length; size++) {
+      const body: Buffer[] = [];
+      const parser = new ReplyParser((chunk) => body.push(chunk));
+      for (let at = 0; at < reply.length; at += size) {
+        assert.equal(parser.take(reply.subarray(at, at + size)), at + size >= reply.length);
+      }
+      assert.deepEqual([parser.status, Buffer.concat(body).toString()], [206, 'a\r\n\r\nbc']);
+    }
+  }
+});

@@ -1,0 +1,45 @@
+/** The benchmarks of the object store. */
+import { OZONE_VERSION, prepare } from 'kontiki-interop/ozone';
+import { requireDisk } from '../disk.js';
+import { describeMachine } from '../machine.js';
+import { Failures, step } from './markdown.js';
+import { type BenchmarkName, parseStoreOptions, type SystemName } from './options.js';
+import { OZONE_PROGRAMS } from './ozone-cluster.js';
+import { runS3 } from './s3.js';
+import { installS3Servers } from './s3-servers.js';
+import { runMillion, runNode } from './single-node.js';
+import { runTransfers } from './transfers.js';
+import { isInNamespace, runInNamespace } from './workspace.js';
+
+/** Resolves to whether every run succeeded. A missed target is no failure. */
+export async function runStoreBenchmarks(args: readonly string[]): Promise<boolean> {
+  const options = parseStoreOptions(args);
+  const runs = (...names: BenchmarkName[]) => names.some((one) => options.benchmarks.includes(one));
+  const has = (...names: SystemName[]) => names.some((one) => options.systems.includes(one));
+  const hasTransfers = runs('upload', 'dfsio', 'keys');
+  const needsOzone = hasTransfers && has('ozone');
+  const needsS3Servers = runs('s3') && has('seaweedfs', 'garage');
+  requireDisk(options.directory, '--directory');
+  if (needsOzone && options.replicas === 2) throw new Error('Ozone has 1 or 3 replicas, not 2');
+  if (needsS3Servers && (options.replicas !== 3 || options.datanodes !== 3)) {
+    throw new Error(
+      'SeaweedFS and Garage run on three nodes with three copies: add --only kontiki',
+    );
+  }
+  if ((needsOzone || needsS3Servers) && !isInNamespace()) {
+    if (needsOzone) step(`getting Ozone ${OZONE_VERSION}, unless it is cached`);
+    if (needsOzone) await prepare(OZONE_PROGRAMS);
+    if (needsS3Servers) installS3Servers(options);
+    return await runInNamespace();
+  }
+  const { processors, memoryGibibytes, node, commit = 'unknown' } = describeMachine();
+  console.log(`${processors}, ${memoryGibibytes} GiB, Node ${node}, commit ${commit}.`);
+  const failures = new Failures();
+  if (hasTransfers) await runTransfers(options, failures);
+  if (runs('s3')) await runS3(options, failures);
+  if (runs('node')) await failures.attempt('node', () => runNode(options));
+  if (runs('million')) await failures.attempt('million', () => runMillion(options));
+  for (const message of failures.messages) console.log(`\nFailed: ${message}`);
+  step('done');
+  return failures.messages.length === 0;
+}
