@@ -1,6 +1,7 @@
 /**
  * Builds every workspace: deletes stale output, strips the types, copies the files that are not
- * TypeScript (scenario texts, test data), and bundles the library (`lib/bundle.mjs`).
+ * TypeScript (scenario texts, test data), and bundles the library (`lib/bundle.mjs`) and the
+ * console's web application (`lib/web.mjs`).
  *
  *   node scripts/build.mjs [PACKAGE ...] [--declarations]
  *
@@ -17,6 +18,7 @@ import { cleanStale } from './clean-stale.mjs';
 import { unlessUnchanged } from './lib/build-stamp.mjs';
 import { bundleLibrary } from './lib/bundle.mjs';
 import { listFiles, REPOSITORY } from './lib/files.mjs';
+import { bundleWeb } from './lib/web.mjs';
 import { inDependencyOrder, workspaces } from './lib/workspaces.mjs';
 
 /** Source and output folders of a package. `test` is never published; it imports `#src/...`. */
@@ -85,6 +87,7 @@ async function buildTree({ home, manifest }, sourceFolder, outFolder) {
     for (const [name, text] of files) outputs.set(name, text);
     generated = [...files.keys(), HELP];
   }
+  if (sourceFolder === 'src') generated.push(...(await bundleWeb(home, update)));
   for (const path of listFiles(home, sourceFolder).filter((file) => !NOT_COPIED.test(file))) {
     outputs.set(path.slice(sourceFolder.length + 1), readFileSync(join(home, path)));
   }
@@ -135,7 +138,7 @@ if (values.declarations) {
   for (const workspace of chosen) {
     for (const [sourceFolder, outFolder] of TREES) {
       if (!existsSync(join(workspace.home, sourceFolder))) continue;
-      const folders = [sourceFolder, outFolder, UNBUNDLED];
+      const folders = [sourceFolder, outFolder, UNBUNDLED, 'web'];
       modules += await unlessUnchanged(workspace.home, folders, () =>
         buildTree(workspace, sourceFolder, outFolder),
       );

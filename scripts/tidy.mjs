@@ -15,8 +15,8 @@ const LONG_FILE_LINES = 300;
 const MAX_FUNCTION_LINES = 70;
 const MAX_COLUMNS = 100;
 
-const SCRIPT = /\.(ts|mts|cts|mjs|cjs|js)$/;
-const TEXT = /(\.(ts|mts|cts|mjs|cjs|js|json|md|proto|ya?ml|txt|tsv|sh)|\/\.ci\/run|^\.ci\/run)$/;
+const SCRIPT = /\.(tsx?|mts|cts|mjs|cjs|js)$/;
+const TEXT = /(\.(tsx?|mts|cts|mjs|cjs|js|json|md|proto|ya?ml|txt|tsv|sh)|\/\.ci\/run|^\.ci\/run)$/;
 const DATA = /(^|\/)(test-?data|vectors|results)\/|package-lock\.json$/;
 
 /** Written so that this file does not hold the words themselves. */

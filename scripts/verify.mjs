@@ -26,6 +26,7 @@ const PARTS = {
     '--max-diagnostics=200',
     '.',
   ],
+  web: [join(modules, '@typescript/native-preview/bin/tsgo'), '-p', 'packages/console/web'],
   tidy: own('tidy.mjs'),
   purity: own('purity.mjs'),
   spec: own('spec.mjs'),

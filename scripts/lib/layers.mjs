@@ -46,7 +46,7 @@ export const STORE_TIERS = [
   ['db'],
   ['datanode', 'scm', 'om'],
   ['client'],
-  ['ozone', 's3'],
+  ['ozone', 's3', 'console'],
   ['node'],
   ['testing'],
   ['cli'],

@@ -3,4 +3,43 @@
  *
  * @module kontiki-console
  */
-export {};
+export type { Finding, Permissions } from './api/common.js';
+export type {
+  AccessKeySummary,
+  BucketSummary,
+  ContainerStatus,
+  DatanodeStatus,
+  DiskStatus,
+  GroupPlacement,
+  NodeAction,
+  NodeHealth,
+  ObjectListing,
+  ObjectPlacement,
+  ObjectReport,
+  ObjectSummary,
+  Page,
+  PipelineStatus,
+  RepairStatus,
+  StorageStatus,
+  StoreStatus,
+} from './api/store.js';
+export { ConsoleError, type ConsoleErrorReason } from './errors.js';
+export type {
+  HttpsOptions,
+  RaftConsoleOptions,
+  ServingOptions,
+  StoreConsoleOptions,
+} from './options.js';
+export type { RunningConsole } from './server/listen.js';
+export { type RaftConsole, startRaftConsole, startStoreConsole } from './start.js';
+export type {
+  Credentials,
+  ListQuery,
+  NewAccessKey,
+  ObjectContent,
+  ObjectName,
+  ShareRequest,
+  StoreAccount,
+  StoreSource,
+  UploadRequest,
+} from './store/source.js';

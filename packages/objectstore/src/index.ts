@@ -52,6 +52,7 @@ export {
   startObjectStore,
 } from './node/embedded.js';
 export type {
+  ConsoleOptions,
   HttpsOptions,
   ListenOptions,
   NodeOptions,

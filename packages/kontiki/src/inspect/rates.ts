@@ -1,6 +1,6 @@
 import { roleName } from '../protocol/peer.js';
 import { tableText } from './status.js';
-import { groupOf, headLine, type MemberView, type Survey } from './survey.js';
+import { groupOf, headLine, type MemberView, type Survey, sameMember } from './survey.js';
 
 /** One member in `kontiki top --json`. Rates cover the interval between two surveys. */
 export interface MemberRates {
@@ -64,7 +64,9 @@ export function ratesBetween(before: Survey, now: Survey): GroupRates {
     schema: 'kontiki.top/1',
     group: groupOf(now),
     seconds,
-    members: now.members.map((member, i) => ratesOfMember(before.members[i], member, seconds)),
+    members: now.members.map((member) =>
+      ratesOfMember(sameMember(before, member), member, seconds),
+    ),
   };
 }
 

@@ -1,4 +1,4 @@
-import type { MemberView, Survey } from './survey.js';
+import { type MemberView, type Survey, sameMember } from './survey.js';
 
 const TIMERS = ['write', 'read', 'sync', 'flushed', 'committed', 'applied'];
 
@@ -20,6 +20,6 @@ function recentMember(before: MemberView | undefined, now: MemberView): MemberVi
 
 /** The later of two surveys. Timers that saw activity cover only the interval between the two. */
 export function recent(before: Survey, now: Survey): Survey {
-  const members = now.members.map((member, i) => recentMember(before.members[i], member));
+  const members = now.members.map((member) => recentMember(sameMember(before, member), member));
   return { ...now, members };
 }

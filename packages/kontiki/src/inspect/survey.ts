@@ -87,6 +87,11 @@ function setsOf(info: MemberView['info']): readonly PeerSet[] {
   return conf.old === undefined ? [conf.cur] : [conf.cur, conf.old];
 }
 
+/** The view of the same member in another survey, which may have other members. */
+export function sameMember(survey: Survey, { peer }: MemberView): MemberView | undefined {
+  return survey.members.find((member) => member.peer.id === peer.id);
+}
+
 /** Whether a member replied and its division has not failed. */
 export function isServing(info: MemberView['info']): boolean {
   return info !== undefined && info.diagnostics?.notes['failure'] === undefined;
@@ -137,20 +142,14 @@ export interface SurveyorOptions extends Pick<RaftClientOptions, 'properties' | 
 
 /** Queries the members of a group repeatedly, reusing its connections. */
 export class Surveyor implements AsyncDisposable {
-  readonly #client: RaftClient;
+  readonly #prober: Prober;
   #groupId: RaftGroupId | undefined;
   readonly #peers: readonly RaftPeer[];
-  readonly #timeoutMs: number;
 
-  constructor({ peers, groupId, timeoutMs, ...connection }: SurveyorOptions) {
-    this.#groupId = groupId;
-    this.#peers = peers;
-    this.#timeoutMs = timeoutMs;
-    this.#client = RaftClient.create({
-      ...connection,
-      group: createGroup(groupId ?? SOME_GROUP, peers),
-      retryPolicy: NO_RETRY,
-    });
+  constructor(options: SurveyorOptions) {
+    this.#groupId = options.groupId;
+    this.#peers = options.peers;
+    this.#prober = new Prober(options);
   }
 
   /**
@@ -161,12 +160,12 @@ export class Surveyor implements AsyncDisposable {
     const groupId = this.#groupId ?? (await this.#onlyGroup());
     // If no member named the group, discovery runs again next time.
     if (!groupId.equals(SOME_GROUP)) this.#groupId = groupId;
-    const members = await Promise.all(this.#peers.map((peer) => this.#ask(peer, groupId)));
+    const members = await Promise.all(this.#peers.map((peer) => this.#prober.ask(peer, groupId)));
     return { groupId, members, atMs: performance.now() };
   }
 
   async #onlyGroup(): Promise<RaftGroupId> {
-    const lists = await Promise.all(this.#peers.map(({ id }) => this.#groupsOf(id)));
+    const lists = await Promise.all(this.#peers.map(({ id }) => this.#prober.groupsOf(id)));
     const groups = lists.flat();
     const found = [...new Map(groups.map((groupId) => [groupId.uuid, groupId])).values()];
     // The survey itself reports why no member replied.
@@ -186,10 +185,29 @@ export class Surveyor implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#client.close();
+    await this.#prober.close();
+  }
+}
+
+/** Asks single servers about their groups, and explains why they do not reply. */
+export class Prober {
+  readonly #client: RaftClient;
+  readonly #timeoutMs: number;
+
+  constructor({ peers, groupId, timeoutMs, ...connection }: SurveyorOptions) {
+    this.#timeoutMs = timeoutMs;
+    this.#client = RaftClient.create({
+      ...connection,
+      group: createGroup(groupId ?? SOME_GROUP, peers),
+      retryPolicy: NO_RETRY,
+    });
   }
 
-  async #ask(peer: RaftPeer, groupId: RaftGroupId): Promise<MemberView> {
+  close(): Promise<void> {
+    return this.#client.close();
+  }
+
+  async ask(peer: RaftPeer, groupId: RaftGroupId): Promise<MemberView> {
     const fromMs = Date.now();
     const view = { peer, groups: [], info: undefined, silence: undefined, reason: undefined };
     try {
@@ -203,18 +221,18 @@ export class Surveyor implements AsyncDisposable {
       }
       return { ...view, info, askedAtMs: (fromMs + Date.now()) / 2 };
     } catch (thrown) {
-      const failure = await this.#explain(peer, toError(thrown));
+      const failure = await this.explain(peer, toError(thrown));
       return { ...view, ...failure, askedAtMs: fromMs };
     }
   }
 
-  async #explain(
+  async explain(
     peer: RaftPeer,
     error: Error,
   ): Promise<Pick<MemberView, 'silence' | 'reason' | 'groups'>> {
     const reason = messageWithCauses(error);
     if (error instanceof GroupMismatchException) {
-      return { silence: 'otherGroup', reason, groups: await this.#groupsOf(peer.id) };
+      return { silence: 'otherGroup', reason, groups: await this.groupsOf(peer.id) };
     }
     if (error instanceof AccessDeniedException) {
       return { silence: 'accessDenied', reason: error.message, groups: [] };
@@ -228,10 +246,14 @@ export class Surveyor implements AsyncDisposable {
     return { silence, reason, groups: [] };
   }
 
-  async #groupsOf(peerId: RaftPeerId): Promise<readonly RaftGroupId[]> {
+  async list(peerId: RaftPeerId): Promise<readonly RaftGroupId[]> {
+    const signal = AbortSignal.timeout(this.#timeoutMs);
+    return (await this.#client.groupManagement(peerId).list({ signal })).groupIds;
+  }
+
+  async groupsOf(peerId: RaftPeerId): Promise<readonly RaftGroupId[]> {
     try {
-      const signal = AbortSignal.timeout(this.#timeoutMs);
-      return (await this.#client.groupManagement(peerId).list({ signal })).groupIds;
+      return await this.list(peerId);
     } catch {
       // The member's failure is reported elsewhere; this call only adds the group ids.
       return [];

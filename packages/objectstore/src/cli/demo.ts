@@ -2,15 +2,19 @@ import { createCipheriv, createHash, type Hash, randomBytes } from 'node:crypto'
 import { CliError, onStopSignal } from 'kontiki/cli';
 import { ObjectStore } from '../client/object-store.js';
 import { StoreCluster } from '../testing/process-cluster.js';
+import { serveConsole } from './demo-console.js';
 import { ProgressBar, printLine, sizeText } from './output.js';
 
 export interface DemoFlags {
   readonly size: number;
+  readonly console?: boolean;
 }
 
 const MIB = 1024 * 1024;
 const BUCKET = 'demo';
 const KEY = 'random.bin';
+/** Whoever watches the console should not have to wait for minutes. */
+const QUICK_REPAIR = ['--set', 'scm.deadAfterMs=16000'];
 
 export async function runDemo(flags: DemoFlags): Promise<void> {
   const controller = new AbortController();
@@ -18,7 +22,8 @@ export async function runDemo(flags: DemoFlags): Promise<void> {
   const stopListening = onStopSignal(() => controller.abort(new CliError('interrupted')));
   try {
     printLine('Starting three nodes, each in a process of its own.');
-    await using cluster = await StoreCluster.start({ args: ['--bucket', BUCKET] });
+    const args = ['--bucket', BUCKET, ...(flags.console ? QUICK_REPAIR : [])];
+    await using cluster = await StoreCluster.start({ args });
     for (const { address, pid } of cluster.nodes) printLine(`  ${address}, process ${pid}`);
     await using store = await ObjectStore.connect(cluster.addresses, { signal });
     const size = flags.size * MIB;
@@ -33,6 +38,7 @@ export async function runDemo(flags: DemoFlags): Promise<void> {
     printLine(`SHA-256 of the download: ${downloaded}`);
     if (downloaded !== uploaded) throw new CliError('the download differs from the upload');
     printLine('They match: the upload survived the loss of a node.');
+    if (flags.console) await serveConsole(cluster, store, BUCKET, signal);
   } finally {
     stopListening();
   }

@@ -64,9 +64,9 @@ function secretToShow({ accessKey }: StoreNode, options: NodeOptions): string | 
 }
 
 function readyLine(node: StoreNode, options: NodeOptions): object {
-  const { id, address, clusterId, roles, s3Endpoint, ozone, monitoringUrl } = node;
+  const { id, address, clusterId, roles, s3Endpoint, ozone, monitoringUrl, consoleUrl } = node;
   const credentials = { accessKeyId: node.accessKey?.id, secretKey: secretToShow(node, options) };
-  return { id, address, clusterId, roles, s3Endpoint, ozone, monitoringUrl, ...credentials };
+  return { id, address, clusterId, roles, s3Endpoint, ozone, monitoringUrl, consoleUrl, ...credentials };
 }
 
 function printWelcome(node: StoreNode, options: NodeOptions): void {
@@ -78,6 +78,7 @@ function printWelcome(node: StoreNode, options: NodeOptions): void {
       : 'that of KONTIKI_SECRET_KEY';
   const rows = [
     ['  S3 endpoint', s3Endpoint],
+    ['  Console', node.consoleUrl],
     ['  Access key', accessKey?.id],
     ['  Secret key', accessKey && (secret ?? hint)],
     ['  Ozone OM', ozone && formatAddress({ ...ozone, port: ozone.rpcPort })],

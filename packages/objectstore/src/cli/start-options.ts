@@ -30,6 +30,12 @@ export interface StartFlags extends TlsFiles {
   readonly insecure?: boolean;
   readonly metricsHost?: string;
   readonly metricsPort?: number;
+  readonly console?: boolean;
+  readonly consoleHost?: string;
+  readonly consolePort?: number;
+  readonly consoleAllowedHosts?: readonly string[];
+  readonly consoleAllowChanges?: boolean;
+  readonly consoleS3Url?: string;
   readonly conf?: readonly string[];
   readonly set?: readonly (readonly [string, string])[];
   readonly logLevel: LogLevel;
@@ -76,6 +82,7 @@ export function nodeOptionsOf(
     },
     ozone: ozoneOf(flags, settingsOf('ozone')),
     monitoring: { host: flags.metricsHost, port: flags.metricsPort },
+    console: flags.console === false ? undefined : consoleOf(flags),
     om: { settings: settingsOf('om') },
     scm: { settings: settingsOf('scm') },
     datanode: { settings: settingsOf('datanode') },
@@ -106,6 +113,17 @@ export function httpsOf({ httpsCert, httpsKey }: StartFlags): HttpsOptions | und
     }
   };
   return { cert: read('--https-cert', httpsCert), key: read('--https-key', httpsKey) };
+}
+
+function consoleOf(flags: StartFlags): NodeOptions['console'] {
+  return {
+    host: flags.consoleHost,
+    port: flags.consolePort,
+    allowedHosts: flags.consoleAllowedHosts,
+    allowChanges: flags.consoleAllowChanges,
+    s3Url: flags.consoleS3Url,
+    tls: httpsOf(flags),
+  };
 }
 
 function readConfiguration(files: readonly string[], logger: Logger): [string, string][] {

@@ -1,9 +1,11 @@
 /** The ports that users reach. The optional ones are loaded only if they are wanted. */
 import { type MetricRegistries, withPrefix } from 'kontiki';
-import { formatAddress } from '../model/address.js';
+import type { RunningConsole } from 'kontiki-console';
+import { formatAddress, parseAddress } from '../model/address.js';
 import { withDefaults } from '../rpc/options.js';
 import { DEFAULT_S3_SETTINGS, type S3Gateway, startS3Gateway } from '../s3/index.js';
 import { type OzoneAddress, startOzone } from './ozone.js';
+import { CONSOLE_PORT_OFFSET, startConsole } from './console.js';
 import type { Resources } from './resources.js';
 import type { RoleEnvironment } from './roles.js';
 
@@ -54,4 +56,23 @@ async function startS3(environment: FrontEndEnvironment): Promise<NonNullable<Fr
   });
   resources.add('S3 gateway', gateway);
   return Object.assign(gateway, { endpoint: localUrl(tls !== undefined, host, gateway.port) });
+}
+
+/** Starts the web console, if it is wanted. */
+export async function startWebConsole(
+  { options, record, client, logger, resources }: FrontEndEnvironment,
+  { s3 }: FrontEnds,
+): Promise<RunningConsole | undefined> {
+  if (options.console === undefined) return undefined;
+  const { port = parseAddress(record.address).port + CONSOLE_PORT_OFFSET } = options.console;
+  const isEverywhere = options.s3?.host === '0.0.0.0' || options.s3?.host === '::';
+  const s3EndpointFor =
+    s3 &&
+    ((hostname: string) =>
+      isEverywhere ? s3.endpoint.replace(DEFAULT_HOST, hostname) : s3.endpoint);
+  const running = await startConsole(
+    { ...options.console, port },
+    { client, logger, s3EndpointFor },
+  );
+  return resources.add('console', running);
 }

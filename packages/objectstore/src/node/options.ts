@@ -35,6 +35,17 @@ export interface HttpsOptions {
   readonly key: string | Buffer;
 }
 
+/** The web console. The default port is the node's port + 7. */
+export interface ConsoleOptions extends ListenOptions {
+  /** Lets administrators decommission and remove nodes. Default: false. */
+  readonly allowChanges?: boolean | undefined;
+  /** Host names under which browsers reach it, besides `localhost` and IP addresses. */
+  readonly allowedHosts?: readonly string[] | undefined;
+  /** The origin of the S3 gateway in share links. Default: that of this node. */
+  readonly s3Url?: string | undefined;
+  readonly tls?: HttpsOptions | undefined;
+}
+
 /** The default port is 9878. */
 export interface S3Options extends ListenOptions {
   readonly tls?: HttpsOptions | undefined;
@@ -94,6 +105,8 @@ export interface NodeOptions {
   readonly ozone?: OzoneOptions | undefined;
   /** Serves `/metrics`, `/livez` and `/readyz`. Default: off. */
   readonly monitoring?: ListenOptions | undefined;
+  /** Serves the web console. Default: off. */
+  readonly console?: ConsoleOptions | undefined;
   readonly om?: RoleOptions<OmSettings> | undefined;
   readonly scm?: RoleOptions<ScmSettings> | undefined;
   readonly datanode?: RoleOptions<DatanodeSettings> | undefined;
@@ -108,6 +121,9 @@ export interface NodeOptions {
 
 const port = v.optional(v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(65_535)));
 const listen = { host: text, port };
+const origin = v.optional(
+  v.pipe(v.string(), v.url(), v.regex(/^https?:\/\/[^/?#]+\/?$/, 'expected http(s)://HOST:PORT')),
+);
 const role = v.optional(v.strictObject({ compose: flag, raft: anyObject, settings: anyObject }));
 
 const NODE_OPTIONS: Readonly<Record<keyof NodeOptions, v.GenericSchema>> = {
@@ -137,6 +153,15 @@ const NODE_OPTIONS: Readonly<Record<keyof NodeOptions, v.GenericSchema>> = {
     v.strictObject({ host: text, rpcPort: port, grpcPort: port, settings: anyObject }),
   ),
   monitoring: v.optional(v.strictObject(listen)),
+  console: v.optional(
+    v.strictObject({
+      ...listen,
+      allowChanges: flag,
+      allowedHosts: texts,
+      s3Url: origin,
+      tls: anyObject,
+    }),
+  ),
   om: role,
   scm: role,
   datanode: role,

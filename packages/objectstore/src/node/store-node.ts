@@ -13,7 +13,13 @@ import { transferSettingsOf } from '../client/settings.js';
 import { PORTS_PER_NODE, parseAddress } from '../model/address.js';
 import { StoreError } from '../model/errors.js';
 import type { RoleName } from '../rpc/node-api.js';
-import { DEFAULT_HOST, type FrontEnds, localUrl, startFrontEnds } from './front-ends.js';
+import {
+  DEFAULT_HOST,
+  type FrontEnds,
+  localUrl,
+  startFrontEnds,
+  startWebConsole,
+} from './front-ends.js';
 import { recordFor } from './identity.js';
 import { NodeCore } from './node-core.js';
 import { NodeDirectory } from './node-file.js';
@@ -36,6 +42,8 @@ export interface StoreNode extends AsyncDisposable {
   /** With the option `ozone`. */
   readonly ozone: OzoneAddress | undefined;
   readonly monitoringUrl: string | undefined;
+  /** With the option `console`. */
+  readonly consoleUrl: string | undefined;
   /** The preset access key, or else the oldest of an administrator. */
   readonly accessKey: FirstKey | undefined;
   /** A client that runs in this node, and is closed with it. */
@@ -142,6 +150,7 @@ async function start(options: NodeOptions, life: NodeLife): Promise<StoreNode> {
     await untilAvailable(setUp, () => store.createBucket(bucket, { ifMissing: true, signal }));
   }
   const frontEnds: FrontEnds = await startFrontEnds({ ...environment, metrics, resources });
+  const web = await startWebConsole({ ...environment, metrics, resources }, frontEnds);
   await untilWritable(setUp);
   signal.throwIfAborted();
   life.isReady = true;
@@ -153,6 +162,7 @@ async function start(options: NodeOptions, life: NodeLife): Promise<StoreNode> {
     s3Endpoint: frontEnds.s3?.endpoint,
     ozone: frontEnds.ozone,
     monitoringUrl,
+    consoleUrl: web?.url,
     accessKey,
     client: store,
     raftServers: Object.fromEntries(core.running.map(([name, { raft }]) => [name, raft])),
@@ -160,6 +170,7 @@ async function start(options: NodeOptions, life: NodeLife): Promise<StoreNode> {
     updateTls({ cluster: clusterTls, https }) {
       if (clusterTls !== undefined) core.updateTls(clusterTls);
       if (https !== undefined) frontEnds.s3?.updateTls(https);
+      if (https !== undefined) web?.updateHttps(https);
     },
     close: () => life.close(),
     [Symbol.asyncDispose]: () => life.close(),

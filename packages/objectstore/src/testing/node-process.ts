@@ -31,6 +31,8 @@ export class NodeProcess {
   readonly s3Port: number;
   /** The last lines of its log, over all starts. */
   readonly log: string[] = [];
+  /** What it printed when it last became ready. */
+  ready: Readonly<Record<string, unknown>> | undefined;
   readonly #options: NodeProcessOptions;
   #child: ChildProcess | undefined;
   #exit: Promise<number | NodeJS.Signals | undefined> = Promise.resolve(undefined);
@@ -57,6 +59,7 @@ export class NodeProcess {
   start(args: readonly string[] = []): Promise<Readonly<Record<string, unknown>>> {
     if (this.#child !== undefined) throw new StoreError('InvalidArgument', `${this.address} runs`);
     const own = ['--dir', this.directory, '--port', this.port, '--s3-port', this.s3Port, '--json'];
+    own.push('--console-port', 0);
     const all = [COMMAND_PATH, 'start', ...own.map(String), ...(this.#options.args ?? []), ...args];
     const child = spawn(process.execPath, all, {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
@@ -74,7 +77,9 @@ export class NodeProcess {
     return new Promise((resolve, reject) => {
       if (child.stdout) {
         createInterface(child.stdout).on('line', (line) => {
-          if (line.startsWith('{"id"')) resolve(JSON.parse(line));
+          if (!line.startsWith('{"id"')) return;
+          this.ready = JSON.parse(line);
+          resolve(this.ready ?? {});
         });
       }
       void this.#exit.then((status) => {

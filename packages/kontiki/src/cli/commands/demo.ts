@@ -1,11 +1,18 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import type { ConsoleIo } from '../console-io.js';
-import { runDemo } from '../demo/demo.js';
+import { type DemoOptions, runDemo } from '../demo/demo.js';
 
 /** `kontiki demo`. */
 export function addDemoCommand(program: Command, io: ConsoleIo): void {
   program
     .command('demo')
     .option('--keep', 'leave the servers running, and print commands to try')
-    .action((options: { readonly keep?: boolean }) => runDemo({ keep: options.keep ?? false }, io));
+    .addOption(
+      new Option('--console', 'then show the cluster in the web console, until Ctrl-C').conflicts(
+        'keep',
+      ),
+    )
+    .action(({ keep = false, console = false }: Partial<DemoOptions>) =>
+      runDemo({ keep, console }, io),
+    );
 }

@@ -1,9 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
 import { escaped } from '../../common/printable.js';
+import { diagnose } from '../../inspect/diagnose.js';
 import type { Finding } from '../../inspect/finding.js';
-import { groupFindings } from '../../inspect/group-findings.js';
-import { memberFindings } from '../../inspect/member-findings.js';
 import { recent } from '../../inspect/recent.js';
 import { storageFindings } from '../../inspect/storage-findings.js';
 import { groupOf, headLine, leaderOf } from '../../inspect/survey.js';
@@ -47,7 +46,7 @@ export function addDoctorCommand(program: Command, io: ConsoleIo): void {
   addInspectOptions(command).action((options: DoctorOptions) => runDoctor(options, io));
 }
 
-async function diagnose(options: DoctorOptions, io: ConsoleIo): Promise<Diagnosis> {
+async function examine(options: DoctorOptions, io: ConsoleIo): Promise<Diagnosis> {
   await using surveyor = await openSurveyor(options, io);
   let survey = await surveyor.survey();
   if (options.seconds > 0) {
@@ -56,16 +55,11 @@ async function diagnose(options: DoctorOptions, io: ConsoleIo): Promise<Diagnosi
   }
   const ofStorage =
     options.storage === undefined ? [] : await storageFindings(groupDirectoryOf(options.storage));
-  const ofMembers = memberFindings(survey.members);
-  const findings = [...groupFindings(survey, ofMembers), ...ofStorage, ...ofMembers];
   return {
     schema: 'kontiki.doctor/1',
     group: groupOf(survey),
     leader: leaderOf(survey)?.peer.id ?? null,
-    findings: [
-      ...findings.filter(({ severity }) => severity === 'error'),
-      ...findings.filter(({ severity }) => severity === 'warning'),
-    ],
+    findings: diagnose(survey, ofStorage),
   };
 }
 
@@ -76,7 +70,7 @@ function coloured(severity: Finding['severity'], io: ConsoleIo): string {
 }
 
 async function runDoctor(options: DoctorOptions, io: ConsoleIo): Promise<void> {
-  const diagnosis = await diagnose(options, io);
+  const diagnosis = await examine(options, io);
   const { findings, leader, group } = diagnosis;
   if (options.json === true) io.out.write(`${JSON.stringify(diagnosis, undefined, 2)}\n`);
   else {

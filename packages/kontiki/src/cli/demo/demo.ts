@@ -13,12 +13,15 @@ import type { ConsoleIo } from '../console-io.js';
 import { DEMO_GROUP_ID } from '../machines.js';
 import { onStopSignal } from '../stop-signals.js';
 import { type Cluster, createCluster } from './cluster.js';
+import { loadConsole, serveConsole } from './console.js';
 import { Display } from './display.js';
 import { Story } from './story.js';
 
 export interface DemoOptions {
   /** Leaves the servers running. */
   readonly keep: boolean;
+  /** Serves the web console at the end, until a signal. */
+  readonly console?: boolean;
 }
 
 const STOPPED_BY = 'stopped by';
@@ -29,6 +32,7 @@ const DEADLINE_MS = 270_000;
 
 /** `kontiki demo`. Rejects with a CliError if any check fails. */
 export async function runDemo(options: DemoOptions, io: ConsoleIo): Promise<void> {
+  const web = options.console ? await loadConsole() : undefined;
   const directory = await mkdtemp(join(tmpdir(), 'kontiki-demo-'));
   const interrupted = createDeferred<never>();
   const stopListening = listenForInterrupts(interrupted);
@@ -39,7 +43,10 @@ export async function runDemo(options: DemoOptions, io: ConsoleIo): Promise<void
     cluster = await createCluster(directory, (file) => readFileSync(file, 'utf8'), options.keep);
     for (const server of cluster.servers) server.onUnexpectedExit = interrupted.reject;
     await withStory(cluster, io, interrupted);
-    if (!options.keep) await stopServers(cluster);
+    if (web !== undefined) {
+      stopListening();
+      await serveConsole(web, cluster, io, new Promise((resolve) => onStopSignal(resolve)));
+    } else if (!options.keep) await stopServers(cluster);
     isDone = true;
   } catch (error) {
     // An interrupt by the user is not a failure worth keeping logs for.

@@ -1,0 +1,31 @@
+/** The JSON API, as the server and the web application both see it. Times are in milliseconds. */
+
+/** A problem and the recommended next step. */
+export interface Finding {
+  readonly severity: 'error' | 'warning';
+  readonly what: string;
+  readonly next: string;
+}
+
+/** The reply to `GET /api/info`, which needs no login. */
+export interface ConsoleInfo {
+  readonly kind: 'raft' | 'store';
+}
+
+export interface Permissions {
+  readonly viewCluster: boolean;
+  readonly changeCluster: boolean;
+  readonly manageKeys: boolean;
+  readonly createBuckets: boolean;
+}
+
+export interface SessionInfo {
+  /** Null after a login with the token. */
+  readonly user: string | null;
+  readonly permissions: Permissions;
+}
+
+/** The body of every failure. */
+export interface ErrorReply {
+  readonly error: { readonly code: string; readonly message: string };
+}

@@ -1,0 +1,162 @@
+import type { Finding } from './common.js';
+
+/** `silent`: heartbeats are missing, but the node is not yet considered stale. */
+export type NodeHealth = 'healthy' | 'silent' | 'stale' | 'dead';
+
+export interface DiskStatus {
+  readonly path: string;
+  readonly capacityBytes: number;
+  readonly usedBytes: number;
+  /** What the store may still use. */
+  readonly freeBytes: number;
+  readonly failure: string | null;
+}
+
+export interface DatanodeStatus {
+  readonly id: string;
+  readonly address: string;
+  readonly health: NodeHealth;
+  readonly service: 'inService' | 'decommissioning' | 'decommissioned';
+  readonly heartbeatAgoMs: number | null;
+  readonly containers: number;
+  readonly disks: readonly DiskStatus[];
+  /** Totals since the node's start, as of its last heartbeat. */
+  readonly bytesWritten: number;
+  readonly bytesRead: number;
+}
+
+/** Nodes are named by their addresses. */
+export interface GroupPlacement {
+  readonly leader: string | null;
+  readonly members: readonly string[];
+}
+
+export interface PipelineStatus extends GroupPlacement {
+  readonly id: string;
+  readonly state: 'allocated' | 'open' | 'closing';
+  readonly openContainers: number;
+}
+
+export interface ContainerStatus {
+  readonly id: number;
+  readonly state: string;
+  readonly health: 'healthy' | 'underReplicated' | 'overReplicated' | 'missing';
+  readonly usedBytes: number;
+  readonly replicas: readonly {
+    readonly address: string;
+    readonly state: 'ok' | 'unreachable' | 'corrupt';
+  }[];
+}
+
+export interface RepairStatus {
+  readonly container: number;
+  readonly address: string;
+  readonly copiedBytes: number;
+  readonly totalBytes: number;
+}
+
+export interface StorageStatus {
+  readonly replicas: number;
+  readonly nodes: readonly DatanodeStatus[];
+  readonly pipelines: readonly PipelineStatus[];
+  readonly containers: {
+    readonly total: number;
+    readonly underReplicated: number;
+    readonly missing: number;
+  };
+  /** The first of the containers that are not healthy. */
+  readonly unhealthy: readonly ContainerStatus[];
+  readonly repairs: readonly RepairStatus[];
+}
+
+/** A part is null if its service does not reply; `findings` then says why. */
+export interface StoreStatus {
+  readonly clusterId: string;
+  readonly findings: readonly Finding[];
+  readonly namespace: {
+    readonly buckets: number;
+    readonly objects: number;
+    readonly usedBytes: number;
+  } | null;
+  readonly om: GroupPlacement | null;
+  readonly scm: GroupPlacement | null;
+  readonly storage: StorageStatus | null;
+}
+
+/** Bytes a second over all datanodes, so that a write counts once for each replica. */
+export interface ThroughputSample {
+  readonly atMs: number;
+  readonly written: number | null;
+  readonly read: number | null;
+}
+
+export interface StoreReport extends StoreStatus {
+  readonly throughput: readonly ThroughputSample[];
+}
+
+export type NodeAction = 'decommission' | 'recommission' | 'remove';
+
+export interface Page<Item> {
+  readonly items: readonly Item[];
+  /** The `cursor` of the next page; null on the last one. */
+  readonly next: string | null;
+}
+
+export interface BucketSummary {
+  readonly name: string;
+  readonly owner: string;
+  readonly createdMs: number;
+  readonly objects: number;
+  readonly usedBytes: number;
+  readonly versioning: 'enabled' | 'suspended' | null;
+  readonly isPublic: boolean;
+  readonly canWrite: boolean;
+}
+
+export interface ObjectSummary {
+  readonly key: string;
+  readonly size: number;
+  readonly modifiedMs: number;
+  readonly versionId: string;
+  readonly isLatest: boolean;
+  readonly isDeleteMarker: boolean;
+}
+
+export interface ObjectListing extends Page<ObjectSummary> {
+  readonly bucket: BucketSummary;
+  /** The common prefixes, each ending in a slash. */
+  readonly folders: readonly string[];
+}
+
+export interface ObjectReport {
+  readonly bucket: BucketSummary;
+  /** Null if the key is deleted, and only its versions remain. */
+  readonly current:
+    | (ObjectSummary & {
+        readonly etag: string;
+        readonly owner: string;
+        readonly contentType: string | null;
+        readonly metadata: readonly (readonly [string, string])[];
+        readonly tags: readonly (readonly [string, string])[];
+      })
+    | null;
+  /** The newest ones first; empty without versioning. */
+  readonly versions: readonly ObjectSummary[];
+  readonly hasMoreVersions: boolean;
+}
+
+export interface ObjectPlacement {
+  readonly containerCount: number;
+  /** The first of them, each with the number of the object's bytes in it. */
+  readonly containers: readonly (ContainerStatus & { readonly objectBytes: number })[];
+}
+
+export interface AccessKeySummary {
+  readonly id: string;
+  readonly user: string;
+  readonly isAdmin: boolean;
+  readonly isReadOnly: boolean;
+  /** If not null, the only buckets that the key may use. */
+  readonly buckets: readonly string[] | null;
+  readonly createdMs: number;
+}

@@ -1,0 +1,30 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ClusterSurveyor } from 'kontiki/inspect';
+import { eventually, MiniCluster, RecordingStateMachine } from 'kontiki/testing';
+import { GroupHistory } from './group-history.js';
+import { Timeline } from './timeline.js';
+
+test('an outdated survey says nothing about health, and a removed group is forgotten', async () => {
+  const stateMachine = () => new RecordingStateMachine();
+  await using cluster = await MiniCluster.start({ rpc: 'grpc', servers: 1, stateMachine });
+  await using surveyor = new ClusterSurveyor({ peers: cluster.peers, timeoutMs: 60_000 });
+  const { groupId } = cluster.group;
+  await surveyor.discover();
+  const history = new GroupHistory(groupId, new Timeline());
+  const healthWith = (maxAgeMs: number, silent: [string, number][] = []) =>
+    history.summary({ maxAgeMs, silentSinceMs: new Map(silent) }).health;
+  assert.equal(healthWith(1e9), 'unknown');
+  await eventually('a leader', async () => {
+    history.record((await surveyor.survey(groupId))!);
+    return healthWith(1e9) !== 'error';
+  });
+  assert.notEqual(healthWith(1e9), 'unknown');
+  assert.equal(healthWith(0), 'unknown');
+  assert.equal(healthWith(1e9, [[cluster.peer('n0').address, performance.now()]]), 'unknown');
+
+  await using client = cluster.client();
+  await client.groupManagement('n0').remove(groupId);
+  await surveyor.discover();
+  assert.deepEqual(surveyor.groups, []);
+});

@@ -1,0 +1,91 @@
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import * as v from 'valibot';
+import { ConsoleError } from '../errors.js';
+
+const MAX_JSON_BYTES = 64 * 1024;
+
+export const name = v.pipe(v.string(), v.minLength(1), v.maxLength(1024));
+export const confirm = v.literal(true);
+
+/** A whole number in a query string. */
+export const count = (min: number, max: number, fallback: number) =>
+  v.optional(
+    v.pipe(v.string(), v.digits(), v.transform(Number), v.minValue(min), v.maxValue(max)),
+    String(fallback),
+  );
+
+/** The message never quotes the input, which may be a secret. */
+function parse<Output>(schema: v.GenericSchema<unknown, Output>, input: unknown): Output {
+  const result = v.safeParse(schema, input, { abortEarly: true });
+  if (result.success) return result.output;
+  const [issue] = result.issues;
+  const expected = issue.input === undefined ? 'is missing' : 'is not valid';
+  const what = `${JSON.stringify(v.getDotPath(issue) ?? 'the request')} ${expected}`;
+  throw new ConsoleError('BadRequest', `${what}. Correct it, and try again.`);
+}
+
+/** One request and its reply. */
+export class Call {
+  readonly request: IncomingMessage;
+  readonly response: ServerResponse;
+  readonly path: string;
+  /** Aborted when the reply is complete, or the connection is lost. */
+  readonly signal: AbortSignal;
+  hostname = '';
+  readonly #search: string;
+
+  constructor(request: IncomingMessage, response: ServerResponse) {
+    const [path = '', ...search] = (request.url ?? '').split('?');
+    const controller = new AbortController();
+    response.once('close', () => controller.abort());
+    this.request = request;
+    this.response = response;
+    this.path = path;
+    this.signal = controller.signal;
+    this.#search = search.join('?');
+  }
+
+  get bearer(): string {
+    return /^Bearer (\S+)$/i.exec(this.request.headers.authorization ?? '')?.[1] ?? '';
+  }
+
+  /** Leaves the connection open when the reader stops early, so that it can get an error. */
+  get body(): AsyncIterable<Uint8Array> {
+    return this.request.iterator({ destroyOnReturn: false });
+  }
+
+  query<Output>(schema: v.GenericSchema<unknown, Output>): Output {
+    return parse(schema, Object.fromEntries(new URLSearchParams(this.#search)));
+  }
+
+  async json<Output>(schema: v.GenericSchema<unknown, Output>): Promise<Output> {
+    if (!/^application\/json\s*(;|$)/i.test(this.request.headers['content-type'] ?? '')) {
+      throw new ConsoleError('BadRequest', 'Send the body as application/json.');
+    }
+    const chunks: Uint8Array[] = [];
+    let size = 0;
+    for await (const chunk of this.body) {
+      size += chunk.length;
+      if (size > MAX_JSON_BYTES) {
+        throw new ConsoleError('TooLarge', `Send at most ${MAX_JSON_BYTES} bytes of JSON.`);
+      }
+      chunks.push(chunk);
+    }
+    let value: unknown;
+    try {
+      value = JSON.parse(Buffer.concat(chunks).toString());
+    } catch (cause) {
+      throw new ConsoleError('BadRequest', 'The body is not JSON. Correct it.', { cause });
+    }
+    return parse(schema, value);
+  }
+
+  send(status: number, type: string, body: string | Buffer): void {
+    const headers = { 'content-type': type, 'content-length': Buffer.byteLength(body) };
+    this.response.writeHead(status, headers).end(body);
+  }
+
+  sendJson(status: number, value: unknown): void {
+    this.send(status, 'application/json; charset=utf-8', JSON.stringify(value));
+  }
+}

@@ -1,0 +1,153 @@
+import * as v from 'valibot';
+import type { StoreReport } from '../api/store.js';
+import { ConsoleError } from '../errors.js';
+import type { StoreConsoleOptions } from '../options.js';
+import { App, type Backend } from '../server/app.js';
+import { type Call, confirm, count, name } from '../server/call.js';
+import type { RequestHandler } from '../server/listen.js';
+import { LOOKUP_TIMEOUT_MS, requirePermission, StoreSession } from './session.js';
+import type { StoreAccount } from './source.js';
+import { Throughput } from './throughput.js';
+import { Transfers } from './transfers.js';
+
+type Routes = Backend<StoreSession>['routes'];
+
+/** Browsers that ask within this time share one status. */
+const STATUS_REUSE_MS = 500;
+const MAX_SHARE_SECONDS = 7 * 86_400;
+
+const flag = v.optional(v.boolean(), false);
+const prefix = v.optional(v.pipe(v.string(), v.maxLength(1024)), '');
+const cursor = v.optional(v.pipe(v.string(), v.maxLength(8192)));
+const object = { bucket: name, key: name, versionId: v.optional(name) };
+const LIST = v.object({
+  bucket: name,
+  prefix,
+  cursor,
+  limit: count(1, 1000, 100),
+  versions: v.pipe(
+    v.optional(v.picklist(['true', 'false']), 'false'),
+    v.transform((text) => text === 'true'),
+  ),
+});
+const SHARE = v.strictObject({
+  ...object,
+  seconds: v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(MAX_SHARE_SECONDS)),
+});
+const NEW_KEY = v.strictObject({
+  user: name,
+  isAdmin: flag,
+  isReadOnly: flag,
+  buckets: v.optional(v.nullable(v.pipe(v.array(name), v.minLength(1))), null),
+});
+const NODE_ACTION = v.strictObject({
+  node: name,
+  action: v.picklist(['decommission', 'recommission', 'remove']),
+  confirm,
+});
+
+const withAccount =
+  (run: (account: StoreAccount, call: Call) => Promise<unknown>): Routes[string] =>
+  async (call, session) =>
+    await run(await session.account(), call);
+
+const BUCKET_ROUTES: Routes = {
+  'GET /api/store/buckets': withAccount((account, call) => {
+    const query = call.query(v.object({ prefix, cursor }));
+    return account.listBuckets(query.prefix, query.cursor);
+  }),
+  'POST /api/store/buckets': withAccount(async (account, call) => {
+    const bucket = await call.json(v.strictObject({ name, isVersioned: flag }));
+    await account.createBucket(bucket.name, bucket.isVersioned);
+  }),
+  'DELETE /api/store/buckets': withAccount((account, call) =>
+    account.deleteBucket(call.query(v.object({ name })).name),
+  ),
+  'GET /api/store/objects': withAccount((account, call) => account.listObjects(call.query(LIST))),
+  'GET /api/store/object': withAccount((account, call) =>
+    account.describeObject(call.query(v.object({ bucket: name, key: name }))),
+  ),
+  'GET /api/store/replicas': withAccount((account, call) =>
+    account.locateObject(call.query(v.object(object))),
+  ),
+  // Strict, so that a misspelt version does not delete the current one.
+  'DELETE /api/store/object': withAccount((account, call) =>
+    account.deleteObject(call.query(v.strictObject(object))),
+  ),
+  'POST /api/store/shares': withAccount(async (account, call) => ({
+    url: await account.share({ ...(await call.json(SHARE)), hostname: call.hostname }),
+  })),
+};
+
+const KEY_ROUTES: Routes = {
+  'GET /api/store/keys': withAccount((account, call) =>
+    requirePermission(account, 'manageKeys').listAccessKeys(
+      call.query(v.object({ cursor })).cursor,
+    ),
+  ),
+  'POST /api/store/keys': withAccount(async (account, call) =>
+    requirePermission(account, 'manageKeys').createAccessKey(await call.json(NEW_KEY)),
+  ),
+  'DELETE /api/store/keys': withAccount((account, call) =>
+    requirePermission(account, 'manageKeys').revokeAccessKey(call.query(v.object({ id: name })).id),
+  ),
+};
+
+function clusterRoutes({ allowChanges, logger }: StoreConsoleOptions): Routes {
+  const throughput = new Throughput();
+  let shared: { untilMs: number; report?: Promise<StoreReport> } = { untilMs: 0 };
+  const read = async (account: StoreAccount, entry: typeof shared): Promise<StoreReport> => {
+    try {
+      const status = await account.status();
+      return { ...status, throughput: throughput.add(status.storage?.nodes, Date.now()) };
+    } finally {
+      entry.untilMs = performance.now() + STATUS_REUSE_MS;
+    }
+  };
+  return {
+    'GET /api/store/status': async (_call, session) => {
+      const account = requirePermission(await session.lastKnownAccount(), 'viewCluster');
+      if (shared.untilMs <= performance.now()) shared = { untilMs: Number.POSITIVE_INFINITY };
+      shared.report ??= read(account, shared);
+      return await shared.report;
+    },
+    'POST /api/store/actions': withAccount(async (account, call) => {
+      requirePermission(account, 'changeCluster');
+      if (allowChanges !== true) {
+        const next = 'Start the node with --console-allow-changes.';
+        throw new ConsoleError('Forbidden', `This console may not change the cluster. ${next}`);
+      }
+      const { node, action } = await call.json(NODE_ACTION);
+      await account.changeNode(node, action);
+      logger?.log('info', `console: ${action} of node ${node} by ${account.user}`);
+    }),
+  };
+}
+
+export function storeApp(options: StoreConsoleOptions): RequestHandler {
+  const { store } = options;
+  const transfers = new Transfers();
+  const backend: Backend<StoreSession> = {
+    kind: 'store',
+    async logIn(call) {
+      const credentials = await call.json(v.object({ id: name, secret: name }));
+      const account = await store.authenticate(credentials, LOOKUP_TIMEOUT_MS);
+      return account && new StoreSession(store, credentials, account);
+    },
+    async describe(session) {
+      const { user, permissions } = await session.lastKnownAccount();
+      const changeCluster = permissions.changeCluster && options.allowChanges === true;
+      return { user, permissions: { ...permissions, changeCluster } };
+    },
+    routes: {
+      ...clusterRoutes(options),
+      ...BUCKET_ROUTES,
+      ...KEY_ROUTES,
+      'PUT /api/store/object': (call, session) => transfers.upload(call, session),
+      'POST /api/store/downloads': async (call, session) =>
+        await transfers.prepare(call, session, await call.json(v.strictObject(object))),
+    },
+    ticketRoutes: { 'GET /api/store/content': (call) => transfers.download(call) },
+  };
+  return new App(backend, options);
+}

@@ -1,0 +1,18 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ConsoleError } from '../errors.js';
+import { StoreSession } from './session.js';
+import type { StoreAccount } from './source.js';
+
+test('an outage leaves only the last known account, and does not undo a revocation', async () => {
+  const account = { user: 'a' } as StoreAccount;
+  const outage = () => Promise.reject(new ConsoleError('Unavailable', 'no majority'));
+  let reply: () => Promise<StoreAccount | undefined> = outage;
+  const session = new StoreSession({ authenticate: () => reply() }, { id: 'a', secret: 'b' }, account);
+  assert.equal(await session.lastKnownAccount(), account);
+  await assert.rejects(session.account(), { reason: 'Unavailable' });
+  reply = () => Promise.resolve(undefined);
+  await assert.rejects(session.lastKnownAccount(), { reason: 'LoginRequired' });
+  reply = outage;
+  await assert.rejects(session.lastKnownAccount(), { reason: 'LoginRequired' });
+});

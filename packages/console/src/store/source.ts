@@ -1,0 +1,92 @@
+/** What an object store gives the console. Its refusals are ConsoleErrors. */
+import type { Permissions } from '../api/common.js';
+import type {
+  AccessKeySummary,
+  BucketSummary,
+  NodeAction,
+  ObjectListing,
+  ObjectPlacement,
+  ObjectReport,
+  Page,
+  StoreStatus,
+} from '../api/store.js';
+
+export interface Credentials {
+  readonly id: string;
+  readonly secret: string;
+}
+
+export interface ObjectName {
+  readonly bucket: string;
+  readonly key: string;
+  /** Default: the current version. */
+  readonly versionId?: string | undefined;
+}
+
+export interface ListQuery {
+  readonly bucket: string;
+  readonly prefix: string;
+  readonly cursor?: string | undefined;
+  readonly limit: number;
+  /** Also lists earlier versions and delete markers. */
+  readonly versions: boolean;
+}
+
+export interface UploadRequest extends Omit<ObjectName, 'versionId'> {
+  /** Throws if the upload is broken off; then nothing may be stored. */
+  readonly body: AsyncIterable<Uint8Array>;
+  readonly contentType: string | undefined;
+  /** Without it, an existing key is a `Conflict`. */
+  readonly replace: boolean;
+}
+
+export interface ObjectContent {
+  readonly size: number;
+  read(): AsyncIterable<Uint8Array>;
+}
+
+export interface ShareRequest extends ObjectName {
+  readonly seconds: number;
+  /** The name under which the browser reaches this machine. */
+  readonly hostname: string;
+}
+
+export type NewAccessKey = Omit<AccessKeySummary, 'id' | 'createdMs'>;
+
+/**
+ * The store as one access key sees it. The console checks `permissions` before it calls the methods
+ * for the cluster and for access keys; those for buckets and objects check access themselves.
+ */
+export interface StoreAccount {
+  readonly user: string;
+  readonly permissions: Permissions;
+
+  /** Resolves within seconds, also without a majority. */
+  status(): Promise<StoreStatus>;
+  changeNode(nodeId: string, action: NodeAction): Promise<void>;
+
+  listBuckets(prefix: string, cursor: string | undefined): Promise<Page<BucketSummary>>;
+  createBucket(name: string, isVersioned: boolean): Promise<void>;
+  deleteBucket(name: string): Promise<void>;
+
+  listObjects(query: ListQuery): Promise<ObjectListing>;
+  describeObject(name: Omit<ObjectName, 'versionId'>): Promise<ObjectReport>;
+  locateObject(name: ObjectName): Promise<ObjectPlacement>;
+  upload(request: UploadRequest, signal: AbortSignal): Promise<void>;
+  download(name: ObjectName, signal: AbortSignal): Promise<ObjectContent>;
+  deleteObject(name: ObjectName): Promise<void>;
+  /** A URL from which anyone can download the object, for a time. */
+  share(request: ShareRequest): Promise<string>;
+
+  listAccessKeys(cursor: string | undefined): Promise<Page<AccessKeySummary>>;
+  createAccessKey(key: NewAccessKey): Promise<Credentials>;
+  revokeAccessKey(id: string): Promise<void>;
+}
+
+export interface StoreSource {
+  /**
+   * Undefined if the key is unknown or the secret is wrong. Called for every request, so that a
+   * revoked key ends its sessions. Rejects if the store does not reply within `timeoutMs`.
+   */
+  authenticate(credentials: Credentials, timeoutMs: number): Promise<StoreAccount | undefined>;
+}

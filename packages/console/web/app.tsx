@@ -1,0 +1,135 @@
+import type { ComponentType } from 'preact';
+import { useEffect, useRef } from 'preact/hooks';
+import type { ConsoleInfo, Permissions, SessionInfo } from '../src/api/common.js';
+import { bearer, useResource } from './api.js';
+import { Empty, IconButton, Loaded, Name } from './components/basics.js';
+import { dialog, Overlays } from './components/dialog.js';
+import { Icon, type IconName } from './components/icon.js';
+import { Login, logIn, logOut } from './login.js';
+import { GroupPage } from './raft/group.js';
+import { GroupsPage } from './raft/groups.js';
+import { TimelinePage } from './raft/timeline.js';
+import { link, type PageProps, route } from './router.js';
+import { useShared } from './state.js';
+import { BrowserPage } from './store/browser.js';
+import { BucketsPage } from './store/buckets.js';
+import { KeysPage } from './store/keys.js';
+import { NodesPage } from './store/nodes.js';
+import { ObjectPage } from './store/object.js';
+import { OverviewPage } from './store/overview.js';
+import { UploadTray } from './store/uploads.js';
+
+interface Section {
+  readonly label: string;
+  readonly icon: IconName;
+  readonly needs?: keyof Permissions;
+  /** The navigation leads to the first one. */
+  readonly pages: Readonly<Record<string, ComponentType<PageProps>>>;
+}
+
+const SECTIONS: Record<ConsoleInfo['kind'], readonly Section[]> = {
+  raft: [
+    { label: 'Groups', icon: 'groups', pages: { groups: GroupsPage, group: GroupPage } },
+    { label: 'Timeline', icon: 'clock', pages: { timeline: TimelinePage } },
+  ],
+  store: [
+    { label: 'Overview', icon: 'pulse', needs: 'viewCluster', pages: { overview: OverviewPage } },
+    {
+      label: 'Buckets',
+      icon: 'bucket',
+      pages: { buckets: BucketsPage, browse: BrowserPage, object: ObjectPage },
+    },
+    { label: 'Nodes', icon: 'server', needs: 'viewCluster', pages: { nodes: NodesPage } },
+    { label: 'Access keys', icon: 'key', needs: 'manageKeys', pages: { keys: KeysPage } },
+  ],
+};
+
+/** Logs in with the token of a printed link, and takes it out of the address bar. */
+function takeToken(): void {
+  const token = new URLSearchParams(location.hash.slice(1)).get('token');
+  if (location.hash.startsWith('#/') || token === null) return;
+  history.replaceState(null, '', link(''));
+  bearer.set('');
+  void logIn({ token });
+}
+takeToken();
+addEventListener('hashchange', takeToken);
+for (const shared of [route, bearer]) shared.subscribe(() => dialog.set(undefined));
+
+export function App() {
+  const info = useResource<ConsoleInfo>('info');
+  const token = useShared(bearer);
+  const kind = useRef<ConsoleInfo['kind'] | undefined>(undefined);
+  kind.current ??= info.data?.kind;
+  if (kind.current === undefined)
+    return (
+      <main class="login">
+        <Loaded resource={info}>{() => null}</Loaded>
+      </main>
+    );
+  return token === '' ? <Login kind={kind.current} /> : <Session key={token} kind={kind.current} />;
+}
+
+function Session({ kind }: ConsoleInfo) {
+  const resource = useResource<SessionInfo>('session');
+  const session = useRef<SessionInfo | undefined>(undefined);
+  session.current = resource.data ?? session.current;
+  if (session.current !== undefined) return <Shell kind={kind} session={session.current} />;
+  return (
+    <main class="login">
+      <Loaded resource={resource}>{() => null}</Loaded>
+    </main>
+  );
+}
+
+function Shell({ kind, session }: ConsoleInfo & { session: SessionInfo }) {
+  const { page, params } = useShared(route);
+  const { user, permissions } = session;
+  const sections = SECTIONS[kind].filter(({ needs }) => needs === undefined || permissions[needs]);
+  const firstPageOf = (section?: Section) => Object.keys(section?.pages ?? {})[0] ?? '';
+  const name = page || firstPageOf(sections[0]);
+  const active = sections.find(({ pages }) => Object.hasOwn(pages, name));
+  const Page = active?.pages[name];
+  const main = useRef<HTMLElement>(null);
+  const place = `${name}?${params}`;
+  // A new page takes the focus.
+  useEffect(() => {
+    main.current?.focus({ preventScroll: true });
+    scrollTo(0, 0);
+  }, [place]);
+  return (
+    <div class="shell">
+      <aside class="sidebar">
+        <a class="brand" href={link('')}>
+          <img src="icon.svg" alt="" width="28" height="28" />
+          Kontiki
+        </a>
+        <nav aria-label="Sections">
+          {sections.map((section) => (
+            <a
+              key={section.label}
+              href={link(firstPageOf(section))}
+              aria-current={section === active ? 'page' : undefined}
+            >
+              <Icon name={section.icon} />
+              {section.label}
+            </a>
+          ))}
+        </nav>
+        <div class="account">
+          <Name text={user ?? (permissions.changeCluster ? 'Changes allowed' : 'Read-only')} />
+          <IconButton icon="leave" label="Log out" onClick={() => void logOut()} />
+        </div>
+      </aside>
+      <main ref={main} tabIndex={-1}>
+        {Page ? (
+          <Page key={place} params={params} permissions={permissions} />
+        ) : (
+          <Empty icon="search" title="There is no such page" />
+        )}
+      </main>
+      <UploadTray />
+      <Overlays />
+    </div>
+  );
+}

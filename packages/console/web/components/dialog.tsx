@@ -1,0 +1,176 @@
+import type { ComponentChildren } from 'preact';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { reload, toApiError } from '../api.js';
+import { Shared, useShared } from '../state.js';
+import { Name } from './basics.js';
+
+export interface DialogSpec {
+  readonly title: string;
+  readonly body: ComponentChildren;
+  /** Without it, the dialog only informs. */
+  readonly action?: {
+    readonly label: string;
+    readonly isDangerous?: boolean;
+    /** Resolves to a message of success, or to the next dialog. */
+    run(fields: FormData): Promise<string | DialogSpec>;
+  };
+}
+
+export const dialog = new Shared<DialogSpec | undefined>(undefined);
+export const toast = new Shared<{ text: string; isError?: boolean } | undefined>(undefined);
+
+const TOAST_MS = 6000;
+
+export function Overlays() {
+  const spec = useShared(dialog);
+  const message = useShared(toast);
+  useEffect(() => {
+    const timer = message && setTimeout(() => toast.set(undefined), TOAST_MS);
+    return () => clearTimeout(timer);
+  }, [message]);
+  return (
+    <>
+      {spec && <Dialog key={spec.title} spec={spec} />}
+      <div role="status">
+        {message && (
+          <p class={message.isError ? 'toast error' : 'toast'}>
+            <Name text={message.text} />
+          </p>
+        )}
+      </div>
+    </>
+  );
+}
+
+function Dialog({ spec }: { spec: DialogSpec }) {
+  const { title, body, action } = spec;
+  const element = useRef<HTMLDialogElement>(null);
+  const [state, setState] = useState<{ isBusy?: boolean; error?: string }>({});
+  useLayoutEffect(() => element.current?.showModal(), []);
+  const close = () => element.current?.close();
+  const submit = async (form: HTMLFormElement) => {
+    if (action === undefined || state.isBusy) return;
+    setState({ isBusy: true });
+    try {
+      const result = await action.run(new FormData(form));
+      close();
+      if (typeof result === 'string') toast.set({ text: result });
+      else dialog.set(result);
+    } catch (error) {
+      const { message } = toApiError(error);
+      setState({ error: message });
+      if (!element.current?.open) toast.set({ text: message, isError: true });
+    }
+    reload();
+  };
+  return (
+    <dialog
+      ref={element}
+      aria-labelledby="dialog-title"
+      onClose={() => dialog.value === spec && dialog.set(undefined)}
+    >
+      <form
+        onSubmit={(event) => {
+          event.preventDefault();
+          void submit(event.currentTarget);
+        }}
+      >
+        <h2 id="dialog-title">
+          <Name text={title} />
+        </h2>
+        {body}
+        {state.error && (
+          <p class="problem" role="alert">
+            <Name text={state.error} />
+          </p>
+        )}
+        <footer>
+          <button type="button" onClick={close}>
+            {action && !state.isBusy ? 'Cancel' : 'Close'}
+          </button>
+          {action && (
+            <button
+              type="submit"
+              class={action.isDangerous ? 'danger' : 'primary'}
+              aria-disabled={state.isBusy === true}
+            >
+              {state.isBusy ? 'Working…' : action.label}
+            </button>
+          )}
+        </footer>
+      </form>
+    </dialog>
+  );
+}
+
+export const textOf = (fields: FormData, name: string): string =>
+  String(fields.get(name) ?? '').trim();
+
+export const Field = (props: {
+  label: string;
+  name: string;
+  hint?: string;
+  isOptional?: boolean;
+}) => (
+  <label class="field">
+    <span>{props.label}</span>
+    <input
+      name={props.name}
+      placeholder={props.hint ?? ''}
+      required={!props.isOptional}
+      autocomplete="off"
+      autocapitalize="off"
+      spellcheck={false}
+    />
+  </label>
+);
+
+export const Choice = (props: {
+  label: string;
+  name: string;
+  options: readonly (readonly [value: string, text: string])[];
+}) => (
+  <label class="field">
+    <span>{props.label}</span>
+    <select name={props.name}>
+      {props.options.map(([value, text]) => (
+        <option key={value} value={value}>
+          {text}
+        </option>
+      ))}
+    </select>
+  </label>
+);
+
+export const Check = ({ label, name }: { label: string; name: string }) => (
+  <label class="check">
+    <input type="checkbox" name={name} />
+    {label}
+  </label>
+);
+
+export function Copyable({ label, value }: { label: string; value: string }) {
+  const input = useRef<HTMLInputElement>(null);
+  const [text, setText] = useState('Copy');
+  const copy = async () => {
+    input.current?.select();
+    try {
+      await navigator.clipboard.writeText(value);
+      setText('Copied');
+    } catch {
+      // Browsers offer the clipboard only over HTTPS and on loopback.
+      setText('Press Ctrl+C');
+    }
+  };
+  return (
+    <div class="copyable">
+      <label class="field">
+        <span>{label}</span>
+        <input ref={input} readOnly value={value} />
+      </label>
+      <button type="button" onClick={() => void copy()}>
+        {text}
+      </button>
+    </div>
+  );
+}

@@ -1,0 +1,133 @@
+import { useState } from 'preact/hooks';
+import type { BucketSummary, Page } from '../../src/api/store.js';
+import { request, useResource } from '../api.js';
+import {
+  Badge,
+  Card,
+  Empty,
+  Header,
+  IconButton,
+  Loaded,
+  Name,
+  Search,
+  Table,
+} from '../components/basics.js';
+import { Check, dialog, Field, textOf } from '../components/dialog.js';
+import { Icon } from '../components/icon.js';
+import { Pager, usePaging } from '../components/pager.js';
+import { bytes, count, date } from '../format.js';
+import { link, type PageProps } from '../router.js';
+
+function createBucket(): void {
+  const run = async (fields: FormData) => {
+    const name = textOf(fields, 'name');
+    await request('POST', 'store/buckets', {
+      body: { name, isVersioned: fields.has('isVersioned') },
+    });
+    return `Created ${name}`;
+  };
+  dialog.set({
+    title: 'New bucket',
+    body: (
+      <>
+        <Field label="Name" name="name" hint="3 to 63 lower-case letters, digits, dots or dashes" />
+        <Check label="Keep earlier versions of objects" name="isVersioned" />
+      </>
+    ),
+    action: { label: 'Create bucket', run },
+  });
+}
+
+function deleteBucket(name: string): void {
+  const run = async () => {
+    await request('DELETE', 'store/buckets', { query: { name } });
+    return `Deleted ${name}`;
+  };
+  dialog.set({
+    title: `Delete the bucket ${name}?`,
+    body: <p>Only an empty bucket can be deleted.</p>,
+    action: { label: 'Delete bucket', isDangerous: true, run },
+  });
+}
+
+export const BucketTraits = ({ bucket }: { bucket: BucketSummary }) => (
+  <span class="chips">
+    {bucket.versioning === 'enabled' && <Badge>Versioned</Badge>}
+    {bucket.isPublic && <Badge tone="warning">Public</Badge>}
+    {!bucket.canWrite && <Badge>Read-only</Badge>}
+  </span>
+);
+
+export function BucketsPage({ permissions }: PageProps) {
+  const [prefix, setPrefix] = useState('');
+  const paging = usePaging<string>(prefix);
+  const resource = useResource<Page<BucketSummary>>('store/buckets', {
+    prefix,
+    cursor: paging.cursor,
+  });
+  return (
+    <>
+      <Header title="Buckets">
+        {permissions.createBuckets && (
+          <button type="button" class="primary" onClick={createBucket}>
+            <Icon name="plus" />
+            New bucket
+          </button>
+        )}
+      </Header>
+      <Card
+        title="Your buckets"
+        aside={<Search label="Search by prefix" value={prefix} onInput={setPrefix} />}
+      >
+        <Loaded resource={resource}>
+          {({ items, next }) => (
+            <div>
+              {items.length === 0 ? (
+                <Empty
+                  icon="bucket"
+                  title={prefix === '' ? 'No buckets yet' : 'No bucket matches'}
+                />
+              ) : (
+                <Table head={['Name', 'Owner', 'Created', '#Objects', '#Size', '_Actions']}>
+                  {items.map((bucket) => (
+                    <BucketRow key={bucket.name} bucket={bucket} />
+                  ))}
+                </Table>
+              )}
+              <Pager paging={paging} next={next} />
+            </div>
+          )}
+        </Loaded>
+      </Card>
+    </>
+  );
+}
+
+const BucketRow = ({ bucket }: { bucket: BucketSummary }) => (
+  <tr>
+    <td class="wide">
+      <span class="chips">
+        <a class="entry" href={link('browse', { bucket: bucket.name })}>
+          <Icon name="bucket" />
+          <Name text={bucket.name} />
+        </a>
+        <BucketTraits bucket={bucket} />
+      </span>
+    </td>
+    <td>
+      <Name text={bucket.owner} />
+    </td>
+    <td class="when">{date(bucket.createdMs)}</td>
+    <td class="number">{count(bucket.objects)}</td>
+    <td class="number">{bytes(bucket.usedBytes)}</td>
+    <td class="buttons">
+      {bucket.canWrite && (
+        <IconButton
+          icon="trash"
+          label={`Delete ${bucket.name}`}
+          onClick={() => deleteBucket(bucket.name)}
+        />
+      )}
+    </td>
+  </tr>
+);

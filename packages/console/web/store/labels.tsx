@@ -1,0 +1,84 @@
+import type {
+  ContainerStatus,
+  DatanodeStatus,
+  DiskStatus,
+  GroupPlacement,
+  NodeHealth,
+} from '../../src/api/store.js';
+import { Badge, Name, type Tone } from '../components/basics.js';
+
+const NODE: Record<NodeHealth, readonly [Tone, string]> = {
+  healthy: ['good', 'Healthy'],
+  silent: ['warning', 'No heartbeat'],
+  stale: ['error', 'Stale'],
+  dead: ['error', 'Dead'],
+};
+
+const CONTAINER: Record<ContainerStatus['health'], readonly [Tone, string]> = {
+  healthy: ['good', 'Healthy'],
+  underReplicated: ['warning', 'Under-replicated'],
+  overReplicated: ['neutral', 'Over-replicated'],
+  missing: ['error', 'Missing'],
+};
+
+export const NodeState = ({ node: { health, service } }: { node: DatanodeStatus }) => (
+  <span class="chips">
+    <Badge tone={NODE[health][0]}>{NODE[health][1]}</Badge>
+    {service !== 'inService' && (
+      <Badge>{service === 'decommissioned' ? 'Decommissioned' : 'Decommissioning'}</Badge>
+    )}
+  </span>
+);
+
+export const ContainerHealth = ({ container: { health } }: { container: ContainerStatus }) => (
+  <Badge tone={CONTAINER[health][0]}>{CONTAINER[health][1]}</Badge>
+);
+
+export const Replicas = ({ container: { replicas } }: { container: ContainerStatus }) => (
+  <span class="chips">
+    {replicas.length === 0 && 'None is known'}
+    {replicas.map(({ address, state }) => (
+      <Badge key={address} tone={state === 'ok' ? 'neutral' : 'error'}>
+        <Name text={state === 'ok' ? address : `${address}, ${state}`} />
+      </Badge>
+    ))}
+  </span>
+);
+
+export function Members({
+  group,
+  nodes,
+}: {
+  group: GroupPlacement;
+  nodes: readonly DatanodeStatus[];
+}) {
+  const isDown = (address: string) => {
+    const there = nodes.filter((node) => node.address === address);
+    return there.length > 0 && there.every(({ health }) => health !== 'healthy');
+  };
+  const badgeOf = (address: string): readonly [Tone, string] => {
+    if (isDown(address)) return ['error', `${address}, down`];
+    return address === group.leader ? ['accent', `${address}, leader`] : ['neutral', address];
+  };
+  return (
+    <span class="chips">
+      {group.members
+        .toSorted()
+        .map(badgeOf)
+        .map(([tone, text]) => (
+          <Badge key={text} tone={tone}>
+            <Name text={text} />
+          </Badge>
+        ))}
+    </span>
+  );
+}
+
+/** What the store uses of these disks, and what it may still use. */
+export function spaceOf(disks: readonly DiskStatus[]): { used: number; free: number } {
+  const working = disks.filter(({ failure }) => failure === null);
+  return {
+    used: working.reduce((sum, disk) => sum + disk.usedBytes, 0),
+    free: working.reduce((sum, disk) => sum + disk.freeBytes, 0),
+  };
+}

@@ -1,0 +1,172 @@
+import type { DatanodeStatus, DiskStatus, NodeAction, StoreReport } from '../../src/api/store.js';
+import { request, useResource } from '../api.js';
+import {
+  Badge,
+  Bar,
+  Card,
+  Empty,
+  Findings,
+  Header,
+  Loaded,
+  Name,
+  Table,
+} from '../components/basics.js';
+import { dialog } from '../components/dialog.js';
+import { bytes, capitalized, count, duration, plural, visible } from '../format.js';
+import type { PageProps } from '../router.js';
+import { Members, NodeState } from './labels.js';
+
+const EFFECTS: Record<NodeAction, readonly [question: string, result: string]> = {
+  decommission: [
+    'Its data is copied to the other nodes, and it gets no new data.',
+    'is being decommissioned',
+  ],
+  recommission: ['It goes back into service, and gets new data.', 'is back in service'],
+  remove: ['It leaves the cluster for good. Replicas that only it has are lost.', 'was removed'],
+};
+
+function change({ id, address }: DatanodeStatus, action: NodeAction): void {
+  const [effect, result] = EFFECTS[action];
+  const run = async () => {
+    await request('POST', 'store/actions', { body: { node: id, action, confirm: true } });
+    return `${address} ${result}`;
+  };
+  const label = capitalized(action);
+  dialog.set({
+    title: `${label} ${address}?`,
+    body: <p>{effect}</p>,
+    action: { label, isDangerous: action === 'remove', run },
+  });
+}
+
+export function NodesPage({ permissions }: PageProps) {
+  const resource = useResource<StoreReport>('store/status', {}, true);
+  return (
+    <>
+      <Header title="Nodes" />
+      <Loaded resource={resource}>
+        {(report) => (
+          <>
+            <Findings findings={report.findings} />
+            <div class="columns three">
+              {report.storage?.nodes.map((node) => (
+                <Datanode key={node.id} node={node} canChange={permissions.changeCluster} />
+              ))}
+            </div>
+            <Services report={report} />
+            <Pipelines report={report} />
+          </>
+        )}
+      </Loaded>
+    </>
+  );
+}
+
+function Datanode({ node, canChange }: { node: DatanodeStatus; canChange: boolean }) {
+  const { address, health, service, heartbeatAgoMs, containers, disks } = node;
+  const actions: NodeAction[] = [service === 'inService' ? 'decommission' : 'recommission'];
+  if (service === 'decommissioned' || health === 'stale' || health === 'dead')
+    actions.push('remove');
+  const heartbeat =
+    heartbeatAgoMs === null ? 'no heartbeat yet' : `heartbeat ${duration(heartbeatAgoMs)} ago`;
+  return (
+    <Card title={visible(address)} aside={<NodeState node={node} />}>
+      <div class="body">
+        <p class="detail">
+          {plural(containers, 'container')}, {heartbeat}
+        </p>
+        {disks.map((disk) => (
+          <Disk key={disk.path} disk={disk} />
+        ))}
+        {canChange && (
+          <div class="actions">
+            {actions.map((action) => (
+              <button key={action} type="button" onClick={() => change(node, action)}>
+                {capitalized(action)}
+              </button>
+            ))}
+          </div>
+        )}
+      </div>
+    </Card>
+  );
+}
+
+const Disk = ({
+  disk: { path, usedBytes, freeBytes, capacityBytes, failure },
+}: {
+  disk: DiskStatus;
+}) => (
+  <div class="disk">
+    <p class="mono">
+      <Name text={path} />
+    </p>
+    {failure === null ? (
+      <>
+        <Bar label="Space used" value={usedBytes} max={usedBytes + freeBytes} />
+        <p class="detail">
+          {bytes(usedBytes)} used, {bytes(freeBytes)} free of {bytes(capacityBytes)}
+        </p>
+      </>
+    ) : (
+      <p class="problem">
+        Failed: <Name text={failure} />
+      </p>
+    )}
+  </div>
+);
+
+function Services({ report: { om, scm, storage } }: { report: StoreReport }) {
+  const services = [
+    ['Object manager (OM)', om],
+    ['Storage container manager (SCM)', scm],
+  ] as const;
+  return (
+    <Card title="Metadata services">
+      <Table head={['Service', 'Members']}>
+        {services.map(([name, group]) => (
+          <tr key={name}>
+            <td class="strong">{name}</td>
+            <td>
+              {group ? (
+                <Members group={group} nodes={storage?.nodes ?? []} />
+              ) : (
+                <Badge tone="error">No reply</Badge>
+              )}
+            </td>
+          </tr>
+        ))}
+      </Table>
+    </Card>
+  );
+}
+
+const Pipelines = ({ report: { storage } }: { report: StoreReport }) => (
+  <Card title="Pipelines">
+    {storage?.pipelines.length ? (
+      <Table head={['Pipeline', 'State', 'Members', '#Open containers']}>
+        {storage.pipelines.map((pipeline) => (
+          <tr key={pipeline.id}>
+            <td class="mono" title={pipeline.id}>
+              {pipeline.id.slice(0, 8)}
+            </td>
+            <td>
+              <Badge tone={pipeline.state === 'open' ? 'good' : 'neutral'}>
+                {capitalized(pipeline.state)}
+              </Badge>
+            </td>
+            <td>
+              <Members group={pipeline} nodes={storage.nodes} />
+            </td>
+            <td class="number">{count(pipeline.openContainers)}</td>
+          </tr>
+        ))}
+      </Table>
+    ) : (
+      <Empty
+        icon="groups"
+        title={storage ? 'No pipelines' : 'Unknown while the SCM does not reply'}
+      />
+    )}
+  </Card>
+);

@@ -1,0 +1,161 @@
+import type { StorageStatus, StoreReport, ThroughputSample } from '../../src/api/store.js';
+import { useResource } from '../api.js';
+import {
+  Badge,
+  Bar,
+  Card,
+  Findings,
+  Header,
+  Loaded,
+  Name,
+  Stat,
+  Table,
+} from '../components/basics.js';
+import { Chart } from '../components/chart.js';
+import { bytes, bytesPerSecond, count, NONE, plural } from '../format.js';
+import { link } from '../router.js';
+import { ContainerHealth, NodeState, Replicas, spaceOf } from './labels.js';
+
+const THROUGHPUT = [
+  ['Written', (sample: ThroughputSample) => sample.written],
+  ['Read', (sample: ThroughputSample) => sample.read],
+] as const;
+
+function Verdict({ report: { findings, storage } }: { report: StoreReport }) {
+  if (findings.some(({ severity }) => severity === 'error'))
+    return <Badge tone="error">Error</Badge>;
+  const isWell =
+    findings.length === 0 && storage?.nodes.every(({ health }) => health === 'healthy');
+  return isWell ? <Badge tone="good">Healthy</Badge> : <Badge tone="warning">Warning</Badge>;
+}
+
+export function OverviewPage() {
+  const resource = useResource<StoreReport>('store/status', {}, true);
+  const { data, isStale } = resource;
+  return (
+    <>
+      <Header title="Overview" badge={data && !isStale && <Verdict report={data} />} />
+      <Loaded resource={resource}>
+        {(report) => (
+          <>
+            <Findings findings={report.findings} />
+            <Totals report={report} />
+            <Chart
+              title="Throughput of all datanodes"
+              samples={report.throughput}
+              series={THROUGHPUT}
+              format={bytesPerSecond}
+              minimum={2 ** 20}
+              isBytes
+              whenEmpty={report.storage ? 'Measuring…' : 'Unknown'}
+            />
+            {report.storage && <Capacity storage={report.storage} />}
+            {report.storage && <Replication storage={report.storage} />}
+          </>
+        )}
+      </Loaded>
+    </>
+  );
+}
+
+function Totals({ report: { namespace, storage } }: { report: StoreReport }) {
+  const nodes = storage?.nodes ?? [];
+  const healthy = nodes.filter(({ health }) => health === 'healthy');
+  const { free } = spaceOf(healthy.flatMap(({ disks }) => disks));
+  return (
+    <dl class="stats">
+      <Stat label="Stored" value={bytes(namespace?.usedBytes)}>
+        {storage ? `with ${plural(storage.replicas, 'replica')}` : 'unknown'}
+      </Stat>
+      <Stat label="Objects" value={count(namespace?.objects)}>
+        {namespace ? `in ${plural(namespace.buckets, 'bucket')}` : 'unknown'}
+      </Stat>
+      <Stat label="Free space" value={storage ? bytes(free) : NONE}>
+        {storage ? 'on all disks, before replication' : 'unknown'}
+      </Stat>
+      <Stat
+        label="Datanodes"
+        value={storage ? `${healthy.length} of ${nodes.length}` : NONE}
+        tone={healthy.length < nodes.length ? 'error' : undefined}
+      >
+        {storage ? 'healthy' : 'unknown'}
+      </Stat>
+    </dl>
+  );
+}
+
+const Capacity = ({ storage }: { storage: StorageStatus }) => (
+  <Card title="Capacity" aside={<a href={link('nodes')}>Disks and pipelines</a>}>
+    <Table head={['Datanode', 'State', '_Use', '#Used', '#Free']}>
+      {storage.nodes.map((node) => {
+        const { used, free } = spaceOf(node.disks);
+        return (
+          <tr key={node.id}>
+            <td class="mono">
+              <Name text={node.address} />
+            </td>
+            <td>
+              <NodeState node={node} />
+            </td>
+            <td class="wide">
+              <Bar label="Space used" value={used} max={used + free} />
+            </td>
+            <td class="number">{bytes(used)}</td>
+            <td class="number">{bytes(free)}</td>
+          </tr>
+        );
+      })}
+    </Table>
+  </Card>
+);
+
+function Replication({
+  storage: { containers, unhealthy, repairs, nodes },
+}: {
+  storage: StorageStatus;
+}) {
+  const { total, underReplicated, missing } = containers;
+  const summary = `${plural(total, 'container')}, ${count(underReplicated)} under-replicated, ${count(missing)} missing`;
+  const isAllUp = nodes.every(({ health }) => health === 'healthy');
+  return (
+    <Card title="Replication" aside={summary}>
+      {unhealthy.length === 0 && (
+        <p class={isAllUp ? 'line good' : 'line'}>
+          {isAllUp
+            ? 'Every container has its replicas.'
+            : 'A datanode is down. Its replicas count until it is declared dead; then repair starts.'}
+        </p>
+      )}
+      {unhealthy.length > 0 && (
+        <Table head={['Container', 'State', 'Replicas', 'Repair', '#Size']}>
+          {unhealthy.map((container) => {
+            const own = repairs.filter((repair) => repair.container === container.id);
+            return (
+              <tr key={container.id}>
+                <td class="strong">{container.id}</td>
+                <td>
+                  <ContainerHealth container={container} />
+                </td>
+                <td>
+                  <Replicas container={container} />
+                </td>
+                <td>
+                  {own.length === 0 && <span class="detail">Waiting</span>}
+                  {own.map(({ address, copiedBytes, totalBytes }) => (
+                    <div key={address}>
+                      <Bar label="Copied" value={copiedBytes} max={totalBytes} />
+                      <p class="detail">
+                        {bytes(copiedBytes)} copied to <Name text={address} />
+                      </p>
+                    </div>
+                  ))}
+                </td>
+                <td class="number">{bytes(container.usedBytes)}</td>
+              </tr>
+            );
+          })}
+        </Table>
+      )}
+    </Card>
+  );
+}

@@ -1,0 +1,162 @@
+import assert from 'node:assert/strict';
+import { createHash, randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { request } from 'node:http';
+import { after, before, test } from 'node:test';
+import type { ObjectListing } from 'kontiki-console';
+import { eventually } from 'kontiki/testing';
+import type { AccessKeyOptions } from '../client/admin.js';
+import { type EmbeddedStore, startObjectStore } from '../node/embedded.js';
+
+let store: EmbeddedStore;
+let admin: Awaited<ReturnType<typeof logIn>>;
+
+before(async () => {
+  store = await startObjectStore({ console: { port: 0 }, buckets: ['one', 'two'] });
+  admin = await logIn({ user: 'admin', isAdmin: true });
+});
+after(() => store.close());
+
+/** Sends `fields` as JSON with POST, and otherwise as the query. */
+async function send(session: string, route: string, fields: object = {}, content?: Uint8Array) {
+  const [method = '', path] = route.split(' ');
+  const isPost = method === 'POST';
+  const query = new URLSearchParams(isPost ? {} : (fields as Record<string, string>));
+  const reply = await fetch(`${store.node.consoleUrl}/api/${path}?${query}`, {
+    method,
+    headers: { authorization: `Bearer ${session}`, 'content-type': isPost ? 'application/json' : 'text/html' },
+    body: isPost ? JSON.stringify(fields) : (content ?? null),
+  });
+  return { status: reply.status, json: JSON.parse(await reply.text()) };
+}
+
+async function logIn(options: AccessKeyOptions) {
+  const key = await store.client.admin.createAccessKey(options);
+  const { session } = (await send('', 'POST session', { id: key.id, secret: key.secret })).json;
+  const call = (route: string, fields?: object, content?: Uint8Array) => send(session, route, fields, content);
+  const statusOf = async (...args: Parameters<typeof call>) => (await call(...args)).status;
+  return { key, session, call, statusOf };
+}
+
+const content = (url: string) => fetch(store.node.consoleUrl + url);
+
+test('a wrong secret or an unknown key does not log in', async () => {
+  for (const credentials of [{ id: admin.key.id, secret: 'wrong' }, { id: 'unknown', secret: admin.key.secret }]) {
+    assert.equal((await send('', 'POST session', credentials)).status, 401);
+  }
+  assert.equal((await send('', 'GET store/buckets')).status, 401);
+});
+
+test('an upload is stored whole, and comes back once, as an inert attachment', async () => {
+  const name = { bucket: 'one', key: 'a/"page"\r\n.html' };
+  const bytes = randomBytes(600_000);
+  assert.equal(await admin.statusOf('PUT store/object', name, bytes), 200);
+  assert.equal(await admin.statusOf('PUT store/object', name, Buffer.from('other')), 409);
+  const { current } = (await admin.call('GET store/object', name)).json;
+  assert.deepEqual([current.etag, current.contentType], [createHash('md5').update(bytes).digest('hex'), 'text/html']);
+  const { url } = (await admin.call('POST store/downloads', name)).json;
+  const reply = await content(url);
+  assert.deepEqual(Buffer.from(await reply.arrayBuffer()), bytes);
+  assert.equal(reply.headers.get('content-type'), 'application/octet-stream');
+  assert.equal(reply.headers.get('content-disposition'), "attachment; filename*=UTF-8''%22page%22__.html");
+  assert.match(reply.headers.get('content-security-policy')!, /sandbox/);
+  assert.equal((await content(url)).status, 403);
+  const { containers } = (await admin.call('GET store/replicas', name)).json;
+  assert.equal(containers[0].objectBytes, bytes.length);
+  assert.equal(containers[0].replicas[0].address, store.node.address);
+});
+
+test('an upload that is broken off stores nothing', async () => {
+  const headers = { authorization: `Bearer ${admin.session}`, 'content-length': 2 ** 26 };
+  const url = `${store.node.consoleUrl}/api/store/object?bucket=two&key=broken`;
+  const sent = request(url, { method: 'PUT', headers });
+  const openKeys = async () => (await store.client.admin.status()).om?.openKeys;
+  sent.write(Buffer.alloc(20 * 2 ** 20));
+  await eventually('the upload has begun', async () => (await openKeys()) === 1);
+  await once(sent.destroy(), 'error');
+  await eventually('its blocks are freed', async () => (await openKeys()) === 0);
+  assert.equal(await store.client.head('two', 'broken'), undefined);
+});
+
+test('share links work for awkward keys, and as attachments', async () => {
+  for (const key of ['plain', "a b+c%2F&?#'ü😀", 'x/../y', '/lead//ing/']) {
+    await store.client.put('two', key, key, { contentType: 'text/html' });
+    const { url } = (await admin.call('POST store/shares', { bucket: 'two', key, seconds: 600 })).json;
+    assert.equal(new URL(url).origin, store.endpoint);
+    const reply = await fetch(url);
+    assert.equal(await reply.text(), key);
+    assert.equal(reply.headers.get('content-disposition'), 'attachment');
+  }
+});
+
+test('pages of keys and of versions miss nothing and repeat nothing', async () => {
+  const bucket = 'versioned';
+  await admin.call('POST store/buckets', { name: bucket, isVersioned: true });
+  for (const key of ['a', 'a', 'b/1', 'b/2', 'c d', 'e']) await store.client.put(bucket, key, key);
+  assert.equal(await admin.statusOf('DELETE store/object', { bucket, key: 'e' }), 200);
+  const names = async (query: object) => {
+    const found: string[] = [];
+    for (let cursor: string | null = ''; cursor !== null; ) {
+      const page: ObjectListing = (await admin.call('GET store/objects', { bucket, limit: 1, cursor, ...query })).json;
+      found.push(...page.folders, ...page.items.map(({ key }) => key));
+      cursor = page.next;
+    }
+    return found;
+  };
+  assert.deepEqual(await names({}), ['a', 'b/', 'c d']);
+  assert.deepEqual(await names({ versions: true }), ['a', 'a', 'b/', 'c d', 'e', 'e']);
+  assert.deepEqual(await names({ prefix: 'b/' }), ['b/1', 'b/2']);
+  const { current, versions } = (await admin.call('GET store/object', { bucket, key: 'e' })).json;
+  assert.deepEqual([current, versions[0].isDeleteMarker], [null, true]);
+  const old = { bucket, key: 'e', versionId: versions[1].versionId };
+  const { url } = (await admin.call('POST store/shares', { ...old, seconds: 600 })).json;
+  assert.equal(await (await fetch(url)).text(), 'e');
+  await admin.call('DELETE store/object', { ...old, versionId: versions[0].versionId });
+  assert.deepEqual(await names({ prefix: 'e' }), ['e']);
+});
+
+test('the limits of an access key apply', async () => {
+  await store.client.put('one', 'k', 'v');
+  const name = { bucket: 'one', key: 'k' };
+  const requests: [string, object][] = [
+    ['GET store/objects', { bucket: 'one' }],
+    ['GET store/object', name],
+    ['GET store/replicas', name],
+    ['POST store/downloads', name],
+    ['POST store/shares', { ...name, seconds: 1 }],
+    ['PUT store/object', { ...name, replace: true }],
+    ['DELETE store/object', name],
+    ['DELETE store/buckets', { name: 'one' }],
+    ['GET store/keys', {}],
+    ['POST store/keys', { user: 'x', isAdmin: true }],
+    ['DELETE store/keys', { id: admin.key.id }],
+    ['GET store/status', {}],
+  ];
+  const allowedTo = async (options: AccessKeyOptions) => {
+    const { call, statusOf } = await logIn(options);
+    const statuses = await Promise.all(requests.map((one) => statusOf(...one)));
+    const { items } = (await call('GET store/buckets', { prefix: 'one' })).json;
+    return `${statuses.map((status) => ({ 200: '+', 403: '-' })[status] ?? status).join('')} ${items.length}`;
+  };
+  assert.equal(await allowedTo({ user: 'stranger' }), '------------ 0');
+  assert.equal(await allowedTo({ user: 'admin', isReadOnly: true }), '+++++------- 1');
+  assert.equal(await allowedTo({ user: 'x', isAdmin: true, isReadOnly: true }), '+++++------+ 1');
+  assert.equal(await allowedTo({ user: 'x', isAdmin: true, buckets: ['two'] }), '-----------+ 0');
+});
+
+test('changes to the cluster need the option', async () => {
+  const change = { node: store.node.id, action: 'decommission', confirm: true };
+  const { status, json } = await admin.call('POST store/actions', change);
+  assert.equal(status, 403);
+  assert.match(json.error.message, /--console-allow-changes/);
+});
+
+test('revoking a key ends its sessions and its downloads', async () => {
+  const user = await logIn({ user: 'admin' });
+  await store.client.put('two', 'k', 'v');
+  const { url } = (await user.call('POST store/downloads', { bucket: 'two', key: 'k' })).json;
+  assert.equal(await admin.statusOf('DELETE store/keys', { id: user.key.id }), 200);
+  await store.client.admin.createAccessKey({ user: 'admin', id: user.key.id });
+  assert.equal((await content(url)).status, 401);
+  assert.equal(await user.statusOf('GET store/buckets'), 401);
+});

@@ -1,0 +1,71 @@
+/** Gives the web console its data. */
+import { createHash, timingSafeEqual } from 'node:crypto';
+import type { AccessKeySummary, Page, StoreAccount, StoreSource } from 'kontiki-console';
+import { ClusterAdmin } from '../client/admin.js';
+import type { ClusterClient } from '../client/cluster-client.js';
+import { type AccessKey, S3_VOLUME } from '../model/namespace.js';
+import { shown } from './errors.js';
+import { Objects, type Presign } from './objects.js';
+import { statusOf } from './status.js';
+
+export type { Presign };
+
+const KEYS_PER_PAGE = 100;
+
+const digestOf = (text: string): Buffer => createHash('sha256').update(text).digest();
+
+export function storeSourceOf(cluster: ClusterClient, presign: Presign | undefined): StoreSource {
+  return {
+    async authenticate({ id, secret }, timeoutMs) {
+      const args = { accessKeyId: id, volume: S3_VOLUME };
+      const { accessKey } = await shown(cluster.om.call('lookup', args, { timeoutMs }));
+      const isRight = accessKey && timingSafeEqual(digestOf(secret), digestOf(accessKey.secret));
+      return isRight ? accountOf(cluster, accessKey, presign) : undefined;
+    },
+  };
+}
+
+function accountOf(cluster: ClusterClient, key: AccessKey, presign?: Presign): StoreAccount {
+  const objects = new Objects(cluster, key);
+  const admin = new ClusterAdmin(cluster);
+  const { user, isAdmin = false, isReadOnly = false, buckets } = key;
+  // A limited administrator could otherwise make a key without the limits.
+  const isUnlimited = isAdmin && !isReadOnly && buckets === undefined;
+  return {
+    user,
+    permissions: {
+      viewCluster: isAdmin,
+      changeCluster: isUnlimited,
+      manageKeys: isUnlimited,
+      createBuckets: !isReadOnly,
+    },
+    status: () => shown(statusOf(cluster)),
+    changeNode: (nodeId, action) => shown(admin[`${action}Node`](nodeId)),
+    listBuckets: (prefix, cursor) => shown(objects.listBuckets(prefix, cursor)),
+    createBucket: (name, isVersioned) => shown(objects.createBucket(name, isVersioned)),
+    deleteBucket: (name) => shown(objects.deleteBucket(name)),
+    listObjects: (query) => shown(objects.list(query)),
+    describeObject: (name) => shown(objects.describe(name)),
+    locateObject: (name) => shown(objects.locate(name)),
+    upload: (request, signal) => shown(objects.upload(request, signal)),
+    download: (name, signal) => shown(objects.download(name, signal)),
+    deleteObject: (name) => shown(objects.delete(name)),
+    share: (request) => shown(objects.share(request, presign)),
+    listAccessKeys: (cursor) => shown(listAccessKeys(cluster, cursor)),
+    async createAccessKey(wanted) {
+      const created = admin.createAccessKey({ ...wanted, buckets: wanted.buckets ?? undefined });
+      const { id, secret } = await shown(created);
+      return { id, secret };
+    },
+    revokeAccessKey: (id) => shown(admin.revokeAccessKey(id)),
+  };
+}
+
+async function listAccessKeys({ om }: ClusterClient, after = ''): Promise<Page<AccessKeySummary>> {
+  const page = await om.call('listAccessKeys', { after, limit: KEYS_PER_PAGE });
+  const items = page.items.map((key) => {
+    const { id, user, isAdmin = false, isReadOnly = false, buckets = null, createdMs } = key;
+    return { id, user, isAdmin, isReadOnly, buckets, createdMs };
+  });
+  return { items, next: page.isTruncated ? (items.at(-1)?.id ?? null) : null };
+}

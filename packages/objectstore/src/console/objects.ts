@@ -1,0 +1,248 @@
+import { createHash } from 'node:crypto';
+import type {
+  BucketSummary,
+  Credentials,
+  ListQuery,
+  ObjectContent,
+  ObjectListing,
+  ObjectName,
+  ObjectPlacement,
+  ObjectReport,
+  ObjectSummary,
+  Page,
+  ShareRequest,
+  UploadRequest,
+} from 'kontiki-console';
+import type { ClusterClient } from '../client/cluster-client.js';
+import { compareNames } from '../client/pages.js';
+import { attributesOf } from '../client/put.js';
+import { type AccessTarget, type Action, DENIAL_MESSAGES, decideAccess } from '../model/access.js';
+import { fromErrorRecord, StoreError } from '../model/errors.js';
+import {
+  type AccessKey,
+  type BucketInfo,
+  type KeyInfo,
+  type KeySummary,
+  S3_VOLUME,
+} from '../model/namespace.js';
+import type { BucketRef, Listing } from '../rpc/om-api.js';
+import { containerOf } from './status.js';
+
+/** Makes a presigned URL. Absent on a node that knows no S3 gateway. */
+export type Presign = (request: ShareRequest, credentials: Credentials) => string;
+
+const BUCKETS_PER_PAGE = 100;
+const MAX_VERSIONS = 100;
+const MAX_CONTAINERS = 20;
+
+type Listed = KeySummary & { readonly isLatest?: boolean };
+
+function summaryOf(item: Listed): ObjectSummary {
+  const { key, size, modifiedMs, versionId, isLatest = true, isDeleteMarker = false } = item;
+  return { key, size, modifiedMs, versionId, isLatest, isDeleteMarker };
+}
+
+/** A version id, which has no space, and a name. */
+function cursorAfter({ items, prefixes, isTruncated }: Listing<Listed>): string | null {
+  const [item, prefix = ''] = [items.at(-1), prefixes.at(-1)];
+  if (!isTruncated) return null;
+  return item && compareNames(item.key, prefix) > 0
+    ? `${item.versionId} ${item.key}`
+    : ` ${prefix}`;
+}
+
+/** The buckets of S3's volume, within the limits of one access key. */
+export class Objects {
+  readonly #cluster: Pick<ClusterClient, 'om' | 'scm' | 'data'>;
+  readonly #key: AccessKey;
+
+  constructor(cluster: Pick<ClusterClient, 'om' | 'scm' | 'data'>, key: AccessKey) {
+    this.#cluster = cluster;
+    this.#key = key;
+  }
+
+  async listBuckets(prefix: string, cursor: string | undefined): Promise<Page<BucketSummary>> {
+    const { isAdmin, user, buckets: allowed } = this.#key;
+    const scope = { volume: S3_VOLUME, prefix, limit: 1000, ...(!isAdmin && { owner: user }) };
+    const found: BucketInfo[] = [];
+    let after: string | undefined = cursor ?? '';
+    while (after !== undefined && found.length <= BUCKETS_PER_PAGE) {
+      const args: typeof scope & { after: string } = { ...scope, after };
+      const { items, isTruncated } = await this.#cluster.om.call('listBuckets', args);
+      found.push(...items.filter(({ name }) => allowed?.includes(name) ?? true));
+      after = isTruncated ? items.at(-1)?.name : undefined;
+    }
+    const items = found.slice(0, BUCKETS_PER_PAGE).map((bucket) => this.#summaryOf(bucket));
+    return { items, next: found.length > items.length ? (items.at(-1)?.name ?? null) : null };
+  }
+
+  async createBucket(bucket: string, isVersioned: boolean): Promise<void> {
+    const owner = this.#key.user;
+    this.#authorize('write', { name: bucket, owner });
+    const settings = isVersioned ? ({ versioning: 'enabled' } as const) : {};
+    const args = { volume: S3_VOLUME, bucket, owner, layout: 'flat', settings } as const;
+    await this.#cluster.om.call('createBucket', args);
+  }
+
+  async deleteBucket(bucket: string): Promise<void> {
+    await this.#cluster.om.call('deleteBucket', (await this.#open('write', { bucket })).ref);
+  }
+
+  async list({ bucket: name, prefix, cursor, limit, versions }: ListQuery): Promise<ObjectListing> {
+    const { bucket, ref } = await this.#open('list', { bucket: name });
+    const [, afterVersionId, after = ''] = /^(\S*) (.*)$/s.exec(cursor ?? '') ?? [];
+    const args = { ...ref, prefix, delimiter: '/', after, limit };
+    const { om } = this.#cluster;
+    const page = versions
+      ? await om.call('listVersions', { ...args, ...(afterVersionId && { afterVersionId }) })
+      : await om.call('listKeys', args);
+    const items = page.items.map(summaryOf);
+    return {
+      bucket: this.#summaryOf(bucket),
+      folders: page.prefixes,
+      items,
+      next: cursorAfter(page),
+    };
+  }
+
+  async describe(name: ObjectName): Promise<ObjectReport> {
+    const { bucket, ref, object } = await this.#open('read', name);
+    const hasVersions = bucket.versioning && decideAccess(this.#key, 'list', bucket) === 'allowed';
+    const args = { ...ref, prefix: name.key, limit: MAX_VERSIONS + 1 };
+    const listed = hasVersions ? (await this.#cluster.om.call('listVersions', args)).items : [];
+    const versions = listed.filter(({ key }) => key === name.key).map(summaryOf);
+    if (object === undefined && versions.length === 0) throw missing(name);
+    const current = object && {
+      ...summaryOf(object),
+      etag: object.etag,
+      owner: object.owner,
+      contentType: new Map(object.headers).get('content-type') ?? null,
+      metadata: object.metadata ?? [],
+      tags: decideAccess(this.#key, 'inspect', bucket) === 'allowed' ? (object.tags ?? []) : [],
+    };
+    return {
+      bucket: this.#summaryOf(bucket),
+      current: current ?? null,
+      versions: versions.slice(0, MAX_VERSIONS),
+      hasMoreVersions: versions.length > MAX_VERSIONS,
+    };
+  }
+
+  async locate(name: ObjectName): Promise<ObjectPlacement> {
+    const { scm } = this.#cluster;
+    const bytesIn = new Map<number, number>();
+    for (const { containerId, length } of (await this.#find('inspect', name)).blocks) {
+      bytesIn.set(containerId, (bytesIn.get(containerId) ?? 0) + length);
+    }
+    const { nodes } = await scm.call('getStatus', {});
+    const describe = async ([id, objectBytes]: [number, number]) => {
+      const [found] = (await scm.call('listContainers', { after: id - 1, limit: 1 })).items;
+      if (found?.containerId === id) return { ...containerOf(found, nodes), objectBytes };
+      return {
+        id,
+        state: 'deleted',
+        health: 'missing',
+        usedBytes: 0,
+        replicas: [],
+        objectBytes,
+      } as const;
+    };
+    const containers = await Promise.all([...bytesIn].slice(0, MAX_CONTAINERS).map(describe));
+    return { containerCount: bytesIn.size, containers };
+  }
+
+  async upload(request: UploadRequest, signal: AbortSignal): Promise<void> {
+    const { key, body, contentType, replace } = request;
+    const { om, data: access } = this.#cluster;
+    const { ref, object } = await this.#open('write', request);
+    if (object !== undefined && !replace) {
+      throw new StoreError('KeyExists', `the key ${key} exists: replace it, or use another name`);
+    }
+    const md5 = createHash('md5');
+    async function* hashed(): AsyncGenerator<Uint8Array> {
+      for await (const chunk of body) {
+        md5.update(chunk);
+        yield chunk;
+      }
+    }
+    const data = await access.write(hashed(), { signal });
+    const rest = { owner: this.#key.user, attributes: attributesOf({ contentType }) };
+    const conditions = replace ? {} : { conditions: { ifNoneMatch: ['*'] } };
+    try {
+      await om.call('commitKey', {
+        ...ref,
+        key,
+        data,
+        etag: md5.digest('hex'),
+        ...rest,
+        ...conditions,
+      });
+    } catch (error) {
+      access.discard(data);
+      throw error;
+    }
+  }
+
+  async download(name: ObjectName, signal: AbortSignal): Promise<ObjectContent> {
+    const { size, blocks } = await this.#find('read', name);
+    return { size, read: () => this.#cluster.data.read(blocks, { signal }) };
+  }
+
+  async delete({ bucket, key, versionId }: ObjectName): Promise<void> {
+    const { ref } = await this.#open('write', { bucket });
+    const keys = [{ key, ...(versionId !== undefined && { versionId }) }];
+    const args = { ...ref, keys, owner: this.#key.user };
+    const [result] = (await this.#cluster.om.call('deleteKeys', args)).results;
+    if (result?.error !== undefined) throw fromErrorRecord(result.error);
+  }
+
+  async share(request: ShareRequest, presign: Presign | undefined): Promise<string> {
+    await this.#find('read', request);
+    if (presign !== undefined) return presign(request, this.#key);
+    const next = 'use the console of a node with the role s3, or pass --console-s3-url';
+    throw new StoreError('NotSupported', `a share link needs an S3 gateway: ${next}`);
+  }
+
+  #authorize(action: Action, bucket: AccessTarget, object?: KeyInfo): void {
+    const decision = decideAccess(this.#key, action, bucket, object);
+    if (decision !== 'allowed') throw new StoreError('AccessDenied', DENIAL_MESSAGES[decision]);
+  }
+
+  /** With `ref`, the OM refuses a call if the bucket was replaced or the key revoked meanwhile. */
+  async #open(
+    action: Action,
+    { bucket: name, key, versionId }: Partial<ObjectName> & { readonly bucket: string },
+    withBlocks = false,
+  ): Promise<{ bucket: BucketInfo; ref: BucketRef; object: KeyInfo | undefined }> {
+    const where = { volume: S3_VOLUME, bucket: name };
+    const what = { ...(key && { key }), ...(versionId && { versionId }), withBlocks };
+    const found = await this.#cluster.om.call('lookup', { ...where, ...what });
+    const { bucket } = found;
+    if (bucket === undefined) {
+      throw new StoreError('NoSuchBucket', `there is no bucket ${name}: choose one from the list`);
+    }
+    const object = found.key?.isDeleteMarker || found.key?.isDirectory ? undefined : found.key;
+    this.#authorize(action, bucket, object);
+    return { bucket, object, ref: { ...where, bucketId: bucket.id, accessKeyId: this.#key.id } };
+  }
+
+  async #find(action: Action, name: ObjectName): Promise<KeyInfo> {
+    const { object } = await this.#open(action, name, true);
+    if (object === undefined) throw missing(name);
+    return object;
+  }
+
+  #summaryOf(bucket: BucketInfo): BucketSummary {
+    const { name, owner, createdMs, keyCount, usedBytes, versioning = null } = bucket;
+    const canWrite = decideAccess(this.#key, 'write', bucket) === 'allowed';
+    const isPublic = bucket.isPublic ?? false;
+    return { name, owner, createdMs, objects: keyCount, usedBytes, versioning, isPublic, canWrite };
+  }
+}
+
+function missing({ bucket, key }: ObjectName): StoreError {
+  return new StoreError(
+    'NoSuchKey',
+    `there is no key ${key} in ${bucket}: it may have been deleted`,
+  );
+}

@@ -1,0 +1,41 @@
+import type { Logger } from 'kontiki';
+import type { RunningConsole, StoreSource } from 'kontiki-console';
+import type { ClusterClient } from '../client/cluster-client.js';
+import type { Presign } from '../console/index.js';
+import { presignDownload } from '../s3/presign.js';
+import type { ConsoleOptions } from './options.js';
+
+/** After the six cluster ports and the one for metrics. */
+export const CONSOLE_PORT_OFFSET = 7;
+
+export interface ConsoleEnvironment {
+  readonly client: ClusterClient;
+  readonly logger: Logger;
+  /** The S3 gateway for share links, given the name under which a browser reaches the console. */
+  readonly s3EndpointFor: ((hostname: string) => string) | undefined;
+}
+
+/** Until the first login, only the console's listener is loaded. */
+export async function startConsole(
+  { s3Url, tls: https, ...options }: ConsoleOptions,
+  { client, logger, s3EndpointFor }: ConsoleEnvironment,
+): Promise<RunningConsole> {
+  const endpointFor = s3Url === undefined ? s3EndpointFor : () => s3Url;
+  const presign: Presign | undefined =
+    endpointFor &&
+    ((request, credentials) =>
+      presignDownload({
+        ...request,
+        credentials,
+        endpoint: endpointFor(request.hostname),
+        nowMs: Date.now(),
+      }));
+  const store: StoreSource = {
+    async authenticate(credentials, timeoutMs) {
+      const { storeSourceOf } = await import('../console/index.js');
+      return await storeSourceOf(client, presign).authenticate(credentials, timeoutMs);
+    },
+  };
+  const { startStoreConsole } = await import('kontiki-console');
+  return await startStoreConsole({ ...options, https, store, logger });
+}

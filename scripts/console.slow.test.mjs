@@ -1,0 +1,214 @@
+/**
+ * The web console in Chromium, against clusters of real processes. Needs a browser:
+ * `/usr/bin/chromium`, or what CHROMIUM names.
+ */
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { after, before, test } from 'node:test';
+import { ObjectStore } from 'kontiki-objectstore';
+import { StoreCluster } from 'kontiki-objectstore/testing';
+import { eventually, ProcessCluster } from 'kontiki/testing';
+import { chromium } from 'playwright-core';
+import { REPOSITORY } from './lib/files.mjs';
+
+const BROWSER = process.env.CHROMIUM ?? '/usr/bin/chromium';
+const WAIT_MS = 120_000;
+const options = { skip: !existsSync(BROWSER) && `no browser at ${BROWSER}`, timeout: 400_000 };
+const MARKUP = '<img src=x onerror=alert(1)>';
+
+let browser;
+
+before(async () => {
+  if (options.skip) return;
+  // A sandbox of its own needs rights that containers do not have; the pages are our own.
+  browser = await chromium.launch({ executablePath: BROWSER, args: ['--no-sandbox'] });
+});
+after(() => browser?.close());
+
+/** A window of its own. `problems` collects script errors, alerts and foreign requests. */
+async function open(t, url) {
+  const context = await browser.newContext({ reducedMotion: 'reduce' });
+  context.setDefaultTimeout(WAIT_MS);
+  t.after(() => context.close());
+  const page = await context.newPage();
+  const problems = [];
+  page.on('pageerror', ({ message }) => problems.push(message));
+  page.on('dialog', (dialog) => {
+    problems.push(`a dialog: ${dialog.message()}`);
+    void dialog.dismiss();
+  });
+  page.on('console', (message) => {
+    if (/Content Security Policy|Trusted/.test(message.text())) problems.push(message.text());
+  });
+  page.on('request', (request) => {
+    if (new URL(request.url()).origin !== new URL(url).origin) problems.push(request.url());
+  });
+  await page.goto(url);
+  const role = (kind, name) => page.getByRole(kind, { name, exact: typeof name === 'string' });
+  const see = (text) => page.getByText(text).first().waitFor();
+  return { page, problems, role, see };
+}
+
+async function assertFitsPhone(page) {
+  const size = page.viewportSize();
+  await page.setViewportSize({ width: 375, height: 700 });
+  await eventually('nothing overflows', () => page.evaluate('document.documentElement.scrollWidth <= 375'));
+  await page.setViewportSize(size);
+}
+
+async function startCommand(t, ...args) {
+  const command = join(REPOSITORY, 'packages/console/bin/kontiki-console.js');
+  const child = spawn(process.execPath, [command, '--port', '0', '--json', ...args], { stdio: ['ignore', 'pipe', 'inherit'] });
+  const exited = once(child, 'exit');
+  t.after(() => child.kill('SIGKILL'));
+  for await (const line of createInterface(child.stdout)) return { child, exited, ...JSON.parse(line) };
+  throw new Error(`kontiki-console ended with ${await exited}`);
+}
+
+test('a Raft group: log in, kill the leader, lose the console', options, async (t) => {
+  const cluster = await ProcessCluster.start({ stateMachine: 'counter', tls: false });
+  t.after(() => cluster.kill());
+  const web = await startCommand(t, '--peers', cluster.peers[0].address, '--allow-changes');
+  const { page, problems, role, see } = await open(t, web.url);
+
+  await page.getByLabel('Token').fill('not the token');
+  await page.keyboard.press('Enter');
+  await see('The token is wrong');
+  assert.equal((await page.request.get(`${web.url}/api/raft/groups`)).status(), 401);
+  await page.goto(web.loginUrl);
+  await role('link', cluster.group.groupId.uuid).press('Enter');
+  assert.equal(page.url().includes(web.token), false);
+
+  const picture = role('img', /^n\d leads, and replicates to n\d, n\d$/);
+  const leader = (await picture.getAttribute('aria-label')).slice(0, 2);
+  await cluster.killServer(leader);
+  await role('img', new RegExp(`^(?!${leader})n\\d leads`)).waitFor();
+  await role('row', new RegExp(`^${leader} .* No reply`)).waitFor();
+  await see(new RegExp(`^(?!${leader})n\\d became leader in term`));
+  await see(`Next: start ${leader}`);
+  await assertFitsPhone(page);
+
+  await role('button', `Remove ${leader}`).click();
+  await page.keyboard.press('Escape');
+  await role('dialog').waitFor({ state: 'hidden' });
+  await role('button', `Remove ${leader}`).click();
+  // An election on a busy machine may get in the way of one attempt.
+  await eventually('the member is removed', async () => {
+    await role('button', 'Remove member').click();
+    await page.getByText(`Removed ${leader}`).or(page.getByRole('alert')).first().waitFor();
+    return (await page.getByText(new RegExp(`Removed ${leader}|is not a member`)).count()) > 0;
+  }, WAIT_MS);
+  await see(`${leader} left the group`);
+
+  web.child.kill('SIGTERM');
+  assert.deepEqual(await web.exited, [0, null]);
+  await see('Connection lost');
+  assert.equal(await page.getByText(/^(Healthy|Leader)$/).count(), 0);
+  assert.deepEqual(problems, []);
+});
+
+async function downloaded({ page, role }, name) {
+  const [download] = await Promise.all([page.waitForEvent('download'), role('button', name).click()]);
+  return readFileSync(await download.path());
+}
+
+async function uploadAndDownload(window, store) {
+  const { page, role, see } = window;
+  await role('link', 'Buckets').click();
+  await role('button', 'New bucket').click();
+  await page.getByLabel('Name').fill('files');
+  await page.getByLabel('Keep earlier versions').check();
+  await role('button', 'Create bucket').click();
+  await role('link', 'files').click();
+  await see('Nothing here yet');
+  const [first, second] = [randomBytes(3_000_000), randomBytes(1000)];
+  const choose = (buffer) => page.locator('input[type=file]').setInputFiles({ name: 'a.bin', mimeType: 'x/y', buffer });
+  await choose(first);
+  assert.ok(first.equals(await downloaded(window, 'Download a.bin')));
+  await choose(second);
+  await role('button', 'Replace').click();
+  await see('1 of 1 uploaded');
+  assert.deepEqual(await store.getBytes('files', 'a.bin'), second);
+  await role('button', 'Close the uploads').click();
+  await role('link', 'a.bin').click();
+  await role('region', 'Replicas').getByText('127.0.0.1:').nth(2).waitFor();
+  assert.equal(await role('region', 'Versions').locator('tbody tr').count(), 2);
+  await role('button', 'Share').click();
+  await role('button', 'Create link').click();
+  const shared = await fetch(await page.getByLabel('Share link').inputValue());
+  assert.deepEqual(Buffer.from(await shared.arrayBuffer()), second);
+  await page.keyboard.press('Escape');
+  await role('button', 'Delete').click();
+  await role('dialog').getByRole('button', { name: 'Delete' }).click();
+  await see('Nothing here yet');
+}
+
+async function hostileNames(window, store) {
+  const { page, role } = window;
+  const svg = '<svg xmlns="http://www.w3.org/2000/svg"><script>alert(2)</script></svg>';
+  const keys = [`${MARKUP}/../x`, 'cod\u202egpj.exe', 'a&b=c#d%2F+?', 'w'.repeat(900)];
+  for (const key of keys) await store.put('files', key, key, { metadata: { note: MARKUP } });
+  const dataTransfer = await page.evaluateHandle((text) => {
+    const transfer = new DataTransfer();
+    transfer.items.add(new File([text], 'image.svg', { type: 'image/svg+xml' }));
+    return transfer;
+  }, svg);
+  await eventually('the file is dropped', async () => {
+    await page.dispatchEvent('main', 'drop', { dataTransfer });
+    return await role('region', 'Uploads').isVisible();
+  });
+  await role('link', 'image.svg').waitFor();
+  await role('button', /^(Close the|Cancel all) uploads$/).click();
+  assert.equal(String(await downloaded(window, 'Download image.svg')), svg);
+  assert.equal(String(await downloaded(window, `Download ${keys[2]}`)), keys[2]);
+  await role('link', 'cod\\u202egpj.exe').waitFor();
+  await assertFitsPhone(page);
+  await page.getByLabel('Search by prefix').fill('<img');
+  await role('link', 'image.svg').waitFor({ state: 'hidden' });
+  for (const name of [`${MARKUP}/`, '../', 'x']) await role('link', name).click();
+  await role('region', 'Details').getByText(MARKUP, { exact: true }).waitFor();
+  assert.equal(await page.locator('main img').count(), 0);
+  assert.equal(String(await downloaded(window, 'Download')), keys[0]);
+}
+
+test('the object store: files, hostile names, a lost node, a revoked key', options, async (t) => {
+  const cluster = await StoreCluster.start({ args: ['--set', 'scm.deadAfterMs=16000'] });
+  t.after(() => cluster.close());
+  const store = await ObjectStore.connect(cluster.addresses);
+  const [node, victim] = cluster.nodes;
+  const window = await open(t, `${node.ready.consoleUrl}/#/buckets`);
+  const { page, problems, role, see } = window;
+  try {
+    const key = await store.admin.createAccessKey({ user: MARKUP, isAdmin: true });
+    await page.getByLabel('Access key').fill(key.id);
+    await page.getByLabel('Secret key').fill('wrong');
+    await role('button', 'Log in').click();
+    await see('secret key is wrong');
+    await page.getByLabel('Secret key').fill(key.secret);
+    await page.keyboard.press('Enter');
+
+    await uploadAndDownload(window, store);
+    await hostileNames(window, store);
+
+    await role('link', 'Overview').click();
+    await see('3 of 3');
+    await victim.kill();
+    await role('row', new RegExp(`^${victim.address} (No heartbeat|Stale|Dead)`)).waitFor();
+    await see(/^Under-replicated$/);
+    await role('link', 'Nodes').click();
+    await role('region', victim.address).getByText(/^(Stale|Dead)$/).waitFor();
+
+    await role('link', 'Access keys').click();
+    await role('row', new RegExp(key.id)).getByRole('button').click();
+    await role('button', 'Revoke key').click();
+    await see('Your session has ended');
+    assert.deepEqual(problems, []);
+  } finally {
+    await store.close();
+  }
+});
