@@ -10,9 +10,9 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, before, test } from 'node:test';
+import { eventually, ProcessCluster } from 'kontiki/testing';
 import { ObjectStore } from 'kontiki-objectstore';
 import { StoreCluster } from 'kontiki-objectstore/testing';
-import { eventually, ProcessCluster } from 'kontiki/testing';
 import { chromium } from 'playwright-core';
 import { REPOSITORY } from './lib/files.mjs';
 
@@ -57,16 +57,21 @@ async function open(t, url) {
 async function assertFitsPhone(page) {
   const size = page.viewportSize();
   await page.setViewportSize({ width: 375, height: 700 });
-  await eventually('nothing overflows', () => page.evaluate('document.documentElement.scrollWidth <= 375'));
+  await eventually('nothing overflows', () =>
+    page.evaluate('document.documentElement.scrollWidth <= 375'),
+  );
   await page.setViewportSize(size);
 }
 
 async function startCommand(t, ...args) {
   const command = join(REPOSITORY, 'packages/console/bin/kontiki-console.js');
-  const child = spawn(process.execPath, [command, '--port', '0', '--json', ...args], { stdio: ['ignore', 'pipe', 'inherit'] });
+  const child = spawn(process.execPath, [command, '--port', '0', '--json', ...args], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
   const exited = once(child, 'exit');
   t.after(() => child.kill('SIGKILL'));
-  for await (const line of createInterface(child.stdout)) return { child, exited, ...JSON.parse(line) };
+  for await (const line of createInterface(child.stdout))
+    return { child, exited, ...JSON.parse(line) };
   throw new Error(`kontiki-console ended with ${await exited}`);
 }
 
@@ -98,11 +103,15 @@ test('a Raft group: log in, kill the leader, lose the console', options, async (
   await role('dialog').waitFor({ state: 'hidden' });
   await role('button', `Remove ${leader}`).click();
   // An election on a busy machine may get in the way of one attempt.
-  await eventually('the member is removed', async () => {
-    await role('button', 'Remove member').click();
-    await page.getByText(`Removed ${leader}`).or(page.getByRole('alert')).first().waitFor();
-    return (await page.getByText(new RegExp(`Removed ${leader}|is not a member`)).count()) > 0;
-  }, WAIT_MS);
+  await eventually(
+    'the member is removed',
+    async () => {
+      await role('button', 'Remove member').click();
+      await page.getByText(`Removed ${leader}`).or(page.getByRole('alert')).first().waitFor();
+      return (await page.getByText(new RegExp(`Removed ${leader}|is not a member`)).count()) > 0;
+    },
+    WAIT_MS,
+  );
   await see(`${leader} left the group`);
 
   web.child.kill('SIGTERM');
@@ -113,7 +122,10 @@ test('a Raft group: log in, kill the leader, lose the console', options, async (
 });
 
 async function downloaded({ page, role }, name) {
-  const [download] = await Promise.all([page.waitForEvent('download'), role('button', name).click()]);
+  const [download] = await Promise.all([
+    page.waitForEvent('download'),
+    role('button', name).click(),
+  ]);
   return readFileSync(await download.path());
 }
 
@@ -127,7 +139,8 @@ async function uploadAndDownload(window, store) {
   await role('link', 'files').click();
   await see('Nothing here yet');
   const [first, second] = [randomBytes(3_000_000), randomBytes(1000)];
-  const choose = (buffer) => page.locator('input[type=file]').setInputFiles({ name: 'a.bin', mimeType: 'x/y', buffer });
+  const choose = (buffer) =>
+    page.locator('input[type=file]').setInputFiles({ name: 'a.bin', mimeType: 'x/y', buffer });
   await choose(first);
   assert.ok(first.equals(await downloaded(window, 'Download a.bin')));
   await choose(second);
@@ -201,7 +214,9 @@ test('the object store: files, hostile names, a lost node, a revoked key', optio
     await role('row', new RegExp(`^${victim.address} (No heartbeat|Stale|Dead)`)).waitFor();
     await see(/^Under-replicated$/);
     await role('link', 'Nodes').click();
-    await role('region', victim.address).getByText(/^(Stale|Dead)$/).waitFor();
+    await role('region', victim.address)
+      .getByText(/^(Stale|Dead)$/)
+      .waitFor();
 
     await role('link', 'Access keys').click();
     await role('row', new RegExp(key.id)).getByRole('button').click();

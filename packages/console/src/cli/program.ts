@@ -21,6 +21,7 @@ import {
   tlsOf,
   variableOf,
   watchCertificates,
+  watchNpx,
 } from 'kontiki/cli';
 import type { HttpsOptions } from '../options.js';
 import { startRaftConsole } from '../start.js';
@@ -101,7 +102,10 @@ function httpsOf({ httpsCert, httpsKey }: Flags): HttpsOptions | undefined {
 async function serve(flags: Flags): Promise<void> {
   const { peers, host, port, allowedHosts, allowChanges, conf } = flags;
   const logger = createConsoleLogger({ level: flags.logLevel, stream: process.stderr });
-  const stopped = new Promise((resolve) => onStopSignal(resolve));
+  const stopped = new Promise<unknown>((resolve) => {
+    onStopSignal(resolve);
+    watchNpx(() => resolve(undefined));
+  });
   const tls = tlsOf(flags);
   const preset = process.env[TOKEN_VARIABLE] || undefined;
   await using running = await startRaftConsole({

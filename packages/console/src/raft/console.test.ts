@@ -37,8 +37,19 @@ after(async () => {
 
 async function call(route: string, body?: unknown, headers: object = {}, to = web) {
   const [method, path] = route.split(' ');
-  const all = { authorization: `Bearer ${to.token}`, 'content-type': 'application/json', ...headers };
-  const sent = request({ host: '127.0.0.1', port: to.port, method, path, headers: all, agent: false });
+  const all = {
+    authorization: `Bearer ${to.token}`,
+    'content-type': 'application/json',
+    ...headers,
+  };
+  const sent = request({
+    host: '127.0.0.1',
+    port: to.port,
+    method,
+    path,
+    headers: all,
+    agent: false,
+  });
   sent.end(typeof body === 'string' ? body : JSON.stringify(body));
   const [reply] = (await once(sent, 'response')) as [IncomingMessage];
   const content = await text(reply);
@@ -90,7 +101,12 @@ test('data needs a login, and a session ends with the logout', async () => {
 test('a foreign host name or origin is refused, even with the token', async () => {
   const statusWith = async (headers: object) =>
     (await call('GET /api/raft/groups', undefined, headers)).status;
-  for (const host of ['other.test', 'localhost.other.test', '127.0.0.1.other.test', 'a@localhost']) {
+  for (const host of [
+    'other.test',
+    'localhost.other.test',
+    '127.0.0.1.other.test',
+    'a@localhost',
+  ]) {
     assert.equal(await statusWith({ host }), 403, host);
     assert.equal((await call('GET /', undefined, { host })).status, 403, host);
   }
@@ -107,7 +123,10 @@ test('a foreign host name or origin is refused, even with the token', async () =
 test('the page comes with a strict policy, and no other file is served', async () => {
   const { content, headers } = await call('GET /');
   assert.match(content, /<script type="module" src="app.js">/);
-  assert.match(String(headers['content-security-policy']), /^default-src 'none'; script-src 'self';/);
+  assert.match(
+    String(headers['content-security-policy']),
+    /^default-src 'none'; script-src 'self';/,
+  );
   assert.equal((await call('GET /app.js')).status, 200);
   assert.equal((await call('GET /../index.js')).status, 404);
 });
@@ -134,7 +153,9 @@ test('by default it changes nothing, and it limits failed logins', async () => {
   const { status, json } = await call('POST /api/raft/actions', action, {}, other);
   assert.equal(status, 403);
   assert.match(json.error.message, /--allow-changes/);
-  const attempts = Array.from({ length: 12 }, () => call('POST /api/session', { token: 'no' }, {}, other));
+  const attempts = Array.from({ length: 12 }, () =>
+    call('POST /api/session', { token: 'no' }, {}, other),
+  );
   const statuses = (await Promise.all(attempts)).map((reply) => reply.status).sort();
   assert.deepEqual(statuses, [...Array(10).fill(401), 429, 429]);
 });
@@ -142,14 +163,19 @@ test('by default it changes nothing, and it limits failed logins', async () => {
 test('one address leads to all groups and servers', async () => {
   const list = await until<GroupList>('GET /api/raft/groups', ({ servers, groups }) => {
     const ids = (items: readonly { id: string }[]) => items.map(({ id }) => id).join();
-    return ids(servers) === 'n0,n1,n2' && groups.every(({ members }) => ids(members) === 'n0,n1,n2');
+    return (
+      ids(servers) === 'n0,n1,n2' && groups.every(({ members }) => ids(members) === 'n0,n1,n2')
+    );
   });
   const expected = cluster.groups.map(({ groupId }) => groupId.uuid).sort();
   assert.deepEqual(list.groups.map(({ id }) => id).sort(), expected);
   const page: GroupList = (await call('GET /api/raft/groups?offset=1&limit=1')).json;
   assert.deepEqual([page.matches, page.groups.length], [2, 1]);
   const found: GroupList = (await call(`GET /api/raft/groups?search=${group()}`)).json;
-  assert.deepEqual(found.groups.map(({ id }) => id), [group()]);
+  assert.deepEqual(
+    found.groups.map(({ id }) => id),
+    [group()],
+  );
 });
 
 test('the actions change the group, and the timeline records them', async () => {
@@ -166,7 +192,11 @@ test('the actions change the group, and the timeline records them', async () => 
   await act({ action: 'removeMember', member: id }, (report) => !has(report));
   const { events } = await untilGroup((report) => !has(report));
   const texts = events.map((event) => event.text);
-  for (const expected of ['Transferred leadership to n1', 'n3 joined as a voter', 'n3 left the group']) {
+  for (const expected of [
+    'Transferred leadership to n1',
+    'n3 joined as a voter',
+    'n3 left the group',
+  ]) {
     assert.ok(texts.includes(expected), `${expected} in ${texts}`);
   }
 });
@@ -174,8 +204,12 @@ test('the actions change the group, and the timeline records them', async () => 
 test('the others stay in view when the only given server stops', async () => {
   await cluster.stopServer('n0');
   const report = await untilGroup(
-    ({ members, leader, health }) => members[0]?.role === null && leader !== null && health === 'error',
+    ({ members, leader, health }) =>
+      members[0]?.role === null && leader !== null && health === 'error',
   );
   assert.ok(report.findings.some(({ what, next }) => what.startsWith('n0 at') && next !== ''));
-  await until<GroupList>('GET /api/raft/groups', ({ servers, counts }) => servers[0]?.error !== null && counts.error === 2);
+  await until<GroupList>(
+    'GET /api/raft/groups',
+    ({ servers, counts }) => servers[0]?.error !== null && counts.error === 2,
+  );
 });

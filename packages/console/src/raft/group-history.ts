@@ -20,6 +20,8 @@ import type { NewEvent, Timeline } from './timeline.js';
 
 const MAX_SAMPLES = 300;
 const MAX_EVENTS = 100;
+/** Latency is judged over at least this time, so that findings do not flicker. */
+const WINDOW_MS = 10_000;
 
 interface State {
   readonly survey: Survey;
@@ -42,6 +44,7 @@ export class GroupHistory {
   readonly #samples: GroupSample[] = [];
   readonly #events: ClusterEvent[] = [];
   #state: State | undefined;
+  #baselines: readonly [older: Survey, newer: Survey] | undefined;
 
   constructor(id: RaftGroupId, timeline: Timeline) {
     this.id = id;
@@ -62,7 +65,10 @@ export class GroupHistory {
       isListener: listeners.some(({ id }) => id === member.id),
     }));
     const leader = members.find(({ id }) => id === status.leader);
-    const findings = diagnose(before === undefined ? survey : recent(before.survey, survey));
+    this.#baselines ??= [survey, survey];
+    const [, newer] = this.#baselines;
+    if (survey.atMs - newer.atMs >= WINDOW_MS) this.#baselines = [newer, survey];
+    const findings = diagnose(recent(this.#baselines[0], survey));
     const now = { survey, leader, members, findings };
     this.#state = now;
     if (this.#samples.push(sampleOf(before, now)) > MAX_SAMPLES) this.#samples.shift();

@@ -8,7 +8,11 @@ test('an outage leaves only the last known account, and does not undo a revocati
   const account = { user: 'a' } as StoreAccount;
   const outage = () => Promise.reject(new ConsoleError('Unavailable', 'no majority'));
   let reply: () => Promise<StoreAccount | undefined> = outage;
-  const session = new StoreSession({ authenticate: () => reply() }, { id: 'a', secret: 'b' }, account);
+  const session = new StoreSession(
+    { authenticate: () => reply() },
+    { id: 'a', secret: 'b' },
+    account,
+  );
   assert.equal(await session.lastKnownAccount(), account);
   await assert.rejects(session.account(), { reason: 'Unavailable' });
   reply = () => Promise.resolve(undefined);

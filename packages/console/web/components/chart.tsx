@@ -48,7 +48,7 @@ function optionsOf<Sample>(
       {
         ...axis,
         size: 28,
-        space: 90,
+        space: 70,
         grid: { show: false },
         values: (_plot, ticks) => ticks.map((at) => time(at * 1000)),
       },

@@ -32,7 +32,7 @@ const HEAD = [
   '#Log',
   '#Uptime',
 ];
-const COMMITS = [['', (sample: GroupSample) => sample.commitsPerSecond]] as const;
+const COMMITS = [['Rate', (sample: GroupSample) => sample.commitsPerSecond]] as const;
 const LAG = [['Slowest', (sample: GroupSample) => sample.lag]] as const;
 const LATENCY = [
   ['Write', (sample: GroupSample) => sample.writeMs],

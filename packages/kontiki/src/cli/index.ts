@@ -7,8 +7,8 @@
 export { badArgument, CliError, ExitCode, lineOf } from './cli-error.js';
 export { endProcess } from './end-process.js';
 export { watchNpx } from './launcher.js';
-export { tuneServerProcess } from './process-tuning.js';
 export { parseMembers } from './members.js';
+export { tuneServerProcess } from './process-tuning.js';
 export { renewCertificates, watchCertificates } from './renew-certificates.js';
 export { onStopSignal } from './stop-signals.js';
 export { TLS_FILE_OPTIONS, type TlsFiles, tlsOf, variableOf } from './tls-files.js';

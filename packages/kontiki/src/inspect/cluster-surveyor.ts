@@ -55,8 +55,8 @@ export class ClusterSurveyor implements AsyncDisposable {
   }
 
   /**
-   * Asks every known server for its groups. A group is forgotten once all its members reply and no
-   * server lists it.
+   * Asks every known server for its groups. A group is forgotten once most of its members reply,
+   * and none lists it.
    */
   async discover(): Promise<ServerView[]> {
     const peers = this.#knownPeers();
@@ -76,7 +76,8 @@ export class ClusterSurveyor implements AsyncDisposable {
         return server !== undefined && server.silence === undefined;
       };
       const isMember = (peer: RaftPeer) => listed?.includes(adminAddressOf(peer));
-      if (group.peers.every(replies) && !group.peers.some(isMember)) this.#groups.delete(uuid);
+      const isKnown = group.peers.filter(replies).length > group.peers.length / 2;
+      if (isKnown && !group.peers.some(isMember)) this.#groups.delete(uuid);
     }
     for (const [uuid, group] of hosts) if (!this.#groups.has(uuid)) this.#groups.set(uuid, group);
     await this.#closeProbers(new Set(this.#knownPeers().concat(peers).map(keyOf)));

@@ -66,7 +66,17 @@ function secretToShow({ accessKey }: StoreNode, options: NodeOptions): string | 
 function readyLine(node: StoreNode, options: NodeOptions): object {
   const { id, address, clusterId, roles, s3Endpoint, ozone, monitoringUrl, consoleUrl } = node;
   const credentials = { accessKeyId: node.accessKey?.id, secretKey: secretToShow(node, options) };
-  return { id, address, clusterId, roles, s3Endpoint, ozone, monitoringUrl, consoleUrl, ...credentials };
+  return {
+    id,
+    address,
+    clusterId,
+    roles,
+    s3Endpoint,
+    ozone,
+    monitoringUrl,
+    consoleUrl,
+    ...credentials,
+  };
 }
 
 function printWelcome(node: StoreNode, options: NodeOptions): void {

@@ -3,8 +3,8 @@ import { createHash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { request } from 'node:http';
 import { after, before, test } from 'node:test';
-import type { ObjectListing } from 'kontiki-console';
 import { eventually } from 'kontiki/testing';
+import type { ObjectListing } from 'kontiki-console';
 import type { AccessKeyOptions } from '../client/admin.js';
 import { type EmbeddedStore, startObjectStore } from '../node/embedded.js';
 
@@ -24,7 +24,10 @@ async function send(session: string, route: string, fields: object = {}, content
   const query = new URLSearchParams(isPost ? {} : (fields as Record<string, string>));
   const reply = await fetch(`${store.node.consoleUrl}/api/${path}?${query}`, {
     method,
-    headers: { authorization: `Bearer ${session}`, 'content-type': isPost ? 'application/json' : 'text/html' },
+    headers: {
+      authorization: `Bearer ${session}`,
+      'content-type': isPost ? 'application/json' : 'text/html',
+    },
     body: isPost ? JSON.stringify(fields) : (content ?? null),
   });
   return { status: reply.status, json: JSON.parse(await reply.text()) };
@@ -33,7 +36,8 @@ async function send(session: string, route: string, fields: object = {}, content
 async function logIn(options: AccessKeyOptions) {
   const key = await store.client.admin.createAccessKey(options);
   const { session } = (await send('', 'POST session', { id: key.id, secret: key.secret })).json;
-  const call = (route: string, fields?: object, content?: Uint8Array) => send(session, route, fields, content);
+  const call = (route: string, fields?: object, content?: Uint8Array) =>
+    send(session, route, fields, content);
   const statusOf = async (...args: Parameters<typeof call>) => (await call(...args)).status;
   return { key, session, call, statusOf };
 }
@@ -41,7 +45,10 @@ async function logIn(options: AccessKeyOptions) {
 const content = (url: string) => fetch(store.node.consoleUrl + url);
 
 test('a wrong secret or an unknown key does not log in', async () => {
-  for (const credentials of [{ id: admin.key.id, secret: 'wrong' }, { id: 'unknown', secret: admin.key.secret }]) {
+  for (const credentials of [
+    { id: admin.key.id, secret: 'wrong' },
+    { id: 'unknown', secret: admin.key.secret },
+  ]) {
     assert.equal((await send('', 'POST session', credentials)).status, 401);
   }
   assert.equal((await send('', 'GET store/buckets')).status, 401);
@@ -53,12 +60,18 @@ test('an upload is stored whole, and comes back once, as an inert attachment', a
   assert.equal(await admin.statusOf('PUT store/object', name, bytes), 200);
   assert.equal(await admin.statusOf('PUT store/object', name, Buffer.from('other')), 409);
   const { current } = (await admin.call('GET store/object', name)).json;
-  assert.deepEqual([current.etag, current.contentType], [createHash('md5').update(bytes).digest('hex'), 'text/html']);
+  assert.deepEqual(
+    [current.etag, current.contentType],
+    [createHash('md5').update(bytes).digest('hex'), 'text/html'],
+  );
   const { url } = (await admin.call('POST store/downloads', name)).json;
   const reply = await content(url);
   assert.deepEqual(Buffer.from(await reply.arrayBuffer()), bytes);
   assert.equal(reply.headers.get('content-type'), 'application/octet-stream');
-  assert.equal(reply.headers.get('content-disposition'), "attachment; filename*=UTF-8''%22page%22__.html");
+  assert.equal(
+    reply.headers.get('content-disposition'),
+    "attachment; filename*=UTF-8''%22page%22__.html",
+  );
   assert.match(reply.headers.get('content-security-policy')!, /sandbox/);
   assert.equal((await content(url)).status, 403);
   const { containers } = (await admin.call('GET store/replicas', name)).json;
@@ -81,7 +94,8 @@ test('an upload that is broken off stores nothing', async () => {
 test('share links work for awkward keys, and as attachments', async () => {
   for (const key of ['plain', "a b+c%2F&?#'ü😀", 'x/../y', '/lead//ing/']) {
     await store.client.put('two', key, key, { contentType: 'text/html' });
-    const { url } = (await admin.call('POST store/shares', { bucket: 'two', key, seconds: 600 })).json;
+    const { url } = (await admin.call('POST store/shares', { bucket: 'two', key, seconds: 600 }))
+      .json;
     assert.equal(new URL(url).origin, store.endpoint);
     const reply = await fetch(url);
     assert.equal(await reply.text(), key);
@@ -97,7 +111,9 @@ test('pages of keys and of versions miss nothing and repeat nothing', async () =
   const names = async (query: object) => {
     const found: string[] = [];
     for (let cursor: string | null = ''; cursor !== null; ) {
-      const page: ObjectListing = (await admin.call('GET store/objects', { bucket, limit: 1, cursor, ...query })).json;
+      const page: ObjectListing = (
+        await admin.call('GET store/objects', { bucket, limit: 1, cursor, ...query })
+      ).json;
       found.push(...page.folders, ...page.items.map(({ key }) => key));
       cursor = page.next;
     }
@@ -136,7 +152,8 @@ test('the limits of an access key apply', async () => {
     const { call, statusOf } = await logIn(options);
     const statuses = await Promise.all(requests.map((one) => statusOf(...one)));
     const { items } = (await call('GET store/buckets', { prefix: 'one' })).json;
-    return `${statuses.map((status) => ({ 200: '+', 403: '-' })[status] ?? status).join('')} ${items.length}`;
+    const marks = statuses.map((status) => ({ 200: '+', 403: '-' })[status] ?? status).join('');
+    return `${marks} ${items.length}`;
   };
   assert.equal(await allowedTo({ user: 'stranger' }), '------------ 0');
   assert.equal(await allowedTo({ user: 'admin', isReadOnly: true }), '+++++------- 1');

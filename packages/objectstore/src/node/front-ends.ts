@@ -4,8 +4,8 @@ import type { RunningConsole } from 'kontiki-console';
 import { formatAddress, parseAddress } from '../model/address.js';
 import { withDefaults } from '../rpc/options.js';
 import { DEFAULT_S3_SETTINGS, type S3Gateway, startS3Gateway } from '../s3/index.js';
-import { type OzoneAddress, startOzone } from './ozone.js';
 import { CONSOLE_PORT_OFFSET, startConsole } from './console.js';
+import { type OzoneAddress, startOzone } from './ozone.js';
 import type { Resources } from './resources.js';
 import type { RoleEnvironment } from './roles.js';
 
