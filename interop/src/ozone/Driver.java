@@ -14,7 +14,7 @@ import java.util.Base64;
 import java.util.HexFormat;
 import java.util.Map;
 import java.util.TreeMap;
-import org.apache.hadoop.fs.FsShell;
+import org.apache.hadoop.fs.ozone.OzoneFsShell;
 import org.apache.hadoop.hdds.conf.OzoneConfiguration;
 import org.apache.hadoop.ozone.client.OzoneBucket;
 import org.apache.hadoop.ozone.client.OzoneClient;
@@ -49,7 +49,7 @@ public final class Driver {
         status = driver.run(words[0], Arrays.copyOfRange(words, 1, words.length));
       } catch (OMException refusal) {
         System.out.println(refusal.getResult() + " " + refusal.getMessage());
-      } catch (Exception failure) {
+      } catch (Exception | LinkageError failure) {
         failure.printStackTrace();
       }
       replies.println(status + " " + Base64.getEncoder().encodeToString(printed.toByteArray()));
@@ -65,7 +65,7 @@ public final class Driver {
       case "fs":
         OzoneConfiguration configuration = new OzoneConfiguration();
         configuration.setBoolean("fs.ofs.impl.disable.cache", true);
-        return ToolRunner.run(configuration, new FsShell(), args);
+        return ToolRunner.run(configuration, new OzoneFsShell(), args);
       default:
         callLibrary(command, args);
         return 0;

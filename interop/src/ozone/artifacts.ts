@@ -24,11 +24,6 @@ const ozone = (...artifacts: string[]): Coordinates[] => [
   'org.codehaus.woodstox:stax2-api:4.2.2',
   'org.slf4j:slf4j-reload4j:',
 ];
-const HADOOP = [
-  `org.apache.hadoop:hadoop-client-api:${HADOOP_VERSION}`,
-  `org.apache.hadoop:hadoop-client-runtime:${HADOOP_VERSION}`,
-  'org.slf4j:slf4j-reload4j:1.7.36',
-];
 /** Ozone's own Ratis 3.2.1 lacks the compose switch, and would always take the slower path. */
 const NEWER_RATIS = [
   ...['client', 'common', 'grpc', 'metrics-api', 'netty', 'proto', 'server', 'server-api'].map(
@@ -38,9 +33,8 @@ const NEWER_RATIS = [
 ];
 
 const ARTIFACTS = {
-  /** `ozone sh`, the client library and the file system. */
-  client: ozone('ozone-cli-shell', 'ozone-filesystem'),
-  tools: ozone('ozone-tools'),
+  /** `ozone sh`, `ozone fs` and the client library. */
+  client: ozone('ozone-cli-shell', 'ozone-tools'),
   freon: ozone('ozone-freon'),
   admin: ozone('ozone-cli-admin'),
   scm: ozone('hdds-server-scm'),
@@ -49,14 +43,16 @@ const ARTIFACTS = {
   s3g: ozone('ozone-s3gateway'),
   /** TestDFSIO on `ofs://`. */
   hadoop: [
-    ...HADOOP,
+    `org.apache.hadoop:hadoop-client-api:${HADOOP_VERSION}`,
+    `org.apache.hadoop:hadoop-client-runtime:${HADOOP_VERSION}`,
+    'org.slf4j:slf4j-reload4j:1.7.36',
     `!org.apache.hadoop:hadoop-mapreduce-client-jobclient:${HADOOP_VERSION}:tests`,
     `!org.apache.ozone:ozone-filesystem-hadoop3:${OZONE_VERSION}`,
     'junit:junit:4.13.2',
   ],
   /** Modules of the AWS SDK stand in for its bundle, which has over 600 MB. */
   s3a: [
-    ...HADOOP,
+    `org.apache.hadoop:hadoop-common:${HADOOP_VERSION}`,
     `!org.apache.hadoop:hadoop-aws:${HADOOP_VERSION}`,
     '!software.amazon.s3.analyticsaccelerator:analyticsaccelerator-s3:1.3.1',
     ...['s3', 's3-transfer-manager', 'sts', 'apache-client', 'netty-nio-client'].map(

@@ -31,7 +31,9 @@ function compile(folder: string) {
 
 /** All that decides about a field's bytes and its meaning. */
 function shapeOf(field: DescField | undefined) {
-  const { label, type, typeName, defaultValue } = field?.proto ?? {};
+  const { label, type, typeName, defaultValue: stated } = field?.proto ?? {};
+  const implied = field?.fieldKind === 'enum' ? field.enum.values[0]?.name : '';
+  const defaultValue = stated?.replace(/^(0|false)$/, '') || implied;
   return { name: field?.name.toLowerCase(), label, type, typeName, defaultValue };
 }
 

@@ -23,7 +23,7 @@ async function upload(lab: Lab, create: string, key: string, midway: () => Promi
 }
 
 describe("Ozone's client when one node of three is killed", () => {
-  const shared = sharedLab(3);
+  const shared = sharedLab(3, ['--bucket', 'keys']);
   const restart = async (lab: Lab) => {
     await lab.cluster.nodes.find(({ pid }) => pid === undefined)?.start();
     const isWhole = async () =>
@@ -33,7 +33,6 @@ describe("Ozone's client when one node of three is killed", () => {
 
   it("finishes an upload without the OM's leader, over Hadoop RPC", async () => {
     const lab = shared();
-    await lab.store.createBucket('keys');
     await lab.ok('use', 's3v', 'keys');
     await upload(lab, 'create', 'first', async () => (await lab.omLeader()).kill());
   });
@@ -52,7 +51,7 @@ describe("Ozone's client when one node of three is killed", () => {
 
   // Each node is killed once: so is the leader of the block's pipeline, or one of its followers,
   // and the node that the client calls.
-  for (const [index, create] of ['create', 'create', 'create-stream'].entries()) {
+  for (const [index, create] of ['create', 'create-stream', 'create-stream'].entries()) {
     it(`finishes a ${create} without datanode ${index}, over gRPC`, async () => {
       const lab = shared();
       await restart(lab);

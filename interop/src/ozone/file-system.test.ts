@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
-import { BLOCK_BYTES, GRPC, OFS, sharedLab } from './lab.js';
+import { BLOCK_BYTES, GRPC, MIB, OFS, sharedLab } from './lab.js';
 
 const ROOT = `${OFS}/vol/files`;
 
-describe('ofs:// on a single node', () => {
+describe("Ozone's file system and shell on a single node", () => {
   const shared = sharedLab(1);
   const list = async (...args: string[]) =>
     (await shared().ok('fs', '-ls', '-C', ...args)).replaceAll(`${ROOT}/`, '').trim().split('\n');
@@ -60,6 +60,21 @@ describe('ofs:// on a single node', () => {
     const three = ['--type', 'RATIS', '--replication', 'THREE'];
     const output = await lab.fails('sh', 'key', 'put', ...three, '/vol/files/k', lab.file(1).path);
     assert.match(output, /^NOT_SUPPORTED_OPERATION .*factor THREE/);
+  });
+
+  it('writes on a condition, and keeps to a quota', async () => {
+    const lab = shared();
+    await lab.store.put('/vol/files', 'c', 'c');
+    await lab.ok('use', 'vol', 'files');
+    assert.match(await lab.fails('create-if-absent', 'c'), /^KEY_ALREADY_EXISTS/);
+    await lab.ok('create-if-absent', 'd');
+    await lab.store.put('/vol/files', 'd', 'first');
+    assert.match(await lab.fails('close'), /^ATOMIC_WRITE_CONFLICT/);
+    await lab.ok('sh', 'key', 'rewrite', '-t', 'RATIS', '-r', 'ONE', '/vol/files/d');
+    await lab.expectKey('/vol/files', 'd', Buffer.from('first'));
+    await lab.ok('sh', 'bucket', 'setquota', '/vol/files', '--space-quota', '1MB');
+    const output = await lab.fails('sh', 'key', 'put', '/vol/files/large', lab.file(2 * MIB).path);
+    assert.match(output, /^QUOTA_EXCEEDED/);
   });
 
   it('clears a quota, and deletes a bucket and its volume', async () => {

@@ -137,10 +137,10 @@ export class Lab {
 }
 
 /** One lab for the tests of a suite, as the result of a function. */
-export function sharedLab(size: number): () => Lab {
+export function sharedLab(size: number, args: readonly string[] = []): () => Lab {
   let lab: Lab;
   before(async () => {
-    lab = await Lab.start(size);
+    lab = await Lab.start(size, args);
   });
   after(() => lab?.close());
   return () => lab;

@@ -14,7 +14,7 @@ export { OZONE_VERSION } from './artifacts.js';
 
 const PROGRAMS = {
   sh: ['client', 'ozone.shell.OzoneShell'],
-  fs: ['tools', 'fs.ozone.OzoneFsShell'],
+  fs: ['client', 'fs.ozone.OzoneFsShell'],
   freon: ['freon', 'ozone.freon.Freon'],
   admin: ['admin', 'ozone.admin.OzoneAdmin'],
   dfsio: ['hadoop', 'fs.TestDFSIO'],

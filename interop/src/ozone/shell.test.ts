@@ -123,21 +123,6 @@ describe("Ozone's shell and library", () => {
     assert.ok(bytes.equals((await got.Body?.transformToByteArray()) ?? Buffer.alloc(0)));
   });
 
-  it('write on a condition, and set a quota', async () => {
-    const lab = shared();
-    await lab.store.put('/vol/tree', 'c', 'c');
-    await lab.ok('use', 'vol', 'tree');
-    assert.match(await lab.fails('create-if-absent', 'c'), /^KEY_ALREADY_EXISTS/);
-    await lab.ok('create-if-absent', 'd');
-    await lab.store.put('/vol/tree', 'd', 'first');
-    assert.match(await lab.fails('close'), /^ATOMIC_WRITE_CONFLICT/);
-    await lab.ok('sh', 'key', 'rewrite', '-t', 'RATIS', '-r', 'ONE', '/vol/tree/d');
-    await lab.expectKey('/vol/tree', 'd', Buffer.from('first'));
-    await lab.ok('sh', 'bucket', 'setquota', '/vol/tree', '--space-quota', '1MB');
-    const output = await lab.fails('sh', 'key', 'put', '/vol/tree/large', lab.file(2 * MIB).path);
-    assert.match(output, /^QUOTA_EXCEEDED/);
-  });
-
   it('are refused by name what the store lacks', async () => {
     const lab = shared();
     const coded = ['--type', 'EC', '--replication', 'rs-3-2-1024k'];

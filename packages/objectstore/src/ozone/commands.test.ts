@@ -101,6 +101,20 @@ describe("Ozone's commands", () => {
     }
   });
 
+  it('give a writer that has failed no block on a stopped datanode', async () => {
+    await using front = await withBucket();
+    const commit = await open(front, 'k');
+    const allocateBlockRequest = { ...commit(), excludeList: { containerIds: [99n] } };
+    const allocate = () => front.submit('AllocateBlock', { allocateBlockRequest });
+    front.state.stoppedIds = [fakePipeline(1).id];
+    for (let count = 0; count < 4; count++) {
+      const { pipeline } = (await allocate()).allocateBlockResponse!.keyLocation!;
+      assert.equal(pipeline?.id?.id, fakePipeline(2).id);
+    }
+    front.state.stoppedIds.push(fakePipeline(2).id);
+    assert.equal((await allocate()).status, Status.SCM_IN_SAFE_MODE);
+  });
+
   it('give moved replicas a new pipeline id when the client insists', async () => {
     await using front = await withBucket();
     await put(front, 'k');

@@ -76,6 +76,7 @@ export async function frontEnd(settings: Partial<OzoneSettings> = {}) {
   const state = {
     /** Where every container is. */
     replicas: fakePipeline(1).members,
+    stoppedIds: [] as string[],
     /** Runs before each call to the OM. */
     beforeCall: (): Promise<unknown> => Promise.resolve(),
   };
@@ -90,6 +91,7 @@ export async function frontEnd(settings: Partial<OzoneSettings> = {}) {
     rpcPort: 0,
     grpcPort: 0,
     settings: { ...DEFAULT_OZONE_SETTINGS, ...settings },
+    isStopped: async ({ id }) => state.stoppedIds.includes(id),
     metrics: new MetricRegistries(),
     runtime: nodeRuntime(),
     logger: NULL_LOGGER,

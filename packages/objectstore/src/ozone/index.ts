@@ -20,6 +20,7 @@ import { CONTROL_LIMITS } from '../rpc/transport.js';
 import { HadoopServer, type HadoopServerOptions } from './hadoop-server.js';
 import { OZONE_METRICS, OzoneService } from './service.js';
 import type { OzoneSettings } from './settings.js';
+import { refusesConnections, StoppedNodes } from './stopped-nodes.js';
 
 export const GRPC_PATH = '/hadoop.ozone.OzoneManagerService/submitRequest';
 /** What Ozone's clients accept. */
@@ -33,6 +34,8 @@ export interface OzoneFrontEndOptions {
   readonly rpcPort: number;
   readonly grpcPort: number;
   readonly settings: OzoneSettings;
+  /** Stands in for the probe of a datanode. */
+  readonly isStopped?: typeof refusesConnections;
   readonly metrics: MetricRegistries;
   readonly runtime: Runtime;
   readonly logger: Logger;
@@ -46,9 +49,10 @@ export interface OzoneFrontEnd {
 }
 
 export async function startOzoneFrontEnd(options: OzoneFrontEndOptions): Promise<OzoneFrontEnd> {
-  const { host, settings, metrics } = options;
+  const { host, settings, metrics, runtime, isStopped = refusesConnections } = options;
   const registry = metrics.acquireSet(OZONE_METRICS, 'gateway');
-  const { submit } = new OzoneService({ ...options, registry });
+  const stoppedNodes = new StoppedNodes(runtime.clock, isStopped);
+  const { submit } = new OzoneService({ ...options, registry, stoppedNodes });
   const hadoop = new HadoopServer({ ...options, submit });
   const grpc = createGrpcServer({ ...options, submit }, host, options.grpcPort);
   let closed: Promise<void> | undefined;

@@ -29,6 +29,7 @@ import { writeCommands } from './commands/writes.js';
 import { Placement } from './placement.js';
 import { nameOf, statusOf, unsupported } from './refusals.js';
 import type { OzoneSettings } from './settings.js';
+import type { StoppedNodes } from './stopped-nodes.js';
 
 export const OZONE_METRICS = defineMetrics({
   application: 'objectstore',
@@ -76,6 +77,7 @@ export type Submit = (request: Uint8Array, caller: Caller) => Promise<Uint8Array
 export interface ServiceDependencies {
   readonly om: OmClient;
   readonly scm: ScmClient;
+  readonly stoppedNodes: StoppedNodes;
   readonly host: string;
   readonly settings: OzoneSettings;
   readonly registry: MetricRegistry;
@@ -147,6 +149,7 @@ export class OzoneService {
       const reply = await command.run(request, {
         om: limited(om, settings.leaderTimeoutMs, caller.callId && `${caller.callId}.${cmdType}`),
         placement: this.#placement,
+        stoppedNodes: this.#deps.stoppedNodes,
         settings,
         user: caller.user || ANONYMOUS,
         host,

@@ -8,11 +8,13 @@ import type { KeyRef, OmClient } from '../../rpc/om-api.js';
 import type { Placement } from '../placement.js';
 import { required, type Statuses } from '../refusals.js';
 import type { OzoneSettings } from '../settings.js';
+import type { StoppedNodes } from '../stopped-nodes.js';
 
 export interface Call {
   /** Numbers its calls, so that a repeated command must make the same ones in the same order. */
   readonly om: OmClient;
   readonly placement: Pick<Placement, 'readPipelines' | 'replication' | 'check'>;
+  readonly stoppedNodes: Pick<StoppedNodes, 'among'>;
   readonly settings: OzoneSettings;
   /** Who the client says it is. */
   readonly user: string;

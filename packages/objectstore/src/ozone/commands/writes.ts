@@ -41,6 +41,11 @@ async function open(call: Call, args: KeyArgs, target: Target, conditions?: Cond
     isLongLived: true,
     intent: { owner, ...attributesOf(args), ...(conditions && { conditions }) },
   });
+  const block = blocks[0] as AllocatedBlock;
+  const { members } = block.pipeline;
+  // Without a block, the client sends AllocateBlock.
+  const isUsable = (await call.stoppedNodes.among(members)).length === 0;
+  const keyLocations = isUsable ? [emptyBlockMessage(block, call)] : [];
   const keyInfo = {
     volumeName: args.volumeName,
     bucketName: args.bucketName,
@@ -48,13 +53,11 @@ async function open(call: Call, args: KeyArgs, target: Target, conditions?: Cond
     dataSize: args.dataSize,
     ownerName: owner,
     metadata: args.metadata,
-    ...replicationOf(blocks[0]?.pipeline.members.length ?? 1),
+    ...replicationOf(members.length),
     // The OM sets both when the key is committed.
     creationTime: 0n,
     modificationTime: 0n,
-    keyLocationList: [
-      { version: 0n, keyLocations: blocks.map((block) => emptyBlockMessage(block, call)) },
-    ],
+    keyLocationList: [{ version: 0n, keyLocations }],
   };
   return { keyInfo, ID: BigInt(openId), openVersion: 0n };
 }
@@ -76,6 +79,20 @@ function exclusionsOf(list: ExcludeListProto): Exclusions {
     pipelineIds: list.pipelineIds.slice(-MAX_EXCLUSIONS).map(uuidOf),
     nodeIds: list.datanodes.slice(-MAX_EXCLUSIONS),
   };
+}
+
+/** A block on running datanodes, if there is one. The commit frees those that were not used. */
+async function allocate({ om, stoppedNodes }: Call, openId: number, given: Exclusions) {
+  const hasFailed = Object.values(given).some((ids) => ids.length > 0);
+  let exclude = given;
+  for (let attempt = 0; attempt < 2; attempt++) {
+    const { blocks } = await om.call('allocateBlocks', { openId, blockCount: 1, exclude });
+    const block = blocks[0] as AllocatedBlock;
+    const nodeIds = await stoppedNodes.among(block.pipeline.members, hasFailed);
+    if (nodeIds.length === 0) return block;
+    exclude = { ...given, nodeIds };
+  }
+  return undefined;
 }
 
 export const writeCommands: Commands = {
@@ -108,13 +125,14 @@ export const writeCommands: Commands = {
   AllocateBlock: {
     async run({ allocateBlockRequest }, call) {
       const { clientID, excludeList } = required(allocateBlockRequest, 'allocateBlockRequest');
-      const { blocks } = await call.om.call('allocateBlocks', {
-        openId: Number(clientID),
-        blockCount: 1,
-        ...(excludeList && { exclude: exclusionsOf(excludeList) }),
-      });
-      const keyLocation = emptyBlockMessage(blocks[0] as AllocatedBlock, call);
-      return { allocateBlockResponse: { keyLocation } };
+      const exclude = excludeList === undefined ? {} : exclusionsOf(excludeList);
+      const block = await allocate(call, Number(clientID), exclude);
+      if (block !== undefined) {
+        return { allocateBlockResponse: { keyLocation: emptyBlockMessage(block, call) } };
+      }
+      // With this status the client asks again, once a second for 90 seconds.
+      const message = 'a datanode has stopped, and there is no pipeline without it yet: try again';
+      return { status: Status.SCM_IN_SAFE_MODE, message };
     },
   },
   CommitKey: {
