@@ -1,8 +1,8 @@
 import type { NodeRef } from '../model/blocks.js';
 import type { Connections } from './connections.js';
 
-export const ROLE_NAMES = ['om', 'scm', 'datanode', 's3'] as const;
-export type RoleName = (typeof ROLE_NAMES)[number];
+export type RoleName = 'om' | 'scm' | 'datanode' | 's3';
+export const ROLE_NAMES: readonly RoleName[] = ['om', 'scm', 'datanode', 's3'];
 
 export interface ClusterDescription {
   readonly id: string;
