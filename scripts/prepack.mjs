@@ -12,8 +12,9 @@ import { cpSync, existsSync, readFileSync, realpathSync, rmSync, writeFileSync }
 import { join } from 'node:path';
 import { listFiles, REPOSITORY } from './lib/files.mjs';
 import { withoutDeadLinks } from './lib/links.mjs';
+import { unreachableDeclarations } from './lib/reachable-declarations.mjs';
 import { manualOf } from './lib/root-manifest.mjs';
-import { manifestOf } from './lib/workspaces.mjs';
+import { manifestOf, workspaces } from './lib/workspaces.mjs';
 
 const home = realpathSync(process.cwd());
 const { name } = manifestOf(home);
@@ -40,6 +41,13 @@ function build(...options) {
   }
 }
 
+/** They are half of all, and no user's compiler ever reads them. */
+function leaveOutUnreachableDeclarations() {
+  const built = workspaces().find(({ manifest }) => manifest.name === name).home;
+  const lines = unreachableDeclarations(built).map((path) => `/${path}\n`);
+  writeFileSync(join(built, 'dist', '.npmignore'), lines.join(''));
+}
+
 function copyManual() {
   for (const path of copies) cpSync(join(REPOSITORY, path), join(home, path), { recursive: true });
   const isCopy = (path) => copies.some((copy) => path === copy || path.startsWith(`${copy}/`));
@@ -59,6 +67,7 @@ if (process.argv.includes('--clean')) {
 } else if (!(isRoot && isWorkInCheckout())) {
   build();
   build('--declarations');
+  leaveOutUnreachableDeclarations();
   if (!isRoot) {
     cpSync(join(REPOSITORY, 'LICENSE'), join(home, 'LICENSE'));
     removeCopies();
