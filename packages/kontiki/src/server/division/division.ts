@@ -200,7 +200,7 @@ export class Division {
    *
    * @internal
    */
-  get catchUpIndex(): number | undefined {
+  get firstCommitHeard(): number | undefined {
     return this.#core?.parts.commitInfos.catchUpIndex;
   }
 

@@ -59,7 +59,7 @@ function unreadyReason(division: Division, selfId: string): string | undefined {
   if (isLeader) return isLeaderReady ? undefined : 'the leader is not ready yet';
   if (leaderId === undefined) return 'knows no leader';
   // Snapshot transfers and stand-in heartbeats name the leader, but not what it has committed.
-  const { catchUpIndex } = division;
+  const catchUpIndex = division.firstCommitHeard;
   if (catchUpIndex === undefined) return `does not know yet what ${leaderId} has committed`;
   // No lag is allowed here: a rolling restart stops the next server once this one is ready.
   const missed = catchUpIndex - appliedIndex;
