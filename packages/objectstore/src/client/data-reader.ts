@@ -29,12 +29,17 @@ interface Slice {
 const AVOID_NODE_MS = 10_000;
 /** When every replica is corrupt this many times in a row, no repair is going to help. */
 const CORRUPT_ROUNDS = 3;
+/** What the stream of one block holds for a stalled consumer: its window and queued responses. */
+const STREAM_BYTES = 7 * 1024 * 1024;
+/** What a download fetches at a time while memory is short. */
+const PIECE_BYTES = 1024 * 1024;
 
 /** Reads ranges of keys from whichever replicas answer. */
 export class DataReader {
   readonly #deps: DataReaderDependencies;
   readonly #locations: Locations;
   readonly #suspects: Suspects<string>;
+  #reservedBytes = 0;
 
   constructor(deps: DataReaderDependencies) {
     this.#deps = deps;
@@ -45,9 +50,25 @@ export class DataReader {
   read(blocks: readonly BlockRef[], options: ReadDataOptions = {}): AsyncIterable<Uint8Array> {
     const slices = slicesOf(blocks, options.start ?? 0, options.end ?? Number.POSITIVE_INFINITY);
     const [only] = slices;
-    return only !== undefined && slices.length === 1
+    return only !== undefined && slices.length === 1 && only.end - only.start <= PIECE_BYTES
       ? this.#readSlice(only, options.signal)
-      : this.#readAhead(slices, options.signal);
+      : this.#readLarge(slices, options.signal);
+  }
+
+  /** Reads ahead if there is memory for it. No download ever waits for another's memory. */
+  async *#readLarge(slices: readonly Slice[], signal?: AbortSignal): AsyncGenerator<Uint8Array> {
+    const length = slices.reduce((sum, { start, end }) => sum + end - start, 0);
+    const bytes = Math.min(length, Math.min(slices.length, 2) * STREAM_BYTES);
+    if (this.#reservedBytes + bytes > this.#deps.settings.downloadMemoryBytes) {
+      for (const piece of piecesOf(slices)) yield* this.#readSlice(piece, signal);
+      return;
+    }
+    this.#reservedBytes += bytes;
+    try {
+      yield* this.#readAhead(slices, signal);
+    } finally {
+      this.#reservedBytes -= bytes;
+    }
   }
 
   /** The next block is requested, usually from another replica, while this one is consumed. */
@@ -143,6 +164,17 @@ function slicesOf(blocks: readonly BlockRef[], from: number, to: number): Slice[
     throw new StoreError('InvalidRange', `the range ends at ${to}, and the data at ${offset}`);
   }
   return slices;
+}
+
+/** Cuts where chunks end, since a datanode sends whole chunks. */
+function* piecesOf(slices: readonly Slice[]): Generator<Slice> {
+  for (const slice of slices) {
+    for (let { start } = slice; start < slice.end; ) {
+      const end = Math.min(slice.end, start - (start % PIECE_BYTES) + PIECE_BYTES);
+      yield { block: slice.block, start, end };
+      start = end;
+    }
+  }
 }
 
 function unreadable(block: BlockRef, failures: StoreError[], isCorrupt: boolean): StoreError {

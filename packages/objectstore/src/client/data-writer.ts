@@ -13,6 +13,8 @@ export interface DataWriterDependencies extends BlockWriterDependencies {
 
 /** The size of blocks while memory is short. No upload ever waits for another's memory. */
 const SHORT_BLOCK_BYTES = 2 * 1024 * 1024;
+/** With more uploads than this, short blocks have half that size. */
+const MANY_UPLOADS = 32;
 const ABORT_TIMEOUT_MS = 5000;
 
 /** Cuts a stream of bytes into blocks, and writes them. */
@@ -23,6 +25,8 @@ export class DataWriter {
   readonly #uploadDeps: UploadDependencies;
   readonly #aborts = new Set<Promise<unknown>>();
   #heldBytes = 0;
+  /** The uploads that have sent a block and are not finished. */
+  #uploads = 0;
 
   constructor(deps: DataWriterDependencies) {
     this.#deps = deps;
@@ -43,7 +47,10 @@ export class DataWriter {
     let buffer = new BlockBuffer();
     let upload: Upload | undefined;
     const send = (): Upload => {
-      upload ??= new Upload(this.#uploadDeps, options);
+      if (upload === undefined) {
+        upload = new Upload(this.#uploadDeps, options);
+        this.#uploads++;
+      }
       upload.add(buffer);
       buffer = new BlockBuffer();
       return upload;
@@ -58,7 +65,8 @@ export class DataWriter {
           buffer.add(end - offset === chunk.length ? chunk : chunk.subarray(offset, end));
           this.#heldBytes += end - offset;
           offset = end;
-          const isShort = this.#heldBytes > uploadMemoryBytes && buffer.length >= SHORT_BLOCK_BYTES;
+          const shortBytes = SHORT_BLOCK_BYTES / (this.#uploads > MANY_UPLOADS ? 2 : 1);
+          const isShort = this.#heldBytes > uploadMemoryBytes && buffer.length >= shortBytes;
           if (isShort || buffer.length === blockBytes) {
             await send().drain(isShort ? 0 : parallelBlocks - 1);
           }
@@ -73,6 +81,7 @@ export class DataWriter {
       throw error;
     } finally {
       this.#heldBytes -= buffer.length;
+      if (upload !== undefined) this.#uploads--;
     }
   }
 

@@ -10,6 +10,8 @@ export interface TransferSettings {
   readonly parallelBlocks: number;
   /** When all uploads together hold this much, each goes on with one short block at a time. */
   readonly uploadMemoryBytes: number;
+  /** What all downloads together may read ahead. Further ones fetch 1 MiB at a time. */
+  readonly downloadMemoryBytes: number;
   /** A block that cannot be written or read for this long fails the transfer. */
   readonly retryTimeoutMs: number;
   /** How blocks reach the datanodes; `auto` chooses by size. */
@@ -20,6 +22,7 @@ export const DEFAULT_TRANSFER_SETTINGS: TransferSettings = {
   blockBytes: 16 * 1024 * 1024,
   parallelBlocks: 3,
   uploadMemoryBytes: 96 * 1024 * 1024,
+  downloadMemoryBytes: 128 * 1024 * 1024,
   retryTimeoutMs: 45_000,
   writePath: 'auto',
 };

@@ -11,6 +11,11 @@ import type { Limiter } from './http/limiter.js';
 import type { S3Request } from './http/request.js';
 import type { S3Settings } from './settings.js';
 
+type Slots = Pick<Limiter, 'acquire' | 'release'>;
+
+/** So little memory that the limit on requests bounds it. */
+export const TINY_BODY_BYTES = 16 * 1024;
+
 /** What all requests share. */
 export interface Services {
   readonly om: OmClient;
@@ -18,6 +23,9 @@ export interface Services {
   readonly hashes: Pick<HashPool, 'start'>;
   /** Limits the number of large bodies in transfer. */
   readonly transfers: Pick<Limiter, 'run'>;
+  /** Limits the number of small bodies and of pages of listings in memory. */
+  readonly buffers: Slots;
+  readonly largeDocuments: Slots;
   readonly settings: S3Settings;
   readonly runtime: Runtime;
 }
@@ -33,11 +41,20 @@ export interface Call {
   readonly bucket: BucketInfo | undefined;
   /** The object or the delete marker that the request names, if its route asks for it. */
   readonly object: KeyInfo | undefined;
+  /** The slot that `hold` took. */
+  held?: Slots | undefined;
 }
 
 /** A request to a bucket that exists. */
 export interface BucketCall extends Call {
   readonly bucket: BucketInfo;
+}
+
+/** Waits for a slot, and keeps it until the response is sent. A request holds at most one. */
+export async function hold(call: Call, slots: Slots): Promise<void> {
+  if (call.held !== undefined) return;
+  await slots.acquire();
+  call.held = slots;
 }
 
 export function authorize(

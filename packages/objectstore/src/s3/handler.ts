@@ -97,6 +97,7 @@ export class Handler {
       if (reply !== undefined) await sendReply(exchange, reply);
     } finally {
       trace.caller = call.accessKey;
+      call.held?.release();
     }
   }
 

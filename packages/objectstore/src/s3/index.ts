@@ -44,10 +44,13 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
     .map((domain) => domain.toLowerCase())
     .sort((left, right) => right.length - left.length);
   const hashes = new HashPool(settings, runtime.timers);
-  const requests = new Limiter(settings.maxRequests, settings.queueTimeoutMs, runtime.timers);
-  const transfers = new Limiter(settings.maxTransfers, settings.queueTimeoutMs, runtime.timers);
+  const limiter = (most: number) => new Limiter(most, settings.queueTimeoutMs, runtime.timers);
+  const requests = limiter(settings.maxRequests);
+  const transfers = limiter(settings.maxTransfers);
+  const buffers = limiter(settings.maxBuffers);
+  const largeDocuments = limiter(settings.maxLargeDocuments);
   const registry = metrics.acquireSet(S3_METRICS, 'gateway');
-  const services = { om, data, hashes, transfers, settings, runtime };
+  const services = { om, data, hashes, transfers, buffers, largeDocuments, settings, runtime };
   const meter = new RequestMeter(registry);
   const handler = new Handler({ services, domains, requests, meter, accessLog, logger });
   let server: HttpServer;

@@ -18,7 +18,11 @@ export interface S3Settings {
   readonly maxRequests: number;
   /** Bodies above 256 KiB transferred at a time. Others wait. */
   readonly maxTransfers: number;
-  /** How long a request waits for one of these two limits before it gets SlowDown. */
+  /** Pages of listings, and bodies of 16 to 256 KiB, in memory at a time. Others wait. */
+  readonly maxBuffers: number;
+  /** XML requests above 256 KiB, or without a length, in memory at a time. Others wait. */
+  readonly maxLargeDocuments: number;
+  /** How long a request waits for one of these limits before it gets SlowDown. */
   readonly queueTimeoutMs: number;
   /** The size of the request line and the headers together. */
   readonly maxHeaderBytes: number;
@@ -43,8 +47,10 @@ export const DEFAULT_S3_SETTINGS: S3Settings = {
   heartbeatMs: 10_000,
   maxConnections: 10_000,
   maxRequests: 2048,
-  maxTransfers: 256,
-  queueTimeoutMs: 10_000,
+  maxTransfers: 128,
+  maxBuffers: 256,
+  maxLargeDocuments: 4,
+  queueTimeoutMs: 20_000,
   maxHeaderBytes: 32 * 1024,
   maxXmlBytes: 8 * 1024 * 1024,
   maxFormBytes: 64 * 1024,

@@ -7,6 +7,9 @@ import { type DigestName, type Digests, digestsOf } from './digests.js';
 import type { HashReply, HashRequest } from './hash-worker.js';
 
 const SLAB_BYTES = 512 * 1024;
+/** Beyond this many bodies at a time, each gets small slabs: together they keep the threads busy. */
+const MANY_JOBS = 16;
+const SMALL_SLAB_BYTES = 64 * 1024;
 /** How far the hashing of one body may fall behind its transfer. */
 const SLABS_IN_FLIGHT = 3;
 
@@ -55,6 +58,7 @@ class HashThread {
 interface JobDependencies {
   /** The least busy thread, with this job counted. */
   assignThread(): HashThread;
+  readonly slabBytes: number;
   readonly freeSlabs: Buffer[];
   onRelease(): void;
 }
@@ -76,14 +80,15 @@ class ThreadJob implements HashJob {
   }
 
   async update(bytes: Uint8Array): Promise<void> {
+    const { freeSlabs, slabBytes } = this.#pool;
     for (let offset = 0; offset < bytes.length; ) {
-      this.#slab ??= this.#pool.freeSlabs.pop() ?? Buffer.from(new SharedArrayBuffer(SLAB_BYTES));
-      const piece = bytes.subarray(offset, offset + SLAB_BYTES - this.#filled);
+      this.#slab ??= freeSlabs.pop() ?? Buffer.from(new SharedArrayBuffer(slabBytes));
+      const piece = bytes.subarray(offset, offset + slabBytes - this.#filled);
       // Into shared memory, `copy` and `set` go byte by byte unless both sides are aligned.
       this.#slab.fill(piece, this.#filled, this.#filled + piece.length);
       offset += piece.length;
       this.#filled += piece.length;
-      if (this.#filled < SLAB_BYTES) continue;
+      if (this.#filled < slabBytes) continue;
       this.#replies.push(this.#send(false));
       if (this.#replies.length < SLABS_IN_FLIGHT) continue;
       const reply = await this.#replies.shift();
@@ -130,11 +135,13 @@ class ThreadJob implements HashJob {
 export class HashPool {
   readonly #settings: Pick<S3Settings, 'maxHashThreads' | 'hashThreadIdleMs'>;
   readonly #timers: Pick<Timers, 'schedule'>;
-  readonly #dependencies: JobDependencies = {
+  readonly #large: JobDependencies = {
     assignThread: () => this.#assignThread(),
+    slabBytes: SLAB_BYTES,
     freeSlabs: [],
     onRelease: () => this.#onRelease(),
   };
+  readonly #small: JobDependencies = { ...this.#large, slabBytes: SMALL_SLAB_BYTES, freeSlabs: [] };
   #threads: HashThread[] = [];
   #lastJobId = 0;
   #jobs = 0;
@@ -156,7 +163,7 @@ export class HashPool {
   start(names: readonly DigestName[]): HashJob {
     this.#idleTimer?.cancel();
     this.#jobs++;
-    return new ThreadJob(++this.#lastJobId, names, this.#dependencies);
+    return new ThreadJob(++this.#lastJobId, names, this.#jobs > MANY_JOBS ? this.#small : this.#large);
   }
 
   async close(): Promise<void> {
@@ -185,7 +192,7 @@ export class HashPool {
   }
 
   async #stopThreads(): Promise<void> {
-    this.#dependencies.freeSlabs.length = 0;
+    for (const { freeSlabs } of [this.#large, this.#small]) freeSlabs.length = 0;
     await Promise.all(this.#threads.splice(0).map((thread) => thread.stop()));
   }
 }

@@ -2,7 +2,7 @@
 import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import type { ChecksumAlgorithm, ObjectChecksum } from '../../model/namespace.js';
 import type { WrittenData } from '../../rpc/om-api.js';
-import type { Call, Services } from '../call.js';
+import { type Call, hold, type Services, TINY_BODY_BYTES } from '../call.js';
 import { S3Error } from '../errors.js';
 import { parseXml, type XmlElement } from '../xml/parse.js';
 import { checksumOf } from './checksums.js';
@@ -31,17 +31,19 @@ export function uploadPayload({ exchange, request, verifier, services }: Call): 
  * freed. `algorithm` is that of the checksum to keep.
  */
 export async function store<Result>(
-  { services, exchange }: Call,
+  call: Call,
   payload: Payload,
   algorithm: ChecksumAlgorithm | undefined,
   commit: (stored: Stored) => Promise<Result>,
 ): Promise<Result> {
+  const { services, exchange } = call;
   const names: DigestName[] = ['MD5'];
   for (const name of payload.digestNames) if (!names.includes(name)) names.push(name);
   if (algorithm !== undefined && !names.includes(algorithm)) names.push(algorithm);
   let digests: Digests = {};
   let data: WrittenData;
   if (payload.length !== undefined && payload.length <= SMALL_BLOCK_BYTES) {
+    if (payload.length > TINY_BODY_BYTES) await hold(call, services.buffers);
     const bytes = await readAll(payload);
     digests = await digestsOf(names, bytes);
     payload.verify(digests);
@@ -100,17 +102,23 @@ async function readAll(payload: Payload): Promise<Buffer> {
 }
 
 /** The verified body of a request that carries a document, or none. */
-export async function readBody(call: Call, ignoresChecksum = false): Promise<Buffer> {
-  const payload = new RequestPayload(call.exchange, call.request.headers, {
+export async function readBody(
+  call: Call,
+  { ignoresChecksum = false, maxBytes = Number.POSITIVE_INFINITY } = {},
+): Promise<Buffer> {
+  const { settings, buffers, largeDocuments } = call.services;
+  const { headers } = call.request;
+  const payload = new RequestPayload(call.exchange, headers, {
     verifier: call.verifier,
-    maxBytes: call.services.settings.maxXmlBytes,
+    maxBytes: Math.min(maxBytes, settings.maxXmlBytes),
     tooLarge: 'MaxMessageLengthExceeded',
     ignoresChecksum,
   });
-  const isSmall = payload.length !== undefined && payload.length <= SMALL_BLOCK_BYTES;
-  const bytes = await (isSmall
-    ? readAll(payload)
-    : call.services.transfers.run(() => readAll(payload)));
+  const hasBody = headers.has('content-length') || headers.has('transfer-encoding');
+  const length = payload.length ?? (hasBody ? Number.POSITIVE_INFINITY : 0);
+  if (length > SMALL_BLOCK_BYTES) await hold(call, largeDocuments);
+  else if (length > TINY_BODY_BYTES) await hold(call, buffers);
+  const bytes = await readAll(payload);
   payload.verify(await digestsOf(payload.digestNames, bytes));
   return bytes;
 }

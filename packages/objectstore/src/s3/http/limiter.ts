@@ -21,15 +21,26 @@ export class Limiter {
 
   /** Runs `work` as soon as there is capacity. */
   async run<Result>(work: () => Promise<Result>): Promise<Result> {
-    if (this.#used < this.#capacity) this.#used++;
-    else await this.#enqueue();
+    const turn = this.acquire();
+    if (turn !== undefined) await turn;
     try {
       return await work();
     } finally {
-      const [next] = this.#waiters;
-      if (next === undefined) this.#used--;
-      else next();
+      this.release();
     }
+  }
+
+  /** Undefined if there is capacity at once. Unless it rejects, `release` must follow. */
+  acquire(): Promise<void> | undefined {
+    if (this.#used >= this.#capacity) return this.#enqueue();
+    this.#used++;
+    return undefined;
+  }
+
+  release(): void {
+    const [next] = this.#waiters;
+    if (next === undefined) this.#used--;
+    else next();
   }
 
   #enqueue(): Promise<void> {

@@ -31,14 +31,23 @@ export interface HttpServerOptions {
   serve(exchange: Exchange): Promise<void>;
 }
 
+/** Node parses pipelined requests without a limit while none of them is answered. */
+const MAX_PIPELINED_REQUESTS = 64;
+
+/** The requests of a connection that are not answered yet. */
+interface Queue {
+  length: number;
+  last: Exchange;
+  answered: Promise<void>;
+}
+
 /** Listens for HTTP or HTTPS, with limits that fit long transfers. */
 export class HttpServer {
   readonly #server: Server | HttpsServer;
   readonly #options: HttpServerOptions;
   readonly #context: ExchangeContext;
   readonly #sockets = new Set<Socket>();
-  /** The latest request of each connection. */
-  readonly #exchanges = new WeakMap<Duplex, Exchange>();
+  readonly #queues = new WeakMap<Duplex, Queue>();
   readonly #idPrefix: string;
   #lastId = 0;
   #inFlight = 0;
@@ -142,24 +151,38 @@ export class HttpServer {
     return this.#idPrefix + (++this.#lastId).toString(16).toUpperCase().padStart(8, '0');
   }
 
+  /** Pipelined requests are served in turn: each sees the one before, and waits without a slot. */
   #serve(message: IncomingMessage, response: ServerResponse, expectsContinue: boolean): void {
     const { socket } = message;
+    const before = this.#queues.get(socket);
+    if (before?.length === MAX_PIPELINED_REQUESTS) {
+      socket.destroy();
+      return;
+    }
     const id = this.#nextId();
     const exchange = new Exchange(id, message, response, expectsContinue, this.#context);
-    // Each pipelined request listens for the end of the connection.
+    // A request listens for the end of the connection until its response is flushed.
     socket.setMaxListeners(0);
-    this.#exchanges.set(socket, exchange);
     this.#inFlight++;
-    void this.#options.serve(exchange).then(() => {
-      if (this.#exchanges.get(socket) === exchange) this.#exchanges.delete(socket);
+    const served =
+      before === undefined
+        ? this.#options.serve(exchange)
+        : before.answered.then(() => (exchange.isGone ? undefined : this.#options.serve(exchange)));
+    const answered = served.then(() => {
+      if (--queue.length === 0) this.#queues.delete(socket);
       if (--this.#inFlight === 0) this.#onIdle?.();
     });
+    const queue: Queue = before ?? { length: 0, last: exchange, answered };
+    queue.length++;
+    queue.last = exchange;
+    queue.answered = answered;
+    this.#queues.set(socket, queue);
   }
 
   /** Answers what Node's HTTP parser has refused. */
   #refuse(cause: NodeJS.ErrnoException, socket: Duplex): void {
     const error = parserError(cause.code ?? '');
-    const exchange = this.#exchanges.get(socket);
+    const exchange = this.#queues.get(socket)?.last;
     const canAnswer =
       exchange === undefined || (exchange.status === 0 && !exchange.message.complete);
     if (error !== undefined && socket.writable && canAnswer) {

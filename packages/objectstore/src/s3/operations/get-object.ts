@@ -2,7 +2,7 @@ import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { StoreError } from '../../model/errors.js';
 import type { KeyInfo, ObjectChecksum } from '../../model/namespace.js';
 import { checksumHeaders, checksumValueXml, checksumXml } from '../body/checksums.js';
-import type { BucketCall } from '../call.js';
+import { type BucketCall, hold, TINY_BODY_BYTES } from '../call.js';
 import { invalidArgument, S3Error } from '../errors.js';
 import { httpDate, isHeaderValue, toHeaderBytes } from '../http/encoding.js';
 import type { Reply } from '../http/reply.js';
@@ -120,6 +120,7 @@ export async function getObject(call: BucketCall): Promise<Reply | undefined> {
     exchange.begin(isPartial ? 206 : 200, headers, end - start);
     await exchange.end();
   } else if (end - start <= SMALL_BLOCK_BYTES) {
+    if (object.size > TINY_BODY_BYTES) await hold(call, call.services.buffers);
     await sendBytes(call, object, selection, headers, undefined);
   } else {
     const { signal } = exchange;

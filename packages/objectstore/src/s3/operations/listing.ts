@@ -1,7 +1,7 @@
 /** The listings of objects, versions and multipart uploads. */
 import type { KeySummary } from '../../model/namespace.js';
 import type { ListArgs, Listing } from '../../rpc/om-api.js';
-import { type BucketCall, refOf } from '../call.js';
+import { type BucketCall, hold, refOf } from '../call.js';
 import { compact } from '../compact.js';
 import { invalidArgument } from '../errors.js';
 import { compareUtf8, isoDate, uriEncodePath } from '../http/encoding.js';
@@ -56,6 +56,7 @@ class ListRequest {
   ): Promise<Listing<Item>> {
     const limit = Math.min(this.maxEntries, MAX_PAGE_ENTRIES);
     if (limit === 0) return { items: [], prefixes: [], isTruncated: false };
+    await hold(this.#call, this.#call.services.buffers);
     const { prefix } = this;
     return list(
       compact({ ...refOf(this.#call), prefix, delimiter: this.#delimiter, after, limit }),

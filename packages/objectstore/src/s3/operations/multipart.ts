@@ -12,7 +12,7 @@ import {
 } from '../body/checksums.js';
 import type { Payload } from '../body/payload.js';
 import { readBody, store, uploadPayload } from '../body/transfer.js';
-import { accessKeyOf, type BucketCall, refOf } from '../call.js';
+import { accessKeyOf, type BucketCall, hold, refOf } from '../call.js';
 import { compact } from '../compact.js';
 import { invalidArgument, S3Error } from '../errors.js';
 import { httpDate, isoDate } from '../http/encoding.js';
@@ -112,7 +112,7 @@ export async function completeMultipartUpload(call: BucketCall): Promise<Reply> 
     size: countOf(headers, 'x-amz-mp-object-size'),
     conditions: writeConditions(headers),
   });
-  const body = await readBody(call, true);
+  const body = await readBody(call, { ignoresChecksum: true });
   const document = await parseXml(body, 'CompleteMultipartUpload', 'CompletedMultipartUpload');
   const parts = document.all('Part').map(parsePart);
   if (parts.length === 0 || parts.length > MAX_PART_NUMBER) {
@@ -140,6 +140,7 @@ export async function listParts(call: BucketCall): Promise<Reply> {
   const maxParts = countOf(query, 'max-parts') ?? MAX_PAGE_ENTRIES;
   const after = countOf(query, 'part-number-marker') ?? 0;
   const args = { ...uploadRef(call), after, limit: Math.min(maxParts, MAX_PAGE_ENTRIES) };
+  await hold(call, call.services.buffers);
   const { upload, items, isTruncated } = await call.services.om.call('listParts', args);
   const xml = root(
     'ListPartsResult',

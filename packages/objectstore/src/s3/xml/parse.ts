@@ -80,9 +80,14 @@ export async function parseXml(
   parser.on('doctype', () => {
     throw malformedXml('a DOCTYPE is not allowed');
   });
+  const countOne = (): void => {
+    if (++count <= MAX_ELEMENTS) return;
+    throw malformedXml(`it has more than ${MAX_ELEMENTS} elements and attributes`);
+  };
+  parser.on('attribute', countOne);
   parser.on('opentag', ({ name }) => {
     if (open.length > MAX_DEPTH) throw malformedXml(`it is more than ${MAX_DEPTH} levels deep`);
-    if (++count > MAX_ELEMENTS) throw malformedXml(`it has more than ${MAX_ELEMENTS} elements`);
+    countOne();
     const child = new XmlElement(name.slice(name.indexOf(':') + 1));
     open.at(-1)?.children.push(child);
     open.push(child);

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { describe, it } from 'node:test';
 import { connect } from 'node:tls';
@@ -6,7 +7,7 @@ import { createCertificateAuthority } from 'kontiki/testing';
 import type { DataAccess } from '../../../client/data-access.js';
 import { type Reason, StoreError } from '../../../model/errors.js';
 import type { OmClient } from '../../../rpc/om-api.js';
-import { collect } from '../http-client.test-support.js';
+import { collect, digest } from '../http-client.test-support.js';
 import { eventually, type TestStore } from '../store.test-support.js';
 
 const MIB = 1024 * 1024;
@@ -72,6 +73,56 @@ export function describeGateway(store: TestStore): void {
       first.socket.write(options.body);
       await first.until(/200 OK/);
       await gateway.client.put(`${b}/k`, options.body);
+    });
+
+    it('limits the small bodies, listings and large documents that it holds', async () => {
+      const b = await store.bucket();
+      const body = Buffer.alloc(100_000);
+      await alice.put(`${b}/k`, body);
+      const settings = { maxBuffers: 1, maxLargeDocuments: 1, queueTimeoutMs: 20 };
+      await using gateway = await store.gateway({ settings });
+      const { client } = gateway;
+      const headers = { expect: '100-continue' };
+      const document = { body: Buffer.alloc(MIB), headers };
+      using upload = await client.begin('PUT', `${b}/k`, { body, headers });
+      using deletion = await client.begin('POST', `${b}?delete`, document);
+      await Promise.all([upload, deletion].map((wire) => wire.until(/100 Continue/)));
+      for (const target of [b, `${b}/k`]) await client.expect('503 SlowDown', `GET ${target}`);
+      await client.expect('503 SlowDown', `PUT ${b}/k`, { body });
+      using another = await client.begin('POST', `${b}?delete`, document);
+      await another.until(/^HTTP\/1.1 503 /);
+      await client.put(`${b}/tiny`, 'data');
+      for (const wire of [upload, deletion, another]) wire.socket.destroy();
+      await eventually('all have ended', () => gateway.metric('activeRequests') === 0);
+      await client.get(b);
+      await client.expect('400 MalformedXML', `POST ${b}?delete`, { body: document.body });
+    });
+
+    it('serves pipelined requests in turn, and drops a flood of them', async () => {
+      const b = await store.bucket();
+      await alice.put(`${b}/k`, 'old', { 'x-amz-acl': 'public-read' });
+      const get = `GET ${b}/k HTTP/1.1\r\nHost: a\r\n\r\n`;
+      const headers = { 'x-amz-acl': 'public-read' };
+      using wire = await alice.begin('PUT', `${b}/k`, { body: 'new', headers });
+      wire.socket.write(`new${get}`);
+      await wire.until(/\r\n\r\n(old|new)$/);
+      assert.match(wire.received, /new$/);
+      using flood = await alice.wire(get.repeat(1000));
+      await flood.closed;
+      assert.ok(flood.received.split('200 OK').length < 1000);
+    });
+
+    it('hashes many large bodies at a time', async () => {
+      const b = await store.bucket();
+      const body = randomBytes(300_000);
+      const options = { body, headers: { expect: '100-continue' } };
+      const wires = await Promise.all(
+        Array.from({ length: 18 }, (_, n) => alice.begin('PUT', `${b}/${n}`, options)),
+      );
+      await Promise.all(wires.map((wire) => wire.until(/100 Continue/)));
+      for (const wire of wires) wire.socket.write(body);
+      await Promise.all(wires.map((wire) => wire.until(new RegExp(digest('md5', body)))));
+      for (const wire of wires) wire.socket.destroy();
     });
 
     it('frees what a vanished uploader held, and keeps the old object', async () => {

@@ -137,6 +137,7 @@ export function describeHttp(store: TestStore): void {
       for (const bad of [
         `<!DOCTYPE Delete>${x('Delete', one)}`,
         deep,
+        `<Delete ${Array.from({ length: 100_000 }, (_, n) => `a${n}=""`).join(' ')}>${one}</Delete>`,
         `<Delete>${one}`,
         x('Other', one),
         '',
