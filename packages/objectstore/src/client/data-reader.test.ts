@@ -8,7 +8,7 @@ import { transferSettingsOf } from './settings.js';
 const MIB = 1024 * 1024;
 
 it('reads ahead within its memory, and beyond it fetches a piece when it is asked', async () => {
-  const located = { containers: [{ containerId: 1, replicas: [{ id: 'a', address: 'a:1' }] }] };
+  const located = { locations: [{ containerId: 1, replicas: [{ id: 'a', address: 'a:1' }] }] };
   const requested: number[][] = [];
   const reader = new DataReader({
     scm: { call: async () => located } as ScmClient,

@@ -166,7 +166,7 @@ function slicesOf(blocks: readonly BlockRef[], from: number, to: number): Slice[
   return slices;
 }
 
-/** Cuts where chunks end, since a datanode sends whole chunks. */
+/** Cuts at multiples of the piece size, so that no checksummed run of bytes is fetched twice. */
 function* piecesOf(slices: readonly Slice[]): Generator<Slice> {
   for (const slice of slices) {
     for (let { start } = slice; start < slice.end; ) {

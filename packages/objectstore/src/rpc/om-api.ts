@@ -245,6 +245,8 @@ export interface OmCommands {
         checksum?: { algorithm: ChecksumAlgorithm; value: string };
       }[];
       checksum?: { algorithm: ChecksumAlgorithm; value: string; type?: ChecksumType };
+      /** `ChecksumMismatch` if the upload was started with the other type. */
+      checksumType?: ChecksumType;
       size?: number;
       conditions?: Conditions;
     },

@@ -72,6 +72,11 @@ export function authorize(
   if (decision !== 'allowed') throw new S3Error('AccessDenied', DENIAL_MESSAGES[decision]);
 }
 
+/** A public object shows its bytes and its metadata to anyone, but not its tags. */
+export function maySeeTags({ accessKey }: Call, bucket: BucketInfo): boolean {
+  return decideAccess(accessKey, 'inspect', bucket) === 'allowed';
+}
+
 export function accessKeyOf({ accessKey }: Call): AccessKey {
   if (accessKey === undefined) throw new S3Error('AccessDenied', DENIAL_MESSAGES.anonymous);
   return accessKey;

@@ -27,6 +27,7 @@ const STATUSES = {
   MaxMessageLengthExceeded: 400,
   MaxPostPreDataLengthExceededError: 400,
   MetadataTooLarge: 400,
+  MissingSecurityHeader: 400,
   RequestHeaderSectionTooLarge: 400,
   RequestTimeout: 400,
   XAmzContentSHA256Mismatch: 400,

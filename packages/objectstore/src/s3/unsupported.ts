@@ -30,6 +30,9 @@ export function refuseUnsupportedHeaders(headers: Headers): void {
   if (headers.get('x-amz-bucket-object-lock-enabled')?.toLowerCase() === 'true') {
     throw notImplemented('object lock');
   }
+  if (headers.get('x-amz-object-ownership') === 'BucketOwnerEnforced') {
+    throw notImplemented('buckets whose ACLs are disabled');
+  }
   const storageClass = headers.get('x-amz-storage-class') || 'STANDARD';
   if (storageClass === 'STANDARD') return;
   if (OTHER_STORAGE_CLASS.test(storageClass)) {

@@ -42,6 +42,7 @@ export function completionCommand({
       ...uploadRef,
       parts: v.pipe(listOf(namedPart, MAX_PARTS), v.minLength(1)),
       checksum: v.optional(v.object({ ...claimed, type: v.optional(checksumType) })),
+      checksumType: v.optional(checksumType),
       size: v.optional(count),
       conditions,
     }),
@@ -54,6 +55,7 @@ export function completionCommand({
       const chosen = chooseParts(args.parts, new Map(stored.map(([, row]) => byNumber(row))));
       const parts = chosen.map(({ info }) => info);
       const size = checkedSize(parts, args.size, prepared.minPartBytes);
+      checkType(upload.info, args.checksumType);
       const sum = storedChecksum(checkedChecksum(upload.info, parts, args.checksum));
 
       const blocks: StoredBlock[] = [];
@@ -125,6 +127,12 @@ function checkedSize(parts: PartInfo[], expected: number | undefined, minBytes: 
   if ((expected ?? total) === total) return total;
   const message = `the parts have ${total} bytes, not ${expected}: check the list of parts`;
   throw new StoreError('InvalidArgument', message);
+}
+
+function checkType({ checksumType }: MultipartUploadInfo, expected: Completion['checksumType']) {
+  if (checksumType === undefined || (expected ?? checksumType) === checksumType) return;
+  const message = `the upload has the checksum type ${checksumType}: complete it with that type`;
+  throw new StoreError('ChecksumMismatch', message);
 }
 
 /** Undefined if none was asked for, or if parts lack theirs and there is nothing to verify. */

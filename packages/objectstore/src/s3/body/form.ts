@@ -18,6 +18,11 @@ function malformed(cause: unknown): S3Error {
   return new S3Error('MalformedPOSTRequest', message, { cause });
 }
 
+export function fieldsTooLarge(maxBytes: number): S3Error {
+  const message = `The fields before the file may have at most ${maxBytes} bytes.`;
+  return new S3Error('MaxPostPreDataLengthExceededError', message);
+}
+
 /** A `multipart/form-data` upload. It reads its source only when it is asked for more. */
 export class Form {
   /** The fields before the file, by lower-case name. Repeats are joined by commas. */
@@ -92,10 +97,7 @@ export class Form {
       const head = bytes?.subarray(0, maxBytes - size);
       await this.#parse(head);
       size += head?.length ?? 0;
-      if (this.#state === 'fields' && size >= maxBytes) {
-        const message = `The fields before the file may have at most ${maxBytes} bytes.`;
-        throw new S3Error('MaxPostPreDataLengthExceededError', message);
-      }
+      if (this.#state === 'fields' && size >= maxBytes) throw fieldsTooLarge(maxBytes);
       if (bytes !== undefined && head !== undefined && head.length < bytes.length) {
         await this.#parse(bytes.subarray(head.length));
       }

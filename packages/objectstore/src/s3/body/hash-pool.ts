@@ -7,7 +7,7 @@ import { type DigestName, type Digests, digestsOf } from './digests.js';
 import type { HashReply, HashRequest } from './hash-worker.js';
 
 const SLAB_BYTES = 512 * 1024;
-/** Beyond this many bodies at a time, each gets small slabs: together they keep the threads busy. */
+/** Beyond this many bodies at a time, small slabs are enough to keep the threads busy. */
 const MANY_JOBS = 16;
 const SMALL_SLAB_BYTES = 64 * 1024;
 /** How far the hashing of one body may fall behind its transfer. */
@@ -163,7 +163,11 @@ export class HashPool {
   start(names: readonly DigestName[]): HashJob {
     this.#idleTimer?.cancel();
     this.#jobs++;
-    return new ThreadJob(++this.#lastJobId, names, this.#jobs > MANY_JOBS ? this.#small : this.#large);
+    return new ThreadJob(
+      ++this.#lastJobId,
+      names,
+      this.#jobs > MANY_JOBS ? this.#small : this.#large,
+    );
   }
 
   async close(): Promise<void> {

@@ -9,6 +9,8 @@ import { checksumOf } from './checksums.js';
 import { type DigestName, type Digests, digestsOf } from './digests.js';
 import { type Payload, RequestPayload } from './payload.js';
 
+const SDK_ALGORITHM = 'x-amz-sdk-checksum-algorithm';
+
 /** Verified bytes on the datanodes, which no key refers to yet. */
 export interface Stored {
   readonly data: WrittenData;
@@ -23,7 +25,12 @@ export function uploadPayload({ exchange, request, verifier, services }: Call): 
     throw new S3Error('MissingContentLength', 'An upload needs a Content-Length header.');
   }
   const maxBytes = services.settings.maxUploadBytes;
-  return new RequestPayload(exchange, headers, { verifier, maxBytes, tooLarge: 'EntityTooLarge' });
+  const options = { verifier, maxBytes, tooLarge: 'EntityTooLarge' } as const;
+  const payload = new RequestPayload(exchange, headers, options);
+  // A presigned URL announces the checksum of the empty body, which is ignored.
+  const isAnnounced = headers.has(SDK_ALGORITHM) && headers.has('authorization');
+  if (!isAnnounced || payload.algorithm !== undefined) return payload;
+  throw new S3Error('InvalidRequest', `${SDK_ALGORITHM} needs a checksum in a header or trailer.`);
 }
 
 /**

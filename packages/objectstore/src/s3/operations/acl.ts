@@ -2,7 +2,7 @@
 import { readBody } from '../body/transfer.js';
 import { type BucketCall, refOf } from '../call.js';
 import { compact } from '../compact.js';
-import { invalidArgument, notImplemented } from '../errors.js';
+import { invalidArgument, notImplemented, S3Error } from '../errors.js';
 import type { Reply } from '../http/reply.js';
 import { type Headers, versionIdOf } from '../http/request.js';
 import { element, leaf, root, userXml } from '../xml/write.js';
@@ -47,10 +47,11 @@ function policyXml({ owner, isPublic }: { owner: string; isPublic?: boolean }): 
 async function requestedAccess(call: BucketCall): Promise<boolean> {
   const { headers } = call.request;
   const isPublic = isPublicAcl(headers);
-  if ((await readBody(call)).length > 0 || !headers.has('x-amz-acl')) {
+  if ((await readBody(call)).length > 0) {
     throw notImplemented('lists of grants. Send a canned ACL in the header x-amz-acl');
   }
-  return isPublic;
+  if (headers.get('x-amz-acl')) return isPublic;
+  throw new S3Error('MissingSecurityHeader', 'The request needs a canned ACL in x-amz-acl.');
 }
 
 export function getBucketAcl({ bucket }: BucketCall): Reply {

@@ -1,7 +1,7 @@
 import type { KeyInfo } from '../../model/namespace.js';
 import type { Conditions } from '../../rpc/om-api.js';
 import { compact } from '../compact.js';
-import { S3Error } from '../errors.js';
+import { invalidArgument, notImplemented, S3Error } from '../errors.js';
 import { parseHttpDate, wholeSeconds } from '../http/encoding.js';
 import type { Headers } from '../http/request.js';
 
@@ -49,10 +49,19 @@ export function checkReadConditions(
   return sinceMs !== undefined && timeMs <= sinceMs ? names.modified : undefined;
 }
 
+/** An empty header is a client's lost ETag, and ignoring it would make the write unconditional. */
+function requiredEtags(headers: Headers, name: string): string[] | undefined {
+  if (headers.get(name) === '') throw invalidArgument(name, `${name} cannot be empty.`);
+  return parseEtags(headers.get(name));
+}
+
 /** The conditions of a write, which the OM decides together with the commit. */
 export function writeConditions(headers: Headers): Conditions | undefined {
-  const ifMatch = parseEtags(headers.get('if-match'));
-  const ifNoneMatch = parseEtags(headers.get('if-none-match'));
+  if (headers.has('if-unmodified-since') && !headers.has('if-match')) {
+    throw notImplemented('If-Unmodified-Since on a write or a delete. Use If-Match');
+  }
+  const ifMatch = requiredEtags(headers, 'if-match');
+  const ifNoneMatch = requiredEtags(headers, 'if-none-match');
   return ifMatch || ifNoneMatch ? compact({ ifMatch, ifNoneMatch }) : undefined;
 }
 

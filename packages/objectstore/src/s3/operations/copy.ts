@@ -22,6 +22,7 @@ import {
   type BucketCall,
   bucketRef,
   checkExpectedOwner,
+  maySeeTags,
   noSuchBucket,
   refOf,
 } from '../call.js';
@@ -57,14 +58,20 @@ interface Source {
 
 export function parseCopySource(text: string) {
   const mark = text.indexOf('?');
-  const path = uriDecode(mark < 0 ? text : text.slice(0, mark));
+  let path: string;
+  let query: Map<string, string>;
+  try {
+    path = uriDecode(mark < 0 ? text : text.slice(0, mark));
+    query = new Map(mark < 0 ? [] : parsePairs(text.slice(mark + 1)));
+  } catch {
+    throw invalidArgument(COPY_SOURCE, 'The source of a copy must be UTF-8, encoded like a URL.');
+  }
   const [bucket, key] = splitBucket(path.replace(/^\//, ''));
   if (bucket === '' || key === '') {
     throw invalidArgument(COPY_SOURCE, 'The source of a copy must be BUCKET/KEY.');
   }
   checkKey(key);
-  const versionId = versionIdOf(new Map(mark < 0 ? [] : parsePairs(text.slice(mark + 1))));
-  return { bucket, key, versionId };
+  return { bucket, key, versionId: versionIdOf(query) };
 }
 
 /** Finds the source, and checks the access to it and the conditions on it. */
@@ -194,6 +201,10 @@ async function copyOnce(call: BucketCall): Promise<Reply> {
   if (isItself && !metadata && !tags && !algorithm && !headers.has('x-amz-storage-class')) {
     const message = 'A copy of an object onto itself must change something, such as its metadata.';
     throw new S3Error('InvalidRequest', message);
+  }
+  if (!tags && object.tags?.length && !maySeeTags(call, source.bucket)) {
+    const message = "The source's tags are not public. Set x-amz-tagging-directive to REPLACE.";
+    throw new S3Error('AccessDenied', message);
   }
   checkSize(call, object.size);
   const attributes = {

@@ -1,16 +1,19 @@
 import type { CorsRule } from '../../model/namespace.js';
-import { readXml } from '../body/transfer.js';
+import { readBody } from '../body/transfer.js';
 import { type BucketCall, type Call, noSuchBucket, refOf } from '../call.js';
 import { compact } from '../compact.js';
 import { invalidArgument, S3Error } from '../errors.js';
 import { isHeaderName } from '../http/encoding.js';
 import type { Reply } from '../http/reply.js';
 import type { S3Request } from '../http/request.js';
-import { malformedXml, type XmlElement } from '../xml/parse.js';
+import { malformedXml, parseXml, type XmlElement } from '../xml/parse.js';
 import { element, leaf, root } from '../xml/write.js';
 
 const MAX_RULES = 100;
+/** Every request to the bucket fetches the rules, and one with an Origin searches them. */
+const MAX_DOCUMENT_BYTES = 64 * 1024;
 const METHODS = ['GET', 'PUT', 'POST', 'DELETE', 'HEAD'];
+const LISTS = ['AllowedOrigin', 'AllowedMethod', 'AllowedHeader', 'ExposeHeader'];
 const VARY = ['Vary', 'Origin, Access-Control-Request-Headers, Access-Control-Request-Method'];
 
 export function getBucketCors({ bucket }: BucketCall): Reply {
@@ -32,7 +35,8 @@ export function getBucketCors({ bucket }: BucketCall): Reply {
 }
 
 export async function putBucketCors(call: BucketCall): Promise<Reply> {
-  const rules = (await readXml(call, 'CORSConfiguration')).allowOnly('CORSRule').children;
+  const body = await readBody(call, { maxBytes: MAX_DOCUMENT_BYTES });
+  const rules = (await parseXml(body, 'CORSConfiguration')).allowOnly('CORSRule').children;
   if (rules.length === 0) throw malformedXml('it has no CORSRule');
   if (rules.length > MAX_RULES) {
     throw invalidArgument('CORSRule', `There may be at most ${MAX_RULES} CORS rules.`);
@@ -43,6 +47,7 @@ export async function putBucketCors(call: BucketCall): Promise<Reply> {
 }
 
 function parseRule(xml: XmlElement): CorsRule {
+  xml.allowOnly('ID', 'MaxAgeSeconds', ...LISTS);
   const list = (name: string): string[] => xml.all(name).map(({ text }) => text.trim());
   const invalid = (message: string): S3Error => new S3Error('InvalidRequest', message);
   const rule = compact({

@@ -8,7 +8,7 @@ import type { Reply } from '../http/reply.js';
 import { checkKey, versionIdOf } from '../http/request.js';
 import { malformedXml, type XmlElement } from '../xml/parse.js';
 import { element, leaf, root } from '../xml/write.js';
-import { parseEtags } from './conditions.js';
+import { parseEtags, writeConditions } from './conditions.js';
 import { versionHeaders } from './object-headers.js';
 
 const MAX_KEYS = 1000;
@@ -21,10 +21,13 @@ async function deleteKeys(call: BucketCall, keys: readonly KeyToDelete[]) {
 export async function deleteObject(call: BucketCall): Promise<Reply> {
   const { key, query, headers } = call.request;
   const versionId = versionIdOf(query);
-  const ifMatch = parseEtags(headers.get('if-match'));
+  const { ifMatch, ifNoneMatch } = writeConditions(headers) ?? {};
+  if (ifNoneMatch !== undefined) throw notImplemented('If-None-Match on a delete. Use If-Match');
   const [result] = await deleteKeys(call, [compact({ key, versionId, ifMatch })]);
   if (result?.error !== undefined) throw fromErrorRecord(result.error);
-  const reply = versionHeaders(call.bucket, result?.versionId);
+  // A repeated delete names the version too.
+  const named = versionId !== undefined && /^\w+$/.test(versionId) ? versionId : undefined;
+  const reply = versionHeaders(call.bucket, result?.versionId ?? named);
   if (result?.isDeleteMarker) reply.push('x-amz-delete-marker', 'true');
   return { status: 204, headers: reply };
 }

@@ -2,7 +2,7 @@ import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { StoreError } from '../../model/errors.js';
 import type { KeyInfo, ObjectChecksum } from '../../model/namespace.js';
 import { checksumHeaders, checksumValueXml, checksumXml } from '../body/checksums.js';
-import { type BucketCall, hold, TINY_BODY_BYTES } from '../call.js';
+import { type BucketCall, hold, maySeeTags, TINY_BODY_BYTES } from '../call.js';
 import { invalidArgument, S3Error } from '../errors.js';
 import { httpDate, isHeaderValue, toHeaderBytes } from '../http/encoding.js';
 import type { Reply } from '../http/reply.js';
@@ -105,7 +105,9 @@ export async function getObject(call: BucketCall): Promise<Reply | undefined> {
   headers.push('Accept-Ranges', 'bytes');
   addMetadata(headers, object, overridesOf(call));
   if (isPartial) headers.push('Content-Range', `bytes ${start}-${end - 1}/${object.size}`);
-  if (object.tags?.length) headers.push('x-amz-tagging-count', String(object.tags.length));
+  if (object.tags?.length && maySeeTags(call, bucket)) {
+    headers.push('x-amz-tagging-count', String(object.tags.length));
+  }
   if (object.parts && request.query.has('partNumber')) {
     headers.push('x-amz-mp-parts-count', String(object.parts.length));
   }
@@ -157,18 +159,22 @@ export function getObjectAttributes(call: BucketCall): Reply {
     throw invalidArgument('x-amz-object-attributes', message);
   }
   const object = objectOf(call);
+  const reply = versionHeaders(call.bucket, object.versionId);
+  reply.push('Last-Modified', httpDate(object.modifiedMs));
+  if (checkReadConditions(headers, READ_CONDITIONS, object) !== undefined) {
+    return { status: 304, headers: [...reply, 'ETag', `"${object.etag}"`] };
+  }
+  // Here Amazon shows a composite checksum without the count of its parts.
+  const { checksum } = object;
+  const bare = checksum && { ...checksum, value: checksum.value.replace(/-\d+$/, '') };
   const elements = [
     leaf('ETag', object.etag),
-    object.checksum ? element('Checksum', checksumXml(object.checksum)) : '',
+    bare ? element('Checksum', checksumXml(bare)) : '',
     partsXml(object, headers),
     STORAGE_CLASS_XML,
     leaf('ObjectSize', object.size),
   ].filter((_xml, index) => names.includes(ATTRIBUTES[index] ?? ''));
-  const version = versionHeaders(call.bucket, object.versionId);
-  return {
-    headers: [...version, 'Last-Modified', httpDate(object.modifiedMs)],
-    xml: root('GetObjectAttributesResponse', elements),
-  };
+  return { headers: reply, xml: root('GetObjectAttributesResponse', elements) };
 }
 
 function partsXml({ parts }: KeyInfo, headers: Headers): string {

@@ -15,6 +15,7 @@ const MAX_RULES = 1000;
 const MAX_ID_CHARACTERS = 255;
 /** Keeps every due date within what a date can show. */
 const MAX_DAYS = 1_000_000;
+const MAX_NEWER_VERSIONS = 100;
 const PREDICATES = ['Prefix', 'Tag', 'ObjectSizeGreaterThan', 'ObjectSizeLessThan'];
 const ACTIONS = ['Expiration', 'NoncurrentVersionExpiration', 'AbortIncompleteMultipartUpload'];
 /** Amazon's default. Terraform waits until it reads this back. */
@@ -70,24 +71,30 @@ function parseRule(xml: XmlElement, id: string): LifecycleRule {
     noncurrentExpiration: noncurrent && parseNoncurrent(noncurrent),
     abortUploadsAfterDays: abort && positive(abort, 'DaysAfterInitiation'),
   });
-  if (rule.filter.tags && (abort || rule.expiration?.expiredDeleteMarker)) {
-    const message = 'Uploads and delete markers have no tags, so this rule cannot filter by them.';
+  const { tags, sizeGreaterThan, sizeLessThan } = rule.filter;
+  const needsObject = (tags ?? sizeGreaterThan ?? sizeLessThan) !== undefined;
+  if (needsObject && (abort || rule.expiration?.expiredDeleteMarker)) {
+    const message = 'Uploads and delete markers have no tags and no size. Filter them by prefix.';
     throw new S3Error('InvalidRequest', message);
   }
   return rule;
 }
 
-function positive(xml: XmlElement, name: string): number {
+function positive(xml: XmlElement, name: string, most = MAX_DAYS): number {
   const value = xml.integerOf(name);
   if (value === undefined) throw malformedXml(`${xml.name} has no ${name}`);
-  if (value >= 1 && value <= MAX_DAYS) return value;
-  throw invalidArgument(name, `${name} must be from 1 to ${MAX_DAYS}.`);
+  if (value >= 1 && value <= most) return value;
+  throw invalidArgument(name, `${name} must be from 1 to ${most}.`);
 }
 
 function parseFilter(rule: XmlElement): LifecycleRule['filter'] {
   const filter = rule.child('Filter')?.allowOnly('And', ...PREDICATES);
-  if (filter === undefined) return compact({ form: 'prefix', prefix: rule.textOf('Prefix') });
-  if (rule.child('Prefix')) throw malformedXml('a Rule has either a Prefix or a Filter');
+  const prefix = rule.textOf('Prefix');
+  // A rule that has lost its filter must not expire the whole bucket.
+  if ((filter === undefined) === (prefix === undefined)) {
+    throw malformedXml('a Rule has either a Prefix or a Filter, which may be empty');
+  }
+  if (filter === undefined) return compact({ form: 'prefix', prefix });
   if (filter.children.length > 1) throw malformedXml('several predicates need an And around them');
   const and = filter.child('And')?.allowOnly(...PREDICATES);
   const holder = and ?? filter;
@@ -127,7 +134,9 @@ function parseNoncurrent(xml: XmlElement): NonNullable<LifecycleRule['noncurrent
   xml.allowOnly('NoncurrentDays', 'NewerNoncurrentVersions');
   return compact({
     days: positive(xml, 'NoncurrentDays'),
-    newerVersions: xml.child('NewerNoncurrentVersions') && positive(xml, 'NewerNoncurrentVersions'),
+    newerVersions:
+      xml.child('NewerNoncurrentVersions') &&
+      positive(xml, 'NewerNoncurrentVersions', MAX_NEWER_VERSIONS),
   });
 }
 

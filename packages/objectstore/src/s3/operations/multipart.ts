@@ -1,3 +1,4 @@
+import { isStoreError } from '../../model/errors.js';
 import { uploadExpirationOf } from '../../model/lifecycle.js';
 import type { BucketInfo, MultipartUploadInfo, PartInfo } from '../../model/namespace.js';
 import type { UploadRef } from '../../rpc/om-api.js';
@@ -107,8 +108,10 @@ export async function completeMultipartUpload(call: BucketCall): Promise<Reply> 
   const { request, bucket } = call;
   const { headers, key } = request;
   const claimed = claimedChecksum(headers);
+  const checksumType = requestedType(headers);
   const options = compact({
-    checksum: claimed && compact({ ...claimed, type: requestedType(headers) }),
+    checksum: claimed && compact({ ...claimed, type: checksumType }),
+    checksumType,
     size: countOf(headers, 'x-amz-mp-object-size'),
     conditions: writeConditions(headers),
   });
@@ -119,7 +122,11 @@ export async function completeMultipartUpload(call: BucketCall): Promise<Reply> 
     throw malformedXml(`it must name 1 to ${MAX_PART_NUMBER} parts`);
   }
   const args = { ...uploadRef(call), ...options, parts };
-  const written = await call.services.om.call('completeMultipartUpload', args);
+  const written = await call.services.om.call('completeMultipartUpload', args).catch((cause) => {
+    // Another size or checksum algorithm than the upload has.
+    if (!isStoreError(cause, 'InvalidArgument')) throw cause;
+    throw new S3Error('InvalidRequest', cause.message, { cause });
+  });
   const xml = root(
     'CompleteMultipartUploadResult',
     leaf('Location', objectUrl(request, key, call.exchange.isSecure)),

@@ -2,7 +2,7 @@
 import { S3_VOLUME } from '../../model/namespace.js';
 import { unknownAccessKey } from '../auth/claim.js';
 import { checkPolicy, readFormClaim, type SizeRange } from '../auth/post-policy.js';
-import { Form } from '../body/form.js';
+import { Form, fieldsTooLarge } from '../body/form.js';
 import { type BodySource, RequestPayload } from '../body/payload.js';
 import { authorize, type BucketCall } from '../call.js';
 import { invalidArgument, S3Error } from '../errors.js';
@@ -27,16 +27,13 @@ export async function postObject(call: BucketCall): Promise<Reply> {
   const { maxFormBytes: maxBytes, headersTimeoutMs: timeoutMs, maxUploadBytes } = services.settings;
   const { runtime } = services;
   const form = await Form.open(call.exchange, { contentType, maxBytes, timeoutMs, runtime });
-  const { fields } = form;
-  const key = fields.get('key')?.replace(/\$\{filename\}/g, () => form.fileName);
+  const fields = withFileName(form, maxBytes);
+  const key = fields.get('key');
   if (!key) throw invalidArgument('key', 'The form needs a key before the file.');
   if ((fields.get('bucket') ?? bucket.name) !== bucket.name) {
     throw new S3Error('AccessDenied', 'The form names another bucket than the URL.');
   }
-  const range = await authenticate(
-    call,
-    new Map(fields).set('key', key).set('bucket', bucket.name),
-  );
+  const range = await authenticate(call, new Map(fields).set('bucket', bucket.name));
   authorize(call, 'write', bucket);
   checkKey(key);
 
@@ -53,6 +50,19 @@ export async function postObject(call: BucketCall): Promise<Reply> {
   });
   const result = await writeObject(call, { key, payload, headers, attributes });
   return successReply(call, fields, key, result.written.etag, result.headers);
+}
+
+/** Puts the file's name into every field that asks for it. The size limit holds for the result. */
+function withFileName({ fields, fileName }: Form, maxBytes: number): Fields {
+  const result = new Map<string, string>();
+  let size = 0;
+  for (const [name, value] of fields) {
+    const pieces = value.split(/\$\{filename\}/);
+    size += pieces.join('').length + (pieces.length - 1) * fileName.length;
+    if (size > maxBytes) throw fieldsTooLarge(maxBytes);
+    result.set(name, pieces.join(fileName));
+  }
+  return result;
 }
 
 /** Only the form's own credentials count: a signature in the headers does not cover its fields. */

@@ -22,6 +22,7 @@ export function checkedTags(tags: Pairs, maxCount = MAX_OBJECT_TAGS): Pairs {
     if (key === '' || key.length > MAX_KEY_CHARACTERS) {
       throw invalid(`The key of a tag has 1 to ${MAX_KEY_CHARACTERS} characters.`);
     }
+    if (key.startsWith('aws:')) throw invalid('The prefix aws: of a tag is reserved.');
     if (value.length > MAX_VALUE_CHARACTERS) {
       throw invalid(`The value of a tag has at most ${MAX_VALUE_CHARACTERS} characters.`);
     }

@@ -9,12 +9,12 @@ type Fields = Record<string, string>;
 // biome-ignore lint/suspicious/noTemplateCurlyInString: S3's own placeholder
 const FILENAME = '${filename}';
 
-function form(fields: Fields, file: string | Buffer = 'data') {
-  const head = (name: string, fileName: string) =>
-    `--edge\r\nContent-Disposition: form-data; name="${name}"; filename="${fileName}"\r\n\r\n`;
+function form(fields: Fields, file: string | Buffer = 'data', fileName = 'a$&.txt') {
+  const head = (name: string, asFile: string) =>
+    `--edge\r\nContent-Disposition: form-data; name="${name}"; filename="${asFile}"\r\n\r\n`;
   const before = Object.entries(fields).map(([name, value]) => `${head(name, name)}${value}\r\n`);
   const after = `\r\n${head('submit', 'ignored')}Upload\r\n--edge--\r\n`;
-  const parts = [before.join('') + head('file', 'a$&.txt'), file, after];
+  const parts = [before.join('') + head('file', fileName), file, after];
   const headers = { 'content-type': 'multipart/form-data; boundary=edge' };
   return { headers, body: Buffer.concat(parts.map((part) => Buffer.from(part))) };
 }
@@ -58,7 +58,7 @@ export function describeBrowsers(store: TestStore): void {
         KEY: `dir/${FILENAME}`,
         acl: 'public-read',
         'Content-Type': 'a/b',
-        'x-amz-meta-A': '1',
+        'x-amz-meta-A': FILENAME,
       };
       const more = {
         tagging: tagging(['a', 'b']),
@@ -71,7 +71,7 @@ export function describeBrowsers(store: TestStore): void {
       const names = ['content-type', 'x-amz-meta-a', 'x-amz-tagging-count'];
       assert.deepEqual(
         names.map((name) => headers[name]),
-        ['a/b', '1', '1'],
+        ['a/b', 'a$&.txt', '1'],
       );
 
       const scope = '20240101/us-east-1/s3/aws4_request';
@@ -94,6 +94,8 @@ export function describeBrowsers(store: TestStore): void {
       await alice.expect(404, `HEAD ${b}/cut`);
       const long = form({ key: 'k', 'x-ignore-a': 'a'.repeat(66_000) });
       await anonymous.expect('400 MaxPostPreDataLengthExceededError', `POST ${b}`, long);
+      const growing = form({ key: FILENAME.repeat(4000) }, 'data', 'a'.repeat(1000));
+      await anonymous.expect('400 MaxPostPreDataLengthExceededError', `POST ${b}`, growing);
     });
 
     it('S3-58: enforces the policy, and answers as the form asks', async () => {
@@ -171,6 +173,13 @@ export function describeBrowsers(store: TestStore): void {
       await alice.expect('400 InvalidRequest', `PUT ${b}?cors`, {
         body: x('CORSConfiguration', corsRule('*a*', 'GET')),
       });
+      for (const [code, more] of [
+        ['MalformedXML', x('AllowedHeaders', '*')],
+        ['MaxMessageLengthExceeded', x('AllowedHeader', 'a'.repeat(100)).repeat(600)],
+      ] as const) {
+        const body = x('CORSConfiguration', corsRule('*', 'GET', more));
+        await alice.expect(`400 ${code}`, `PUT ${b}?cors`, { body });
+      }
       await alice.expect(204, `DELETE ${b}?cors`);
       await alice.expect('404 NoSuchCORSConfiguration', `GET ${b}?cors`);
     });

@@ -36,6 +36,9 @@ export function describeBuckets(store: TestStore): void {
         await anonymous.expect('403 AccessDenied', `GET ${path}`);
       await alice.expect('400 InvalidArgument', `PUT ${b}/k`, { headers: { 'x-amz-acl': 'open' } });
       await alice.expect('501 NotImplemented', `PUT ${b}?acl`, { body: x('AccessControlPolicy') });
+      await alice.expect('400 MissingSecurityHeader', `PUT ${b}?acl`);
+      const withoutAcls = { headers: { 'x-amz-object-ownership': 'BucketOwnerEnforced' } };
+      await alice.expect('501 NotImplemented', `PUT ${b}-2`, withoutAcls);
     });
 
     it('S3-25: checks bucket names, and creates no bucket implicitly', async () => {

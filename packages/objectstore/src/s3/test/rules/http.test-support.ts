@@ -133,11 +133,12 @@ export function describeHttp(store: TestStore): void {
       await alice.expect(200, `POST ${b}?delete`, { body });
       assert.deepEqual(texts((await alice.get(b)).text, 'Key'), ['7', 'a']);
       const one = x('Object', x('Key', 'a'));
+      const attributes = Array.from({ length: 100_000 }, (_, n) => `a${n}=""`);
       const deep = x('Delete', x('Object', x('Key', `a${'<a>'.repeat(20)}${'</a>'.repeat(20)}`)));
       for (const bad of [
         `<!DOCTYPE Delete>${x('Delete', one)}`,
         deep,
-        `<Delete ${Array.from({ length: 100_000 }, (_, n) => `a${n}=""`).join(' ')}>${one}</Delete>`,
+        `<Delete ${attributes.join(' ')}>${one}</Delete>`,
         `<Delete>${one}`,
         x('Other', one),
         '',

@@ -130,7 +130,9 @@ export function describeMultipart(store: TestStore): void {
           headers: { 'x-amz-checksum-crc32': crc, 'x-amz-mp-object-size': size },
         });
       await complete('400 BadDigest', crc32Of(A), '11');
-      await complete('400 InvalidArgument', crc32Of(A + B), '12');
+      await complete('400 InvalidRequest', crc32Of(A + B), '12');
+      const otherType = { ...BOTH, headers: { 'x-amz-checksum-type': 'COMPOSITE' } };
+      await alice.expect('400 BadDigest', `POST ${full}`, otherType);
       await complete(200, crc32Of(A + B), '11');
 
       const crc64 = await start(`${b}/k`, algorithm('CRC64NVME'), '12345678', '9');
@@ -238,6 +240,14 @@ export function describeMultipart(store: TestStore): void {
         [etag!.slice(1, -1), '11', 'STANDARD'],
       );
       assert.deepEqual(texts(await attributes('Checksum'), 'ChecksumType'), ['COMPOSITE']);
+      assert.match(texts(await attributes('Checksum'), 'ChecksumCRC32')[0]!, /^.{6}==$/);
+      for (const [expected, condition] of [
+        ['412 PreconditionFailed', { 'if-match': '"other"' }],
+        [304, { 'if-none-match': etag }],
+      ] as const) {
+        const headers = { 'x-amz-object-attributes': 'ETag', ...condition };
+        await alice.expect(expected, `GET ${b}/k?attributes`, { headers });
+      }
       const page = await attributes('ObjectParts', {
         'x-amz-max-parts': '1',
         'x-amz-part-number-marker': '1',

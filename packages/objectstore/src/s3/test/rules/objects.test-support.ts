@@ -207,6 +207,12 @@ export function describeObjects(store: TestStore): void {
       await bob.put(`${b}-bob`);
       const stolen = { headers: { 'x-amz-copy-source': `${b}/same` } };
       await bob.expect('403 AccessDenied', `PUT ${b}-bob/k`, stolen);
+      await alice.put(`${b}/same?acl`, '', { 'x-amz-acl': 'public-read' });
+      assert.equal((await bob.get(`${b}/same`)).headers['x-amz-tagging-count'], undefined);
+      await bob.expect('403 AccessDenied', `PUT ${b}-bob/k`, stolen);
+      await bob.put(`${b}-bob/k`, '', { ...stolen.headers, ...replace });
+      const badEscape = { headers: { 'x-amz-copy-source': `${b}/100%` } };
+      await alice.expect('400 InvalidArgument', `PUT ${b}/k`, badEscape);
     });
 
     it('S3-36: keeps the tags of objects and buckets', async () => {
@@ -220,6 +226,7 @@ export function describeObjects(store: TestStore): void {
       const many = (count: number) => Array.from({ length: count }, (_, n) => [`${n}`, '']);
       const bad = [
         many(11),
+        [['aws:k', '']],
         [['k'.repeat(129), '']],
         [['k', 'v'.repeat(257)]],
         [...many(1), ...many(1)],
@@ -285,6 +292,8 @@ export function describeObjects(store: TestStore): void {
         await write('412 PreconditionFailed', 'if-none-match', '*');
         await write('412 PreconditionFailed', 'if-none-match', etag);
         await write('412 PreconditionFailed', 'if-match', '"other"');
+        for (const name of ['if-match', 'if-none-match']) await write('400 InvalidArgument', name);
+        await write('501 NotImplemented', 'if-unmodified-since', new Date(0).toUTCString());
         await write(200, 'if-match', etag);
         await write(200, 'if-none-match', '"other"');
       }
@@ -317,6 +326,9 @@ export function describeObjects(store: TestStore): void {
       const wrong = { headers: { 'if-match': '"other"' } };
       await alice.expect('412 PreconditionFailed', `DELETE ${b}/a`, wrong);
       await alice.expect(204, `DELETE ${b}/missing`, wrong);
+      await alice.expect('400 InvalidArgument', `DELETE ${b}/a`, { headers: { 'if-match': '' } });
+      const absent = { headers: { 'if-none-match': '*' } };
+      await alice.expect('501 NotImplemented', `DELETE ${b}/a`, absent);
       const object = (key: string, tag: string) => x('Object', x('ETag', tag), x('Key', key));
       const body = x('Delete', object('a', etag.replaceAll('"', '&#34;')), object('b', 'other'));
       const { text } = await alice.expect(200, `POST ${b}?delete`, { body });

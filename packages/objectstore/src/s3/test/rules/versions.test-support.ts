@@ -65,7 +65,10 @@ export function describeVersions(store: TestStore): void {
       });
       assert.equal(copy.headers['x-amz-copy-source-version-id'], first);
       assert.equal((await alice.get(`${b}/copy`)).headers['x-amz-tagging-count'], '1');
-      for (const id of [marker, second, second]) await remove(`${b}/k?versionId=${id}`);
+      for (const id of [marker, second, second]) {
+        assert.equal((await remove(`${b}/k?versionId=${id}`))['x-amz-version-id'], id);
+      }
+      await remove(`${b}/k?versionId=a%0Ab`);
       assert.equal((await alice.get(`${b}/k`)).text, '1');
       const body = x('Delete', x('Object', x('Key', 'missing')));
       const { text } = await alice.expect(200, `POST ${b}?delete`, { body });
@@ -131,6 +134,7 @@ export function describeVersions(store: TestStore): void {
       const { text } = await alice.get(`${b}?lifecycle`);
       assert.ok(text.includes(rules.join('')), text);
       assert.match(texts(text, 'ID')[4]!, /^\w+$/);
+      const abort = x('AbortIncompleteMultipartUpload', x('DaysAfterInitiation', 1));
       const refusals = [
         ['400 InvalidArgument', rules[0]! + rules[0]],
         ['400 InvalidArgument', rule('i'.repeat(256), prefix(''), days(1))],
@@ -138,6 +142,9 @@ export function describeVersions(store: TestStore): void {
         ['400 InvalidArgument', rules[1]!.replace('T00', 'T01')],
         ['400 MalformedXML', rules[0]!.replace('Enabled', 'enabled')],
         ['400 MalformedXML', rule('misspelt', x('Filter', x('prefix', 'a')), days(1))],
+        ['400 MalformedXML', rule('no filter', days(1))],
+        ['400 InvalidArgument', rules[2]!.replace('>3<', '>101<')],
+        ['400 InvalidRequest', rule('sized', x('Filter', x('ObjectSizeLessThan', 9)), abort)],
         ['501 NotImplemented', rule('cold', prefix(''), x('Transition', x('Days', 1)))],
       ] as const;
       for (const [expected, bad] of refusals)
