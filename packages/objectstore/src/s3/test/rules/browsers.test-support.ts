@@ -66,7 +66,8 @@ export function describeBrowsers(store: TestStore): void {
       };
       await anonymous.expect('400 BadDigest', `POST ${b}`, form(allowed({ ...fields, ...more })));
       await anonymous.expect(204, `POST ${b}`, form(allowed({ ...fields, ...more }), file));
-      const { bytes, headers } = await anonymous.get(`${b}/dir/a%24%26.txt`);
+      const path = `${b}/dir/a%24%26.txt`;
+      const [{ bytes }, { headers }] = [await anonymous.get(path), await alice.get(path)];
       assert.ok(bytes.equals(file));
       const names = ['content-type', 'x-amz-meta-a', 'x-amz-tagging-count'];
       assert.deepEqual(
