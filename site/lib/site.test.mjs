@@ -119,3 +119,8 @@ test('a link to a page for contributors keeps only its label', () => {
   assert.equal(relink(text), 'a, b, c, [d](d.md)');
   assert.equal(relink('[e](../bench/README.md)'), 'e');
 });
+
+test('a page in a folder keeps its links to the pages above it', () => {
+  const text = '[a](../tls.md) [b](../../CHANGELOG.md) [c](../../bench/README.md)';
+  assert.equal(relink(text, 'objectstore/s3.md'), '[a](../tls.md) [b](../CHANGELOG.md) c');
+});

@@ -14,13 +14,15 @@ const placeOf = (page) =>
   page.replace(/(?<=^|\()README\.md$/, 'guide.md').replace(/README\.md$/, 'index.md');
 
 /** A link to a page for contributors. Those are not on the site, so only its label stays. */
-const OUTSIDE_LINK = /\[([^\]]*)\]\((?:\.\.\/)?(?:contributing|spec|bench)\/[^)]*\)/g;
+const OUTSIDE_LINK = /\[([^\]]*)\]\((?:\.\.\/)*(?:contributing|spec|bench|interop)\/[^)]*\)/g;
 
-/** The text of a page with its relative links as they are on the site. */
-export function relink(text) {
+/** The text of the page at `place`, with its relative links as they are on the site. */
+export function relink(text, place = '') {
+  const toDocs = '../'.repeat(place.split('/').length - 1);
   return text
     .replace(OUTSIDE_LINK, '$1')
-    .replace(/\]\((?:docs|\.\.)\//g, '](')
+    .replaceAll('](docs/', '](')
+    .replaceAll(`](${toDocs}../`, `](${toDocs}`)
     .replace(/\]\((?!\w+:)[^)#]*README\.md/g, placeOf);
 }
 
@@ -74,7 +76,7 @@ export function stagePages(repository, folder) {
   const deployed = (name) => readFileSync(join(repository, 'deploy', name), 'utf8');
   for (const [place, text] of texts) {
     mkdirSync(dirname(join(folder, place)), { recursive: true });
-    writeFileSync(join(folder, place), relink(entitle(enclose(text, deployed), titles)));
+    writeFileSync(join(folder, place), relink(entitle(enclose(text, deployed), titles), place));
   }
   writeFileSync(
     join(folder, 'index.md'),
