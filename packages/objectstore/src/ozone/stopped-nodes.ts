@@ -16,10 +16,17 @@ export function refusesConnections({ address }: NodeRef): Promise<boolean> {
   const target = parseAddress(addressOf(address, 'datanodeRead'));
   const socket = connect({ ...target, timeout: PROBE_TIMEOUT_MS });
   return new Promise<boolean>((resolve) => {
-    socket.on('connect', () => resolve(false));
-    socket.on('timeout', () => resolve(false));
+    socket.on('connect', () => {
+      resolve(false);
+      // Closing with the greeting unread would reset the connection, which the datanode logs.
+      socket.resume().end();
+    });
+    socket.on('timeout', () => {
+      resolve(false);
+      socket.destroy();
+    });
     socket.on('error', (error: NodeJS.ErrnoException) => resolve(error.code === 'ECONNREFUSED'));
-  }).finally(() => socket.destroy());
+  });
 }
 
 export class StoppedNodes {
