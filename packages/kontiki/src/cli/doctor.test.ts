@@ -198,8 +198,11 @@ test('a slow disk', async () => {
   const [made, follower] = await clusterWithFollower();
   await using group = made;
   group.disk(follower).delay(150, { changesOnly: true });
-  await group.write(bytes('x'));
-  const [finding] = await finds([['slowDisk', follower]], group.peers);
+  // A write before each poll, so that the finding does not depend on one sample.
+  const [finding] = await finds(async () => {
+    await group.write(bytes('x'));
+    return [['slowDisk', follower]];
+  }, group.peers);
   assert.match(finding?.what ?? '', /is slow: a write takes \d+ ms/);
 });
 

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { escaped } from '../../common/printable.js';
+import type { RaftPeerId } from '../../protocol/ids.js';
 import type { RaftPeer } from '../../protocol/peer.js';
 import { CliError, lineOf } from '../cli-error.js';
 import type { ConsoleIo } from '../console-io.js';
@@ -13,6 +14,7 @@ import {
 
 /** The group accepts no writes while a transfer lasts. */
 const TRANSFER_MS = 10_000;
+const ATTEMPTS_MAX = 3;
 
 /** `kontiki leader transfer`: moves the leadership to another member. */
 export function addLeaderCommand(program: Command, io: ConsoleIo): void {
@@ -49,16 +51,24 @@ async function runTransfer(
     throw new CliError(`${id} is a listener: run \`kontiki member promote\` first`);
   }
   if (!view.running.has(id)) throw new CliError(`${id} does not reply: choose another member`);
-  if (id !== view.leaderId) {
+  await transferTo(id, view, session);
+  io.out.write(escaped`${id} is the leader\n`);
+}
+
+/** A third member can win the election that a transfer starts. That one is then asked in turn. */
+async function transferTo(id: RaftPeerId, first: GroupView, session: GroupSession): Promise<void> {
+  for (let view = first, attempt = 1; id !== view.leaderId; attempt++) {
     await using client = session.client(view);
     try {
       await client.admin().transferLeadership(id, TRANSFER_MS, { signal: session.signal });
+      return;
     } catch (cause) {
-      const reason = session.signal.aborted
-        ? `no reply within ${options.timeout} s`
-        : lineOf(cause);
+      const { aborted } = session.signal;
+      const asked = view.leaderId;
+      if (!aborted && attempt < ATTEMPTS_MAX) view = await session.settledView();
+      if (view.leaderId !== asked) continue;
+      const reason = aborted ? `no reply within ${session.timeoutSeconds} s` : lineOf(cause);
       throw new CliError(`${id} did not become the leader: ${reason}`, undefined, { cause });
     }
   }
-  io.out.write(escaped`${id} is the leader\n`);
 }
