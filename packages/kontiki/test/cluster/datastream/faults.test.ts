@@ -104,7 +104,11 @@ test('a successor that does not answer is named after the timeout', async () => 
   await using t = await startStreamCluster({ 'raft.client.data-stream.request.timeout': 1000 });
   await using client = t.cluster.client();
   t.machine(t.ids[1]).writes.close();
-  const expected = { serverId: t.ids[1], message: /TimeoutIOException.*no reply within 1000 ms/ };
+  const expected = {
+    serverId: t.ids[1],
+    message: /^timeout I\/O error.*no reply within 1000 ms/,
+    wireMessage: /TimeoutIOException/,
+  };
   await assert.rejects(chain(client, t.ids).writePacket(BYTE), expected);
   assert.equal(t.machine(t.ids[1]).calls.includes('cleanUp a'), false, 'not during a write');
   t.machine(t.ids[1]).writes.open();
