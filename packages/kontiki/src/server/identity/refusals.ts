@@ -83,7 +83,7 @@ export class Refusals {
 
   #report(what: string, refusal: number, other: Party, text: string): void {
     const name = nameOf(other);
-    this.#warnings.warn(`${what}: ${text}`, `${refusal} ${name}`);
+    this.#warnings.warn(`${what}: ${text}`, `${what} ${refusal} ${name}`);
     // A server that waits to be added is no split.
     if (refusal === Refusal.NOT_A_MEMBER) return;
     if (this.#recent.size >= REPORTED_MAX) this.#recent.clear();
