@@ -44,8 +44,15 @@ async function succeeds(...args: string[]): Promise<string> {
 
 test('members are added, promoted, replaced and removed, and the leader is moved', async (t) => {
   const { all, start } = await serversOf(t, 4);
-  const first = await start(0);
-  const [, second] = await Promise.all([1, 2, 3].map((i) => start(i, { join: true })));
+  // The servers and the commands share one thread, whose pauses must not cause elections.
+  const options = {
+    'raft.server.rpc.first-election.timeout.min': 150,
+    'raft.server.rpc.first-election.timeout.max': 300,
+    'raft.server.rpc.timeout.min': 3_000,
+    'raft.server.rpc.timeout.max': 6_000,
+  };
+  const first = await start(0, { options });
+  const [, second] = await Promise.all([1, 2, 3].map((i) => start(i, { join: true, options })));
   const peers = ['--peers', all.join(','), '--raft-group', 'tickets'];
   const member = (...args: string[]) => succeeds('member', ...args, ...peers);
   const refusal = async (...args: string[]) => (await kontiki(...args, ...peers)).err;
