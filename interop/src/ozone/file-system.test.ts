@@ -55,13 +55,6 @@ describe("Ozone's file system and shell on a single node", () => {
     assert.match(await lab.fails('fs', '-cat', `${ROOT}/z/raft`), /No such file/);
   });
 
-  it('refuses three replicas by name', async () => {
-    const lab = shared();
-    const three = ['--type', 'RATIS', '--replication', 'THREE'];
-    const output = await lab.fails('sh', 'key', 'put', ...three, '/vol/files/k', lab.file(1).path);
-    assert.match(output, /^NOT_SUPPORTED_OPERATION .*factor THREE/);
-  });
-
   it('writes on a condition, and keeps to a quota', async () => {
     const lab = shared();
     await lab.store.put('/vol/files', 'c', 'c');

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { fakePipeline } from '../om/local-om.test-support.js';
-import { ReplicationFactor, ReplicationType } from '../proto/gen/hdds_pb.js';
+import { ReplicationType } from '../proto/gen/hdds_pb.js';
 import { Status } from '../proto/gen/om_pb.js';
 import type { KeyArgsSchema } from '../proto/gen/om_types_pb.js';
 import { type FrontEnd, frontEnd } from './fixture.test-support.js';
@@ -194,7 +194,6 @@ describe("Ozone's commands", () => {
       [await front.submit('CreateTenant'), /the command CreateTenant/],
       [await create({ type: ReplicationType.EC }), /erasure coding/],
       [await create({ type: ReplicationType.STAND_ALONE }), /STAND_ALONE/],
-      [await create({ type: ReplicationType.RATIS, factor: ReplicationFactor.THREE }), /THREE/],
       [await front.submit('CommitKey', { commitKeyRequest: hsync }), /hsync/],
     ] as const) {
       assert.equal(response.status, Status.NOT_SUPPORTED_OPERATION);

@@ -108,20 +108,14 @@ export class Placement {
     return replicationOf(known.count);
   }
 
-  /** Throws unless the store keeps what a client asks for, or more replicas. */
-  async check({ type, factor }: Replication): Promise<void> {
+  /** Any factor gets the cluster's: `ofs://` asks for THREE by default, also of a single node. */
+  check({ type }: Replication): void {
     if (type === ReplicationType.EC) {
       throw unsupported('erasure coding (EC)', 'use the replication type RATIS');
     }
     if (type !== ReplicationType.RATIS && type !== ReplicationType.NONE) {
       throw unsupported(`the replication type ${nameOf(ReplicationType, type)}`, 'use RATIS');
     }
-    if (type === ReplicationType.NONE || factor !== ReplicationFactor.THREE) return;
-    if ((await this.replication()).factor === factor || (await this.#fetchReplicas()) > 1) return;
-    throw unsupported(
-      'the replication factor THREE while it keeps one replica',
-      'ask for ONE or for none, or add nodes',
-    );
   }
 
   #fetchReplicas(): Promise<number> {

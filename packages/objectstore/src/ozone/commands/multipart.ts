@@ -8,7 +8,7 @@ export const multipartCommands: Commands = {
   InitiateMultiPartUpload: {
     async run({ initiateMultiPartUploadRequest }, { om, placement, user }) {
       const { args, ref } = keyArgsOf(initiateMultiPartUploadRequest);
-      await placement.check(args);
+      placement.check(args);
       const { uploadId } = await om.call('createMultipartUpload', {
         ...ref,
         owner: args.ownerName || user,

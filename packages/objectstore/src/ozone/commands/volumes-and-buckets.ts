@@ -153,7 +153,7 @@ export const bucketCommands: Commands = {
     async run({ createBucketRequest }, { om, placement, user }) {
       const info = required(createBucketRequest?.bucketInfo, 'bucketInfo');
       refuseBucketOptions(info);
-      if (info.defaultReplicationConfig) await placement.check(info.defaultReplicationConfig);
+      if (info.defaultReplicationConfig) placement.check(info.defaultReplicationConfig);
       const quota = quotaOf(info);
       await om.call('createBucket', {
         volume: info.volumeName,

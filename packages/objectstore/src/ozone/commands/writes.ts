@@ -33,7 +33,7 @@ export function conditionsOf(args: KeyArgs): Conditions | undefined {
 
 /** One block is allocated at a time, so that each is on a pipeline that works when it is needed. */
 async function open(call: Call, args: KeyArgs, target: Target, conditions?: Conditions) {
-  await call.placement.check(args);
+  call.placement.check(args);
   const owner = args.ownerName || call.user;
   const { openId, blocks } = await call.om.call('openKey', {
     blockCount: 1,
