@@ -106,9 +106,11 @@ test('a Raft group: log in, kill the leader, lose the console', options, async (
   await eventually(
     'the member is removed',
     async () => {
-      await role('button', 'Remove member').click();
-      await page.getByText(`Removed ${leader}`).or(page.getByRole('alert')).first().waitFor();
-      return (await page.getByText(new RegExp(`Removed ${leader}|is not a member`)).count()) > 0;
+      const [reply] = await Promise.all([
+        page.waitForResponse('**/api/raft/actions'),
+        role('button', 'Remove member').click(),
+      ]);
+      return reply.ok() || (await reply.text()).includes('is not a member');
     },
     WAIT_MS,
   );
@@ -190,7 +192,9 @@ async function hostileNames(window, store) {
 }
 
 test('the object store: files, hostile names, a lost node, a revoked key', options, async (t) => {
-  const cluster = await StoreCluster.start({ args: ['--set', 'scm.deadAfterMs=16000'] });
+  const cluster = await StoreCluster.start({
+    args: ['--set', 'scm.deadAfterMs=16000', '--console-allow-changes'],
+  });
   t.after(() => cluster.close());
   const store = await ObjectStore.connect(cluster.addresses);
   const [node, victim] = cluster.nodes;
@@ -217,6 +221,15 @@ test('the object store: files, hostile names, a lost node, a revoked key', optio
     await role('region', victim.address)
       .getByText(/^(Stale|Dead)$/)
       .waitFor();
+
+    await role('region', victim.address).getByRole('button', { name: 'Decommission' }).click();
+    await role('dialog').getByRole('button', { name: 'Decommission' }).click();
+    // Two nodes cannot hold three replicas.
+    await role('dialog')
+      .getByRole('alert')
+      .getByText(/replica/)
+      .waitFor();
+    await page.keyboard.press('Escape');
 
     await role('link', 'Access keys').click();
     await role('row', new RegExp(key.id)).getByRole('button').click();

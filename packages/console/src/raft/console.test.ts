@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
+import { get } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { TLSSocket } from 'node:tls';
 import { createPeer, ListenError } from 'kontiki';
 import { CounterStateMachine, INCREMENT } from 'kontiki/examples';
-import { eventually, MiniCluster } from 'kontiki/testing';
+import { createCertificateAuthority, eventually, MiniCluster } from 'kontiki/testing';
 import type { GroupList, GroupReport } from '../api/raft.js';
 import type { RaftConsoleOptions } from '../options.js';
 import { type RaftConsole, startRaftConsole } from '../start.js';
@@ -158,6 +160,25 @@ test('by default it changes nothing, and it limits failed logins', async () => {
   );
   const statuses = (await Promise.all(attempts)).map((reply) => reply.status).sort();
   assert.deepEqual(statuses, [...Array(10).fill(401), 429, 429]);
+});
+
+test('it serves HTTPS, and takes a renewed certificate', async () => {
+  const authority = createCertificateAuthority('console');
+  const issue = (commonName: string) => {
+    const issued = authority.issue({ commonName, ipAddresses: ['127.0.0.1'] });
+    return { cert: issued.certificatePem, key: issued.keyPem };
+  };
+  await using secure = await start({ https: issue('first') });
+  const servedName = async () => {
+    const sent = get(`${secure.url}/api/info`, { ca: authority.certificatePem, agent: false });
+    const [reply] = (await once(sent, 'response')) as [IncomingMessage];
+    const { subject } = (reply.socket as TLSSocket).getPeerCertificate();
+    assert.equal(await text(reply), '{"kind":"raft"}');
+    return subject.CN;
+  };
+  assert.equal(await servedName(), 'first');
+  secure.updateHttps(issue('second'));
+  assert.equal(await servedName(), 'second');
 });
 
 test('one address leads to all groups and servers', async () => {

@@ -72,15 +72,17 @@ export const Stat = ({
   </div>
 );
 
-/** A heading that starts with `#` is that of a column of numbers; one with `_` is not shown. */
+const COLUMNS: Readonly<Record<string, string>> = { '#': 'number', '@': 'when' };
+
+/** A heading starts with `#` for numbers, with `@` for dates, and with `_` if it is not shown. */
 export const Table = ({ head, children }: Parent & { head: readonly string[] }) => (
   <div class="scroll">
     <table>
       <thead>
         <tr>
           {head.map((text) => (
-            <th key={text} scope="col" class={text.startsWith('#') ? 'number' : ''}>
-              <span class={text.startsWith('_') ? 'unseen' : ''}>{text.replace(/^[#_]/, '')}</span>
+            <th key={text} scope="col" class={COLUMNS[text.charAt(0)]}>
+              <span class={text.startsWith('_') ? 'unseen' : ''}>{text.replace(/^[#@_]/, '')}</span>
             </th>
           ))}
         </tr>

@@ -22,6 +22,10 @@ const dark = matchMedia('(prefers-color-scheme: dark)');
 const colorOf = (name: string) =>
   getComputedStyle(document.body).getPropertyValue(`--${name}`).trim();
 
+/** Whether the label of a tick ends before the right edge. */
+const fits = (plot: uPlot, at: number) =>
+  plot.bbox.width / devicePixelRatio - plot.valToPos(at, 'x') > 18;
+
 function optionsOf<Sample>(
   props: ChartProps<Sample>,
   onCursor: (index: number | null) => void,
@@ -50,7 +54,7 @@ function optionsOf<Sample>(
         size: 28,
         space: 70,
         grid: { show: false },
-        values: (_plot, ticks) => ticks.map((at) => time(at * 1000)),
+        values: (plot, ticks) => ticks.map((at) => (fits(plot, at) ? time(at * 1000) : '')),
       },
       {
         ...axis,

@@ -140,7 +140,7 @@ function Entries({
 }) {
   const bucket = listing.bucket.name;
   return (
-    <Table head={['Name', 'Modified', '#Size', '_Actions']}>
+    <Table head={['Name', '@Modified', '#Size', '_Actions']}>
       {listing.folders.map((prefix) => (
         <tr key={prefix}>
           <td class="wide" colSpan={4}>

@@ -88,7 +88,7 @@ export function BucketsPage({ permissions }: PageProps) {
                   title={prefix === '' ? 'No buckets yet' : 'No bucket matches'}
                 />
               ) : (
-                <Table head={['Name', 'Owner', 'Created', '#Objects', '#Size', '_Actions']}>
+                <Table head={['Name', 'Owner', '@Created', '#Objects', '#Size', '_Actions']}>
                   {items.map((bucket) => (
                     <BucketRow key={bucket.name} bucket={bucket} />
                   ))}

@@ -84,7 +84,7 @@ export function KeysPage() {
       <Loaded resource={resource}>
         {({ items, next }) => (
           <Card title="For S3 and this console">
-            <Table head={['Access key', 'User', 'Access', 'Buckets', 'Created', '_Actions']}>
+            <Table head={['Access key', 'User', 'Access', 'Buckets', '@Created', '_Actions']}>
               {items.map((key) => (
                 <tr key={key.id}>
                   <td class="mono">

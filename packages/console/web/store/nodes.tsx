@@ -68,16 +68,16 @@ function Datanode({ node, canChange }: { node: DatanodeStatus; canChange: boolea
   if (service === 'decommissioned' || health === 'stale' || health === 'dead')
     actions.push('remove');
   const heartbeat =
-    heartbeatAgoMs === null ? 'no heartbeat yet' : `heartbeat ${duration(heartbeatAgoMs)} ago`;
+    heartbeatAgoMs === null
+      ? 'no recent heartbeat'
+      : `last heartbeat ${duration(heartbeatAgoMs)} ago`;
   return (
     <Card title={visible(address)} aside={<NodeState node={node} />}>
       <div class="body">
         <p class="detail">
-          {plural(containers, 'container')}, {heartbeat}
+          {health === 'healthy' ? plural(containers, 'container') : capitalized(heartbeat)}
         </p>
-        {disks.map((disk) => (
-          <Disk key={disk.path} disk={disk} />
-        ))}
+        {health === 'healthy' && disks.map((disk) => <Disk key={disk.path} disk={disk} />)}
         {canChange && (
           <div class="actions">
             {actions.map((action) => (

@@ -132,7 +132,7 @@ const Versions = ({ report: { bucket, versions, hasMoreVersions } }: { report: O
       hasMoreVersions && `The newest ${versions.length}; “Show versions” in the folder lists all`
     }
   >
-    <Table head={['Version', 'Modified', '#Size', '_Actions']}>
+    <Table head={['Version', '@Modified', '#Size', '_Actions']}>
       {versions.map((version) => (
         <tr key={version.versionId}>
           <td class="wide">

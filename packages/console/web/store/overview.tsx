@@ -89,6 +89,7 @@ const Capacity = ({ storage }: { storage: StorageStatus }) => (
     <Table head={['Datanode', 'State', '_Use', '#Used', '#Free']}>
       {storage.nodes.map((node) => {
         const { used, free } = spaceOf(node.disks);
+        const isKnown = node.health === 'healthy';
         return (
           <tr key={node.id}>
             <td class="mono">
@@ -98,10 +99,10 @@ const Capacity = ({ storage }: { storage: StorageStatus }) => (
               <NodeState node={node} />
             </td>
             <td class="wide">
-              <Bar label="Space used" value={used} max={used + free} />
+              {isKnown && <Bar label="Space used" value={used} max={used + free} />}
             </td>
-            <td class="number">{bytes(used)}</td>
-            <td class="number">{bytes(free)}</td>
+            <td class="number">{isKnown ? bytes(used) : NONE}</td>
+            <td class="number">{isKnown ? bytes(free) : NONE}</td>
           </tr>
         );
       })}
@@ -109,13 +110,27 @@ const Capacity = ({ storage }: { storage: StorageStatus }) => (
   </Card>
 );
 
+function Repairs({ repairs }: Pick<StorageStatus, 'repairs'>) {
+  const copied = repairs.reduce((sum, { copiedBytes }) => sum + copiedBytes, 0);
+  const total = repairs.reduce((sum, { totalBytes }) => sum + totalBytes, 0);
+  return (
+    <div class="line disk">
+      <p>
+        Copying {plural(repairs.length, 'replica')}: {bytes(copied)} of {bytes(total)}
+      </p>
+      <Bar label="Copied in all" value={copied} max={total} />
+    </div>
+  );
+}
+
 function Replication({
   storage: { containers, unhealthy, repairs, nodes },
 }: {
   storage: StorageStatus;
 }) {
   const { total, underReplicated, missing } = containers;
-  const summary = `${plural(total, 'container')}, ${count(underReplicated)} under-replicated, ${count(missing)} missing`;
+  const lacking = `${count(underReplicated)} under-replicated, ${count(missing)} missing`;
+  const summary = `${plural(total, 'container')}, ${lacking}`;
   const isAllUp = nodes.every(({ health }) => health === 'healthy');
   return (
     <Card title="Replication" aside={summary}>
@@ -123,9 +138,10 @@ function Replication({
         <p class={isAllUp ? 'line good' : 'line'}>
           {isAllUp
             ? 'Every container has its replicas.'
-            : 'A datanode is down. Its replicas count until it is declared dead; then repair starts.'}
+            : 'A datanode is down. Repair starts once it is declared dead.'}
         </p>
       )}
+      {repairs.length > 0 && <Repairs repairs={repairs} />}
       {unhealthy.length > 0 && (
         <Table head={['Container', 'State', 'Replicas', 'Repair', '#Size']}>
           {unhealthy.map((container) => {
