@@ -5,7 +5,8 @@
  * Positional writes to files under KONTIKI_DISK (or its alias KONTIKI_DISK_LINK) are held in memory
  * until the file is synced, or until their absence could be observed. KONTIKI_DISK_FAULTS names a
  * file of two 32-bit counters, set by another process: the numbers of upcoming syncs and writes
- * that fail with EIO.
+ * that fail with EIO. Opening a file executes all held writes, or with KONTIKI_DISK_PER_FILE only
+ * those of that file, for servers that open files all the time.
  */
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -37,7 +38,7 @@ static struct held *first[DESCRIPTORS], *last[DESCRIPTORS];
 static int lost[DESCRIPTORS];
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static _Atomic unsigned *faults;
-static const char *folder, *by_link;
+static const char *folder, *by_link, *per_file;
 
 static void *real(const char *name) { return dlsym(RTLD_NEXT, name); }
 
@@ -45,6 +46,7 @@ __attribute__((constructor)) static void begin(void) {
   const char *path = getenv("KONTIKI_DISK_FAULTS");
   folder = getenv("KONTIKI_DISK");
   by_link = getenv("KONTIKI_DISK_LINK");
+  per_file = getenv("KONTIKI_DISK_PER_FILE");
   int fd = path == NULL ? -1 : open(path, O_RDWR);
   if (fd < 0) return;
   void *map = mmap(NULL, 8, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
@@ -118,19 +120,35 @@ static int settle_for_sync(int fd) {
   return -1;
 }
 
-static void settle_all(void) {
-  for (int fd = 0; fd < DESCRIPTORS; fd++)
-    if (first[fd] != NULL) settle(fd);
+static int is_file(int fd, const struct stat *wanted) {
+  struct stat other;
+  return fstat(fd, &other) == 0 && other.st_ino == wanted->st_ino && other.st_dev == wanted->st_dev;
 }
 
-/* Executes the held writes of all descriptors of `fd`'s file, before a synchronous write. */
+/* Executes the held writes of all descriptors of a file, or with NULL of all files. */
+static void settle_all(const struct stat *wanted) {
+  for (int fd = 0; fd < DESCRIPTORS; fd++)
+    if (first[fd] != NULL && (wanted == NULL || is_file(fd, wanted))) settle(fd);
+}
+
+static void settle_for_open(const char *path) {
+  struct stat wanted;
+  if (per_file == NULL) settle_all(NULL);
+  else if (stat(path, &wanted) == 0) settle_all(&wanted);
+}
+
+static void settle_for_read(int fd) {
+  struct stat wanted;
+  if (fstat(fd, &wanted) == 0) settle_all(&wanted);
+}
+
+/* Executes the held writes of all descriptors of `fd`'s file, before it is synced. */
 static int settle_file(int fd) {
-  struct stat wanted, other;
+  struct stat wanted;
   int outcome = 0;
   if (fstat(fd, &wanted) != 0) return -1;
   for (int one = 0; one < DESCRIPTORS; one++) {
-    if ((first[one] == NULL && lost[one] == 0) || fstat(one, &other) != 0) continue;
-    if (other.st_ino != wanted.st_ino || other.st_dev != wanted.st_dev) continue;
+    if ((first[one] == NULL && lost[one] == 0) || !is_file(one, &wanted)) continue;
     if (settle_for_sync(one) < 0) outcome = -1;
   }
   return outcome;
@@ -158,7 +176,10 @@ static ssize_t hold(int fd, const struct iovec *parts, int count, off_t position
 
 ssize_t pwritev(int fd, const struct iovec *parts, int count, off_t position) {
   if (!is_ours(fd)) return REAL(pwritev)(fd, parts, count, position);
-  if ((fcntl(fd, F_GETFL) & O_DSYNC) == 0) return hold(fd, parts, count, position);
+  int flags = fcntl(fd, F_GETFL);
+  /* A held copy is not aligned for direct I/O. */
+  if ((flags & O_DIRECT) != 0) fcntl(fd, F_SETFL, flags & ~O_DIRECT);
+  if ((flags & O_DSYNC) == 0) return hold(fd, parts, count, position);
   /* This descriptor is synchronous: hold nothing, and execute earlier writes first. */
   if (fails(0) || fails(1)) {
     errno = EIO;
@@ -182,7 +203,7 @@ static int sync_file(int fd, int (*sync)(int)) {
     errno = EIO;
     return -1;
   }
-  return settle_for_sync(fd) < 0 ? -1 : sync(fd);
+  return settle_file(fd) < 0 ? -1 : sync(fd);
 }
 int fdatasync(int fd) { return sync_file(fd, REAL(fdatasync)); }
 int fsync(int fd) { return sync_file(fd, REAL(fsync)); }
@@ -190,7 +211,7 @@ int fsync(int fd) { return sync_file(fd, REAL(fsync)); }
 /* Reading or closing a file first executes its held writes. */
 #define SETTLED(type, name, parameters, arguments) \
   type name parameters {                           \
-    settle(fd);                                    \
+    settle_for_read(fd);                           \
     return REAL(name) arguments;                   \
   }
 SETTLED(ssize_t, pread, (int fd, void *to, size_t size, off_t at), (fd, to, size, at))
@@ -226,7 +247,7 @@ int open(const char *path, int flags, ...) {
   va_start(more, flags);
   mode_t mode = (flags & (O_CREAT | O_TMPFILE)) != 0 ? va_arg(more, int) : 0;
   va_end(more);
-  if (is_below(folder, path) || is_below(by_link, path)) settle_all();
+  if (is_below(folder, path) || is_below(by_link, path)) settle_for_open(path);
   return REAL(open)(path, flags, mode);
 }
 int open64(const char *path, int flags, ...) __attribute__((alias("open")));

@@ -77,6 +77,21 @@ test('reads see earlier writes, and syncs and writes fail on demand', options, a
   assert.equal(readFileSync(join(folder, 'n1/storage/a'), 'utf8'), 'abce');
 });
 
+test('a sync through one descriptor keeps the writes through another', options, async () => {
+  const [child] = await run(
+    'n4',
+    `import { open } from 'node:fs/promises';
+     const files = [await open('a', 'w'), await open('a', 'r+')];
+     await files[1].write(Buffer.from('kept'), 0, 4, 0);
+     await files[0].datasync();
+     console.log('synced');
+     process.stdin.resume();`,
+  );
+  child.kill('SIGKILL');
+  await once(child, 'exit');
+  assert.equal(readFileSync(join(folder, 'n4/storage/a'), 'utf8'), 'kept');
+});
+
 test('a closed file leaves nothing to the next with its descriptor', options, async () => {
   const [child] = await run(
     'n3',
