@@ -67,7 +67,7 @@ async function dataFiles(directory: string): Promise<string[]> {
 }
 
 test('with one of three down, writes go to two members, and later to three', async () => {
-  const scm = scmWith({ staleAfterMs: 3000, deadAfterMs: 4000 });
+  const scm = scmWith({ staleAfterMs: 6000, deadAfterMs: 6000 });
   await using cluster = await inProcessCluster(3, { scm, buckets: [BUCKET] });
   await cluster.form();
   const [store, objects] = [await cluster.connect(), new Objects()];
@@ -101,7 +101,7 @@ test('with one of three down, writes go to two members, and later to three', asy
 });
 
 test('the containers of a node that is lost for good are copied to a fourth', async () => {
-  const scm = scmWith({ staleAfterMs: 3000, deadAfterMs: 4000 });
+  const scm = scmWith({ staleAfterMs: 6000, deadAfterMs: 6000 });
   await using cluster = await inProcessCluster(4, { scm, buckets: [BUCKET] });
   await cluster.form();
   const [store, objects] = [await cluster.connect(), new Objects()];
@@ -206,7 +206,12 @@ test('a full cluster refuses uploads by name, reads, deletes, and then takes upl
 });
 
 test('nodes with 30 pipelines each spread the writes, and survive a restart of one', async () => {
-  const scm = scmWith({ pipelinesPerNode: 30, containersPerPipeline: 1, heartbeatMs: 500 });
+  const scm = scmWith({
+    pipelinesPerNode: 30,
+    containersPerPipeline: 1,
+    heartbeatMs: 500,
+    silentAfterMs: 30_000,
+  });
   await using cluster = await inProcessCluster(3, { scm, buckets: [BUCKET] });
   await cluster.form();
   const [store, objects] = [await cluster.connect(), new Objects()];

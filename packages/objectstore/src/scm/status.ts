@@ -98,7 +98,7 @@ function clusterFindings(cluster: Cluster): Finding[] {
   if (totals.missing > 0) {
     const what = `No running node has a replica of ${counted(totals.missing, 'container')}`;
     const next =
-      'Start the nodes that are down. `kontiki-objectstore fsck` lists the affected keys';
+      'Start the nodes that are down. `kontiki-objectstore fsck` lists the affected blocks';
     findings.push(error(what, next));
   }
   if (totals.underReplicated > 0) {

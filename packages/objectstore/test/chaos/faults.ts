@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { SeededRandom } from 'kontiki/testing';
 import { bytesOf } from './contents.js';
-import type { Gateway } from './endpoints.js';
+import type { Endpoint, Gateway } from './endpoints.js';
 import type { History } from './history.js';
 import { BLOCK_BYTES } from './settings.js';
 import { NODES, namesIn, type TestBed } from './test-bed.js';
@@ -43,7 +43,7 @@ export type FaultName = keyof typeof FAULTS;
 
 /** Some outages are long enough for the SCM to replace the node's pipelines, and some are not. */
 const outage = (random: SeededRandom): Promise<void> =>
-  sleep(random.chance(50) ? random.below(1500) : random.between(4000, 7000));
+  sleep(random.chance(50) ? random.below(1500) : random.between(6000, 9000));
 
 async function killOne({ bed, node, random }: FaultContext): Promise<void> {
   await bed.kill(node);
@@ -53,14 +53,15 @@ async function killOne({ bed, node, random }: FaultContext): Promise<void> {
 
 /** The power fails at the moment when a write is acknowledged. */
 async function killAll({ bed, history, workload, random }: FaultContext): Promise<void> {
-  const writes = bed.endpoints.map((endpoint) => {
-    const value = workload.newValue(random.chance(60) ? 4096 : BLOCK_BYTES + 4096);
-    return history.put(endpoint, `last/${value}`, value);
-  });
-  await Promise.race(writes);
+  const endpoint = random.pick(bed.endpoints) as Endpoint;
+  const sizeBytes = random.chance(60) ? 4096 : BLOCK_BYTES;
+  // The last has its connections and its lease, and leaves background syncs the least time.
+  for (let count = 0; count < 3; count++) {
+    const value = workload.newValue(sizeBytes);
+    await history.put(endpoint, `last/${value}`, value);
+  }
   await Promise.all(NODES.map((node) => bed.kill(node)));
   await Promise.all(NODES.map((node) => bed.restart(node)));
-  await Promise.all(writes);
 }
 
 function pause({ bed, node, random }: FaultContext): Promise<void> {

@@ -178,7 +178,10 @@ export class TestBed {
 
   #lossyDisks(): Readonly<Record<string, string>> {
     const disks = FaultyDisks.compile(this.folder);
-    if (typeof disks !== 'string') return disks.environmentOf('all', this.folder, this.folder);
+    if (typeof disks !== 'string') {
+      const environment = disks.environmentOf('all', this.folder, this.folder);
+      return { ...environment, KONTIKI_DISK_PER_FILE: 'true' };
+    }
     if (this.#options.requiresLossyDisk) throw new Error(`no lossy disk is available: ${disks}`);
     this.#options.onSkipped('loss of unsynced writes', disks);
     return {};
