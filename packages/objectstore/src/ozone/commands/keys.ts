@@ -107,7 +107,9 @@ export const keyCommands: Commands = {
       );
       const errors = [];
       for (let start = 0; start < keys.length; start += KEYS_PER_DELETE) {
-        const batch = keys.slice(start, start + KEYS_PER_DELETE).map((key) => ({ key }));
+        // The file system empties a bucket by naming its top-level directories.
+        const names = keys.slice(start, start + KEYS_PER_DELETE);
+        const batch = names.map((key) => ({ key, recursive: true }));
         const args = { volume: volumeName, bucket: bucketName, keys: batch };
         const { results } = await om.call('deleteKeys', args);
         for (const [index, { key }] of batch.entries()) {
