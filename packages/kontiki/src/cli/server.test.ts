@@ -82,7 +82,7 @@ test('serves a state machine from a user module, and warns of an unknown setting
   const key = ['-D', 'raft.server.rcp.timeout.min=1s'];
   const server = await startServer(t, ...own, '-m', module, ...key, ...QUIET);
   assert.equal(await stopped(server, 'SIGTERM'), 0);
-  const again = await kontikiProcess('server', ...own, '-m', module, ...key, '-g', 'x');
+  const again = await kontikiProcess('server', ...own, '-m', module, ...key, '-g', '');
   assert.equal(again.code, 2);
   const warned = await kontikiProcess(
     'counter',
