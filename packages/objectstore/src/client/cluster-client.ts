@@ -2,7 +2,7 @@ import type { Logger, RaftProperties, Runtime, Timer, TlsOptions } from 'kontiki
 import { formatAddress, parseAddress } from '../model/address.js';
 import { messageOf, StoreError } from '../model/errors.js';
 import type { Connections } from '../rpc/connections.js';
-import { createBlockClient } from '../rpc/datanode/index.js';
+import { type BlockClientOptions, createBlockClient } from '../rpc/datanode/index.js';
 import type { GroupApi } from '../rpc/group-api.js';
 import { LeaderClient } from '../rpc/leader-client.js';
 import { type ClusterDescription, describeNode } from '../rpc/node-api.js';
@@ -21,6 +21,7 @@ export interface ClusterClientOptions {
   readonly raft?: RaftProperties | undefined;
   readonly timeoutMs?: number | undefined;
   readonly localNodeId?: string | undefined;
+  readonly localReads?: BlockClientOptions['localReads'];
   readonly runtime: Runtime;
   readonly logger: Logger;
   /** Called every ten seconds with the addresses of a service's members. */
@@ -41,12 +42,12 @@ export class ClusterClient {
   #timer: Timer | undefined;
 
   constructor(options: ClusterClientOptions) {
-    const { cluster, connections, tls, runtime, logger, timeoutMs, raft } = options;
+    const { cluster, connections, tls, runtime, logger, timeoutMs, raft, localReads } = options;
     const common = { clusterId: cluster.id, connections, runtime, timeoutMs };
     this.clusterId = cluster.id;
     this.om = new LeaderClient({ ...common, service: 'om', members: cluster.om });
     this.scm = new LeaderClient({ ...common, service: 'scm', members: cluster.scm });
-    this.blocks = createBlockClient({ tls, runtime, logger, ...(raft && { raft }) });
+    this.blocks = createBlockClient({ tls, runtime, logger, localReads, ...(raft && { raft }) });
     const deps = { ...options, om: this.om, scm: this.scm, blocks: this.blocks };
     const reader = new DataReader(deps);
     const writer = new DataWriter(deps);

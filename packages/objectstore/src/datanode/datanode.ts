@@ -24,12 +24,13 @@ import type { Environment } from './environment.js';
 import { Heartbeats } from './heartbeats.js';
 import { LeaderMemory } from './leader-memory.js';
 import { Semaphore, Tasks, Throttle } from './limits.js';
+import { LocalReads } from './local-reads.js';
 import { Maintenance } from './maintenance.js';
 import { DATANODE_METRICS } from './metrics.js';
 import { OpenFiles } from './open-files.js';
 import { Pipelines } from './pipelines.js';
 import { ReadRequests } from './read-requests.js';
-import { ReadStream } from './read-service.js';
+import { type ReadServiceDependencies, ReadStream } from './read-service.js';
 import { INDEX_FORMAT } from './rows.js';
 import { type DatanodeSettings, RAFT_DEFAULTS } from './settings.js';
 import { Store } from './store.js';
@@ -52,6 +53,7 @@ const INBOUND_MEMORY_BYTES = 128 * 1024 * 1024;
 /** Wires the parts of a datanode together. */
 export class Datanode implements DatanodeRole {
   readonly raft: RaftServer;
+  readonly reads: LocalReads;
   readonly #context: DatanodeContext;
   readonly #environment: Environment;
   readonly #closer = new AbortController();
@@ -105,7 +107,10 @@ export class Datanode implements DatanodeRole {
     this.#pipelines = pipelines;
     this.#commands = commands;
     this.#heartbeats = new Heartbeats({ environment, node, scm, store, pipelines, commands });
-    this.#readServer = this.#createReadServer();
+    const largeReads = new Semaphore(MAX_LARGE_READS);
+    const service = { requests: new ReadRequests(environment, store), metrics, largeReads };
+    this.#readServer = this.#createReadServer(service);
+    this.reads = new LocalReads(service, environment, { ...node, timeoutMs: PEER_TIMEOUT_MS });
     this.#observe(registry, memory);
   }
 
@@ -213,7 +218,7 @@ export class Datanode implements DatanodeRole {
     });
   }
 
-  #createReadServer(): RpcServer {
+  #createReadServer(service: ReadServiceDependencies): RpcServer {
     const { node, bindHost, tls, runtime, logger } = this.#context;
     const server = new GrpcTransport({ runtime, logger }).createServer({
       host: bindHost,
@@ -223,11 +228,6 @@ export class Datanode implements DatanodeRole {
       connectionsMax: MAX_CONNECTIONS,
       inboundMemoryBytes: INBOUND_MEMORY_BYTES,
     });
-    const service = {
-      requests: new ReadRequests(this.#environment, this.#store),
-      metrics: this.#environment.metrics,
-      largeReads: new Semaphore(MAX_LARGE_READS),
-    };
     server.addService({
       streams: { [READ_SERVICE_PATH]: (stream) => new ReadStream(service, stream) },
     });

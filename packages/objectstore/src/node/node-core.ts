@@ -148,6 +148,7 @@ export class NodeCore {
       settings: transferSettingsOf(options.transfer),
       raft: raftPropertiesFor('datanode', options),
       localNodeId: this.#record.id,
+      localReads: (id) => (id === this.#record.id ? this.roles.datanode?.reads : undefined),
       runtime,
       logger,
       onMembers: (service, members) => this.#noteMembers(service, members),

@@ -1,6 +1,7 @@
 import type { Logger, RaftProperties, RaftServer, Runtime, TlsOptions } from 'kontiki';
 import type { NodeRef } from '../model/blocks.js';
 import type { ControlHandler } from './control-protocol.js';
+import type { ReadSource } from './datanode/read-connections.js';
 
 /** What a node gives each of its roles. */
 export interface RoleContext {
@@ -38,4 +39,6 @@ export interface ServiceRole extends Role {
 export interface DatanodeRole extends Role {
   /** True while the SCM answers its heartbeats. */
   readonly isRegistered: boolean;
+  /** For clients in this process, which need not go through the read port. */
+  readonly reads: ReadSource;
 }

@@ -20,7 +20,7 @@ import { StoreError } from '../../model/errors.js';
 import type { BlockClient, StoredBlock, WritePath } from '../block-client.js';
 import { groupOf } from './pipeline-group.js';
 import { PipelineWriter } from './pipeline-writer.js';
-import { ReadConnections } from './read-connections.js';
+import { ReadConnections, type ReadSource } from './read-connections.js';
 import { listPage, readBlock } from './reads.js';
 import { SharedTransport } from './shared-transport.js';
 
@@ -52,6 +52,8 @@ export interface BlockClientOptions {
   /** Settings of the Raft clients. */
   readonly raft?: RaftProperties;
   readonly settings?: Partial<BlockClientSettings>;
+  /** The read service of a datanode, if it runs in this process. */
+  readonly localReads?: ((nodeId: string) => ReadSource | undefined) | undefined;
 }
 
 const RAFT_DEFAULTS: Readonly<Record<string, string>> = {
@@ -110,7 +112,8 @@ class DatanodeClient implements BlockClient {
     range: { readonly start: number; readonly end: number },
     signal?: AbortSignal,
   ): AsyncIterable<Uint8Array> {
-    return readBlock(this.#reads, node, block, range, signal);
+    const connect = () => this.#options.localReads?.(node.id) ?? this.#reads.to(node);
+    return readBlock(connect, block, range, signal);
   }
 
   async listBlocks(

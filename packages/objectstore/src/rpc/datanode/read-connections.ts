@@ -51,6 +51,23 @@ const MAX_QUEUED_RESPONSES = 2;
 /** Above this many connections, the idle ones are closed. */
 const MAX_CONNECTIONS = 256;
 
+/** A datanode's read service. Failures are StoreErrors, or the reason of the signal. */
+export interface ReadSource {
+  /** The bytes were checked against their checksums in this process. */
+  readonly isVerified?: boolean;
+  call(request: DatanodeRequest, signal: AbortSignal | undefined): Promise<DatanodeResponse>;
+  stream(
+    request: DatanodeRequest,
+    signal: AbortSignal | undefined,
+  ): AsyncIterable<DatanodeResponse>;
+}
+
+export function refusalOf(address: string, response: DatanodeResponse): StoreError {
+  const { result, message = `result ${result}` } = response;
+  const text = `the datanode at ${address}: ${message}`;
+  return new StoreError(REASONS.get(result) ?? 'Unavailable', text);
+}
+
 type Settle = (outcome: DatanodeResponse | StoreError) => void;
 
 /** The connection to one read port. Single replies share one stream, and are told by trace id. */
@@ -86,7 +103,7 @@ class ReadConnection {
         signal?.removeEventListener('abort', abort);
         if (outcome instanceof StoreError) reject(outcome);
         else if (outcome.result === Result.SUCCESS) resolve(outcome);
-        else reject(this.#refusal(outcome));
+        else reject(refusalOf(this.channel.target, outcome));
       });
       signal?.addEventListener('abort', abort);
       this.#watchdog.begin();
@@ -188,12 +205,7 @@ class ReadConnection {
       throw this.#unreachable(messageOf(error));
     }
     if (response.result === Result.SUCCESS) return response;
-    throw this.#refusal(response);
-  }
-
-  #refusal({ result, message = `result ${result}` }: DatanodeResponse): StoreError {
-    const text = `the datanode at ${this.channel.target}: ${message}`;
-    return new StoreError(REASONS.get(result) ?? 'Unavailable', text);
+    throw refusalOf(this.channel.target, response);
   }
 
   #unreachable(why: string): StoreError {

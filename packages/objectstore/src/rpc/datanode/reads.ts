@@ -12,15 +12,14 @@ import {
   createRequest,
   type DatanodeResponse,
 } from '../../proto/datanode-types.js';
-import type { ReadConnections } from './read-connections.js';
+import type { ReadConnections, ReadSource } from './read-connections.js';
 
 /** A page may have to wait for the disk to read all its blocks. */
 const LISTING_TIMEOUT_MS = 60_000;
 
 /** See `BlockClient.readBlock`. */
 export async function* readBlock(
-  connections: ReadConnections,
-  node: NodeRef,
+  connect: () => ReadSource,
   block: BlockRef,
   { start, end }: { readonly start: number; readonly end: number },
   signal: AbortSignal | undefined,
@@ -33,7 +32,8 @@ export async function* readBlock(
   let position = start;
   if (block.length <= SMALL_BLOCK_BYTES) {
     const request = createRequest(Command.GetSmallFile, containerId, localId, commitSequenceId);
-    const data = verified(await connections.to(node).call(request, signal), block, start, end);
+    const source = connect();
+    const data = verified(source, await source.call(request, signal), block, start, end);
     position += data.length;
     yield data;
     if (position === end) return;
@@ -41,8 +41,9 @@ export async function* readBlock(
   const request = createRequest(Command.ReadBlock, containerId, localId, commitSequenceId);
   request.offset = position;
   request.length = end - position;
-  for await (const response of connections.to(node).stream(request, signal)) {
-    const data = verified(response, block, position, end);
+  const source = connect();
+  for await (const response of source.stream(request, signal)) {
+    const data = verified(source, response, block, position, end);
     position += data.length;
     yield data;
   }
@@ -68,12 +69,13 @@ export async function listPage(
 
 /** The bytes of a response from `start` up to `end` of the block. */
 function verified(
+  { isVerified }: ReadSource,
   { chunk, data }: DatanodeResponse,
   block: BlockId,
   start: number,
   end: number,
 ): Uint8Array {
-  if (chunk === undefined || data === undefined || !matchesChunk(chunk, data)) {
+  if (chunk === undefined || data === undefined || !(isVerified || matchesChunk(chunk, data))) {
     throw new StoreError('Corrupt', `${nameOf(block)} fails its checksum near byte ${start}`);
   }
   const { offset, length } = chunk;

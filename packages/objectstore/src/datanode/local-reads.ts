@@ -1,0 +1,87 @@
+import type { Runtime } from 'kontiki';
+import { StoreError } from '../model/errors.js';
+import type { DatanodeRequest, DatanodeResponse } from '../proto/datanode-types.js';
+import { type ReadSource, refusalOf } from '../rpc/datanode/read-connections.js';
+import { Watchdog } from '../rpc/datanode/watchdog.js';
+import { unlessAborted } from '../rpc/time.js';
+import type { Environment } from './environment.js';
+import { failureOf } from './read-requests.js';
+import type { ReadServiceDependencies } from './read-service.js';
+
+/**
+ * The read service for a client in the datanode's own process. It fails as a connection would, so
+ * that a reader moves on to another replica, also from a disk that hangs.
+ */
+export class LocalReads implements ReadSource {
+  readonly isVerified = true;
+  readonly #deps: ReadServiceDependencies;
+  readonly #signal: AbortSignal;
+  readonly #address: string;
+  readonly #runtime: Runtime;
+  readonly #timeoutMs: number;
+
+  constructor(
+    dependencies: ReadServiceDependencies,
+    { runtime, signal }: Pick<Environment, 'runtime' | 'signal'>,
+    { address, timeoutMs }: { readonly address: string; readonly timeoutMs: number },
+  ) {
+    this.#deps = dependencies;
+    this.#signal = signal;
+    this.#address = address;
+    this.#runtime = runtime;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  async call(request: DatanodeRequest, signal: AbortSignal | undefined): Promise<DatanodeResponse> {
+    const read = this.#watch(() => this.#deps.requests.answer(request));
+    return this.#counted(await unlessAborted(read, signal));
+  }
+
+  /** For ReadBlock. The next piece is read while the last one is consumed. */
+  async *stream(
+    request: DatanodeRequest,
+    signal: AbortSignal | undefined,
+  ): AsyncGenerator<DatanodeResponse, void> {
+    const pieces = this.#deps.requests.pieces(request);
+    const readNext = () => this.#watch(() => this.#deps.largeReads.run(() => pieces.next()));
+    for (let next = readNext(); ; ) {
+      const { done, value } = await unlessAborted(next, signal);
+      if (done === true) return;
+      next = readNext();
+      // A failure is thrown when its turn comes, or is of no interest by then.
+      next.catch(() => undefined);
+      yield this.#counted(value);
+    }
+  }
+
+  #counted(response: DatanodeResponse): DatanodeResponse {
+    this.#deps.metrics.read.increment(response.data?.length ?? 0);
+    return response;
+  }
+
+  #watch<Result>(read: () => Promise<Result>): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      if (this.#signal.aborted) throw this.#unavailable('it is closed');
+      const watchdog = new Watchdog(this.#runtime, this.#timeoutMs, () =>
+        reject(this.#unavailable(`no bytes within ${this.#timeoutMs} ms`)),
+      );
+      watchdog.begin();
+      read().then(
+        (result) => {
+          watchdog.cancel();
+          resolve(result);
+        },
+        (error) => {
+          watchdog.cancel();
+          this.#deps.metrics.failedReads.increment();
+          reject(refusalOf(this.#address, failureOf(error)));
+        },
+      );
+    });
+  }
+
+  #unavailable(why: string): StoreError {
+    const text = `cannot read from the datanode at ${this.#address}: ${why}`;
+    return new StoreError('Unavailable', text);
+  }
+}
