@@ -153,3 +153,20 @@ test('a batch that LevelDB drops from the middle of its log is noticed', async (
   await writeFile(join(folder, 'db', log), bytes);
   await assert.rejects(open(), { reason: 'Corrupt', message: /a batch of writes is missing/ });
 });
+
+test('a cached row follows its writes, and not those that are refused', async (t) => {
+  const database = await (await setUp(t)).open();
+  const cached = table<number>('c', { isCached: true });
+  for (const row of [1, 2, undefined, 3]) {
+    database.write((tx) => (row === undefined ? tx.delete(cached, '') : tx.put(cached, '', row)));
+    await database.flush();
+    assert.equal(database.get(cached, ''), row);
+    assert.throws(() =>
+      database.write((tx) => {
+        tx.put(cached, '', 9);
+        throw new Error('refused');
+      }),
+    );
+    assert.equal(database.get(cached, ''), row);
+  }
+});

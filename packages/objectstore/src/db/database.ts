@@ -3,9 +3,10 @@ import { nodeFileSystem, type Runtime, type Timer } from 'kontiki';
 import { messageOf, StoreError } from '../model/errors.js';
 import type { Change } from './cursor.js';
 import { numberKey, numberOfKey } from './keys.js';
+import { PendingChanges } from './pending.js';
 import { corruption, DatabaseError, encodeRecord } from './records.js';
 import { type Reader, type Table, type Transaction, table } from './types.js';
-import { ChangeTree, compareKeys, type Level, View, type ViewSource } from './view.js';
+import { type Level, View, type ViewSource } from './view.js';
 
 export interface DatabaseOptions {
   /** Its parent must exist. */
@@ -58,7 +59,8 @@ export class Database {
     this.#source = {
       directory: options.directory,
       level,
-      pending: new ChangeTree(undefined, compareKeys),
+      pending: new PendingChanges(),
+      cache: new Map(),
       failed: (error) => this.#fail(error),
     };
   }
@@ -171,6 +173,7 @@ export class Database {
     if (changes.size === 0) return;
     for (const [key, change] of changes) {
       this.#source.pending.set(key, change);
+      this.#source.cache.delete(key);
       this.#unflushed.set(key, change);
     }
     // A failure has reached `onFailure` by the time the promise rejects.

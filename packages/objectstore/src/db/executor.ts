@@ -22,7 +22,7 @@ export type Outcome = { readonly result: unknown } | { readonly error: ErrorReco
 export const APPLIED = table<{ term: number; index: number }>('_applied');
 /** The outcomes of recent commands, by period and request id. They make retries idempotent. */
 export const OUTCOMES = table<Outcome>('_outcome');
-export const PERIOD = table<{ number: number; startedMs: number }>('_period');
+export const PERIOD = table<{ number: number; startedMs: number }>('_period', { isCached: true });
 /** An outcome is found in its own period and the next. */
 const PERIOD_MS = 10 * 60_000;
 

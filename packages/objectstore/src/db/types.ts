@@ -2,13 +2,15 @@
 export interface Table<Row> {
   /** Unique in its database, and part of the stored format. */
   readonly prefix: string;
+  /** Its rows are few and read by most requests, so they are kept decoded in memory. */
+  readonly isCached?: boolean;
   /** Never set: it carries the type. */
   readonly row?: Row;
 }
 
 /** `name` is a few lower-case letters. */
-export function table<Row>(name: string): Table<Row> {
-  return { prefix: `${name}/` };
+export function table<Row>(name: string, { isCached = false } = {}): Table<Row> {
+  return { prefix: `${name}/`, isCached };
 }
 
 export interface Range {

@@ -1,13 +1,9 @@
 import type { ClassicLevel } from 'classic-level';
-import sortedBtree from 'sorted-btree';
 import { type Change, MergingCursor } from './cursor.js';
 import { endOfPrefix } from './keys.js';
+import type { ChangeTree, PendingChanges } from './pending.js';
 import { decodeRecord } from './records.js';
 import type { Cursor, Range, Table, Transaction } from './types.js';
-
-export const ChangeTree = sortedBtree.default<string, Change>;
-export type ChangeTree = InstanceType<typeof ChangeTree>;
-export const compareKeys = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
 
 export type Level = ClassicLevel<string, string>;
 
@@ -15,12 +11,15 @@ export type Level = ClassicLevel<string, string>;
 export interface ViewSource {
   readonly directory: string;
   readonly level: Level;
-  readonly pending: ChangeTree;
+  readonly pending: PendingChanges;
+  /** Decoded rows of the tables that are cached. A commit removes those that it changes. */
+  readonly cache: Map<string, unknown>;
   /** Translates an error of LevelDB, and stops the database. */
   failed(error: unknown): Error;
 }
 
 const READ_AHEAD_BYTES = 512 * 1024;
+const MAX_CACHED_ROWS = 1024;
 
 /**
  * A reader or a transaction. Until its first scan it reads the live state, which cannot change
@@ -37,11 +36,23 @@ export class View implements Transaction {
   }
 
   get<Row>(table: Table<Row>, key: string): Row | undefined {
-    const { level, pending, directory } = this.#source;
+    const { pending, cache } = this.#source;
     const fullKey = table.prefix + key;
     const pinned = this.#pinned;
     const change = this.changes.get(fullKey) ?? (pinned?.pending ?? pending).get(fullKey);
     if (change !== undefined) return change.row as Row | undefined;
+    if (!table.isCached || pinned !== undefined) return this.#stored(fullKey);
+    let row = cache.get(fullKey) as Row | undefined;
+    if (row !== undefined) return row;
+    row = this.#stored(fullKey);
+    if (cache.size >= MAX_CACHED_ROWS) cache.clear();
+    if (row !== undefined) cache.set(fullKey, row);
+    return row;
+  }
+
+  #stored<Row>(fullKey: string): Row | undefined {
+    const { level, directory } = this.#source;
+    const pinned = this.#pinned;
     try {
       const record =
         pinned === undefined
@@ -63,7 +74,7 @@ export class View implements Transaction {
     const limit = range.to === undefined ? undefined : table.prefix + range.to;
     const end = limit !== undefined && limit < endOfPrefix(start) ? limit : endOfPrefix(start);
 
-    this.#pinned ??= { pending: pending.clone(), snapshot: level.snapshot() };
+    this.#pinned ??= { pending: pending.sorted(), snapshot: level.snapshot() };
     const changes = this.#pinned.pending.clone();
     for (const [key, change] of this.changes)
       if (key >= from && key < end) changes.set(key, change);

@@ -116,14 +116,14 @@ export interface GarbageRow {
   readonly from?: string;
 }
 
-export const COUNTERS = table<Counters>('count');
+export const COUNTERS = table<Counters>('count', { isCached: true });
 /** By the id of a volume, a bucket or a directory; 0 is the store. Absent if nothing is used. */
-export const USAGE = table<Usage>('use');
+export const USAGE = table<Usage>('use', { isCached: true });
 /** By name. The S3 volume has no row. */
-export const VOLUMES = table<VolumeInfo>('vol');
+export const VOLUMES = table<VolumeInfo>('vol', { isCached: true });
 /** By volume id and name. */
-export const BUCKETS = table<Bucket>('bucket');
-export const ACCESS_KEYS = table<AccessKey>('access');
+export const BUCKETS = table<Bucket>('bucket', { isCached: true });
+export const ACCESS_KEYS = table<AccessKey>('access', { isCached: true });
 
 /**
  * Current versions, never delete markers, by parent id and name. The parent is the bucket or a

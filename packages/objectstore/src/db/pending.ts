@@ -1,0 +1,39 @@
+import sortedBtree from 'sorted-btree';
+import type { Change } from './cursor.js';
+
+const ChangeTree = sortedBtree.default<string, Change>;
+export type ChangeTree = InstanceType<typeof ChangeTree>;
+const compareKeys = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
+
+/** The changes that are not on disk yet. They are sorted only when a scan needs that. */
+export class PendingChanges {
+  readonly #changes = new Map<string, Change>();
+  readonly #unsorted = new Map<string, Change>();
+  readonly #tree = new ChangeTree(undefined, compareKeys);
+
+  get size(): number {
+    return this.#changes.size;
+  }
+
+  get(key: string): Change | undefined {
+    return this.#changes.get(key);
+  }
+
+  set(key: string, change: Change): void {
+    this.#changes.set(key, change);
+    this.#unsorted.set(key, change);
+  }
+
+  delete(key: string): void {
+    this.#changes.delete(key);
+    this.#unsorted.delete(key);
+    if (this.#tree.size > 0) this.#tree.delete(key);
+  }
+
+  /** A copy in key order, which later changes do not affect. */
+  sorted(): ChangeTree {
+    for (const [key, change] of this.#unsorted) this.#tree.set(key, change);
+    this.#unsorted.clear();
+    return this.#tree.clone();
+  }
+}
