@@ -19,7 +19,7 @@ Options of upload, dfsio, keys, s3, node and million (name several to run them t
   --file-size SIZE    dfsio: the size of each (64MiB)
   --connections LIST  dfsio: appender connections per peer, a row each (1,2,4)
   --compose LIST      upload: off, on or both; all else uses the first (off,on)
-  --seconds N         of each timed measurement, and of its warm-up (8)
+  --seconds N         of each timed measurement, and of its warm-up (8); 2.5 times that for Ozone
   --in-flight N       small requests at a time (32)
   --keys N            million: the final number of keys (1000000); s3: keys to list (3000)
   --replicas N        1 to 3; Ozone has 1 or 3 (3)

@@ -94,7 +94,9 @@ export class Runner {
   }
 
   async measure(run: Run): Promise<RunResult> {
-    const { files, inFlight, seconds } = this.#options;
+    const { files, inFlight } = this.#options;
+    // At Ozone's rate, fewer seconds would have too few keys for its compiler and for a mean.
+    const seconds = this.#options.seconds * (run.servers === 'Ozone' ? 2.5 : 1);
     const bytes = bytesOf(run, this.#options);
     const prefix = `${run.benchmark}-${run.path}`;
     const count = run.benchmark === 'dfsio' ? files : 1;
