@@ -32,7 +32,7 @@ const NOTHING = new Uint8Array(0);
 const DEFAULTS: Readonly<Record<string, string>> = {
   'raft.server.log.appender.buffer.byte-limit': '33MB',
   'raft.server.log.write.buffer.size': '34MB',
-  'raft.server.log.segment.size.max': '4MB',
+  'raft.server.log.segment.size.max': '1MB',
   'raft.server.log.preallocated.size': '512KB',
   'raft.server.log.purge.upto.snapshot.index': 'true',
   'raft.server.log.purge.preservation.log.num': '2000',
