@@ -63,7 +63,22 @@ function secondsFormat(format: (date: Date) => string): (timeMs: number) => stri
 }
 
 export const httpDate = secondsFormat((date) => date.toUTCString());
-export const isoDate = secondsFormat((date) => date.toISOString());
+
+const DAY_MS = 86_400_000;
+const TWO_DIGITS = Array.from({ length: 60 }, (_, value) => String(value).padStart(2, '0'));
+let lastDay = { startMs: Number.NaN, text: '' };
+
+/** In whole seconds. The keys of a listing rarely share a second, but often a day. */
+export function isoDate(timeMs: number): string {
+  const startMs = Math.floor(timeMs / DAY_MS) * DAY_MS;
+  if (startMs !== lastDay.startMs) {
+    lastDay = { startMs, text: new Date(startMs).toISOString().slice(0, -'00:00:00.000Z'.length) };
+  }
+  const seconds = Math.floor((timeMs - startMs) / 1000);
+  const [hours, minutes] = [Math.floor(seconds / 3600), Math.floor(seconds / 60) % 60];
+  const time = `${TWO_DIGITS[hours]}:${TWO_DIGITS[minutes]}:${TWO_DIGITS[seconds % 60]}`;
+  return `${lastDay.text}${time}.000Z`;
+}
 
 /** Undefined unless `text` is a date as HTTP writes it. */
 export function parseHttpDate(text: string | undefined): number | undefined {
