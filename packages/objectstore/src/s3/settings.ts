@@ -1,6 +1,6 @@
 /** The timings and limits of the S3 gateway. */
 export interface S3Settings {
-  /** How long a client may send nothing of a request body, or read nothing of a response. */
+  /** How long a client may take to send 16 KiB of a body, or to read 512 KiB of a response. */
   readonly idleTimeoutMs: number;
   /** How long a client may take for the TLS handshake, the headers, and the fields of a form. */
   readonly headersTimeoutMs: number;

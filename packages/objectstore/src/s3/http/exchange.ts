@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import type { Timers } from 'kontiki';
+import type { Clock, Timers } from 'kontiki';
 import { S3Error } from '../errors.js';
 import type { S3Settings } from '../settings.js';
 
@@ -8,8 +8,11 @@ import type { S3Settings } from '../settings.js';
 const SLICE_BYTES = 512 * 1024;
 /** An unread request body up to this size is skipped, and the connection is kept. */
 const SKIPPED_BYTES = 256 * 1024;
+/** The least that a client must send within the idle limit, so that a trickle holds no slot. */
+const PROGRESS_BYTES = 16 * 1024;
 
 export interface ExchangeContext {
+  readonly clock: Pick<Clock, 'nowMs'>;
   readonly timers: Pick<Timers, 'schedule'>;
   readonly settings: Pick<S3Settings, 'idleTimeoutMs' | 'lingerMs'>;
   isClosing(): boolean;
@@ -37,6 +40,9 @@ export class Exchange {
   readonly #context: ExchangeContext;
   #owesContinue: boolean;
   #mustClose = false;
+  /** The time spent waiting for the client since `bytesIn` was `#progressBytes`. */
+  #waitedMs = 0;
+  #progressBytes = 0;
   #controller: AbortController | undefined;
 
   constructor(
@@ -88,10 +94,10 @@ export class Exchange {
         return chunk;
       }
       if (this.message.complete) return undefined;
-      if (!(await this.#wait(this.message, 'readable', this.#context.settings.idleTimeoutMs))) {
+      if (!(await this.#waitForBody())) {
         if (this.isGone) throw clientGone();
         this.#mustClose = true;
-        throw new S3Error('RequestTimeout', 'The client sent nothing for too long. Try again.');
+        throw new S3Error('RequestTimeout', 'The client sent too little for too long. Try again.');
       }
     }
   }
@@ -145,6 +151,19 @@ export class Exchange {
   /** Breaks the connection, so that the client cannot take a short body for a whole one. */
   abort(): void {
     this.#socket.destroy();
+  }
+
+  async #waitForBody(): Promise<boolean> {
+    const { clock, settings } = this.#context;
+    if (this.bytesIn - this.#progressBytes >= PROGRESS_BYTES) {
+      this.#progressBytes = this.bytesIn;
+      this.#waitedMs = 0;
+    }
+    const remainingMs = settings.idleTimeoutMs - this.#waitedMs;
+    const startMs = clock.nowMs();
+    const hasArrived = remainingMs > 0 && (await this.#wait(this.message, 'readable', remainingMs));
+    this.#waitedMs += clock.nowMs() - startMs;
+    return hasArrived;
   }
 
   #sendContinue(): void {

@@ -92,7 +92,7 @@ export class HttpServer {
     this.#server = server;
     this.#options = options;
     const isClosing = (): boolean => this.#closed !== undefined;
-    this.#context = { settings, timers: runtime.timers, isClosing };
+    this.#context = { settings, clock: runtime.clock, timers: runtime.timers, isClosing };
     this.#idPrefix = Buffer.from(runtime.random.bytes(4)).toString('hex').toUpperCase();
     server.maxConnections = settings.maxConnections;
     // Node would drop the headers beyond its count silently. Their size is limited instead.

@@ -105,6 +105,10 @@ export function describeHttp(store: TestStore): void {
         await wire.closed;
         assert.match(wire.received, /^HTTP\/1.1 400 .*RequestTimeout/s);
       }
+      using trickle = await quick.client.begin('PUT', `${b}/k`, { body: Buffer.alloc(2000) });
+      const timer = setInterval(() => trickle.socket.writable && trickle.socket.write('\0'), 5);
+      await trickle.until(/<\/Error>|200 OK/).finally(() => clearInterval(timer));
+      assert.match(trickle.received, /RequestTimeout/);
       await alice.expect('404 NoSuchKey', `GET ${b}/k`);
     });
 
