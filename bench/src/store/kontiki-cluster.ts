@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { createCertificateAuthority } from 'kontiki/testing';
 import { StoreCluster } from 'kontiki-objectstore/testing';
 import type { RoleProcess } from './meter.js';
@@ -9,6 +10,8 @@ import { inDirectory } from './workspace.js';
 
 /** In the range of ports that is reserved for a node, the one after S3's. */
 const OZONE_PORT_OFFSET = 8;
+/** A few heartbeats, in which the SCM gives new datanodes their pipelines. */
+const NEW_PIPELINES_MS = 3000;
 
 export interface KontikiCluster {
   /** Holds all data. */
@@ -28,12 +31,19 @@ export interface KontikiSetup {
   readonly servesOzone?: boolean;
 }
 
-/** The role of each process. A `node` has all of them. */
-function rolesOf({ datanodes, separateRoles }: StoreOptions): string[] {
+/** The roles of the processes that form the cluster, and of those that join. A `node` has all. */
+function rolesOf({ datanodes, separateRoles }: StoreOptions): [string[], string[]] {
   const times = (count: number, role: string) => Array.from({ length: count }, () => role);
-  const members = datanodes < 3 ? 1 : 3;
-  if (!separateRoles) return [...times(members, 'node'), ...times(datanodes - members, 'datanode')];
-  return ['s3', ...times(members, 'om'), ...times(members, 'scm'), ...times(datanodes, 'datanode')];
+  const first = Math.min(3, datanodes);
+  const further = times(datanodes - first, 'datanode');
+  const members = first < 3 ? 1 : 3;
+  if (!separateRoles) {
+    return [[...times(members, 'node'), ...times(first - members, 'datanode')], further];
+  }
+  return [
+    ['s3', 'om', 'scm', ...times(first, 'datanode')],
+    [...times(members - 1, 'om'), ...times(members - 1, 'scm'), ...further],
+  ];
 }
 
 function writeCertificates(directory: string): string[] {
@@ -56,7 +66,8 @@ export function withKontiki(
   { settings = [], servesOzone = false }: KontikiSetup,
   action: (cluster: KontikiCluster) => Promise<void>,
 ): Promise<void> {
-  const roles = rolesOf(options);
+  const [founders, joiners] = rolesOf(options);
+  const roles = [...founders, ...joiners];
   const isOm = (index: number) => roles[index] === 'node' || roles[index] === 'om';
   return inDirectory(options.directory, async (directory) => {
     const tlsFiles = options.tls ? writeCertificates(directory) : [];
@@ -71,13 +82,15 @@ export function withKontiki(
     ];
     let isReady = false;
     await using cluster = await StoreCluster.start({
-      size: roles.length,
+      size: founders.length,
       parentDirectory: directory,
       args,
       onLog: (index, line) => {
         if (isReady) console.error(`  process ${index + 1}: ${line}`);
       },
     });
+    while (cluster.nodes.length < roles.length) await cluster.addNode();
+    if (joiners.length > 0) await sleep(NEW_PIPELINES_MS);
     const { nodes, addresses } = cluster;
     isReady = true;
     await action({
