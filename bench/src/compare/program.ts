@@ -15,6 +15,8 @@ export interface ProgramOptions {
   readonly arguments: readonly string[];
   /** Where its standard error goes. */
   readonly logPath: string;
+  /** Default: that of this process. */
+  readonly cwd?: string;
 }
 
 const LOG_TAIL_BYTES = 1_500;
@@ -46,7 +48,7 @@ export class Program {
     this.name = options.name;
     this.#logPath = options.logPath;
     const log = openSync(options.logPath, 'a');
-    this.#child = spawn(options.command, [...options.arguments], { stdio: ['pipe', 'pipe', log] });
+    this.#child = spawn(options.command, [...options.arguments], { stdio: ['pipe', 'pipe', log], cwd: options.cwd });
     closeSync(log);
     running.add(this.#child);
     this.ended = new Promise((resolve) => {

@@ -43,7 +43,8 @@ export class Servers {
   start(role: string, command: string, args: readonly string[]): void {
     const name = `${role} ${this.#programs.length + 1}`;
     const logPath = join(this.directory, `${name}.log`);
-    const program = new Program({ name, command, arguments: args, logPath });
+    // Ozone unpacks native libraries into its working directory.
+    const program = new Program({ name, command, arguments: args, logPath, cwd: this.directory });
     this.#programs.push(program);
     this.processes.push({ role, pid: program.pid });
     program.failure().catch(this.#onExit);
