@@ -1,4 +1,4 @@
-import { type Command, Option } from 'commander';
+import type { Command } from 'commander';
 import { kebabCase } from './kebab-case.js';
 
 /**
@@ -10,7 +10,7 @@ export function addKebabAliases(command: Command): void {
     const { long = '', flags, parseArg, argChoices } = option;
     const name = kebabCase(long);
     if (name === long) continue;
-    const alias = new Option(name + flags.slice(flags.indexOf(long) + long.length));
+    const alias = command.createOption(name + flags.slice(flags.indexOf(long) + long.length));
     alias.description = option.description;
     if (argChoices !== undefined) alias.choices(argChoices);
     if (parseArg !== undefined) alias.argParser(parseArg);
