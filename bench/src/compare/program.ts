@@ -48,7 +48,10 @@ export class Program {
     this.name = options.name;
     this.#logPath = options.logPath;
     const log = openSync(options.logPath, 'a');
-    this.#child = spawn(options.command, [...options.arguments], { stdio: ['pipe', 'pipe', log], cwd: options.cwd });
+    this.#child = spawn(options.command, [...options.arguments], {
+      stdio: ['pipe', 'pipe', log],
+      cwd: options.cwd,
+    });
     closeSync(log);
     running.add(this.#child);
     this.ended = new Promise((resolve) => {
