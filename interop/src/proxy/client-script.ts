@@ -43,7 +43,7 @@ export const STEPS: readonly Step[] = [
   step('second ordered write', 'send', { text: 'INCREMENT' }),
   step('empty write', 'send', { text: '' }),
   step('blocking write', 'ioSend', { text: 'INCREMENT' }),
-  step('write with data beside the log', 'send', { text: 'DATA:abc' }),
+  step('write with state machine data', 'send', { text: 'DATA:abc' }),
   ...['read', 'readAfterWrite', 'readNonLinearizable', 'readUnordered'].map((op) =>
     step(op, op, { text: 'GET' }),
   ),

@@ -60,7 +60,7 @@ async function finishSegment(
   });
   if (hasData) {
     throw new InvalidArgumentError(
-      'this state machine keeps data beside the log, which an online backup cannot copy ' +
+      'this log has state machine data, which an online backup cannot copy ' +
         'consistently: stop the server for the backup',
     );
   }
