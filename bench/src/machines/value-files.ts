@@ -19,6 +19,7 @@ interface ValueFile {
  * files are kept. A tmpfs is too small for that, so there a few files are overwritten in rotation.
  */
 export class ValueFiles implements StateMachineDataApi {
+  readonly borrowsData = true;
   readonly #files = new Map<number, ValueFile>();
   #directory = '';
   #keepsAll = true;

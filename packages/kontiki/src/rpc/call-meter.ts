@@ -91,6 +91,10 @@ class MeteredStream implements ServerStream {
     this.#stream.resume();
   }
 
+  lendMessages(): void {
+    this.#stream.lendMessages?.();
+  }
+
   end(status: RpcStatus): void {
     this.#meter.completed(status.code);
     this.#stream.end(status);

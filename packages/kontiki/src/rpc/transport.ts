@@ -120,6 +120,13 @@ export interface ServerStream extends RpcStream {
    * the inbound memory limit, if there is one.
    */
   keep?(byteCount: number): void;
+  /**
+   * From now on, large messages may arrive in reused buffers, each with a `Loan` that the listener
+   * releases.
+   *
+   * @internal
+   */
+  lendMessages?(): void;
   /** Ends the stream; queued messages go first. */
   end(status: RpcStatus): void;
   readonly peer: PeerIdentity;

@@ -49,6 +49,10 @@ export class RequestRouter implements RaftServerHandler {
     return this.#finder.findDivision(groupId)?.identityCheck;
   }
 
+  borrowsData(groupId: RaftGroupId): boolean {
+    return this.#finder.findDivision(groupId)?.stateMachine.dataApi?.borrowsData === true;
+  }
+
   submitClientRequest(request: RaftClientRequest, sink: ReplySink): void {
     this.#route(
       request.groupId,

@@ -75,6 +75,13 @@ export interface TransactionContext {
 
 /** Stores state machine data: large values kept outside the log. Calls are made in log order. */
 export interface StateMachineDataApi {
+  /**
+   * Set it to let the server reuse the buffers of large writes, which saves much of their CPU time.
+   * The state machine must then keep no view of a write's message or state machine data: they are
+   * valid in `write` until that settles, and otherwise until the transaction has been applied or
+   * cancelled. `logData` may be kept once the entry is in the log. The memory may be shared.
+   */
+  readonly borrowsData?: boolean | undefined;
   /** Stores an entry's data. The log entry counts as durable only once this resolves. */
   write(entry: LogEntry, context: TransactionContext): Promise<void>;
   /** Reads an entry's data back, to send it to a follower. */

@@ -1,4 +1,4 @@
-import { equalAt } from '../../common/bytes.js';
+import { equalAt, unpinned } from '../../common/bytes.js';
 import { MalformedMessageError } from './errors.js';
 import { joinSerialized } from './merge.js';
 import type { Reader } from './reader.js';
@@ -97,5 +97,6 @@ function readCommitInfo(reader: Reader, known: number): CommitInfoMessage {
     else reader.skip(tag);
   }
   reader.leave(outer);
-  return { server: server ?? EMPTY, commitIndex };
+  // The list outlives its message, whose buffer may be large and may be reused.
+  return { server: unpinned(server ?? EMPTY), commitIndex };
 }

@@ -22,13 +22,14 @@ import { RaftIOException } from '../../protocol/exceptions.js';
 import { addressOf, RefusalLog } from '../grpc/refusal-log.js';
 import { parseTarget } from '../grpc/target.js';
 import { ListenError } from '../listen-error.js';
+import { installOnRead } from '../on-read.js';
 import { type ClientTlsContext, clientTlsContext, serverContextOptions } from '../tls/contexts.js';
 import { loadTls, type TlsMaterial } from '../tls/material.js';
 import { identityOf, TlsPeer } from '../tls/peer.js';
 import type { TlsOptions } from '../transport.js';
 import { BufferPool } from './buffer-pool.js';
 import { ReceiveMemory } from './packet-reader.js';
-import { installOnRead, SocketConnection } from './socket-connection.js';
+import { SocketConnection } from './socket-connection.js';
 import type {
   AcceptHandler,
   ConnectOptions,

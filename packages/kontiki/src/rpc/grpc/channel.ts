@@ -22,8 +22,8 @@ const STATE_ORDER: readonly ChannelState[] = ['closed', 'ready', 'connecting', '
 
 /**
  * A channel to one address. Streams share one connection, unary calls another (each opened when
- * first used), because Node 20 servers end a connection after about 1,000 streams that the peer
- * reset, and cancelled calls are common.
+ * first used), so that votes never wait behind entries, and because servers built on Node 20's
+ * HTTP/2 end a connection after about 1,000 cancelled calls.
  */
 export class GrpcChannel implements RpcChannel {
   readonly target: string;

@@ -1,4 +1,3 @@
-import type { ClientHttp2Stream, IncomingHttpHeaders } from 'node:http2';
 import { toError } from '../../common/errors.js';
 import type { Runtime, Timer } from '../../common/runtime.js';
 import { messageBytes } from '../message-bytes.js';
@@ -13,13 +12,13 @@ import {
 } from '../transport.js';
 import { FrameReader } from './frame-reader.js';
 import { FrameWriter, type WriteListener } from './frame-writer.js';
-import { constants } from './http2.js';
+import { ErrorCode } from './http2/frames.js';
+import type { Headers } from './http2/hpack.js';
+import type { Http2Stream } from './http2/stream.js';
 import { addMetadata } from './metadata.js';
-import { resetOutsideReads } from './outside-reads.js';
 import type { ClientSession } from './session.js';
 import { decodeTrailers, localStatus, statusOfHttp, statusOfReset } from './status.js';
 import { formatTimeout } from './timeout.js';
-import { WindowShare } from './window-share.js';
 
 export interface ClientStreamContext {
   readonly target: string;
@@ -36,18 +35,14 @@ export class GrpcClientStream implements ClientStream {
   readonly #writer: FrameWriter;
   readonly #deadlineMs: number | undefined;
   readonly #deadlineTimer: Timer | undefined;
-  /**
-   * Node's `close` half-closes a stream before resetting it, which a server could mistake for a
-   * graceful end. An abort signal only resets.
-   */
-  readonly #cancel = new AbortController();
   #reader: FrameReader | undefined;
-  #http2: ClientHttp2Stream | undefined;
+  #http2: Http2Stream | undefined;
   #session: ClientSession | undefined;
   #paused = false;
   #halfClosed = false;
-  #trailers: IncomingHttpHeaders | undefined;
-  #foreignReply: RpcStatus | undefined;
+  #hasResponse = false;
+  #trailers: Headers | undefined;
+  #isAborting = false;
   #over = false;
 
   /** Throws InvalidArgumentError when the metadata cannot be sent. */
@@ -62,9 +57,10 @@ export class GrpcClientStream implements ClientStream {
     this.#headers = requestHeaders(context, path, options);
     const { timers, clock } = context.runtime;
     this.#writer = new FrameWriter({
-      timers,
       sendBufferBytes: context.limits.sendBufferBytes,
-      onDrain: () => this.#guard(() => this.#listener.onDrain?.()),
+      onDrain: () => {
+        if (!this.#halfClosed) this.#guard(() => this.#listener.onDrain?.());
+      },
       onWritten: (byteCount) => this.#listener.onWritten?.(byteCount),
     });
     const timeoutMs = options.timeoutMs;
@@ -91,19 +87,20 @@ export class GrpcClientStream implements ClientStream {
     const size = messageBytes(message);
     const limit = this.#context.limits.maxOutboundMessageBytes;
     if (size > limit) {
-      this.#halfClosed = true;
       const text = `message of ${size} bytes is larger than the sending limit of ${limit}`;
       this.#abortLater(localStatus(StatusCode.RESOURCE_EXHAUSTED, text));
       return true;
     }
     this.#session?.sent();
-    return this.#writer.send(message);
+    const hasCapacity = this.#writer.send(message);
+    this.#http2?.wake();
+    return hasCapacity;
   }
 
   halfClose(): void {
     if (this.#over || this.#halfClosed) return;
     this.#halfClosed = true;
-    this.#writer.end((sink, last) => (last === undefined ? sink.end() : sink.end(last)));
+    this.#http2?.end();
   }
 
   cancel(): void {
@@ -127,16 +124,10 @@ export class GrpcClientStream implements ClientStream {
       const leftMs = this.#deadlineMs - runtime.clock.nowMs();
       this.#headers['grpc-timeout'] = formatTimeout(Math.max(leftMs, 0.001));
     }
-    const http2 = session.request(this.#headers, this.#cancel.signal);
+    const http2 = session.request(this.#headers);
     this.#session = session;
     this.#http2 = http2;
-    http2.on('error', () => undefined); // 'close' follows, with a more specific code
-    http2.once('response', (headers, flags) => this.#onResponse(headers, flags));
-    http2.on('trailers', (headers: IncomingHttpHeaders) => {
-      this.#trailers = headers;
-    });
-    http2.once('close', () => this.#onClose(http2));
-    this.#reader = new FrameReader(
+    const reader = new FrameReader(
       http2,
       {
         maxMessageBytes: limits.maxInboundMessageBytes,
@@ -148,12 +139,20 @@ export class GrpcClientStream implements ClientStream {
           session.heard();
           this.#guard(() => this.#listener.onMessage(message));
         },
-        onReadEnd: (truncated) => this.#onReadEnd(truncated),
+        onReadEnd: (truncated) => this.#abort(this.#endStatus(truncated)),
         onReadFailure: (status) => this.#abort(status),
       },
     );
-    this.#listener.onAttached?.();
-    this.#writer.attach(http2, WindowShare.of(http2.session));
+    this.#reader = reader;
+    http2.listener = {
+      onHeaders: (headers, isLast) => this.#onHeaders(headers, isLast),
+      onData: (chunk) => reader.push(chunk),
+      onRemoteEnd: () => reader.end(),
+      onClose: (code) => this.#onClose(code),
+    };
+    http2.source = this.#writer;
+    if (this.#halfClosed && !this.#isAborting) http2.end();
+    else http2.wake();
   }
 
   /** Ends a stream that never got a session. */
@@ -161,27 +160,15 @@ export class GrpcClientStream implements ClientStream {
     this.#finish(status);
   }
 
-  #onResponse(
-    headers: IncomingHttpHeaders & { ':status'?: number | undefined },
-    flags: number,
-  ): void {
+  #onHeaders(headers: Headers, isLast: boolean): void {
+    if (isLast) this.#trailers = headers;
+    if (this.#hasResponse) return;
+    this.#hasResponse = true;
     this.#session?.heard();
-    const httpStatus = headers[':status'] ?? 0;
+    const httpStatus = Number(headers[':status'] ?? 0);
     const contentType = headers['content-type'];
-    if (httpStatus !== 200 || contentType?.startsWith('application/grpc') !== true) {
-      this.#foreignReply = decodeTrailers(headers) ?? statusOfHttp(httpStatus, contentType);
-      this.#abort(this.#foreignReply);
-      return;
-    }
-    if ((flags & constants.NGHTTP2_FLAG_END_STREAM) !== 0) this.#trailers = headers;
-  }
-
-  #onReadEnd(truncated: boolean): void {
-    // 'close' has the cause
-    if (this.#session?.isLost === true && this.#trailers === undefined) return;
-    if (this.#http2 !== undefined && this.#trailers === undefined && this.#http2.rstCode !== 0)
-      return;
-    this.#abort(this.#endStatus(truncated));
+    if (httpStatus === 200 && contentType?.startsWith('application/grpc') === true) return;
+    this.#abort(decodeTrailers(headers) ?? statusOfHttp(httpStatus, contentType));
   }
 
   #endStatus(truncated: boolean): RpcStatus {
@@ -195,40 +182,34 @@ export class GrpcClientStream implements ClientStream {
     return status;
   }
 
-  #onClose(http2: ClientHttp2Stream): void {
-    if (this.#over) return;
-    const session = this.#session;
+  /** `code` is that of a reset; undefined if the connection was lost. */
+  #onClose(code: number | undefined): void {
     // The listener gets `onEnd` after the last message.
-    if (this.#trailers !== undefined && this.#reader?.hasLeftovers === true) return;
-    if (session?.isLost === true) {
-      const error = session.error;
-      const text = error?.message ?? `${this.#context.target}: connection closed`;
-      this.#finish(localStatus(StatusCode.UNAVAILABLE, text, error));
+    if (this.#over || this.#isAborting || this.#reader?.hasLeftovers === true) return;
+    if (code !== undefined) {
+      this.#finish(statusOfReset(code));
       return;
     }
-    this.#finish(this.#closeStatus(http2));
+    const error = this.#session?.error;
+    const text = error?.message ?? `${this.#context.target}: connection closed`;
+    this.#finish(localStatus(StatusCode.UNAVAILABLE, text, error));
   }
 
-  #closeStatus(http2: ClientHttp2Stream): RpcStatus {
-    const trailers = this.#trailers === undefined ? undefined : decodeTrailers(this.#trailers);
-    if (trailers !== undefined) return trailers;
-    return statusOfReset(http2.rstCode ?? constants.NGHTTP2_INTERNAL_ERROR);
-  }
-
+  /** Resets the stream now, without half-closing it, which a server would take for a normal end. */
   #abortLater(status: RpcStatus): void {
-    if (this.#over) return;
+    if (this.#over || this.#isAborting) return;
+    this.#isAborting = true;
+    this.#halfClosed = true;
     this.#context.runtime.timers.enqueue(() => this.#abort(status));
     this.#reader?.pause();
     this.#writer.stop();
+    this.#http2?.reset(ErrorCode.CANCEL);
   }
 
-  /** Ends the stream locally, and resets it unless the peer has already ended it. */
+  /** Ends the stream locally, and resets it unless both sides have ended it. */
   #abort(status: RpcStatus): void {
-    if (this.#over) return;
-    const http2 = this.#http2;
+    this.#http2?.reset(ErrorCode.CANCEL);
     this.#finish(status);
-    if (http2 === undefined || (http2.readableEnded && http2.writableFinished)) return;
-    resetOutsideReads(http2, this.#context.runtime.timers, () => this.#cancel.abort());
   }
 
   #finish(status: RpcStatus): void {
@@ -241,7 +222,7 @@ export class GrpcClientStream implements ClientStream {
   }
 
   /**
-   * An exception from the listener must not reach Node's stream code; it ends this stream instead.
+   * An exception from the listener must not reach the connection; it ends this stream instead.
    */
   #guard(callback: () => void): void {
     if (this.#over) return;

@@ -6,7 +6,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { createDeferred } from '../../runtime/deferred.js';
 import { TEST_LIMITS, withServer } from '../conformance/harness.test-support.js';
 import type { ServerStream, StreamListener } from '../transport.js';
-import { readsWhileWriting } from './http2-options.js';
 import { startRelay } from './relay.test-support.js';
 import { GrpcTransport } from './transport.js';
 
@@ -76,15 +75,6 @@ test('a client that hangs in the middle of a message has its socket closed', asy
   assert.equal(await Promise.race([closed, sleep(5_000, 'open')]), 'closed');
   client.destroy();
   relay.close();
-});
-
-test('knows which Node versions read from a connection while writing', () => {
-  for (const version of ['24.22.0', '24.24.1', '26.13.0', '27.0.0']) {
-    assert.ok(readsWhileWriting(version), version);
-  }
-  for (const version of ['20.20.2', '22.23.3', '24.21.0', '25.9.0', '26.0.0']) {
-    assert.ok(!readsWhileWriting(version), version);
-  }
 });
 
 test('a host need not be valid in a URL', async (t) => {

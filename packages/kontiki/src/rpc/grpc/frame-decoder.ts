@@ -1,11 +1,11 @@
+import { copyInto } from '../../common/bytes.js';
+import { loanOf } from '../../common/loans.js';
+import type { MessagePool } from '../message-pool.js';
 import { type RpcStatus, StatusCode } from '../transport.js';
 import { FRAME_HEAD_BYTES } from './frame-encoder.js';
 import { localStatus } from './status.js';
 
-/**
- * Messages up to this size share a small slab, so that keeping one never pins a whole receive
- * chunk.
- */
+/** Messages up to this size share a small slab, which is cheaper than a buffer for each. */
 const SLAB_MESSAGE_BYTES = 1_024;
 const SLAB_BYTES = 8_192;
 const NO_COPY = new ArrayBuffer(0);
@@ -27,6 +27,8 @@ const CHUNK_OVERHEAD_BYTES = 128;
  * length above the limit is rejected immediately.
  */
 export class FrameDecoder {
+  /** If set, messages of more than 64 KiB are lent from it. */
+  pool: MessagePool | undefined;
   readonly #maxMessageBytes: number;
   readonly #hasCapacity: (byteCount: number) => boolean;
   readonly #isEncodingUnsupported: boolean;
@@ -91,17 +93,22 @@ export class FrameDecoder {
     this.#chunkBytes += chunkSize(chunk);
   }
 
-  /** Call when the last chunk cannot be consumed yet. */
+  /** Copies what is left of the chunk that was just pushed, whose memory the caller reuses. */
   detachLast(): void {
     const last = this.#chunks.length - 1;
     const chunk = this.#chunks[last];
-    if (chunk !== undefined) this.#chunks[last] = detached(chunk);
+    if (chunk === undefined) return;
+    const from = last === 0 ? this.#offset : 0;
+    this.#chunks[last] = new Uint8Array(chunk.subarray(from));
+    this.#chunkBytes -= from;
+    if (last === 0) this.#rewind();
   }
 
   /** Drops all buffered data. */
   clear(): void {
     this.#chunks = [];
     this.#chunkBytes = 0;
+    loanOf(this.#body)?.release();
     this.#body = undefined;
   }
 
@@ -178,7 +185,8 @@ export class FrameDecoder {
 
   /** Whether enough of a message has arrived to allocate its buffer. */
   #hasEnoughToAllocate(): boolean {
-    const needed = this.#length <= PROMPT_BYTES ? 0 : this.#length * PART_BEFORE_BUFFER;
+    if (this.#length <= PROMPT_BYTES || this.pool?.hasIdle(this.#length) === true) return true;
+    const needed = this.#length * PART_BEFORE_BUFFER;
     const overheadBytes = this.#chunks.length * CHUNK_OVERHEAD_BYTES;
     return this.#chunkBytes - overheadBytes - this.#offset >= needed;
   }
@@ -187,7 +195,8 @@ export class FrameDecoder {
     if (this.#body === undefined) {
       if (!this.#hasEnoughToAllocate()) return undefined;
       if (this.#length > PROMPT_BYTES && !this.#hasCapacity(this.#length)) return undefined;
-      this.#body = allocate(this.#length);
+      const lent = this.#length > PROMPT_BYTES ? this.pool?.lend(this.#length) : undefined;
+      this.#body = lent ?? allocate(this.#length);
       this.#bodyBytes = 0;
     }
     const body = this.#body;
@@ -196,7 +205,8 @@ export class FrameDecoder {
       if (chunk === undefined) return undefined;
       const count = Math.min(body.length - this.#bodyBytes, chunk.length - this.#offset);
       const whole = this.#offset === 0 && count === chunk.length;
-      body.set(whole ? chunk : chunk.subarray(this.#offset, this.#offset + count), this.#bodyBytes);
+      const part = whole ? chunk : chunk.subarray(this.#offset, this.#offset + count);
+      copyInto(body, this.#bodyBytes, part);
       this.#bodyBytes += count;
       this.#offset += count;
       this.#dropReadChunk(chunk);
@@ -211,6 +221,10 @@ export class FrameDecoder {
     if (this.#offset < chunk.length) return;
     this.#chunks.shift();
     this.#chunkBytes -= chunkSize(chunk);
+    this.#rewind();
+  }
+
+  #rewind(): void {
     this.#offset = 0;
     this.#copiedTo = 0;
     this.#copy = NO_COPY;
@@ -218,16 +232,8 @@ export class FrameDecoder {
 }
 
 /** The memory that a queued chunk uses. */
-export function chunkSize(chunk: Uint8Array): number {
+function chunkSize(chunk: Uint8Array): number {
   return chunk.length + CHUNK_OVERHEAD_BYTES;
-}
-
-/**
- * Copies a small chunk that has to be queued; otherwise it would pin the whole socket read that it
- * came from.
- */
-export function detached(chunk: Uint8Array): Uint8Array {
-  return 4 * chunk.length < chunk.buffer.byteLength ? new Uint8Array(chunk) : chunk;
 }
 
 function lengthAt(bytes: Uint8Array, at: number): number {

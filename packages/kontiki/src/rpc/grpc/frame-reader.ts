@@ -1,7 +1,7 @@
-import type { Readable } from 'node:stream';
 import type { Timers } from '../../common/runtime.js';
+import type { MessagePool } from '../message-pool.js';
 import type { RpcStatus } from '../transport.js';
-import { chunkSize, detached, FrameDecoder } from './frame-decoder.js';
+import { FrameDecoder } from './frame-decoder.js';
 import type { ConnectionMemory, InboundStream, StreamMemory } from './inbound-memory.js';
 
 export interface FrameReaderOptions {
@@ -14,6 +14,12 @@ export interface FrameReaderOptions {
   readonly memory?: ConnectionMemory;
 }
 
+/** The flow control of the stream that is read. */
+export interface FlowControl {
+  pause(): void;
+  resume(): void;
+}
+
 export interface FrameReaderHandler {
   onMessage(message: Uint8Array): void;
   /** The peer's data ended; `truncated` is true if it ended inside a message. */
@@ -23,12 +29,11 @@ export interface FrameReaderHandler {
 }
 
 /**
- * The receiving half of a stream. While it is paused, or a large message waits for memory, nothing
- * is read from HTTP/2, so flow control stops the peer. Messages that have already arrived wait in
- * the decoder.
+ * The receiving half of a stream. While it is paused, or a large message waits for memory, flow
+ * control stops the peer. What still arrives waits in the decoder.
  */
 export class FrameReader implements InboundStream {
-  readonly #source: Readable;
+  readonly #source: FlowControl;
   readonly #decoder: FrameDecoder;
   readonly #timers: Timers;
   readonly #handler: FrameReaderHandler;
@@ -37,13 +42,10 @@ export class FrameReader implements InboundStream {
   #ended = false;
   #stopped = false;
   #draining = false;
-  /** Bytes that arrived while reading was paused and are queued in the source. */
-  #queuedBytes = 0;
-  #countsQueue = false;
   /** Bytes of delivered messages that the consumer still holds. */
   #keptBytes = 0;
 
-  constructor(source: Readable, options: FrameReaderOptions, handler: FrameReaderHandler) {
+  constructor(source: FlowControl, options: FrameReaderOptions, handler: FrameReaderHandler) {
     this.#source = source;
     this.#timers = options.timers;
     this.#handler = handler;
@@ -54,16 +56,28 @@ export class FrameReader implements InboundStream {
       (byteCount) => this.#memory?.reserve(byteCount) ?? true,
       options.isEncodingUnsupported,
     );
-    source.on('data', (chunk: Uint8Array) => {
-      if (this.#queuedBytes > 0) this.#queuedBytes -= chunkSize(chunk);
-      this.#decoder.push(chunk);
-      this.#drain();
-    });
-    source.on('end', () => {
-      this.#ended = true;
-      this.#drain();
-    });
-    if (options.isPaused) this.#pauseSource();
+    if (options.isPaused) source.pause();
+  }
+
+  /** Takes the next bytes, and keeps no reference to them. */
+  push(chunk: Uint8Array): void {
+    if (this.#stopped) return;
+    this.#decoder.push(chunk);
+    this.#drain();
+    this.#decoder.detachLast();
+    this.#count();
+  }
+
+  /** The peer sends no more. */
+  end(): void {
+    this.#ended = true;
+    this.#drain();
+    this.#count();
+  }
+
+  /** Lends large messages from `pool` from now on. */
+  lendFrom(pool: MessagePool): void {
+    this.#decoder.pool = pool;
   }
 
   /** True when all data has arrived and waits for `resume`. */
@@ -77,7 +91,7 @@ export class FrameReader implements InboundStream {
 
   pause(): void {
     this.#paused = true;
-    if (!this.#stopped) this.#pauseSource();
+    if (!this.#stopped) this.#source.pause();
   }
 
   /** Resumes reading asynchronously. */
@@ -112,13 +126,13 @@ export class FrameReader implements InboundStream {
     if (this.#stopped) return;
     this.#stopped = true;
     this.#decoder.clear();
-    this.#source.removeAllListeners('data');
     this.#source.resume();
   }
 
   #continue(): void {
     if (this.#paused || this.#stopped) return;
     this.#drain();
+    this.#count();
     if (!this.#paused && !this.#stopped && this.#memory?.isWaiting !== true) this.#source.resume();
   }
 
@@ -130,9 +144,7 @@ export class FrameReader implements InboundStream {
     } finally {
       this.#draining = false;
     }
-    if (this.#memory === undefined) return;
-    if (this.#memory.isWaiting) this.#pauseSource();
-    this.#count();
+    if (this.#memory?.isWaiting === true) this.#source.pause();
   }
 
   #deliver(): void {
@@ -156,24 +168,6 @@ export class FrameReader implements InboundStream {
   }
 
   #count(): void {
-    if (this.#memory === undefined) return;
-    const heldBytes = this.#decoder.heldBytes;
-    if (heldBytes > 0) this.#decoder.detachLast();
-    this.#memory.hold(heldBytes + this.#queuedBytes, this.#keptBytes);
-  }
-
-  #pauseSource(): void {
-    this.#source.pause();
-    if (this.#memory === undefined || this.#countsQueue) return;
-    this.#countsQueue = true;
-    // No event reports data that arrives at a paused source.
-    const source = this.#source;
-    const push = source.push.bind(source);
-    source.push = (chunk: Uint8Array | null) => {
-      if (chunk === null || this.#stopped) return push(chunk);
-      this.#queuedBytes += chunkSize(chunk);
-      this.#count();
-      return push(detached(chunk));
-    };
+    this.#memory?.hold(this.#decoder.heldBytes, this.#keptBytes);
   }
 }

@@ -4,11 +4,13 @@ import fc from 'fast-check';
 import { messageBytes } from '../message-bytes.js';
 import { StatusCode } from '../transport.js';
 import { FrameDecoder } from './frame-decoder.js';
-import { encodeFrames, FRAME_HEAD_BYTES } from './frame-encoder.js';
+import { encodeFrame, FRAME_HEAD_BYTES } from './frame-encoder.js';
 
 function frames(...messages: readonly (Uint8Array | readonly Uint8Array[])[]): Buffer {
   const total = messages.reduce((sum, next) => sum + messageBytes(next) + FRAME_HEAD_BYTES, 0);
-  return encodeFrames(messages, total);
+  const bytes = Buffer.alloc(total);
+  messages.reduce((at, message) => encodeFrame(bytes, at, message), 0);
+  return bytes;
 }
 
 function drain(decoder: FrameDecoder): Uint8Array[] {

@@ -4,16 +4,14 @@ import { connect as connectHttp2, constants } from 'node:http2';
 import { connect } from 'node:net';
 import { describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { nodeRuntime } from '../../runtime/node-runtime.js';
 import { call, ECHO, open, TEST_LIMITS } from '../conformance/harness.test-support.js';
 import { StatusCode } from '../transport.js';
-import { destroyOutsideReads } from './outside-reads.js';
+import { destroyOutsideReads } from './node-http2.test-support.js';
 import { FRAME, PREFACE, RawServer, rawFrame } from './raw-peer.test-support.js';
 import type { GrpcServer } from './server.js';
 import { GrpcTransport } from './transport.js';
 
 const transport = new GrpcTransport();
-/** Node 20 leaves a connection open after a protocol error; pings find it. */
 const LIMITS = { ...TEST_LIMITS, keepaliveTimeMs: 80, keepaliveTimeoutMs: 80 };
 const OPTIONS = { tls: undefined, limits: LIMITS };
 
@@ -99,7 +97,7 @@ describe('a server survives a peer that sends', () => {
   it('announcements of large messages on many streams, without sending them', () =>
     survive(async ({ address }) => {
       const session = connectHttp2(`http://127.0.0.1:${address.port}`);
-      destroyOutsideReads(session, nodeRuntime().timers, 1_000);
+      destroyOutsideReads(session);
       session.on('error', () => undefined);
       const before = process.memoryUsage().rss;
       for (let i = 0; i < 400; i++) {

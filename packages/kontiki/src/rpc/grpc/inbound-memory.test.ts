@@ -5,7 +5,6 @@ import { getDefaultHighWaterMark } from 'node:stream';
 import { describe, it } from 'node:test';
 import type { Logger } from '../../common/logger.js';
 import { ManualRuntime } from '../../common/manual-runtime.test-support.js';
-import { nodeRuntime } from '../../runtime/node-runtime.js';
 import { call, ECHO, TEST_LIMITS } from '../conformance/harness.test-support.js';
 import { ThreadedTransport } from '../threads/transport.js';
 import {
@@ -17,7 +16,7 @@ import {
   type StreamListener,
 } from '../transport.js';
 import { InboundMemory, type InboundStream, type StreamMemory } from './inbound-memory.js';
-import { destroyOutsideReads } from './outside-reads.js';
+import { destroyOutsideReads } from './node-http2.test-support.js';
 
 /** A stream that records its events. */
 class Stream implements InboundStream {
@@ -163,7 +162,7 @@ function deaf(stream: ServerStream): StreamListener {
 /** Opens streams that each send `bytes` and no end. Returns how many were refused. */
 async function flood(port: number, path: string, bytes: Uint8Array): Promise<number> {
   const session = connect(`http://127.0.0.1:${port}`);
-  destroyOutsideReads(session, nodeRuntime().timers, 1_000);
+  destroyOutsideReads(session);
   session.on('error', () => undefined);
   const headers = { ':method': 'POST', ':path': path, 'content-type': 'application/grpc' };
   let refused = 0;

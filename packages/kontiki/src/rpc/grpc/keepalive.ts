@@ -1,9 +1,9 @@
-import type { Http2Session } from 'node:http2';
 import type { Timer, Timers } from '../../common/runtime.js';
 
-/** Counts received bytes. */
-export interface InputCounter {
-  readonly bytesRead: number;
+/** The connection that is watched. */
+export interface Pingable {
+  readonly input: { readonly bytesRead: number };
+  ping(): void;
 }
 
 export interface KeepaliveTimes {
@@ -28,8 +28,7 @@ const CHECKS_PER_PERIOD = 4;
 
 /** Pings a silent peer and reports a missing reply. Only input counts as a sign of life. */
 export class Keepalive {
-  readonly #http2: Http2Session;
-  readonly #socket: InputCounter;
+  readonly #http2: Pingable;
   readonly #times: KeepaliveTimes;
   readonly #timers: Timers;
   readonly #onTimeout: (reason: string) => void;
@@ -41,15 +40,13 @@ export class Keepalive {
   #isLate = false;
 
   constructor(
-    http2: Http2Session,
-    socket: InputCounter,
+    http2: Pingable,
     times: KeepaliveTimes,
     timers: Timers,
     onTimeout: (reason: string) => void,
     mayPing: () => boolean = () => true,
   ) {
     this.#http2 = http2;
-    this.#socket = socket;
     this.#times = times;
     this.#timers = timers;
     this.#onTimeout = onTimeout;
@@ -78,14 +75,10 @@ export class Keepalive {
     this.#arm(this.#times.keepaliveTimeMs / CHECKS_PER_PERIOD, () => this.#check());
   }
 
-  /** The socket of a destroyed session cannot be queried, even if its `close` is still to come. */
   #check(): void {
-    if (this.#http2.destroyed) return;
     if (this.#sawInput()) this.#silentChecks = 0;
     else this.#silentChecks++;
-    // Node sends no ping on a connection that the peer is draining, so silence means nothing there.
-    const isDue = this.#silentChecks >= CHECKS_PER_PERIOD && !this.#http2.closed;
-    if (!isDue || !this.#mayPing()) {
+    if (this.#silentChecks < CHECKS_PER_PERIOD || !this.#mayPing()) {
       this.#checkLater();
       return;
     }
@@ -94,10 +87,9 @@ export class Keepalive {
   }
 
   #ping(): void {
-    this.#http2.ping(() => undefined);
+    this.#http2.ping();
     this.#arm(this.#times.keepaliveTimeoutMs, () => {
       this.#timer = undefined;
-      if (this.#http2.destroyed) return;
       if (this.#sawInput()) {
         this.start();
         return;
@@ -109,13 +101,13 @@ export class Keepalive {
   }
 
   #confirmTimeout(): void {
-    if (!this.#isLate || this.#http2.destroyed) return;
+    if (!this.#isLate) return;
     if (this.#sawInput()) this.start();
     else this.#onTimeout(`no reply to a ping within ${this.#times.keepaliveTimeoutMs} ms`);
   }
 
   #sawInput(): boolean {
-    const { bytesRead } = this.#socket;
+    const { bytesRead } = this.#http2.input;
     const changed = bytesRead !== this.#lastBytesRead;
     this.#lastBytesRead = bytesRead;
     return changed;

@@ -1,6 +1,6 @@
-import type { IncomingHttpHeaders } from 'node:http2';
 import { InvalidArgumentError } from '../../common/errors.js';
 import type { Metadata } from '../transport.js';
+import type { Headers } from './http2/hpack.js';
 
 /**
  * Header names that belong to the protocol; they never show up in metadata and cannot be set by it.
@@ -61,12 +61,11 @@ export function decodeBinary(text: string): Uint8Array {
 }
 
 /** The metadata of a received header block. */
-export function readMetadata(headers: IncomingHttpHeaders): Metadata {
+export function readMetadata(headers: Headers): Metadata {
   const metadata: Record<string, string | Uint8Array> = {};
   for (const [name, value] of Object.entries(headers)) {
     if (value === undefined || isReserved(name)) continue;
-    const text = Array.isArray(value) ? value.join(', ') : value;
-    metadata[name] = name.endsWith('-bin') ? decodeBinary(text) : text;
+    metadata[name] = name.endsWith('-bin') ? decodeBinary(value) : value;
   }
   return metadata;
 }

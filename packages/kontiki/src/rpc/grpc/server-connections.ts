@@ -1,17 +1,18 @@
-import type { Http2SecureServer, Http2Server, Http2Session, ServerHttp2Session } from 'node:http2';
-import type { Socket } from 'node:net';
+import type { Server, Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { messageOf } from '../../common/errors.js';
 import type { Logger } from '../../common/logger.js';
 import type { Runtime, Timer } from '../../common/runtime.js';
 import type { TlsMaterial } from '../tls/material.js';
 import { identityOf, TlsPeer } from '../tls/peer.js';
-import { NO_CERTIFICATE, type PeerIdentity, type ServerOptions } from '../transport.js';
-import { constants } from './http2.js';
+import type { PeerIdentity, ServerOptions } from '../transport.js';
+import { Http2Connection } from './http2/connection.js';
+import { ErrorCode } from './http2/frames.js';
+import type { Headers } from './http2/hpack.js';
+import type { Http2Stream } from './http2/stream.js';
 import { type ConnectionMemory, InboundMemory } from './inbound-memory.js';
 import { Keepalive, type KeepaliveTimes, keepaliveTimes } from './keepalive.js';
-import { ConnectionOutput, OutboundMemory } from './outbound-memory.js';
-import { closeOutsideReads, destroyOutsideReads } from './outside-reads.js';
+import { type ConnectionOutput, OutboundMemory } from './outbound-memory.js';
 import { addressOf, RefusalLog, UNKNOWN_ADDRESS } from './refusal-log.js';
 
 /**
@@ -31,24 +32,32 @@ export const INBOUND_MEMORY_BYTES = 1024 * 1024 * 1024;
  */
 const OUTBOUND_SHARE = 2;
 
-interface Connection {
+export interface Connection {
+  readonly http2: Http2Connection;
   readonly identity: PeerIdentity;
   readonly tlsPeer?: TlsPeer | undefined;
   readonly memory: ConnectionMemory;
   readonly output: ConnectionOutput;
-  /** The number of open streams. */
-  streams: number;
   greeted: boolean;
 }
 
-/** Tracks the sockets and sessions of a server: their peers, their errors and their shutdown. */
+export interface ServerConnectionsOptions {
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  readonly options: ServerOptions;
+  readonly material: TlsMaterial | undefined;
+  onStream(connection: Connection, stream: Http2Stream, headers: Headers): void;
+}
+
+/** Tracks the connections of a server: their peers, their errors and their shutdown. */
 export class ServerConnections {
+  readonly #options: ServerConnectionsOptions;
   readonly #runtime: Runtime;
   readonly #logger: Logger;
   readonly #sockets = new Set<Socket>();
   /** A closed socket no longer reports its address. */
   readonly #addresses = new WeakMap<Socket, string>();
-  readonly #sessions = new Map<ServerHttp2Session, Connection>();
+  readonly #connections = new Set<Connection>();
   readonly #times: KeepaliveTimes;
   readonly #refusals: RefusalLog;
   readonly #memory: InboundMemory;
@@ -60,13 +69,10 @@ export class ServerConnections {
   #closing = false;
   #onEmpty: (() => void) | undefined;
 
-  constructor(
-    server: Http2Server | Http2SecureServer,
-    runtime: Runtime,
-    logger: Logger,
-    { limits, inboundMemoryBytes }: ServerOptions,
-    material?: TlsMaterial,
-  ) {
+  constructor(server: Server, options: ServerConnectionsOptions) {
+    const { runtime, logger, material } = options;
+    const { limits, inboundMemoryBytes } = options.options;
+    this.#options = options;
     this.#material = material;
     this.#times = keepaliveTimes(limits, PING_TIME_MS);
     const memoryBytes = inboundMemoryBytes ?? INBOUND_MEMORY_BYTES;
@@ -75,16 +81,15 @@ export class ServerConnections {
     this.#runtime = runtime;
     this.#logger = logger;
     this.#refusals = new RefusalLog(logger, runtime.clock);
-    server.on('connection', (socket: Socket) => this.#onSocket(socket));
+    server.on('connection', (socket: Socket) => {
+      this.#onSocket(socket);
+      if (material === undefined) this.#serve(socket);
+    });
     server.on('drop', (dropped?: { remoteAddress?: string; remotePort?: number }) => {
       const address = addressOf(dropped ?? {});
       this.#refusals.warn(address, `there are ${server.maxConnections} connections already`);
     });
-    server.on('sessionError', () => undefined); // reported by the session's own listener
-    server.on('unknownProtocol', (socket: Socket | TLSSocket) => {
-      this.#refusals.warn(addressOf(socket), 'TLS peer did not negotiate h2 (ALPN)');
-      socket.destroy();
-    });
+    server.on('secureConnection', (socket: TLSSocket) => this.#onSecure(socket));
     server.on('tlsClientError', (error: Error, socket: TLSSocket) => {
       this.#refusals.warn(
         this.#addressOfTls(socket),
@@ -94,95 +99,18 @@ export class ServerConnections {
     });
   }
 
-  add(session: ServerHttp2Session): void {
-    destroyOutsideReads(session, this.#runtime.timers, this.#times.keepaliveTimeoutMs);
-    closeOutsideReads(session, this.#runtime.timers);
-    const socket = session.socket;
-    const accepted = this.#acceptedWith.get(tcpSocketOf(socket) ?? socket);
-    const tlsPeer = TlsPeer.of(socket, accepted ?? this.#material);
-    const identity = identityOf(tlsPeer, addressOf(socket));
-    const memory = this.#memory.connect(identity.remoteAddress);
-    const output = this.#output.connect(identity.remoteAddress);
-    const connection: Connection = {
-      identity,
-      tlsPeer,
-      memory,
-      output,
-      streams: 0,
-      greeted: false,
-    };
-    this.#sessions.set(session, connection);
-    const timer = this.#runtime.timers.schedule(
-      HANDSHAKE_TIMEOUT_MS,
-      () => {
-        // Data that arrived during a process pause is read first.
-        this.#runtime.timers.defer(() => {
-          if (connection.greeted || session.destroyed) return;
-          this.#refusals.warn(connection.identity.remoteAddress, 'no HTTP/2 SETTINGS within 20 s');
-          session.destroy();
-        });
-      },
-      true,
-    );
-    session.once('remoteSettings', () => {
-      connection.greeted = true;
-      timer.cancel();
-    });
-    const keepalive = this.#watch(session, connection);
-    session.on('error', (error) => this.#onSessionError(connection, error));
-    session.on('frameError', () => undefined);
-    session.once('close', () => {
-      timer.cancel();
-      keepalive.stop();
-      this.#sessions.delete(session);
-      this.#output.disconnect(output);
-    });
-    if (this.#closing) session.close();
-    // The handshake may have started before the revocation list was updated.
-    this.#endIfRevoked(session, connection);
-  }
-
   /**
    * Sets the material for new connections, and closes connections whose certificates it revokes.
    */
   renew(material: TlsMaterial): void {
     this.#material = material;
-    for (const [session, connection] of this.#sessions) this.#endIfRevoked(session, connection);
-  }
-
-  #endIfRevoked(session: ServerHttp2Session, { identity, tlsPeer }: Connection): void {
-    const revocation = this.#material && tlsPeer?.revocationBy(this.#material);
-    if (revocation === undefined || session.destroyed) return;
-    this.#refusals.warn(identity.remoteAddress, `its certificate is ${revocation}`);
-    session.destroy(undefined, constants.NGHTTP2_CANCEL);
-  }
-
-  /**
-   * Pings a silent peer. This detects dead connections, and those that Node 20 leaves open but
-   * stops reading after it has sent GOAWAY for a protocol error.
-   */
-  #watch(session: ServerHttp2Session, connection: Connection): Keepalive {
-    const { timers } = this.#runtime;
-    const keepalive = new Keepalive(session, session.socket, this.#times, timers, (reason) => {
-      this.#logger.log('warn', `connection from ${connection.identity.remoteAddress}: ${reason}`);
-      session.destroy();
-    });
-    keepalive.start();
-    return keepalive;
-  }
-
-  of(session: Http2Session): Omit<Connection, 'greeted'> {
-    const known = this.#sessions.get(session as ServerHttp2Session);
-    if (known !== undefined) return known;
-    const identity = { remoteAddress: UNKNOWN_ADDRESS, ...NO_CERTIFICATE };
-    const output = new ConnectionOutput(this.#output, UNKNOWN_ADDRESS);
-    return { identity, memory: this.#memory.connect(UNKNOWN_ADDRESS), output, streams: 0 };
+    for (const connection of this.#connections) this.#endIfRevoked(connection);
   }
 
   /** GOAWAY to every peer: open streams may finish. */
   closeAll(): void {
     this.#closing = true;
-    for (const session of this.#sessions.keys()) session.close();
+    for (const { http2 } of this.#connections) http2.close();
   }
 
   destroyAfter(graceMs: number): void {
@@ -195,7 +123,6 @@ export class ServerConnections {
 
   /** Destroys all sockets; nothing more is read or written. */
   destroyAll(): void {
-    // Destroying the session would first reset its streams with NO_ERROR.
     for (const socket of this.#sockets) socket.destroy();
   }
 
@@ -210,7 +137,7 @@ export class ServerConnections {
     this.#acceptedWith.set(socket, this.#material);
     socket.setNoDelay(true);
     socket.setKeepAlive(true, 60_000);
-    socket.on('error', () => undefined); // the session or the TLS listener reports it
+    socket.on('error', () => undefined); // `#serve` or the TLS listener reports it
     socket.once('close', () => {
       this.#sockets.delete(socket);
       this.#reportEmpty();
@@ -225,14 +152,86 @@ export class ServerConnections {
     onEmpty();
   }
 
-  #onSessionError(connection: Connection, error: Error): void {
+  #onSecure(socket: TLSSocket): void {
+    if (socket.alpnProtocol === 'h2') {
+      socket.disableRenegotiation();
+      this.#serve(socket);
+      return;
+    }
+    this.#refusals.warn(addressOf(socket), 'TLS peer did not negotiate h2 (ALPN)');
+    socket.destroy();
+  }
+
+  #serve(socket: Socket): void {
+    const { limits } = this.#options.options;
+    const accepted = this.#acceptedWith.get(tcpSocketOf(socket) ?? socket);
+    const tlsPeer = TlsPeer.of(socket, accepted ?? this.#material);
+    const address = addressOf(socket);
+    const options = {
+      isServer: true,
+      runtime: this.#runtime,
+      windowBytes: limits.flowControlWindowBytes,
+      headerListBytesMax: limits.maxHeaderListBytes,
+      closeTimeoutMs: this.#times.keepaliveTimeoutMs,
+    };
+    const http2 = new Http2Connection(socket, options, {
+      onReady: () => {
+        connection.greeted = true;
+      },
+      onError: (error) => {
+        const what = connection.greeted ? 'HTTP/2 error' : 'peer does not speak HTTP/2';
+        this.#refusals.warn(address, `${what}: ${error.message}`);
+      },
+      onStream: (stream, headers) => this.#options.onStream(connection, stream, headers),
+    });
+    const connection: Connection = {
+      http2,
+      identity: identityOf(tlsPeer, address),
+      tlsPeer,
+      memory: this.#memory.connect(address),
+      output: this.#output.connect(address),
+      greeted: false,
+    };
+    this.#watch(socket, connection);
+    if (this.#closing) http2.close();
+    // The handshake may have started before the revocation list was updated.
+    this.#endIfRevoked(connection);
+  }
+
+  /** Tracks a connection until it closes, and closes it if the peer stays silent. */
+  #watch(socket: Socket, connection: Connection): void {
+    const { timers } = this.#runtime;
     const address = connection.identity.remoteAddress;
-    const code = String((error as { code?: unknown }).code ?? '');
-    const protocol = code.startsWith('ERR_HTTP2');
-    if (!connection.greeted)
-      this.#refusals.warn(address, `peer does not speak HTTP/2: ${messageOf(error)}`);
-    else if (protocol) this.#refusals.warn(address, `HTTP/2 error: ${messageOf(error)}`);
-    else this.#logger.log('debug', `connection from ${address} lost: ${messageOf(error)}`);
+    const checkGreeted = (): void => {
+      if (connection.greeted || socket.destroyed) return;
+      this.#refusals.warn(address, 'no HTTP/2 SETTINGS within 20 s');
+      socket.destroy();
+    };
+    // Data that arrived during a process pause is read first.
+    const timer = timers.schedule(HANDSHAKE_TIMEOUT_MS, () => timers.defer(checkGreeted), true);
+    const keepalive = new Keepalive(connection.http2, this.#times, timers, (reason) => {
+      this.#logger.log('warn', `connection from ${address}: ${reason}`);
+      socket.destroy();
+    });
+    keepalive.start();
+    this.#connections.add(connection);
+    socket.on('error', (error) => {
+      this.#logger.log('debug', `connection from ${address} lost: ${messageOf(error)}`);
+      socket.destroy();
+    });
+    socket.once('close', () => {
+      timer.cancel();
+      keepalive.stop();
+      this.#connections.delete(connection);
+      this.#output.disconnect(connection.output);
+    });
+  }
+
+  #endIfRevoked(connection: Connection): void {
+    const revocation = this.#material && connection.tlsPeer?.revocationBy(this.#material);
+    if (revocation === undefined || !this.#connections.delete(connection)) return;
+    this.#refusals.warn(connection.identity.remoteAddress, `its certificate is ${revocation}`);
+    connection.http2.abort(ErrorCode.CANCEL);
   }
 
   #addressOfTls(socket: TLSSocket): string {

@@ -1,8 +1,8 @@
-import type { Http2Session, ServerHttp2Stream } from 'node:http2';
 import { toError } from '../../common/errors.js';
 import type { Logger } from '../../common/logger.js';
 import type { Runtime, Timer } from '../../common/runtime.js';
 import { messageBytes } from '../message-bytes.js';
+import type { MessagePool } from '../message-pool.js';
 import {
   type OutgoingMessage,
   type PeerIdentity,
@@ -12,13 +12,11 @@ import {
 } from '../transport.js';
 import { FrameReader } from './frame-reader.js';
 import { FrameWriter, type WriteListener } from './frame-writer.js';
-import { constants } from './http2.js';
-import { NO_DATE } from './http2-options.js';
+import { ErrorCode } from './http2/frames.js';
+import type { Http2Stream } from './http2/stream.js';
 import type { ConnectionMemory } from './inbound-memory.js';
 import type { ConnectionOutput, OutboundStream } from './outbound-memory.js';
-import { releaseOutsideReads, resetOutsideReads } from './outside-reads.js';
 import { encodeTrailers, localStatus, statusOfReset } from './status.js';
-import { WindowShare } from './window-share.js';
 
 export interface ExchangeContext {
   readonly limits: TransportLimits;
@@ -30,6 +28,7 @@ export interface ExchangeContext {
   readonly peer: PeerIdentity;
   readonly memory: ConnectionMemory;
   readonly output: ConnectionOutput;
+  readonly pool: MessagePool;
   /** The caller's deadline, milliseconds from now. */
   readonly timeoutMs: number | undefined;
 }
@@ -46,7 +45,7 @@ const ACCEPTED_ENCODINGS = { 'grpc-accept-encoding': 'identity' } as const;
 
 /** Response headers in grpc-java's order, sent with the first message (spec: wire-grpc 3.1). */
 const RESPONSE_HEADERS = {
-  ':status': 200,
+  ':status': '200',
   'content-type': 'application/grpc',
   'grpc-encoding': 'identity',
   ...ACCEPTED_ENCODINGS,
@@ -55,9 +54,7 @@ const RESPONSE_HEADERS = {
 /** The server's end of one HTTP/2 stream, shared by unary calls and bidirectional streams. */
 export class ServerExchange implements OutboundStream {
   readonly context: ExchangeContext;
-  readonly #http2: ServerHttp2Stream;
-  /** Kept because a destroyed stream forgets it. */
-  readonly #session: Http2Session | undefined;
+  readonly #http2: Http2Stream;
   readonly #writer: FrameWriter;
   readonly #deadlineTimer: Timer | undefined;
   #writeListener: WriteListener | undefined;
@@ -68,13 +65,11 @@ export class ServerExchange implements OutboundStream {
   #ended = false;
   #responded = false;
 
-  constructor(http2: ServerHttp2Stream, context: ExchangeContext) {
+  constructor(http2: Http2Stream, context: ExchangeContext) {
     this.context = context;
     this.#http2 = http2;
-    this.#session = http2.session;
     const { timers } = context.runtime;
     this.#writer = new FrameWriter({
-      timers,
       sendBufferBytes: context.limits.sendBufferBytes,
       onDrain: () => this.#guard((listener) => listener.onDrain()),
       onWritten: (byteCount) => {
@@ -83,7 +78,12 @@ export class ServerExchange implements OutboundStream {
       },
     });
     context.output.streams.add(this);
-    http2.once('close', () => this.#onClose());
+    http2.source = this.#writer;
+    http2.listener = {
+      onData: (chunk) => this.#reader?.push(chunk),
+      onRemoteEnd: () => this.#reader?.end(),
+      onClose: (code) => this.#onClose(code),
+    };
     if (context.timeoutMs !== undefined) {
       this.#deadlineTimer = timers.schedule(context.timeoutMs, () => this.#onDeadline(), true);
     }
@@ -103,7 +103,6 @@ export class ServerExchange implements OutboundStream {
     if (this.#ended) return;
     const { limits, runtime, memory, isEncodingUnsupported } = this.context;
     this.#listener = listener;
-    this.#attachWriter();
     this.#reader = new FrameReader(
       this.#http2,
       {
@@ -126,7 +125,10 @@ export class ServerExchange implements OutboundStream {
     const size = messageBytes(message);
     const limit = this.context.limits.maxOutboundMessageBytes;
     if (size <= limit) {
+      if (!this.#responded) this.#http2.respond(RESPONSE_HEADERS);
+      this.#responded = true;
       const hasCapacity = this.#writer.send(message);
+      this.#http2.wake();
       this.#count();
       return hasCapacity;
     }
@@ -149,6 +151,10 @@ export class ServerExchange implements OutboundStream {
     this.#reader?.keep(byteCount);
   }
 
+  lendMessages(): void {
+    this.#reader?.lendFrom(this.context.pool);
+  }
+
   /** Ends the exchange: queued messages first, then the trailers. */
   end(status: RpcStatus): void {
     this.#sendEnd(status);
@@ -158,7 +164,7 @@ export class ServerExchange implements OutboundStream {
   refuse(): void {
     const text = 'unread replies exceed the memory limit of the server';
     const status = localStatus(StatusCode.RESOURCE_EXHAUSTED, text);
-    this.#abandon(constants.NGHTTP2_ENHANCE_YOUR_CALM, status);
+    this.#abandon(ErrorCode.ENHANCE_YOUR_CALM, status);
   }
 
   #count(): void {
@@ -172,46 +178,18 @@ export class ServerExchange implements OutboundStream {
     if (this.#ended) return;
     this.#ended = true;
     this.#reader?.stop();
-    if (this.#reader === undefined) this.#attachWriter();
     const trailers = encodeTrailers(status);
-    this.#writer.end((_sink, last) => this.#writeEnd(last, trailers));
-  }
-
-  #attachWriter(): void {
-    this.#writer.attach(this.#http2, WindowShare.of(this.#session), () => this.#respond());
-  }
-
-  #respond(): void {
-    if (this.#responded || !isWritable(this.#http2)) return;
-    this.#responded = true;
-    this.#http2.respond(RESPONSE_HEADERS, { waitForTrailers: true, ...NO_DATE });
-  }
-
-  #writeEnd(last: Uint8Array | undefined, trailers: Record<string, string>): void {
-    const http2 = this.#http2;
-    if (!isWritable(http2)) return;
-    if (!this.#responded) {
-      this.#responded = true;
-      const { ':status': status, 'content-type': contentType } = RESPONSE_HEADERS;
-      const accepted = this.context.isEncodingUnsupported ? ACCEPTED_ENCODINGS : {};
-      http2.respond(
-        { ':status': status, 'content-type': contentType, ...accepted, ...trailers },
-        { endStream: true, ...NO_DATE },
-      );
-      releaseOutsideReads(http2, this.context.runtime.timers);
+    if (this.#responded) {
+      this.#http2.end(trailers);
       return;
     }
-    http2.once('wantTrailers', () => {
-      if (isWritable(http2)) http2.sendTrailers(trailers);
-      releaseOutsideReads(http2, this.context.runtime.timers);
-    });
-    if (last === undefined) http2.end();
-    else http2.end(last);
+    const { ':status': httpStatus, 'content-type': contentType } = RESPONSE_HEADERS;
+    const accepted = this.context.isEncodingUnsupported ? ACCEPTED_ENCODINGS : {};
+    const front = { ':status': httpStatus, 'content-type': contentType, ...accepted };
+    this.#http2.end({ ...front, ...trailers });
   }
 
   #onReadEnd(truncated: boolean): void {
-    // Node also ends the input of a reset stream; 'close' then follows with the cause.
-    if (this.#http2.aborted || (this.#http2.rstCode ?? 0) !== constants.NGHTTP2_NO_ERROR) return;
     if (truncated) {
       this.#failLocally(localStatus(StatusCode.INTERNAL, 'peer half-closed inside a message'));
     } else {
@@ -231,22 +209,22 @@ export class ServerExchange implements OutboundStream {
   #onDeadline(): void {
     const status = localStatus(StatusCode.DEADLINE_EXCEEDED, 'deadline exceeded');
     if (this.#writer.bufferedBytes === 0) this.#failLocally(status);
-    else this.#abandon(constants.NGHTTP2_CANCEL, status);
+    else this.#abandon(ErrorCode.CANCEL, status);
   }
 
   /** Ends the exchange and drops the data that the peer has not read. */
   #abandon(http2Code: number, status: RpcStatus): void {
     this.#writer.stop();
     this.#count();
-    const http2 = this.#http2;
-    resetOutsideReads(http2, this.context.runtime.timers, () => http2.close(http2Code));
+    this.#http2.reset(http2Code);
     if (this.#ended) return;
     this.#ended = true;
     this.#reader?.stop();
     this.#notifyEndLater(status);
   }
 
-  #onClose(): void {
+  /** `code` is that of a reset; undefined if the connection was lost. */
+  #onClose(code: number | undefined): void {
     this.#deadlineTimer?.cancel();
     this.#writer.stop();
     this.#count();
@@ -255,15 +233,10 @@ export class ServerExchange implements OutboundStream {
     if (this.#ended) return;
     this.#ended = true;
     this.#reader?.stop();
-    this.#notifyEnd(this.#closeStatus());
-  }
-
-  #closeStatus(): RpcStatus {
-    if (isLost(this.#session)) {
-      const text = `connection to ${this.context.peer.remoteAddress} lost`;
-      return localStatus(StatusCode.UNAVAILABLE, text);
-    }
-    return statusOfReset(this.#http2.rstCode ?? constants.NGHTTP2_CANCEL);
+    const lost = `connection to ${this.context.peer.remoteAddress} lost`;
+    this.#notifyEnd(
+      code === undefined ? localStatus(StatusCode.UNAVAILABLE, lost) : statusOfReset(code),
+    );
   }
 
   #notifyEndLater(status: RpcStatus): void {
@@ -300,15 +273,4 @@ export class ServerExchange implements OutboundStream {
     const fields = { error: toError(error), remoteAddress: peer.remoteAddress };
     logger.log('error', `handler of ${path} failed`, fields);
   }
-}
-
-function isWritable(http2: ServerHttp2Stream): boolean {
-  return !http2.destroyed && !http2.closed && !http2.aborted;
-}
-
-/** True when the connection broke, as opposed to a stream that the peer reset. */
-function isLost(session: Http2Session | undefined): boolean {
-  if (session === undefined || session.destroyed) return true;
-  const socket: { readonly destroyed: boolean } | undefined = session.socket;
-  return socket === undefined || socket.destroyed;
 }

@@ -56,6 +56,10 @@ export class GrpcServerStream implements ServerStream {
     this.#exchange.keep(byteCount);
   }
 
+  lendMessages(): void {
+    this.#exchange.lendMessages();
+  }
+
   end(status: RpcStatus): void {
     this.#exchange.end(status);
   }

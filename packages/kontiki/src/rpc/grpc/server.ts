@@ -1,15 +1,10 @@
-import type {
-  Http2SecureServer,
-  Http2Server,
-  IncomingHttpHeaders,
-  ServerHttp2Session,
-  ServerHttp2Stream,
-} from 'node:http2';
-import type { AddressInfo, Server, Socket } from 'node:net';
+import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
+import { createServer as createTlsServer, Server as TlsServer } from 'node:tls';
 import { InvalidArgumentError, messageOf } from '../../common/errors.js';
 import type { Logger } from '../../common/logger.js';
 import type { Runtime } from '../../common/runtime.js';
 import { ListenError } from '../listen-error.js';
+import type { MessagePool } from '../message-pool.js';
 import { MethodTable } from '../method-table.js';
 import { loadRenewedServerTls, serverContextOptions } from '../tls/contexts.js';
 import { loadTls, type TlsMaterial } from '../tls/material.js';
@@ -21,10 +16,9 @@ import {
   type TlsOptions,
 } from '../transport.js';
 import { unaryListener } from '../unary.js';
-import { constants, nodeHttp2 } from './http2.js';
-import { http2SessionOptions, NO_DATE, windowBytes } from './http2-options.js';
-import { releaseOutsideReads, resetOutsideReads } from './outside-reads.js';
-import { ServerConnections } from './server-connections.js';
+import type { Headers } from './http2/hpack.js';
+import type { Http2Stream } from './http2/stream.js';
+import { type Connection, ServerConnections } from './server-connections.js';
 import { ServerExchange } from './server-exchange.js';
 import { serveStream } from './server-stream.js';
 import { localStatus } from './status.js';
@@ -37,17 +31,17 @@ import { parseTimeout } from './timeout.js';
  * full one keeps its streams.
  */
 const STREAMS_MAX = 10_000;
-const KEPT_HEADERS_MAX = 1_024;
-
-type AnyServer = Http2Server | Http2SecureServer;
+/** The path is kept for as long as its stream lives. */
+const TARGET_LENGTH_MAX = 1_024;
 
 /** A gRPC server on one address. */
 export class GrpcServer implements RpcServer {
   readonly #options: ServerOptions;
   readonly #runtime: Runtime;
   readonly #logger: Logger;
+  readonly #pool: MessagePool;
   readonly #methods = new MethodTable();
-  readonly #server: AnyServer;
+  readonly #server: Server;
   readonly #connections: ServerConnections;
   #address: { readonly host: string; readonly port: number } | undefined;
   #opening: Promise<void> | undefined;
@@ -58,16 +52,18 @@ export class GrpcServer implements RpcServer {
    *
    * @internal
    */
-  constructor(options: ServerOptions, runtime: Runtime, logger: Logger) {
+  constructor(options: ServerOptions, runtime: Runtime, logger: Logger, pool: MessagePool) {
     this.#options = options;
+    this.#pool = pool;
     this.#runtime = runtime;
     this.#logger = logger;
     const material = options.tls && loadTls(options.tls, 'server');
-    this.#server = makeServer(options, material);
+    this.#server = makeServer(material);
     if (options.connectionsMax !== undefined) this.#server.maxConnections = options.connectionsMax;
-    this.#connections = new ServerConnections(this.#server, runtime, logger, options, material);
-    this.#server.on('session', (session) => this.#onSession(session));
-    this.#server.on('stream', (stream, headers) => this.#onStream(stream, headers));
+    this.#connections = new ServerConnections(this.#server, {
+      ...{ runtime, logger, options, material },
+      onStream: (connection, stream, headers) => this.#onStream(connection, stream, headers),
+    });
   }
 
   get address(): { readonly host: string; readonly port: number } {
@@ -115,7 +111,7 @@ export class GrpcServer implements RpcServer {
 
   /** Serves a connection that was accepted elsewhere and has not been read from. */
   adopt(socket: Socket): void {
-    // A socket from another thread is not reading yet, and HTTP/2 would not start it.
+    // A socket from another thread is not reading yet.
     socket.read(0);
     this.#server.emit('connection', socket);
   }
@@ -127,7 +123,7 @@ export class GrpcServer implements RpcServer {
    */
   updateTls(tls: TlsOptions): void {
     const material = loadRenewedServerTls(tls, this.#options.tls);
-    if ('setSecureContext' in this.#server) {
+    if (this.#server instanceof TlsServer) {
       this.#server.setSecureContext(serverContextOptions(material));
     }
     this.#connections.renew(material);
@@ -154,28 +150,11 @@ export class GrpcServer implements RpcServer {
     this.#connections.destroyAll();
   }
 
-  #onSession(session: ServerHttp2Session): void {
-    session.setLocalWindowSize(windowBytes(this.#options.limits));
-    this.#connections.add(session);
-  }
-
-  #onStream(http2: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
-    http2.on('error', () => undefined); // 'close' follows, with a more specific code
-    if (http2.destroyed || http2.closed || http2.session === undefined) return;
-    const connection = this.#connections.of(http2.session);
-    connection.streams++;
-    http2.once('close', () => connection.streams--);
-    const { session } = http2;
-    if (connection.streams === STREAMS_MAX) this.#runtime.timers.defer(() => session.close());
-    if (connection.streams > STREAMS_MAX) {
-      const refuse = () => http2.close(constants.NGHTTP2_REFUSED_STREAM);
-      resetOutsideReads(http2, this.#runtime.timers, refuse);
-      return;
-    }
+  #onStream(connection: Connection, http2: Http2Stream, headers: Headers): void {
+    if (connection.http2.streamCount >= STREAMS_MAX) connection.http2.close();
     const refusal = httpRefusal(headers);
     if (refusal !== undefined) {
-      http2.respond({ ':status': refusal }, { endStream: true, ...NO_DATE });
-      releaseOutsideReads(http2, this.#runtime.timers);
+      http2.end({ ':status': String(refusal) });
       return;
     }
     const path = String(headers[':path']);
@@ -196,12 +175,11 @@ export class GrpcServer implements RpcServer {
       peer: identity,
       memory,
       output,
+      pool: this.#pool,
       timeoutMs,
     });
     if (malformed !== undefined) exchange.end(localStatus(StatusCode.INTERNAL, malformed));
-    else if (this.#closing === undefined) this.#dispatch(exchange, path);
-    // The stream arrived before GOAWAY was sent, which may report it to the peer as unprocessed.
-    else exchange.end(localStatus(StatusCode.UNAVAILABLE, 'the server is closing'));
+    else this.#dispatch(exchange, path);
   }
 
   #dispatch(exchange: ServerExchange, path: string): void {
@@ -215,14 +193,11 @@ export class GrpcServer implements RpcServer {
   }
 }
 
-function makeServer(options: ServerOptions, material: TlsMaterial | undefined): AnyServer {
-  const http2Options = http2SessionOptions(options.limits, true);
-  if (material === undefined) return nodeHttp2().createServer(http2Options);
-  return nodeHttp2().createSecureServer({
-    ...http2Options,
+function makeServer(material: TlsMaterial | undefined): Server {
+  if (material === undefined) return createServer();
+  return createTlsServer({
     ...serverContextOptions(material),
     ALPNProtocols: ['h2'],
-    allowHTTP1: false,
     handshakeTimeout: 20_000,
     requestCert: material.options.mutual,
     rejectUnauthorized: material.options.mutual,
@@ -230,15 +205,13 @@ function makeServer(options: ServerOptions, material: TlsMaterial | undefined): 
 }
 
 /** The HTTP status for requests that are not gRPC. */
-function httpRefusal(headers: IncomingHttpHeaders): number | undefined {
-  // Node keeps these two for as long as the stream lives.
-  const keptLength = `${headers[':authority']}${headers[':scheme']}`.length;
-  if (keptLength > KEPT_HEADERS_MAX) return 431;
+function httpRefusal(headers: Headers): number | undefined {
+  if (`${headers[':authority']}${headers[':path']}`.length > TARGET_LENGTH_MAX) return 431;
   if (headers[':method'] !== 'POST') return 405;
   return headers['content-type']?.startsWith('application/grpc') === true ? undefined : 415;
 }
 
-function readTimeout(headers: IncomingHttpHeaders): number | undefined {
+function readTimeout(headers: Headers): number | undefined {
   const text = headers['grpc-timeout'];
-  return text === undefined ? undefined : parseTimeout(String(text));
+  return text === undefined ? undefined : parseTimeout(text);
 }

@@ -1,4 +1,3 @@
-import type { ClientHttp2Session, ClientHttp2Stream } from 'node:http2';
 import { connect as connectTcp, isIP, type Socket, type TcpNetConnectOpts } from 'node:net';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { messageOf, toError } from '../../common/errors.js';
@@ -7,10 +6,10 @@ import type { ClientTlsContext } from '../tls/contexts.js';
 import { TlsPeer } from '../tls/peer.js';
 import type { TransportLimits } from '../transport.js';
 import { ConnectionError } from './errors.js';
-import { constants, nodeHttp2 } from './http2.js';
-import { http2SessionOptions, READS_WHILE_WRITING, windowBytes } from './http2-options.js';
+import { Http2Connection } from './http2/connection.js';
+import { ErrorCode } from './http2/frames.js';
+import type { Http2Stream } from './http2/stream.js';
 import { Keepalive, keepaliveTimes } from './keepalive.js';
-import { destroyOutsideReads } from './outside-reads.js';
 import type { Target } from './target.js';
 
 /** A server is pinged after this long without input. */
@@ -28,8 +27,8 @@ const EXTRA_PINGS = 2;
 const ATTEMPT_MAX_MS = 2 ** 31 - 1;
 
 /**
- * The maximum number of open streams. Newer Node versions treat more than 5,000 unsent frames, at
- * either end, as a flood and close the connection.
+ * The maximum number of open streams. Servers built on `node:http2` treat more than 5,000 unsent
+ * frames as a flood and close the connection.
  */
 const MAX_STREAMS = 2_000;
 
@@ -58,13 +57,12 @@ export class ClientSession {
   readonly #listener: SessionListener;
   readonly #connectTimer: Timer;
   readonly #socket: Socket | TLSSocket;
-  #http2: ClientHttp2Session | undefined;
+  #http2: Http2Connection | undefined;
   #keepalive: Keepalive | undefined;
   #tlsPeer: TlsPeer | undefined;
   #state: SessionState = 'connecting';
   #step: string;
   #error: ConnectionError | undefined;
-  #openStreams = 0;
   #nextPingMs = Number.POSITIVE_INFINITY;
   #extraPings = EXTRA_PINGS;
   /** True if something was sent since the last input from the server or the last ping. */
@@ -108,32 +106,18 @@ export class ClientSession {
    * True if the session's streams ended with the connection, not by an explicit act of the peer.
    */
   get isLost(): boolean {
-    return this.#error !== undefined || this.#socket.destroyed || this.#http2?.destroyed === true;
+    return this.#error !== undefined || this.#socket.destroyed;
   }
 
-  /**
-   * Opens a stream, which `cancel` resets. Throws if the session accepts no more streams; the
-   * caller then uses another session.
-   */
-  request(headers: Record<string, string>, cancel: AbortSignal): ClientHttp2Stream {
+  /** Opens a stream. Throws if the session accepts no more; the caller then uses another. */
+  request(headers: Record<string, string>): Http2Stream {
     const http2 = this.#http2;
-    if (this.#state !== 'ready' || http2 === undefined || http2.closed || this.isLost) {
-      throw this.#lostError();
-    }
-    if (this.#openStreams >= MAX_STREAMS) throw this.#errorOf('the connection is full');
-    const stream = http2.request(headers, { endStream: false, signal: cancel });
-    if (stream.id === undefined) {
-      // A connection has ids for 2^30 streams.
-      stream.on('error', () => undefined); // reported by the throw below
+    if (this.#state !== 'ready' || http2 === undefined || this.isLost) throw this.#lostError();
+    if (http2.streamCount >= MAX_STREAMS || !http2.acceptsStreams) {
       throw this.#errorOf('the connection takes no more streams');
     }
-    this.#openStreams++;
     this.#awaitsReply = true;
-    stream.once('close', () => {
-      this.#openStreams--;
-      if (this.#state === 'draining') this.#closeIfIdle();
-    });
-    return stream;
+    return http2.request(headers);
   }
 
   /** Records that a message was sent on one of the streams. */
@@ -155,13 +139,7 @@ export class ClientSession {
       return;
     }
     this.#state = 'draining';
-    this.#closeIfIdle();
-  }
-
-  /** Node's `close` would refuse streams that are not sent yet. */
-  #closeIfIdle(): void {
-    const http2 = this.#http2;
-    if (this.#openStreams === 0 && http2 !== undefined && !http2.closed) http2.close();
+    this.#http2.close();
   }
 
   endIfRevoked(current: ClientTlsContext | undefined): void {
@@ -215,30 +193,22 @@ export class ClientSession {
     const { limits, runtime, tls } = this.#options;
     // With TLS 1.3 the server verifies the client certificate after the client's handshake is done.
     if (tls === undefined) this.#step = 'peer does not speak HTTP/2';
-    const options = http2SessionOptions(limits, false);
-    // The socket exists and each call has its own `:authority`; not every host name is valid in a
-    // URL.
-    const http2 = nodeHttp2().connect(
-      tls === undefined ? 'http://localhost' : 'https://localhost',
-      {
-        ...options,
-        createConnection: () => this.#socket,
-      },
-    );
-    this.#http2 = http2;
     const times = keepaliveTimes(limits, PING_TIME_MS);
-    destroyOutsideReads(http2, runtime.timers, times.keepaliveTimeoutMs);
-    if (READS_WHILE_WRITING) {
-      http2.once('connect', () => http2.setLocalWindowSize(windowBytes(limits)));
-    }
-    http2.once('remoteSettings', () => this.#onReady());
-    http2.on('goaway', (code, _last, data) => this.#onGoaway(code, data));
-    http2.on('error', (error) => this.#fail(error));
-    http2.on('frameError', () => undefined);
-    http2.once('close', () => this.#onHttp2Closed());
+    const options = {
+      isServer: false,
+      runtime,
+      windowBytes: limits.flowControlWindowBytes,
+      headerListBytesMax: limits.maxHeaderListBytes,
+      closeTimeoutMs: times.keepaliveTimeoutMs,
+    };
+    const http2 = new Http2Connection(this.#socket, options, {
+      onReady: () => this.#onReady(),
+      onGoaway: (code, text) => this.#onGoaway(code, text),
+      onError: (error) => this.#fail(error),
+    });
+    this.#http2 = http2;
     this.#keepalive = new Keepalive(
       http2,
-      this.#socket,
       times,
       runtime.timers,
       (reason) => this.destroy(reason),
@@ -252,7 +222,7 @@ export class ClientSession {
    */
   #mayPing(): boolean {
     const nowMs = this.#options.runtime.clock.nowMs();
-    if (this.#openStreams > 0 && nowMs >= this.#nextPingMs) {
+    if ((this.#http2?.streamCount ?? 0) > 0 && nowMs >= this.#nextPingMs) {
       this.#nextPingMs = nowMs + PING_PAUSE_MS;
     } else {
       if (!this.#awaitsReply || this.#extraPings === 0) return false;
@@ -274,21 +244,15 @@ export class ClientSession {
     this.#listener.onReady();
   }
 
-  #onGoaway(code: number, data: Uint8Array | undefined): void {
-    const text =
-      data === undefined ? '' : ` "${Buffer.from(data).toString('latin1').slice(0, 200)}"`;
-    if (code !== constants.NGHTTP2_NO_ERROR) {
+  #onGoaway(code: number, debugText: string): void {
+    const text = debugText === '' ? '' : ` "${debugText.slice(0, 200)}"`;
+    if (code !== ErrorCode.NO_ERROR) {
       this.#error ??= this.#errorOf(`peer closed the connection: GOAWAY with code ${code}${text}`);
     }
     if (this.#state === 'connecting') this.destroy(`peer closed the connection: GOAWAY${text}`);
     if (this.#state !== 'ready') return;
     this.#state = 'draining';
     this.#listener.onDraining();
-  }
-
-  #onHttp2Closed(): void {
-    if (this.#state === 'connecting') this.#error ??= this.#closedByPeer();
-    this.#socket.destroy();
   }
 
   #fail(thrown: unknown): void {
@@ -301,20 +265,12 @@ export class ClientSession {
     this.#error ??= error;
     this.#connectTimer.cancel();
     this.#keepalive?.stop();
-    if (this.#http2 === undefined) {
-      this.#socket.destroy();
-      return;
-    }
-    this.#http2.destroy();
-    this.#options.runtime.timers.defer(() => this.#socket.destroy()); // after the session
+    this.#socket.destroy();
   }
 
   #onSocketClosed(): void {
     if (this.#state === 'closed') return;
-    const orderly = this.#state === 'draining' && this.#openStreams === 0;
-    if (this.#state === 'connecting' || (this.#state === 'ready' && !orderly)) {
-      this.#error ??= this.#closedByPeer();
-    }
+    if (this.#state !== 'draining') this.#error ??= this.#closedByPeer();
     this.#connectTimer.cancel();
     this.#keepalive?.stop();
     this.#state = 'closed';

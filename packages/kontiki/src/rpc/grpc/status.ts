@@ -1,7 +1,7 @@
-import type { IncomingHttpHeaders } from 'node:http2';
 import { messageOf } from '../../common/errors.js';
 import { type RpcStatus, StatusCode } from '../transport.js';
-import { constants } from './http2.js';
+import { ErrorCode } from './http2/frames.js';
+import type { Headers } from './http2/hpack.js';
 import { addMetadata, headerListBytes, readMetadata } from './metadata.js';
 import { decodeMessage, encodeMessage, truncateMessage } from './percent.js';
 
@@ -48,7 +48,7 @@ export function encodeTrailers(status: RpcStatus): Record<string, string> {
 }
 
 /** The status in received trailers; undefined when they hold none. */
-export function decodeTrailers(headers: IncomingHttpHeaders): RpcStatus | undefined {
+export function decodeTrailers(headers: Headers): RpcStatus | undefined {
   const text = headers['grpc-status'];
   if (typeof text !== 'string') return undefined;
   const message = headers['grpc-message'];
@@ -86,29 +86,16 @@ const HTTP_CODES: Readonly<Record<number, StatusCode>> = {
 };
 
 const RESET_CODES: Readonly<Record<number, StatusCode>> = {
-  [constants.NGHTTP2_REFUSED_STREAM]: StatusCode.UNAVAILABLE,
-  [constants.NGHTTP2_CANCEL]: StatusCode.CANCELLED,
-  [constants.NGHTTP2_ENHANCE_YOUR_CALM]: StatusCode.RESOURCE_EXHAUSTED,
-  [constants.NGHTTP2_INADEQUATE_SECURITY]: StatusCode.PERMISSION_DENIED,
-};
-
-const RESET_NAMES: Readonly<Record<number, string>> = {
-  0: 'NO_ERROR',
-  1: 'PROTOCOL_ERROR',
-  2: 'INTERNAL_ERROR',
-  3: 'FLOW_CONTROL_ERROR',
-  5: 'STREAM_CLOSED',
-  6: 'FRAME_SIZE_ERROR',
-  7: 'REFUSED_STREAM',
-  8: 'CANCEL',
-  9: 'COMPRESSION_ERROR',
-  11: 'ENHANCE_YOUR_CALM',
-  12: 'INADEQUATE_SECURITY',
+  [ErrorCode.REFUSED_STREAM]: StatusCode.UNAVAILABLE,
+  [ErrorCode.CANCEL]: StatusCode.CANCELLED,
+  [ErrorCode.ENHANCE_YOUR_CALM]: StatusCode.RESOURCE_EXHAUSTED,
+  [ErrorCode.INADEQUATE_SECURITY]: StatusCode.PERMISSION_DENIED,
 };
 
 /** The status of a stream that the peer reset with an HTTP/2 error code. */
 export function statusOfReset(http2Code: number, cause?: Error): RpcStatus {
-  const name = RESET_NAMES[http2Code] ?? `code ${http2Code}`;
+  const [name = `code ${http2Code}`] =
+    Object.entries(ErrorCode).find(([, value]) => value === http2Code) ?? [];
   const code = RESET_CODES[http2Code] ?? StatusCode.INTERNAL;
   return localStatus(code, `peer reset the stream: ${name}`, cause);
 }

@@ -2,11 +2,9 @@ import assert from 'node:assert/strict';
 import { connect, createServer, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { describe, it } from 'node:test';
-import { nodeRuntime } from '../../runtime/node-runtime.js';
 import { call, ECHO, open, TEST_LIMITS } from '../conformance/harness.test-support.js';
 import { StatusCode } from '../transport.js';
-import { READS_WHILE_WRITING } from './http2-options.js';
-import { destroyOutsideReads } from './outside-reads.js';
+import { destroyOutsideReads } from './node-http2.test-support.js';
 import { FRAME, RawServer } from './raw-peer.test-support.js';
 import { GrpcTransport } from './transport.js';
 
@@ -200,7 +198,7 @@ describe('the wire format', () => {
       assert.ok((values.get(6) ?? 0) >= 65_536, 'MAX_HEADER_LIST_SIZE');
       const update = server.frames.find((frame) => frame.type === FRAME.WINDOW_UPDATE);
       const more = update && [update.stream, update.payload.readUInt32BE()];
-      assert.deepEqual(more, READS_WHILE_WRITING ? [0, 983_041] : undefined);
+      assert.deepEqual(more, [0, 983_041]);
     } finally {
       channel.close(0);
       server.close();
@@ -219,7 +217,7 @@ async function withHttp2Client(body: (request: Request) => Promise<void>): Promi
   server.addService(ECHO);
   await server.listen();
   const session = connect(`http://127.0.0.1:${server.address.port}`);
-  destroyOutsideReads(session, nodeRuntime().timers, 1_000);
+  destroyOutsideReads(session);
   session.on('error', () => undefined);
   try {
     await body((path, headers = {}) => {

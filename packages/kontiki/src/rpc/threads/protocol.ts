@@ -51,6 +51,12 @@ export const ToThread = {
   ABORT: 21,
   /** A connection for a server, in a batch of its own. */
   ADOPT: 22,
+  /** A stream's large messages may be lent from now on. */
+  LEND_MESSAGES: 23,
+  /** The buffer of a lent message is free again. */
+  GIVE_BACK: 24,
+  /** A lent buffer of this size was left to the garbage collector. */
+  WRITE_OFF: 25,
 } as const;
 
 export const FromThread = {
@@ -63,8 +69,8 @@ export const FromThread = {
   ACCEPTED: 5,
   /** Slabs that were written, and may be used again. */
   SLABS_FREE: 6,
-  /** Slabs of broken streams: the system may still read from them. */
-  SLABS_LOST: 7,
+  /** One message, at the start of a shared buffer that the thread wants back. */
+  LENT: 7,
   CHANNEL_STATE: 8,
   CHANNEL_CLOSED: 9,
   LISTENING: 10,
@@ -76,7 +82,7 @@ export const FromThread = {
   CONNECTION_CLOSED: 15,
 } as const;
 
-/** Bytes that are copied into the batch, or a reference to a slab. */
+/** Bytes that are copied into the batch or are in shared memory already, or a slab. */
 export type LargePart =
   | Uint8Array
   | readonly [slab: number, memory: SharedArrayBuffer, byteCount: number];
@@ -130,6 +136,9 @@ export type ToThreadRecord =
   | readonly [op: To['STAND_IN'], stream: number, key: number, message: Uint8Array]
   | readonly [op: To['STAND_IN_OVER'], stream: number, key: number]
   | readonly [op: To['ABORT']]
+  | readonly [op: To['LEND_MESSAGES'], stream: number]
+  | readonly [op: To['GIVE_BACK'], memory: ArrayBufferLike]
+  | readonly [op: To['WRITE_OFF'], capacity: number]
   | readonly [op: To['ADOPT'], server: number, socket: Socket, address: string];
 
 /** The properties of an incoming stream. */
@@ -147,7 +156,7 @@ export type FromThreadRecord =
   | readonly [op: From['ENDED'], stream: number, status: PackedStatus]
   | readonly [op: From['ACCEPTED'], stream: number, server: number, what: AcceptedStream]
   | readonly [op: From['SLABS_FREE'], slabs: readonly number[]]
-  | readonly [op: From['SLABS_LOST'], slabs: readonly number[]]
+  | readonly [op: From['LENT'], stream: number, memory: SharedArrayBuffer, byteCount: number]
   | readonly [op: From['CHANNEL_STATE'], channel: number, state: ChannelState]
   | readonly [op: From['CHANNEL_CLOSED'], channel: number]
   | readonly [op: From['LISTENING'], server: number, listening: Listening]

@@ -54,6 +54,10 @@ export class ThreadServerStream extends ThreadStream implements ServerStream {
     }
   }
 
+  lendMessages(): void {
+    this.post([ToThread.LEND_MESSAGES, this.id]);
+  }
+
   end(status: RpcStatus): void {
     this.#sendEnd(status);
     this.setListener(undefined);

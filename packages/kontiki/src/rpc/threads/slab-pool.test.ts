@@ -22,17 +22,6 @@ describe('slabs for payloads on their way to threads', () => {
     assert.equal(pool.inUse, 2);
   });
 
-  it('are not reused when a reader may not have finished', () => {
-    const pool = new SlabPool();
-    const payload = new Uint8Array(PAYLOAD_BYTES);
-    const { id, memory } = pool.lease(payload);
-    pool.lease(payload);
-    pool.release(id, true);
-    assert.notEqual(pool.lease(payload).memory, memory, 'nobody else starts to read it');
-    pool.release(id);
-    assert.notEqual(pool.lease(new Uint8Array(PAYLOAD_BYTES)).memory, memory);
-  });
-
   it('are not mistaken for their previous content after reuse', () => {
     const pool = new SlabPool();
     const old = new Uint8Array(PAYLOAD_BYTES).fill(1);

@@ -1,3 +1,5 @@
+import { copyInto } from '../../common/bytes.js';
+
 /** Shared memory that other threads read from, with its number of readers. */
 interface Slab {
   readonly id: number;
@@ -5,8 +7,6 @@ interface Slab {
   users: number;
   /** Another copy of `source` is not needed while this one is in use. */
   source: Uint8Array | undefined;
-  /** True if a reader aborted: the system may still read from the slab, so it is not reused. */
-  isLost: boolean;
 }
 
 /** The maximum total size of the free slabs that are kept for reuse. */
@@ -38,7 +38,7 @@ export class SlabPool {
       return same;
     }
     const slab = this.#take(capacityFor(bytes.length));
-    new Uint8Array(slab.memory, 0, bytes.length).set(bytes);
+    copyInto(new Uint8Array(slab.memory), 0, bytes);
     slab.users = 1;
     slab.source = bytes;
     this.#inUse.set(slab.id, slab);
@@ -46,17 +46,16 @@ export class SlabPool {
     return slab;
   }
 
-  /** Releases one reader's lease; `isLost` if it is unknown whether reading has finished. */
-  release(id: number, isLost = false): void {
+  /** Releases one reader's lease. */
+  release(id: number): void {
     const slab = this.#inUse.get(id);
     if (slab === undefined) return;
     slab.users--;
-    slab.isLost ||= isLost;
     if (slab.users > 0) return;
     this.#inUse.delete(id);
     slab.source = undefined;
     const size = slab.memory.byteLength;
-    if (slab.isLost || this.#freeBytes + size > KEPT_BYTES) return;
+    if (this.#freeBytes + size > KEPT_BYTES) return;
     this.#free.push(slab);
     this.#freeBytes += size;
   }
@@ -69,17 +68,15 @@ export class SlabPool {
       return slab;
     }
     const memory = new SharedArrayBuffer(capacity);
-    return { id: this.#nextId++, memory, users: 0, source: undefined, isLost: false };
+    return { id: this.#nextId++, memory, users: 0, source: undefined };
   }
 }
 
 function isSame(slab: Slab, bytes: Uint8Array): boolean {
   const { source } = slab;
   return (
-    source !== undefined &&
-    !slab.isLost &&
     // The slab may hold something else by now.
-    source.buffer === bytes.buffer &&
+    source?.buffer === bytes.buffer &&
     source.byteOffset === bytes.byteOffset &&
     source.length === bytes.length
   );

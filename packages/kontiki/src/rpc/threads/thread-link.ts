@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import { type Transferable, Worker } from 'node:worker_threads';
 import { toError } from '../../common/errors.js';
+import { Loan } from '../../common/loans.js';
 import { LOG_LEVELS, type Logger, type LogLevel } from '../../common/logger.js';
 import type { Runtime, Timer } from '../../common/runtime.js';
 import { ConnectionError } from '../grpc/errors.js';
@@ -93,6 +94,10 @@ export class ThreadLink implements Guarded {
   readonly #owners = new Map<number, ThreadEnd>();
   /** Slabs that the thread reads from, and how many of its messages do. */
   readonly #leases = new Map<number, number>();
+  /** Notices lent buffers whose loans were never released. */
+  readonly #unreturned = new FinalizationRegistry<number>((capacity) =>
+    this.outbox.add([ToThread.WRITE_OFF, capacity]),
+  );
   readonly #exited: Promise<void>;
   readonly #presence: Presence;
   readonly #received = new Received();
@@ -246,10 +251,11 @@ export class ThreadLink implements Guarded {
     for (const record of records) {
       switch (record[0]) {
         case FromThread.SLABS_FREE:
-          for (const id of record[1]) this.#returnSlab(id, false);
+          for (const id of record[1]) this.#returnSlab(id);
           break;
-        case FromThread.SLABS_LOST:
-          for (const id of record[1]) this.#returnSlab(id, true);
+        case FromThread.LENT:
+          this.#borrow(record[2]);
+          this.#toStream(record, messages);
           break;
         case FromThread.INPUT_READ:
           this.#afterInput.shift()?.();
@@ -280,11 +286,20 @@ export class ThreadLink implements Guarded {
     }
   }
 
-  #returnSlab(id: number, isLost: boolean): void {
+  #borrow(memory: SharedArrayBuffer): void {
+    const token = {};
+    this.#unreturned.register(memory, memory.byteLength, token);
+    Loan.start(memory, () => {
+      this.#unreturned.unregister(token);
+      this.outbox.add([ToThread.GIVE_BACK, memory]);
+    });
+  }
+
+  #returnSlab(id: number): void {
     const count = this.#leases.get(id) ?? 0;
     if (count > 1) this.#leases.set(id, count - 1);
     else this.#leases.delete(id);
-    if (count > 0) this.#options.slabs.release(id, isLost);
+    if (count > 0) this.#options.slabs.release(id);
   }
 
   #log(record: Extract<FromThreadRecord, readonly [typeof FromThread.LOG, ...unknown[]]>): void {
@@ -303,7 +318,7 @@ export class ThreadLink implements Guarded {
     this.#loss = error;
     if (!this.#isStopping) logger.log('error', error.message, { error });
     for (const [id, count] of this.#leases) {
-      for (let i = 0; i < count; i++) this.#options.slabs.release(id, true);
+      for (let i = 0; i < count; i++) this.#options.slabs.release(id);
     }
     this.#leases.clear();
     const ends = [...this.#streams.values(), ...this.#owners.values()];

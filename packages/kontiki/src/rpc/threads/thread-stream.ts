@@ -91,6 +91,9 @@ export abstract class ThreadStream implements RpcStream, ThreadEnd {
       case FromThread.MESSAGES:
         for (const size of record[2]) this.#take(messages.take(size));
         break;
+      case FromThread.LENT:
+        this.#take(new Uint8Array(record[2], 0, record[3]));
+        break;
       case FromThread.WRITTEN:
         this.#onWritten(record[2]);
         break;
@@ -161,6 +164,7 @@ export abstract class ThreadStream implements RpcStream, ThreadEnd {
   #sendLarge(message: OutgoingMessage): void {
     const parts = message instanceof Uint8Array ? [message] : message;
     const largeParts = parts.map((part): LargePart => {
+      if (part.buffer instanceof SharedArrayBuffer) return part;
       // Cloning a view would clone its whole underlying buffer.
       if (part.length <= PACKED_BYTES) return new Uint8Array(part);
       const { id, memory } = this.link.lease(part);

@@ -1,4 +1,4 @@
-/** Gives loaded TLS material to `node:tls` and `node:http2`. */
+/** Gives loaded TLS material to `node:tls`. */
 import { constants } from 'node:crypto';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import { InvalidArgumentError } from '../../common/errors.js';

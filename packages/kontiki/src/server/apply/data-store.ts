@@ -1,3 +1,4 @@
+import { lastingBytes, loanOf } from '../../common/loans.js';
 import type { LogEntry } from '../../proto/wire/types.js';
 import { UnsupportedOperationException } from '../../protocol/exceptions.js';
 import type { StateMachineDataApi } from '../../statemachine/types.js';
@@ -62,7 +63,9 @@ export class DataStore implements LogDataStore {
     const transaction = this.#transactions?.forWrite(entry);
     if (transaction === undefined)
       throw new Error('data is written before the division has started');
-    return this.#calls.wait('dataApi.write', this.#api.write(entry, transaction));
+    const loan = loanOf(entry.data)?.retain();
+    const written = this.#calls.wait('dataApi.write', this.#api.write(entry, transaction));
+    return loan === undefined ? written : written.finally(() => loan.release());
   }
 
   read(entry: LogEntry): Promise<Uint8Array> {
@@ -71,10 +74,11 @@ export class DataStore implements LogDataStore {
     if (held !== undefined) {
       return new Promise<void>((resume) => held.push(resume)).then(() => this.read(entry));
     }
-    return this.#calls.wait(
-      'dataApi.read',
-      this.#api.read(entry, this.#transactions?.forRead(entry)),
-    );
+    const transaction = this.#transactions?.forRead(entry);
+    // The state machine may return the data of a transaction that is not applied yet.
+    const loan = loanOf(transaction?.stateMachineData)?.retain();
+    const read = this.#calls.wait('dataApi.read', this.#api.read(entry, transaction));
+    return loan === undefined ? read : read.then(lastingBytes).finally(() => loan.release());
   }
 
   link(entry: LogEntry): Promise<void> {

@@ -1,4 +1,5 @@
 import { unpinned } from '../../common/bytes.js';
+import { type Loan, loanOf } from '../../common/loans.js';
 import { stateMachineBodyOf } from '../../proto/wire/index.js';
 import type { LogEntry, StateMachineBody } from '../../proto/wire/types.js';
 import type { RaftPeerRole } from '../../protocol/peer.js';
@@ -20,6 +21,8 @@ export class Transaction implements TransactionContext {
   #logData: Uint8Array | undefined;
   #logEntry: LogEntry | undefined;
   #body: StateMachineBody | undefined;
+  /** Keeps the message or the data valid if its buffer is lent. */
+  #loan: Loan | undefined;
 
   private constructor(
     role: RaftPeerRole,
@@ -32,6 +35,7 @@ export class Transaction implements TransactionContext {
     this.#logData = logData;
     this.#logEntry = entry;
     this.stateMachineData = entry?.data;
+    this.#loan = loanOf(request?.message ?? entry?.data)?.retain();
   }
 
   /** For the leader that accepted the request; `logData` starts as the request's message. */
@@ -66,6 +70,14 @@ export class Transaction implements TransactionContext {
   /** Called when the entry has been assigned its index. */
   setLogEntry(entry: LogEntry): void {
     this.#logEntry = entry;
+    // The entry has a copy that the state machine may keep.
+    if (this.#loan !== undefined) this.#logData = undefined;
+  }
+
+  /** Called when the transaction has been applied or cancelled. */
+  finish(): void {
+    this.#loan?.release();
+    this.#loan = undefined;
   }
 
   /** The client call of this write; undefined if there is neither a request nor an entry. */

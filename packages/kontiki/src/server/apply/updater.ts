@@ -370,6 +370,7 @@ export class Updater {
   #complete(entry: LogEntry, transaction: Transaction, result: ApplyResult): void {
     this.#done(entry.index);
     this.#hooks.completed(entry, transaction, result);
+    transaction.finish();
   }
 
   #done(index: number): void {

@@ -287,6 +287,7 @@ export class WriteRequests {
     const refusal = this.#takePermit(write);
     if (refusal !== undefined) {
       this.#forgetStarted(write);
+      write.transaction.finish();
       write.fail(refusal);
       return;
     }
@@ -500,6 +501,7 @@ export class WriteRequests {
     } catch (thrown) {
       logger.log('warn', `cancelTransaction failed: ${messageOf(thrown)}`);
     }
+    write.transaction.finish();
   }
 }
 

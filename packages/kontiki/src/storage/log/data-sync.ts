@@ -1,4 +1,5 @@
 import { toError } from '../../common/errors.js';
+import { lastingBytes, loanOf } from '../../common/loans.js';
 import type { Logger } from '../../common/logger.js';
 import type { Runtime } from '../../common/runtime.js';
 import type { LogEntry } from '../../proto/wire/types.js';
@@ -72,6 +73,7 @@ export class DataSync {
   }
 
   #hold(held: HeldData[], store: LogDataStore, entry: LogEntry): Promise<void> {
+    const loan = loanOf(entry.data)?.retain();
     return new Promise((resolve, reject) => {
       const begin = (): void => {
         try {
@@ -79,6 +81,7 @@ export class DataSync {
         } catch (error) {
           reject(toError(error));
         }
+        loan?.release();
       };
       held.push({ entry, begin });
     });
@@ -107,7 +110,7 @@ export class DataSync {
   #heldDataOf({ index, term }: LogEntry): Uint8Array | undefined {
     if (this.#held.length === 0) return undefined;
     const isWanted = ({ entry }: HeldData) => entry.index === index && entry.term === term;
-    return this.#held.flat().find(isWanted)?.entry.data;
+    return lastingBytes(this.#held.flat().find(isWanted)?.entry.data);
   }
 
   /** Entries were truncated in memory; `truncate` follows once they are gone from the disk. */

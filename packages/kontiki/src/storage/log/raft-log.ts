@@ -1,4 +1,5 @@
 import { assert, InvalidArgumentError } from '../../common/errors.js';
+import { lastingBytes, loanOf } from '../../common/loans.js';
 import { isDataStream, withData, withoutData } from '../../proto/wire/index.js';
 import type { EntryKind, LogEntry } from '../../proto/wire/types.js';
 import type { TermIndex } from '../../protocol/term-index.js';
@@ -162,7 +163,8 @@ export class SegmentedRaftLog implements RaftLog {
       if (entry === undefined || (limits.withData && entry.hasData && entry.data === undefined)) {
         return this.#readSlowly(from, last, limits.withData);
       }
-      entries.push(entry);
+      // Entries with their data are read only to be sent at once.
+      entries.push(limits.withData ? entry : lasting(entry, false));
     }
     this.#parts.meter.metrics.cacheHitCount.increment(entries.length);
     return entries;
@@ -279,7 +281,7 @@ export class SegmentedRaftLog implements RaftLog {
       for (let index = from; index <= to; index++) {
         const cached = this.getCached(index);
         if (cached !== undefined) {
-          parts.push(cached);
+          parts.push(lasting(cached, needsData));
           continue;
         }
         const segment = this.#list.find(index);
@@ -314,4 +316,10 @@ export class SegmentedRaftLog implements RaftLog {
     }
     return withData(entry, await this.#parts.data.read(entry, dataStore));
   }
+}
+
+/** An entry that stays valid after it has left the cache, although its data may be lent. */
+function lasting(entry: LogEntry, needsData: boolean): LogEntry {
+  if (loanOf(entry.data) === undefined) return entry;
+  return needsData ? { ...entry, data: lastingBytes(entry.data) } : withoutData(entry);
 }

@@ -1,3 +1,4 @@
+import { loanOf } from '../../common/loans.js';
 import type { LogEntry } from '../../proto/wire/types.js';
 import type { Segment } from './segment.js';
 import type { SegmentList } from './segment-list.js';
@@ -62,6 +63,7 @@ export class SegmentCache {
       this.#cached.set(segment, cached);
     }
     const cost = costOf(entry);
+    loanOf(entry.data)?.retain();
     cached.entries.push(entry);
     cached.bytes += cost;
     this.#bytes += cost;
@@ -74,7 +76,8 @@ export class SegmentCache {
 
   /** Drops all cached entries of a segment. */
   drop(segment: Segment): void {
-    this.#bytes -= this.#cached.get(segment)?.bytes ?? 0;
+    const cached = this.#cached.get(segment);
+    if (cached !== undefined) this.#forget(cached, cached.entries);
     this.#cached.delete(segment);
   }
 
@@ -82,10 +85,7 @@ export class SegmentCache {
   truncate(segment: Segment, index: number): void {
     const cached = this.#cached.get(segment);
     if (cached === undefined) return;
-    for (const entry of cached.entries.splice(Math.max(0, index - cached.firstIndex))) {
-      cached.bytes -= costOf(entry);
-      this.#bytes -= costOf(entry);
-    }
+    this.#forget(cached, cached.entries.splice(Math.max(0, index - cached.firstIndex)));
     if (cached.entries.length === 0) this.drop(segment);
   }
 
@@ -107,10 +107,7 @@ export class SegmentCache {
         this.drop(segment);
         continue;
       }
-      for (const entry of cached.entries.splice(0, released)) {
-        cached.bytes -= costOf(entry);
-        this.#bytes -= costOf(entry);
-      }
+      this.#forget(cached, cached.entries.splice(0, released));
       cached.firstIndex = index + 1;
     }
   }
@@ -126,6 +123,15 @@ export class SegmentCache {
       }
     }
     if (this.isOverSize) this.#evictFront(list, positions);
+  }
+
+  #forget(cached: CachedSegment, entries: readonly LogEntry[]): void {
+    for (const entry of entries) {
+      const cost = costOf(entry);
+      cached.bytes -= cost;
+      this.#bytes -= cost;
+      loanOf(entry.data)?.release();
+    }
   }
 
   #closedCached(list: SegmentList): Segment[] {
@@ -168,9 +174,7 @@ export class SegmentCache {
         freed += costOf(entry);
         count++;
       }
-      this.#bytes -= freed;
-      cached.bytes -= freed;
-      cached.entries.splice(0, count);
+      this.#forget(cached, cached.entries.splice(0, count));
       cached.firstIndex += count;
       if (cached.entries.length === 0) this.drop(segment);
       if (this.#bytes <= targetBytes) return;

@@ -1,5 +1,6 @@
 import { toError } from '../../../common/errors.js';
 import { IdTable } from '../../../common/id-table.js';
+import { type Loan, loanOf } from '../../../common/loans.js';
 import { decodeAppendEntriesRequest, encodeAppendEntriesReply } from '../../../proto/wire/index.js';
 import {
   type AppendEntriesReplyMessage,
@@ -12,6 +13,7 @@ import { OK_STATUS, type ServerStream, type StreamListener } from '../../transpo
 import { checkAddressee } from './addressee.js';
 import type { AppendSink, RaftServerHandler } from './handler.js';
 import { type Admission, admit, type RequestCheck } from './identity-check.js';
+import { LentMessages } from './lent-messages.js';
 import { statusOfError } from './status.js';
 
 /** The maximum number of group ids that a stream caches. */
@@ -54,12 +56,15 @@ class Slot implements AppendSink {
   readonly #callId: CallId;
   readonly #check: RequestCheck | undefined;
   readonly #stream: AppendEntriesStream;
+  #loan: Loan | undefined;
 
   constructor(
     stream: AppendEntriesStream,
     request: AppendEntriesRequestMessage,
     check: RequestCheck | undefined,
+    loan: Loan | undefined,
   ) {
+    this.#loan = loan;
     this.#check = check;
     this.#stream = stream;
     this.#callId = request.callId;
@@ -70,10 +75,12 @@ class Slot implements AppendSink {
     if (this.#check !== undefined) reply.identity ??= this.#check.claim;
     this.reply = reply;
     this.#stream.replied(this);
+    this.#release();
   }
 
   onFailure(error: Error): void {
     this.#stream.fail(error, this.#callId, this.isHeartbeat);
+    this.#release();
   }
 
   pause(): void {
@@ -82,6 +89,11 @@ class Slot implements AppendSink {
 
   resume(): void {
     this.#stream.resume();
+  }
+
+  #release(): void {
+    this.#loan?.release();
+    this.#loan = undefined;
   }
 }
 
@@ -96,6 +108,7 @@ export class AppendEntriesStream implements StreamListener {
   readonly #slots: Slot[] = [];
   #heartbeats = 0;
   readonly #groups = new IdTable<RaftGroupId>();
+  readonly #lent: LentMessages;
   #halfClosed = false;
   #isOver = false;
   /** True while the log applies back-pressure. */
@@ -106,6 +119,7 @@ export class AppendEntriesStream implements StreamListener {
   constructor(stream: ServerStream, handler: RaftServerHandler) {
     this.#stream = stream;
     this.#handler = handler;
+    this.#lent = new LentMessages(stream, handler);
   }
 
   onMessage(message: Uint8Array): void {
@@ -117,12 +131,13 @@ export class AppendEntriesStream implements StreamListener {
       if (request.requestorId === '') throw new IllegalStateException('requestorId is empty');
       checkAddressee(this.#handler, request);
       groupId = this.#groupOf(request.raftGroupId);
+      request = this.#lent.ofLeader(message, request, groupId);
     } catch (error) {
       this.#end(toError(error));
       return;
     }
     const check = this.#handler.identityCheckOf?.(groupId);
-    const slot = new Slot(this, request, check);
+    const slot = new Slot(this, request, check, loanOf(message));
     if (slot.isHeartbeat) this.#heartbeats++;
     else this.#slots.push(slot);
     admit(check, admissionOf(request), {

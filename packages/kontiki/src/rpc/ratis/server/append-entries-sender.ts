@@ -1,4 +1,5 @@
 import { toError } from '../../../common/errors.js';
+import { type Loan, loanOf } from '../../../common/loans.js';
 import { failedCallOfTrailers } from '../../../proto/convert/index.js';
 import { decodeAppendEntriesReply, encodeAppendEntriesRequest } from '../../../proto/wire/index.js';
 import type {
@@ -56,11 +57,16 @@ export interface AppendStreamMeter {
   ended(stream: AppendStream): void;
 }
 
+/** The loans of older requests are never released, so that a stalled peer pins little memory. */
+const REQUESTS_WITH_LOANS_MAX = 16;
+
 /** A stream of append requests to one peer. */
 export class AppendStream implements AppendSender, StreamListener {
   readonly #listener: AppendStreamListener;
   readonly #stream: ClientStream;
   readonly #meter: AppendStreamMeter | undefined;
+  /** The loans of the data in each request. A transport may read it until the reply arrives. */
+  readonly #loans = new Map<CallId, Loan[]>();
   #ended = false;
 
   constructor(channel: RpcChannel, listener: AppendStreamListener, meter?: AppendStreamMeter) {
@@ -76,6 +82,7 @@ export class AppendStream implements AppendSender, StreamListener {
 
   send(header: AppendEntriesRequestHeader, entries: readonly LogEntry[]): boolean {
     const message = encodeAppendEntriesRequest(header, entries);
+    this.#retain(header.callId, entries);
     const hasCapacity = this.#stream.send(message);
     this.#meter?.sent(messageBytes(message), hasCapacity);
     return hasCapacity;
@@ -106,6 +113,7 @@ export class AppendStream implements AppendSender, StreamListener {
       this.#listener.onEnd(undefined, false, status);
       return;
     }
+    if (this.#loans.size > 0 && !reply.isHeartbeat) this.#release(reply.callId);
     this.#listener.onReply(reply);
   }
 
@@ -126,8 +134,28 @@ export class AppendStream implements AppendSender, StreamListener {
     );
   }
 
+  #retain(callId: CallId, entries: readonly LogEntry[]): void {
+    let loans: Loan[] | undefined;
+    for (const { data } of entries) {
+      const loan = loanOf(data);
+      if (loan === undefined) continue;
+      loans ??= [];
+      loans.push(loan.retain());
+    }
+    if (loans === undefined) return;
+    const [oldest = callId] = this.#loans.keys();
+    if (this.#loans.size === REQUESTS_WITH_LOANS_MAX) this.#loans.delete(oldest);
+    this.#loans.set(callId, loans);
+  }
+
+  #release(callId: CallId): void {
+    for (const loan of this.#loans.get(callId) ?? []) loan.release();
+    this.#loans.delete(callId);
+  }
+
   #end(): void {
     this.#ended = true;
+    this.#loans.clear();
     this.#meter?.ended(this);
   }
 }

@@ -72,6 +72,8 @@ export interface RaftServerHandler {
   onMisrouted?(from: RaftPeerId, error: Error): void;
   /** The identity check of a group; undefined unless the group runs here. */
   identityCheckOf?(groupId: RaftGroupId): RequestCheck | undefined;
+  /** Whether a group's state machine keeps no views of the data that it is given. */
+  borrowsData?(groupId: RaftGroupId): boolean;
   submitClientRequest(request: RaftClientRequest, sink: ReplySink): void;
   submitAdminRequest(request: AdminRequest, sink: ReplySink): void;
   requestVote(groupId: RaftGroupId, request: VoteRequest, done: Outcome<VoteReply>): void;

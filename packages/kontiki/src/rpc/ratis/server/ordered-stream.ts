@@ -1,5 +1,6 @@
 import { Deque } from '../../../common/deque.js';
 import { toError } from '../../../common/errors.js';
+import { type Loan, loanOf } from '../../../common/loans.js';
 import { clientRequestFromWire } from '../../../proto/convert/index.js';
 import { decodeClientRequest } from '../../../proto/wire/index.js';
 import {
@@ -15,6 +16,7 @@ import type { RaftGroupId } from '../../../protocol/ids.js';
 import type { RaftClientReply, RaftClientRequest } from '../../../protocol/requests.js';
 import { OK_STATUS, type ServerStream, type StreamListener } from '../../transport.js';
 import { lastingReply, type RaftServerHandler, type ReplySink } from './handler.js';
+import { LentMessages } from './lent-messages.js';
 import { ReadLimiter } from './read-limiter.js';
 import type { ReplyEncoder } from './reply-encoder.js';
 import { statusOfError } from './status.js';
@@ -51,8 +53,10 @@ class Slot implements ReplySink {
   readonly isQuery: boolean;
   reply: RaftClientReply | undefined;
   readonly #stream: OrderedStream;
+  #loan: Loan | undefined;
 
-  constructor(stream: OrderedStream, isQuery: boolean) {
+  constructor(stream: OrderedStream, isQuery: boolean, loan: Loan | undefined) {
+    this.#loan = loan;
     this.#stream = stream;
     this.isQuery = isQuery;
   }
@@ -68,10 +72,17 @@ class Slot implements ReplySink {
   onReply(reply: RaftClientReply): void {
     this.reply = this.#stream.isNext(this) ? reply : lastingReply(reply);
     this.#stream.replied(reply);
+    this.#release();
   }
 
   onFailure(error: Error): void {
     this.#stream.fail(error);
+    this.#release();
+  }
+
+  #release(): void {
+    this.#loan?.release();
+    this.#loan = undefined;
   }
 }
 
@@ -90,6 +101,7 @@ export class OrderedStream implements StreamListener {
   /** Requests that were not submitted, by sequence number. They may come in any order. */
   readonly #waiting = new Map<number, RaftClientRequest>();
   readonly #readLimiter = new ReadLimiter();
+  readonly #lent: LentMessages;
   #processing = false;
   #paused = false;
   #groupId: RaftGroupId | undefined;
@@ -111,6 +123,7 @@ export class OrderedStream implements StreamListener {
     this.#handler = handler;
     this.#encoder = encoder;
     this.#all = all;
+    this.#lent = new LentMessages(stream, handler);
   }
 
   /** True if submitted requests that have not been executed yet must no longer be. */
@@ -130,7 +143,8 @@ export class OrderedStream implements StreamListener {
   onMessage(message: Uint8Array): void {
     if (this.#isOver || this.#isRefusing) return;
     try {
-      this.#take(clientRequestFromWire(decodeClientRequest(message)));
+      const request = clientRequestFromWire(decodeClientRequest(message));
+      this.#take(this.#lent.ofClient(message, request));
     } catch (error) {
       this.fail(toError(error));
     }
@@ -261,7 +275,7 @@ export class OrderedStream implements StreamListener {
 
   #submit(seqNum: number, request: RaftClientRequest): void {
     this.#next = seqNum + 1;
-    const slot = new Slot(this, this.#readLimiter.enter(request));
+    const slot = new Slot(this, this.#readLimiter.enter(request), loanOf(request.message));
     this.#slots.push(slot);
     this.#handler.submitClientRequest(request, slot);
   }

@@ -1,10 +1,12 @@
 import { Deque } from '../../../common/deque.js';
 import { toError } from '../../../common/errors.js';
+import { type Loan, loanOf } from '../../../common/loans.js';
 import { clientRequestFromWire } from '../../../proto/convert/index.js';
 import { decodeClientRequest } from '../../../proto/wire/index.js';
 import type { RaftClientReply, RaftClientRequest } from '../../../protocol/requests.js';
 import { OK_STATUS, type ServerStream, type StreamListener } from '../../transport.js';
 import type { RaftServerHandler, ReplySink } from './handler.js';
+import { LentMessages } from './lent-messages.js';
 import { ReadLimiter } from './read-limiter.js';
 import type { ReplyEncoder } from './reply-encoder.js';
 import { statusOfError } from './status.js';
@@ -13,8 +15,10 @@ import { statusOfError } from './status.js';
 class Reply implements ReplySink {
   readonly #stream: UnorderedStream;
   readonly #isQuery: boolean;
+  #loan: Loan | undefined;
 
-  constructor(stream: UnorderedStream, isQuery: boolean) {
+  constructor(stream: UnorderedStream, isQuery: boolean, loan: Loan | undefined) {
+    this.#loan = loan;
     this.#stream = stream;
     this.#isQuery = isQuery;
   }
@@ -25,10 +29,17 @@ class Reply implements ReplySink {
 
   onReply(reply: RaftClientReply): void {
     this.#stream.replied(this.#isQuery, reply);
+    this.#release();
   }
 
   onFailure(error: Error): void {
     this.#stream.fail(error);
+    this.#release();
+  }
+
+  #release(): void {
+    this.#loan?.release();
+    this.#loan = undefined;
   }
 }
 
@@ -43,6 +54,7 @@ export class UnorderedStream implements StreamListener {
   readonly #readLimiter = new ReadLimiter();
   /** Requests that wait for capacity, oldest first. The stream is paused meanwhile. */
   readonly #waiting = new Deque<RaftClientRequest>();
+  readonly #lent: LentMessages;
   #submitting = false;
   #paused = false;
   #outstanding = 0;
@@ -53,6 +65,7 @@ export class UnorderedStream implements StreamListener {
     this.#stream = stream;
     this.#handler = handler;
     this.#encoder = encoder;
+    this.#lent = new LentMessages(stream, handler);
   }
 
   get isOver(): boolean {
@@ -62,7 +75,8 @@ export class UnorderedStream implements StreamListener {
   onMessage(message: Uint8Array): void {
     if (this.#isOver) return;
     try {
-      this.#waiting.push(clientRequestFromWire(decodeClientRequest(message)));
+      const request = clientRequestFromWire(decodeClientRequest(message));
+      this.#waiting.push(this.#lent.ofClient(message, request));
     } catch (error) {
       this.fail(toError(error));
       return;
@@ -104,7 +118,7 @@ export class UnorderedStream implements StreamListener {
   #submit(request: RaftClientRequest): void {
     this.#outstanding++;
     const isQuery = this.#readLimiter.enter(request);
-    this.#handler.submitClientRequest(request, new Reply(this, isQuery));
+    this.#handler.submitClientRequest(request, new Reply(this, isQuery, loanOf(request.message)));
   }
 
   /** Sends the reply to an executed request. */

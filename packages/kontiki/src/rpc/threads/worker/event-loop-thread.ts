@@ -2,6 +2,7 @@ import type { Logger, LogLevel } from '../../../common/logger.js';
 import type { Runtime, Timers } from '../../../common/runtime.js';
 import { INBOUND_MEMORY_BYTES } from '../../grpc/server-connections.js';
 import { GrpcTransport } from '../../grpc/transport.js';
+import { MessagePool } from '../../message-pool.js';
 import { BoundedPort } from '../backlog.js';
 import { type BatchPort, Outbox } from '../outbox.js';
 import { packError } from '../packed-errors.js';
@@ -31,6 +32,7 @@ export class EventLoopThread {
   readonly #streams: SocketStreams;
   readonly #channels: ThreadChannels;
   readonly #servers: ThreadServers;
+  readonly #pool: MessagePool;
   readonly #port: BoundedPort;
   readonly #isAborted: Int32Array;
 
@@ -41,7 +43,8 @@ export class EventLoopThread {
     this.#port = new BoundedPort(port, data.received);
     this.#outbox = new Outbox(this.#port, timers, PACKETS, () => this.#channels.reportStates());
     const logger = threadLogger(this.#outbox, data.logLevels);
-    const transport = new GrpcTransport({ runtime, logger });
+    this.#pool = new MessagePool(timers, true);
+    const transport = new GrpcTransport({ runtime, logger, pool: this.#pool });
     const standIns = new StandIns(data.presence, data.standInMs, runtime);
     this.#streams = new SocketStreams(this.#outbox, standIns);
     this.#channels = new ThreadChannels(transport, this.#streams, this.#outbox, runtime.clock);
@@ -64,6 +67,8 @@ export class EventLoopThread {
       if (record[0] === ToThread.SERVER) {
         this.#port.limit(record[2].inboundMemoryBytes ?? INBOUND_MEMORY_BYTES);
       }
+      if (record[0] === ToThread.GIVE_BACK) this.#pool.giveBack(record[1]);
+      if (record[0] === ToThread.WRITE_OFF) this.#pool.writeOff(record[1]);
       this.#streams.execute(record, messages);
       this.#channels.execute(record);
       this.#servers.execute(record);

@@ -45,8 +45,6 @@ export class SocketStream implements StreamListener, WriteListener {
   /** How many of the next bytes to be written came from `standIn`. */
   #standInBytes = 0;
   #lent: LentSlabs[] = [];
-  /** True once the system may read the lent slabs. */
-  #isAttached = false;
   #written: [op: typeof FromThread.WRITTEN, stream: number, byteCount: number] | undefined;
   #writtenBatchNumber = -1;
 
@@ -74,7 +72,6 @@ export class SocketStream implements StreamListener, WriteListener {
 
   /** `isCall`: the main thread keeps the message until the client has half-closed. */
   attachServer(stream: ServerStream, isCall: boolean): void {
-    this.#isAttached = true;
     this.#server = stream;
     this.#isCall = isCall;
   }
@@ -90,7 +87,8 @@ export class SocketStream implements StreamListener, WriteListener {
     );
     for (const part of message) this.#sentBytes += part.length;
     this.#sentBytes += FRAME_HEAD_BYTES;
-    this.#lent.push({ slabs: slabsOf(parts), endBytes: this.#sentBytes });
+    const slabs = slabsOf(parts);
+    if (slabs.length > 0) this.#lent.push({ slabs, endBytes: this.#sentBytes });
     this.#stream?.send(message);
   }
 
@@ -105,6 +103,10 @@ export class SocketStream implements StreamListener, WriteListener {
       this.#standInBytes += message.length + FRAME_HEAD_BYTES;
       stream.send(message);
     }
+  }
+
+  lendMessages(): void {
+    this.#server?.lendMessages?.();
   }
 
   halfClose(): void {
@@ -129,7 +131,10 @@ export class SocketStream implements StreamListener, WriteListener {
   }
 
   onMessage(message: Uint8Array): void {
-    this.#sender.send(message, message.length);
+    const { buffer, length } = message;
+    if (buffer instanceof SharedArrayBuffer)
+      this.#post([FromThread.LENT, this.#id, buffer, length]);
+    else this.#sender.send(message, length);
     this.#unconsumedBytes += creditOf(message.length);
     this.#countUnconsumed();
     if (this.#isPaused || this.#unconsumedBytes <= this.#windowBytes) return;
@@ -146,10 +151,6 @@ export class SocketStream implements StreamListener, WriteListener {
   onEnd(status: RpcStatus): void {
     this.#post([FromThread.ENDED, this.#id, packStatus(status)]);
     if (this.#server === undefined) this.#finish();
-  }
-
-  onAttached(): void {
-    this.#isAttached = true;
   }
 
   onWritten(allBytes: number): void {
@@ -195,8 +196,7 @@ export class SocketStream implements StreamListener, WriteListener {
   #finish(): void {
     const left = this.#lent.flatMap(({ slabs }) => slabs);
     this.#lent = [];
-    const record = this.#isAttached ? FromThread.SLABS_LOST : FromThread.SLABS_FREE;
-    if (left.length > 0) this.#outbox.add([record, left]);
+    if (left.length > 0) this.#outbox.add([FromThread.SLABS_FREE, left]);
     this.#onOver();
   }
 }

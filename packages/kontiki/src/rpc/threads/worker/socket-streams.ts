@@ -56,6 +56,9 @@ export class SocketStreams {
       case ToThread.CONSUMED:
         this.#streams.get(record[1])?.addCredit(record[2]);
         break;
+      case ToThread.LEND_MESSAGES:
+        this.#streams.get(record[1])?.lendMessages();
+        break;
       case ToThread.STAND_IN: {
         const stream = this.#streams.get(record[1]);
         if (stream !== undefined) this.#standIns.add(stream, record[2], record[3]);

@@ -1,0 +1,44 @@
+/**
+ * Reference counts for receive buffers that are reused. Whoever needs lent bytes beyond the current
+ * call retains their loan, and releases it when done. A buffer is reused only after every reference
+ * was released, so an error path may skip the release: the garbage collector then frees the buffer.
+ */
+
+const loans = new WeakMap<ArrayBufferLike, Loan>();
+
+/** One use of a buffer. It starts with one reference, that of the message's receiver. */
+export class Loan {
+  #references = 1;
+  #giveBack: (() => void) | undefined;
+
+  private constructor(giveBack: () => void) {
+    this.#giveBack = giveBack;
+  }
+
+  /** `giveBack` is called when the last reference is released. */
+  static start(buffer: ArrayBufferLike, giveBack: () => void): void {
+    loans.set(buffer, new Loan(giveBack));
+  }
+
+  retain(): this {
+    this.#references++;
+    return this;
+  }
+
+  release(): void {
+    if (--this.#references > 0) return;
+    const giveBack = this.#giveBack;
+    this.#giveBack = undefined;
+    giveBack?.();
+  }
+}
+
+/** The loan of the buffer that `bytes` are a view of; undefined for ordinary memory. */
+export function loanOf(bytes: Uint8Array | undefined): Loan | undefined {
+  return bytes === undefined ? undefined : loans.get(bytes.buffer);
+}
+
+/** `bytes`, or a copy if they are lent. */
+export function lastingBytes<T extends Uint8Array | undefined>(bytes: T): T | Uint8Array {
+  return bytes === undefined || !loans.has(bytes.buffer) ? bytes : new Uint8Array(bytes);
+}

@@ -1,0 +1,27 @@
+import type { OnReadOpts, Socket } from 'node:net';
+
+interface SocketInternals {
+  readonly _handle?: { useUserBuffer?(buffer: Uint8Array): void } | null;
+}
+
+/**
+ * Gives a connected socket the `onread` option, which Node's API offers to connecting sockets only.
+ * Returns false, having changed nothing, on a Node version whose sockets are built differently.
+ */
+export function installOnRead(socket: Socket, onread: OnReadOpts): boolean {
+  const symbols = Object.getOwnPropertySymbols(socket);
+  const [buffer, generator, callback] = ['kBuffer', 'kBufferGen', 'kBufferCb'].map((name) =>
+    symbols.find(({ description }) => description === name),
+  );
+  const { _handle: handle } = socket as SocketInternals;
+  if (buffer === undefined || generator === undefined || callback === undefined) return false;
+  if (handle?.useUserBuffer === undefined || typeof onread.buffer !== 'function') return false;
+  const first = onread.buffer();
+  Object.assign(socket, {
+    [buffer]: first,
+    [generator]: onread.buffer,
+    [callback]: onread.callback,
+  });
+  handle.useUserBuffer(first);
+  return true;
+}
