@@ -1,4 +1,4 @@
-import type { DataStreamSink } from 'kontiki';
+import type { DataStreamSink, Logger } from 'kontiki';
 import { MAX_BLOCK_BYTES } from '../model/blocks.js';
 import type { RunningChecksums } from '../model/checksums.js';
 import { decodeRequest, splitFrame } from '../proto/datanode-request.js';
@@ -75,6 +75,18 @@ class BlockSink implements DataStreamSink {
       container.openBlocks.delete(localId);
     }
   }
+}
+
+/** Raft warns of every failed stream, but one for a container that has just closed is routine. */
+export function withRoutineRefusals(logger: Logger): Logger {
+  return {
+    isEnabled: (level) => logger.isEnabled(level),
+    log(level, message, fields) {
+      const isRoutine = level === 'warn' && /data stream .* container \d+ is closed$/.test(message);
+      if (!isRoutine) logger.log(level, message, fields);
+      else if (logger.isEnabled('debug')) logger.log('debug', message, fields);
+    },
+  };
 }
 
 /** Throws unless the message is a StreamInit. */

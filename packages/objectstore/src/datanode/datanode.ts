@@ -19,6 +19,7 @@ import { READ_LIMITS, ReadConnections } from '../rpc/datanode/read-connections.j
 import { raftPropertiesOf } from '../rpc/raft-settings.js';
 import type { DatanodeRole, RoleContext } from '../rpc/role.js';
 import type { ScmClient } from '../rpc/scm-api.js';
+import { withRoutineRefusals } from './block-stream.js';
 import { Commands } from './commands.js';
 import type { Environment } from './environment.js';
 import { Heartbeats } from './heartbeats.js';
@@ -213,7 +214,7 @@ export class Datanode implements DatanodeRole {
       id: node.id,
       stateMachineRegistry: (groupId) =>
         this.#opensGroupsLater ? undefined : this.#pipelines.createMachine(groupId),
-      ...{ properties, runtime, logger, fileSystem },
+      ...{ properties, runtime, logger: withRoutineRefusals(logger), fileSystem },
       ...(tls !== undefined && { tls: { default: tls } }),
     });
   }

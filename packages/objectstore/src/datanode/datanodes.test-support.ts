@@ -17,12 +17,17 @@ import { LossyFileSystem } from './lossy-file-system.test-support.js';
 export const KIB = 1024;
 export const MIB = 1024 * KIB;
 
+/** The log of this process: the nodes' warnings, and all that the clients say. */
+export const logged: string[] = [];
+
+const isPrinting = process.env['DATANODE_TEST_LOG'] !== undefined;
 const HEARTBEAT_MS = 20;
 const runtime = nodeRuntime();
 const logger: Logger = {
-  isEnabled: () => process.env['DATANODE_TEST_LOG'] !== undefined,
+  isEnabled: (level) => isPrinting || level === 'warn',
   log(level, message) {
-    if (this.isEnabled(level)) process.stderr.write(`${level} ${message}\n`);
+    logged.push(`${level} ${message}`);
+    if (isPrinting) process.stderr.write(`${level} ${message}\n`);
   },
 };
 

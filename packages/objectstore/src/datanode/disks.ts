@@ -200,7 +200,7 @@ export class Disks {
           `${FORMAT_VERSION}. Start the release that wrote it`,
       );
     }
-    if (!v.is(IDENTITY, json)) throw new Error(`${file} is corrupt. Empty the disk to reuse it`);
+    if (!v.is(IDENTITY, json)) throw new Error(`${file} is corrupt. Restore it, or empty the disk`);
     const { clusterId, nodeId, indexId } = this.#owner;
     const foreign = (whose: string): Error =>
       new Error(`it belongs to ${whose}. Check the path, or empty the disk to reuse it`);

@@ -1,9 +1,9 @@
-import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
+import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TlsOptions } from 'kontiki';
 import { createCertificateAuthority, Gate } from 'kontiki/testing';
 import type { BlockRef } from '../model/blocks.js';
-import { Datanodes, KIB, MIB, until } from './datanodes.test-support.js';
+import { Datanodes, KIB, logged, MIB, until } from './datanodes.test-support.js';
 
 test('blocks of every size and path reach all members, and are read in ranges', async () => {
   await using cluster = await Datanodes.start(3, { isReal: true });
@@ -78,6 +78,9 @@ test('a closed container refuses writes on both paths, and others go on', async 
   }
   await cluster.assertStored([block, await cluster.write(pipeline, 3, MIB)]);
   equal(cluster.node(2).replicas.get(2)?.blockCount, 0);
+  // The refusal is routine: no node warns, and the client goes on using streams.
+  equal(logged.filter((line) => /^warn .*container \d+ is closed/.test(line)).join(), '');
+  match(logged.join('\n'), /a data stream to pipeline .*container 2 is closed/);
 });
 
 test('a write may be repeated, but never changes a block', async () => {

@@ -2,6 +2,7 @@ import {
   type Logger,
   type RaftClient,
   type RaftClientReply,
+  RaftException,
   RoutingTable,
   type Runtime,
   StateMachineException,
@@ -175,7 +176,8 @@ export class PipelineWriter {
       signal?.throwIfAborted();
       logger.log('debug', `a data stream to pipeline ${pipeline.id} failed: ${messageOf(error)}`);
       // A member that refuses a stream for its container's sake works.
-      if (!messageOf(error).includes(CONTAINER_NOT_OPEN_CLASS)) {
+      const text = error instanceof RaftException ? error.wireMessage : '';
+      if (!text.includes(CONTAINER_NOT_OPEN_CLASS)) {
         this.#streamPause = { untilMs: runtime.clock.nowMs() + STREAM_PAUSE_MS, index: undefined };
       }
       return undefined;
