@@ -4,6 +4,7 @@ import { type Logger, type LogLevel, readConfigurationFile } from 'kontiki';
 import { badArgument, CliError, ExitCode, lineOf, type TlsFiles, tlsOf } from 'kontiki/cli';
 import type { Credentials } from '../client/access-keys.js';
 import type { HttpsOptions, NodeOptions, OzoneOptions } from '../node/options.js';
+import { directoryIn } from '../node/ozone-properties.js';
 import { ROLE_NAMES, type RoleName } from '../rpc/node-api.js';
 
 export interface StartFlags extends TlsFiles {
@@ -55,12 +56,12 @@ export function nodeOptionsOf(
     Object.fromEntries(
       entries.flatMap(([key, value]) => {
         const [, owner, name] = SETTING.exec(key) ?? [];
-        return owner === part ? [[name, settingValue(value)]] : [];
+        return owner === part ? [[name, settingValue(value.trim())]] : [];
       }),
     );
   const properties = Object.fromEntries(entries.filter(([key]) => !SETTING.test(key)));
   return {
-    directory: flags.dir ?? properties['ozone.metadata.dirs'] ?? defaultDirectory,
+    directory: flags.dir ?? directoryIn(properties) ?? defaultDirectory,
     disks: flags.disk,
     address: flags.address,
     port: flags.port,
@@ -138,7 +139,7 @@ function readConfiguration(files: readonly string[], logger: Logger): [string, s
 
 /** What is neither a number nor a boolean stays text, which its setting may then refuse. */
 function settingValue(text: string): unknown {
-  if (text === 'true' || text === 'false') return text === 'true';
+  if (/^(true|false)$/i.test(text)) return text.toLowerCase() === 'true';
   return /^\d+(\.\d+)?(e\d+)?$/.test(text) ? Number(text) : text;
 }
 

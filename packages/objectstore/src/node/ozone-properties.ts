@@ -36,15 +36,26 @@ const BOOLEAN: Reader = [
   'true or false',
   (text) => (/^(true|false)$/i.test(text) ? text.toLowerCase() === 'true' : undefined),
 ];
-const LIST: Reader = ['a list', split];
+/** A quote, a comment, a variable or an invisible character would become part of a name. */
+const DOUBTFUL = /^\[?['"“”‘’]|^\[\/|\s#|;|\$\{|[\p{Cc}\p{Cf}]/u;
+const PLAINLY = 'without quotes, comments, unset variables or invisible characters';
+const plain = (names: string[]): string[] | undefined =>
+  names.length > 0 && names.every((name) => name !== '' && !DOUBTFUL.test(name))
+    ? names
+    : undefined;
+const only = (names: string[] | undefined) => (names?.length === 1 ? names[0] : undefined);
 /** Without Hadoop's storage types and schemes, as in `[SSD]file:///data`. */
-const PATHS: Reader = [
-  'a list of directories',
-  (text) => split(text).map((path) => path.replace(/^(\[\w+\])?(file:(\/\/)?)?/, '')),
+const pathsOf = (text: string) =>
+  plain(split(text).map((path) => path.replace(/^(\[\w+\])?(file:(\/\/)?)?/, '')));
+const PATH: Reader = [`one directory, ${PLAINLY}`, (text) => only(pathsOf(text))];
+const PATHS: Reader = [`directories with commas between them, ${PLAINLY}`, pathsOf];
+const HOST: Reader = [`one host, ${PLAINLY}`, (text) => only(plain(split(text)))];
+const HOSTS: Reader = [
+  `hosts with commas between them, ${PLAINLY}`,
+  (text) => (text === '' ? [] : plain(split(text))),
 ];
 const PORT: Reader = ['HOST:PORT', (text) => withPort(text)?.port];
 const OM_PORT: Reader = ['HOST:PORT', (text) => withPort(text)?.port ?? DEFAULT_OZONE_RPC_PORT];
-const HOST: Reader = ['a host', (text) => text || undefined];
 const FACTORS: Readonly<Record<string, number>> = { 1: 1, 3: 3, ONE: 1, THREE: 3 };
 const FACTOR: Reader = [
   '1 or 3 (there is no erasure coding)',
@@ -53,13 +64,13 @@ const FACTOR: Reader = [
 
 /** Each key, the option that it sets, and how its value is read. */
 export const OZONE_KEYS: Readonly<Record<string, readonly [option: string, reader: Reader]>> = {
-  'ozone.metadata.dirs': ['directory', HOST],
+  'ozone.metadata.dirs': ['directory', PATH],
   'hdds.datanode.dir': ['disks', PATHS],
   'ozone.server.default.replication': ['replicas', FACTOR],
   'ozone.replication': ['replicas', FACTOR],
   'ozone.s3g.http-address': ['s3.port', PORT],
   'ozone.s3g.http-bind-host': ['s3.host', HOST],
-  'ozone.s3g.domain.name': ['s3.domains', LIST],
+  'ozone.s3g.domain.name': ['s3.domains', HOSTS],
   'ozone.om.address': ['ozone.rpcPort', OM_PORT],
   'ozone.om.grpc.port': ['ozone.grpcPort', COUNT],
   'ozone.scm.block.size': ['ozone.settings.blockBytes', SIZE],
@@ -82,6 +93,19 @@ const PROTECTIONS: Readonly<Record<string, string>> = {
   'hdds.grpc.tls.enabled': 'TLS is turned on by --tls-ca, --tls-cert and --tls-key',
 };
 
+function readValue(key: string, text: string, [expected, read]: Reader): Value {
+  const value = read(text);
+  if (value === undefined) throw invalid(`${key} is "${text}": write ${expected}`);
+  return value;
+}
+
+/** The node's directory, if `properties` names it. */
+export function directoryIn(properties: Readonly<Record<string, string>>): string | undefined {
+  const key = 'ozone.metadata.dirs';
+  const text = properties[key];
+  return text === undefined ? undefined : String(readValue(key, text.trim(), PATH));
+}
+
 /** Fills in the options that `properties` sets, and reports the keys that have no effect. */
 export function applyOzoneProperties(given: NodeOptions, logger: Logger): NodeOptions {
   let options = given;
@@ -93,10 +117,8 @@ export function applyOzoneProperties(given: NodeOptions, logger: Logger): NodeOp
       // A key never opens ports that have no authentication.
       ignored.push(`${key} (without --ozone)`);
     } else if (known !== undefined) {
-      const [path, [expected, read]] = known;
-      const value = read(text);
-      if (value === undefined) throw invalid(`${key} is "${text}": write ${expected}`);
-      options = withDefault(options, path.split('.'), value);
+      const [path, reader] = known;
+      options = withDefault(options, path.split('.'), readValue(key, text, reader));
     } else if (Object.hasOwn(PROTECTIONS, key) && text.toLowerCase() !== 'false') {
       if (key === 'hdds.grpc.tls.enabled' && given.tls !== undefined) continue;
       throw invalid(

@@ -1,0 +1,43 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { NULL_LOGGER } from 'kontiki';
+import { applyOzoneProperties } from '../node/ozone-properties.js';
+import { nodeOptionsOf } from './start-options.js';
+
+function optionsWith(key: string, value: string) {
+  const options = nodeOptionsOf({ set: [[key, value]], logLevel: 'warn' }, 'default', NULL_LOGGER);
+  return applyOzoneProperties(options, NULL_LOGGER);
+}
+
+test('a directory is read without the space, storage type and scheme around it', () => {
+  for (const text of ['/my méta', '\u00a0/my méta ', '\n  /my méta\n', '[SSD]file:///my méta']) {
+    assert.equal(optionsWith('ozone.metadata.dirs', text).directory, '/my méta');
+    assert.deepEqual(optionsWith('hdds.datanode.dir', text).disks, ['/my méta']);
+  }
+});
+
+test('a doubtful directory or host is refused, since the node would start empty elsewhere', () => {
+  const texts = [
+    '"/a"',
+    "'/a'",
+    '“/a”',
+    '/a # fast',
+    '\u200b/a',
+    '/a;/b',
+    '["/a"]',
+    '$\x7bx}/a',
+    '',
+  ];
+  for (const key of ['ozone.metadata.dirs', 'hdds.datanode.dir', 'ozone.s3g.http-bind-host']) {
+    for (const text of texts) {
+      assert.throws(() => optionsWith(key, text), { message: new RegExp(`^${key} is `) }, text);
+    }
+  }
+  assert.throws(() => optionsWith('ozone.metadata.dirs', '/a,/b'), /write one directory/);
+  assert.throws(() => optionsWith('ozone.s3g.domain.name', '"s3.test"'), /without quotes/);
+});
+
+test('a setting is read in any letter case, and without the space around it', () => {
+  assert.equal(optionsWith('datanode.syncWrites', 'FALSE').datanode?.settings?.syncWrites, false);
+  assert.equal(optionsWith('scm.deadAfterMs', '\n 60000\n').scm?.settings?.deadAfterMs, 60_000);
+});
