@@ -7,10 +7,14 @@ import { connect } from 'node:net';
 import { basename, dirname } from 'node:path';
 import { test } from 'node:test';
 import { GetObjectCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
+import { fromBinary } from '@bufbuild/protobuf';
 import { SeededRandom } from 'kontiki/testing';
-import { PORT_OFFSETS, type PortName, parseAddress } from '../model/address.js';
+import { PORT_OFFSETS, parseAddress } from '../model/address.js';
 import { isStoreError } from '../model/errors.js';
+import { callFrame, PREAMBLE, requestBytes } from '../ozone/fixture.test-support.js';
+import { GRPC_PATH } from '../ozone/index.js';
 import { READ_SERVICE_PATH } from '../proto/datanode-types.js';
+import { OMResponseSchema, Status } from '../proto/gen/om_pb.js';
 import { CONTROL_PATH } from '../rpc/control-protocol.js';
 import { inProcessCluster, untilHealthy } from './cluster.test-support.js';
 import type { StoreNode } from './store-node.js';
@@ -26,13 +30,16 @@ const RAFT_PATHS = [
   'AdminProtocolService/groupManagement',
 ].map((method) => `/ratis.grpc.${method}`);
 
-const GRPC_PATHS: Partial<Record<PortName, readonly string[]>> = {
+const GRPC_PATHS: Partial<Record<string, readonly string[]>> = {
   control: [CONTROL_PATH],
   omRaft: RAFT_PATHS,
   scmRaft: RAFT_PATHS,
   datanodeRaft: RAFT_PATHS,
   datanodeRead: [READ_SERVICE_PATH],
+  ozoneGrpc: [GRPC_PATH],
 };
+
+const OZONE_REQUEST = requestBytes('GetS3VolumeContext');
 
 const hex = (text: string) => Buffer.from(text.replaceAll(' ', ''), 'hex');
 const GOAWAY = hex('07 00 00000000').toString('latin1');
@@ -57,7 +64,16 @@ function malformedBytes(random: SeededRandom): Buffer[] {
     Buffer.concat([HTTP2_START, hex('ffffff 00 00 00000001'), noise(100)]),
     Buffer.concat([HTTP2_START, hex('000004 01 05 00000001 ffffffff')]),
     Buffer.concat([HTTP2_START, hex('000001 00 00 00000000 00')]),
+    // Hadoop RPC frames: huge, with a header that is noise, and with a request that is.
+    Buffer.concat([PREAMBLE, hex('7fffffff'), noise(10)]),
+    Buffer.concat([PREAMBLE, hex('00000020'), noise(32)]),
+    Buffer.concat([PREAMBLE, callFrame(1, Buffer.alloc(40, 0xff))]),
     ...[
+      'POST /api/session HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n' +
+        'Content-Length: 2\r\n\r\n{[',
+      'GET /api/%zz%00 HTTP/1.1\r\nHost: localhost\r\n\r\n',
+      'GET //[ HTTP/1.1\r\nHost: localhost\r\n\r\n',
+      'GET /api/info HTTP/1.1\r\nHost: [\r\n\r\n',
       'GET /%zz%00 HTTP/1.1\r\nHost: a\r\n\r\n',
       'GET //[ HTTP/1.1\r\nHost: a\r\n\r\n',
       `GET /metrics HTTP/1.1\r\nHost: a\r\nX: ${'x'.repeat(100_000)}\r\n\r\n`,
@@ -68,13 +84,14 @@ function malformedBytes(random: SeededRandom): Buffer[] {
   ];
 }
 
+function framed(message: Uint8Array): Buffer {
+  const prefix = Buffer.alloc(5);
+  prefix.writeUInt32BE(message.length, 1);
+  return Buffer.concat([prefix, message]);
+}
+
 /** Bodies of gRPC calls: broken framing, and intact frames around broken messages. */
 function malformedMessages(): Buffer[] {
-  const framed = (message: Buffer) => {
-    const prefix = Buffer.alloc(5);
-    prefix.writeUInt32BE(message.length, 1);
-    return Buffer.concat([prefix, message]);
-  };
   return [
     hex('00 ffffffff 00'),
     hex('07 00000001 00'),
@@ -112,9 +129,26 @@ async function sendCall(port: number, path: string, body: Buffer): Promise<unkno
     call.on(event, (received) => (status ??= received['grpc-status']));
   }
   for (const emitter of [session, call]) emitter.on('error', () => undefined);
-  await new Promise((closed) => call.once('close', closed).resume().end(body));
+  const reply: Buffer[] = [];
+  call.on('data', (data: Buffer) => reply.push(data));
+  await new Promise((closed) => call.once('close', closed).end(body));
   session.destroy();
-  return status;
+  if (path !== GRPC_PATH || status !== '0') return status;
+  // Ozone's protocol has its own status, in the reply.
+  const own = fromBinary(OMResponseSchema, Buffer.concat(reply).subarray(5)).status;
+  return own === Status.OK ? status : Status[own];
+}
+
+/** Resolves to the reply to a well-formed Hadoop RPC call. */
+async function callOzone(port: number): Promise<string> {
+  const socket = connect(port, '127.0.0.1');
+  socket.write(Buffer.concat([PREAMBLE, callFrame(1, OZONE_REQUEST)]));
+  let reply = Buffer.alloc(0);
+  for await (const data of socket) {
+    reply = Buffer.concat([reply, data]);
+    if (reply.length >= 4 && reply.length >= 4 + reply.readUInt32BE()) break;
+  }
+  return reply.toString('latin1');
 }
 
 function s3Of({ s3Endpoint, accessKey }: StoreNode): S3Client & Disposable {
@@ -134,7 +168,12 @@ async function getOverS3(s3: S3Client, Bucket: string, Key: string): Promise<Buf
 }
 
 test('every port refuses malformed frames, while a good client goes on', async () => {
-  await using cluster = await inProcessCluster(1, { monitoring: { port: 0 }, buckets: ['good'] });
+  await using cluster = await inProcessCluster(1, {
+    monitoring: { port: 0 },
+    console: { port: 0 },
+    ozone: { rpcPort: 0, grpcPort: 0 },
+    buckets: ['good'],
+  });
   const node = await cluster.start(0, { transfer: { writePath: 'stream' } });
   const store = await cluster.connect();
   using s3 = s3Of(node);
@@ -146,12 +185,19 @@ test('every port refuses malformed frames, while a good client goes on', async (
     assert.ok(large.equals(await store.getBytes('good', 'large')));
     const ready = await fetch(`${node.monitoringUrl}/readyz`);
     assert.equal(ready.status, 200, await ready.text());
+    const info = await fetch(`${node.consoleUrl}/api/info`);
+    assert.equal(info.status, 200, await info.text());
+    assert.equal(await sendCall(node.ozone!.grpcPort, GRPC_PATH, framed(OZONE_REQUEST)), '0');
+    assert.match(await callOzone(node.ozone!.rpcPort), /s3v/);
   };
   const first = parseAddress(node.address).port;
   const ports = {
     ...Object.fromEntries(Object.entries(PORT_OFFSETS).map(([name, at]) => [name, first + at])),
     s3: Number(new URL(node.s3Endpoint!).port),
     metrics: Number(new URL(node.monitoringUrl!).port),
+    console: Number(new URL(node.consoleUrl!).port),
+    ozoneRpc: node.ozone!.rpcPort,
+    ozoneGrpc: node.ozone!.grpcPort,
   };
   const random = new SeededRandom(1);
   for (const [name, port] of Object.entries(ports)) {
@@ -159,7 +205,7 @@ test('every port refuses malformed frames, while a good client goes on', async (
       const reply = await sendBytes(port, bytes);
       assert.doesNotMatch(reply, /^HTTP\/1\.1 [25]/, `${name}, frame ${index}`);
     });
-    const calls = (GRPC_PATHS[name as PortName] ?? []).map(async (path) => {
+    const calls = (GRPC_PATHS[name] ?? []).map(async (path) => {
       for (const [index, body] of malformedMessages().entries()) {
         assert.notEqual(await sendCall(port, path, body), '0', `${name}${path}, message ${index}`);
       }
