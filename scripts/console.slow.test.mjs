@@ -240,3 +240,47 @@ test('the object store: files, hostile names, a lost node, a revoked key', optio
     await store.close();
   }
 });
+
+test('the object store: a repair, and the actions on a datanode', options, async (t) => {
+  // At this rate, the copy lasts for minutes.
+  const cluster = await StoreCluster.start({
+    args: ['--set', 'datanode.syncBytesPerSecond=200000', '--console-allow-changes'],
+  });
+  t.after(() => cluster.close());
+  const store = await ObjectStore.connect(cluster.addresses);
+  try {
+    await store.createBucket('files');
+    for (let i = 0; i < 32; i++) await store.put('files', `${i}`, randomBytes(1_000_000));
+  } finally {
+    await store.close();
+  }
+  const [node, leaving] = cluster.nodes;
+  const spare = await cluster.addNode();
+  const { page, problems, role, see } = await open(t, `${node.ready.consoleUrl}/#/nodes`);
+  await page.getByLabel('Access key').fill(cluster.credentials.id);
+  await page.getByLabel('Secret key').fill(cluster.credentials.secret);
+  await page.keyboard.press('Enter');
+  const act = async ({ address }, name) => {
+    await role('link', 'Nodes').click();
+    await role('region', address).getByRole('button', { name }).click();
+    await role('dialog').getByRole('button', { name }).click();
+    await role('dialog').waitFor({ state: 'hidden' });
+  };
+
+  await act(leaving, 'Decommission');
+  await role('region', leaving.address).getByText('Decommissioning').waitFor();
+  await role('link', 'Overview').click();
+  const progress = role('progressbar', 'Copied in all');
+  await eventually('progress', async () => (await progress.getAttribute('value')) > 0, WAIT_MS);
+  await see(`copied to ${spare.address}`);
+  await assertFitsPhone(page);
+
+  await act(leaving, 'Recommission');
+  await act(spare, 'Decommission');
+  await role('region', spare.address).getByText('Decommissioned').waitFor();
+  await act(spare, 'Remove');
+  await role('region', spare.address).waitFor({ state: 'hidden' });
+  await role('link', 'Overview').click();
+  await see('Every container has its replicas');
+  assert.deepEqual(problems, []);
+});

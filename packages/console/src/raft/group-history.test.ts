@@ -28,3 +28,27 @@ test('an outdated survey says nothing about health, and a removed group is forgo
   await surveyor.discover();
   assert.deepEqual(surveyor.groups, []);
 });
+
+test('a slow fsync is a finding while it is recent, and not once the group is idle', async () => {
+  const stateMachine = () => new RecordingStateMachine();
+  await using cluster = await MiniCluster.start({ rpc: 'grpc', servers: 1, stateMachine });
+  await using surveyor = new ClusterSurveyor({ peers: cluster.peers, timeoutMs: 60_000 });
+  await surveyor.discover();
+  const { groupId } = cluster.group;
+  const real = (await surveyor.survey(groupId))!;
+  const history = new GroupHistory(groupId, new Timeline());
+  const isSlowAt = (atMs: number, syncs: number) => {
+    const values = { 'sync.count': syncs, 'sync.ms': syncs * 500, 'sync.p99Ms': 500 };
+    const members = real.members.map((member) => ({
+      ...member,
+      info: { ...member.info!, diagnostics: { values, notes: {} } },
+    }));
+    history.record({ groupId, members, atMs });
+    const { findings } = history.report({ maxAgeMs: 1e9, silentSinceMs: new Map() });
+    return findings.some(({ what }) => what.includes('is slow'));
+  };
+  assert.deepEqual(
+    [isSlowAt(0, 1), isSlowAt(1000, 2), isSlowAt(10_000, 2), isSlowAt(20_000, 2)],
+    [false, true, true, false],
+  );
+});

@@ -68,7 +68,8 @@ export class GroupHistory {
     this.#baselines ??= [survey, survey];
     const [, newer] = this.#baselines;
     if (survey.atMs - newer.atMs >= WINDOW_MS) this.#baselines = [newer, survey];
-    const findings = diagnose(recent(this.#baselines[0], survey));
+    // Otherwise one slow fsync at its start would mark an idle group forever.
+    const findings = diagnose(recent(this.#baselines[0], survey, { idle: 'empty' }));
     const now = { survey, leader, members, findings };
     this.#state = now;
     if (this.#samples.push(sampleOf(before, now)) > MAX_SAMPLES) this.#samples.shift();
