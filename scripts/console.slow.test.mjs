@@ -255,7 +255,7 @@ test('the object store: a repair, and the actions on a datanode', options, async
     await store.close();
   }
   const [node, leaving] = cluster.nodes;
-  const spare = await cluster.addNode();
+  const unused = await cluster.addNode();
   const { page, problems, role, see } = await open(t, `${node.ready.consoleUrl}/#/nodes`);
   await page.getByLabel('Access key').fill(cluster.credentials.id);
   await page.getByLabel('Secret key').fill(cluster.credentials.secret);
@@ -267,20 +267,24 @@ test('the object store: a repair, and the actions on a datanode', options, async
     await role('dialog').waitFor({ state: 'hidden' });
   };
 
+  await act(unused, 'Decommission');
+  await role('region', unused.address).getByText('Decommissioned').waitFor();
+  await act(unused, 'Remove');
+  await role('region', unused.address).waitFor({ state: 'hidden' });
+
+  const spare = await cluster.addNode();
+  await role('region', spare.address).waitFor();
   await act(leaving, 'Decommission');
   await role('region', leaving.address).getByText('Decommissioning').waitFor();
   await role('link', 'Overview').click();
   const progress = role('progressbar', 'Copied in all');
   await eventually('progress', async () => (await progress.getAttribute('value')) > 0, WAIT_MS);
   await see(`copied to ${spare.address}`);
+  await see(`${leaving.address}, leaving`);
   await assertFitsPhone(page);
 
   await act(leaving, 'Recommission');
-  await act(spare, 'Decommission');
-  await role('region', spare.address).getByText('Decommissioned').waitFor();
-  await act(spare, 'Remove');
-  await role('region', spare.address).waitFor({ state: 'hidden' });
   await role('link', 'Overview').click();
-  await see('Every container has its replicas');
+  await see('0 under-replicated');
   assert.deepEqual(problems, []);
 });

@@ -44,7 +44,8 @@ export interface ContainerStatus {
   readonly usedBytes: number;
   readonly replicas: readonly {
     readonly address: string;
-    readonly state: 'ok' | 'unreachable' | 'corrupt';
+    /** `leaving`: intact, but it does not count, because its node is being decommissioned. */
+    readonly state: 'ok' | 'leaving' | 'unreachable' | 'corrupt';
   }[];
 }
 

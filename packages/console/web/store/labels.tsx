@@ -21,12 +21,15 @@ const CONTAINER: Record<ContainerStatus['health'], readonly [Tone, string]> = {
   missing: ['error', 'Missing'],
 };
 
+const REPLICA = { ok: 'neutral', leaving: 'warning', unreachable: 'error', corrupt: 'error' } as const;
+
 export const NodeState = ({ node: { health, service } }: { node: DatanodeStatus }) => (
   <span class="chips">
-    <Badge tone={NODE[health][0]}>{NODE[health][1]}</Badge>
-    {service !== 'inService' && (
-      <Badge>{service === 'decommissioned' ? 'Decommissioned' : 'Decommissioning'}</Badge>
+    {(health !== 'healthy' || service === 'inService') && (
+      <Badge tone={NODE[health][0]}>{NODE[health][1]}</Badge>
     )}
+    {service === 'decommissioning' && <Badge tone="warning">Decommissioning</Badge>}
+    {service === 'decommissioned' && <Badge>Decommissioned</Badge>}
   </span>
 );
 
@@ -38,7 +41,7 @@ export const Replicas = ({ container: { replicas } }: { container: ContainerStat
   <span class="chips">
     {replicas.length === 0 && 'None is known'}
     {replicas.map(({ address, state }) => (
-      <Badge key={address} tone={state === 'ok' ? 'neutral' : 'error'}>
+      <Badge key={address} tone={REPLICA[state]}>
         <Name text={state === 'ok' ? address : `${address}, ${state}`} />
       </Badge>
     ))}

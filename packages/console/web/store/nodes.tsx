@@ -25,8 +25,11 @@ const EFFECTS: Record<NodeAction, readonly [question: string, result: string]> =
   remove: ['It leaves the cluster for good. Replicas that only it has are lost.', 'was removed'],
 };
 
-function change({ id, address }: DatanodeStatus, action: NodeAction): void {
-  const [effect, result] = EFFECTS[action];
+const REMOVAL_WHEN_EMPTY = 'It leaves the cluster for good. The other nodes have all of its data.';
+
+function change({ id, address, service }: DatanodeStatus, action: NodeAction): void {
+  const [usual, result] = EFFECTS[action];
+  const effect = action === 'remove' && service === 'decommissioned' ? REMOVAL_WHEN_EMPTY : usual;
   const run = async () => {
     await request('POST', 'store/actions', { body: { node: id, action, confirm: true } });
     return `${address} ${result}`;

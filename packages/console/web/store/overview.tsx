@@ -110,13 +110,15 @@ const Capacity = ({ storage }: { storage: StorageStatus }) => (
   </Card>
 );
 
-function Repairs({ repairs }: Pick<StorageStatus, 'repairs'>) {
+function Repairs({ repairs, containers }: Pick<StorageStatus, 'repairs' | 'containers'>) {
+  const waiting = containers.underReplicated - new Set(repairs.map((one) => one.container)).size;
   const copied = repairs.reduce((sum, { copiedBytes }) => sum + copiedBytes, 0);
   const total = repairs.reduce((sum, { totalBytes }) => sum + totalBytes, 0);
   return (
     <div class="line disk">
       <p>
         Copying {plural(repairs.length, 'replica')}: {bytes(copied)} of {bytes(total)}
+        {waiting > 0 && `, with ${plural(waiting, 'more container')} to follow`}
       </p>
       <Bar label="Copied in all" value={copied} max={total} />
     </div>
@@ -141,7 +143,7 @@ function Replication({
             : 'A datanode is down. Repair starts once it is declared dead.'}
         </p>
       )}
-      {repairs.length > 0 && <Repairs repairs={repairs} />}
+      {repairs.length > 0 && <Repairs repairs={repairs} containers={containers} />}
       {unhealthy.length > 0 && (
         <Table head={['Container', 'State', 'Replicas', 'Repair', '#Size']}>
           {unhealthy.map((container) => {

@@ -95,10 +95,12 @@ export function containerOf(
 ): ContainerView {
   const { containerId, state, health, usedBytes } = container;
   const replicas = container.replicas.map(({ node, isAlive, isCorrupt }) => {
-    const isUp = isAlive && !nodes.some((one) => one.id === node.id && isSilent(one));
+    const host = nodes.find(({ id }) => id === node.id);
+    const isUp = isAlive && !(host !== undefined && isSilent(host));
+    const intact = host === undefined || host.service === 'inService' ? 'ok' : 'leaving';
     return {
       address: node.address,
-      state: isUp ? (isCorrupt ? 'corrupt' : 'ok') : 'unreachable',
+      state: isUp ? (isCorrupt ? 'corrupt' : intact) : 'unreachable',
     } as const;
   });
   replicas.sort((a, b) => a.address.localeCompare(b.address));

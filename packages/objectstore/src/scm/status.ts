@@ -106,7 +106,7 @@ function clusterFindings(cluster: Cluster): Finding[] {
     const next =
       available < replicas
         ? 'Start the nodes that are down, free disk space, or add a node'
-        : 'Wait: they are restored automatically';
+        : 'Wait while they are copied';
     findings.push(warning(what, next));
   }
   return findings;
@@ -131,7 +131,10 @@ function nodeFindings(cluster: Cluster, node: NodeState): Finding[] {
     findings.push(warning(`${address} is full`, 'Delete objects, free disk space, or add a node'));
   }
   if (service === 'decommissioning') {
-    const left = counted(node.replicas.size, 'container');
+    const left = counted(
+      new Set([...node.replicas.keys(), ...node.syncs.keys()]).size,
+      'container',
+    );
     findings.push(warning(`${address} is being decommissioned: ${left} left`, 'Keep it running'));
   }
   for (const [id, { count, message }] of node.syncFailures) {
