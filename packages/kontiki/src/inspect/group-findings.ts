@@ -98,7 +98,7 @@ function adviceFor({ peer: { id }, info }: MemberView): string {
   return lastEntry === undefined && lastSnapshot === undefined
     ? `it has no entries yet: start ${id} with the same --peers on an empty storage directory`
     : `remove ${id} from the group if listed, empty its storage directory, start it with ` +
-        '--join, and add it again (`kontiki sh peer remove` and `add`)';
+        '--join, and add it again (`kontiki member remove` and `add`)';
 }
 
 function lagFindings(survey: Survey, others: readonly Finding[]): Finding[] {

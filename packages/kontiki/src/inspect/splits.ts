@@ -27,7 +27,7 @@ function identityFindings({ members }: Survey): Finding[] {
       next:
         'if these are separate installations, fix the addresses; otherwise decide whose data to ' +
         'keep, stop the other members, move their storage directories away, start them with ' +
-        '--join, and add those that the group does not list (`kontiki sh peer add`)',
+        '--join, and add those that the group does not list (`kontiki member add`)',
     }));
 }
 

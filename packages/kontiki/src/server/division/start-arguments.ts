@@ -39,7 +39,7 @@ export function compareStartArguments(start: StartArguments): StartNote[] {
   if (notes.length > 0 || given === '' || given === stored) return notes;
   const text =
     `${GIVEN} are ${given}, but the members stored on disk are ${stored}, and those count. ` +
-    'Update the list; members are added and removed with `kontiki sh peer`';
+    'Update the list; members are added and removed with `kontiki member`';
   return [{ level: 'info', text }];
 }
 

@@ -29,7 +29,7 @@ function textOf(refusal: number, sender: Party, receiver: Party): string {
   if (refusal === Refusal.NOT_A_MEMBER) {
     return (
       `${from} is empty, and the group of ${to} (${identityOf(receiver)}) has no such member; ` +
-      'if it is to join that group, add it with `kontiki sh peer add`, else correct its --peers'
+      'if it is to join that group, add it with `kontiki member add`, else correct its --peers'
     );
   }
   if (refusal === Refusal.NOT_MY_PEERS) {
