@@ -1,4 +1,4 @@
-import { InvalidArgumentError, messageOf } from '../common/errors.js';
+import { messageOf } from '../common/errors.js';
 import { type Logger, NULL_LOGGER, withPrefix } from '../common/logger.js';
 import type { Runtime } from '../common/runtime.js';
 import { SparseWarnings } from '../common/sparse-warnings.js';
@@ -8,14 +8,9 @@ import { Campaigns } from '../core/index.js';
 import { MetricRegistries } from '../metrics/metric-registries.js';
 import type { MetricRegistry } from '../metrics/metric-registry.js';
 import { PROCESS_METRICS, SERVER_CALL_METRICS } from '../metrics/sets/server-metrics.js';
-import {
-  AlreadyClosedException,
-  AlreadyExistsException,
-  GroupMismatchException,
-  IllegalArgumentException,
-} from '../protocol/exceptions.js';
-import { createGroup, type RaftGroup } from '../protocol/group.js';
-import { RaftGroupId, type RaftPeerId } from '../protocol/ids.js';
+import { AlreadyClosedException, GroupMismatchException } from '../protocol/exceptions.js';
+import type { RaftGroup } from '../protocol/group.js';
+import type { RaftGroupId, RaftPeerId } from '../protocol/ids.js';
 import type { AdminRequest, RaftClientReply, RaftClientRequest } from '../protocol/requests.js';
 import { meteredService } from '../rpc/call-meter.js';
 import { formatAddress } from '../rpc/listen-error.js';
@@ -29,8 +24,7 @@ import { type TransportInUse, transportInUse } from '../rpc/transport-in-use.js'
 import { nodeFileSystem, nodeRuntime, type VirtualFileSystem } from '../runtime/index.js';
 import { tracingOf } from '../runtime/open-telemetry.js';
 import { warnAboutOptions } from '../runtime/option-warnings.js';
-import type { StateMachine, StateMachineRegistry } from '../statemachine/types.js';
-import { discoverGroups, finishRemovals } from '../storage/index.js';
+import { discoverGroups } from '../storage/index.js';
 import type { StartupOption } from '../storage/types.js';
 import { AccessControl, certifiedRoles } from './access/access-control.js';
 import { AdminRequests } from './admin-requests.js';
@@ -38,6 +32,7 @@ import { AdminResults } from './admin-results.js';
 import { accessCheckOf, dataStreamsOf } from './data-stream-setup.js';
 import type { DataStreams } from './datastream/data-streams.js';
 import { Division } from './division/division.js';
+import { HostedGroups, type OwnOptions } from './hosted-groups.js';
 import {
   type BoundAddress,
   checkNettyListener,
@@ -56,7 +51,6 @@ import {
   registryOf,
   SERVER_OPTIONS,
 } from './raft-server-options.js';
-import { removeDivision } from './remove-division.js';
 import { RequestRouter } from './request-router.js';
 import { ServerReconfiguration } from './server-reconfiguration.js';
 import type { AccessRole } from './shared/access-rules.js';
@@ -88,11 +82,9 @@ export class RaftServer {
   readonly #runtime: Runtime;
   readonly #fileSystem: VirtualFileSystem;
   readonly #tracing: Tracing | undefined;
-  readonly #registry: StateMachineRegistry;
   readonly #startupOption: StartupOption | 'AUTO';
   readonly #groups: readonly RaftGroup[];
-  readonly #divisions = new Map<string, Division>();
-  readonly #usedMachines = new WeakSet<StateMachine>();
+  readonly #hosted: HostedGroups;
   readonly #scheduler: Scheduler;
   readonly #lastSnapshots = new Semaphore(GROUPS_AT_ONCE);
   readonly #snapshotTransfers: SnapshotTransfers;
@@ -110,10 +102,6 @@ export class RaftServer {
   #starting: Promise<void> | undefined;
   #opening: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
-  /** Pending additions by group id. Additions of the same group run one at a time. */
-  readonly #additions = new Map<string, Promise<void>>();
-  /** Pending removals by group id. A new division must not open a directory being removed. */
-  readonly #removals = new Map<string, Promise<void>>();
 
   private constructor(options: RaftServerOptions) {
     this.id = options.id;
@@ -132,7 +120,16 @@ export class RaftServer {
     this.#runtime = options.runtime ?? nodeRuntime();
     this.#fileSystem = options.fileSystem ?? nodeFileSystem();
     this.#tracing = tracingOf(this.properties, options.tracing, this.#logger);
-    this.#registry = registryOf(options);
+    this.#hosted = new HostedGroups({
+      serverId: this.id,
+      config: this.#config,
+      fileSystem: this.#fileSystem,
+      timers: this.#runtime.timers,
+      logger: this.#logger,
+      registry: registryOf(options),
+      createDivision: (own) => this.#createDivision(own),
+      checkOpen: () => this.#checkOpen(),
+    });
     this.#startupOption = options.startupOption ?? 'AUTO';
     this.#groups = groupsOf(options);
     this.#tls = this.#checkTls(options);
@@ -214,7 +211,7 @@ export class RaftServer {
     if (this.properties.get('raft.datastream.type') === 'NETTY')
       used.push(tls[dataStreamSlotOf(tls)]);
     const hasPeers = () =>
-      [...this.#groups, ...[...this.#divisions.values()].map(({ group }) => group)].some(
+      [...this.#groups, ...[...this.#hosted.values()].map(({ group }) => group)].some(
         ({ peers }) => peers.length > 1,
       );
     const logger = this.#logger;
@@ -227,7 +224,7 @@ export class RaftServer {
    * when the transfers are done or no peer can take over. Never rejects.
    */
   handOver(): Promise<void> {
-    return inParallel(this.#divisions.values(), GROUPS_AT_ONCE, async (division) => {
+    return inParallel(this.#hosted.values(), GROUPS_AT_ONCE, async (division) => {
       try {
         if (await division.handOver()) return;
         this.#logger.log('info', `${division.memberId} still leads: no other voter keeps up`);
@@ -260,7 +257,7 @@ export class RaftServer {
   }
 
   get groupIds(): readonly RaftGroupId[] {
-    return [...this.#divisions.values()].map((division) => division.groupId);
+    return [...this.#hosted.values()].map((division) => division.groupId);
   }
 
   /** Address of the main listener, once it is bound. */
@@ -287,7 +284,7 @@ export class RaftServer {
   }
 
   findDivision(groupId: RaftGroupId): Division | undefined {
-    return this.#divisions.get(groupId.uuid);
+    return this.#hosted.find(groupId);
   }
 
   /** Returns a group's division. Throws GroupMismatchException if the group is not hosted here. */
@@ -313,17 +310,8 @@ export class RaftServer {
    * Starts hosting another group. Rejects with AlreadyExistsException, AlreadyClosedException, or
    * the error that prevented the group from starting.
    */
-  async addGroup(group: RaftGroup, format: boolean): Promise<void> {
-    const { uuid } = group.groupId;
-    const before = this.#additions.get(uuid) ?? Promise.resolve();
-    const addition = before.then(() => this.#add(group, format ? 'FORMAT' : 'RECOVER'));
-    const end = addition.catch(() => undefined); // reported to the caller below
-    this.#additions.set(uuid, end);
-    try {
-      await addition;
-    } finally {
-      if (this.#additions.get(uuid) === end) this.#additions.delete(uuid);
-    }
+  addGroup(group: RaftGroup, format: boolean): Promise<void> {
+    return this.#hosted.add(group, format);
   }
 
   /**
@@ -331,37 +319,11 @@ export class RaftServer {
    * GroupMismatchException, or with StorageUnavailableError if the directory cannot be removed; the
    * group is then closed, and calling again resumes the removal.
    */
-  async removeGroup(
+  removeGroup(
     groupId: RaftGroupId,
     options: { readonly deleteDirectory: boolean; readonly renameDirectory: boolean },
   ): Promise<void> {
-    const division = this.findDivision(groupId);
-    if (division === undefined) {
-      throw new GroupMismatchException(`${this.id}: Group ${groupId} not found.`);
-    }
-    const { uuid } = groupId;
-    this.#divisions.delete(uuid);
-    const { closeTimeoutMs } = this.#config;
-    const deps = { ...this.#removal(), timers: this.#runtime.timers, closeTimeoutMs };
-    const removal = removeDivision(division, options, deps).catch((error: unknown) => {
-      // The group would reappear at the next start, so keep it listed to allow a retry.
-      if (division.storageDirectory !== undefined) this.#divisions.set(uuid, division);
-      throw error;
-    });
-    this.#removals.set(
-      uuid,
-      removal.catch(() => undefined), // reported to the caller below
-    );
-    try {
-      await removal;
-    } finally {
-      this.#removals.delete(uuid);
-    }
-  }
-
-  #removal() {
-    const { removedGroupsDir: removedGroupsDirectory } = this.#config;
-    return { fs: this.#fileSystem, logger: this.#logger, removedGroupsDirectory };
+    return this.#hosted.remove(groupId, options);
   }
 
   async #start(): Promise<void> {
@@ -376,27 +338,22 @@ export class RaftServer {
     }
     this.#pauses.start();
     this.#isStarted = true;
-    const count = this.#divisions.size;
+    const count = this.#hosted.size;
     const address = formatAddress(this.address.host, this.address.port);
     this.#logger.log('info', `serves ${count} ${count === 1 ? 'group' : 'groups'} at ${address}`);
   }
 
   /** Stops early if the server is closed in the meantime. */
   async #open(): Promise<void> {
-    await finishRemovals(this.#config.storageDirs, this.#removal());
+    await this.#hosted.finishRemovals();
     const onDisk = await discoverGroups(this.#config.storageDirs, this.#fileSystem);
     this.#checkOpen();
-    for (const group of this.#groups) {
-      const found = onDisk.includes(group.groupId.uuid) ? 'RECOVER' : 'FORMAT';
-      const startupOption = this.#startupOption === 'AUTO' ? found : this.#startupOption;
-      this.#host(group, startupOption, this.#machineFor(group.groupId));
-    }
-    for (const uuid of onDisk) this.#registerFound(RaftGroupId.parse(uuid));
-    const [first, ...others] = this.#divisions.values();
+    this.#hosted.register(this.#groups, onDisk, this.#startupOption);
+    const [first, ...others] = this.#hosted.values();
     // Serve health checks while a long log is being loaded.
     const monitoring = settled(this.#monitoring?.listen());
     // Open one group first: a locked directory is a more useful error than a port in use.
-    if (first !== undefined) await this.#startFound(first);
+    if (first !== undefined) await this.#hosted.startRegistered(first);
     await monitoring();
     this.#checkOpen();
     if (this.#dataStreams !== undefined) await this.#dataStreams.listen();
@@ -405,66 +362,16 @@ export class RaftServer {
     await this.#listeners.listen();
     await inParallel(others, GROUPS_AT_ONCE, (division) => {
       this.#checkOpen();
-      return this.#startFound(division);
+      return this.#hosted.startRegistered(division);
     });
     this.#checkOpen();
   }
 
-  /** A group that is removed while starting does not fail the server's start. */
-  async #startFound(division: Division): Promise<void> {
-    try {
-      await division.start();
-    } catch (error) {
-      if (this.findDivision(division.groupId) === division) throw error;
-      const text = `${division.memberId} was removed while it started: ${messageOf(error)}`;
-      this.#logger.log('info', text);
-    }
-  }
-
-  /** Hosts a group found only on disk, using its stored configuration (spec: M-2). */
-  #registerFound(groupId: RaftGroupId): void {
-    if (this.#divisions.has(groupId.uuid)) return;
-    const stateMachine = this.#newMachine(groupId);
-    if (stateMachine === undefined) {
-      const text =
-        `${groupId} is on disk, but there is no state machine for it, so it is not served. ` +
-        `If it is the group that you mean, start with its id (--raftGroup ${groupId.uuid})`;
-      this.#logger.log('warn', text);
-      return;
-    }
-    this.#host(createGroup(groupId, []), 'RECOVER', stateMachine);
-  }
-
-  #machineFor(groupId: RaftGroupId): StateMachine {
-    const stateMachine = this.#newMachine(groupId);
-    if (stateMachine !== undefined) return stateMachine;
-    throw new IllegalArgumentException(`there is no state machine for ${groupId}`);
-  }
-
-  /** Refuses a used state machine, which may hold the state of another or a removed group. */
-  #newMachine(groupId: RaftGroupId): StateMachine | undefined {
-    const stateMachine = this.#registry(groupId);
-    if (stateMachine === undefined || !this.#usedMachines.has(stateMachine)) return stateMachine;
-    throw new InvalidArgumentError(
-      `the state machine for ${groupId} has served a group before: give the server a ` +
-        '`stateMachineRegistry` that makes a new one each time',
-    );
-  }
-
-  #host(
-    group: RaftGroup,
-    startupOption: StartupOption,
-    stateMachine: StateMachine,
-    keepsPeers = false,
-  ): Division {
-    this.#usedMachines.add(stateMachine);
+  #createDivision(own: OwnOptions): Division {
     const streams = this.#dataStreams;
     const division: Division = new Division({
       selfId: this.id,
-      group,
-      startupOption,
-      keepsPeers,
-      stateMachine,
+      ...own,
       config: this.#config,
       fileSystem: this.#fileSystem,
       runtime: this.#runtime,
@@ -479,7 +386,6 @@ export class RaftServer {
       stubsOf: (peer) => this.#peers.stubsOf(peer),
       leadershipLost: (groupId) => this.#clientService.leadershipLost(groupId),
     });
-    this.#divisions.set(group.groupId.uuid, division);
     return division;
   }
 
@@ -487,41 +393,15 @@ export class RaftServer {
     if (this.#closing !== undefined) throw new AlreadyClosedException(`${this.id} is closed`);
   }
 
-  async #add(group: RaftGroup, startupOption: StartupOption): Promise<void> {
-    const { groupId } = group;
-    await this.#removals.get(groupId.uuid);
-    this.#checkOpen();
-    const existing = this.findDivision(groupId);
-    if (existing !== undefined && !existing.isHalfMade) {
-      throw new AlreadyExistsException(`${this.id}: ${groupId} already exists.`);
-    }
-    // Get the state machine first: if there is none, keep the existing division, which may be
-    // waiting for its first leader.
-    const stateMachine = this.#machineFor(groupId);
-    if (existing !== undefined) {
-      await this.removeGroup(groupId, { deleteDirectory: true, renameDirectory: false });
-      this.#checkOpen();
-    }
-    const division = this.#host(group, startupOption, stateMachine, true);
-    try {
-      await division.start();
-    } catch (error) {
-      this.#divisions.delete(groupId.uuid);
-      // The state machine was never initialized, so it can be reused.
-      if (division.storageDirectory === undefined) this.#usedMachines.delete(stateMachine);
-      throw error;
-    }
-  }
-
   async #close(): Promise<void> {
     this.#pauses.stop();
     // A group being added is closed like the others, and `addGroup` rejects.
-    const divisions = [...this.#divisions.values()];
+    const divisions = [...this.#hosted.values()];
     for (const division of divisions) division.serverCloses();
     await Promise.all(divisions.map((division) => division.close()));
     // Wait for pending starts, additions and removals, unless the disk hangs. Their errors are
     // reported to their callers.
-    const open = [this.#opening, ...this.#additions.values(), ...this.#removals.values()];
+    const open = [this.#opening, ...this.#hosted.pending];
     const settled = Promise.allSettled(open).then(() => undefined);
     await settledWithin(settled, this.#config.closeTimeoutMs, this.#runtime.timers);
     try {
@@ -562,7 +442,7 @@ export class RaftServer {
       closeMs: closeThresholdMs,
       stalls: this.processMetrics.instruments(PROCESS_METRICS).stall,
       stepDown: () => {
-        for (const division of this.#divisions.values()) division.stepDownAfterPause();
+        for (const division of this.#hosted.values()) division.stepDownAfterPause();
       },
       close: () => void this.close(),
     });

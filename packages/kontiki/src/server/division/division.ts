@@ -1,9 +1,7 @@
-import { toError } from '../../common/errors.js';
-import { type Logger, withPrefix } from '../../common/logger.js';
 import type { VoteReply, VoteRequest } from '../../core/messages.js';
 import type { AppendEntriesRequestMessage, LogEntry } from '../../proto/wire/types.js';
 import { allPeers, type RaftConfiguration } from '../../protocol/configuration.js';
-import { AlreadyClosedException, ServerNotReadyException } from '../../protocol/exceptions.js';
+import { ServerNotReadyException } from '../../protocol/exceptions.js';
 import type { RaftGroup } from '../../protocol/group.js';
 import { memberIdText, type RaftGroupId, type RaftPeerId } from '../../protocol/ids.js';
 import { type RaftPeer, RaftPeerRole } from '../../protocol/peer.js';
@@ -25,23 +23,14 @@ import {
   type ReplySink,
 } from '../../rpc/ratis/server/handler.js';
 import type { RequestCheck } from '../../rpc/ratis/server/identity-check.js';
-import type { StateMachine, StateMachineEvents } from '../../statemachine/types.js';
-import { withDiskAdvice } from '../../storage/disk-advice.js';
-import { namedError, RaftLogIOException } from '../../storage/index.js';
-import type { RaftLogListener } from '../../storage/types.js';
-import { StateMachineCalls } from '../apply/state-machine-calls.js';
-import { notifyStateMachine } from '../apply/state-machine-events.js';
+import type { StateMachine } from '../../statemachine/types.js';
 import type { GroupStreams } from '../datastream/group-streams.js';
 import type { Membership } from '../replication/membership.js';
 import { logInfoOf, roleInfoOf } from '../shared/role-info.js';
-import { DivisionMeter } from '../telemetry/division-meter.js';
-import { OwnWrites } from '../write/own-writes.js';
-import { CloseLimit } from './close-limit.js';
 import { diagnosticsOf } from './diagnostics.js';
-import { closeDivision } from './division-close.js';
 import type { DivisionInspection } from './division-context.js';
-import { DivisionCore } from './division-core.js';
-import { type OpenedDivision, openDivision } from './division-open.js';
+import type { DivisionCore } from './division-core.js';
+import { DivisionLifeCycle } from './division-life-cycle.js';
 import type { DivisionOptions } from './division-options.js';
 import { type FollowerIndices, followerIndicesOf } from './follower-indices.js';
 import type { LifeCycleState } from './life-cycle-state.js';
@@ -54,20 +43,7 @@ export class Division {
   readonly memberId: string;
   readonly stateMachine: StateMachine;
   readonly #options: DivisionOptions;
-  readonly #logger: Logger;
-  readonly #calls: StateMachineCalls;
-  readonly #meter: DivisionMeter;
-  #state: LifeCycleState = 'NEW';
-  #opened: OpenedDivision | undefined;
-  #core: DivisionCore | undefined;
-  #starting: Promise<void> | undefined;
-  #closing: Promise<void> | undefined;
-  #storageDirectory: string | undefined;
-  #failure: Error | undefined;
-  #hasLeft = false;
-  #isRemovalNotified = false;
-  readonly #closeLimit: CloseLimit;
-  #isStorageOpen = false;
+  readonly #life: DivisionLifeCycle;
 
   /** @internal */
   constructor(options: DivisionOptions) {
@@ -75,36 +51,27 @@ export class Division {
     this.groupId = options.group.groupId;
     this.memberId = memberIdText(options.selfId, this.groupId);
     this.stateMachine = options.stateMachine;
-    this.#logger = withPrefix(options.logger, this.memberId);
-    this.#calls = new StateMachineCalls(options.runtime);
-    this.#closeLimit = new CloseLimit({
-      ...options,
-      calls: this.#calls,
-      updater: () => this.#core?.updater,
-      storageDirectory: () => this.#storageDirectory,
-      onTimeout: (error) => this.#onCloseTimeout(error),
-    });
-    const { metrics, selfId, runtime } = options;
-    this.#meter = new DivisionMeter(metrics, selfId, this.groupId, () => runtime.clock.nowMs());
+    this.#life = new DivisionLifeCycle(options, this.memberId, (request) =>
+      this.submitClientRequest(request),
+    );
   }
 
   get lifeCycleState(): LifeCycleState {
-    const isStarting = this.#core?.parts.engine.lifeCycle === 'starting';
-    return this.#state === 'RUNNING' && isStarting ? 'STARTING' : this.#state;
+    return this.#life.state;
   }
 
   /** The error that made the division close itself or prevented a clean close, if any. */
   get failure(): Error | undefined {
-    return this.#failure;
+    return this.#life.failure;
   }
 
   /** True if the division was closed permanently: its server left the group or removed it. */
   get hasLeft(): boolean {
-    return this.#hasLeft;
+    return this.#life.hasLeft;
   }
 
   get role(): RaftPeerRole {
-    return this.#core?.parts.engine.role ?? RaftPeerRole.FOLLOWER;
+    return this.#life.core?.parts.engine.role ?? RaftPeerRole.FOLLOWER;
   }
 
   get isLeader(): boolean {
@@ -113,28 +80,28 @@ export class Division {
 
   /** True if this server is the leader and has applied the first entry of its term. */
   get isLeaderReady(): boolean {
-    return this.#core?.parts.engine.leaderCheck(true) === 'ok';
+    return this.#life.core?.parts.engine.leaderCheck(true) === 'ok';
   }
 
   get currentTerm(): number {
-    return this.#core?.parts.engine.currentTerm ?? 0;
+    return this.#life.core?.parts.engine.currentTerm ?? 0;
   }
 
   get leaderId(): RaftPeerId | undefined {
-    return this.#core?.parts.engine.leaderId;
+    return this.#life.core?.parts.engine.leaderId;
   }
 
   get commitIndex(): number {
-    return this.#core?.parts.engine.commitIndex ?? -1;
+    return this.#life.core?.parts.engine.commitIndex ?? -1;
   }
 
   /** The index up to which all entries have been applied. */
   get appliedIndex(): number {
-    return this.#core?.updater.appliedIndex ?? -1;
+    return this.#life.core?.updater.appliedIndex ?? -1;
   }
 
   get configuration(): RaftConfiguration | undefined {
-    return this.#core?.parts.engine.configuration;
+    return this.#life.core?.parts.engine.configuration;
   }
 
   /**
@@ -142,12 +109,12 @@ export class Division {
    * hexadecimal digits. Undefined until the members have agreed on it.
    */
   get identity(): string | undefined {
-    return this.#core?.parts.identity.established;
+    return this.#life.core?.parts.identity.established;
   }
 
   /** @internal */
   get identityCheck(): RequestCheck | undefined {
-    return this.#state === 'RUNNING' ? this.#core?.parts.identity : undefined;
+    return this.#life.servingCore?.parts.identity;
   }
 
   /**
@@ -156,7 +123,7 @@ export class Division {
    * @internal
    */
   get isHalfMade(): boolean {
-    const engine = this.#core?.parts.engine;
+    const engine = this.#life.core?.parts.engine;
     if (engine === undefined || engine.lastIndex >= 0 || engine.currentTerm > 0) return false;
     return allPeers(engine.configuration).length === 0;
   }
@@ -170,12 +137,12 @@ export class Division {
 
   /** Undefined before the start, and when the state machine takes no streams. @internal */
   get dataStreams(): GroupStreams | undefined {
-    return this.#core === undefined ? undefined : this.#opened?.dataStreams;
+    return this.#life.core === undefined ? undefined : this.#life.opened?.dataStreams;
   }
 
   /** Who may have the data of an entry: its members, the present ones, the leader's. @internal */
   peersAround(index: number): RaftPeer[] {
-    const parts = this.#core?.parts;
+    const parts = this.#life.core?.parts;
     const former = parts?.engine.configurationUpTo(index);
     const reported = parts?.commitInfos.reportedPeers ?? [];
     return [...(former === undefined ? [] : allPeers(former)), ...this.group.peers, ...reported];
@@ -183,16 +150,16 @@ export class Division {
 
   /** @internal */
   dropUnflushed(entry: LogEntry): void {
-    this.#core?.dropUnflushed(entry);
+    this.#life.core?.dropUnflushed(entry);
   }
 
   /** The next and match index of every other member; empty unless this server is the leader. */
   get followerIndices(): readonly FollowerIndices[] {
-    return this.#core === undefined ? [] : followerIndicesOf(this.#core.parts);
+    return this.#life.core === undefined ? [] : followerIndicesOf(this.#life.core.parts);
   }
 
   get commitInfos(): readonly CommitInfo[] {
-    return this.#core?.parts.commitInfos.list ?? [];
+    return this.#life.core?.parts.commitInfos.list ?? [];
   }
 
   /**
@@ -201,11 +168,11 @@ export class Division {
    * @internal
    */
   get firstCommitHeard(): number | undefined {
-    return this.#core?.parts.commitInfos.catchUpIndex;
+    return this.#life.core?.parts.commitInfos.catchUpIndex;
   }
 
   get retryCacheStatistics() {
-    return this.#core?.parts.retryCache.statistics ?? { size: 0, hits: 0, misses: 0 };
+    return this.#life.core?.parts.retryCache.statistics ?? { size: 0, hits: 0, misses: 0 };
   }
 
   /** The role and its timers. Throws ServerNotReadyException before the start. */
@@ -225,7 +192,7 @@ export class Division {
    * @internal
    */
   get inspection(): DivisionInspection | undefined {
-    return this.#core?.parts;
+    return this.#life.core?.parts;
   }
 
   /**
@@ -234,7 +201,7 @@ export class Division {
    * @internal
    */
   get outstanding(): Readonly<Record<string, number>> {
-    return this.#core?.outstanding ?? {};
+    return this.#life.core?.outstanding ?? {};
   }
 
   /**
@@ -242,7 +209,7 @@ export class Division {
    * start.
    */
   async diagnostics(): Promise<MemberDiagnostics> {
-    return diagnosticsOf(this.#running().parts, this.#failure);
+    return diagnosticsOf(this.#running().parts, this.#life.failure);
   }
 
   /**
@@ -256,7 +223,7 @@ export class Division {
 
   /** The storage directory, `<volume>/<group uuid>`; undefined until it is opened. */
   get storageDirectory(): string | undefined {
-    return this.#storageDirectory;
+    return this.#life.storageDirectory;
   }
 
   /**
@@ -266,11 +233,11 @@ export class Division {
    * @internal
    */
   get isStorageOpen(): boolean {
-    return this.#isStorageOpen;
+    return this.#life.isStorageOpen;
   }
 
   isStorageHealthy(): Promise<boolean> {
-    return this.#opened?.storage.isHealthy() ?? Promise.resolve(false);
+    return this.#life.opened?.storage.isHealthy() ?? Promise.resolve(false);
   }
 
   /**
@@ -278,27 +245,7 @@ export class Division {
    * AlreadyClosedException if the division is closed in the meantime; nothing is left open.
    */
   start(): Promise<void> {
-    this.#starting ??= this.#start();
-    return this.#starting;
-  }
-
-  async #start(): Promise<void> {
-    this.#checkOpen();
-    this.#state = 'STARTING';
-    try {
-      this.#opened = await openDivision({ ...this.#options, ...this.#openHooks() });
-    } catch (error) {
-      // A concurrent close does its own cleanup.
-      if (this.#closing === undefined) {
-        this.#state = 'CLOSED';
-        this.#meter.release();
-      }
-      throw error;
-    }
-    this.#checkOpen();
-    this.#core = new DivisionCore(this.#environment(), this.#opened);
-    this.#state = 'RUNNING';
-    this.#core.start();
+    return this.#life.start();
   }
 
   /**
@@ -306,11 +253,8 @@ export class Division {
    * Resolves to false if the division is not running. If the state machine throws, rejects with
    * that error and closes the division.
    */
-  async pause(): Promise<boolean> {
-    const core = this.#core;
-    if (core === undefined || this.lifeCycleState !== 'RUNNING') return false;
-    this.#state = 'PAUSING';
-    return this.#transition('PAUSING', 'PAUSED', () => core.pause());
+  pause(): Promise<boolean> {
+    return this.#life.pause();
   }
 
   /**
@@ -318,29 +262,8 @@ export class Division {
    * Resolves to false if the division is not paused. If the state machine throws, rejects with that
    * error and closes the division.
    */
-  async resume(): Promise<boolean> {
-    const core = this.#core;
-    if (core === undefined || this.#state !== 'PAUSED') return false;
-    this.#state = 'STARTING';
-    return this.#transition('STARTING', 'RUNNING', () => core.resume());
-  }
-
-  /** Resolves to false if the division closes during the transition. */
-  async #transition(
-    from: LifeCycleState,
-    to: LifeCycleState,
-    action: () => Promise<void>,
-  ): Promise<boolean> {
-    try {
-      await action();
-    } catch (error) {
-      if (this.#state !== from) return false;
-      this.#fail(toError(error));
-      throw error;
-    }
-    if (this.#state !== from) return false;
-    this.#state = to;
-    return true;
+  resume(): Promise<boolean> {
+    return this.#life.resume();
   }
 
   /** Executes a client request in process. Rejects with errors that a reply cannot carry. */
@@ -353,31 +276,34 @@ export class Division {
 
   /** @internal */
   submit(request: RaftClientRequest, sink: ReplySink): void {
-    if (this.#core === undefined) sink.onFailure(this.#notReady());
-    else this.#core.requests.submit(request, sink);
+    if (this.#life.core === undefined) sink.onFailure(this.#notReady());
+    else this.#life.core.requests.submit(request, sink);
   }
 
   /** @internal */
   appendEntries(request: AppendEntriesRequestMessage, sink: AppendSink): void {
-    if (this.#core === undefined || this.#state !== 'RUNNING') sink.onFailure(this.#notReady());
-    else this.#core.appends.submit(request, sink);
+    const core = this.#life.servingCore;
+    if (core === undefined) sink.onFailure(this.#notReady());
+    else core.appends.submit(request, sink);
   }
 
   /** @internal */
   requestVote(request: VoteRequest, done: Outcome<VoteReply>): void {
-    if (this.#core === undefined || this.#state !== 'RUNNING') done(this.#notReady(), undefined);
-    else this.#core.votes.onRequest(request, done);
+    const core = this.#life.servingCore;
+    if (core === undefined) done(this.#notReady(), undefined);
+    else core.votes.onRequest(request, done);
   }
 
   /** @internal */
   installSnapshot(request: InstallSnapshotRequest, done: Outcome<InstallSnapshotAnswer>): void {
-    if (this.#core === undefined || this.#state !== 'RUNNING') done(this.#notReady(), undefined);
-    else this.#core.installs.submit(request, done);
+    const core = this.#life.servingCore;
+    if (core === undefined) done(this.#notReady(), undefined);
+    else core.installs.submit(request, done);
   }
 
   /** @internal */
   readIndex(from: RaftPeerId, request: RaftClientRequest, done: Outcome<number>): void {
-    const core = this.#core;
+    const core = this.#life.core;
     if (core === undefined || !core.parts.isRunning()) done(this.#notReady(), undefined);
     else core.parts.submit(() => core.reads.serveReadIndex(from, request, done));
   }
@@ -388,8 +314,8 @@ export class Division {
     leaderLastEntry: TermIndex | undefined,
     done: Outcome<boolean>,
   ): void {
-    if (this.#core === undefined) done(this.#notReady(), undefined);
-    else this.#core.membership.onTimeoutNow(leaderId, leaderLastEntry, done);
+    if (this.#life.core === undefined) done(this.#notReady(), undefined);
+    else this.#life.core.membership.onTimeoutNow(leaderId, leaderLastEntry, done);
   }
 
   /**
@@ -403,7 +329,7 @@ export class Division {
 
   /** See `RaftServer.handOver`. Resolves to false if no other voter is caught up. */
   async handOver(): Promise<boolean> {
-    const core = this.#core;
+    const core = this.#life.core;
     return core === undefined || !core.parts.isRunning() || core.membership.handOver();
   }
 
@@ -413,14 +339,14 @@ export class Division {
    * @internal
    */
   stepDownAfterPause(): void {
-    const parts = this.#core?.parts;
+    const parts = this.#life.core?.parts;
     if (this.isLeader) parts?.submit(() => parts.engine.stepDown('JVM_PAUSE', parts.nowMs()));
   }
 
   /** Takes a snapshot, unless the latest is recent enough. Resolves to the snapshot's index. */
   takeSnapshot(creationGap: number, timeoutMs: number): Promise<number> {
     return new Promise((resolve, reject) => {
-      const core = this.#core;
+      const core = this.#life.core;
       if (core === undefined || !core.parts.isRunning()) {
         reject(this.#notReady());
         return;
@@ -439,9 +365,7 @@ export class Division {
    * never rejects. Pass `isRemoval` if the server will no longer host the group.
    */
   close(isRemoval = false): Promise<void> {
-    if (isRemoval) this.#hasLeft = true;
-    this.#closing ??= this.#close(isRemoval);
-    return this.#closing;
+    return this.#life.close(isRemoval);
   }
 
   /**
@@ -451,9 +375,7 @@ export class Division {
    * @internal
    */
   tellRemoval(): void {
-    if (this.#isRemovalNotified) return;
-    this.#isRemovalNotified = true;
-    this.#notify((events) => events.notifyGroupRemove?.());
+    this.#life.notifyRemoval();
   }
 
   /**
@@ -462,135 +384,13 @@ export class Division {
    * @internal
    */
   serverCloses(): void {
-    const parts = this.#core?.parts;
-    if (parts === undefined || this.#closing !== undefined) return;
-    this.#notify((events) => events.notifyServerShutdown?.(roleInfoOf(parts), true));
-  }
-
-  async #close(isRemoval: boolean): Promise<void> {
-    const wasFailed = this.#state === 'EXCEPTION';
-    this.#state = 'CLOSING';
-    let isClosed = false;
-    const closed = this.#closeAll(isRemoval, wasFailed).then(() => {
-      isClosed = true;
-      this.#isStorageOpen = false;
-    });
-    await this.#closeLimit.keep(closed);
-    this.#isStorageOpen = !isClosed;
-    this.#meter.release();
-    this.#state = 'CLOSED';
-  }
-
-  async #closeAll(isRemoval: boolean, wasFailed: boolean): Promise<void> {
-    // Wait for a pending start first. Its error is reported to the caller of `start`.
-    await this.#starting?.catch(() => undefined);
-    if (this.#opened === undefined) return;
-    const core = this.#core;
-    await closeDivision(this.#opened, {
-      logger: this.#logger,
-      wasFailed,
-      stop: () => core?.stop(isRemoval, (take) => this.#closeLimit.withSnapshotPermit(take)),
-      closeStateMachine: () => this.#calls.run('close', () => this.stateMachine.close()),
-    });
-  }
-
-  #onCloseTimeout(error: Error): void {
-    this.#failure ??= error;
-    this.#logger.log('error', `closing without waiting any longer: ${error.message}`, { error });
-  }
-
-  /**
-   * Closes this division after a broken invariant, a log failure or a state machine error. Other
-   * divisions keep running.
-   */
-  #fail(error: Error): void {
-    if (this.#failure !== undefined || this.#closing !== undefined) return;
-    const named = namedError(error, `${this.memberId} cannot continue`);
-    this.#failure = withDiskAdvice(named, this.storageDirectory ?? 'its storage');
-    this.#state = 'EXCEPTION';
-    this.#logger.log('error', `closing after a failure: ${named.message}`, { error });
-    this.#closeSoon();
-  }
-
-  #closeSoon(): void {
-    this.#options.runtime.timers.enqueue(() => void this.close());
-  }
-
-  #openHooks() {
-    const { selfId, runtime } = this.#options;
-    const submit = (request: RaftClientRequest) => this.submitClientRequest(request);
-    const own = new OwnWrites({ runtime, selfId, groupId: this.groupId, submit });
-    return {
-      logger: this.#logger,
-      logListener: this.#logListener(),
-      calls: this.#calls,
-      meter: this.#meter,
-      write: (message: Uint8Array) => own.write(message),
-      onStorage: (rootDirectory: string) => {
-        this.#storageDirectory = rootDirectory;
-      },
-      appliedIndex: () => this.appliedIndex,
-      onDeadline: () => this.#core?.wakeNow(),
-    };
-  }
-
-  #logListener(): RaftLogListener {
-    return {
-      onFlushed: (flushed, generation) => {
-        this.#meter.probe.flushed(flushed.index);
-        const parts = this.#core?.parts;
-        parts?.submit(() => parts.engine.onLogFlushed(flushed, generation, parts.nowMs()));
-      },
-      onFailed: (error, entry) => {
-        // The close has aborted the fetch of a data stream: nothing is broken.
-        const { signal } = this.#opened?.dataStreams ?? {};
-        if (this.#closing !== undefined && error === signal?.reason) return;
-        const parts = this.#core?.parts;
-        parts?.submit(() => parts.engine.onLogFailed(error.message, parts.nowMs()));
-        this.#notify((events) => events.notifyLogFailed?.(error, entry));
-        this.#fail(error instanceof RaftLogIOException ? error : toError(error));
-      },
-    };
-  }
-
-  #environment() {
-    return {
-      ...this.#options,
-      groupId: this.groupId,
-      memberId: this.memberId,
-      logger: this.#logger,
-      meter: this.#meter,
-      calls: this.#calls,
-      fail: (error: Error) => this.#fail(error),
-      leadershipLost: () => this.#options.leadershipLost(this.groupId),
-      closeDivision: (reason: string) => this.#leave(reason),
-      isServing: () => this.#state === 'RUNNING',
-    };
-  }
-
-  /** Closes the division because this server left the group. */
-  #leave(reason: string): void {
-    this.#hasLeft = true;
-    this.#logger.log('warn', `this server left the group: ${reason}`);
-    const parts = this.#core?.parts;
-    if (parts !== undefined) {
-      this.#notify((events) => events.notifyServerShutdown?.(roleInfoOf(parts), false));
-    }
-    this.#closeSoon();
-  }
-
-  #notify(callback: (events: StateMachineEvents) => void): void {
-    notifyStateMachine({ stateMachine: this.stateMachine, logger: this.#logger }, callback);
-  }
-
-  #checkOpen(): void {
-    if (this.#closing === undefined) return;
-    throw new AlreadyClosedException(`${this.memberId} is closed`);
+    this.#life.notifyServerShutdown();
   }
 
   #running(): DivisionCore {
-    if (this.#core === undefined) throw this.#notReady();
-    return this.#core;
+    const { core } = this.#life;
+    if (core === undefined) throw this.#notReady();
+    return core;
   }
 
   #notReady(): ServerNotReadyException {
