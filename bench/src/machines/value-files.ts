@@ -1,7 +1,7 @@
-import { type FileHandle, mkdir, open } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { crc32c } from '@node-rs/crc32';
-import type { LogEntry, StateMachineDataApi, TransactionContext } from 'kontiki';
+import { type LogEntry, nodeFileSystem, type StateMachineDataApi, type TransactionContext, type VirtualFile } from 'kontiki';
 import { isInMemory } from '../disk.js';
 import { crcIn } from './large-value.js';
 
@@ -10,7 +10,7 @@ const ENTRIES_PER_FILE = 16;
 const FILES_OPEN = 6;
 
 interface ValueFile {
-  readonly handle: Promise<FileHandle>;
+  readonly handle: Promise<VirtualFile>;
   isDirty: boolean;
 }
 
@@ -20,6 +20,7 @@ interface ValueFile {
  */
 export class ValueFiles implements StateMachineDataApi {
   readonly borrowsData = true;
+  readonly #fs = nodeFileSystem();
   readonly #files = new Map<number, ValueFile>();
   #directory = '';
   #keepsAll = true;
@@ -45,8 +46,7 @@ export class ValueFiles implements StateMachineDataApi {
     file.isDirty = true;
     const handle = await file.handle;
     const position = (entry.index % ENTRIES_PER_FILE) * data.length;
-    const { bytesWritten } = await handle.write(data, 0, data.length, position);
-    if (bytesWritten !== data.length) throw new Error(`short write of entry ${entry.index}`);
+    await handle.writev([data], position);
     // A flush that began before this does not cover it.
     file.isDirty = true;
   }
@@ -54,9 +54,9 @@ export class ValueFiles implements StateMachineDataApi {
   /** For a follower that lags beyond the log's cache. Its `write` verifies the checksum. */
   async read(entry: LogEntry): Promise<Uint8Array> {
     const data = Buffer.allocUnsafe(this.#valueBytes);
-    const handle = await open(join(this.#directory, `values.${this.#nameOf(entry.index)}`), 'r');
+    const handle = await this.#fs.open(join(this.#directory, `values.${this.#nameOf(entry.index)}`), 'r');
     try {
-      await handle.read(data, 0, data.length, (entry.index % ENTRIES_PER_FILE) * data.length);
+      await handle.read(data, (entry.index % ENTRIES_PER_FILE) * data.length);
     } finally {
       await handle.close();
     }
@@ -86,7 +86,7 @@ export class ValueFiles implements StateMachineDataApi {
     const name = this.#nameOf(index);
     const known = this.#files.get(name);
     if (known !== undefined) return known;
-    const handle = open(join(this.#directory, `values.${name}`), 'w+');
+    const handle = this.#fs.open(join(this.#directory, `values.${name}`), 'w+');
     const file = { handle, isDirty: true };
     this.#files.set(name, file);
     for (const [old, { handle: ofOld, isDirty }] of this.#files) {

@@ -40,7 +40,7 @@ export function equalAt(bytes: Uint8Array, start: number, expected: Uint8Array):
 
 /** Whether both have the same length and content. */
 export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && equalAt(a, 0, b);
+  return a === b || (a.length === b.length && equalAt(a, 0, b));
 }
 
 const { fill } = Buffer.prototype;

@@ -54,6 +54,12 @@ export class RequestRouter implements RaftServerHandler {
   }
 
   submitClientRequest(request: RaftClientRequest, sink: ReplySink): void {
+    // Every request passes here, so the usual case allocates nothing.
+    const found = this.#finder.findDivision(request.groupId);
+    if (found !== undefined) {
+      found.submit(request, sink);
+      return;
+    }
     this.#route(
       request.groupId,
       (division) => division.submit(request, sink),

@@ -31,28 +31,28 @@ function makeTable(): Int32Array {
 }
 
 const TABLE = makeTable();
+// The indices are in range by construction; `as number` instead of a check keeps the loops tight.
+const at = (bytes: Uint8Array, index: number): number => bytes[index] as number;
+const entry = (index: number): number => TABLE[index] as number;
 let native: NativeModule<NativeCrc> | undefined;
 
 /** CRC-32C of `bytes[from..to)`, by the table. `initial` is the checksum of what came before. */
 export function crc32cByTable(bytes: Uint8Array, from: number, to: number, initial = 0): number {
-  // The indices are in range by construction; `as number` instead of a check keeps the loops tight.
-  const byte = (at: number) => bytes[at] as number;
-  const entry = (at: number) => TABLE[at] as number;
   let crc = ~initial;
   let i = from;
   for (; i + SLICES <= to; i += SLICES) {
-    crc ^= byte(i) | (byte(i + 1) << 8) | (byte(i + 2) << 16) | (byte(i + 3) << 24);
+    crc ^= at(bytes, i) | (at(bytes, i + 1) << 8) | (at(bytes, i + 2) << 16) | (at(bytes, i + 3) << 24);
     crc =
       entry(0x700 + (crc & 0xff)) ^
       entry(0x600 + ((crc >>> 8) & 0xff)) ^
       entry(0x500 + ((crc >>> 16) & 0xff)) ^
       entry(0x400 + (crc >>> 24)) ^
-      entry(0x300 + byte(i + 4)) ^
-      entry(0x200 + byte(i + 5)) ^
-      entry(0x100 + byte(i + 6)) ^
-      entry(byte(i + 7));
+      entry(0x300 + at(bytes, i + 4)) ^
+      entry(0x200 + at(bytes, i + 5)) ^
+      entry(0x100 + at(bytes, i + 6)) ^
+      entry(at(bytes, i + 7));
   }
-  for (; i < to; i++) crc = entry((crc ^ byte(i)) & 0xff) ^ (crc >>> 8);
+  for (; i < to; i++) crc = entry((crc ^ at(bytes, i)) & 0xff) ^ (crc >>> 8);
   return ~crc >>> 0;
 }
 

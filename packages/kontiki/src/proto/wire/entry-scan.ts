@@ -19,12 +19,6 @@ export class EntryScan {
   dataEnd = 0;
   /** logEntryProtoSerializedSize. */
   fullSizeBytes = 0;
-  logDataStart = 0;
-  logDataEnd = 0;
-  type = 0;
-  clientIdStart = 0;
-  clientIdEnd = 0;
-  callId: CallId = 0;
   commitIndex = 0;
 }
 
@@ -152,18 +146,12 @@ class Scanner {
   }
 
   stateMachineBody(): void {
-    const { scan } = this;
     for (let last = 0, tag = this.tag(); tag !== 0; last = tag, tag = this.tag()) {
       if (!this.ascends(last, tag)) break;
-      if (tag === 0x0a) {
-        scan.logDataStart = this.bytes();
-        scan.logDataEnd = this.#offset();
-      } else if (tag === 0x12) this.separate(this.#offset() - 1);
-      else if (tag === 0x68) scan.type = this.int32();
-      else if (tag === 0x72) {
-        scan.clientIdStart = this.bytes();
-        scan.clientIdEnd = this.#offset();
-      } else if (tag === 0x78) scan.callId = this.callId();
+      if (tag === 0x0a || tag === 0x72) this.bytes();
+      else if (tag === 0x12) this.separate(this.#offset() - 1);
+      else if (tag === 0x68) this.int32();
+      else if (tag === 0x78) this.callId();
       else this.unknown();
     }
   }

@@ -268,20 +268,40 @@ export function withoutData(entry: LogEntry): LogEntry {
  */
 export function stateMachineBodyOf(entry: LogEntry): StateMachineBody {
   assert(entry.kind === EntryKind.STATE_MACHINE, 'not a state machine entry');
-  const scan = scanKnown(entry.stored);
-  const view = (start: number, end: number) =>
-    end > start ? entry.stored.subarray(start, end) : EMPTY;
-  return {
-    logData: view(scan.logDataStart, scan.logDataEnd),
-    type: scan.type === 1 ? 1 : 0,
-    clientId: view(scan.clientIdStart, scan.clientIdEnd),
-    callId: scan.callId,
-  };
+  const reader = readerOfBody(entry);
+  let logData: Uint8Array = EMPTY;
+  let clientId: Uint8Array = EMPTY;
+  let type: 0 | 1 = 0;
+  let callId: CallId = 0;
+  while (reader.pos < reader.end) {
+    const tag = reader.tag();
+    if (tag === 0x0a) logData = reader.view();
+    else if (tag === 0x68) type = reader.varint() === 1 ? 1 : 0;
+    else if (tag === 0x72) clientId = reader.view();
+    else if (tag === 0x78) callId = reader.varint();
+    else reader.skip(tag);
+  }
+  return { logData, type, clientId, callId };
 }
 
 /** Whether an entry stands for data that came by a data stream. */
 export function isDataStream(entry: LogEntry): boolean {
-  return entry.kind === EntryKind.STATE_MACHINE && scanKnown(entry.stored).type === 1;
+  if (entry.kind !== EntryKind.STATE_MACHINE) return false;
+  const reader = readerOfBody(entry);
+  while (reader.pos < reader.end) {
+    const tag = reader.tag();
+    if (tag >= 0x68) return tag === 0x68 && reader.varint() === 1;
+    reader.skip(tag);
+  }
+  return false;
+}
+
+/** A reader of the fields of a state machine entry, which are in canonical order. */
+function readerOfBody({ stored }: LogEntry): Reader {
+  const reader = new Reader(stored);
+  for (let tag = reader.tag(); tag !== 0x1a; tag = reader.tag()) reader.skip(tag);
+  reader.enter();
+  return reader;
 }
 
 /** The configuration in a configuration entry. Throws MalformedMessageError on an invalid peer. */

@@ -1,3 +1,4 @@
+import { BULK_BYTES, bulkLane } from './bulk-lane.js';
 import {
   close,
   closeSync,
@@ -46,6 +47,7 @@ export class Descriptor {
   #onIdle: (() => void)[] = [];
   /** True if something was written since the last fsync, so that closing may block. */
   #isWritten = false;
+  #unsyncedBytes = 0;
   #fd: number;
 
   private constructor(fd: number) {
@@ -77,7 +79,8 @@ export class Descriptor {
     for (const buffer of buffers) left += buffer.length;
     if (left === 0) return Promise.resolve();
     this.#isWritten = true;
-    return this.#run((done) => this.#write(buffers, position, left, done));
+    this.#unsyncedBytes += left;
+    return this.#run(left, (done) => this.#write(buffers, position, left, done));
   }
 
   /**
@@ -88,7 +91,7 @@ export class Descriptor {
     while (count < buffer.length) {
       const length = Math.min(buffer.length - count, READ_MAX_BYTES);
       try {
-        const got = await this.#run<number>((done) =>
+        const got = await this.#run<number>(length, (done) =>
           read(this.#fd, buffer, count, length, position + count, done),
         );
         if (got === 0) break;
@@ -103,18 +106,16 @@ export class Descriptor {
   }
 
   datasync(): Promise<void> {
-    this.#isWritten = false;
-    return this.#run((done) => fdatasync(this.#fd, done));
+    return this.#sync(fdatasync);
   }
 
   sync(): Promise<void> {
-    this.#isWritten = false;
-    return this.#run((done) => fsync(this.#fd, done));
+    return this.#sync(fsync);
   }
 
   truncate(sizeBytes: number): Promise<void> {
     this.#isWritten = true;
-    return this.#run((done) => ftruncate(this.#fd, sizeBytes, done));
+    return this.#run(0, (done) => ftruncate(this.#fd, sizeBytes, done));
   }
 
   /** Closes the file once no operation is pending. Idempotent. */
@@ -137,21 +138,35 @@ export class Descriptor {
     else write(this.#fd, only, 0, only.length, at, written);
   }
 
-  #run<T = void>(start: (done: Done<T>) => void): Promise<T> {
+  #sync(call: (fd: number, done: Done<void>) => void): Promise<void> {
+    const byteCount = this.#unsyncedBytes;
+    this.#unsyncedBytes = 0;
+    this.#isWritten = false;
+    return this.#run(byteCount, (done) => call(this.#fd, done));
+  }
+
+  /** Runs an operation that moves `byteCount` bytes. */
+  #run<T = void>(byteCount: number, start: (done: Done<T>) => void): Promise<T> {
     this.#running++;
+    const lane = byteCount >= BULK_BYTES && this.#fd >= 0 ? bulkLane() : undefined;
     return new Promise<T>((resolve, reject) => {
       const done = (error: NodeJS.ErrnoException | null, value?: T): void => {
+        lane?.leave();
         this.#running--;
         if (this.#running === 0) for (const callback of this.#onIdle.splice(0)) callback();
         if (error === null) resolve(value as T);
         else reject(error);
       };
-      try {
-        start(done);
-      } catch (error) {
-        // An already closed descriptor is rejected synchronously.
-        done(toError(error));
-      }
+      const begin = (): void => {
+        try {
+          start(done);
+        } catch (error) {
+          // An already closed descriptor is rejected synchronously.
+          done(toError(error));
+        }
+      };
+      if (lane === undefined) begin();
+      else lane.enter(begin);
     });
   }
 }

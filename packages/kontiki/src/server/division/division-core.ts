@@ -61,6 +61,7 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
   readonly #transactions: Transactions;
   readonly #readBase: ReadBase;
   #wasLeader = false;
+  #isApplyDeferred = false;
   #closing = false;
   /** The state machine's index at its most recent pause. */
   #pausedAt: { readonly index: number; readonly isPaused: boolean } | undefined;
@@ -260,6 +261,7 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
 
   run(command: EngineCommand): void {
     this.#runner.run(command);
+    if (command.kind === 'appendEntries' && !this.#wasLeader) this.#applyLater();
   }
 
   work(nowMs: number): boolean {
@@ -275,7 +277,7 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
     if (this.reads.indices.start(nowMs)) did = true;
     engine.setCommitUrgent(this.#watches.waitForCommit, nowMs);
     if (this.#appenders.pump(nowMs)) did = true;
-    if (this.updater.step()) {
+    if (!this.#isApplyDeferred && this.updater.step()) {
       if (!this.#closing) engine.onApplied(this.updater.appliedIndex, nowMs);
       did = true;
     }
@@ -295,6 +297,15 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
       });
     }
     return did;
+  }
+
+  /** A follower first starts writing new entries, so that applying overlaps with the fsync. */
+  #applyLater(): void {
+    if (this.#isApplyDeferred) return;
+    this.#isApplyDeferred = true;
+    this.nextTick(() => {
+      this.#isApplyDeferred = false;
+    });
   }
 
   /** Wakes the driver because the engine's deadline changed without an input. */

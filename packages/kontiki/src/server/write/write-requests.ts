@@ -136,9 +136,8 @@ export class WriteRequests {
     const transaction = Transaction.ofRequest(engine.role, logged);
     const waiting = this.#waitFor(request, sink);
     const write = new PendingWrite(request, logged, transaction, sink, waiting);
-    for (const { clientId, callId } of write.calls) {
-      retryCache.setPending(clientId.bytes, callId, write);
-    }
+    retryCache.setPending(request.clientId.bytes, request.callId, write);
+    if (logged !== request) retryCache.setPending(logged.clientId.bytes, logged.callId, write);
     this.#start(write);
   }
 
