@@ -1,7 +1,13 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { crc32c } from '@node-rs/crc32';
-import { type LogEntry, nodeFileSystem, type StateMachineDataApi, type TransactionContext, type VirtualFile } from 'kontiki';
+import {
+  type LogEntry,
+  nodeFileSystem,
+  type StateMachineDataApi,
+  type TransactionContext,
+  type VirtualFile,
+} from 'kontiki';
 import { isInMemory } from '../disk.js';
 import { crcIn } from './large-value.js';
 
@@ -54,7 +60,10 @@ export class ValueFiles implements StateMachineDataApi {
   /** For a follower that lags beyond the log's cache. Its `write` verifies the checksum. */
   async read(entry: LogEntry): Promise<Uint8Array> {
     const data = Buffer.allocUnsafe(this.#valueBytes);
-    const handle = await this.#fs.open(join(this.#directory, `values.${this.#nameOf(entry.index)}`), 'r');
+    const handle = await this.#fs.open(
+      join(this.#directory, `values.${this.#nameOf(entry.index)}`),
+      'r',
+    );
     try {
       await handle.read(data, (entry.index % ENTRIES_PER_FILE) * data.length);
     } finally {

@@ -14,6 +14,7 @@ import {
   type LogEntry,
   RaftClient,
   RaftGroupId,
+  type RaftOptions,
   RaftServer,
   type TransactionContext,
 } from '../index.js';
@@ -78,7 +79,7 @@ class SlowMachine extends BaseStateMachine {
 }
 
 /** Writes through three servers, while buffers are overwritten as soon as they are given back. */
-async function run(t: TestContext, borrowsData: boolean, threads: number) {
+async function run(t: TestContext, borrowsData: boolean, options: RaftOptions = {}) {
   const start = Loan.start;
   const counts = { lent: 0, returned: 0 };
   t.mock.method(Loan, 'start', (buffer: ArrayBufferLike, giveBack: () => void) => {
@@ -103,8 +104,7 @@ async function run(t: TestContext, borrowsData: boolean, threads: number) {
         'raft.server.rpc.timeout.max': '6s',
         'raft.server.rpc.first-election.timeout.min': '200ms',
         'raft.server.rpc.first-election.timeout.max': '500ms',
-        'raft.grpc.server.worker-group.size': threads,
-        'raft.grpc.client.worker-group.size': threads,
+        ...options,
       },
     }),
   );
@@ -135,14 +135,21 @@ async function run(t: TestContext, borrowsData: boolean, threads: number) {
   return counts;
 }
 
-for (const threads of [0, 1]) {
-  test(`borrowed data stays valid while anyone needs it, with ${threads} threads`, async (t) => {
-    const { lent, returned } = await run(t, true, threads);
+for (const [how, options] of [
+  ['by default', {}],
+  [
+    'with threads',
+    { 'raft.grpc.server.worker-group.size': 1, 'raft.grpc.client.worker-group.size': 1 },
+  ],
+  ['if the log caches no data', { 'raft.server.log.statemachine.data.caching.enabled': true }],
+] as const) {
+  test(`borrowed data stays valid while anyone needs it, ${how}`, async (t) => {
+    const { lent, returned } = await run(t, true, options);
     assert.ok(lent > WRITES, `${lent} buffers were lent`);
     assert.ok(returned > lent / 2, `${returned} of ${lent} buffers were returned`);
   });
 }
 
 test('a state machine that does not borrow its data may keep it', async (t) => {
-  assert.deepEqual(await run(t, false, 0), { lent: 0, returned: 0 });
+  assert.deepEqual(await run(t, false), { lent: 0, returned: 0 });
 });

@@ -41,7 +41,8 @@ export function crc32cByTable(bytes: Uint8Array, from: number, to: number, initi
   let crc = ~initial;
   let i = from;
   for (; i + SLICES <= to; i += SLICES) {
-    crc ^= at(bytes, i) | (at(bytes, i + 1) << 8) | (at(bytes, i + 2) << 16) | (at(bytes, i + 3) << 24);
+    crc ^=
+      at(bytes, i) | (at(bytes, i + 1) << 8) | (at(bytes, i + 2) << 16) | (at(bytes, i + 3) << 24);
     crc =
       entry(0x700 + (crc & 0xff)) ^
       entry(0x600 + ((crc >>> 8) & 0xff)) ^

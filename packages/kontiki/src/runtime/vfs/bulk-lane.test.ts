@@ -7,7 +7,10 @@ import { BULK_BYTES, BulkLane, bulkLane } from './bulk-lane.js';
 import { Descriptor } from './descriptor.js';
 
 test('bulk tasks leave one thread free, and start in order', () => {
-  for (const [threads, slots] of [[4, 3], [1, 1]] as const) {
+  for (const [threads, slots] of [
+    [4, 3],
+    [1, 1],
+  ] as const) {
     const lane = new BulkLane(threads);
     const started: number[] = [];
     for (let i = 0; i < 5; i++) lane.enter(() => started.push(i));

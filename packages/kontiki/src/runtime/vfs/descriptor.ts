@@ -1,4 +1,3 @@
-import { BULK_BYTES, bulkLane } from './bulk-lane.js';
 import {
   close,
   closeSync,
@@ -12,6 +11,7 @@ import {
   writev,
 } from 'node:fs';
 import { toError } from '../../common/errors.js';
+import { BULK_BYTES, bulkLane } from './bulk-lane.js';
 import { called, type Done } from './called.js';
 import { systemCodeOf } from './errors.js';
 import { retryOnExhaustion } from './retry-on-exhaustion.js';

@@ -179,6 +179,7 @@ export class SegmentedRaftLog implements RaftLog {
     const { appliedIndex, followerNextIndices } = positions;
     const needed = Math.min(...followerNextIndices) - 1;
     this.#cache.release(Math.min(appliedIndex, this.#writer.flushIndex, needed));
+    if (this.#config.stateMachineDataCachingEnabled) this.#cache.dropData(appliedIndex);
     if (this.#cache.isOverSize) this.#evict();
   }
 
@@ -226,10 +227,12 @@ export class SegmentedRaftLog implements RaftLog {
 
   /**
    * With state machine caching, the state machine keeps the data. Copying the rest of the entry
-   * releases the frame that held both.
+   * releases the frame that held both. Lent data stays until it is applied, since the state machine
+   * could only return a copy.
    */
   #cachedForm(entry: LogEntry): LogEntry {
     if (entry.data === undefined || !this.#config.stateMachineDataCachingEnabled) return entry;
+    if (loanOf(entry.data) !== undefined) return entry;
     return { ...withoutData(entry), stored: entry.stored.slice() };
   }
 

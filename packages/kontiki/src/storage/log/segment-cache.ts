@@ -1,4 +1,5 @@
 import { loanOf } from '../../common/loans.js';
+import { withoutData } from '../../proto/wire/index.js';
 import type { LogEntry } from '../../proto/wire/types.js';
 import type { Segment } from './segment.js';
 import type { SegmentList } from './segment-list.js';
@@ -37,6 +38,8 @@ export class SegmentCache {
   readonly #sizeMaxBytes: number;
   readonly #cached = new Map<Segment, CachedSegment>();
   #bytes = 0;
+  /** The entries up to here hold no state machine data. */
+  #withoutDataIndex = -1;
 
   constructor(segmentCountMax: number, sizeMaxBytes: number) {
     this.#segmentCountMax = segmentCountMax;
@@ -110,6 +113,23 @@ export class SegmentCache {
       this.#forget(cached, cached.entries.splice(0, released));
       cached.firstIndex = index + 1;
     }
+  }
+
+  /** Drops the state machine data of the entries up to `index`, which are committed. */
+  dropData(index: number): void {
+    for (const cached of this.#cached.values()) {
+      const { entries, firstIndex } = cached;
+      const end = Math.min(entries.length, index + 1 - firstIndex);
+      for (let at = Math.max(0, this.#withoutDataIndex + 1 - firstIndex); at < end; at++) {
+        const entry = entries[at] as LogEntry;
+        if (entry.data === undefined) continue;
+        entries[at] = withoutData(entry);
+        cached.bytes -= entry.data.length;
+        this.#bytes -= entry.data.length;
+        loanOf(entry.data)?.release();
+      }
+    }
+    this.#withoutDataIndex = index;
   }
 
   /** Evicts what the limits demand and the positions allow. */
