@@ -17,8 +17,9 @@ Options of upload, dfsio, keys, s3, node and million (name several to run them t
   --size SIZE         of the file of upload (1GB), and of the multipart object of s3 (512MiB)
   --files N           dfsio: files, all in parallel (8)
   --file-size SIZE    dfsio: the size of each (64MiB)
-  --connections LIST  dfsio: appender connections per peer, a row each (1,2,4)
-  --compose LIST      upload: off, on or both; all else uses the first (off,on)
+  --connections LIST  dfsio: adds a row on the Raft path for each number of connections per peer
+  --compose LIST      upload: off, on or off,on; all else uses the first (off)
+  --all-rows          also the rows that no target needs, with --connections 1,2,4 --compose off,on
   --seconds N         of each timed measurement, and of its warm-up (8); 2.5 times that for Ozone
   --in-flight N       small requests at a time (32)
   --keys N            million: the final number of keys (1000000); s3: keys to list (3000)
@@ -43,6 +44,7 @@ export interface StoreOptions {
   readonly fileBytes: number;
   readonly connections: readonly number[];
   readonly compose: readonly boolean[];
+  readonly allRows: boolean;
   readonly seconds: number;
   readonly inFlight: number;
   readonly millionKeys: number;
@@ -86,14 +88,17 @@ export function parseStoreOptions(args: readonly string[]): StoreOptions {
     options: {
       ...{ only: text(SYSTEMS.join()), directory: text(tmpdir()), programs: optional },
       ...{ size: optional, files: text('8'), 'file-size': text('64MiB'), keys: optional },
-      ...{ connections: text('1,2,4'), compose: text('off,on'), seconds: text('8') },
+      ...{ connections: optional, compose: optional, seconds: text('8') },
       ...{ 'in-flight': text('32'), replicas: text('3'), datanodes: optional },
-      ...{ tls: flag, 'separate-roles': flag },
+      ...{ tls: flag, 'separate-roles': flag, 'all-rows': flag },
       set: { type: 'string', multiple: true, default: [] },
     },
   });
   const replicas = whole('replicas', values.replicas, 1, 3);
   const names = Object.keys(STORE_BENCHMARKS) as BenchmarkName[];
+  const allRows = values['all-rows'];
+  const connections = values.connections ?? (allRows ? '1,2,4' : undefined);
+  const compose = values.compose ?? (allRows ? 'off,on' : 'off');
   return {
     benchmarks: among('the list of benchmarks', positionals, names),
     systems: among('--only', values.only.split(','), SYSTEMS),
@@ -101,8 +106,9 @@ export function parseStoreOptions(args: readonly string[]): StoreOptions {
     multipartBytes: size('size', values.size ?? '512MiB'),
     files: whole('files', values.files, 1, 64),
     fileBytes: size('file-size', values['file-size']),
-    connections: values.connections.split(',').map((one) => whole('connections', one, 1, 16)),
-    compose: among('--compose', values.compose.split(','), ['off', 'on']).map((is) => is === 'on'),
+    connections: connections?.split(',').map((one) => whole('connections', one, 1, 16)) ?? [],
+    compose: among('--compose', compose.split(','), ['off', 'on']).map((is) => is === 'on'),
+    allRows,
     seconds: whole('seconds', values.seconds, 1, 600),
     inFlight: whole('in-flight', values['in-flight'], 1, 1024),
     millionKeys: whole('keys', values.keys ?? '1000000', 10, 100_000_000),

@@ -21,6 +21,17 @@ test('uploads a huge file once, and reads it back', () => {
   assert.deepEqual(runs, [['Kontiki, data streams', true]]);
 });
 
+test('by default starts three clusters, and others on request', () => {
+  const clusters = (...flags: string[]) => {
+    const runs = planRuns(parseStoreOptions(['upload', 'dfsio', 'keys', ...flags]));
+    return new Set(runs.map((run) => nameOf({ ...run, path: 'raft' }))).size;
+  };
+  assert.equal(clusters(), 3);
+  assert.equal(clusters('--compose', 'off,on'), 4);
+  assert.equal(clusters('--connections', '1,2'), 4);
+  assert.equal(clusters('--all-rows'), 6);
+});
+
 test('prints a dash for a figure that cannot be computed', () => {
   for (const value of [quotient(1, 0), quotient(0, 0), extreme('max', [undefined])]) {
     assert.deepEqual([figure(value), verdict(value, 'at least', 3)[1]], ['–', '–']);

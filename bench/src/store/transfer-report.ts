@@ -17,6 +17,16 @@ export function dfsioFigures({ taskSeconds }: Timing, fileBytes: number): number
   return [(rates.length * fileBytes) / 1e6 / sum(taskSeconds), mean, deviation];
 }
 
+/** The figures of one run in a line, for the progress report. */
+export function summaryOf(result: RunResult, options: StoreOptions): string {
+  const [scale, unit] =
+    result.benchmark === 'keys' ? [1, 'keys/s'] : [bytesOf(result, options) / 1e6, 'MB/s'];
+  const rateOf = (timing: Timing): string =>
+    `${figure(perSecond(timing) * scale, unit)} in ${figure(timing.seconds, 's')}`;
+  const { written, read } = result;
+  return `wrote ${rateOf(written)}${read === undefined ? '' : `, read ${rateOf(read)}`}`;
+}
+
 function printUpload(results: readonly RunResult[], { uploadBytes }: StoreOptions): void {
   const rate = (timing?: Timing) => figure(quotient(uploadBytes / 1e6, timing?.seconds));
   printTable(

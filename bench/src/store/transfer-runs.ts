@@ -24,14 +24,19 @@ export interface RunResult extends Run {
 
 /** The first run of each benchmark has the defaults. */
 export function planRuns(options: StoreOptions): Run[] {
-  const { benchmarks, systems, tls } = options;
+  const { benchmarks, systems, tls, allRows } = options;
   const [compose = false] = options.compose;
   const base = { compose, connections: 1, reads: false };
   const own = { ...base, servers: 'Kontiki', client: 'Kontiki' } as const;
   const java = (benchmark: Run['benchmark'], paths: Run['path'][]): Run[] =>
-    (systems.includes('ozone') ? (['Kontiki', 'Ozone'] as const) : []).flatMap((servers) =>
-      paths.map((path, at) => ({ ...base, benchmark, servers, client: 'Ozone', path, reads: !at })),
-    );
+    (systems.includes('ozone') ? (['Kontiki', 'Ozone'] as const) : [])
+      .filter((servers) => allRows || servers === 'Ozone' || benchmark === 'upload')
+      .flatMap((servers) =>
+        paths.map((path, at): Run => {
+          const reads = at === 0 && (allRows || benchmark === 'dfsio');
+          return { ...base, benchmark, servers, client: 'Ozone', path, reads };
+        }),
+      );
   // A file of many gigabytes is uploaded once.
   const isHuge = options.uploadBytes >= 10e9;
   const uploads = options.compose.flatMap((isOn) =>
@@ -104,8 +109,9 @@ export class Runner {
     // Kontiki's client chooses data streams for large blocks by itself.
     const verb = run.client === 'Kontiki' && run.path === 'stream' ? 'write' : run.path;
     const warmPath = run.benchmark === 'keys' ? 'keys' : run.path;
-    if (!this.#warmPaths.has(warmPath)) {
-      this.#warmPaths.add(warmPath);
+    const needed = run.reads ? [warmPath, `read after ${warmPath}`] : [warmPath];
+    if (!needed.every((path) => this.#warmPaths.has(path))) {
+      for (const path of needed) this.#warmPaths.add(path);
       const size = Math.min(bytes, Math.ceil(WARM_UP_BYTES / count));
       const { taskSeconds } = await this.#client.run(verb, `warm-${prefix}`, size, loop);
       const all = { ...loop, count: taskSeconds.length, seconds: seconds / 2 };

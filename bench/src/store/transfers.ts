@@ -1,10 +1,10 @@
 /** `upload`, `dfsio` and `keys`. One cluster runs at a time, for all runs with its settings. */
 import { withKontiki } from './kontiki-cluster.js';
 import { LoadProgram } from './load-program.js';
-import { type Failures, figure, step } from './markdown.js';
+import { type Failures, step } from './markdown.js';
 import type { StoreOptions } from './options.js';
 import { DATANODE_COMPOSE, withOzone } from './ozone-cluster.js';
-import { printTransfers } from './transfer-report.js';
+import { printTransfers, summaryOf } from './transfer-report.js';
 import { nameOf, planRuns, type Run, Runner, type RunResult, spaceFor } from './transfer-runs.js';
 import { flushPageCache, requireFreeSpace } from './workspace.js';
 
@@ -30,7 +30,7 @@ export async function runTransfers(options: StoreOptions, failures: Failures): P
       for (const run of runs) {
         const result = await runner.measure(run);
         results.set(run, result);
-        step(`${run.benchmark}: ${nameOf(run)}: wrote for ${figure(result.written.seconds, 's')}`);
+        step(`${run.benchmark}: ${nameOf(run)}: ${summaryOf(result, options)}`);
       }
     };
     await failures.attempt(`a cluster for ${nameOf(first)}`, () => {
