@@ -24,7 +24,7 @@ const overRaft = await ObjectStore.connect(addresses, { tls, transfer: { writePa
 async function transfer(verb: string, key: string, index: number, size: number): Promise<void> {
   if (verb === 'read') {
     const verifier = content.verifier(index, 0, size);
-    for await (const chunk of await store.get(bucket, key)) verifier.take(chunk);
+    await store.read(bucket, key, verifier.take);
     verifier.finish();
     return;
   }

@@ -41,6 +41,7 @@ export {
   type WriteOptions,
 } from './client/index.js';
 export { AssertionFailedError, InvalidArgumentError, KontikiError } from './common/errors.js';
+export { type Loan, loanOf } from './common/loans.js';
 export {
   LOG_LEVELS,
   type Logger,
@@ -229,6 +230,7 @@ export type { MemoryChannel } from './rpc/memory/channel.js';
 export { MemoryNetwork, MemoryTransport } from './rpc/memory/index.js';
 export type { MemoryServer } from './rpc/memory/server.js';
 export type { MemoryTransportOptions } from './rpc/memory/transport.js';
+export { MessagePool } from './rpc/message-pool.js';
 export type { Accepting as AcceptMode } from './rpc/threads/accepting.js';
 export { ThreadedTransport, type ThreadedTransportOptions } from './rpc/threads/index.js';
 export type {

@@ -15,16 +15,18 @@ export class Loan {
     this.#giveBack = giveBack;
   }
 
-  /** `giveBack` is called when the last reference is released. */
+  /** `giveBack` is called when the last reference is released. @internal */
   static start(buffer: ArrayBufferLike, giveBack: () => void): void {
     loans.set(buffer, new Loan(giveBack));
   }
 
+  /** Adds a reference. */
   retain(): this {
     this.#references++;
     return this;
   }
 
+  /** Drops a reference. After the last one, no view of the buffer may be used. */
   release(): void {
     if (--this.#references > 0) return;
     const giveBack = this.#giveBack;

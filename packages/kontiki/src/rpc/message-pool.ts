@@ -21,7 +21,7 @@ interface SizeClass {
 }
 
 /**
- * Lends buffers for large incoming messages. A new buffer costs page faults, and V8 marks its whole
+ * Lends buffers for large messages. A new buffer costs page faults, and V8 marks its whole
  * heap for every 64 MB of them.
  */
 export class MessagePool {
@@ -38,11 +38,12 @@ export class MessagePool {
     this.#isShared = isShared;
   }
 
+  /** @internal */
   get idleBytes(): number {
     return this.#idleBytes;
   }
 
-  /** Whether `lend` would need no new memory. */
+  /** Whether `lend` would need no new memory. @internal */
   hasIdle(length: number): boolean {
     return (this.#idle.get(capacityFor(length))?.buffers.length ?? 0) > 0;
   }
@@ -57,7 +58,7 @@ export class MessagePool {
     return new Uint8Array(buffer, 0, length);
   }
 
-  /** Takes back a buffer that nobody uses any more. */
+  /** Takes back a buffer that nobody uses any more. @internal */
   giveBack(buffer: ArrayBufferLike): void {
     const capacity = buffer.byteLength;
     this.writeOff(capacity);
@@ -69,7 +70,7 @@ export class MessagePool {
     this.#sweepLater();
   }
 
-  /** Accounts for a lent buffer that will not come back. */
+  /** Accounts for a lent buffer that will not come back. @internal */
   writeOff(capacity: number): void {
     this.#lentBytes -= capacity;
   }

@@ -11,6 +11,7 @@
  */
 
 import type { DataStreamTransport } from './datastream/types.js';
+import type { MessagePool } from './message-pool.js';
 
 /** gRPC status codes. */
 export const StatusCode = {
@@ -158,6 +159,11 @@ export interface CallOptions {
   /** The call fails with DEADLINE_EXCEEDED after this many milliseconds; sent as `grpc-timeout`. */
   readonly timeoutMs?: number;
   readonly metadata?: Metadata;
+  /**
+   * `GrpcChannel` only: replies of more than 64 KiB arrive in buffers of this pool. The listener
+   * releases the `loanOf` each when it is done with it.
+   */
+  readonly pool?: MessagePool;
 }
 
 /** Ends a unary call early; its callback gets CANCELLED. */

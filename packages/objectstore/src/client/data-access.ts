@@ -21,12 +21,16 @@ export interface ReadDataOptions {
 export interface DataAccess {
   /**
    * Stores the bytes, with back-pressure and bounded memory. The chunks of `source` must not be
-   * modified afterwards. If `source` throws, so does this, and the blocks are freed. Pass the
+   * modified afterwards; lent ones are retained for as long as they are needed.
+   * If `source` throws, so does this, and the blocks are freed. Pass the
    * result to `commitKey` or `commitPart` at once, or to `discard`.
    */
   write(source: ByteSource, options?: WriteDataOptions): Promise<WrittenData>;
   /** Frees the blocks in the background, unless they were committed. */
   discard(data: WrittenData): void;
-  /** Yields exactly the bytes of the range, verified, or throws. It reads ahead. */
+  /**
+   * Yields exactly the bytes of the range, verified, or throws. It reads ahead. A caller that is
+   * done with a chunk may release its `loanOf`, so that the buffer is reused.
+   */
   read(blocks: readonly BlockRef[], options?: ReadDataOptions): AsyncIterable<Uint8Array>;
 }

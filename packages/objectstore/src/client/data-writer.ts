@@ -80,6 +80,7 @@ export class DataWriter {
       await upload?.fail(error);
       throw error;
     } finally {
+      buffer.release();
       this.#heldBytes -= buffer.length;
       if (upload !== undefined) this.#uploads--;
     }

@@ -6,6 +6,7 @@ import { eventually } from 'kontiki/testing';
 import { QUICK, untilHealthy, WAIT_MS } from '../node/cluster.test-support.js';
 import { type EmbeddedStore, startObjectStore } from '../node/embedded.js';
 import { reservePorts } from '../node/ports.js';
+import { overwriteReturnedBuffers } from '../rpc/loans.test-support.js';
 import { ObjectStore } from './object-store.js';
 
 const BLOCK = 512 * 1024;
@@ -40,6 +41,27 @@ test('keys of every size class read back, whole and in ranges', async () => {
     const range = await store.getBytes('main', `size/${size}`, { start, end });
     assert.ok(bytes.subarray(start, end + 1).equals(range), `a range of ${size} bytes`);
   }
+});
+
+test('read reuses a chunk after it was consumed, and get never does', async (t) => {
+  const returned = overwriteReturnedBuffers(t);
+  const bytes = randomBytes(6 * BLOCK + 5);
+  await store.put('main', 'lent', bytes);
+  const kept = await (await store.get('main', 'lent')).toArray();
+  const copies: Buffer[] = [];
+  const before = returned.count;
+  const consume = async (chunk: Uint8Array) => {
+    await store.head('main', 'lent');
+    copies.push(Buffer.from(chunk));
+  };
+  assert.equal((await store.read('main', 'lent', consume, { start: 3 })).size, bytes.length);
+  assert.ok(returned.count >= before + 6);
+  assert.ok(bytes.subarray(3).equals(Buffer.concat(copies)));
+  assert.ok(bytes.equals(Buffer.concat(kept)));
+  const refusal = new Error('no room');
+  const refuse = () => Promise.reject(refusal);
+  await assert.rejects(store.read('main', 'lent', refuse), refusal);
+  await assert.rejects(store.read('main', 'lent', {} as never), { reason: 'InvalidArgument' });
 });
 
 test('a stream of tiny chunks is stored, and progress reaches its size', async () => {

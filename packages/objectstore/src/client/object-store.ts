@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream';
-import { NULL_LOGGER, nodeRuntime, RaftProperties } from 'kontiki';
+import { loanOf, NULL_LOGGER, nodeRuntime, RaftProperties } from 'kontiki';
 import { DEFAULT_PORT } from '../model/address.js';
 import { fromErrorRecord, isStoreError, StoreError } from '../model/errors.js';
 import {
@@ -198,24 +198,10 @@ export class ObjectStore implements AsyncDisposable {
   /** Streams the version that is current now, or a range of it. Every byte is verified. */
   async get(bucket: string, key: string, options: GetOptions = {}): Promise<Download> {
     checkOptions('get', options, GET_OPTIONS);
-    const { signal, onProgress, start = 0 } = options;
-    const info = await this.#getKey(bucket, key, options, true);
-    if (info.isDirectory) throw new StoreError('NotAFile', `${key} is a directory: list it`);
-    const end = Math.min(info.size, (options.end ?? info.size) + 1);
-    if (start > end) {
-      throw new StoreError('InvalidRange', `no range starts at ${start} and ends at ${end - 1}`);
-    }
+    const { signal } = options;
     const destroyed = new AbortController();
-    const chunks = this.#cluster.data.read(info.blocks, { start, end, signal: destroyed.signal });
-    async function* counted(): AsyncGenerator<Uint8Array> {
-      let bytes = 0;
-      for await (const chunk of chunks) {
-        bytes += chunk.length;
-        onProgress?.({ bytes, totalBytes: end - start });
-        yield chunk;
-      }
-    }
-    const stream = Readable.from(counted(), { objectMode: false, ...(signal && { signal }) });
+    const { info, chunks } = await this.#download(bucket, key, options, destroyed.signal);
+    const stream = Readable.from(chunks, { objectMode: false, ...(signal && { signal }) });
     // A generator that waits for a datanode would otherwise delay the stream's end.
     const destroy = stream._destroy.bind(stream);
     stream._destroy = (error, done) => {
@@ -223,6 +209,28 @@ export class ObjectStore implements AsyncDisposable {
       destroy(error, done);
     };
     return Object.assign(stream, { info });
+  }
+
+  /**
+   * Like `get`, with less CPU time: hands each chunk to `consume` in a buffer that is reused. A
+   * chunk is valid only until `consume` has returned, or its promise has settled.
+   */
+  async read(
+    bucket: string,
+    key: string,
+    consume: (chunk: Uint8Array) => unknown,
+    options: GetOptions = {},
+  ): Promise<KeyInfo> {
+    checkOptions('read', options, GET_OPTIONS);
+    if (typeof consume !== 'function') {
+      throw new StoreError('InvalidArgument', 'read takes a function that consumes each chunk');
+    }
+    const { info, chunks } = await this.#download(bucket, key, options, options.signal);
+    for await (const chunk of chunks) {
+      await consume(chunk);
+      loanOf(chunk)?.release();
+    }
+    return info;
   }
 
   /** Reads a key, or a range of it, into memory. */
@@ -292,6 +300,26 @@ export class ObjectStore implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  async #download(bucket: string, key: string, options: GetOptions, signal?: AbortSignal) {
+    const { onProgress, start = 0 } = options;
+    const info = await this.#getKey(bucket, key, options, true);
+    if (info.isDirectory) throw new StoreError('NotAFile', `${key} is a directory: list it`);
+    const end = Math.min(info.size, (options.end ?? info.size) + 1);
+    if (start > end) {
+      throw new StoreError('InvalidRange', `no range starts at ${start} and ends at ${end - 1}`);
+    }
+    const chunks = this.#cluster.data.read(info.blocks, { start, end, signal });
+    async function* counted(): AsyncGenerator<Uint8Array> {
+      let bytes = 0;
+      for await (const chunk of chunks) {
+        bytes += chunk.length;
+        onProgress?.({ bytes, totalBytes: end - start });
+        yield chunk;
+      }
+    }
+    return { info, chunks: counted() };
   }
 
   #getKey(

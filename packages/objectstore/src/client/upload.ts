@@ -52,6 +52,7 @@ export class Upload {
       .catch((error) => this.#controller.abort(error))
       .finally(() => {
         this.#inFlight.delete(written);
+        buffer.release();
         release(buffer.length);
       });
     this.#inFlight.add(written);

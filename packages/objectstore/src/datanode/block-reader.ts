@@ -1,3 +1,4 @@
+import { loanOf } from 'kontiki';
 import { type Chunk, sameChunk, sliceChunk } from '../model/checksums.js';
 import { StoreError } from '../model/errors.js';
 import { nameOf } from '../rpc/datanode/reads.js';
@@ -68,7 +69,9 @@ export async function hasChunks(
   block: Pick<Block, 'localId' | 'record' | 'chunks'>,
 ): Promise<boolean> {
   for (const piece of piecesOf(block)) {
-    if ((await tryPiece(environment, container, block, piece)) === undefined) return false;
+    const data = await tryPiece(environment, container, block, piece);
+    if (data === undefined) return false;
+    loanOf(data)?.release();
   }
   return true;
 }

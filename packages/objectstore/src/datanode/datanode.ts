@@ -2,6 +2,7 @@ import { setMaxListeners } from 'node:events';
 import {
   GrpcTransport,
   isCorruption,
+  MessagePool,
   type MetricRegistry,
   nodeFileSystem,
   RaftLogIOException,
@@ -23,7 +24,6 @@ import { withRoutineRefusals } from './block-stream.js';
 import { Commands } from './commands.js';
 import type { Environment } from './environment.js';
 import { Heartbeats } from './heartbeats.js';
-import { LeaderMemory } from './leader-memory.js';
 import { Semaphore, Tasks, Throttle } from './limits.js';
 import { LocalReads } from './local-reads.js';
 import { Maintenance } from './maintenance.js';
@@ -34,6 +34,7 @@ import { ReadRequests } from './read-requests.js';
 import { type ReadServiceDependencies, ReadStream } from './read-service.js';
 import { INDEX_FORMAT } from './rows.js';
 import { type DatanodeSettings, RAFT_DEFAULTS } from './settings.js';
+import type { LeaderMemory } from './state-machine.js';
 import { Store } from './store.js';
 
 export interface DatanodeContext extends RoleContext {
@@ -78,11 +79,12 @@ export class Datanode implements DatanodeRole {
     const { signal } = this.#closer;
     setMaxListeners(0, signal);
     this.#context = context;
-    this.raft = this.#createServer(fs);
+    this.raft = this.#createServer(fs, settings);
     const registry = this.raft.metrics.acquireSet(DATANODE_METRICS, node.id, { server: node.id });
     const metrics = registry.instruments(DATANODE_METRICS);
     const files = new OpenFiles(fs, settings.maxOpenFiles, logger);
-    const environment = { settings, runtime, logger, metrics, fs, files, index, signal };
+    const buffers = new MessagePool(runtime.timers);
+    const environment = { settings, runtime, logger, metrics, fs, files, buffers, index, signal };
     const onNews = (): void => this.#heartbeats.hurry();
     const tasks = new Tasks((what, error) => {
       if (!signal.aborted) logger.log('warn', `failed to ${what}: ${messageOf(error)}`, { error });
@@ -95,7 +97,7 @@ export class Datanode implements DatanodeRole {
     );
     const connections = new ReadConnections({ tls, runtime, timeoutMs: PEER_TIMEOUT_MS });
     const shared = { environment, store, tasks, connections, nodeId: node.id, onNews };
-    const memory = new LeaderMemory(settings.followerCacheBytes);
+    const memory: LeaderMemory = { pendingBytes: 0 };
     const fetches = new Semaphore(MAX_FETCHES);
     const pipelines = new Pipelines({ ...shared, memory, fetches }, this.raft);
     const throttle = new Throttle(runtime, settings.syncBytesPerSecond);
@@ -200,10 +202,11 @@ export class Datanode implements DatanodeRole {
     }
   }
 
-  #createServer(fileSystem: VirtualFileSystem): RaftServer {
+  #createServer(fileSystem: VirtualFileSystem, settings: DatanodeSettings): RaftServer {
     const { node, directory, bindHost, tls, runtime, logger } = this.#context;
     const properties = raftPropertiesOf(this.#context, 'datanodeRaft', {
       ...RAFT_DEFAULTS,
+      'raft.server.log.segment.cache.size.max': `${settings.followerCacheBytes}`,
       'raft.netty.dataStream.host': bindHost,
       'raft.netty.dataStream.port': `${parseAddress(node.address).port + PORT_OFFSETS.dataStream}`,
     });

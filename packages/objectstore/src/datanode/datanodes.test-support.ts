@@ -3,7 +3,14 @@ import { randomUUID } from 'node:crypto';
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
-import { type Logger, nodeRuntime, RaftGroupId, RaftProperties, type TlsOptions } from 'kontiki';
+import {
+  type Logger,
+  loanOf,
+  nodeRuntime,
+  RaftGroupId,
+  RaftProperties,
+  type TlsOptions,
+} from 'kontiki';
 import { eventually } from 'kontiki/testing';
 import { PORTS_PER_NODE } from '../model/address.js';
 import type { BlockRef, NodeRef, Pipeline } from '../model/blocks.js';
@@ -269,7 +276,8 @@ export class Datanodes {
   async read(node: TestNode, block: BlockRef, start = 0, end = block.length): Promise<Buffer> {
     const parts: Uint8Array[] = [];
     for await (const part of this.client.readBlock(node.ref, block, { start, end })) {
-      parts.push(part);
+      parts.push(Buffer.from(part));
+      loanOf(part)?.release();
     }
     return Buffer.concat(parts);
   }

@@ -1,5 +1,5 @@
 import { dirname } from 'node:path';
-import type { Logger, Runtime, VirtualFileSystem } from 'kontiki';
+import type { Logger, MessagePool, Runtime, VirtualFileSystem } from 'kontiki';
 import type { Database } from '../db/database.js';
 import type { DatanodeMetrics } from './metrics.js';
 import type { OpenFiles } from './open-files.js';
@@ -13,6 +13,8 @@ export interface Environment {
   readonly metrics: DatanodeMetrics;
   readonly fs: VirtualFileSystem;
   readonly files: OpenFiles;
+  /** For large reads. */
+  readonly buffers: MessagePool;
   /** The block index. */
   readonly index: Database;
   /** Aborts when the datanode closes. */

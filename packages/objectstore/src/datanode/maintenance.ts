@@ -1,4 +1,5 @@
 import type { Timer } from 'kontiki';
+import { loanOf } from 'kontiki';
 import { isStoreError, messageOf } from '../model/errors.js';
 import { piecesOf, readPiece } from './block-reader.js';
 import type { Container } from './container.js';
@@ -127,7 +128,7 @@ export class Maintenance {
         try {
           for (const piece of piecesOf(block)) {
             await this.#throttle.take(piece.length, environment.signal);
-            await readPiece(environment, container, block, piece);
+            loanOf(await readPiece(environment, container, block, piece))?.release();
             environment.metrics.scrubbed.increment(piece.length);
           }
         } catch (error) {

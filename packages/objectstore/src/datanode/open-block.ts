@@ -1,3 +1,4 @@
+import { SMALL_BLOCK_BYTES } from '../model/blocks.js';
 import {
   ChecksumType,
   type Chunk,
@@ -6,6 +7,7 @@ import {
   sameChunk,
 } from '../model/checksums.js';
 import { StoreError } from '../model/errors.js';
+import { asBuffer } from '../proto/wire.js';
 import { codeOf, type Environment, removeFile } from './environment.js';
 import { Semaphore } from './limits.js';
 
@@ -27,14 +29,18 @@ export interface LoggedCommit {
 /** Supplies a chunk that this member lacks; undefined if the block was deleted meanwhile. */
 export type FetchChunk = (chunk: Chunk) => Promise<Uint8Array | undefined>;
 
-/** The bytes of a chunk in a file, or undefined if they are absent or fail their checksums. */
+/**
+ * The bytes of a chunk in a file, or undefined if they are absent or fail their checksums. Large
+ * ones are lent: a caller that reads many releases their `loanOf`.
+ */
 export async function readChunkAt(
-  { files }: Pick<Environment, 'files'>,
+  { files, buffers }: Pick<Environment, 'files' | 'buffers'>,
   path: string,
   position: number,
   chunk: Chunk,
 ): Promise<Buffer | undefined> {
-  const data = Buffer.allocUnsafe(chunk.length);
+  const lent = chunk.length > SMALL_BLOCK_BYTES ? buffers.lend(chunk.length) : undefined;
+  const data = lent === undefined ? Buffer.allocUnsafe(chunk.length) : asBuffer(lent);
   try {
     const count = await files.use(path, 'existing', (file) => file.read(data, position));
     return count === data.length && matchesChunk(chunk, data) ? data : undefined;

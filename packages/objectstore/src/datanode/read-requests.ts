@@ -1,3 +1,4 @@
+import { loanOf } from 'kontiki';
 import { MAX_BLOCK_BYTES, SMALL_BLOCK_BYTES } from '../model/blocks.js';
 import { type Chunk, chunkOf } from '../model/checksums.js';
 import { isStoreError, messageOf, type Reason, StoreError } from '../model/errors.js';
@@ -176,7 +177,7 @@ export class ReadRequests {
   async #verified(container: Container, block: Block): Promise<BlockData | undefined> {
     try {
       for (const piece of piecesOf(block)) {
-        await readPiece(this.#environment, container, block, piece);
+        loanOf(await readPiece(this.#environment, container, block, piece))?.release();
       }
       return block;
     } catch (error) {

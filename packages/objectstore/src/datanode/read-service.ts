@@ -1,4 +1,4 @@
-import { type ServerStream, StatusCode, type StreamListener } from 'kontiki';
+import { type Loan, loanOf, type ServerStream, StatusCode, type StreamListener } from 'kontiki';
 import { SMALL_BLOCK_BYTES } from '../model/blocks.js';
 import { messageOf } from '../model/errors.js';
 import { decodeRequest } from '../proto/datanode-request.js';
@@ -33,6 +33,9 @@ export class ReadStream implements StreamListener {
   readonly #deps: ReadServiceDependencies;
   readonly #stream: ServerStream;
   readonly #queue: DatanodeRequest[] = [];
+  /** The lent buffers that were sent, oldest first, each with `#sentBytes` after it. */
+  readonly #loans: { readonly loan: Loan; readonly end: number }[] = [];
+  #sentBytes = 0;
   #inFlight = 0;
   #isPaused = false;
   #isFull = false;
@@ -57,6 +60,7 @@ export class ReadStream implements StreamListener {
 
   onDrain(): void {
     this.#isFull = false;
+    this.#releaseWritten();
     this.#onCapacity?.();
     this.#pump();
   }
@@ -125,6 +129,19 @@ export class ReadStream implements StreamListener {
     const { data } = response;
     if (data !== undefined) this.#deps.metrics.read.increment(data.length);
     if (!this.#stream.send(data === undefined ? head : [head, data])) this.#isFull = true;
+    this.#sentBytes += data?.length ?? 0;
+    const loan = loanOf(data);
+    if (loan !== undefined) this.#loans.push({ loan, end: this.#sentBytes });
+    this.#releaseWritten();
+  }
+
+  /** A message has left the stream once no more is buffered than what was sent after it. */
+  #releaseWritten(): void {
+    for (let first = this.#loans[0]; first !== undefined; first = this.#loans[0]) {
+      if (this.#hasEnded || this.#stream.bufferedBytes > this.#sentBytes - first.end) return;
+      this.#loans.shift();
+      first.loan.release();
+    }
   }
 
   #end(code: StatusCode, message: string): void {

@@ -19,7 +19,7 @@ export interface DatanodeSettings {
   readonly maxOpenFiles: number;
   /** The bytes of unanswered writes in all pipelines that this node leads. More are refused. */
   readonly maxPendingBytes: number;
-  /** The chunk bytes that are kept in memory for followers that lag. */
+  /** The chunk bytes that a pipeline's leader keeps in memory for followers that lag. */
   readonly followerCacheBytes: number;
   /** How long a member tries to fetch bytes that it missed, before its pipeline fails. */
   readonly fetchTimeoutMs: number;
@@ -47,7 +47,7 @@ export const DEFAULT_DATANODE_SETTINGS: DatanodeSettings = {
   compactionDelayMs: 2000,
   maxOpenFiles: 256,
   maxPendingBytes: 192 * MIB,
-  followerCacheBytes: 16 * MIB,
+  followerCacheBytes: 8 * MIB,
   fetchTimeoutMs: 10_000,
   idleBlockMs: 600_000,
   scrubIntervalMs: 7 * 24 * 3_600_000,
@@ -76,7 +76,6 @@ export const RAFT_DEFAULTS: Readonly<Record<string, string>> = {
   'raft.server.log.write.buffer.size': '10MB',
   'raft.server.log.segment.size.max': '1MB',
   'raft.server.log.preallocated.size': '128KB',
-  'raft.server.log.statemachine.data.caching.enabled': 'true',
   'raft.server.log.statemachine.data.sync.timeout.retry': '5',
   'raft.server.snapshot.auto.trigger.threshold': '4096',
   'raft.server.snapshot.trigger-when-remove.enabled': 'false',

@@ -22,8 +22,13 @@ import { admit, checkWrite, refusal, unknownChunks, writableContainer } from './
 import { Applier, type ApplierDependencies } from './apply.js';
 import { openBlockStream, parseStreamHeader } from './block-stream.js';
 import { COMMIT_MARKER, EntryData, type EntryDataDependencies } from './entry-data.js';
-import type { LeaderMemory } from './leader-memory.js';
 import { APPLIED } from './rows.js';
+
+/** What the pipelines of one datanode hold as leaders. */
+export interface LeaderMemory {
+  /** The size of the writes that are logged and not applied. */
+  pendingBytes: number;
+}
 
 export interface PipelineMachineDependencies
   extends ApplierDependencies,
@@ -39,8 +44,6 @@ interface Write {
   readonly request: DatanodeRequest;
   /** `unseen`: it was stored by an earlier run. A promise: it is being stored. */
   data: 'unseen' | 'stored' | Promise<void>;
-  /** Leader: the followers that have not been sent its data. */
-  unsent: number;
   /** Leader: the leadership whose pending bytes include it. */
   leadership: object | undefined;
 }
@@ -76,6 +79,8 @@ export class PipelineMachine extends BaseStateMachine {
 
   override get dataApi(): StateMachineDataApi {
     return {
+      // A decoded request has no view of its message, and only `write` uses the data.
+      borrowsData: true,
       write: (entry, context) => this.#writeData(entry, context),
       read: (entry, context) => this.#readData(entry, context),
       // `write` has done all that an acknowledgement needs.
@@ -163,7 +168,6 @@ export class PipelineMachine extends BaseStateMachine {
       throw this.#refused(error);
     }
     const bytes = context.stateMachineData?.length ?? 0;
-    write.unsent = this.#peers.length;
     write.leadership = this.#leadership;
     this.#leadership.pendingBytes += bytes;
     memory.pendingBytes += bytes;
@@ -250,7 +254,7 @@ export class PipelineMachine extends BaseStateMachine {
   }
 
   #newWrite(request: DatanodeRequest): Write {
-    return { request, data: 'unseen', unsent: 0, leadership: undefined };
+    return { request, data: 'unseen', leadership: undefined };
   }
 
   #writeOf(context: TransactionContext): Write {
@@ -269,12 +273,6 @@ export class PipelineMachine extends BaseStateMachine {
 
   async #readData(entry: LogEntry, context: TransactionContext | undefined): Promise<Uint8Array> {
     const write = context?.stateMachineContext as Write | undefined;
-    if (write?.leadership !== undefined && context?.stateMachineData !== undefined) {
-      write.unsent--;
-      return context.stateMachineData;
-    }
-    const cached = this.#deps.memory.take(this.#id, entry);
-    if (cached !== undefined) return cached;
     try {
       await write?.data;
       return await this.#data.read(
@@ -294,10 +292,6 @@ export class PipelineMachine extends BaseStateMachine {
     if (request.command === Command.StreamInit)
       return encodeResponse(request, { result: Result.SUCCESS });
     const response = this.#applier.apply(request, position);
-    const data = context.stateMachineData;
-    if (write.unsent > 0 && data !== undefined && data !== COMMIT_MARKER) {
-      this.#deps.memory.keep(this.#id, position, data, write.unsent);
-    }
     this.#release(write, context);
     return encodeResponse(request, response);
   }

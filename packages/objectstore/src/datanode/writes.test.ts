@@ -1,8 +1,10 @@
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { TlsOptions } from 'kontiki';
 import { createCertificateAuthority, Gate } from 'kontiki/testing';
 import type { BlockRef } from '../model/blocks.js';
+import { overwriteReturnedBuffers } from '../rpc/loans.test-support.js';
 import { Datanodes, KIB, logged, MIB, until } from './datanodes.test-support.js';
 
 test('blocks of every size and path reach all members, and are read in ranges', async () => {
@@ -44,6 +46,27 @@ test('blocks of every size and path reach all members, and are read in ranges', 
       { localId: 4, length: 256 * KIB },
     ],
   );
+});
+
+test('writes through Raft and reads keep their bytes while buffers are reused', async (t) => {
+  const returned = overwriteReturnedBuffers(t);
+  await using cluster = await Datanodes.start(3);
+  const pipeline = await cluster.pipeline();
+  let operations = 0;
+  // Disks of uneven speed, so that each holder of a buffer is sometimes the last.
+  for (const { lossy } of cluster.nodes) {
+    lossy.intercept = () => (++operations % 5 === 0 ? sleep(5) : undefined);
+  }
+  const blocks: BlockRef[] = [];
+  for (let round = 0; round < 4; round++) {
+    const lengths = [200 * KIB, 2 * MIB + round, 200 * KIB, 3 * MIB];
+    const writes = lengths.map((length) => cluster.write(pipeline, 1, length, 'raft'));
+    blocks.push(...(await Promise.all(writes)));
+  }
+  ok(returned.count > 20, `${returned.count} buffers were reused`);
+  await Promise.all(cluster.nodes.map((node) => cluster.assertStored(blocks, [node])));
+  // A follower would hide bytes that fail their checksums by fetching them again.
+  for (const node of cluster.nodes) equal(node.metric('fetched'), 0);
 });
 
 test('concurrent small blocks share fsyncs of one pack', async () => {

@@ -32,6 +32,8 @@ export function headerOf(logData: Uint8Array, root: string): WriteHeader | undef
  * rejected when it is applied.
  */
 export class FileDataStore implements StateMachineDataApi {
+  /** Data is in use only until its write has settled. */
+  readonly borrowsData = true;
   #root = '';
   #aside: SetAsideFiles | undefined;
   readonly table = new FileTable();

@@ -1,6 +1,7 @@
 import { toError } from '../../common/errors.js';
 import type { Runtime, Timer } from '../../common/runtime.js';
 import { messageBytes } from '../message-bytes.js';
+import type { MessagePool } from '../message-pool.js';
 import {
   type CallOptions,
   type ClientStream,
@@ -35,6 +36,7 @@ export class GrpcClientStream implements ClientStream {
   readonly #writer: FrameWriter;
   readonly #deadlineMs: number | undefined;
   readonly #deadlineTimer: Timer | undefined;
+  readonly #pool: MessagePool | undefined;
   #reader: FrameReader | undefined;
   #http2: Http2Stream | undefined;
   #session: ClientSession | undefined;
@@ -54,6 +56,7 @@ export class GrpcClientStream implements ClientStream {
   ) {
     this.#context = context;
     this.#listener = listener;
+    this.#pool = options.pool;
     this.#headers = requestHeaders(context, path, options);
     const { timers, clock } = context.runtime;
     this.#writer = new FrameWriter({
@@ -144,6 +147,7 @@ export class GrpcClientStream implements ClientStream {
       },
     );
     this.#reader = reader;
+    if (this.#pool !== undefined) reader.lendFrom(this.#pool);
     http2.listener = {
       onHeaders: (headers, isLast) => this.#onHeaders(headers, isLast),
       onData: (chunk) => reader.push(chunk),

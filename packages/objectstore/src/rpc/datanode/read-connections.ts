@@ -1,8 +1,10 @@
 import {
   type ClientStream,
   GrpcTransport,
+  MessagePool,
   type RpcChannel,
   type Runtime,
+  type StreamListener,
   type TlsOptions,
   type TransportLimits,
 } from 'kontiki';
@@ -74,13 +76,15 @@ type Settle = (outcome: DatanodeResponse | StoreError) => void;
 class ReadConnection {
   readonly channel: RpcChannel;
   readonly #options: ReadConnectionsOptions;
+  readonly #pool: MessagePool;
   readonly #pending = new Map<string, Settle>();
   readonly #watchdog: Watchdog;
   #shared: ClientStream | undefined;
   #ownStreams = 0;
   #lastId = 0;
 
-  constructor(channel: RpcChannel, options: ReadConnectionsOptions) {
+  constructor(channel: RpcChannel, pool: MessagePool, options: ReadConnectionsOptions) {
+    this.#pool = pool;
     this.channel = channel;
     this.#options = options;
     this.#watchdog = new Watchdog(options.runtime, options.timeoutMs, () =>
@@ -113,7 +117,7 @@ class ReadConnection {
     });
   }
 
-  /** The responses to one request on a stream of its own, with back-pressure. */
+  /** The responses to one request on a stream of its own, with back-pressure. Data is lent. */
   async *stream(
     request: DatanodeRequest,
     signal: AbortSignal | undefined,
@@ -129,13 +133,14 @@ class ReadConnection {
     };
     const silent = (): void => end(`no reply within ${timeoutMs} ms`);
     const watchdog = new Watchdog(this.#options.runtime, timeoutMs, silent);
-    const stream = this.channel.openStream(READ_SERVICE_PATH, {
+    const listener: StreamListener = {
       onMessage(message) {
         if (queue.push(message) >= MAX_QUEUED_RESPONSES) stream.pause();
         wake();
       },
       onEnd: (status) => end(status.code === 0 ? undefined : status.message),
-    });
+    };
+    const stream = this.channel.openStream(READ_SERVICE_PATH, listener, { pool: this.#pool });
     this.#ownStreams++;
     signal?.addEventListener('abort', wake);
     try {
@@ -218,6 +223,7 @@ class ReadConnection {
 export class ReadConnections {
   readonly #options: ReadConnectionsOptions;
   readonly #transport: GrpcTransport;
+  readonly #pool: MessagePool;
   readonly #connections = new Map<string, ReadConnection>();
   #tls: TlsOptions | undefined;
   #isClosed = false;
@@ -225,6 +231,7 @@ export class ReadConnections {
   constructor(options: ReadConnectionsOptions) {
     this.#options = options;
     this.#tls = options.tls;
+    this.#pool = new MessagePool(options.runtime.timers);
     this.#transport = new GrpcTransport({ runtime: options.runtime });
   }
 
@@ -236,7 +243,7 @@ export class ReadConnections {
       if (this.#connections.size >= MAX_CONNECTIONS) this.#closeIdle();
       const options = { tls: this.#tls, limits: READ_LIMITS };
       const channel = this.#transport.createChannel(addressOf(address, 'datanodeRead'), options);
-      connection = new ReadConnection(channel, this.#options);
+      connection = new ReadConnection(channel, this.#pool, this.#options);
       this.#connections.set(address, connection);
     }
     return connection;

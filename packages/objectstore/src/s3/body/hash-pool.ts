@@ -1,7 +1,8 @@
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
-import type { Timer, Timers } from 'kontiki';
+import { loanOf, MessagePool, type Timer, type Timers } from 'kontiki';
 import { StoreError } from '../../model/errors.js';
+import { asBuffer } from '../../proto/wire.js';
 import type { S3Settings } from '../settings.js';
 import { type DigestName, type Digests, digestsOf } from './digests.js';
 import type { HashReply, HashRequest } from './hash-worker.js';
@@ -13,10 +14,18 @@ const SMALL_SLAB_BYTES = 64 * 1024;
 /** How far the hashing of one body may fall behind its transfer. */
 const SLABS_IN_FLIGHT = 3;
 
-/** Hashes one body. */
+/** Hashes one body, which it gathers in slabs of shared memory. */
 export interface HashJob {
-  /** Copies the bytes; waits while the thread is behind. */
-  update(bytes: Uint8Array): Promise<void>;
+  /** The bytes of the current slab, lent until `nextSlab` or `release`. */
+  readonly slab: Uint8Array;
+  readonly isFull: boolean;
+  /** Copies as many of the bytes as the slab takes, and returns their number. */
+  add(bytes: Uint8Array): number;
+  /** Starts to hash the full slab, and returns it. */
+  hashSlab(): Uint8Array;
+  /** Follows `hashSlab`; waits while the thread is behind. */
+  nextSlab(): Promise<void>;
+  /** Includes the current slab. */
   digest(): Promise<Digests>;
   /** Must be called in the end, whether or not `digest` was. */
   release(): void;
@@ -59,7 +68,7 @@ interface JobDependencies {
   /** The least busy thread, with this job counted. */
   assignThread(): HashThread;
   readonly slabBytes: number;
-  readonly freeSlabs: Buffer[];
+  readonly slabs: MessagePool;
   onRelease(): void;
 }
 
@@ -79,26 +88,39 @@ class ThreadJob implements HashJob {
     this.#pool = pool;
   }
 
-  async update(bytes: Uint8Array): Promise<void> {
-    const { freeSlabs, slabBytes } = this.#pool;
-    for (let offset = 0; offset < bytes.length; ) {
-      this.#slab ??= freeSlabs.pop() ?? Buffer.from(new SharedArrayBuffer(slabBytes));
-      const piece = bytes.subarray(offset, offset + slabBytes - this.#filled);
-      // Into shared memory, `copy` and `set` go byte by byte unless both sides are aligned.
-      this.#slab.fill(piece, this.#filled, this.#filled + piece.length);
-      offset += piece.length;
-      this.#filled += piece.length;
-      if (this.#filled < slabBytes) continue;
-      this.#replies.push(this.#send(false));
-      if (this.#replies.length < SLABS_IN_FLIGHT) continue;
-      const reply = await this.#replies.shift();
-      if (reply instanceof Error) throw reply;
-    }
+  get slab(): Uint8Array {
+    return this.#slab?.subarray(0, this.#filled) ?? new Uint8Array();
+  }
+
+  get isFull(): boolean {
+    return this.#filled === this.#pool.slabBytes;
+  }
+
+  add(bytes: Uint8Array): number {
+    const { slabs, slabBytes } = this.#pool;
+    this.#slab ??= asBuffer(slabs.lend(slabBytes) ?? new Uint8Array(slabBytes));
+    const count = Math.min(bytes.length, slabBytes - this.#filled);
+    // Into shared memory, `copy` and `set` go byte by byte unless both sides are aligned.
+    this.#slab.fill(bytes, this.#filled, this.#filled + count);
+    this.#filled += count;
+    return count;
+  }
+
+  hashSlab(): Uint8Array {
+    this.#replies.push(this.#send(this.slab, false));
+    return this.slab;
+  }
+
+  async nextSlab(): Promise<void> {
+    this.#dropSlab();
+    if (this.#replies.length < SLABS_IN_FLIGHT) return;
+    const reply = await this.#replies.shift();
+    if (reply instanceof Error) throw reply;
   }
 
   async digest(): Promise<Digests> {
-    if (this.#thread === undefined) return digestsOf(this.#names, this.#pending());
-    const reply = await this.#send(true);
+    if (this.#thread === undefined) return digestsOf(this.#names, this.slab);
+    const reply = await this.#send(this.slab, true);
     if (reply instanceof Error) throw reply;
     const values = reply.map((hex) => Buffer.from(hex, 'hex'));
     return Object.fromEntries(this.#names.map((name, index) => [name, values[index]]));
@@ -106,54 +128,43 @@ class ThreadJob implements HashJob {
 
   release(): void {
     if (this.#thread !== undefined) {
-      if (!this.#isEnded) void this.#send(true);
+      if (!this.#isEnded) void this.#send(new Uint8Array(), true);
       this.#thread.jobs--;
     }
-    if (this.#slab !== undefined) this.#pool.freeSlabs.push(this.#slab);
-    this.#slab = undefined;
+    this.#dropSlab();
     this.#pool.onRelease();
   }
 
-  #pending(): Uint8Array {
-    return this.#slab?.subarray(0, this.#filled) ?? new Uint8Array();
-  }
-
-  async #send(isLast: boolean): Promise<HashReply | Error> {
-    const slab = this.#slab;
-    const request = { jobId: this.#id, names: this.#names, bytes: this.#pending(), isLast };
+  #dropSlab(): void {
+    loanOf(this.#slab)?.release();
     this.#slab = undefined;
     this.#filled = 0;
-    this.#isEnded = isLast;
+  }
+
+  #send(bytes: Uint8Array, isLast: boolean): Promise<HashReply | Error> {
     this.#thread ??= this.#pool.assignThread();
-    const reply = await this.#thread.send(request);
-    if (slab !== undefined) this.#pool.freeSlabs.push(slab);
-    return reply;
+    this.#isEnded = isLast;
+    const loan = loanOf(bytes)?.retain();
+    const reply = this.#thread.send({ jobId: this.#id, names: this.#names, bytes, isLast });
+    return reply.finally(() => loan?.release());
   }
 }
 
 /** Hashes large bodies beside their transfer, in threads that exist only while they are needed. */
 export class HashPool {
   readonly #settings: Pick<S3Settings, 'maxHashThreads' | 'hashThreadIdleMs'>;
-  readonly #timers: Pick<Timers, 'schedule'>;
-  readonly #large: JobDependencies = {
-    assignThread: () => this.#assignThread(),
-    slabBytes: SLAB_BYTES,
-    freeSlabs: [],
-    onRelease: () => this.#onRelease(),
-  };
-  readonly #small: JobDependencies = { ...this.#large, slabBytes: SMALL_SLAB_BYTES, freeSlabs: [] };
+  readonly #timers: Timers;
+  readonly #slabs: MessagePool;
   #threads: HashThread[] = [];
   #lastJobId = 0;
   #jobs = 0;
   #idleTimer: Timer | undefined;
   #isClosed = false;
 
-  constructor(
-    settings: Pick<S3Settings, 'maxHashThreads' | 'hashThreadIdleMs'>,
-    timers: Pick<Timers, 'schedule'>,
-  ) {
+  constructor(settings: Pick<S3Settings, 'maxHashThreads' | 'hashThreadIdleMs'>, timers: Timers) {
     this.#settings = settings;
     this.#timers = timers;
+    this.#slabs = new MessagePool(timers, true);
   }
 
   get threadCount(): number {
@@ -163,11 +174,12 @@ export class HashPool {
   start(names: readonly DigestName[]): HashJob {
     this.#idleTimer?.cancel();
     this.#jobs++;
-    return new ThreadJob(
-      ++this.#lastJobId,
-      names,
-      this.#jobs > MANY_JOBS ? this.#small : this.#large,
-    );
+    return new ThreadJob(++this.#lastJobId, names, {
+      assignThread: () => this.#assignThread(),
+      slabBytes: this.#jobs > MANY_JOBS ? SMALL_SLAB_BYTES : SLAB_BYTES,
+      slabs: this.#slabs,
+      onRelease: () => this.#onRelease(),
+    });
   }
 
   async close(): Promise<void> {
@@ -196,7 +208,6 @@ export class HashPool {
   }
 
   async #stopThreads(): Promise<void> {
-    for (const { freeSlabs } of [this.#large, this.#small]) freeSlabs.length = 0;
     await Promise.all(this.#threads.splice(0).map((thread) => thread.stop()));
   }
 }

@@ -1,4 +1,5 @@
 /** Moves payloads into the store and into memory, verifying them on the way. */
+import { loanOf } from 'kontiki';
 import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import type { ChecksumAlgorithm, ObjectChecksum } from '../../model/namespace.js';
 import type { WrittenData } from '../../rpc/om-api.js';
@@ -73,7 +74,10 @@ export async function store<Result>(
   }
 }
 
-/** Yields the payload while a thread hashes it. It ends only after `onEnd` has returned. */
+/**
+ * Yields the payload while a thread hashes it, in buffers that are lent until the next is asked
+ * for, so that the small chunks it arrives in die young. It ends only after `onEnd` has returned.
+ */
 export async function* hashed(
   { hashes }: Pick<Services, 'hashes'>,
   payload: Pick<Payload, 'read'>,
@@ -83,10 +87,16 @@ export async function* hashed(
   const job = hashes.start(names);
   try {
     for (let bytes = await payload.read(); bytes !== undefined; bytes = await payload.read()) {
-      await job.update(bytes);
-      if (bytes.length > 0) yield bytes;
+      for (let offset = 0; offset < bytes.length; ) {
+        offset += job.add(offset === 0 ? bytes : bytes.subarray(offset));
+        if (!job.isFull) continue;
+        yield job.hashSlab();
+        await job.nextSlab();
+      }
+      loanOf(bytes)?.release();
     }
     onEnd(await job.digest());
+    if (job.slab.length > 0) yield job.slab;
   } finally {
     job.release();
   }

@@ -114,11 +114,13 @@ export class Exchange {
     this.hasPromisedLength = length !== undefined;
   }
 
-  async write(bytes: Uint8Array): Promise<void> {
+  /** `onSent` is called when the connection no longer needs the bytes, if it stays open. */
+  async write(bytes: Uint8Array, onSent?: () => void): Promise<void> {
     for (let offset = 0; offset < bytes.length; offset += SLICE_BYTES) {
       const slice = bytes.subarray(offset, offset + SLICE_BYTES);
       this.bytesOut += slice.length;
-      if (this.#response.write(slice)) continue;
+      const isLast = offset + SLICE_BYTES >= bytes.length;
+      if (this.#response.write(slice, isLast ? onSent : undefined)) continue;
       if (!(await this.#wait(this.#response, 'drain', this.#context.settings.idleTimeoutMs))) {
         this.abort();
         throw clientGone();

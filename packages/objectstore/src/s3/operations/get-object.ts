@@ -1,3 +1,4 @@
+import { loanOf } from 'kontiki';
 import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { StoreError } from '../../model/errors.js';
 import type { KeyInfo, ObjectChecksum } from '../../model/namespace.js';
@@ -144,11 +145,12 @@ async function sendBytes(
   for await (const bytes of services.data.read(object.blocks, { start, end, signal })) {
     if (exchange.status === 0) exchange.begin(isPartial ? 206 : 200, headers, end - start);
     remaining -= bytes.length;
-    if (remaining > 0) await exchange.write(bytes);
+    if (remaining > 0) await exchange.write(bytes, () => loanOf(bytes)?.release());
     else last ??= bytes;
   }
   if (remaining !== 0) throw new StoreError('Internal', `a read was off by ${remaining} bytes`);
   await exchange.end(last);
+  loanOf(last)?.release();
 }
 
 export function getObjectAttributes(call: BucketCall): Reply {

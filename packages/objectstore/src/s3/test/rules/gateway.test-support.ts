@@ -6,6 +6,7 @@ import { connect } from 'node:tls';
 import { createCertificateAuthority } from 'kontiki/testing';
 import type { DataAccess } from '../../../client/data-access.js';
 import { type Reason, StoreError } from '../../../model/errors.js';
+import { overwriteReturnedBuffers } from '../../../rpc/loans.test-support.js';
 import type { OmClient } from '../../../rpc/om-api.js';
 import { collect, digest } from '../http-client.test-support.js';
 import { eventually, type TestStore } from '../store.test-support.js';
@@ -110,6 +111,22 @@ export function describeGateway(store: TestStore): void {
       using flood = await alice.wire(get.repeat(1000));
       await flood.closed;
       assert.ok(flood.received.split('200 OK').length < 1000);
+    });
+
+    it('keeps the bytes of uploads, copies and downloads while buffers are reused', async (t) => {
+      const returned = overwriteReturnedBuffers(t);
+      const b = await store.bucket();
+      const roundTrip = async (n: number) => {
+        const body = randomBytes(5 * MIB + n * 300_000);
+        await alice.expect(200, `PUT ${b}/${n}`, { body });
+        const headers = { 'x-amz-copy-source': `${b}/${n}`, 'x-amz-checksum-algorithm': 'SHA256' };
+        const copied = await alice.expect(200, `PUT ${b}/copy${n}`, { headers });
+        assert.ok(copied.text.includes(digest('sha256', body, 'base64')));
+        assert.ok(copied.text.includes(digest('md5', body)));
+        assert.ok(body.equals((await alice.get(`${b}/copy${n}`)).bytes));
+      };
+      await Promise.all([0, 1, 2].map(roundTrip));
+      assert.ok(returned.count > 30, `${returned.count} buffers were reused`);
     });
 
     it('hashes many large bodies at a time', async () => {
