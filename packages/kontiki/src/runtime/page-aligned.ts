@@ -5,7 +5,7 @@
  */
 
 /** A multiple of the sector size of common disks. */
-const ALIGNMENT_BYTES = 4096;
+export const ALIGNMENT_BYTES = 4096;
 
 type Resizable = new (sizeBytes: number, options: { maxByteLength: number }) => ArrayBufferLike;
 

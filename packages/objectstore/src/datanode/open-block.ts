@@ -140,11 +140,7 @@ export class OpenBlock {
       if (this.#stream !== stream) {
         throw new StoreError('Unavailable', 'the block no longer takes this data stream');
       }
-      await this.#environment.files.use(this.path, 'existing', (file) =>
-        file.writeUncached === undefined || !this.#environment.settings.uncachedStreams
-          ? file.writev(parts, stream.length)
-          : file.writeUncached(parts, stream.length),
-      );
+      await this.#write(parts, stream.length, 'existing');
       for (const part of parts) stream.add(part);
     });
   }
@@ -229,8 +225,13 @@ export class OpenBlock {
     this.#heldEnd = Math.max(this.#heldEnd, chunk.offset + chunk.length);
   }
 
-  #write(parts: readonly Uint8Array[], position: number): Promise<void> {
-    return this.#environment.files.use(this.path, 'create', (file) => file.writev(parts, position));
+  #write(parts: readonly Uint8Array[], position: number, mode: 'create' | 'existing' = 'create'): Promise<void> {
+    const { files, settings } = this.#environment;
+    return files.use(this.path, mode, (file) =>
+      file.writeUncached === undefined || !settings.uncachedWrites
+        ? file.writev(parts, position)
+        : file.writeUncached(parts, position),
+    );
   }
 
   #run<Result>(operation: () => Promise<Result>): Promise<Result> {

@@ -3,8 +3,8 @@ const MIB = 1024 * 1024;
 export interface DatanodeSettings {
   /** Whether a block is fsynced before it is acknowledged. If not, within about a second. */
   readonly syncWrites: boolean;
-  /** Whether data streams bypass the page cache: less CPU, but the first read is from the disk. */
-  readonly uncachedStreams: boolean;
+  /** Whether large writes bypass the page cache: less CPU, but the first read is from the disk. */
+  readonly uncachedWrites: boolean;
   /** The most that blocks may use of each disk. */
   readonly diskCapacityBytes: number;
   /** The space of each file system that is left for Raft logs, the index and compaction. */
@@ -39,7 +39,7 @@ export interface DatanodeSettings {
 
 export const DEFAULT_DATANODE_SETTINGS: DatanodeSettings = {
   syncWrites: true,
-  uncachedStreams: true,
+  uncachedWrites: true,
   diskCapacityBytes: Number.POSITIVE_INFINITY,
   diskReserveBytes: 512 * MIB,
   diskCheckMs: 2000,

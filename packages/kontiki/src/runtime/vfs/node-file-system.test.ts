@@ -103,6 +103,19 @@ test('writeUncached writes aligned and other buffers in any order', async (t) =>
   assert.ok((await readFile(path)).equals(Buffer.concat(batches.flat())));
 });
 
+test('writeUncached writes many large unaligned buffers at a time', async (t) => {
+  const path = join(await folderOf(t), 'file');
+  const file = await fs.open(path, 'wx');
+  const size = 257 * PAGE;
+  const content = randomBytes(20 * size + 1).subarray(1);
+  const write = (n: number) =>
+    file.writeUncached?.([content.subarray(n * size, (n + 1) * size)], n * size);
+  await write(0);
+  await Promise.all(Array.from({ length: 19 }, (_, n) => write(n + 1)));
+  await file.close();
+  assert.ok((await readFile(path)).equals(content));
+});
+
 test('writeUncached uses direct I/O, and the cache if that is refused', async (t) => {
   const path = join(await realpath(await folderOf(t)), 'file');
   const file = await fs.open(path, 'wx');

@@ -14,6 +14,7 @@ import {
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isPageAligned } from '../page-aligned.js';
+import { AlignedCopies } from './aligned-copies.js';
 import { called } from './called.js';
 import { Descriptor } from './descriptor.js';
 import { DirectorySyncs } from './directory-syncs.js';
@@ -24,6 +25,7 @@ import type { DirectoryEntry, FileLock, VirtualFile, VirtualFileSystem } from '.
 
 const ZERO_BLOCK_BYTES = 1 << 20;
 let zeroBlock: Uint8Array | undefined;
+const copies = new AlignedCopies();
 
 /**
  * Reopens the file for writes with O_DSYNC or O_DIRECT. Linux only: elsewhere such writes do not
@@ -62,7 +64,10 @@ class NodeFile implements VirtualFile {
     await this.#file.datasync();
   }
 
-  /** Leading buffers that are page-aligned bypass the page cache; the rest goes through it. */
+  /**
+   * Leading buffers that are page-aligned bypass the page cache, and so does a copy of a single
+   * large one; the rest goes through it.
+   */
   async writeUncached(buffers: readonly Uint8Array[], position: number): Promise<void> {
     let count = 0;
     let end = position;
@@ -74,6 +79,9 @@ class NodeFile implements VirtualFile {
     if (count > 0 && (await this.#writeDirect(buffers.slice(0, count), position))) {
       return this.#file.write(buffers.slice(count), end);
     }
+    const only = buffers.length === 1 && !this.#refusesDirect ? buffers[0] : undefined;
+    const writeCopy = (copy: readonly Uint8Array[]) => this.#writeDirect(copy, position);
+    if (only !== undefined && (await copies.write(only, position, writeCopy))) return;
     return this.#file.write(buffers, position);
   }
 
@@ -123,6 +131,7 @@ class NodeFile implements VirtualFile {
     if (this.#refusesDirect) return false;
     this.#direct ??= reopen(this.#file, constants.O_DIRECT);
     const direct = await this.#direct;
+    this.#refusesDirect = direct === undefined;
     try {
       await direct?.write(buffers, position);
       return direct !== undefined;

@@ -40,7 +40,9 @@ export interface BlockWrite {
   readonly signal: AbortSignal | undefined;
 }
 
-const PACKET_BYTES = 1024 * 1024;
+/** Larger packets save little more, and a server holds one for each connection. */
+const PACKET_BYTES = 2 * 1024 * 1024;
+const WRITE_CHUNK_BYTES = 1024 * 1024;
 /** WriteChunk requests of one block in flight. */
 const CHUNK_WINDOW = 8;
 /** The least time for which a pipeline gets no data stream after one failed. */
@@ -126,11 +128,11 @@ export class PipelineWriter {
     const running = new RunningChecksums();
     const chunks: Chunk[] = [];
     const sent: Promise<unknown>[] = [];
-    for (const piece of piecesOf(write.data, PACKET_BYTES)) {
+    for (const piece of piecesOf(write.data, WRITE_CHUNK_BYTES)) {
       if (sent.length >= CHUNK_WINDOW) await sent.shift();
       for (const part of piece) running.add(part);
       const request = createRequest(Command.WriteChunk, write.id.containerId, write.id.localId);
-      request.chunk = chunkAt(running, chunks.length * PACKET_BYTES, PACKET_BYTES);
+      request.chunk = chunkAt(running, chunks.length * WRITE_CHUNK_BYTES, WRITE_CHUNK_BYTES);
       chunks.push(request.chunk);
       const reply = this.#send(frameRequest(request, piece), write);
       // The first failure ends the write; those after it are its consequences.
@@ -151,6 +153,7 @@ export class PipelineWriter {
     const output = this.client.dataStream().stream(header, {
       ...(others.length > 0 && { routingTable: RoutingTable.chain([leaderId, ...others]) }),
       ...(signal !== undefined && { signal }),
+      packetBytes: PACKET_BYTES,
       // PutBlock makes the bytes durable, and commits them.
       sync: false,
       commit: false,
