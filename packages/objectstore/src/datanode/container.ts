@@ -185,7 +185,7 @@ export class Container {
       blockCount++;
       this.#countRecord(tx, after, 1);
     }
-    this.update({ ...change, usedBytes, blockCount }, tx);
+    this.update(Object.assign({ usedBytes, blockCount }, change), tx);
   }
 
   /** Deletes the rows of its blocks and packs, or only the tombstones. */

@@ -225,7 +225,11 @@ export class OpenBlock {
     this.#heldEnd = Math.max(this.#heldEnd, chunk.offset + chunk.length);
   }
 
-  #write(parts: readonly Uint8Array[], position: number, mode: 'create' | 'existing' = 'create'): Promise<void> {
+  #write(
+    parts: readonly Uint8Array[],
+    position: number,
+    mode: 'create' | 'existing' = 'create',
+  ): Promise<void> {
     const { files, settings } = this.#environment;
     return files.use(this.path, mode, (file) =>
       file.writeUncached === undefined || !settings.uncachedWrites

@@ -37,6 +37,19 @@ async function setUp(t: TestContext) {
 
 const all = (database: Database) => database.read((reader) => reader.scan(ROWS).take(10_000));
 
+test('a cached row or miss never hides a later write', async (t) => {
+  const database = await (await setUp(t)).open();
+  for (const rows of [ROWS, table<unknown>('c', { isCached: true })]) {
+    assert.equal(database.get(rows, 'k'), undefined);
+    for (const row of [1, 2, undefined, 3]) {
+      database.write((tx) => (row === undefined ? tx.delete(rows, 'k') : tx.put(rows, 'k', row)));
+      assert.equal(database.get(rows, 'k'), row);
+      await database.flush();
+      assert.equal(database.get(rows, 'k'), row);
+    }
+  }
+});
+
 test('scans and seeks agree with a sorted map, whatever is flushed', async (t) => {
   const database = await (await setUp(t)).open();
   const name = fc.string({ unit: fc.constantFrom('a', 'b', '\0', '～', '😀'), maxLength: 3 });

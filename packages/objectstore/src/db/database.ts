@@ -173,7 +173,6 @@ export class Database {
     if (changes.size === 0) return;
     for (const [key, change] of changes) {
       this.#source.pending.set(key, change);
-      this.#source.cache.delete(key);
       this.#unflushed.set(key, change);
     }
     // A failure has reached `onFailure` by the time the promise rejects.
@@ -188,7 +187,7 @@ export class Database {
   }
 
   async #flush(): Promise<void> {
-    const { level, pending, directory } = this.#source;
+    const { level, pending, cache, directory } = this.#source;
     this.#timer?.cancel();
     this.#timer = undefined;
     if (this.#failure !== undefined) throw this.#failure;
@@ -207,7 +206,11 @@ export class Database {
     await batch.write({ sync: true });
     // LevelDB does not sync the directory entry of a new log file.
     await nodeFileSystem().syncDirectory(directory);
-    for (const [key, change] of changes) if (pending.get(key) === change) pending.delete(key);
+    for (const [key, change] of changes) {
+      if (pending.get(key) !== change) continue;
+      pending.delete(key);
+      cache.delete(key);
+    }
   }
 
   async #check(): Promise<void> {

@@ -8,7 +8,8 @@ const compareKeys = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 
 /** The changes that are not on disk yet. They are sorted only when a scan needs that. */
 export class PendingChanges {
   readonly #changes = new Map<string, Change>();
-  readonly #unsorted = new Map<string, Change>();
+  /** Those that the tree lacks; undefined while it is empty, when it lacks all. */
+  #unsorted: Map<string, Change> | undefined;
   readonly #tree = new ChangeTree(undefined, compareKeys);
 
   get size(): number {
@@ -21,19 +22,21 @@ export class PendingChanges {
 
   set(key: string, change: Change): void {
     this.#changes.set(key, change);
-    this.#unsorted.set(key, change);
+    this.#unsorted?.set(key, change);
   }
 
   delete(key: string): void {
     this.#changes.delete(key);
+    if (this.#unsorted === undefined) return;
     this.#unsorted.delete(key);
-    if (this.#tree.size > 0) this.#tree.delete(key);
+    this.#tree.delete(key);
+    if (this.#tree.size === 0) this.#unsorted = undefined;
   }
 
   /** A copy in key order, which later changes do not affect. */
   sorted(): ChangeTree {
-    for (const [key, change] of this.#unsorted) this.#tree.set(key, change);
-    this.#unsorted.clear();
+    for (const [key, change] of this.#unsorted ?? this.#changes) this.#tree.set(key, change);
+    this.#unsorted = this.#tree.size === 0 ? undefined : new Map();
     return this.#tree.clone();
   }
 }

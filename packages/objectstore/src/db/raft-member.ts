@@ -154,7 +154,13 @@ export class RaftMember {
   #submit(type: RequestType, message: Uint8Array): Promise<RaftClientReply> {
     return this.#checked(() =>
       this.server.submit({
-        ...this.#header(),
+        // Spelled out, because a spread with further fields is slow.
+        clientId: this.#clientId,
+        serverId: this.server.id,
+        groupId: this.groupId,
+        callId: ++this.#lastCallId,
+        toLeader: true,
+        timeoutMs: 0,
         type,
         message,
         repliedCallIds: [],

@@ -12,7 +12,10 @@ export interface ViewSource {
   readonly directory: string;
   readonly level: Level;
   readonly pending: PendingChanges;
-  /** Decoded rows of the tables that are cached. A commit removes those that it changes. */
+  /**
+   * Decoded rows of the tables that are cached, and `ABSENT` for recent misses in any table.
+   * Pending changes hide it, and their flush removes what they outdate.
+   */
   readonly cache: Map<string, unknown>;
   /** Translates an error of LevelDB, and stops the database. */
   failed(error: unknown): Error;
@@ -20,6 +23,7 @@ export interface ViewSource {
 
 const READ_AHEAD_BYTES = 512 * 1024;
 const MAX_CACHED_ROWS = 1024;
+const ABSENT = Symbol('absent');
 
 /**
  * A reader or a transaction. Until its first scan it reads the live state, which cannot change
@@ -41,12 +45,13 @@ export class View implements Transaction {
     const pinned = this.#pinned;
     const change = this.changes.get(fullKey) ?? (pinned?.pending ?? pending).get(fullKey);
     if (change !== undefined) return change.row as Row | undefined;
-    if (!table.isCached || pinned !== undefined) return this.#stored(fullKey);
-    let row = cache.get(fullKey) as Row | undefined;
-    if (row !== undefined) return row;
-    row = this.#stored(fullKey);
+    if (pinned !== undefined) return this.#stored(fullKey);
+    const cached = cache.get(fullKey);
+    if (cached !== undefined) return cached === ABSENT ? undefined : (cached as Row);
+    const row = this.#stored<Row>(fullKey);
+    if (row !== undefined && !table.isCached) return row;
     if (cache.size >= MAX_CACHED_ROWS) cache.clear();
-    if (row !== undefined) cache.set(fullKey, row);
+    cache.set(fullKey, row === undefined ? ABSENT : row);
     return row;
   }
 

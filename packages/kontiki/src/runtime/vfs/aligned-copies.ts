@@ -29,7 +29,10 @@ export class AlignedCopies {
     }
     const idle = this.#idle.deref() ?? [];
     this.#idle = new WeakRef(idle);
-    const slabs = Array.from({ length: count }, () => idle.pop() ?? allocatePageAligned(SLAB_BYTES));
+    const slabs = Array.from(
+      { length: count },
+      () => idle.pop() ?? allocatePageAligned(SLAB_BYTES),
+    );
     const copy = slabs.map((slab, n) => {
       const part = data.subarray(n * SLAB_BYTES, (n + 1) * SLAB_BYTES);
       copyInto(slab, 0, part);

@@ -199,7 +199,8 @@ function spend(tx: Transaction, leaseId: number, { containerId, localId }: Block
   if (offset < 0 || offset >= lease.count || isSpent(lease, offset)) return false;
   const word = offset >> 5;
   const spent = lease.spent.with(word, (lease.spent[word] ?? 0) | (1 << (offset & 31)));
-  tx.put(LEASES, numberKey(leaseId), { ...lease, spent });
+  const { firstLocalId, count } = lease;
+  tx.put(LEASES, numberKey(leaseId), { containerId, firstLocalId, count, spent });
   return true;
 }
 
