@@ -55,7 +55,10 @@ test('writes through Raft and reads keep their bytes while buffers are reused', 
   let operations = 0;
   // Disks of uneven speed, so that each holder of a buffer is sometimes the last.
   for (const { lossy } of cluster.nodes) {
-    lossy.intercept = () => (++operations % 5 === 0 ? sleep(5) : undefined);
+    lossy.intercept = (operation, path) =>
+      operation === 'write' && path.endsWith('.block') && ++operations % 5 === 0
+        ? sleep(150)
+        : undefined;
   }
   const blocks: BlockRef[] = [];
   for (let round = 0; round < 4; round++) {
