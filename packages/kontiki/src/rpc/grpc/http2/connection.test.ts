@@ -161,6 +161,16 @@ describe('an HTTP/2 server', () => {
     assert.ok(peer.streams.length >= 99_999);
   });
 
+  it('ends the connection for a flood of settings that change every stream', async () => {
+    const peer = new Peer(true);
+    const streams = Array.from({ length: 1_000 }, (_, i) => open(2 * i + 1));
+    const changes = Array.from({ length: 110 }, (_, i) =>
+      settingsFrame([[Setting.INITIAL_WINDOW_SIZE, i]]),
+    );
+    await peer.send(Buffer.concat([...streams, ...changes]));
+    assert.equal(peer.events[0], `error ${ErrorCode.ENHANCE_YOUR_CALM}`);
+  });
+
   it('stops reading from a peer that pings and does not read', async () => {
     const peer = new Peer(true);
     peer.isReading = false;

@@ -59,9 +59,12 @@ const FRAME_BYTES = 1_024 * 1_024;
 const UNREAD_CONTROL_BYTES = 1_024 * 1_024;
 /** A client always reads, lest both ends wait, but gives up on a peer that leaves this much. */
 const UNREAD_CONTROL_BYTES_MAX = 64 * 1_024 * 1_024;
-/** Ratis cancels calls routinely; only a flood of resets ends the connection. */
-const RESET_BURST = 100_000;
-const RESETS_PER_MS = 10;
+/**
+ * Resetting a stream or changing its window costs the peer next to nothing. Ratis cancels calls
+ * routinely, so only a flood of such changes ends the connection.
+ */
+const CHANGES_BURST = 100_000;
+const CHANGES_PER_MS = 10;
 /** How long a connection that failed may take to send its GOAWAY. */
 const ABORT_TIMEOUT_MS = 1_000;
 
@@ -93,8 +96,8 @@ export class Http2Connection implements StreamOwner, FrameHandler {
   #peerWindowBytes = DEFAULT_WINDOW_BYTES;
   #peerStreamsMax = Number.POSITIVE_INFINITY;
   #mustClearTable = false;
-  /** When the resets so far will have been made up for. */
-  #resetsUntilMs = Number.NEGATIVE_INFINITY;
+  /** When the peer's changes to streams will be back within their rate. */
+  #changesUntilMs = Number.NEGATIVE_INFINITY;
   #isReady = false;
   #state: 'open' | 'closing' | 'ended' = 'open';
   #hasSentGoaway = false;
@@ -318,11 +321,14 @@ export class Http2Connection implements StreamOwner, FrameHandler {
     const stream = this.#find(streamId);
     if (stream === undefined) return;
     stream.close(code);
-    if (!this.isServer) return;
+    if (this.isServer) this.#countChanges(1);
+  }
+
+  #countChanges(count: number): void {
     const nowMs = this.#options.runtime.clock.nowMs();
-    this.#resetsUntilMs = Math.max(nowMs, this.#resetsUntilMs) + 1 / RESETS_PER_MS;
-    if (this.#resetsUntilMs - nowMs > RESET_BURST / RESETS_PER_MS) {
-      throw new Http2Error('too many streams were reset', ErrorCode.ENHANCE_YOUR_CALM);
+    this.#changesUntilMs = Math.max(nowMs, this.#changesUntilMs) + count / CHANGES_PER_MS;
+    if (this.#changesUntilMs - nowMs > CHANGES_BURST / CHANGES_PER_MS) {
+      throw new Http2Error('too many streams were reset or changed', ErrorCode.ENHANCE_YOUR_CALM);
     }
   }
 
@@ -334,7 +340,10 @@ export class Http2Connection implements StreamOwner, FrameHandler {
     }
     this.output.sendControl(frameOf(FrameType.SETTINGS, Flag.ACK, 0));
     const addedBytes = this.#peerWindowBytes - beforeBytes;
-    if (addedBytes !== 0) for (const stream of this.#streams.values()) stream.addWindow(addedBytes);
+    if (addedBytes !== 0) {
+      this.#countChanges(this.#streams.size);
+      for (const stream of this.#streams.values()) stream.addWindow(addedBytes);
+    }
     this.#openWaiting();
     if (this.#isReady) return;
     this.#isReady = true;
@@ -370,6 +379,7 @@ export class Http2Connection implements StreamOwner, FrameHandler {
       return;
     }
     if (!this.isServer) {
+      this.#countChanges(this.streamCount);
       for (const stream of [...this.#streams.values(), ...this.#waiting.keys()]) {
         if (stream.id === 0 || stream.id > lastId) stream.close(ErrorCode.REFUSED_STREAM);
       }
