@@ -72,10 +72,10 @@ const large: Workload = {
     "tmpfs, Ratis' Java client for both systems",
   needs: 'ratis',
   measure: (system, environment) => {
-    const warmupSeconds = system.name === 'ratis' ? 40 : 15;
     const programs = { servers: system, client: SYSTEMS.ratis };
     return runPhases(programs, twelveGroups(environment), environment.scale, {
-      write: { ...LARGE_WRITES, warmupSeconds, seconds: 12 },
+      // Long enough to fill the files in rotation, whose first write allocates their pages.
+      write: { ...LARGE_WRITES, warmupSeconds: 40, seconds: 12 },
     });
   },
 };

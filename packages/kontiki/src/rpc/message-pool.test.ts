@@ -25,6 +25,13 @@ test('a buffer is reused only after its last reference is released', () => {
   assert.equal(pool.idleBytes, 0, 'an old loan cannot return the buffer again');
 });
 
+test('a larger buffer serves if the message fills half of it', () => {
+  const { pool } = makePool();
+  loanOf(pool.lend(4 * MEBIBYTE))?.release();
+  const sizes = [1, 5, 2].map((size) => pool.lend(size * MEBIBYTE)?.buffer.byteLength);
+  assert.deepEqual(sizes, [MEBIBYTE, 5 * MEBIBYTE, 4 * MEBIBYTE]);
+});
+
 test('only lent bytes are copied to make them last', () => {
   const lent = makePool().pool.lend(100_000);
   const own = new Uint8Array(1);
@@ -34,9 +41,9 @@ test('only lent bytes are copied to make them last', () => {
 
 test('idle buffers are bounded, and dropped when they stay unused', () => {
   const { pool, manual } = makePool();
-  const all = Array.from({ length: 10 }, () => pool.lend(16 * MEBIBYTE));
+  const all = Array.from({ length: 18 }, () => pool.lend(16 * MEBIBYTE));
   for (const bytes of all) loanOf(bytes)?.release();
-  assert.equal(pool.idleBytes, 128 * MEBIBYTE);
+  assert.equal(pool.idleBytes, 256 * MEBIBYTE);
   manual.turn();
   loanOf(pool.lend(16 * MEBIBYTE))?.release();
   manual.turn();

@@ -2,8 +2,8 @@ import { Loan } from '../common/loans.js';
 import type { Timer, Timers } from '../common/runtime.js';
 
 /** The most memory that a pool keeps for reuse, and for how long an unused buffer stays. */
-const IDLE_BYTES_MAX = 128 * 1_024 * 1_024;
-const IDLE_MS = 5_000;
+const IDLE_BYTES_MAX = 256 * 1_024 * 1_024;
+const IDLE_MS = 15_000;
 /** V8 ignores shared memory when it schedules garbage collection, so it needs its own limit. */
 const SHARED_BYTES_MAX = 256 * 1_024 * 1_024;
 
@@ -45,12 +45,12 @@ export class MessagePool {
 
   /** Whether `lend` would need no new memory. @internal */
   hasIdle(length: number): boolean {
-    return (this.#idle.get(capacityFor(length))?.buffers.length ?? 0) > 0;
+    return this.#idleCapacityFor(length) !== undefined;
   }
 
   /** Bytes with arbitrary content and a new `Loan`; undefined if too much is lent. */
   lend(length: number): Uint8Array | undefined {
-    const capacity = capacityFor(length);
+    const capacity = this.#idleCapacityFor(length) ?? capacityFor(length);
     if (this.#isShared && this.#lentBytes + capacity > SHARED_BYTES_MAX) return undefined;
     this.#lentBytes += capacity;
     const buffer = this.#takeIdle(capacity) ?? this.#allocate(capacity);
@@ -79,6 +79,15 @@ export class MessagePool {
     return this.#isShared
       ? new SharedArrayBuffer(capacity)
       : Buffer.allocUnsafeSlow(capacity).buffer;
+  }
+
+  /** The size of the smallest idle buffer that `length` fills about half of, or more. */
+  #idleCapacityFor(length: number): number | undefined {
+    const least = capacityFor(length);
+    for (let capacity = least; capacity <= 2 * least; capacity = capacityFor(capacity + 1)) {
+      if ((this.#idle.get(capacity)?.buffers.length ?? 0) > 0) return capacity;
+    }
+    return undefined;
   }
 
   #takeIdle(capacity: number): ArrayBufferLike | undefined {
