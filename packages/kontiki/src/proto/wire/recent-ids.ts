@@ -24,7 +24,8 @@ export class RecentIds<T extends Id16> {
     const place = (bytes[start + ID_BYTES - 1] ?? 0) % PLACES;
     const known = this.#ids[place];
     if (known !== undefined && equalAt(bytes, start, known.bytes)) return known;
-    const id = this.#make(bytes.slice(start, start + ID_BYTES));
+    // The `slice` of a Buffer would not copy.
+    const id = this.#make(new Uint8Array(bytes.subarray(start, start + ID_BYTES)));
     this.#ids[place] = id;
     return id;
   }

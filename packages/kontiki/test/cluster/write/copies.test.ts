@@ -12,6 +12,7 @@ class CopyMeter {
   bytes = 0;
   readonly #set = Uint8Array.prototype.set;
   readonly #slice = Uint8Array.prototype.slice;
+  readonly #fill = Buffer.prototype.fill;
 
   start(): void {
     const note = (count: number): void => {
@@ -28,11 +29,17 @@ class CopyMeter {
       note(part.length);
       return part;
     } as Uint8Array['slice'];
+    const fill = this.#fill;
+    Buffer.prototype.fill = function (this: Buffer, value: unknown, ...rest: unknown[]) {
+      if (value instanceof Uint8Array) note(value.length);
+      return fill.call(this, value, ...rest);
+    };
   }
 
   stop(): void {
     Uint8Array.prototype.set = this.#set;
     Uint8Array.prototype.slice = this.#slice;
+    Buffer.prototype.fill = this.#fill;
   }
 }
 
@@ -48,7 +55,7 @@ async function copiesOf(write: () => Promise<unknown>): Promise<number> {
   return meter.bytes / PAYLOAD_BYTES;
 }
 
-test('state machine data is copied once by each process that it passes', async () => {
+test('state machine data is copied once at each end of a connection', async () => {
   await using cluster = await MiniCluster.start({
     stateMachine: (_id, _group, { fileSystem }) => new FileStoreStateMachine({ fs: fileSystem }),
     rpc: 'grpc',
@@ -63,9 +70,10 @@ test('state machine data is copied once by each process that it passes', async (
     await files.send(message);
     await cluster.waitForAgreement();
   });
-  // One copy for the client's request, so that its caller cannot change it, and one as each of the
-  // three servers joins the received chunks. Files and forwarded messages use that buffer.
-  assert.ok(copies > 3.9 && copies < 4.1, `${copies} copies of a payload`);
+  // One copy for the client's request, so that its caller cannot change it. Each of the three hops
+  // copies into the sender's batch, and out of the receiver's read buffer into the message, which
+  // files and forwarded messages use.
+  assert.ok(copies > 6.9 && copies < 7.1, `${copies} copies of a payload`);
 });
 
 test('a large entry of the log is copied once more, by the leader that encodes it', async () => {
@@ -82,5 +90,5 @@ test('a large entry of the log is copied once more, by the leader that encodes i
     await client.io().send(value);
     await cluster.waitForAgreement();
   });
-  assert.ok(copies > 4.9 && copies < 5.1, `${copies} copies of a payload`);
+  assert.ok(copies > 7.9 && copies < 8.1, `${copies} copies of a payload`);
 });
