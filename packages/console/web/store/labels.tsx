@@ -21,7 +21,12 @@ const CONTAINER: Record<ContainerStatus['health'], readonly [Tone, string]> = {
   missing: ['error', 'Missing'],
 };
 
-const REPLICA = { ok: 'neutral', leaving: 'warning', unreachable: 'error', corrupt: 'error' } as const;
+const REPLICA = {
+  ok: 'neutral',
+  leaving: 'warning',
+  unreachable: 'error',
+  corrupt: 'error',
+} as const;
 
 export const NodeState = ({ node: { health, service } }: { node: DatanodeStatus }) => (
   <span class="chips">

@@ -1,5 +1,5 @@
-import { copyInto } from '../../common/bytes.js';
 import { loanOf } from '../../common/loans.js';
+import { copyInto } from '../../runtime/copy-into.js';
 import type { MessagePool } from '../message-pool.js';
 import { type RpcStatus, StatusCode } from '../transport.js';
 import { FRAME_HEAD_BYTES } from './frame-encoder.js';

@@ -1,4 +1,4 @@
-import { copyInto } from '../../common/bytes.js';
+import { copyInto } from '../../runtime/copy-into.js';
 import { messageBytes } from '../message-bytes.js';
 import type { OutgoingMessage } from '../transport.js';
 

@@ -1,5 +1,5 @@
-import { copyInto } from '../../common/bytes.js';
 import { Deque } from '../../common/deque.js';
+import { copyInto } from '../../runtime/copy-into.js';
 import { messageBytes } from '../message-bytes.js';
 import type { OutgoingMessage } from '../transport.js';
 import { encodeFrame, encodeHead, FRAME_HEAD_BYTES } from './frame-encoder.js';

@@ -1,4 +1,4 @@
-import { copyInto } from '../../common/bytes.js';
+import { copyInto } from '../../runtime/copy-into.js';
 
 /** Shared memory that other threads read from, with its number of readers. */
 interface Slab {

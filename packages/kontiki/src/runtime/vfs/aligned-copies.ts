@@ -1,4 +1,4 @@
-import { copyInto } from '../../common/bytes.js';
+import { copyInto } from '../copy-into.js';
 import { ALIGNMENT_BYTES, allocatePageAligned } from '../page-aligned.js';
 
 const SLAB_BYTES = 1024 * 1024;

@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Loan } from '../common/loans.js';
-import { NULL_LOGGER } from '../common/logger.js';
+import { Loan } from '#src/common/loans.js';
+import { NULL_LOGGER } from '#src/common/logger.js';
 import {
   BaseStateMachine,
   createGroup,
@@ -17,8 +17,8 @@ import {
   type RaftOptions,
   RaftServer,
   type TransactionContext,
-} from '../index.js';
-import { findFreePorts } from '../testing/process/index.js';
+} from '#src/index.js';
+import { findFreePorts } from '#src/testing/process/index.js';
 
 const WRITES = 90;
 const IN_FLIGHT = 6;
