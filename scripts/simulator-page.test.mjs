@@ -6,6 +6,7 @@ test('the page about the simulator finds the bug that it plants, from its own te
   const output = await runPage(t, 'simulation.md', 'tickets.test.mjs');
   assert.match(output, /seed \d+: I-/);
   assert.match(output, /<- from \w+ \(sent [\d.]+\): write request \d+/);
+  assert.doesNotMatch(output, /KontikiWarning/);
   assert.match(output, /^(# |ℹ )pass 3$/m);
   assert.match(output, /^(# |ℹ )fail 0$/m);
 });

@@ -12,7 +12,7 @@ const UNLESS_SET =
 export const KONTIKI_KEYS = defineKeys('kontiki', {
   'kontiki.access.peers': optionalList(
     CERTIFICATE_NAMES,
-    `${WHO}join groups as peers; anything but \`*\` needs mutual TLS. ` + UNLESS_SET,
+    `${WHO}join groups as peers; anything but \`*\` needs mutual TLS. ${UNLESS_SET}`,
   ),
   'kontiki.access.clients': list(
     CERTIFICATE_NAMES,

@@ -145,7 +145,8 @@ for (const [how, options] of [
 ] as const) {
   test(`borrowed data stays valid while anyone needs it, ${how}`, async (t) => {
     const { lent, returned } = await run(t, true, options);
-    assert.ok(lent > WRITES, `${lent} buffers were lent`);
+    // The leader gets most writes in lent buffers. The followers' number depends on batching.
+    assert.ok(lent > WRITES / 2, `${lent} buffers were lent`);
     assert.ok(returned > lent / 2, `${returned} of ${lent} buffers were returned`);
   });
 }

@@ -182,7 +182,9 @@ export class SimClient<State, Input, Output> {
           return streamWrite(this.#client, message, { peers, random: this.#random, signal });
         }
         const options = signal && { signal };
-        if (way !== 'parts') return api.send(message, { replication, ...options });
+        // Blocking calls take no replication level.
+        if (way === 'watch') return api.send(message, { replication, ...options });
+        if (way !== 'parts') return api.send(message, options);
         const submessageBytes = 1 + this.#random.below(message.length);
         return this.#client.messageStream().streamAsync(message, { submessageBytes, ...options });
       },
