@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { TLS_FILE_OPTIONS, variableOf } from 'kontiki/cli';
+import { badArgument, TLS_FILE_OPTIONS, variableOf } from 'kontiki/cli';
 
 /** Parses a whole number within bounds. */
 export function integer(min: number, max: number): (text: string) => number {
@@ -32,6 +32,19 @@ export function pairs(
   const at = text.indexOf('=');
   if (at < 1) throw new InvalidArgumentError('Expected NAME=VALUE');
   return [...earlier, [text.slice(0, at), text.slice(at + 1)]];
+}
+
+/** An empty value is what an unset variable gives. It never stands for the default. */
+export function refuseEmptyValues(command: Command): void {
+  const isEmpty = (value: unknown): boolean => [value].flat().includes('');
+  for (const option of command.options) {
+    const name = option.attributeName();
+    if (!isEmpty(command.getOptionValue(name))) continue;
+    const source = command.getOptionValueSource(name) === 'env' ? option.envVar : option.long;
+    throw badArgument(`${source} is empty: give it a value, or leave it out`);
+  }
+  const empty = command.registeredArguments.find((_, at) => isEmpty(command.processedArgs[at]));
+  if (empty !== undefined) throw badArgument(`the argument <${empty.name()}> is empty: give one`);
 }
 
 export function addTlsOptions(command: Command): Command {

@@ -89,6 +89,22 @@ test('a failure is one line and a status, and leaves no file', async () => {
   assert.deepEqual(left, []);
 });
 
+test('an empty value never stands for the default', async () => {
+  const results = await Promise.all([
+    run('key', 'create', ''),
+    run('get', 'files/about', '--version-id', ''),
+    run('start', '--dir', 'unused', '--disk', ''),
+  ]);
+  assert.deepEqual(
+    results.map(({ status, err }) => [status, /: (.*) is empty/.exec(err)?.[1]]),
+    [
+      [2, 'the argument <user>'],
+      [2, '--version-id'],
+      [2, '--disk'],
+    ],
+  );
+});
+
 test('access keys are created, listed without secrets, and revoked', async () => {
   const [key] = await json('key', 'create', 'reader', '--read-only', '--bucket', 'files');
   const { out } = await run('key', 'list');

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type { AccessKeyInfo } from '../client/admin.js';
+import { withoutStraySpace } from '../model/credentials.js';
 import { list } from './arguments.js';
 import { type ClientFlags, clientCommand, withStore } from './client-command.js';
 import { printJson, printLine, printTable } from './output.js';
@@ -31,12 +32,12 @@ export function addKeyCommands(program: Command): void {
     }),
   );
   clientCommand(key, 'show', 'print an access key with its secret')
-    .argument('<id>')
+    .argument('<id>', 'the access key', withoutStraySpace)
     .action((id: string, flags: ClientFlags) =>
       withStore(flags, async ({ admin }) => printKey(flags, await admin.getAccessKey(id))),
     );
   clientCommand(key, 'revoke', 'revoke an access key, at once on every gateway')
-    .argument('<id>')
+    .argument('<id>', 'the access key', withoutStraySpace)
     .action((id: string, flags: ClientFlags) =>
       withStore(flags, async ({ admin }) => {
         await admin.revokeAccessKey(id);

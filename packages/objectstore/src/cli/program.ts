@@ -4,6 +4,7 @@ import { ConfigurationError, ConfigurationFileError } from 'kontiki';
 import { CliError, ExitCode, lineOf } from 'kontiki/cli';
 import { isStoreError } from '../model/errors.js';
 import { addAdminCommands } from './admin-commands.js';
+import { refuseEmptyValues } from './arguments.js';
 import { addDemoCommand } from './demo-command.js';
 import { addKeyCommands } from './key-commands.js';
 import { addObjectCommands } from './object-commands.js';
@@ -18,7 +19,8 @@ function createProgram(): Command {
     .description("A replicated object store that speaks S3 and Apache Ozone's protocols")
     .version((JSON.parse(manifest) as { version: string }).version)
     .exitOverride()
-    .configureOutput({ outputError: () => undefined });
+    .configureOutput({ outputError: () => undefined })
+    .hook('preAction', (_, command) => refuseEmptyValues(command));
   addStartCommand(program);
   addDemoCommand(program);
   addObjectCommands(program);

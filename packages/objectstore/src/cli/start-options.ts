@@ -72,7 +72,7 @@ export function nodeOptionsOf(
     replicas: flags.replicas,
     tls: tlsOf(flags),
     insecure: flags.insecure,
-    accessKey: presetKey(),
+    accessKey: presetKey(logger),
     buckets: flags.bucket,
     s3: {
       host: flags.s3Host,
@@ -149,9 +149,14 @@ function roleOf(name: string): RoleName {
   throw badArgument(`--roles: there is no role ${name}; there are ${ROLE_NAMES.join(', ')}`);
 }
 
-function presetKey(): Credentials | undefined {
+function presetKey(logger: Logger): Credentials | undefined {
   const { KONTIKI_ACCESS_KEY: id, KONTIKI_SECRET_KEY: secret } = process.env;
   if (id && secret) return { id, secret };
-  if (!id && !secret) return undefined;
-  throw badArgument('set both KONTIKI_ACCESS_KEY and KONTIKI_SECRET_KEY, or neither');
+  if (id || secret) {
+    throw badArgument('set both KONTIKI_ACCESS_KEY and KONTIKI_SECRET_KEY, or neither');
+  }
+  if (id === '' || secret === '') {
+    logger.log('warn', 'KONTIKI_ACCESS_KEY and KONTIKI_SECRET_KEY are empty, so no key is preset');
+  }
+  return undefined;
 }

@@ -1,3 +1,4 @@
+import { cleanCredential } from '../model/credentials.js';
 import { StoreError } from '../model/errors.js';
 import type { AccessKey } from '../model/namespace.js';
 import { checkOptions, flag, signal, text, texts } from '../rpc/options.js';
@@ -47,7 +48,9 @@ export class ClusterAdmin {
     const entries = { user: text, id: text, secret: text, isAdmin: flag, isReadOnly: flag };
     checkOptions('createAccessKey', options, { ...entries, buckets: texts });
     const generated = generateCredentials();
-    const { user, id = generated.id, secret = generated.secret, buckets } = options;
+    const { user, buckets } = options;
+    const id = cleanCredential('the id of the access key', options.id ?? generated.id);
+    const secret = cleanCredential('the secret key', options.secret ?? generated.secret);
     const key = {
       id,
       secret,

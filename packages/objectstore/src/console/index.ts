@@ -3,6 +3,7 @@ import { createHash, timingSafeEqual } from 'node:crypto';
 import type { AccessKeySummary, Page, StoreAccount, StoreSource } from 'kontiki-console';
 import { ClusterAdmin } from '../client/admin.js';
 import type { ClusterClient } from '../client/cluster-client.js';
+import { withoutStraySpace } from '../model/credentials.js';
 import { type AccessKey, S3_VOLUME } from '../model/namespace.js';
 import { shown } from './errors.js';
 import { Objects, type Presign } from './objects.js';
@@ -12,12 +13,14 @@ export type { Presign };
 
 const KEYS_PER_PAGE = 100;
 
-const digestOf = (text: string): Buffer => createHash('sha256').update(text).digest();
+/** Pasted credentials often bring white space along. */
+const digestOf = (text: string): Buffer =>
+  createHash('sha256').update(withoutStraySpace(text)).digest();
 
 export function storeSourceOf(cluster: ClusterClient, presign: Presign | undefined): StoreSource {
   return {
     async authenticate({ id, secret }, timeoutMs) {
-      const args = { accessKeyId: id, volume: S3_VOLUME };
+      const args = { accessKeyId: withoutStraySpace(id), volume: S3_VOLUME };
       const { accessKey } = await shown(cluster.om.call('lookup', args, { timeoutMs }));
       const isRight = accessKey && timingSafeEqual(digestOf(secret), digestOf(accessKey.secret));
       return isRight ? accountOf(cluster, accessKey, presign) : undefined;

@@ -57,5 +57,9 @@ export function nodeAddressOf(address: string, name: PortName): string {
 }
 
 export function isLoopback(host: string): boolean {
-  return host === 'localhost' || host === '::1' || /^127(\.\d{1,3}){3}$/.test(host);
+  return (
+    host === 'localhost' ||
+    host === '::1' ||
+    /^127(\.(25[0-5]|(2[0-4]|1\d|[1-9])?\d)){3}$/.test(host)
+  );
 }

@@ -3,6 +3,8 @@ import * as v from 'valibot';
 import type { Credentials } from '../client/access-keys.js';
 import type { TransferSettings } from '../client/settings.js';
 import type { DatanodeSettings } from '../datanode/index.js';
+import { cleanCredential } from '../model/credentials.js';
+import { StoreError } from '../model/errors.js';
 import type { OmSettings } from '../om/index.js';
 import type { OzoneSettings } from '../ozone/settings.js';
 import { ROLE_NAMES, type RoleName } from '../rpc/node-api.js';
@@ -173,4 +175,15 @@ const NODE_OPTIONS: Readonly<Record<keyof NodeOptions, v.GenericSchema>> = {
 
 export function checkNodeOptions(options: NodeOptions): void {
   checkOptions('startNode', options, NODE_OPTIONS);
+  if (options.disks?.some((disk) => disk.trim() === '')) {
+    throw new StoreError('InvalidArgument', 'a directory in `disks` (--disk) is empty: name one');
+  }
+  if (options.accessKey !== undefined) cleanPresetKey(options.accessKey);
+}
+
+export function cleanPresetKey({ id, secret }: Credentials): Credentials {
+  return {
+    id: cleanCredential('the preset access key (KONTIKI_ACCESS_KEY)', id),
+    secret: cleanCredential('the preset secret key (KONTIKI_SECRET_KEY)', secret),
+  };
 }

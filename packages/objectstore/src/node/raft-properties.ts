@@ -5,6 +5,7 @@ import type { NodeOptions } from './options.js';
 export type RaftRoleName = 'om' | 'scm' | 'datanode';
 
 const COMPOSE = 'raft.server.log.append-entries.compose.enabled';
+export const MONITORING_HOST_KEY = 'kontiki.monitoring.host';
 
 /** Ozone's key for each role's compose switch. */
 export const COMPOSE_KEYS: Readonly<Record<RaftRoleName, string>> = {
@@ -42,6 +43,8 @@ export function raftPropertiesFor(
     const raftKey = raftKeyOf(role, key);
     if (raftKey !== undefined) properties.setRaw(raftKey, value);
   }
+  // The library's default is all addresses, if the member's own address is not loopback.
+  properties.setIfUnset(MONITORING_HOST_KEY, '127.0.0.1');
   properties.validate();
   return properties;
 }

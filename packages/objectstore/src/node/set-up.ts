@@ -3,12 +3,14 @@ import type { Logger, Runtime } from 'kontiki';
 import { type Credentials, generateCredentials } from '../client/access-keys.js';
 import type { ClusterClient } from '../client/cluster-client.js';
 import { DEFAULT_USER, type ObjectStore } from '../client/object-store.js';
+import { withoutStraySpace } from '../model/credentials.js';
 import { isStoreError } from '../model/errors.js';
 import { S3_VOLUME } from '../model/namespace.js';
 import type { ClusterDescription } from '../rpc/node-api.js';
 import type { CallOptions } from '../rpc/service.js';
 import { sleep } from '../rpc/time.js';
 import type { NodeRecord } from './node-file.js';
+import { cleanPresetKey } from './options.js';
 
 export interface SetUpContext {
   readonly client: Pick<ClusterClient, 'om' | 'scm'>;
@@ -82,14 +84,33 @@ export interface FirstKey extends Credentials {
 }
 
 /** Creates the preset key, replacing its secret if that has changed. */
-export async function presetKey(context: SetUpContext, preset: Credentials): Promise<FirstKey> {
+export async function presetKey(context: SetUpContext, given: Credentials): Promise<FirstKey> {
+  const preset = await storePresetKey(context, cleanPresetKey(given), given.secret);
+  if (preset.secret !== given.secret) {
+    const done = 'the white space around the secret key (KONTIKI_SECRET_KEY) was removed';
+    context.logger.log('warn', `${done}: clients must sign without it`);
+  } else if (preset.secret !== withoutStraySpace(preset.secret)) {
+    const found = 'the stored secret key begins or ends with white space, such as a line feed';
+    context.logger.log('warn', `${found}: remove it from KONTIKI_SECRET_KEY and from the clients`);
+  }
+  return preset;
+}
+
+/** A secret that is stored with its white space stays, because clients may sign with it. */
+async function storePresetKey(
+  context: SetUpContext,
+  preset: Credentials,
+  givenSecret: string,
+): Promise<FirstKey> {
   const { om } = context.client;
   const key = { ...preset, user: DEFAULT_USER, isAdmin: true };
   return await untilAvailable(context, async (call) => {
     for (;;) {
       const args = { accessKeyId: key.id, volume: S3_VOLUME };
       const { accessKey } = await om.call('lookup', args, call);
-      if (accessKey?.secret === key.secret) return { ...preset, isNew: false };
+      if (accessKey?.secret === key.secret || accessKey?.secret === givenSecret) {
+        return { id: key.id, secret: accessKey.secret, isNew: false };
+      }
       try {
         if (accessKey !== undefined) await om.call('revokeAccessKey', { id: key.id }, call);
         await om.call('createAccessKey', { key }, call);

@@ -21,6 +21,7 @@ import {
   startWebConsole,
 } from './front-ends.js';
 import { recordFor } from './identity.js';
+import { checkListeners } from './listeners.js';
 import { NodeCore } from './node-core.js';
 import { NodeDirectory } from './node-file.js';
 import { checkNodeOptions, type HttpsOptions, type NodeOptions } from './options.js';
@@ -72,6 +73,7 @@ export async function startNode(given: NodeOptions): Promise<StoreNode> {
   const logger = given.logger ?? NULL_LOGGER;
   const options = applyOzoneProperties(given, logger);
   checkRoleOptions(options);
+  checkListeners(options);
   checkOzoneOptions(options);
   transferSettingsOf(options.transfer);
   const life = new NodeLife(logger);
