@@ -29,6 +29,7 @@ const PARTS = {
   web: [join(modules, '@typescript/native-preview/bin/tsgo'), '-p', 'packages/console/web'],
   tidy: own('tidy.mjs'),
   purity: own('purity.mjs'),
+  seams: own('seams.mjs'),
   spec: own('spec.mjs'),
   generated: own('generate.mjs', '--check'),
 };

@@ -151,6 +151,15 @@ test('purity.mjs leaves the layers above and tests alone', () => {
   assert.equal(status, 0, output);
 });
 
+for (const [what, text] of [
+  ['fs', "import { readFile } from 'node:fs/promises';\n"],
+  ['randomUUID', "import { createHash, randomUUID } from 'node:crypto';\n"],
+  ['Date.now', 'export const now = Date.now();\n'],
+  ['setTimeout', 'setTimeout(() => undefined, 1);\n'],
+]) {
+  refuses('seams.mjs', what, 'packages/objectstore/src/scm/x.ts', text, new RegExp(`1: ${what}`));
+}
+
 const lines = (count) => 'export {};\n'.repeat(count);
 const longFunction = `export function f(): void {\n${'  f();\n'.repeat(69)}}\n`;
 passes('tidy.mjs');

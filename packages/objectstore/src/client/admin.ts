@@ -47,7 +47,7 @@ export class ClusterAdmin {
   async createAccessKey(options: AccessKeyOptions): Promise<Omit<AccessKey, 'createdMs'>> {
     const entries = { user: text, id: text, secret: text, isAdmin: flag, isReadOnly: flag };
     checkOptions('createAccessKey', options, { ...entries, buckets: texts });
-    const generated = generateCredentials();
+    const generated = generateCredentials(this.#cluster.runtime.random);
     const { user, buckets } = options;
     const id = cleanCredential('the id of the access key', options.id ?? generated.id);
     const secret = cleanCredential('the secret key', options.secret ?? generated.secret);

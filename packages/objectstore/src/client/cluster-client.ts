@@ -1,4 +1,4 @@
-import type { Logger, RaftProperties, Runtime, Timer, TlsOptions } from 'kontiki';
+import type { Logger, RaftProperties, Timer, TlsOptions } from 'kontiki';
 import { formatAddress, parseAddress } from '../model/address.js';
 import { messageOf, StoreError } from '../model/errors.js';
 import type { Connections } from '../rpc/connections.js';
@@ -8,6 +8,7 @@ import { LeaderClient } from '../rpc/leader-client.js';
 import { type ClusterDescription, describeNode } from '../rpc/node-api.js';
 import type { OmApi } from '../rpc/om-api.js';
 import type { ScmApi } from '../rpc/scm-api.js';
+import type { StoreRuntime } from '../rpc/transport.js';
 import type { DataAccess } from './data-access.js';
 import { DataReader } from './data-reader.js';
 import { DataWriter } from './data-writer.js';
@@ -22,7 +23,7 @@ export interface ClusterClientOptions {
   readonly timeoutMs?: number | undefined;
   readonly localNodeId?: string | undefined;
   readonly localReads?: BlockClientOptions['localReads'];
-  readonly runtime: Runtime;
+  readonly runtime: StoreRuntime;
   readonly logger: Logger;
   /** Called every ten seconds with the addresses of a service's members. */
   readonly onMembers?: (service: 'om' | 'scm', addresses: readonly string[]) => void;
@@ -33,6 +34,7 @@ const MEMBERS_EVERY_MS = 10_000;
 /** The clients of all services of one cluster. The gateways and `ObjectStore` are built on it. */
 export class ClusterClient {
   readonly clusterId: string;
+  readonly runtime: StoreRuntime;
   readonly om: LeaderClient<OmApi & GroupApi>;
   readonly scm: LeaderClient<ScmApi & GroupApi>;
   readonly blocks: ReturnType<typeof createBlockClient>;
@@ -45,6 +47,7 @@ export class ClusterClient {
     const { cluster, connections, tls, runtime, logger, timeoutMs, raft, localReads } = options;
     const common = { clusterId: cluster.id, connections, runtime, timeoutMs };
     this.clusterId = cluster.id;
+    this.runtime = runtime;
     this.om = new LeaderClient({ ...common, service: 'om', members: cluster.om });
     this.scm = new LeaderClient({ ...common, service: 'scm', members: cluster.scm });
     this.blocks = createBlockClient({ tls, runtime, logger, localReads, ...(raft && { raft }) });

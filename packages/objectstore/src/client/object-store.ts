@@ -12,6 +12,7 @@ import {
 import { Connections } from '../rpc/connections.js';
 import type { OmClient, Written } from '../rpc/om-api.js';
 import { checkOptions } from '../rpc/options.js';
+import type { StoreRuntime } from '../rpc/transport.js';
 import { ClusterAdmin } from './admin.js';
 import { ClusterClient, discoverCluster } from './cluster-client.js';
 import type { ByteSource } from './data-access.js';
@@ -78,12 +79,20 @@ export class ObjectStore implements AsyncDisposable {
     addresses: string | readonly string[] = `127.0.0.1:${DEFAULT_PORT}`,
     options: ConnectOptions = {},
   ): Promise<ObjectStore> {
+    return await ObjectStore.connectOn(nodeRuntime(), addresses, options);
+  }
+
+  /** `connect` on the given clock and network. @internal */
+  static async connectOn(
+    runtime: StoreRuntime,
+    addresses: string | readonly string[],
+    options: ConnectOptions,
+  ): Promise<ObjectStore> {
     checkOptions('ObjectStore.connect', options, CONNECT_OPTIONS);
     const { tls, signal, timeoutMs, logger = NULL_LOGGER, connectTimeoutMs = 5000 } = options;
     const seeds = typeof addresses === 'string' ? addresses.split(',') : addresses;
     const settings = transferSettingsOf(options.transfer);
     const raft = RaftProperties.from(options.raft ?? {});
-    const runtime = nodeRuntime();
     const connections = new Connections({ tls, runtime });
     try {
       const found = await discoverCluster(connections, seeds, {

@@ -1,10 +1,8 @@
 import { setMaxListeners } from 'node:events';
 import {
-  GrpcTransport,
   isCorruption,
   MessagePool,
   type MetricRegistry,
-  nodeFileSystem,
   RaftLogIOException,
   RaftServer,
   type RpcServer,
@@ -17,9 +15,11 @@ import { PORT_OFFSETS, parseAddress } from '../model/address.js';
 import { messageOf, StoreError } from '../model/errors.js';
 import { READ_SERVICE_PATH } from '../proto/datanode-types.js';
 import { READ_LIMITS, ReadConnections } from '../rpc/datanode/read-connections.js';
+import type { StoreFileSystem } from '../rpc/file-system.js';
 import { raftPropertiesOf } from '../rpc/raft-settings.js';
 import type { DatanodeRole, RoleContext } from '../rpc/role.js';
 import type { ScmClient } from '../rpc/scm-api.js';
+import { transportOf } from '../rpc/transport.js';
 import { withRoutineRefusals } from './block-stream.js';
 import { Commands } from './commands.js';
 import type { Environment } from './environment.js';
@@ -42,8 +42,6 @@ export interface DatanodeContext extends RoleContext {
   readonly disks: readonly string[];
   readonly scm: ScmClient;
   readonly settings?: Partial<DatanodeSettings> | undefined;
-  /** For blocks and Raft logs, not for the index. Default: that of the machine. */
-  readonly fileSystem?: VirtualFileSystem | undefined;
 }
 
 const MAX_FETCHES = 4;
@@ -120,7 +118,7 @@ export class Datanode implements DatanodeRole {
   static async start(
     context: DatanodeContext,
     settings: DatanodeSettings,
-    fs: VirtualFileSystem,
+    fs: StoreFileSystem,
   ): Promise<Datanode> {
     try {
       return await Datanode.#start(context, settings, fs, false);
@@ -136,10 +134,10 @@ export class Datanode implements DatanodeRole {
   static async #start(
     context: DatanodeContext,
     settings: DatanodeSettings,
-    fs: VirtualFileSystem,
+    fs: StoreFileSystem,
     opensGroupsLater: boolean,
   ): Promise<Datanode> {
-    await nodeFileSystem().mkdir(context.directory, { recursive: true });
+    await fs.mkdir(context.directory, { recursive: true });
     let datanode: Datanode | undefined;
     const index = await Database.open({
       directory: `${context.directory}/index`,
@@ -218,13 +216,14 @@ export class Datanode implements DatanodeRole {
       stateMachineRegistry: (groupId) =>
         this.#opensGroupsLater ? undefined : this.#pipelines.createMachine(groupId),
       ...{ properties, runtime, logger: withRoutineRefusals(logger), fileSystem },
+      ...(runtime.transport && { transport: runtime.transport }),
       ...(tls !== undefined && { tls: { default: tls } }),
     });
   }
 
   #createReadServer(service: ReadServiceDependencies): RpcServer {
     const { node, bindHost, tls, runtime, logger } = this.#context;
-    const server = new GrpcTransport({ runtime, logger }).createServer({
+    const server = transportOf(runtime, logger).createServer({
       host: bindHost,
       port: parseAddress(node.address).port + PORT_OFFSETS.datanodeRead,
       tls,

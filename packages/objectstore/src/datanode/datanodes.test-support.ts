@@ -16,6 +16,7 @@ import { PORTS_PER_NODE } from '../model/address.js';
 import type { BlockRef, NodeRef, Pipeline } from '../model/blocks.js';
 import type { BlockClient, WritePath } from '../rpc/block-client.js';
 import { type BlockClientSettings, createBlockClient } from '../rpc/datanode/index.js';
+import { machineFileSystem } from '../rpc/file-system.js';
 import type { DatanodeRole } from '../rpc/role.js';
 import type { DatanodeCommand, Heartbeat, ReplicaReport, ScmClient } from '../rpc/scm-api.js';
 import { DATANODE_METRICS, type DatanodeSettings, startDatanode } from './index.js';
@@ -121,7 +122,7 @@ export class TestNode {
       ...{ bindHost: '127.0.0.1', tls: this.#options.tls, disks: this.disks },
       scm: { call } as ScmClient,
       settings: this.settings,
-      fileSystem: this.#options.isReal === true ? undefined : this.lossy.fs,
+      fileSystem: this.#options.isReal === true ? machineFileSystem() : this.lossy.fs,
       onFailure: (error) => logger.log('error', error.message),
     });
     await until('a heartbeat', () => this.role?.isRegistered);

@@ -1,4 +1,3 @@
-import { statfs } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { RaftGroupId, type Runtime } from 'kontiki';
 import * as v from 'valibot';
@@ -80,10 +79,10 @@ export class Disk {
     this.#availableBytes -= bytes;
   }
 
-  async measure(): Promise<void> {
-    const { blocks, bavail, bsize } = await statfs(this.path);
-    this.#totalBytes = Math.min(blocks * bsize, Number.MAX_SAFE_INTEGER);
-    this.#availableBytes = Math.min(bavail * bsize, Number.MAX_SAFE_INTEGER);
+  async measure(fs: Pick<Environment['fs'], 'space'>): Promise<void> {
+    const { totalBytes, availableBytes } = await fs.space(this.path);
+    this.#totalBytes = totalBytes;
+    this.#availableBytes = availableBytes;
   }
 }
 
@@ -156,7 +155,7 @@ export class Disks {
         if ((await this.#readIdentity(disk.path))?.id !== disk.id) {
           throw new Error('it was removed, wiped or swapped. Put it back and restart the node');
         }
-        await disk.measure();
+        await disk.measure(this.#environment.fs);
       } catch (error) {
         if (codeOf(error) !== 'EMFILE' && codeOf(error) !== 'ENFILE') this.fail(disk, error);
       }
@@ -178,7 +177,7 @@ export class Disks {
       await fs.mkdir(disk.containersDirectory, { recursive: false });
       await fs.syncDirectory(path);
     }
-    await disk.measure();
+    await disk.measure(fs);
     index.write((tx) => tx.put(DISKS, disk.id, path));
     return disk;
   }

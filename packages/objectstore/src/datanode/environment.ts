@@ -1,6 +1,7 @@
 import { dirname } from 'node:path';
 import type { Logger, MessagePool, Runtime, VirtualFileSystem } from 'kontiki';
 import type { Database } from '../db/database.js';
+import type { StoreFileSystem } from '../rpc/file-system.js';
 import type { DatanodeMetrics } from './metrics.js';
 import type { OpenFiles } from './open-files.js';
 import type { DatanodeSettings } from './settings.js';
@@ -11,7 +12,7 @@ export interface Environment {
   readonly runtime: Runtime;
   readonly logger: Logger;
   readonly metrics: DatanodeMetrics;
-  readonly fs: VirtualFileSystem;
+  readonly fs: StoreFileSystem;
   readonly files: OpenFiles;
   /** For large reads. */
   readonly buffers: MessagePool;

@@ -1,4 +1,3 @@
-import { nodeFileSystem } from 'kontiki';
 import { StoreError } from '../model/errors.js';
 import type { DatanodeRole } from '../rpc/role.js';
 import { Datanode, type DatanodeContext } from './datanode.js';
@@ -30,5 +29,5 @@ export async function startDatanode(context: DatanodeContext): Promise<DatanodeR
     throw new StoreError('InvalidConfiguration', 'a datanode needs at least one data directory');
   }
   const settings = settingsOf(context.settings);
-  return Datanode.start(context, settings, context.fileSystem ?? nodeFileSystem());
+  return Datanode.start(context, settings, context.fileSystem);
 }

@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { nodeFileSystem, type VirtualFile, type VirtualFileSystem } from 'kontiki';
+import type { VirtualFile } from 'kontiki';
+import { machineFileSystem, type StoreFileSystem } from '../rpc/file-system.js';
 
 interface Inode {
   path: string;
@@ -12,20 +13,20 @@ interface Inode {
  * directory's fsync covered, each with the content at its file's last fsync.
  */
 export class LossyFileSystem {
-  readonly fs: VirtualFileSystem;
+  readonly fs: StoreFileSystem;
   /** Called before each write and fsync; it may throw or wait. */
   intercept: (operation: 'write' | 'sync', path: string) => Promise<void> | void = () => undefined;
   readonly #names = new Map<string, Inode>();
   readonly #durableNames = new Map<string, Inode>();
 
   constructor() {
-    const real = nodeFileSystem();
+    const real = machineFileSystem();
     const forget = (prefix: string): void => {
       for (const path of this.#names.keys()) {
         if (`${path}/`.startsWith(`${prefix}/`)) this.#names.delete(path);
       }
     };
-    const tracked: Partial<VirtualFileSystem> = {
+    const tracked: Partial<StoreFileSystem> = {
       open: async (path, flags) => this.#track(await real.open(path, flags), path),
       rename: async (from, to) => {
         await real.rename(from, to);
@@ -47,7 +48,7 @@ export class LossyFileSystem {
       },
     };
     this.fs = new Proxy(real, {
-      get: (target, name: keyof VirtualFileSystem) => tracked[name] ?? target[name]?.bind(target),
+      get: (target, name: keyof StoreFileSystem) => tracked[name] ?? target[name]?.bind(target),
     });
   }
 

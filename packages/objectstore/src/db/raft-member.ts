@@ -64,7 +64,7 @@ export class RaftMember {
     founders: readonly NodeRef[],
     stateMachine: StateMachine,
   ) {
-    const { node, clusterId, directory, tls, runtime, logger } = context;
+    const { node, clusterId, directory, tls, runtime, fileSystem, logger } = context;
     this.#name = name;
     this.#clientId = ClientId.of(runtime.random.bytes(16));
     const digest = createHash('sha256').update(`${name}/${clusterId}`).digest();
@@ -81,7 +81,9 @@ export class RaftMember {
       stateMachine,
       properties,
       runtime,
+      fileSystem,
       logger,
+      ...(runtime.transport && { transport: runtime.transport }),
       ...(tls === undefined ? {} : { tls: { default: tls } }),
     });
   }

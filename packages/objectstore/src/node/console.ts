@@ -28,7 +28,7 @@ export async function startConsole(
         ...request,
         credentials,
         endpoint: endpointFor(request.hostname),
-        nowMs: Date.now(),
+        nowMs: client.runtime.clock.wallTimeMs(),
       }));
   const store: StoreSource = {
     async authenticate(credentials, timeoutMs) {

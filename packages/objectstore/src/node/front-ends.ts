@@ -50,6 +50,7 @@ async function startS3(environment: FrontEndEnvironment): Promise<NonNullable<Fr
     ...(domains && { domains }),
     ...(accessLog && { accessLog }),
     settings: withDefaults('s3', DEFAULT_S3_SETTINGS, options.s3?.settings),
+    platform: environment.platform.s3,
     metrics,
     runtime,
     logger: withPrefix(logger, 's3'),

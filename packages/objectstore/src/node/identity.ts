@@ -1,17 +1,32 @@
-import { randomUUID } from 'node:crypto';
+import { RaftGroupId, type Runtime } from 'kontiki';
 import { StoreError } from '../model/errors.js';
 import { ROLE_NAMES, type RoleName } from '../rpc/node-api.js';
 import type { NodeRecord } from './node-file.js';
+
+/** A random UUID, of version 4. */
+function newNodeId({ random }: Runtime): string {
+  const bytes = random.bytes(16);
+  bytes[6] = 0x40 | ((bytes[6] ?? 0) & 0x0f);
+  bytes[8] = 0x80 | ((bytes[8] ?? 0) & 0x3f);
+  return RaftGroupId.of(bytes).uuid;
+}
 
 /** The record for this start. Refuses changes that the rest of the cluster could not follow. */
 export function recordFor(
   stored: NodeRecord | undefined,
   address: string,
   given: readonly RoleName[] | undefined,
+  runtime: Runtime,
 ): NodeRecord {
   const roles = ROLE_NAMES.filter((role) => (given ?? stored?.roles ?? ROLE_NAMES).includes(role));
   if (stored?.cluster === undefined) {
-    return { id: stored?.id ?? randomUUID(), address, roles, startedRoles: [], isSetUp: false };
+    return {
+      id: stored?.id ?? newNodeId(runtime),
+      address,
+      roles,
+      startedRoles: [],
+      isSetUp: false,
+    };
   }
   const dropped = stored.startedRoles.filter((role) => !roles.includes(role));
   if (dropped.length > 0) {

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Logger, Runtime, TlsOptions } from 'kontiki';
+import type { Logger, TlsOptions } from 'kontiki';
 import { ClusterClient } from '../client/cluster-client.js';
 import { transferSettingsOf } from '../client/settings.js';
 import { unknownMethod } from '../db/executor.js';
@@ -9,10 +9,12 @@ import { Connections } from '../rpc/connections.js';
 import { ControlServer } from '../rpc/control-server.js';
 import type { ClusterDescription, NodeDescription } from '../rpc/node-api.js';
 import type { DatanodeRole, Role, ServiceRole } from '../rpc/role.js';
+import type { StoreRuntime } from '../rpc/transport.js';
 import { checkCluster, findCluster } from './bootstrap.js';
 import type { NodeDirectory, NodeRecord } from './node-file.js';
 import type { NodeOptions } from './options.js';
 import type { Addresses } from './own-address.js';
+import type { Platform } from './platform.js';
 import { type RaftRoleName, raftPropertiesFor } from './raft-properties.js';
 import type { Resources } from './resources.js';
 import { type RoleEnvironment, startDatanodeRole, startOmRole, startScmRole } from './roles.js';
@@ -23,7 +25,8 @@ export interface NodeCoreDependencies {
   readonly addresses: Addresses;
   readonly directory: NodeDirectory;
   readonly resources: Resources;
-  readonly runtime: Runtime;
+  readonly platform: Platform;
+  readonly runtime: StoreRuntime;
   readonly logger: Logger;
   readonly signal: AbortSignal;
   onFailure(error: Error): void;
@@ -87,6 +90,7 @@ export class NodeCore {
       bindHost: addresses.bindHost,
       connections: this.#connections,
       client,
+      platform: this.#deps.platform,
       runtime,
       logger,
       onFailure: this.#deps.onFailure,

@@ -1,11 +1,11 @@
 /** `node.json`: who this node is, and which cluster it belongs to. */
-import { existsSync } from 'node:fs';
-import { mkdir, open, readFile, rename } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { type FileLock, nodeFileSystem } from 'kontiki';
+import type { FileLock } from 'kontiki';
 import * as v from 'valibot';
 import { messageOf, StoreError } from '../model/errors.js';
+import type { StoreFileSystem } from '../rpc/file-system.js';
 import { type ClusterDescription, ROLE_NAMES, type RoleName } from '../rpc/node-api.js';
+import type { Platform } from './platform.js';
 
 const FORMAT_VERSION = 1;
 const FILE_NAME = 'node.json';
@@ -44,21 +44,26 @@ const REJOIN =
 /** A node's directory, locked against other processes. */
 export class NodeDirectory {
   readonly path: string;
+  readonly #fs: StoreFileSystem;
   readonly #lock: FileLock;
   #record: NodeRecord | undefined;
   #writing: Promise<unknown> = Promise.resolve();
 
-  private constructor(path: string, lock: FileLock) {
+  private constructor(fs: StoreFileSystem, path: string, lock: FileLock) {
+    this.#fs = fs;
     this.path = path;
     this.#lock = lock;
   }
 
-  static async open(given: string): Promise<NodeDirectory> {
+  static async open(
+    given: string,
+    { fileSystem: fs, processId }: Pick<Platform, 'fileSystem' | 'processId'>,
+  ): Promise<NodeDirectory> {
     const path = resolve(given);
     let lock: FileLock | undefined;
     try {
-      await createDirectory(path);
-      lock = await nodeFileSystem().tryLock(join(path, 'in_use.lock'), String(process.pid));
+      await createDirectory(fs, path);
+      lock = await fs.tryLock(join(path, 'in_use.lock'), String(processId));
     } catch (cause) {
       const what = `cannot use the directory ${path}: ${messageOf(cause)}`;
       throw new StoreError('InvalidConfiguration', `${what}. Name a writable one`, { cause });
@@ -67,9 +72,9 @@ export class NodeDirectory {
       const next = 'Stop it, or give this node a directory of its own';
       throw new StoreError('InvalidConfiguration', `another node is using ${path}. ${next}`);
     }
-    const directory = new NodeDirectory(path, lock);
+    const directory = new NodeDirectory(fs, path, lock);
     try {
-      directory.#record = await readRecord(path);
+      directory.#record = await readRecord(fs, path);
     } catch (error) {
       await lock.release();
       throw error;
@@ -88,15 +93,15 @@ export class NodeDirectory {
     const write = async (): Promise<void> => {
       const path = join(this.path, FILE_NAME);
       const content = { formatVersion: FORMAT_VERSION, ...record };
-      const file = await open(`${path}.tmp`, 'w');
+      const file = await this.#fs.open(`${path}.tmp`, 'w');
       try {
-        await file.writeFile(`${JSON.stringify(content, undefined, 2)}\n`);
+        await file.writev([Buffer.from(`${JSON.stringify(content, undefined, 2)}\n`)], 0);
         await file.sync();
       } finally {
         await file.close();
       }
-      await rename(`${path}.tmp`, path);
-      await nodeFileSystem().syncDirectory(this.path);
+      await this.#fs.rename(`${path}.tmp`, path);
+      await this.#fs.syncDirectory(this.path);
     };
     const written = this.#writing.then(write, write);
     this.#writing = written;
@@ -110,24 +115,26 @@ export class NodeDirectory {
 }
 
 /** Durably, with its parents, and for this user only: it will hold secrets. */
-export async function createDirectory(path: string): Promise<void> {
-  const first = await mkdir(path, { recursive: true, mode: 0o700 });
-  if (first === undefined) return;
-  for (let made = path; made.length >= first.length; made = dirname(made)) {
-    await nodeFileSystem().syncDirectory(dirname(made));
+export async function createDirectory(fs: StoreFileSystem, path: string): Promise<void> {
+  const missing: string[] = [];
+  for (let next = path; !(await fs.exists(next)) && next !== dirname(next); next = dirname(next)) {
+    missing.push(next);
   }
+  await fs.mkdir(path, { recursive: true, mode: 0o700 });
+  for (const made of missing) await fs.syncDirectory(dirname(made));
 }
 
-async function readRecord(directory: string): Promise<NodeRecord | undefined> {
+async function readRecord(fs: StoreFileSystem, directory: string): Promise<NodeRecord | undefined> {
   const path = join(directory, FILE_NAME);
-  const present = ROLE_NAMES.filter((role) => existsSync(join(directory, role)));
-  if (!existsSync(path)) {
+  const exists = await Promise.all(ROLE_NAMES.map((role) => fs.exists(join(directory, role))));
+  const present = ROLE_NAMES.filter((_, index) => exists[index]);
+  if (!(await fs.exists(path))) {
     const stored = present.filter((role) => role !== 's3');
     if (stored.length === 0) return undefined;
     const what = `${directory} has the data of a node (${stored.join(', ')}), but no ${FILE_NAME}`;
     throw new StoreError('Corrupt', `${what}. Restore that file. ${REJOIN}`);
   }
-  const record = parseRecord(path, await readFile(path, 'utf8'));
+  const record = parseRecord(path, Buffer.from(await fs.readFile(path)).toString());
   const lost = record.startedRoles.filter((role) => !present.includes(role));
   if (lost.length === 0) return record;
   // A member that forgot its votes and acknowledgements could make the cluster lose writes.

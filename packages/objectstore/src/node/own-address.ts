@@ -1,5 +1,3 @@
-import { lookup } from 'node:dns/promises';
-import { hostname, networkInterfaces } from 'node:os';
 import {
   DEFAULT_PORT,
   formatAddress,
@@ -9,6 +7,7 @@ import {
 } from '../model/address.js';
 import { StoreError } from '../model/errors.js';
 import type { NodeOptions } from './options.js';
+import type { Platform } from './platform.js';
 
 const MAX_PEERS = 7;
 
@@ -28,11 +27,12 @@ const canonical = (text: string): string => formatAddress(parseAddress(text.trim
 export async function resolveAddresses(
   options: NodeOptions,
   stored: string | undefined,
+  platform: Pick<Platform, 'isOwnHost'>,
 ): Promise<Addresses> {
   const peers = (options.peers ?? []).map(canonical).sort();
   const join = (options.join ?? []).map(canonical);
   checkPeers(peers, join);
-  const address = await ownAddress(options, peers, stored);
+  const address = await ownAddress(options, peers, stored, platform);
   const { host, port } = parseAddress(address);
   if (port + PORTS_PER_NODE > 65_536) throw invalid(`${address} leaves no room for six ports`);
   if (host === '0.0.0.0' || host === '::') {
@@ -81,6 +81,7 @@ async function ownAddress(
   { address, port }: NodeOptions,
   peers: readonly string[],
   stored: string | undefined,
+  { isOwnHost }: Pick<Platform, 'isOwnHost'>,
 ): Promise<string> {
   if (address !== undefined) {
     const given = parseAddress(address);
@@ -98,12 +99,4 @@ async function ownAddress(
   const [own, ...others] = candidates.filter((_, index) => isOwn[index]);
   if (own !== undefined && others.length === 0) return own;
   throw invalid(`which of ${peers.join(', ')} is this node? Name it with --address or --port`);
-}
-
-async function isOwnHost(host: string): Promise<boolean> {
-  if (isLoopback(host) || host === hostname() || host.startsWith(`${hostname()}.`)) return true;
-  const own = Object.values(networkInterfaces()).flatMap((list) => list ?? []);
-  // A peer whose name does not resolve yet is not this machine.
-  const found = await lookup(host, { all: true }).catch(() => []);
-  return found.some(({ address }) => own.some((one) => one.address === address));
 }

@@ -1,5 +1,5 @@
 import { join, resolve } from 'node:path';
-import { type Logger, type Runtime, withPrefix } from 'kontiki';
+import { type Logger, withPrefix } from 'kontiki';
 import type { ClusterClient } from '../client/cluster-client.js';
 import { DEFAULT_DATANODE_SETTINGS, startDatanode } from '../datanode/index.js';
 import type { ServiceContext } from '../db/replicated-service.js';
@@ -9,10 +9,12 @@ import type { Connections } from '../rpc/connections.js';
 import type { ClusterDescription } from '../rpc/node-api.js';
 import { withDefaults } from '../rpc/options.js';
 import type { DatanodeRole, ServiceRole } from '../rpc/role.js';
+import type { StoreRuntime } from '../rpc/transport.js';
 import { DEFAULT_SCM_SETTINGS, startScm } from '../scm/index.js';
 import { resolveSettings as scmSettings } from '../scm/settings.js';
 import { createDirectory, type NodeRecord } from './node-file.js';
 import type { NodeOptions } from './options.js';
+import type { Platform } from './platform.js';
 import { type RaftRoleName, raftPropertiesFor } from './raft-properties.js';
 
 /** What the roles of one node are started from. */
@@ -24,7 +26,8 @@ export interface RoleEnvironment {
   readonly bindHost: string;
   readonly connections: Connections;
   readonly client: ClusterClient;
-  readonly runtime: Runtime;
+  readonly platform: Platform;
+  readonly runtime: StoreRuntime;
   readonly logger: Logger;
   onFailure(error: Error): void;
 }
@@ -63,7 +66,8 @@ async function contextOf(
 ): Promise<ServiceContext> {
   const { options, record, cluster, bindHost, connections, runtime, onFailure } = environment;
   const directory = join(environment.directory, role);
-  await createDirectory(directory);
+  const { fileSystem } = environment.platform;
+  await createDirectory(fileSystem, directory);
   const founders = cluster.founders
     .filter(({ roles }) => roles.includes(role))
     .map(({ id, address }) => ({ id, address: id === record.id ? record.address : address }));
@@ -77,6 +81,7 @@ async function contextOf(
     founders: founders.some(({ id }) => id === record.id) ? founders : [],
     connections,
     runtime,
+    fileSystem,
     logger: withPrefix(environment.logger, role),
     onFailure,
   };

@@ -128,7 +128,7 @@ export async function firstKey(
   context: SetUpContext,
   store: Pick<ObjectStore, 'admin'>,
 ): Promise<FirstKey | undefined> {
-  const generated = generateCredentials();
+  const generated = generateCredentials(context.runtime.random);
   const args = { key: { ...generated, user: DEFAULT_USER, isAdmin: true }, ifNone: true };
   return await untilAvailable(context, async (call) => {
     const { isCreated } = await context.client.om.call('createAccessKey', args, call);

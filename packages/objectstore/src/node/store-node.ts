@@ -4,7 +4,6 @@ import {
   MetricRegistries,
   type MetricRegistry,
   NULL_LOGGER,
-  nodeRuntime,
   type RaftServer,
   type TlsOptions,
 } from 'kontiki';
@@ -28,6 +27,7 @@ import { checkNodeOptions, type HttpsOptions, type NodeOptions } from './options
 import { resolveAddresses } from './own-address.js';
 import { checkOzoneOptions, type OzoneAddress } from './ozone.js';
 import { applyOzoneProperties } from './ozone-properties.js';
+import { machinePlatform, type Platform } from './platform.js';
 import { Resources } from './resources.js';
 import { checkRoleOptions } from './roles.js';
 import { type FirstKey, firstKey, presetKey, untilAvailable, untilWritable } from './set-up.js';
@@ -69,6 +69,11 @@ const READY_TIMEOUT_MS = 2000;
  * of the nodes, and all `peers` at the first start.
  */
 export async function startNode(given: NodeOptions): Promise<StoreNode> {
+  return await startNodeOn(machinePlatform(), given);
+}
+
+/** `startNode` on the given clock, network and disks. */
+export async function startNodeOn(platform: Platform, given: NodeOptions): Promise<StoreNode> {
   checkNodeOptions(given);
   const logger = given.logger ?? NULL_LOGGER;
   const options = applyOzoneProperties(given, logger);
@@ -81,7 +86,7 @@ export async function startNode(given: NodeOptions): Promise<StoreNode> {
   options.signal?.throwIfAborted();
   options.signal?.addEventListener('abort', abort);
   try {
-    return await start(options, life);
+    return await start(platform, options, life);
   } catch (error) {
     // The failure to start is the one to report; those of closing are in the log.
     await life.close().catch(() => undefined);
@@ -128,15 +133,19 @@ class NodeLife {
   }
 }
 
-async function start(options: NodeOptions, life: NodeLife): Promise<StoreNode> {
+async function start(platform: Platform, options: NodeOptions, life: NodeLife): Promise<StoreNode> {
   const { resources, logger } = life;
   const { signal } = life.controller;
-  const runtime = nodeRuntime();
-  const directory = resources.add('directory', await NodeDirectory.open(options.directory));
-  const addresses = await resolveAddresses(options, directory.record?.address);
+  const { runtime } = platform;
+  const directory = resources.add(
+    'directory',
+    await NodeDirectory.open(options.directory, platform),
+  );
+  const addresses = await resolveAddresses(options, directory.record?.address, platform);
   const onFailure = (error: Error): void => life.fail(error);
   const deps = { options, addresses, directory, resources, runtime, logger, signal, onFailure };
-  const core = new NodeCore(deps, recordFor(directory.record, addresses.address, options.roles));
+  const identity = recordFor(directory.record, addresses.address, options.roles, runtime);
+  const core = new NodeCore({ ...deps, platform }, identity);
   const metrics = new MetricRegistries();
   const monitoringUrl = await monitor(options, addresses.address, life, core, metrics);
 

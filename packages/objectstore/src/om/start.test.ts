@@ -9,6 +9,7 @@ import { NULL_LOGGER, nodeRuntime, RaftProperties } from 'kontiki';
 import { findFreePorts } from 'kontiki/testing';
 import { nodeAddressOf } from '../model/address.js';
 import { isStoreError } from '../model/errors.js';
+import { machineFileSystem } from '../rpc/file-system.js';
 import type { GroupMembers } from '../rpc/group-api.js';
 import type { ServiceRole } from '../rpc/role.js';
 import { newBucket, refused } from './fixture.test-support.js';
@@ -26,6 +27,7 @@ test('a member serves calls, but not its internal commands', {
     node,
     clusterId: randomUUID(),
     directory,
+    fileSystem: machineFileSystem(),
     bindHost: '127.0.0.1',
     tls: undefined,
     raft: new RaftProperties(),

@@ -1,10 +1,4 @@
-import {
-  type ClientStream,
-  GrpcTransport,
-  type RpcChannel,
-  type Runtime,
-  type TlsOptions,
-} from 'kontiki';
+import type { ClientStream, RpcChannel, RpcTransport, TlsOptions } from 'kontiki';
 import { fromErrorRecord, StoreError } from '../model/errors.js';
 import {
   CONTROL_PATH,
@@ -14,11 +8,11 @@ import {
   decodeJson,
   encodeJson,
 } from './control-protocol.js';
-import { CONTROL_LIMITS } from './transport.js';
+import { CONTROL_LIMITS, type StoreRuntime, transportOf } from './transport.js';
 
 export interface ConnectionsOptions {
   readonly tls: TlsOptions | undefined;
-  readonly runtime: Runtime;
+  readonly runtime: StoreRuntime;
   /** The node of this process, which is called without the network. */
   readonly local?: { readonly address: string; readonly dispatch: ControlHandler };
 }
@@ -82,7 +76,7 @@ class Connection {
 /** One connection to each node, made on first use. It makes single attempts; see LeaderClient. */
 export class Connections {
   readonly #options: ConnectionsOptions;
-  readonly #transport: GrpcTransport;
+  readonly #transport: RpcTransport;
   readonly #connections = new Map<string, Connection>();
   #tls: TlsOptions | undefined;
   #isClosed = false;
@@ -90,7 +84,7 @@ export class Connections {
   constructor(options: ConnectionsOptions) {
     this.#options = options;
     this.#tls = options.tls;
-    this.#transport = new GrpcTransport({ runtime: options.runtime });
+    this.#transport = transportOf(options.runtime);
   }
 
   get localAddress(): string | undefined {

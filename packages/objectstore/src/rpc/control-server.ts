@@ -1,8 +1,6 @@
 import {
-  GrpcTransport,
   type Logger,
   type RpcServer,
-  type Runtime,
   type ServerStream,
   StatusCode,
   type StreamListener,
@@ -20,13 +18,13 @@ import {
   redirect,
   type ServiceName,
 } from './control-protocol.js';
-import { CONTROL_LIMITS } from './transport.js';
+import { CONTROL_LIMITS, type StoreRuntime, transportOf } from './transport.js';
 
 export interface ControlServerOptions {
   readonly host: string;
   readonly port: number;
   readonly tls: TlsOptions | undefined;
-  readonly runtime: Runtime;
+  readonly runtime: StoreRuntime;
   readonly logger: Logger;
   /** Undefined until the node belongs to a cluster. */
   clusterId(): string | undefined;
@@ -48,7 +46,7 @@ export class ControlServer {
   constructor(options: ControlServerOptions) {
     const { host, port, tls, runtime, logger } = options;
     this.#options = options;
-    this.#server = new GrpcTransport({ runtime, logger }).createServer({
+    this.#server = transportOf(runtime, logger).createServer({
       host,
       port,
       tls,

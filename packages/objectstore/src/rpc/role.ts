@@ -1,7 +1,9 @@
-import type { Logger, RaftProperties, RaftServer, Runtime, TlsOptions } from 'kontiki';
+import type { Logger, RaftProperties, RaftServer, TlsOptions } from 'kontiki';
 import type { NodeRef } from '../model/blocks.js';
 import type { ControlHandler } from './control-protocol.js';
 import type { ReadSource } from './datanode/read-connections.js';
+import type { StoreFileSystem } from './file-system.js';
+import type { StoreRuntime } from './transport.js';
 
 /** What a node gives each of its roles. */
 export interface RoleContext {
@@ -16,7 +18,8 @@ export interface RoleContext {
   readonly tls: TlsOptions | undefined;
   /** The user's Raft settings for this role. They override the role's defaults. */
   readonly raft: RaftProperties;
-  readonly runtime: Runtime;
+  readonly runtime: StoreRuntime;
+  readonly fileSystem: StoreFileSystem;
   readonly logger: Logger;
   /** Reports that the role cannot go on. The node then shuts down. */
   onFailure(error: Error): void;

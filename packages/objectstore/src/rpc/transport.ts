@@ -1,4 +1,20 @@
-import type { TransportLimits } from 'kontiki';
+import {
+  GrpcTransport,
+  type Logger,
+  type RpcTransport,
+  type Runtime,
+  type TransportLimits,
+} from 'kontiki';
+
+/** The clock, timers and randomness of a process, and its network if that is not the machine's. */
+export interface StoreRuntime extends Runtime {
+  readonly transport?: RpcTransport;
+}
+
+/** The transport of the object store's own ports and connections. */
+export function transportOf(runtime: StoreRuntime, logger?: Logger): RpcTransport {
+  return runtime.transport ?? new GrpcTransport({ runtime, ...(logger && { logger }) });
+}
 
 /** The limits of the control port. A message can hold the block list of the largest key. */
 export const CONTROL_LIMITS: TransportLimits = {

@@ -2,14 +2,22 @@
 import type { Logger, MetricRegistries, Runtime } from 'kontiki';
 import type { DataAccess } from '../client/data-access.js';
 import type { OmClient } from '../rpc/om-api.js';
-import { HashPool } from './body/hash-pool.js';
+import { HashPool, type HashThread } from './body/hash-pool.js';
 import { Handler } from './handler.js';
 import { Limiter } from './http/limiter.js';
-import { HttpServer, type S3Tls } from './http/server.js';
+import { HttpServer, type HttpServerOptions, type S3Tls } from './http/server.js';
 import { DEFAULT_S3_SETTINGS, type S3Settings } from './settings.js';
 import { RequestMeter, S3_METRICS } from './telemetry.js';
 
 export { DEFAULT_S3_SETTINGS, S3_METRICS, type S3Settings, type S3Tls };
+
+type Listener = Pick<HttpServer, 'port' | 'connections' | 'updateTls' | 'close'>;
+
+/** Stands in for Node's HTTP server and worker threads. */
+export interface S3Platform {
+  listen(options: HttpServerOptions): Promise<Listener>;
+  startHashThread(): HashThread;
+}
 
 export interface S3GatewayOptions {
   readonly om: OmClient;
@@ -23,6 +31,7 @@ export interface S3GatewayOptions {
   readonly domains?: readonly string[] | undefined;
   /** Called after each request with a line of JSON, without a line feed. */
   readonly accessLog?: ((line: string) => void) | undefined;
+  readonly platform?: S3Platform | undefined;
   readonly metrics: MetricRegistries;
   readonly runtime: Runtime;
   readonly logger: Logger;
@@ -43,7 +52,7 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   const domains = ['localhost', ...(options.domains ?? [])]
     .map((domain) => domain.toLowerCase())
     .sort((left, right) => right.length - left.length);
-  const hashes = new HashPool(settings, runtime.timers);
+  const hashes = new HashPool(settings, runtime.timers, options.platform?.startHashThread);
   const limiter = (most: number) => new Limiter(most, settings.queueTimeoutMs, runtime.timers);
   const requests = limiter(settings.maxRequests);
   const transfers = limiter(settings.maxTransfers);
@@ -53,10 +62,13 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   const services = { om, data, hashes, transfers, buffers, largeDocuments, settings, runtime };
   const meter = new RequestMeter(registry);
   const handler = new Handler({ services, domains, requests, meter, accessLog, logger });
-  let server: HttpServer;
+  let server: Listener;
   try {
     const listener = { host, port: options.port, tls, settings, runtime, logger };
-    server = await HttpServer.listen({ ...listener, serve: (exchange) => handler.serve(exchange) });
+    server = await (options.platform ?? HttpServer).listen({
+      ...listener,
+      serve: (exchange) => handler.serve(exchange),
+    });
   } catch (error) {
     metrics.release(registry.info);
     throw error;

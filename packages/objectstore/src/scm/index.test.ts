@@ -7,6 +7,7 @@ import { type TestContext, test } from 'node:test';
 import { NULL_LOGGER, nodeRuntime, prometheusText, RaftProperties } from 'kontiki';
 import { findFreePorts } from 'kontiki/testing';
 import { nodeAddressOf } from '../model/address.js';
+import { machineFileSystem } from '../rpc/file-system.js';
 import type { GroupApi } from '../rpc/group-api.js';
 import { LeaderClient } from '../rpc/leader-client.js';
 import type { ServiceRole } from '../rpc/role.js';
@@ -50,6 +51,7 @@ async function startGroup(t: TestContext, size: number) {
     const scm = await startScm({
       ...{ node, clusterId, founders, connections, runtime },
       directory: join(folder, node.id),
+      fileSystem: machineFileSystem(),
       bindHost: '127.0.0.1',
       tls: undefined,
       raft: RaftProperties.from({}),

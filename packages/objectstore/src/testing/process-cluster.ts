@@ -1,6 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { nodeRuntime } from 'kontiki';
 import { type Credentials, generateCredentials } from '../client/access-keys.js';
 import { type PortRange, reservePorts } from '../node/ports.js';
 import { NodeProcess } from './node-process.js';
@@ -20,7 +21,7 @@ export interface StoreClusterOptions {
 export class StoreCluster implements AsyncDisposable {
   readonly nodes: NodeProcess[] = [];
   /** An administrator's access key. */
-  readonly credentials: Credentials = generateCredentials();
+  readonly credentials: Credentials = generateCredentials(nodeRuntime().random);
   readonly directory: string;
   readonly #options: StoreClusterOptions;
   readonly #ports: PortRange[] = [];

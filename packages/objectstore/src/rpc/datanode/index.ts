@@ -1,11 +1,4 @@
-import {
-  type Logger,
-  RaftClient,
-  RaftProperties,
-  type Runtime,
-  type Timer,
-  type TlsOptions,
-} from 'kontiki';
+import { type Logger, RaftClient, RaftProperties, type Timer, type TlsOptions } from 'kontiki';
 import {
   type AllocatedBlock,
   type BlockId,
@@ -18,6 +11,7 @@ import {
 import { lengthOf } from '../../model/checksums.js';
 import { StoreError } from '../../model/errors.js';
 import type { BlockClient, StoredBlock, WritePath } from '../block-client.js';
+import type { StoreRuntime } from '../transport.js';
 import { groupOf } from './pipeline-group.js';
 import { PipelineWriter } from './pipeline-writer.js';
 import { ReadConnections, type ReadSource } from './read-connections.js';
@@ -47,7 +41,7 @@ export const DEFAULT_BLOCK_CLIENT_SETTINGS: BlockClientSettings = {
 
 export interface BlockClientOptions {
   readonly tls: TlsOptions | undefined;
-  readonly runtime: Runtime;
+  readonly runtime: StoreRuntime;
   readonly logger: Logger;
   /** Settings of the Raft clients. */
   readonly raft?: RaftProperties;

@@ -1,9 +1,8 @@
 import {
   type ClientStream,
-  GrpcTransport,
   MessagePool,
   type RpcChannel,
-  type Runtime,
+  type RpcTransport,
   type StreamListener,
   type TlsOptions,
   type TransportLimits,
@@ -20,7 +19,7 @@ import {
   READ_SERVICE_PATH,
   Result,
 } from '../../proto/datanode-types.js';
-import { CONTROL_LIMITS } from '../transport.js';
+import { CONTROL_LIMITS, type StoreRuntime, transportOf } from '../transport.js';
 import { Watchdog } from './watchdog.js';
 
 /** The limits of the read port. */
@@ -33,7 +32,7 @@ export const READ_LIMITS: TransportLimits = {
 
 export interface ReadConnectionsOptions {
   readonly tls: TlsOptions | undefined;
-  readonly runtime: Runtime;
+  readonly runtime: StoreRuntime;
   /** How long a node may be silent while a reply is due. */
   readonly timeoutMs: number;
 }
@@ -222,7 +221,7 @@ class ReadConnection {
 /** One connection to each datanode's read port, made on first use. */
 export class ReadConnections {
   readonly #options: ReadConnectionsOptions;
-  readonly #transport: GrpcTransport;
+  readonly #transport: RpcTransport;
   readonly #pool: MessagePool;
   readonly #connections = new Map<string, ReadConnection>();
   #tls: TlsOptions | undefined;
@@ -232,7 +231,7 @@ export class ReadConnections {
     this.#options = options;
     this.#tls = options.tls;
     this.#pool = new MessagePool(options.runtime.timers);
-    this.#transport = new GrpcTransport({ runtime: options.runtime });
+    this.#transport = transportOf(options.runtime);
   }
 
   /** Use the result at once: an idle connection may be closed. */

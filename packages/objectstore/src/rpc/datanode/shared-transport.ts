@@ -1,15 +1,14 @@
-import {
-  type ChannelState,
-  type ClientStream,
-  GrpcTransport,
-  type RpcChannel,
-  type RpcChannelOptions,
-  type RpcServer,
-  type RpcServerOptions,
-  type RpcTransport,
-  type Runtime,
-  type TlsOptions,
+import type {
+  ChannelState,
+  ClientStream,
+  RpcChannel,
+  RpcChannelOptions,
+  RpcServer,
+  RpcServerOptions,
+  RpcTransport,
+  TlsOptions,
 } from 'kontiki';
+import { type StoreRuntime, transportOf } from '../transport.js';
 
 interface Shared {
   readonly channel: RpcChannel;
@@ -75,11 +74,13 @@ class ChannelShare implements RpcChannel {
 /** Lets the Raft clients of all pipelines use one connection to each datanode. */
 export class SharedTransport implements RpcTransport {
   readonly usesNodeTls = true;
-  readonly #transport: GrpcTransport;
+  readonly #transport: RpcTransport;
   readonly #channels = new Map<string, Shared>();
 
-  constructor(runtime: Runtime) {
-    this.#transport = new GrpcTransport({ runtime });
+  constructor(runtime: StoreRuntime) {
+    this.#transport = transportOf(runtime);
+    // A simulated network also carries data streams, in a member that the library keeps internal.
+    Object.assign(this, { dataStreams: Reflect.get(this.#transport, 'dataStreams') });
   }
 
   /** The options of the first user hold for all. */

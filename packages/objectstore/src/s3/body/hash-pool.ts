@@ -31,8 +31,16 @@ export interface HashJob {
   release(): void;
 }
 
-class HashThread {
+export interface HashThread {
   /** The number of jobs that use it. */
+  jobs: number;
+  readonly failure: Error | undefined;
+  /** Resolves with the error if the thread fails, because not every reply is awaited. */
+  send(request: HashRequest): Promise<HashReply | Error>;
+  stop(): Promise<void>;
+}
+
+class WorkerThread implements HashThread {
   jobs = 0;
   failure: Error | undefined;
   readonly #worker = new Worker(new URL('./hash-worker.js', import.meta.url), {
@@ -47,7 +55,6 @@ class HashThread {
     this.#worker.on('exit', () => this.#fail(undefined));
   }
 
-  /** Resolves with the error if the thread fails, because not every reply is awaited. */
   send(request: HashRequest): Promise<HashReply | Error> {
     if (this.failure !== undefined) return Promise.resolve(this.failure);
     this.#worker.postMessage(request);
@@ -155,13 +162,19 @@ export class HashPool {
   readonly #settings: Pick<S3Settings, 'maxHashThreads' | 'hashThreadIdleMs'>;
   readonly #timers: Timers;
   readonly #slabs: MessagePool;
+  readonly #startThread: () => HashThread;
   #threads: HashThread[] = [];
   #lastJobId = 0;
   #jobs = 0;
   #idleTimer: Timer | undefined;
   #isClosed = false;
 
-  constructor(settings: Pick<S3Settings, 'maxHashThreads' | 'hashThreadIdleMs'>, timers: Timers) {
+  constructor(
+    settings: Pick<S3Settings, 'maxHashThreads' | 'hashThreadIdleMs'>,
+    timers: Timers,
+    startThread = (): HashThread => new WorkerThread(),
+  ) {
+    this.#startThread = startThread;
     this.#settings = settings;
     this.#timers = timers;
     this.#slabs = new MessagePool(timers, true);
@@ -194,7 +207,7 @@ export class HashPool {
     const maxThreads = Math.min(this.#settings.maxHashThreads, availableParallelism());
     let [thread] = this.#threads.sort((left, right) => left.jobs - right.jobs);
     if (thread === undefined || (thread.jobs > 0 && this.#threads.length < maxThreads)) {
-      thread = new HashThread();
+      thread = this.#startThread();
       this.#threads.push(thread);
     }
     thread.jobs++;

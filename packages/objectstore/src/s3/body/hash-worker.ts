@@ -13,9 +13,11 @@ export interface HashRequest {
 /** After the last bytes of a job, its digests in the order of the names; otherwise empty. */
 export type HashReply = readonly string[];
 
-const jobs = new Map<number, Digester[]>();
-
-async function hashNext({ jobId, names, bytes, isLast }: HashRequest): Promise<HashReply> {
+/** `jobs` holds the state of a thread's unfinished jobs. */
+export async function hashNext(
+  jobs: Map<number, Digester[]>,
+  { jobId, names, bytes, isLast }: HashRequest,
+): Promise<HashReply> {
   const digesters = jobs.get(jobId) ?? (await Promise.all(names.map(createDigester)));
   jobs.set(jobId, digesters);
   for (const digester of digesters) digester.update(bytes);
@@ -24,8 +26,9 @@ async function hashNext({ jobId, names, bytes, isLast }: HashRequest): Promise<H
   return digesters.map((digester) => Buffer.from(digester.digest()).toString('hex'));
 }
 
+const unfinished = new Map<number, Digester[]>();
 let queue = Promise.resolve();
 parentPort?.on('message', (request: HashRequest) => {
   // A rejection stays unhandled: it ends the thread, and the pool fails its jobs.
-  queue = queue.then(async () => parentPort?.postMessage(await hashNext(request)));
+  queue = queue.then(async () => parentPort?.postMessage(await hashNext(unfinished, request)));
 });

@@ -1,0 +1,58 @@
+/**
+ * Checks that the object store can be simulated: its sources take the clock, timers, randomness,
+ * files, sockets and threads from what they are given, and never from Node itself.
+ *
+ *   node scripts/seams.mjs [ROOT]
+ */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { listFiles, report, rootArgument } from './lib/files.mjs';
+import { isGenerated, isTestFile, STORE_SOURCE } from './lib/layers.mjs';
+
+const MODULES = 'fs|net|tls|dns|os|http|https|http2|timers|worker_threads|child_process|perf_hooks';
+
+const FORBIDDEN = [
+  new RegExp(`^import (?!type )[^;]*? from 'node:(${MODULES})(/promises)?'`, 'gm'),
+  /^import (?!type )[^;]*?\b(random[A-Z]\w+)[^;]*? from 'node:crypto'/gm,
+  /(?<![.\w])(setTimeout|setInterval|setImmediate|nodeRuntime|nodeFileSystem)\(/g,
+  /\b(machineFileSystem|machinePlatform|new GrpcTransport)\(/g,
+  /\b(Date\.now|performance\.now|Math\.random|AbortSignal\.timeout|process\.hrtime)\b/g,
+  /\bnew Date\(\)/g,
+];
+
+/** The code that chooses or implements the real thing, and that which is not simulated. */
+const EXEMPT = [
+  /^(cli|testing|ozone|console)\//,
+  /^node\/(platform|embedded|monitoring|ports)\.ts$/,
+  /^rpc\/(file-system|transport)\.ts$/,
+  /^s3\/(http\/server|body\/hash-pool|body\/hash-worker)\.ts$/,
+  /^db\//,
+];
+
+/** The public entry points, which pass the real thing on. */
+const ENTRY_POINTS = new Set([
+  'client/object-store.ts: nodeRuntime(',
+  'node/store-node.ts: machinePlatform(',
+  'om/definition.ts: nodeRuntime(',
+]);
+
+function problemsOf(path, text) {
+  const name = path.slice(STORE_SOURCE.length + 1);
+  if (EXEMPT.some((pattern) => pattern.test(name))) return [];
+  return FORBIDDEN.flatMap((pattern) => [...text.matchAll(pattern)])
+    .filter(([found]) => !ENTRY_POINTS.has(`${name}: ${found}`))
+    .map((match) => {
+      const line = text.slice(0, match.index).split('\n').length;
+      return `${path}:${line}: ${match[1] ?? match[0]} cannot be simulated; use what is injected`;
+    });
+}
+
+const root = rootArgument();
+const files = listFiles(root, STORE_SOURCE).filter(
+  (path) => path.endsWith('.ts') && !isTestFile(path) && !isGenerated(path),
+);
+report(
+  'seams',
+  files.flatMap((path) => problemsOf(path, readFileSync(join(root, path), 'utf8'))),
+  `${files.length} files of the object store`,
+);
