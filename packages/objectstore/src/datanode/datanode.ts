@@ -11,6 +11,7 @@ import {
   type VirtualFileSystem,
 } from 'kontiki';
 import { Database } from '../db/database.js';
+import { type EngineChoice, storageOf } from '../db/storage.js';
 import { PORT_OFFSETS, parseAddress } from '../model/address.js';
 import { messageOf, StoreError } from '../model/errors.js';
 import { READ_SERVICE_PATH } from '../proto/datanode-types.js';
@@ -37,7 +38,7 @@ import { type DatanodeSettings, RAFT_DEFAULTS } from './settings.js';
 import type { LeaderMemory } from './state-machine.js';
 import { Store } from './store.js';
 
-export interface DatanodeContext extends RoleContext {
+export interface DatanodeContext extends RoleContext, EngineChoice {
   /** The directories for blocks, one on each disk. The index and the logs are in `directory`. */
   readonly disks: readonly string[];
   readonly scm: ScmClient;
@@ -142,6 +143,7 @@ export class Datanode implements DatanodeRole {
     const index = await Database.open({
       directory: `${context.directory}/index`,
       format: INDEX_FORMAT,
+      storage: storageOf(context),
       runtime: context.runtime,
       beforeFlush: async () => (datanode === undefined ? undefined : datanode.#store.syncFiles()),
       onFailure: (error) => context.onFailure(error),

@@ -1,11 +1,9 @@
 /** Copies a database from the leader to a member that its log can no longer bring up to date. */
-import { existsSync } from 'node:fs';
-import { rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { ClassicLevel } from 'classic-level';
-import { nodeFileSystem, type Runtime, type TermIndex, type Timer } from 'kontiki';
+import type { Runtime, TermIndex, Timer, VirtualFileSystem } from 'kontiki';
 import { StoreError } from '../model/errors.js';
-import { type Database, LEVEL_OPTIONS } from './database.js';
+import type { Database, Records } from './database.js';
+import type { DatabaseStorage } from './engine/types.js';
 import { APPLIED } from './executor.js';
 import { verifyRecord } from './records.js';
 
@@ -19,7 +17,7 @@ const MAX_COPIES = 4;
 /** The copies that a member is serving. Each reads one consistent state. */
 export class CopySource {
   readonly #runtime: Runtime;
-  readonly #copies = new Map<string, { records: ReturnType<Database['records']>; idle?: Timer }>();
+  readonly #copies = new Map<string, { records: Records; idle?: Timer }>();
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
@@ -38,7 +36,7 @@ export class CopySource {
     const copy = this.#copies.get(copyId);
     if (copy === undefined) throw new StoreError('Unavailable', 'the database copy has expired');
     this.#touch(copyId);
-    const page = await copy.records.nextv(PAGE_ROWS);
+    const page = await copy.records.next(PAGE_ROWS);
     if (page.length === 0) await this.#end(copyId);
     return page;
   }
@@ -67,45 +65,44 @@ const replacedOf = (directory: string): string => `${directory}.replaced`;
 
 /** Writes a durable copy beside the database in `directory`, and returns its log position. */
 export async function receiveCopy(
+  { engine, fileSystem }: DatabaseStorage,
   directory: string,
   nextPage: () => Promise<CopyPage>,
 ): Promise<TermIndex | undefined> {
   const incoming = incomingOf(directory);
-  await rm(incoming, { recursive: true, force: true });
-  const level = new ClassicLevel<string, string>(incoming, LEVEL_OPTIONS);
+  await fileSystem.removeTree(incoming);
+  await fileSystem.mkdir(incoming, { recursive: false });
+  const rows = await engine.create(incoming, fileSystem);
   let applied: TermIndex | undefined;
   try {
-    await level.open();
     for (let page = await nextPage(); page.length > 0; page = await nextPage()) {
-      const operations = page.map(([key, value]) => {
-        const text = verifyRecord(key, value, 'of the leader');
+      for (const [key, record] of page) {
+        const text = verifyRecord(key, record, 'of the leader');
         if (key === APPLIED.prefix) applied = JSON.parse(text) as TermIndex;
-        return { type: 'put' as const, key, value };
-      });
-      await level.batch(operations, { sync: true });
+      }
+      await rows.write(new Map(page));
     }
   } finally {
-    await level.close();
+    await rows.close();
   }
-  await nodeFileSystem().syncDirectory(incoming);
   return applied;
 }
 
 /** Replaces the closed database with its copy. A crash leaves one of the two, whole. */
-export async function installCopy(directory: string): Promise<void> {
-  await rename(directory, replacedOf(directory));
-  await rename(incomingOf(directory), directory);
-  await nodeFileSystem().syncDirectory(dirname(directory));
-  await recoverCopy(directory);
+export async function installCopy(fs: VirtualFileSystem, directory: string): Promise<void> {
+  await fs.rename(directory, replacedOf(directory));
+  await fs.rename(incomingOf(directory), directory);
+  await fs.syncDirectory(dirname(directory));
+  await recoverCopy(fs, directory);
 }
 
 /** Undoes an interrupted installation, and removes what a copy left behind. */
-export async function recoverCopy(directory: string): Promise<void> {
+export async function recoverCopy(fs: VirtualFileSystem, directory: string): Promise<void> {
   const replaced = replacedOf(directory);
-  if (!existsSync(directory) && existsSync(replaced)) {
-    await rename(replaced, directory);
-    await nodeFileSystem().syncDirectory(dirname(directory));
+  if (await fs.exists(replaced)) {
+    if (!(await fs.exists(directory))) await fs.rename(replaced, directory);
+    await fs.syncDirectory(dirname(directory));
+    await fs.removeTree(replaced);
   }
-  await rm(replaced, { recursive: true, force: true });
-  await rm(incomingOf(directory), { recursive: true, force: true });
+  await fs.removeTree(incomingOf(directory));
 }

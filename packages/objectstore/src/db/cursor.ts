@@ -1,3 +1,4 @@
+import type { StoredCursor } from './engine/types.js';
 import type { Cursor, Entry } from './types.js';
 
 /** A change that is not yet on disk. An undefined row is a deletion. */
@@ -10,10 +11,7 @@ export interface ChangeIndex {
   getPairOrNextHigher(key: string): [string, Change] | undefined;
 }
 
-export interface StoredRows {
-  /** Empty at the end. */
-  next(count: number): Promise<[key: string, record: string][]>;
-  seek(key: string): void;
+export interface DecodingCursor extends StoredCursor {
   decode(key: string, record: string): unknown;
 }
 
@@ -22,7 +20,7 @@ const MAX_BATCH = 1024;
 
 /** Merges stored rows with pending changes. Batches grow while they are used, not skipped. */
 export class MergingCursor<Row> implements Cursor<Row> {
-  readonly #stored: StoredRows;
+  readonly #stored: DecodingCursor;
   readonly #changes: ChangeIndex;
   readonly #prefix: string;
   readonly #end: string;
@@ -36,7 +34,7 @@ export class MergingCursor<Row> implements Cursor<Row> {
   #from: string;
 
   constructor(
-    stored: StoredRows,
+    stored: DecodingCursor,
     changes: ChangeIndex,
     range: { readonly tablePrefix: string; readonly from: string; readonly end: string },
   ) {

@@ -8,6 +8,7 @@ import fc from 'fast-check';
 import { nodeRuntime } from 'kontiki';
 import { Database, type DatabaseOptions } from './database.js';
 import { numberKey, textKey, textOfKey } from './keys.js';
+import { storageOf } from './storage.js';
 import { table } from './types.js';
 
 const ROWS = table<unknown>('r');
@@ -25,6 +26,7 @@ async function setUp(t: TestContext) {
     const database = await Database.open({
       directory: join(folder, name),
       format: { name: 'test', version: 1 },
+      storage: storageOf(),
       runtime: nodeRuntime(),
       onFailure: (error) => failures.push(error),
       ...more,

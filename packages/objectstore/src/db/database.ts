@@ -1,18 +1,20 @@
-import { ClassicLevel } from 'classic-level';
-import { nodeFileSystem, type Runtime, type Timer } from 'kontiki';
-import { messageOf, StoreError } from '../model/errors.js';
+import { dirname } from 'node:path';
+import type { Runtime, Timer } from 'kontiki';
+import { StoreError } from '../model/errors.js';
 import type { Change } from './cursor.js';
-import { numberKey, numberOfKey } from './keys.js';
+import type { DatabaseStorage, StoredRow, StoredRows } from './engine/types.js';
+import { endOfPrefix, numberKey, numberOfKey } from './keys.js';
 import { PendingChanges } from './pending.js';
-import { corruption, DatabaseError, encodeRecord } from './records.js';
+import { corruption, DatabaseError, encodeRecord, unavailable } from './records.js';
 import { type Reader, type Table, type Transaction, table } from './types.js';
-import { type Level, View, type ViewSource } from './view.js';
+import { View, type ViewSource } from './view.js';
 
 export interface DatabaseOptions {
   /** Its parent must exist. */
   readonly directory: string;
   /** What the database holds, and the version of its rows. Anything else is refused. */
   readonly format: { readonly name: string; readonly version: number };
+  readonly storage: DatabaseStorage;
   readonly runtime: Runtime;
   /**
    * Awaited before each flush, after its changes are chosen: for files that those changes refer to
@@ -21,6 +23,12 @@ export interface DatabaseOptions {
   readonly beforeFlush?: () => Promise<void>;
   /** Called once, when a read or a flush fails. The database then refuses all use. */
   readonly onFailure: (error: Error) => void;
+}
+
+/** The stored rows of one moment, in pages. An empty page is the end. */
+export interface Records {
+  next(count: number): Promise<StoredRow[]>;
+  close(): Promise<void>;
 }
 
 const FORMAT = table<DatabaseOptions['format']>('_format');
@@ -35,10 +43,8 @@ const FLUSH_CHANGES = 4096;
 /** Above this, `capacity` makes writers wait. */
 const MAX_PENDING_CHANGES = 65_536;
 
-export const LEVEL_OPTIONS = { cacheSize: 8 * 1024 * 1024, maxOpenFiles: 256 } as const;
-
 /**
- * An ordered key-value store on LevelDB. Writes go to a buffer that reads see at once, and reach
+ * An ordered key-value store on an engine. Writes go to a buffer that reads see at once, and reach
  * the disk within about a second, in atomic, synced batches. After a crash the state is that of
  * some earlier moment between two transactions.
  */
@@ -47,6 +53,8 @@ export class Database {
   readonly #source: ViewSource;
   /** The changes that no flush has taken yet. `#source.pending` has them until they are on disk. */
   #unflushed = new Map<string, Change>();
+  /** By table, the key below which `discardBelow` has left nothing. */
+  readonly #discarded = new Map<string, string>();
   #flushCount = 0;
   #flushing: Promise<void> = Promise.resolve();
   #nextFlush: Promise<void> | undefined;
@@ -54,11 +62,11 @@ export class Database {
   #failure: Error | undefined;
   #isOpen = false;
 
-  private constructor(options: DatabaseOptions, level: Level) {
+  private constructor(options: DatabaseOptions, rows: StoredRows) {
     this.#options = options;
     this.#source = {
       directory: options.directory,
-      level,
+      rows,
       pending: new PendingChanges(),
       cache: new Map(),
       failed: (error) => this.#fail(error),
@@ -67,17 +75,14 @@ export class Database {
 
   /** Opens or creates a database. Rejects with `Corrupt` or `UnsupportedFormat`. */
   static async open(options: DatabaseOptions): Promise<Database> {
-    const level: Level = new ClassicLevel(options.directory, LEVEL_OPTIONS);
-    try {
-      await level.open();
-    } catch (error) {
-      throw levelError(options.directory, error);
-    }
-    const database = new Database(options, level);
+    const rows = await openRows(options).catch((error) => {
+      throw unavailable(options.directory, error);
+    });
+    const database = new Database(options, rows);
     try {
       await database.#check();
     } catch (error) {
-      await level.close();
+      await rows.close();
       throw error;
     }
     database.#isOpen = true;
@@ -118,16 +123,35 @@ export class Database {
     return this.#nextFlush;
   }
 
-  /** Deletes flushed rows that nobody reads any more, outside any transaction. */
-  async discardBelow<Row>(rows: Table<Row>, key: string): Promise<void> {
-    await this.#source.level.clear({ gte: rows.prefix, lt: rows.prefix + key }).catch((error) => {
-      throw this.#fail(error);
-    });
+  /** Deletes rows that nobody reads or writes any more, a batch at a time. */
+  async discardBelow<Row>(rows: Table<Row>, to: string): Promise<void> {
+    let from = this.#discarded.get(rows.prefix) ?? '';
+    while (from < to) {
+      const found = await this.read((reader) =>
+        reader.scan(rows, { from, to }).take(FLUSH_CHANGES),
+      );
+      this.write((tx) => {
+        for (const [key] of found) tx.delete(rows, key);
+      });
+      await this.flush();
+      from = found.at(-1)?.[0] ?? to;
+    }
+    this.#discarded.set(rows.prefix, from);
   }
 
   /** All flushed rows as they are stored, from one moment, for a copy. The caller closes it. */
-  records(): { nextv(count: number): Promise<[string, string][]>; close(): Promise<void> } {
-    return this.#source.level.iterator({ highWaterMarkBytes: 1024 * 1024, fillCache: false });
+  records(): Records {
+    if (this.#failure !== undefined) throw this.#failure;
+    const snapshot = this.#source.rows.snapshot();
+    const cursor = snapshot.scan({ from: '', end: endOfPrefix(''), isBulk: true });
+    return {
+      next: async (count) => {
+        const page = await cursor.next(count).catch((error) => void this.#fail(error));
+        if (page === undefined || this.#failure !== undefined) throw this.#failure;
+        return page;
+      },
+      close: () => snapshot.close(),
+    };
   }
 
   /** Flushes, unless the database has failed. */
@@ -138,7 +162,9 @@ export class Database {
       this.#isOpen = false;
       this.#failure ??= new DatabaseError('Closed', `${this.#options.directory} is closed`);
       this.#timer?.cancel();
-      await this.#source.level.close();
+      // `onFailure` has reported a flush that fails.
+      await this.#flushing.catch(() => undefined);
+      await this.#source.rows.close();
     }
   }
 
@@ -187,7 +213,7 @@ export class Database {
   }
 
   async #flush(): Promise<void> {
-    const { level, pending, cache, directory } = this.#source;
+    const { rows, pending, cache } = this.#source;
     this.#timer?.cancel();
     this.#timer = undefined;
     if (this.#failure !== undefined) throw this.#failure;
@@ -195,17 +221,14 @@ export class Database {
     if (changes.size === 0) return;
     this.#unflushed = new Map();
     await this.#options.beforeFlush?.();
-    const batch = level.batch();
+    const batch = new Map<string, string | undefined>();
     for (const [key, { row }] of changes) {
-      if (row === undefined) batch.del(key);
-      else batch.put(key, encodeRecord(key, row));
+      batch.set(key, row === undefined ? undefined : encodeRecord(key, row));
     }
-    batch.del(FLUSHES.prefix + numberKey(this.#flushCount));
+    batch.set(FLUSHES.prefix + numberKey(this.#flushCount), undefined);
     const marker = FLUSHES.prefix + numberKey(++this.#flushCount);
-    batch.put(marker, encodeRecord(marker, true));
-    await batch.write({ sync: true });
-    // LevelDB does not sync the directory entry of a new log file.
-    await nodeFileSystem().syncDirectory(directory);
+    batch.set(marker, encodeRecord(marker, true));
+    await rows.write(batch);
     for (const [key, change] of changes) {
       if (pending.get(key) !== change) continue;
       pending.delete(key);
@@ -231,26 +254,34 @@ export class Database {
     if (found !== undefined) return;
     this.write((tx) => tx.put(FORMAT, '', format));
     await this.flush();
-    await nodeFileSystem().syncDirectory(`${directory}/..`);
   }
 
   #fail(cause: unknown): Error {
     if (this.#failure !== undefined) return this.#failure;
-    this.#failure = levelError(this.#options.directory, cause);
+    this.#failure = unavailable(this.#options.directory, cause);
     if (this.#isOpen) this.#options.onFailure(this.#failure);
     return this.#failure;
   }
 }
 
-function levelError(directory: string, error: unknown): DatabaseError {
-  if (error instanceof DatabaseError) return error;
-  const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
-  const code = (cause as { code?: unknown } | undefined)?.code;
-  if (code === 'LEVEL_CORRUPTION') return corruption(directory, messageOf(cause), cause);
-  const next =
-    code === 'LEVEL_LOCKED'
-      ? 'Another process uses it: stop that one, or choose another directory'
-      : 'Check that its disk works and has free space, then restart the node';
-  const message = `the database ${directory} failed: ${messageOf(cause)}. ${next}`;
-  return new DatabaseError('Unavailable', message, { cause });
+/** A new database gets its name only when it is whole, so a crash never leaves half of one. */
+async function openRows({ directory, storage, format }: DatabaseOptions): Promise<StoredRows> {
+  const { engine, fileSystem } = storage;
+  if (!(await fileSystem.exists(directory))) {
+    const staged = `${directory}.new`;
+    await fileSystem.removeTree(staged);
+    await fileSystem.mkdir(staged, { recursive: false });
+    const first: [string, unknown][] = [
+      [FORMAT.prefix, format],
+      [FLUSHES.prefix + numberKey(1), true],
+    ];
+    const rows = await engine.create(staged, fileSystem);
+    await rows
+      .write(new Map(first.map(([key, row]) => [key, encodeRecord(key, row)])))
+      .finally(() => rows.close());
+    await fileSystem.rename(staged, directory);
+  }
+  // Also if a process died between a rename and this call.
+  await fileSystem.syncDirectory(dirname(directory));
+  return await engine.open(directory, fileSystem);
 }

@@ -7,6 +7,7 @@ import type { ServiceClient } from '../rpc/service.js';
 import { Database } from './database.js';
 import type { Query, ServiceDefinition } from './definition.js';
 import { type AnyCommand, execute, findMethod, unknownMethod } from './executor.js';
+import { storageOf } from './storage.js';
 
 const throughJson = <Value>(value: Value): Value => JSON.parse(JSON.stringify(value));
 
@@ -17,6 +18,7 @@ export async function localService<C, Q>(definition: ServiceDefinition<C, Q>, no
   const database = await Database.open({
     directory: join(folder, 'db'),
     format: { name, version },
+    storage: storageOf(),
     runtime: nodeRuntime(),
     onFailure: (error) => queueMicrotask(() => assertNoFailure(error)),
   });

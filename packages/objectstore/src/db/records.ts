@@ -3,7 +3,7 @@
  * LevelDB itself can return wrong bytes without an error.
  */
 import { crc32c } from '@node-rs/crc32';
-import { StoreError } from '../model/errors.js';
+import { messageOf, StoreError } from '../model/errors.js';
 
 const CRC_DIGITS = 8;
 
@@ -34,4 +34,12 @@ export function corruption(where: string, what: string, cause?: unknown): Databa
       'from the other nodes',
     { cause },
   );
+}
+
+/** Any failure of a database's engine or files, as a DatabaseError. */
+export function unavailable(where: string, cause: unknown): DatabaseError {
+  if (cause instanceof DatabaseError) return cause;
+  const next = 'Check that its disk works and has free space, then restart the node';
+  const message = `the database ${where} failed: ${messageOf(cause)}. ${next}`;
+  return new DatabaseError('Unavailable', message, { cause });
 }

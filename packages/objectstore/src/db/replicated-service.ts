@@ -24,9 +24,10 @@ import {
 import { RaftMember } from './raft-member.js';
 import { DatabaseError } from './records.js';
 import { DatabaseStateMachine } from './state-machine.js';
+import { type EngineChoice, storageOf } from './storage.js';
 
 /** What a node gives its OM and its SCM. */
-export interface ServiceContext extends RoleContext {
+export interface ServiceContext extends RoleContext, EngineChoice {
   /** The group's first members. Empty on a node that joined later, and waits to be added. */
   readonly founders: readonly NodeRef[];
   readonly connections: Pick<Connections, 'send'>;
@@ -78,6 +79,7 @@ export class ReplicatedService<CommandApi, QueryApi> {
     this.#machine = new DatabaseStateMachine({
       definition,
       directory: join(directory, 'db'),
+      storage: storageOf(context),
       runtime,
       logger,
       startCopy: (address) => this.#startCopy(address),

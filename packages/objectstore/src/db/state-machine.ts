@@ -14,6 +14,7 @@ import { decodeJson, encodeJson } from '../rpc/control-protocol.js';
 import { type CopyPage, installCopy, receiveCopy, recoverCopy } from './copy.js';
 import { Database } from './database.js';
 import type { ServiceDefinition } from './definition.js';
+import type { DatabaseStorage } from './engine/types.js';
 import {
   type AnyCommand,
   APPLIED,
@@ -28,6 +29,7 @@ import { numberKey } from './keys.js';
 export interface DatabaseStateMachineOptions {
   readonly definition: ServiceDefinition<object, object>;
   readonly directory: string;
+  readonly storage: DatabaseStorage;
   readonly runtime: Runtime;
   readonly logger: Logger;
   /** Starts a copy of the leader's database, and returns the function that fetches its pages. */
@@ -63,7 +65,7 @@ export class DatabaseStateMachine extends BaseStateMachine {
   }
 
   override async initialize(_server: StateMachineServer, _storage: RaftStorage): Promise<void> {
-    await recoverCopy(this.#options.directory);
+    await recoverCopy(this.#options.storage.fileSystem, this.#options.directory);
     await this.#open();
   }
 
@@ -72,7 +74,7 @@ export class DatabaseStateMachine extends BaseStateMachine {
     this.#copy = undefined;
     if (copy === undefined || copy.index <= this.lastAppliedTermIndex.index) return;
     await this.close();
-    await installCopy(this.#options.directory);
+    await installCopy(this.#options.storage.fileSystem, this.#options.directory);
     await this.#open();
   }
 
@@ -130,7 +132,7 @@ export class DatabaseStateMachine extends BaseStateMachine {
     if (leader === undefined) return undefined;
     this.#copy = undefined;
     const nextPage = await this.#options.startCopy(leader.address);
-    this.#copy = await receiveCopy(this.#options.directory, nextPage);
+    this.#copy = await receiveCopy(this.#options.storage, this.#options.directory, nextPage);
     return this.#copy;
   }
 
@@ -172,9 +174,9 @@ export class DatabaseStateMachine extends BaseStateMachine {
   }
 
   async #open(): Promise<void> {
-    const { directory, definition, runtime, onFailure } = this.#options;
+    const { directory, definition, storage, runtime, onFailure } = this.#options;
     const format = { name: definition.name, version: definition.formatVersion };
-    this.#database = await Database.open({ directory, format, runtime, onFailure });
+    this.#database = await Database.open({ directory, format, storage, runtime, onFailure });
     this.#snapshot = this.#database.get(APPLIED, '');
     if (this.#snapshot !== undefined) this.setLastAppliedTermIndex(this.#snapshot);
   }

@@ -1,27 +1,24 @@
-import type { ClassicLevel } from 'classic-level';
 import { type Change, MergingCursor } from './cursor.js';
+import type { StoredRows, StoredSnapshot } from './engine/types.js';
 import { endOfPrefix } from './keys.js';
 import type { ChangeTree, PendingChanges } from './pending.js';
 import { decodeRecord } from './records.js';
 import type { Cursor, Range, Table, Transaction } from './types.js';
 
-export type Level = ClassicLevel<string, string>;
-
 /** What a view uses of its database. */
 export interface ViewSource {
   readonly directory: string;
-  readonly level: Level;
+  readonly rows: StoredRows;
   readonly pending: PendingChanges;
   /**
    * Decoded rows of the tables that are cached, and `ABSENT` for recent misses in any table.
    * Pending changes hide it, and their flush removes what they outdate.
    */
   readonly cache: Map<string, unknown>;
-  /** Translates an error of LevelDB, and stops the database. */
+  /** Translates an error of the engine, and stops the database. */
   failed(error: unknown): Error;
 }
 
-const READ_AHEAD_BYTES = 512 * 1024;
 const MAX_CACHED_ROWS = 1024;
 const ABSENT = Symbol('absent');
 
@@ -32,8 +29,7 @@ const ABSENT = Symbol('absent');
 export class View implements Transaction {
   readonly changes = new Map<string, Change>();
   readonly #source: ViewSource;
-  #pinned: { pending: ChangeTree; snapshot: ReturnType<Level['snapshot']> } | undefined;
-  readonly #iterators: { close(): Promise<void> }[] = [];
+  #pinned: { pending: ChangeTree; snapshot: StoredSnapshot } | undefined;
 
   constructor(source: ViewSource) {
     this.#source = source;
@@ -56,13 +52,9 @@ export class View implements Transaction {
   }
 
   #stored<Row>(fullKey: string): Row | undefined {
-    const { level, directory } = this.#source;
-    const pinned = this.#pinned;
+    const { rows, directory } = this.#source;
     try {
-      const record =
-        pinned === undefined
-          ? level.getSync(fullKey)
-          : level.getSync<string, string>(fullKey, { snapshot: pinned.snapshot });
+      const record = (this.#pinned?.snapshot ?? rows).get(fullKey);
       return record === undefined ? undefined : (decodeRecord(fullKey, record, directory) as Row);
     } catch (error) {
       throw this.#source.failed(error);
@@ -70,7 +62,7 @@ export class View implements Transaction {
   }
 
   scan<Row>(table: Table<Row>, range: Range = {}): Cursor<Row> {
-    const { level, pending, directory } = this.#source;
+    const { rows, pending, directory } = this.#source;
     const fail = (error: unknown): never => {
       throw this.#source.failed(error);
     };
@@ -79,20 +71,14 @@ export class View implements Transaction {
     const limit = range.to === undefined ? undefined : table.prefix + range.to;
     const end = limit !== undefined && limit < endOfPrefix(start) ? limit : endOfPrefix(start);
 
-    this.#pinned ??= { pending: pending.sorted(), snapshot: level.snapshot() };
+    this.#pinned ??= { pending: pending.sorted(), snapshot: rows.snapshot() };
     const changes = this.#pinned.pending.clone();
     for (const [key, change] of this.changes)
       if (key >= from && key < end) changes.set(key, change);
-    const iterator = level.iterator({
-      gte: from,
-      lt: end,
-      snapshot: this.#pinned.snapshot,
-      highWaterMarkBytes: READ_AHEAD_BYTES,
-    });
-    this.#iterators.push(iterator);
+    const cursor = this.#pinned.snapshot.scan({ from, end });
     const stored = {
-      next: (count: number) => iterator.nextv(count).catch(fail),
-      seek: (key: string) => iterator.seek(key),
+      next: (count: number) => cursor.next(count).catch(fail),
+      seek: (key: string) => cursor.seek(key),
       decode(key: string, record: string): unknown {
         try {
           return decodeRecord(key, record, directory);
@@ -114,11 +100,7 @@ export class View implements Transaction {
 
   /** Releases the cursors in the background. */
   close(): void {
-    const snapshot = this.#pinned?.snapshot;
-    if (snapshot === undefined) return;
-    Promise.all(this.#iterators.map((iterator) => iterator.close()))
-      .then(() => snapshot.close())
-      .catch((error) => this.#source.failed(error));
+    this.#pinned?.snapshot.close().catch((error) => this.#source.failed(error));
   }
 }
 

@@ -1,0 +1,149 @@
+import assert from 'node:assert/strict';
+import { cp, mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import fc from 'fast-check';
+import { nodeFileSystem } from 'kontiki';
+import type { DatabaseEngine, StoredCursor, StoredRow, StoredRows } from './types.js';
+
+export const EVERYTHING = { from: '', end: '\u0100' };
+
+export async function drain(cursor: StoredCursor, count = 1000): Promise<StoredRow[]> {
+  const rows: StoredRow[] = [];
+  for (let page = await cursor.next(count); page.length > 0; page = await cursor.next(count)) {
+    assert.ok(page.length <= count);
+    rows.push(...page);
+  }
+  return rows;
+}
+
+export async function allRows(rows: StoredRows): Promise<StoredRow[]> {
+  const snapshot = rows.snapshot();
+  try {
+    return await drain(snapshot.scan(EVERYTHING));
+  } finally {
+    await snapshot.close();
+  }
+}
+
+export const sorted = (model: ReadonlyMap<string, string>): StoredRow[] =>
+  [...model].sort(([a], [b]) => (a < b ? -1 : 1));
+
+/** A new database in a temporary folder. */
+export async function setUp(t: TestContext, engine: DatabaseEngine, fs = nodeFileSystem()) {
+  const folder = await mkdtemp(join(tmpdir(), 'kontiki-engine-'));
+  const directory = join(folder, 'db');
+  await mkdir(directory);
+  const opened = [await engine.create(directory, fs)];
+  t.after(async () => {
+    for (const rows of opened) await rows.close();
+    await rm(folder, { recursive: true });
+  });
+  const open = async (path = directory): Promise<StoredRows> => {
+    opened.push(await engine.open(path, fs));
+    return opened.at(-1)!;
+  };
+  return { folder, directory, rows: opened[0]!, open };
+}
+
+/** What every engine does while its files are intact. */
+export function testEngine(name: string, engine: DatabaseEngine): void {
+  testReads(name, engine);
+  testSnapshots(name, engine);
+}
+
+function testReads(name: string, engine: DatabaseEngine): void {
+  test(`${name}: reads, scans and seeks agree with a sorted map, also after a restart`, async (t) => {
+    const { rows: first, open } = await setUp(t, engine);
+    let rows = first;
+    const unit = fc.constantFrom('a', 'b', '\0', '\n', '\x80', '\xfe');
+    const key = fc.string({ unit, maxLength: 3 }).map((text) => `t/${text}`);
+    const record = fc.option(fc.string({ unit: 'grapheme', minLength: 1 }), { nil: undefined });
+    const changes = fc.array(fc.tuple(key, record), { minLength: 1 });
+    const model = new Map<string, string>();
+    let runs = 0;
+    const property = fc.asyncProperty(changes, key, key, key, async (batch, ...keys) => {
+      const [from, middle, end] = keys.sort();
+      await rows.write(new Map(batch));
+      for (const [key, record] of batch) {
+        if (record === undefined) model.delete(key);
+        else model.set(key, record);
+      }
+      if (++runs % 10 === 0) rows = await rows.close().then(() => open());
+      for (const key of [...keys, ...new Map(batch).keys()]) {
+        assert.equal(rows.get(key), model.get(key));
+      }
+      const snapshot = rows.snapshot();
+      const expected = sorted(model).filter(([key]) => key >= from && key < end);
+      assert.deepEqual(await drain(snapshot.scan({ from, end, isBulk: true }), 3), expected);
+      const cursor = snapshot.scan({ from, end });
+      const [head] = await cursor.next(1);
+      if (head !== undefined && head[0] < middle && middle < end) {
+        cursor.seek(middle);
+        const rest = expected.filter(([key]) => key >= middle);
+        assert.deepEqual(await drain(cursor, 2), rest);
+      }
+      await snapshot.close();
+    });
+    await fc.assert(property, { numRuns: 60 });
+    assert.deepEqual(await allRows(rows), sorted(model));
+  });
+
+  test(`${name}: a page of large rows has about 1 MiB at most`, async (t) => {
+    const { rows } = await setUp(t, engine);
+    const record = 'x'.repeat(100_000);
+    await rows.write(new Map(Array.from({ length: 30 }, (_, index) => [`t/${index}`, record])));
+    const cursor = rows.snapshot().scan(EVERYTHING);
+    const { length } = await cursor.next(1000);
+    assert.ok(length >= 1 && length <= 11, `${length} rows`);
+    assert.equal((await drain(cursor)).length, 30 - length);
+  });
+
+  test(`${name}: a write that has resolved is in the files`, async (t) => {
+    const { rows, folder, directory, open } = await setUp(t, engine);
+    await rows.write(new Map([['t/a', '1']]));
+    await cp(directory, join(folder, 'copy'), { recursive: true });
+    assert.deepEqual(await allRows(await open(join(folder, 'copy'))), [['t/a', '1']]);
+  });
+}
+
+function testSnapshots(name: string, engine: DatabaseEngine): void {
+  test(`${name}: a snapshot keeps its state`, async (t) => {
+    const { rows } = await setUp(t, engine);
+    await rows.write(new Map(Object.entries({ 't/a': '1', 't/b': '1' })));
+    const snapshot = rows.snapshot();
+    await rows.write(new Map(Object.entries({ 't/a': '2', 't/b': undefined, 't/c': '2' })));
+    const keys = ['t/a', 't/b', 't/c'];
+    assert.deepEqual(
+      keys.map((key) => [snapshot.get(key), rows.get(key)]),
+      [
+        ['1', '2'],
+        ['1', undefined],
+        [undefined, '2'],
+      ],
+    );
+    const found = await drain(snapshot.scan(EVERYTHING));
+    assert.deepEqual(Object.fromEntries(found), { 't/a': '1', 't/b': '1' });
+  });
+
+  test(`${name}: a snapshot during a write has all of the batch or nothing`, async (t) => {
+    const { rows } = await setUp(t, engine);
+    const batchOf = (record: string) => new Map(['t/a', 't/b', 't/c'].map((key) => [key, record]));
+    await rows.write(batchOf('0'));
+    for (let round = 1; round <= 20; round++) {
+      let isWritten = false;
+      const written = rows.write(batchOf(`${round}`)).finally(() => {
+        isWritten = true;
+      });
+      while (!isWritten) {
+        assert.ok([`${round - 1}`, `${round}`].includes(rows.get('t/b')!));
+        const found = await allRows(rows);
+        assert.deepEqual(found, [...batchOf(found[0]![1])]);
+        await new Promise(setImmediate);
+      }
+      await written;
+      assert.deepEqual(await allRows(rows), [...batchOf(`${round}`)]);
+    }
+  });
+}

@@ -1,0 +1,206 @@
+/**
+ * The simulator's database engine. It is deterministic, and uses only the file system that it is
+ * given. The rows are in memory, and in a file of checksummed batches. The file `head` names that
+ * file and its committed size, so a torn batch is ignored and a truncated file is an error. A batch
+ * is committed by the fsync of `head`, whose few bytes lie in one sector.
+ *
+ * The files are verified when the database opens, when they are compacted, and at each bulk scan.
+ */
+import { createHash } from 'node:crypto';
+import type { VirtualFileSystem } from 'kontiki';
+import sortedBtree from 'sorted-btree';
+import { corruption } from '../records.js';
+import type {
+  Batch,
+  DatabaseEngine,
+  StoredCursor,
+  StoredRange,
+  StoredRow,
+  StoredRows,
+  StoredSnapshot,
+} from './types.js';
+
+const Tree = sortedBtree.default<string, string>;
+type Tree = InstanceType<typeof Tree>;
+const newTree = (): Tree => new Tree(undefined, (a, b) => (a < b ? -1 : a > b ? 1 : 0));
+
+interface Head {
+  readonly generation: number;
+  readonly sizeBytes: number;
+}
+
+type Change = [key: string, record?: string | null | undefined];
+
+const CHECKSUM_DIGITS = 8;
+const HEAD_CHARACTERS = 64;
+const PAGE_CHARACTERS = 512 * 1024;
+
+/** The file of batches is rewritten when it has grown by `compactionBytes` and doubled. */
+export function simulatedEngine({ compactionBytes = 64 * 1024 } = {}): DatabaseEngine {
+  return {
+    async create(directory, fileSystem) {
+      const rows = new SimulatedRows(directory, fileSystem, compactionBytes);
+      await rows.create();
+      return rows;
+    },
+    async open(directory, fileSystem) {
+      const rows = new SimulatedRows(directory, fileSystem, compactionBytes);
+      await rows.load();
+      return rows;
+    },
+  };
+}
+
+class SimulatedRows implements StoredRows {
+  readonly #directory: string;
+  readonly #fs: VirtualFileSystem;
+  readonly #compactionBytes: number;
+  #tree = newTree();
+  #head: Head = { generation: 0, sizeBytes: 0 };
+  #compactedBytes = 0;
+  #lastUse: Promise<unknown> = Promise.resolve();
+
+  constructor(directory: string, fs: VirtualFileSystem, compactionBytes: number) {
+    this.#directory = directory;
+    this.#fs = fs;
+    this.#compactionBytes = compactionBytes;
+  }
+
+  async create(): Promise<void> {
+    await this.#store('rows-0', 'wx', Buffer.alloc(0), 0);
+    await this.#store('head', 'wx', headLine(this.#head), 0);
+    await this.#fs.syncDirectory(this.#directory);
+  }
+
+  async load(): Promise<void> {
+    ({ head: this.#head, tree: this.#tree } = await this.#readFiles());
+    // A process may have died between the write of the head and its fsync.
+    await this.#commit(this.#head);
+    for (const { name } of await this.#fs.list(this.#directory)) {
+      if (!name.startsWith('rows-') || name === `rows-${this.#head.generation}`) continue;
+      await this.#fs.unlink(`${this.#directory}/${name}`);
+    }
+  }
+
+  get(key: string): string | undefined {
+    return this.#tree.get(key);
+  }
+
+  snapshot(): StoredSnapshot {
+    const tree = this.#tree.clone();
+    return {
+      get: (key) => tree.get(key),
+      scan: (range) => this.#cursor(tree, range),
+      close: async () => undefined,
+    };
+  }
+
+  write(batch: Batch): Promise<void> {
+    return this.#exclusively(async () => {
+      const { generation, sizeBytes } = this.#head;
+      const bytes = line(JSON.stringify([...batch]));
+      await this.#store(`rows-${generation}`, 'r+', bytes, sizeBytes);
+      await this.#commit({ generation, sizeBytes: sizeBytes + bytes.length });
+      apply(this.#tree, batch);
+      if (this.#head.sizeBytes > 2 * this.#compactedBytes + this.#compactionBytes) {
+        await this.#compact();
+      }
+    });
+  }
+
+  async close(): Promise<void> {
+    await this.#lastUse;
+  }
+
+  #cursor(tree: Tree, range: StoredRange): StoredCursor {
+    let { from, isBulk: mustVerify } = range;
+    return {
+      next: async (count) => {
+        if (mustVerify) await this.#exclusively(() => this.#readFiles());
+        mustVerify = false;
+        const rows: StoredRow[] = [];
+        let size = 0;
+        for (const [key, record] of tree.entries(from)) {
+          if (key >= range.end || rows.length >= count || size >= PAGE_CHARACTERS) break;
+          rows.push([key, record]);
+          size += key.length + record.length;
+          from = `${key}\0`;
+        }
+        return rows;
+      },
+      seek(key) {
+        from = key;
+      },
+    };
+  }
+
+  async #compact(): Promise<void> {
+    const { tree, head } = await this.#readFiles();
+    const bytes = line(JSON.stringify(tree.toArray()));
+    await this.#store(`rows-${head.generation + 1}`, 'w', bytes, 0);
+    await this.#fs.syncDirectory(this.#directory);
+    await this.#commit({ generation: head.generation + 1, sizeBytes: bytes.length });
+    this.#compactedBytes = bytes.length;
+    await this.#fs.unlink(`${this.#directory}/rows-${head.generation}`);
+  }
+
+  async #commit(head: Head): Promise<void> {
+    await this.#store('head', 'r+', headLine(head), 0);
+    this.#head = head;
+  }
+
+  async #store(name: string, flags: string, bytes: Buffer, position: number): Promise<void> {
+    const file = await this.#fs.open(`${this.#directory}/${name}`, flags);
+    try {
+      if (bytes.length > 0) await file.writev([bytes], position);
+      await file.datasync();
+    } finally {
+      await file.close();
+    }
+  }
+
+  async #readFiles(): Promise<{ head: Head; tree: Tree }> {
+    const [head] = (await this.#readLines('head', headLine(this.#head).length)) as [Head];
+    const tree = newTree();
+    for (const batch of await this.#readLines(`rows-${head.generation}`, head.sizeBytes)) {
+      apply(tree, batch as Change[]);
+    }
+    return { head, tree };
+  }
+
+  async #readLines(name: string, sizeBytes: number): Promise<unknown[]> {
+    const path = `${this.#directory}/${name}`;
+    if (!(await this.#fs.exists(path))) throw corruption(this.#directory, `${name} is missing`);
+    const bytes = Buffer.from(await this.#fs.readFile(path)).subarray(0, sizeBytes);
+    const lines = bytes.toString().split('\n');
+    if (bytes.length < sizeBytes || lines.pop() !== '') {
+      throw corruption(this.#directory, `${name} is truncated`);
+    }
+    return lines.map((one) => {
+      const text = one.slice(CHECKSUM_DIGITS);
+      if (one.startsWith(checksumOf(text))) return JSON.parse(text);
+      throw corruption(this.#directory, `${name} fails its checksum`);
+    });
+  }
+
+  #exclusively<Result>(use: () => Promise<Result>): Promise<Result> {
+    const result = this.#lastUse.then(use);
+    // The caller gets the failure.
+    this.#lastUse = result.catch(() => undefined);
+    return result;
+  }
+}
+
+function apply(tree: Tree, changes: Iterable<Change>): void {
+  for (const [key, record] of changes) {
+    if (typeof record === 'string') tree.set(key, record);
+    else tree.delete(key);
+  }
+}
+
+function checksumOf(text: string): string {
+  return createHash('sha1').update(text).digest('hex').slice(0, CHECKSUM_DIGITS);
+}
+
+const line = (text: string): Buffer => Buffer.from(`${checksumOf(text)}${text}\n`);
+const headLine = (head: Head): Buffer => line(JSON.stringify(head).padEnd(HEAD_CHARACTERS));
