@@ -104,7 +104,7 @@ const entries = workspaces()
   .filter(({ manifest }) => !manifest.private)
   .flatMap(({ folder, home, manifest }) =>
     Object.entries(manifest.exports ?? {})
-      .filter(([entry, { types }]) => types !== undefined && entry !== './internal')
+      .filter(([entry, { types }]) => types !== undefined && !entry.startsWith('./internal'))
       .map(([entry, { types }]) => {
         const name = entry === '.' ? basename(folder) : entry.slice('./'.length);
         return { folder, home, name, types };

@@ -11,8 +11,11 @@ import { isGenerated, isTestFile, STORE_SOURCE } from './lib/layers.mjs';
 
 const MODULES = 'fs|net|tls|dns|os|http|https|http2|timers|worker_threads|child_process|perf_hooks';
 
+/** An import of types, or only of the functions that parse an address. */
+const HARMLESS = String.raw`type |\{( (isIP\w*|BlockList),?)+ \}`;
+
 const FORBIDDEN = [
-  new RegExp(`^import (?!type )[^;]*? from 'node:(${MODULES})(/promises)?'`, 'gm'),
+  new RegExp(`^import (?!${HARMLESS})[^;]*? from 'node:(${MODULES})(/promises)?'`, 'gm'),
   /^import (?!type )[^;]*?\b(random[A-Z]\w+)[^;]*? from 'node:crypto'/gm,
   /(?<![.\w])(setTimeout|setInterval|setImmediate|nodeRuntime|nodeFileSystem)\(/g,
   /\b(machineFileSystem|machinePlatform|new GrpcTransport)\(/g,
@@ -26,7 +29,7 @@ const EXEMPT = [
   /^node\/(platform|embedded|monitoring|ports)\.ts$/,
   /^rpc\/(file-system|transport)\.ts$/,
   /^s3\/(http\/server|body\/hash-pool|body\/hash-worker)\.ts$/,
-  /^db\//,
+  /^db\/(storage|engine\/(?!types).*)\.ts$/,
 ];
 
 /** The public entry points, which pass the real thing on. */

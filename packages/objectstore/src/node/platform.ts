@@ -1,13 +1,14 @@
 import { lookup } from 'node:dns/promises';
 import { hostname, networkInterfaces } from 'node:os';
 import { nodeRuntime } from 'kontiki';
+import type { EngineChoice } from '../db/storage.js';
 import { isLoopback } from '../model/address.js';
 import { machineFileSystem, type StoreFileSystem } from '../rpc/file-system.js';
 import type { StoreRuntime } from '../rpc/transport.js';
 import type { S3Platform } from '../s3/index.js';
 
 /** Everything that a node takes from the machine it runs on. The simulator replaces all of it. */
-export interface Platform {
+export interface Platform extends EngineChoice {
   readonly runtime: StoreRuntime;
   readonly fileSystem: StoreFileSystem;
   readonly processId: number;

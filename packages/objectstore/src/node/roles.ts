@@ -66,7 +66,7 @@ async function contextOf(
 ): Promise<ServiceContext> {
   const { options, record, cluster, bindHost, connections, runtime, onFailure } = environment;
   const directory = join(environment.directory, role);
-  const { fileSystem } = environment.platform;
+  const { fileSystem, databaseEngine } = environment.platform;
   await createDirectory(fileSystem, directory);
   const founders = cluster.founders
     .filter(({ roles }) => roles.includes(role))
@@ -82,6 +82,7 @@ async function contextOf(
     connections,
     runtime,
     fileSystem,
+    databaseEngine,
     logger: withPrefix(environment.logger, role),
     onFailure,
   };

@@ -99,7 +99,7 @@ export class Connections {
     signal?: AbortSignal,
   ): Promise<unknown> {
     const { local, runtime } = this.#options;
-    return new Promise((resolve, reject) => {
+    const reply = new Promise((resolve, reject) => {
       signal?.throwIfAborted();
       if (this.#isClosed) throw new StoreError('Closed', 'the client is closed');
       let abandon: (() => void) | undefined;
@@ -121,6 +121,8 @@ export class Connections {
       );
       signal?.addEventListener('abort', abort);
     });
+    runtime.observeCall?.(request, reply);
+    return reply;
   }
 
   updateTls(tls: TlsOptions): void {

@@ -5,10 +5,13 @@ import {
   type Runtime,
   type TransportLimits,
 } from 'kontiki';
+import type { ControlRequest } from './control-protocol.js';
 
 /** The clock, timers and randomness of a process, and its network if that is not the machine's. */
 export interface StoreRuntime extends Runtime {
   readonly transport?: RpcTransport;
+  /** Shows the simulator each attempt of a control call, also of one that stays in the process. */
+  readonly observeCall?: (request: ControlRequest, reply: Promise<unknown>) => void;
 }
 
 /** The transport of the object store's own ports and connections. */

@@ -62,13 +62,21 @@ export class XmlElement {
   }
 }
 
+let saxes: Promise<typeof import('saxes')> | undefined;
+
+/** Loads the parser at its first use, and only once: a simulated run cannot wait for the loader. */
+export function loadSaxes(): Promise<typeof import('saxes')> {
+  saxes ??= import('saxes');
+  return saxes;
+}
+
 /** Parses a request document whose root element must have one of these names. */
 export async function parseXml(
   bytes: Buffer,
   ...rootNames: readonly string[]
 ): Promise<XmlElement> {
   if (!isUtf8(bytes)) throw malformedXml('it is not UTF-8');
-  const { SaxesParser } = await import('saxes');
+  const { SaxesParser } = await loadSaxes();
   // XML 1.1 would turn U+0085 and U+2028 in a key into line feeds.
   const parser = new SaxesParser({ defaultXMLVersion: '1.0', forceXMLVersion: true });
   const top = new XmlElement('the document');
