@@ -1,6 +1,9 @@
 import { cleanCredential } from '../model/credentials.js';
-import { StoreError } from '../model/errors.js';
+import { isStoreError, StoreError } from '../model/errors.js';
 import type { AccessKey } from '../model/namespace.js';
+import { describeDoubt } from '../rpc/clock-doubt.js';
+import type { GroupApi } from '../rpc/group-api.js';
+import type { LeaderClient } from '../rpc/leader-client.js';
 import { checkOptions, flag, signal, text, texts } from '../rpc/options.js';
 import { generateCredentials } from './access-keys.js';
 import type { ClusterClient } from './cluster-client.js';
@@ -88,6 +91,14 @@ export class ClusterAdmin {
     await this.#cluster.scm.call('setReplicas', { replicas });
   }
 
+  /** Confirms that the clock of a single node is right after a jump, so that deletion resumes. */
+  async acceptClock(): Promise<void> {
+    const { doubt } = await this.#cluster.om.call('acceptClock', {});
+    if (doubt === undefined) return;
+    const { what, next } = describeDoubt(doubt);
+    throw new StoreError('PreconditionFailed', `${what}. ${next}`);
+  }
+
   /** Starts to move a node's data away. `status` shows it as decommissioned when that is done. */
   async decommissionNode(node: string): Promise<void> {
     await this.#cluster.scm.call('decommissionNode', { nodeId: (await this.#find(node)).id });
@@ -101,6 +112,12 @@ export class ClusterAdmin {
   async removeNode(node: string): Promise<void> {
     const { om, scm } = this.#cluster;
     const { id: nodeId, isDatanode } = await this.#find(node);
+    // Nothing changes unless every step is allowed. The first release cannot say so in advance.
+    for (const group of [om, scm] as LeaderClient<GroupApi>[]) {
+      await group.call('checkRemoval', { nodeId }).catch((error) => {
+        if (!isStoreError(error, 'NotSupported')) throw error;
+      });
+    }
     if (isDatanode) await scm.call('removeNode', { nodeId });
     await om.call('removeMember', { nodeId });
     await scm.call('removeMember', { nodeId });

@@ -6,7 +6,7 @@ import { type BlockClientOptions, createBlockClient } from '../rpc/datanode/inde
 import type { GroupApi } from '../rpc/group-api.js';
 import { LeaderClient } from '../rpc/leader-client.js';
 import { type ClusterDescription, describeNode } from '../rpc/node-api.js';
-import type { OmApi } from '../rpc/om-api.js';
+import type { OmApi, OmClock } from '../rpc/om-api.js';
 import type { ScmApi } from '../rpc/scm-api.js';
 import type { StoreRuntime } from '../rpc/transport.js';
 import type { DataAccess } from './data-access.js';
@@ -35,7 +35,7 @@ const MEMBERS_EVERY_MS = 10_000;
 export class ClusterClient {
   readonly clusterId: string;
   readonly runtime: StoreRuntime;
-  readonly om: LeaderClient<OmApi & GroupApi>;
+  readonly om: LeaderClient<OmApi & OmClock & GroupApi>;
   readonly scm: LeaderClient<ScmApi & GroupApi>;
   readonly blocks: ReturnType<typeof createBlockClient>;
   readonly data: DataAccess;

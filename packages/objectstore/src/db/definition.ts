@@ -2,8 +2,10 @@ import type { ArgsOf, ResultOf } from '../rpc/service.js';
 import type { Reader, Transaction } from './types.js';
 
 export interface CommandContext<Prepared> {
-  /** The leader's wall clock when it logged the command. It may go backwards. */
+  /** The cluster's time when the leader logged the command. It may go backwards. */
   readonly timeMs: number;
+  /** The level of the rules that this entry is applied by; see `levels.ts`. */
+  readonly level: number;
   /** The index of the log entry. */
   readonly index: number;
   /** The result of `prepare`. */
@@ -11,6 +13,8 @@ export interface CommandContext<Prepared> {
 }
 
 export interface Command<Args, Result, Prepared = undefined> {
+  /** The level that brought it. Until the group has that level, a call fails as `NotSupported`. */
+  readonly since?: number;
   /** Checks arguments from the network before they are logged. Throws `InvalidArgument`. */
   parse(args: unknown): Args;
   /** Runs on the leader before logging, for what is not deterministic. Returns a JSON value. */
@@ -41,7 +45,7 @@ export type Queries<Api> = {
 /** A replicated service whose state is a database. */
 export interface ServiceDefinition<CommandApi, QueryApi> {
   readonly name: 'om' | 'scm';
-  /** Of the rows and the commands. A database of another version is refused. */
+  /** Of the rows. A database of another version is refused. */
   readonly formatVersion: number;
   readonly commands: Commands<CommandApi>;
   readonly queries: Queries<QueryApi>;

@@ -2,12 +2,13 @@ import { type ErrorRecord, isStoreError, StoreError, toErrorRecord } from '../mo
 import type { Database } from './database.js';
 import type { Command, CommandContext } from './definition.js';
 import { numberKey } from './keys.js';
+import { LEVEL, levelOf } from './levels.js';
 import { DatabaseError } from './records.js';
 import { type Reader, type Transaction, table } from './types.js';
 
 /** The content of a log entry, as JSON. */
 export interface LoggedCommand {
-  /** The service's format version. */
+  /** The level of the rules to apply it by. */
   readonly version: number;
   readonly requestId: string;
   readonly timeMs: number;
@@ -38,9 +39,10 @@ export function execute(
   logged: LoggedCommand,
   position: { readonly term: number; readonly index: number },
 ): Outcome | Promise<Outcome> {
-  const { args, timeMs, prepared } = logged;
-  const context: CommandContext<unknown> = { timeMs, index: position.index, prepared };
+  const { args, timeMs, prepared, version: level } = logged;
+  const context: CommandContext<unknown> = { timeMs, level, index: position.index, prepared };
   const record = (tx: Transaction, outcome: Outcome): Outcome => {
+    if (level > levelOf(tx)) tx.put(LEVEL, '', level);
     tx.put(OUTCOMES, numberKey(advancePeriod(tx, timeMs)) + logged.requestId, outcome);
     tx.put(APPLIED, '', position);
     return outcome;

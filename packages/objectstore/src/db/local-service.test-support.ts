@@ -7,12 +7,17 @@ import type { ServiceClient } from '../rpc/service.js';
 import { Database } from './database.js';
 import type { Query, ServiceDefinition } from './definition.js';
 import { type AnyCommand, execute, findMethod, unknownMethod } from './executor.js';
+import { RELEASE_LEVEL } from './levels.js';
 import { storageOf } from './storage.js';
 
 const throughJson = <Value>(value: Value): Value => JSON.parse(JSON.stringify(value));
 
 /** Runs a service on a temporary database, without Raft or a network. `now` is its clock. */
-export async function localService<C, Q>(definition: ServiceDefinition<C, Q>, now = Date.now) {
+export async function localService<C, Q>(
+  definition: ServiceDefinition<C, Q>,
+  now = Date.now,
+  level = () => RELEASE_LEVEL,
+) {
   const folder = await mkdtemp(join(tmpdir(), 'kontiki-service-'));
   const { name, formatVersion: version } = definition;
   const database = await Database.open({
@@ -37,7 +42,14 @@ export async function localService<C, Q>(definition: ServiceDefinition<C, Q>, no
     const prepared = await command.prepare?.(args);
     const position = { term: 1, index: ++index };
     const requestId = options?.requestId ?? `call-${index}`;
-    const logged = throughJson({ version, requestId, timeMs: now(), method, args, prepared });
+    const logged = throughJson({
+      version: level(),
+      requestId,
+      timeMs: now(),
+      method,
+      args,
+      prepared,
+    });
     const applied = applies.then(() => execute(database, command, logged, position));
     applies = applied;
     const outcome = throughJson(await applied);

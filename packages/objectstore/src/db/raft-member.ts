@@ -6,6 +6,7 @@ import {
   createPeer,
   type Division,
   type RaftClientReply,
+  type RaftConfiguration,
   RaftGroupId,
   type RaftPeer,
   RaftServer,
@@ -19,6 +20,7 @@ import { messageOf, type StoreError } from '../model/errors.js';
 import { redirect } from '../rpc/control-protocol.js';
 import { raftPropertiesOf } from '../rpc/raft-settings.js';
 import type { RoleContext } from '../rpc/role.js';
+import type { Roster } from './roster.js';
 
 const WRITE: RequestType = { kind: 'write', replication: ReplicationLevel.MAJORITY };
 const READ: RequestType = {
@@ -37,6 +39,8 @@ const DEFAULTS: Readonly<Record<string, string>> = {
   'raft.server.log.purge.upto.snapshot.index': 'true',
   'raft.server.log.purge.preservation.log.num': '2000',
   'raft.server.snapshot.auto.trigger.threshold': '5000',
+  // Listeners are promoted in pairs, and only when they have the whole log.
+  'raft.server.leaderelection.member.majority-add': 'true',
   // Retries are recognised by the database, not by Raft's retry cache.
   'raft.server.retrycache.expirytime': '100ms',
 };
@@ -53,6 +57,7 @@ export class RaftMember {
   readonly groupId: RaftGroupId;
   readonly #name: 'om' | 'scm';
   readonly #clientId: ClientId;
+  #roster: readonly [RaftConfiguration, Roster] | undefined;
   #lastCallId = 0;
   #barrier: Promise<void> = Promise.resolve();
   #nextBarrier: Promise<void> | undefined;
@@ -93,10 +98,19 @@ export class RaftMember {
   }
 
   get members(): readonly NodeRef[] {
-    return (this.division?.group.peers ?? []).map(({ id, address }) => ({
-      id,
-      address: nodeAddressOf(address, `${this.#name}Raft`),
-    }));
+    return (this.division?.group.peers ?? []).map(this.#refOf);
+  }
+
+  /** Those of the latest configuration; during a change, the new ones. */
+  get roster(): Roster {
+    const configuration = this.division?.configuration;
+    if (configuration === undefined) return { voters: this.members, listeners: [] };
+    if (this.#roster?.[0] !== configuration) {
+      const { voters, listeners } = configuration.cur;
+      const refsOf = (peers: readonly RaftPeer[]): NodeRef[] => peers.map(this.#refOf);
+      this.#roster = [configuration, { voters: refsOf(voters), listeners: refsOf(listeners) }];
+    }
+    return this.#roster[1];
   }
 
   async write(message: Uint8Array): Promise<Uint8Array> {
@@ -118,14 +132,16 @@ export class RaftMember {
   }
 
   /** Replaces the members, provided that they are still `current`. */
-  async setMembers(current: readonly NodeRef[], members: readonly NodeRef[]): Promise<void> {
+  async setRoster(current: Roster, next: Roster): Promise<void> {
+    const peersOf = (members: readonly NodeRef[]): RaftPeer[] =>
+      members.map((member) => this.#peerOf(member));
     const operation: AdminOperation = {
       kind: 'setConfiguration',
       mode: 'COMPARE_AND_SET',
-      peers: members.map((member) => this.#peerOf(member)),
-      currentPeers: current.map((member) => this.#peerOf(member)),
-      listeners: [],
-      currentListeners: [],
+      peers: peersOf(next.voters),
+      currentPeers: peersOf(current.voters),
+      listeners: peersOf(next.listeners),
+      currentListeners: peersOf(current.listeners),
     };
     await this.#checked(() => this.server.submitAdmin({ ...this.#header(), operation }));
   }
@@ -137,6 +153,11 @@ export class RaftMember {
     const addresses = members.map(({ address }) => address);
     return redirect(why, addresses, members.find(({ id }) => id === leaderId)?.address);
   }
+
+  readonly #refOf = ({ id, address }: RaftPeer): NodeRef => ({
+    id,
+    address: nodeAddressOf(address, `${this.#name}Raft`),
+  });
 
   #peerOf({ id, address }: NodeRef): RaftPeer {
     return createPeer({ id, address: addressOf(address, `${this.#name}Raft`) });

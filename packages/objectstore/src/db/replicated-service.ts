@@ -1,4 +1,3 @@
-import { setMaxListeners } from 'node:events';
 import { join } from 'node:path';
 import type { RaftServer, Timer } from 'kontiki';
 import * as v from 'valibot';
@@ -21,6 +20,9 @@ import {
   type Outcome,
   unknownMethod,
 } from './executor.js';
+import { GroupLeader, type Leadership } from './group-leader.js';
+import { levelOf, RELEASE_LEVEL } from './levels.js';
+import type { Probe } from './member-probes.js';
 import { RaftMember } from './raft-member.js';
 import { DatabaseError } from './records.js';
 import { DatabaseStateMachine } from './state-machine.js';
@@ -33,12 +35,6 @@ export interface ServiceContext extends RoleContext, EngineChoice {
   readonly connections: Pick<Connections, 'send'>;
 }
 
-export interface Leadership {
-  readonly term: number;
-  /** Aborts when the leadership ends, or the service closes. */
-  readonly signal: AbortSignal;
-}
-
 const COPY_TIMEOUT_MS = 30_000;
 const HEALTH_CHECK_MS = 1000;
 
@@ -47,6 +43,7 @@ const uuid = v.pipe(v.string(), v.uuid());
 const parseAdd = parser<{ node: NodeRef }>(
   v.object({ node: v.object({ id: uuid, address: v.string() }) }),
 );
+const parseMembers = parser<{ isFresh?: boolean }>(v.object({ isFresh: v.optional(v.boolean()) }));
 const parseRemove = parser<{ nodeId: string }>(v.object({ nodeId: uuid }));
 
 /** One member of a service: a Raft server, its database, and the methods of the definition. */
@@ -57,7 +54,7 @@ export class ReplicatedService<CommandApi, QueryApi> {
   readonly #member: RaftMember;
   readonly #copies: CopySource;
   readonly #lead: (leadership: Leadership) => Promise<void>;
-  #leadership: AbortController | undefined;
+  #leader: GroupLeader | undefined;
   #leading: Promise<unknown> = Promise.resolve();
   #healthCheck: Timer | undefined;
   #isClosed = false;
@@ -125,12 +122,14 @@ export class ReplicatedService<CommandApi, QueryApi> {
     const command = findMethod<AnyCommand>(this.#definition.commands, method);
     if (command === undefined) return await this.#handleGroupMethod(method, args);
     const parsed = command.parse(args);
-    this.#requireLeader();
+    const leader = this.#requireLeader();
+    const { level } = leader;
+    if (level < (command.since ?? 1)) throw tooEarly(this.#definition.name, method);
     const prepared = command.prepare === undefined ? undefined : await command.prepare(parsed);
     const logged: LoggedCommand = {
-      version: this.#definition.formatVersion,
+      version: level,
       requestId,
-      timeMs: Math.floor(this.#context.runtime.clock.wallTimeMs()),
+      timeMs: Math.floor(leader.timeMs()),
       method,
       args: parsed,
       prepared,
@@ -178,62 +177,68 @@ export class ReplicatedService<CommandApi, QueryApi> {
         return {};
       case 'continueCopy':
         return await this.#copies.next(parseCopy(args).copyId);
+      case 'probeMember':
+        return this.#describe();
       case 'getMembers': {
-        this.#requireLeader();
+        const { probes } = this.#requireLeader();
+        if (parseMembers(args).isFresh === true) await probes.probeAfresh();
         const { members, groupId } = this.#member;
-        return { groupId: groupId.uuid, leaderId: this.raft.id, members } satisfies GroupMembers;
+        const group = { groupId: groupId.uuid, leaderId: this.raft.id, members };
+        return { ...group, states: probes.states } satisfies GroupMembers;
       }
       case 'addMember': {
         const { node } = parseAdd(args);
         parseAddress(node.address);
-        await this.#removeMembers(({ id, address }) => address === node.address && id !== node.id);
-        const { members } = this;
-        const others = members.filter(({ id }) => id !== node.id);
-        const isMember = members.some(
-          ({ id, address }) => id === node.id && address === node.address,
-        );
-        if (!isMember) await this.#member.setMembers(members, [...others, node]);
+        await this.#requireLeader().membership.add(node);
         return {};
       }
-      case 'removeMember': {
-        const { nodeId } = parseRemove(args);
-        await this.#removeMembers(({ id }) => id === nodeId);
+      case 'checkRemoval':
+        await this.#requireLeader().membership.checkRemoval(parseRemove(args).nodeId);
         return {};
-      }
+      case 'removeMember':
+        await this.#requireLeader().membership.remove(parseRemove(args).nodeId);
+        return {};
       default:
         throw unknownMethod(this.#definition.name, method);
     }
   }
 
-  async #removeMembers(isRemoved: (member: NodeRef) => boolean): Promise<void> {
-    this.#requireLeader();
-    const { members } = this;
-    const remaining = members.filter((member) => !isRemoved(member));
-    if (remaining.length === members.length) return;
-    if (remaining.length === 0) {
-      const what = `the last ${this.#definition.name.toUpperCase()} member cannot be removed`;
-      throw new StoreError('InvalidArgument', `${what}: add another node first`);
-    }
-    await this.#member.setMembers(members, remaining);
+  #describe(): Probe {
+    const { division } = this.#member;
+    const hasLeft = division === undefined || division.hasLeft;
+    return {
+      nodeId: this.raft.id,
+      level: RELEASE_LEVEL,
+      wallTimeMs: this.#context.runtime.clock.wallTimeMs(),
+      appliedIndex: division?.appliedIndex ?? -1,
+      problem: division?.failure?.message ?? (hasLeft ? 'it has left the group' : undefined),
+    };
   }
 
-  #requireLeader(): void {
-    if (this.#leadership === undefined) throw this.notLeader();
+  #requireLeader(): GroupLeader {
+    if (this.#leader?.isReady !== true) throw this.notLeader();
+    return this.#leader;
   }
 
   #setLeadership(isLeader: boolean): void {
-    this.#leadership?.abort(new StoreError('Unavailable', 'the leadership has ended'));
-    this.#leadership = undefined;
-    if (!isLeader || this.#isClosed) return;
-    this.#leadership = new AbortController();
-    const { signal } = this.#leadership;
-    setMaxListeners(0, signal);
-    const term = this.#member.division?.currentTerm ?? 0;
+    this.#leader?.end();
+    this.#leader = undefined;
+    const { division } = this.#member;
+    if (!isLeader || this.#isClosed || division === undefined) return;
+    const leader = new GroupLeader({
+      name: this.#definition.name,
+      context: this.#context,
+      member: this.#member,
+      division,
+      own: () => this.#describe(),
+      storedLevel: () => levelOf(this.database),
+    });
+    this.#leader = leader;
     // Raft must not be called from within its own event.
     const leading = Promise.resolve()
-      .then(() => (signal.aborted ? undefined : this.#lead({ term, signal })))
+      .then(() => leader.run(this.#lead))
       .catch((error: Error) => {
-        if (!signal.aborted) this.#context.onFailure(error);
+        if (!leader.signal.aborted) this.#context.onFailure(error);
         else this.#context.logger.log('debug', `after stepping down: ${messageOf(error)}`);
       });
     this.#leading = Promise.all([this.#leading, leading]);
@@ -267,4 +272,10 @@ export class ReplicatedService<CommandApi, QueryApi> {
   #randomId(): string {
     return Buffer.from(this.#context.runtime.random.bytes(12)).toString('base64url');
   }
+}
+
+function tooEarly(service: string, method: string): StoreError {
+  const what = `${method} needs the current release on every member of the ${service.toUpperCase()}`;
+  const next = 'Upgrade the nodes that `kontiki-objectstore status` names';
+  return new StoreError('NotSupported', `${what}. ${next}`);
 }

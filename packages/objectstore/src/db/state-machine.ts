@@ -25,6 +25,7 @@ import {
   PERIOD,
 } from './executor.js';
 import { numberKey } from './keys.js';
+import { isKnownLevel } from './levels.js';
 
 export interface DatabaseStateMachineOptions {
   readonly definition: ServiceDefinition<object, object>;
@@ -149,10 +150,10 @@ export class DatabaseStateMachine extends BaseStateMachine {
   }
 
   #apply({ logEntry, logData }: TransactionContext): Promise<Uint8Array> | Uint8Array {
-    const { commands, formatVersion, name } = this.#options.definition;
+    const { commands, name } = this.#options.definition;
     const logged = decodeJson(logData) as LoggedCommand;
     const command = findMethod<AnyCommand>(commands, logged.method);
-    if (logEntry === undefined || logged.version !== formatVersion || command === undefined) {
+    if (logEntry === undefined || !isKnownLevel(logged.version) || command === undefined) {
       throw new StoreError(
         'UnsupportedFormat',
         `the ${name} log has the command ${logged.method} of version ${logged.version}, which ` +

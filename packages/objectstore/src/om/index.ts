@@ -1,16 +1,21 @@
 /** The object manager: the namespace, and which blocks belong to which key. */
 import { unknownMethod } from '../db/executor.js';
+import type { Leadership } from '../db/group-leader.js';
 import { ReplicatedService, type ServiceContext } from '../db/replicated-service.js';
 import { isStoreError } from '../model/errors.js';
-import type { OmCommands, OmQueries } from '../rpc/om-api.js';
+import { describeDoubt } from '../rpc/clock-doubt.js';
+import type { ClockDoubt, OmClock, OmCommands, OmQueries } from '../rpc/om-api.js';
 import type { ServiceRole } from '../rpc/role.js';
 import type { ScmClient } from '../rpc/scm-api.js';
+import type { ResultOf } from '../rpc/service.js';
 import { omDefinition } from './definition.js';
+import { ClusterTime } from './leader/cluster-time.js';
 import { sweepLifecycle } from './leader/lifecycle-sweep.js';
 import {
   collectGarbage,
   expireAllocations,
   type Maintenance,
+  noteTime,
   purgeBlocks,
   repeat,
 } from './leader/maintenance.js';
@@ -18,6 +23,7 @@ import { statisticsOf } from './methods/accounting.js';
 import { type InternalCommands, internalCommands } from './methods/internal.js';
 import { OM_METRICS, observeOm } from './metrics.js';
 import { type OmSettings, omSettings } from './settings.js';
+import { TRUSTED_TIME } from './state/tables.js';
 
 export { type OmDefinitionOptions, omDefinition } from './definition.js';
 export { OM_METRICS } from './metrics.js';
@@ -35,7 +41,7 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
   const service = new ReplicatedService<OmCommands & InternalCommands, OmQueries>(
     omDefinition({ scm, runtime, settings }),
     context,
-    ({ signal }) => lead(signal),
+    (leadership) => lead(leadership),
   );
   const counters = observeOm(service.raft.metrics.acquireSet(OM_METRICS, node.id), () => {
     try {
@@ -46,7 +52,18 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
     }
   });
 
-  async function lead(signal: AbortSignal): Promise<void> {
+  let leader: { readonly time: ClusterTime; readonly signal: AbortSignal } | undefined;
+
+  async function lead(leadership: Leadership): Promise<void> {
+    const { signal } = leadership;
+    const time = new ClusterTime({
+      clock: runtime.clock,
+      settings,
+      storedMs: service.database.get(TRUSTED_TIME, ''),
+      witnesses: () => leadership.witnesses,
+    });
+    leadership.timeMs = () => time.nowMs();
+    leader = { time, signal };
     const work: Maintenance = {
       read: (body) => service.database.read(body),
       om: service,
@@ -54,15 +71,18 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
       settings,
       counters,
       signal,
-      now: () => Math.floor(runtime.clock.wallTimeMs()),
+      now: () => Math.floor(time.nowMs()),
+      doubt: () => time.doubt(),
     };
-    const { maintenanceIntervalMs: intervalMs, lifecycleIntervalMs, dayMs } = settings;
-    await Promise.all([
-      repeat(work, context, intervalMs, expireAllocations),
-      repeat(work, context, intervalMs, collectGarbage),
-      repeat(work, context, intervalMs, purgeBlocks),
-      repeat(work, context, Math.min(lifecycleIntervalMs, dayMs / 2), sweepLifecycle),
-    ]);
+    await maintain(work, context, leadership);
+  }
+
+  function tellTime(method: string): ResultOf<OmClock, 'getTime'> {
+    if (leader === undefined || leader.signal.aborted) throw service.notLeader();
+    const { time } = leader;
+    if (method === 'acceptClock') time.accept();
+    const doubt = time.doubt();
+    return { timeMs: Math.floor(time.nowMs()), isShared: time.isShared, ...(doubt && { doubt }) };
   }
 
   try {
@@ -74,7 +94,10 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
   return {
     raft: service.raft,
     handle(request) {
-      counters.requests.increment();
+      if (request.method === 'getTime' || request.method === 'acceptClock') {
+        return Promise.resolve(request.method).then(tellTime);
+      }
+      if (request.method !== 'probeMember') counters.requests.increment();
       return Object.hasOwn(internalCommands, request.method)
         ? Promise.reject(unknownMethod('om', request.method))
         : service.handle(request);
@@ -82,4 +105,26 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
     updateTls: (tls) => service.raft.updateTls({ default: tls }),
     close: () => service.close(),
   };
+}
+
+/** Does the leader's background work until its leadership ends. */
+async function maintain(work: Maintenance, context: OmContext, leadership: Leadership) {
+  const { maintenanceIntervalMs: intervalMs, lifecycleIntervalMs, dayMs } = work.settings;
+  let lastKind: ClockDoubt['kind'] | undefined;
+  async function watchClock(): Promise<void> {
+    const doubt = work.doubt();
+    if (doubt !== undefined && doubt.kind !== lastKind) {
+      const { what, next } = describeDoubt(doubt);
+      context.logger.log('warn', `${what}. ${next}`);
+    }
+    lastKind = doubt?.kind;
+    if (leadership.level >= 2) await noteTime(work);
+  }
+  await Promise.all([
+    repeat(work, context, intervalMs, watchClock),
+    repeat(work, context, intervalMs, expireAllocations),
+    repeat(work, context, intervalMs, collectGarbage),
+    repeat(work, context, intervalMs, purgeBlocks),
+    repeat(work, context, Math.min(lifecycleIntervalMs, dayMs / 2), sweepLifecycle),
+  ]);
 }

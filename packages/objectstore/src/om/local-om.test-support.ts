@@ -76,6 +76,7 @@ export async function localOm(
     counters: observeOm(new MetricRegistries().acquireSet(OM_METRICS, 'local'), () => undefined),
     signal: new AbortController().signal,
     now,
+    doubt: () => undefined,
   };
   return {
     ...service,

@@ -18,6 +18,10 @@ export interface OmSettings {
   readonly lifecycleIntervalMs: number;
   /** The length of a day in lifecycle rules. */
   readonly dayMs: number;
+  /** Clocks that differ by no more than this agree. `status` names one that is further off. */
+  readonly clockToleranceMs: number;
+  /** The only member of an OM holds back deletion when its clock jumps by more than this. */
+  readonly clockJumpMs: number;
   /** The smallest size of each part of a multipart upload but the last. */
   readonly minPartBytes: number;
   /** How many block ids are reserved from the SCM at a time. */
@@ -37,6 +41,8 @@ export const DEFAULT_OM_SETTINGS: OmSettings = {
   maintenanceStepRows: 1000,
   lifecycleIntervalMs: 60 * 60_000,
   dayMs: DAY_MS,
+  clockToleranceMs: 10_000,
+  clockJumpMs: 15 * 60_000,
   minPartBytes: 5 * 1024 * 1024,
   blockIdStock: 10_000,
   containerCacheMs: 1000,

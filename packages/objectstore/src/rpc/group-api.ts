@@ -1,16 +1,34 @@
 import type { NodeRef } from '../model/blocks.js';
 import type { Empty } from './service.js';
 
+/** A member of the OM or the SCM, as its leader sees it. */
+export interface MemberState extends NodeRef {
+  /** False for a listener, which receives the log and does not vote. */
+  readonly isVoter: boolean;
+  readonly health: 'healthy' | 'behind' | 'failed' | 'unreachable';
+  /** Why it is not healthy. */
+  readonly detail?: string;
+  /** It runs an earlier release, which keeps the group from using the current commands. */
+  readonly isOutdated?: boolean;
+}
+
 export interface GroupMembers {
   readonly groupId: string;
   readonly leaderId: string;
+  /** Voters and listeners. */
   readonly members: readonly NodeRef[];
+  /** One for each member. Absent if the leader runs the first release. */
+  readonly states?: readonly MemberState[];
 }
 
 /** The methods that the OM and the SCM both have, for their own Raft groups. */
 export interface GroupApi {
-  getMembers(args: Empty): GroupMembers;
+  /** With `isFresh` the leader asks each member first, which may take two seconds. */
+  getMembers(args: { isFresh?: boolean }): GroupMembers;
   /** Replaces the member at the same address, if there is one: that node lost its data. */
   addMember(args: { node: NodeRef }): Empty;
+  /** Fails as `removeMember` would, and changes nothing. */
+  checkRemoval(args: { nodeId: string }): Empty;
+  /** Refused if the remaining voters would have no running majority. */
   removeMember(args: { nodeId: string }): Empty;
 }

@@ -1,11 +1,8 @@
 /** The storage container manager (SCM): datanodes, pipelines, containers and block deletion. */
 import type { Instruments, MetricRegistry, RaftServer, TlsOptions } from 'kontiki';
 import { findMethod, unknownMethod } from '../db/executor.js';
-import {
-  type Leadership,
-  ReplicatedService,
-  type ServiceContext,
-} from '../db/replicated-service.js';
+import type { Leadership } from '../db/group-leader.js';
+import { ReplicatedService, type ServiceContext } from '../db/replicated-service.js';
 import { isStoreError } from '../model/errors.js';
 import type { ControlRequest } from '../rpc/control-protocol.js';
 import type { ServiceRole } from '../rpc/role.js';

@@ -96,12 +96,12 @@ async function sweepUploads(work: Maintenance, bucket: Bucket): Promise<void> {
 }
 
 async function expire(
-  { om, settings: { dayMs }, counters }: Maintenance,
+  { om, settings: { dayMs }, counters, doubt }: Maintenance,
   { volume, name: bucket, id: bucketId }: Bucket,
   versions: readonly DueVersion[],
   uploads: readonly UploadName[],
 ): Promise<void> {
-  if (versions.length + uploads.length === 0) return;
+  if (versions.length + uploads.length === 0 || doubt() !== undefined) return;
   const args = { volume, bucket, bucketId, dayMs, versions, uploads };
   const expired = await om.call('applyLifecycle', args);
   counters.lifecycleVersions.increment(expired.versions);

@@ -3,6 +3,7 @@ import type { Logger, Runtime } from 'kontiki';
 import { numberKey } from '../../db/keys.js';
 import type { Reader } from '../../db/types.js';
 import { isStoreError } from '../../model/errors.js';
+import type { ClockDoubt } from '../../rpc/om-api.js';
 import type { ScmClient } from '../../rpc/scm-api.js';
 import type { ServiceClient } from '../../rpc/service.js';
 import { sleep } from '../../rpc/time.js';
@@ -11,7 +12,7 @@ import type { OmCounters } from '../metrics.js';
 import type { OmSettings } from '../settings.js';
 import { NEVER_COMMITTED } from '../state/content.js';
 import { countersOf } from '../state/counters.js';
-import { DEADLINES, FREED } from '../state/tables.js';
+import { DEADLINES, FREED, TRUSTED_TIME } from '../state/tables.js';
 
 export interface Maintenance {
   /** Reads this member's database, which has only committed changes. */
@@ -21,8 +22,10 @@ export interface Maintenance {
   readonly settings: OmSettings;
   readonly counters: OmCounters;
   readonly signal: AbortSignal;
-  /** The wall clock, in whole milliseconds. */
+  /** The cluster's time, in whole milliseconds. */
   now(): number;
+  /** Why that time is not to be trusted now, if so. */
+  doubt(): ClockDoubt | undefined;
 }
 
 /** With one more row of `FREED`, still within what the SCM accepts. */
@@ -53,6 +56,23 @@ export async function repeat(
   }
 }
 
+/**
+ * Whether open keys, leases and deleted blocks may be freed by time. They wait only for uploads and
+ * downloads in progress, so a doubted clock holds them until those have had their time anyway.
+ */
+function mayReclaim({ doubt, settings }: Maintenance): boolean {
+  const ageMs = doubt()?.ageMs ?? Number.POSITIVE_INFINITY;
+  return ageMs >= Math.max(settings.deletionGraceMs, settings.openKeyMs);
+}
+
+/** Keeps the time in the log within a third of what counts as a jump. */
+export async function noteTime(work: Maintenance): Promise<void> {
+  const timeMs = work.now();
+  const storedMs = work.read((reader) => reader.get(TRUSTED_TIME, '')) ?? 0;
+  const isCurrent = Math.abs(timeMs - storedMs) < work.settings.clockJumpMs / 3;
+  if (!isCurrent && work.doubt() === undefined) await work.om.call('noteTime', { timeMs });
+}
+
 export async function expireAllocations(work: Maintenance): Promise<void> {
   const { om, settings, counters, signal } = work;
   const overdue = { to: numberKey(work.now()) };
@@ -60,6 +80,7 @@ export async function expireAllocations(work: Maintenance): Promise<void> {
     countersOf(reader).deadlines === 0 ? undefined : reader.scan(DEADLINES, overdue).next();
   // If the clock goes back, the command finds nothing overdue.
   while (!signal.aborted && numberKey(work.now()) >= overdue.to && (await work.read(findOverdue))) {
+    if (!mayReclaim(work)) return;
     const { openKeys } = await om.call('expireAllocations', {
       budget: settings.maintenanceStepRows,
     });
@@ -75,15 +96,24 @@ export async function collectGarbage(work: Maintenance): Promise<void> {
 
 /** Hands freed blocks to the SCM after their grace period, and only then forgets them. */
 export async function purgeBlocks(work: Maintenance): Promise<void> {
+  const { deletionGraceMs, clockJumpMs } = work.settings;
+  const nowMs = work.now();
+  if (!mayReclaim(work)) return;
+  const to = numberKey(Math.max(NEVER_COMMITTED, nowMs - deletionGraceMs) + 1);
+  await purgeRange(work, { from: '', to });
+  // These were stamped by a clock that was far ahead, and would wait for as long.
+  if (work.doubt() === undefined) await purgeRange(work, { from: numberKey(nowMs + clockJumpMs) });
+}
+
+async function purgeRange(work: Maintenance, range: { from: string; to?: string }): Promise<void> {
   const { om, scm, settings, counters, signal } = work;
-  const to = numberKey(Math.max(NEVER_COMMITTED, work.now() - settings.deletionGraceMs) + 1);
   const limit = Math.min(settings.maintenanceStepRows, MAX_BLOCKS_PER_PURGE);
-  let from = '';
+  let { from } = range;
   while (!signal.aborted && work.read(countersOf).freedBlocks > 0) {
     const rowKeys: string[] = [];
     const blocks: { containerId: number; localId: number }[] = [];
     await work.read(async (reader) => {
-      const cursor = reader.scan(FREED, { from, to });
+      const cursor = reader.scan(FREED, { ...range, from });
       while (blocks.length < limit) {
         const entry = await cursor.next();
         if (entry === undefined) return;

@@ -17,7 +17,15 @@ import { requireBucket } from '../state/buckets.js';
 import { addCount } from '../state/counters.js';
 import { findSlot } from '../state/entries.js';
 import { collectGarbage } from '../state/garbage.js';
-import { BLOCKS, type Bucket, FREED, type KeyRow, pairKey, UPLOADS } from '../state/tables.js';
+import {
+  BLOCKS,
+  type Bucket,
+  FREED,
+  type KeyRow,
+  pairKey,
+  TRUSTED_TIME,
+  UPLOADS,
+} from '../state/tables.js';
 import { type UploadName, uploadKey } from '../state/uploads.js';
 import { historyOf, removeVersion, versionById } from '../state/versions.js';
 import { deleteKey } from './deletion.js';
@@ -35,6 +43,8 @@ export interface InternalCommands {
   /** Ends overdue open keys and leases. */
   expireAllocations(args: { budget: number }): { openKeys: number };
   collectGarbage(args: { budget: number }): Empty;
+  /** Stores a trusted time, by which a later leader can tell that its clock has jumped. */
+  noteTime(args: { timeMs: number }): Empty;
   /** Removes rows of `FREED` whose blocks the SCM has accepted. */
   forgetBlocks(args: { rowKeys: readonly string[] }): Empty;
   /** Evaluates the rules again, so that a change since the sweep's read spares what it should. */
@@ -60,6 +70,14 @@ export const internalCommands: Commands<InternalCommands> = {
     parse: trusted,
     async apply(tx, { budget }, { timeMs }) {
       await collectGarbage(tx, timeMs, budget);
+      return {};
+    },
+  },
+  noteTime: {
+    since: 2,
+    parse: trusted,
+    apply(tx, { timeMs }) {
+      tx.put(TRUSTED_TIME, '', timeMs);
       return {};
     },
   },

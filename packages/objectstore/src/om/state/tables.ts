@@ -165,6 +165,9 @@ export const LEASES = table<LeaseRow>('lease');
 /** By time and id. */
 export const DEADLINES = table<'openKey' | 'lease' | 'receipt'>('due');
 
+/** A recent time that the OM trusted, under the empty key. */
+export const TRUSTED_TIME = table<number>('time', { isCached: true });
+
 /** The width of a number in a row key. */
 export const ID_LENGTH = numberKey(0).length;
 
