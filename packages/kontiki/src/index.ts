@@ -339,6 +339,7 @@ export {
   isOfProcess,
   isOutOfSpace,
   NoSpaceError,
+  OtherHistoryError,
   RaftLogIOException,
   SnapshotTransferError,
   StateMachineDataTimeoutError,

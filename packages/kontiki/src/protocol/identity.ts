@@ -1,3 +1,5 @@
+import type { Lineage } from './lineage.js';
+
 /** Bytes of a group identity. */
 export const IDENTITY_BYTES = 16;
 
@@ -41,4 +43,6 @@ export interface IdentityClaim extends IdentityState {
   readonly isProbe: boolean;
   /** In a reply: a `Refusal`, or a value of a later version. */
   readonly refusal: number;
+  /** Absent in the claims of earlier releases. */
+  readonly lineage?: Lineage;
 }

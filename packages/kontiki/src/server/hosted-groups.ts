@@ -10,7 +10,7 @@ import { createGroup, type RaftGroup } from '../protocol/group.js';
 import { RaftGroupId, type RaftPeerId } from '../protocol/ids.js';
 import type { VirtualFileSystem } from '../runtime/index.js';
 import type { StateMachine, StateMachineRegistry } from '../statemachine/types.js';
-import { finishRemovals } from '../storage/index.js';
+import { finishRemovals, OtherHistoryError } from '../storage/index.js';
 import type { StartupOption } from '../storage/types.js';
 import type { Division } from './division/division.js';
 import type { DivisionOptions } from './division/division-options.js';
@@ -128,11 +128,18 @@ export class HostedGroups {
     }
   }
 
-  /** A group that is removed while starting does not fail the server's start. */
+  /**
+   * A group that is removed while starting does not fail the server's start. Neither does one that
+   * was stopped for its history, if there are others: they kept running when it stopped.
+   */
   async startRegistered(division: Division): Promise<void> {
     try {
       await division.start();
     } catch (error) {
+      if (error instanceof OtherHistoryError && this.size > 1) {
+        this.#deps.logger.log('error', `${division.memberId} does not start: ${error.message}`);
+        return;
+      }
       if (this.find(division.groupId) === division) throw error;
       const text = `${division.memberId} was removed while it started: ${messageOf(error)}`;
       this.#deps.logger.log('info', text);

@@ -57,6 +57,18 @@ export class NoSpaceError extends KontikiError {
 }
 
 /**
+ * The group's leader lacks or contradicts entries that this member has committed, as when a
+ * majority was restored from older copies. The member has stopped, keeps its data, and does not
+ * start again.
+ *
+ * What to do: choose the history to keep. For the group's, move the member's directory away and
+ * replace the member. For the member's, stop all members and run `kontiki storage recover` on it.
+ */
+export class OtherHistoryError extends KontikiError {
+  readonly code = 'KONTIKI_OTHER_HISTORY';
+}
+
+/**
  * A file is corrupt; `file` and `position` say where. Nothing was changed.
  *
  * What to do: replace the member with a new one, which gets the data from the others. Do not

@@ -85,4 +85,11 @@ export const CAUSE_MUTANTS: readonly Mutant[] = [
     from: 'if (own.isEstablished && sender.isEstablished) return Refusal.OTHER_HISTORY;',
     to: 'if (own.isEstablished && sender.isEstablished) return Refusal.NONE;',
   },
+  {
+    title: 'take uncommitted entries for another history',
+    consequence: 'a healthy member stops after a change of leaders',
+    source: 'server/identity/history-check.ts',
+    from: 'findContradiction(committedOf(current), committedOf(other))',
+    to: 'findContradiction(rangesOf(current, Infinity), committedOf(other))',
+  },
 ];

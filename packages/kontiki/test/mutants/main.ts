@@ -9,6 +9,7 @@
 import { print, runCommand, testCommand, wholeNumber } from '../command.js';
 import { ENGINE_MUTANTS } from './engine-mutants.js';
 import type { Mutant } from './mutant.js';
+import { RESTORE_MUTANTS } from './restore-mutants.js';
 import { type Catch, Control, findMutant, Simulator } from './search.js';
 import type { Level } from './seeds-process.js';
 import { MUTANTS, mutantNamed } from './table.js';
@@ -58,7 +59,8 @@ async function searchAt(
 async function search(mutant: Mutant, control: Control, options: Options): Promise<boolean> {
   const row = (...cells: string[]) =>
     print(`| ${[mutant.title, mutant.consequence, ...cells].join(' | ')} |`);
-  for (const level of ['engines', 'servers'] as const) {
+  const levels: Level[] = RESTORE_MUTANTS.includes(mutant) ? ['restores'] : ['engines', 'servers'];
+  for (const level of levels) {
     if (options.seeds[level] === 0 || (level === 'engines' && !ENGINE_MUTANTS.includes(mutant)))
       continue;
     const catches = await searchAt(level, mutant, control, options);
@@ -88,7 +90,7 @@ async function main(): Promise<boolean> {
     verbose?: true;
   }>();
   if (engines + servers === 0) throw new Error('--engines 0 --servers 0: nothing would run');
-  const options = { ranges, seeds: { engines, servers }, verbose };
+  const options = { ranges, seeds: { engines, servers, restores: servers }, verbose };
   const chosen = command.args.length === 0 ? MUTANTS : command.args.map(mutantNamed);
   print('| mutant | leads to | found in | seeds | by |');
   print('|---|---|---|---|---|');

@@ -36,6 +36,7 @@ const SAMPLES: readonly (readonly [title: string, Level, invariant: string])[] =
   ['restore only the first result of a retry cache block', 'servers', 'retry beliefs'],
   ['count whoever answers at the address of a peer', 'servers', 'I-10'],
   ['accept requests of another history', 'servers', 'one history'],
+  ['tell leaderships apart by their terms alone', 'restores', 'one history'],
 ];
 
 for (const [title, level, invariant] of SAMPLES.slice(0, caseCount(1, SAMPLES.length))) {

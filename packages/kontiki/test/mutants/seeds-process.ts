@@ -7,12 +7,13 @@ import { RandomCluster } from '#src/core/scenario/cluster.test-support.js';
 import { InvariantViolation } from '#src/testing/sim/invariants/violation.js';
 import { drawScenario } from '#src/testing/sim/scenario.js';
 import { simulate } from '#src/testing/sim/simulate.js';
+import { simulateRestore } from '../sim/restore/restore.js';
 
 /**
  * What runs: `engines` alone, by the hundred in a second, or whole `servers` with their storage,
- * state machines and clients.
+ * state machines and clients, or servers that go through `restores` from old copies.
  */
-export type Level = 'engines' | 'servers';
+export type Level = 'engines' | 'servers' | 'restores';
 
 export interface SeedsOrder {
   readonly level: Level;
@@ -33,7 +34,7 @@ export interface SeedsAnswer {
   readonly failed: FailedSeed | undefined;
 }
 
-const STEPS: Readonly<Record<Level, number>> = { engines: 4_000, servers: 3_000 };
+const STEPS = { engines: 4_000, servers: 3_000 };
 
 let seed = 0;
 
@@ -63,12 +64,15 @@ function runEngines(): unknown {
   }
 }
 
+async function failureAt(level: Level): Promise<unknown> {
+  if (level === 'engines') return runEngines();
+  if (level === 'restores') return (await simulateRestore(seed)).failure;
+  return (await simulate(drawScenario(seed, STEPS.servers))).failure;
+}
+
 async function run({ level, from, to }: SeedsOrder): Promise<void> {
   for (seed = from; seed < to; seed++) {
-    const failure =
-      level === 'engines'
-        ? runEngines()
-        : (await simulate(drawScenario(seed, STEPS.servers))).failure;
+    const failure = await failureAt(level);
     if (failure !== undefined) return report(failure);
   }
   answer(undefined);

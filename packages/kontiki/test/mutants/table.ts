@@ -1,9 +1,15 @@
 import { CAUSE_MUTANTS } from './cause-mutants.js';
 import { ENGINE_MUTANTS } from './engine-mutants.js';
 import type { Mutant } from './mutant.js';
+import { RESTORE_MUTANTS } from './restore-mutants.js';
 import { SERVER_MUTANTS } from './server-mutants.js';
 
-export const MUTANTS: readonly Mutant[] = [...ENGINE_MUTANTS, ...SERVER_MUTANTS, ...CAUSE_MUTANTS];
+export const MUTANTS: readonly Mutant[] = [
+  ...ENGINE_MUTANTS,
+  ...SERVER_MUTANTS,
+  ...CAUSE_MUTANTS,
+  ...RESTORE_MUTANTS,
+];
 
 export function mutantNamed(title: string): Mutant {
   const mutant = MUTANTS.find((candidate) => candidate.title === title);

@@ -11,6 +11,7 @@ import { minutes, print, runCommand, testCommand, wholeNumber } from '../command
 import { runCampaign } from './campaign.js';
 import { readCorpus } from './corpus.js';
 import { replay } from './replay.js';
+import { runRestores } from './restore/restore.js';
 import { readScenario } from './scenario-file.js';
 import { seedsFrom } from './seed-worker.js';
 import { runSeeds } from './seeds.js';
@@ -26,6 +27,7 @@ interface SimOptions {
   readonly corpus?: true;
   readonly campaign?: string;
   readonly streams?: true;
+  readonly restores?: true;
   readonly shrink?: true;
   readonly timeline?: true;
   readonly html?: string;
@@ -73,6 +75,12 @@ const command = testCommand(
       'campaign',
     ]),
   )
+  .addOption(
+    new Option(
+      '--restores',
+      'restores members from old copies, so that two histories meet',
+    ).conflicts([...ONE_RUN, 'corpus', 'campaign', 'streams']),
+  )
   .addOption(new Option('--shrink', 'looks for the smallest scenario that fails in the same way'))
   .addOption(new Option('--timeline', 'prints the last events'))
   .addOption(new Option('--html <file>', 'writes an HTML diagram of the run'));
@@ -99,8 +107,10 @@ async function main(): Promise<boolean> {
   }
   if (options.corpus) return runSeeds({ ...readCorpus(), workers, print });
   const end = from + options.seeds;
+  const seeds = seedsFrom(from, (one) => one < end);
+  if (options.restores) return runRestores(seeds, print);
   return runSeeds({
-    seeds: seedsFrom(from, (one) => one < end),
+    seeds,
     steps,
     workers,
     print,

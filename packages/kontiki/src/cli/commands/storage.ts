@@ -149,7 +149,12 @@ function reportLines(report: StorageReport): string[] {
 }
 
 async function runCheck(directory: string, options: CheckOptions, io: ConsoleIo): Promise<void> {
-  const report = await inspectStorage(groupDirectoryOf(directory), INSPECTION);
+  const found = await inspectStorage(groupDirectoryOf(directory), INSPECTION);
+  const { otherHistory } = found;
+  const report =
+    otherHistory === undefined
+      ? found
+      : { ...found, canStart: false, problems: [...found.problems, otherHistory] };
   if (options.json === true) io.out.write(`${JSON.stringify(reportFields(report))}\n`);
   else for (const line of reportLines(report)) io.out.write(escaped`${line}\n`);
   const { canStart, problems } = report;

@@ -220,6 +220,7 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
   async stop(
     isRemoval: boolean,
     withSnapshotPermit: (take: () => Promise<void>) => Promise<void>,
+    skipsSnapshot: boolean,
   ): Promise<void> {
     const { engine, nowMs } = this.parts;
     this.#closing = true;
@@ -245,7 +246,7 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
     this.reads.failQueries();
     this.#driver.close();
     try {
-      await withSnapshotPermit(() => this.snapshots.atStop(isRemoval));
+      await withSnapshotPermit(() => this.snapshots.atStop(isRemoval, skipsSnapshot));
     } catch (error) {
       this.parts.logger.log('error', `no snapshot was taken on close: ${messageOf(error)}`, {
         error,
@@ -549,6 +550,8 @@ export class DivisionCore implements DriverHooks, CommandEvents, UpdaterHooks {
         engine: opened.engine,
         directory: environment.config.useMemoryLog ? undefined : opened.storage.currentDirectory,
         stored: opened.identity,
+        storedLineage: opened.lineage,
+        logsCommits: environment.config.engine.logMetadataEnabled,
       }),
       replies: new Replies(selfId, groupId, () => commitInfos.list),
       nowMs: () => runtime.clock.nowMs(),

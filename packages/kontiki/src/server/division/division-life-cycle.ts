@@ -4,7 +4,7 @@ import { AlreadyClosedException } from '../../protocol/exceptions.js';
 import type { RaftClientReply, RaftClientRequest } from '../../protocol/requests.js';
 import type { StateMachineEvents } from '../../statemachine/types.js';
 import { withDiskAdvice } from '../../storage/disk-advice.js';
-import { namedError, RaftLogIOException } from '../../storage/index.js';
+import { namedError, OtherHistoryError, RaftLogIOException } from '../../storage/index.js';
 import type { RaftLogListener } from '../../storage/types.js';
 import { StateMachineCalls } from '../apply/state-machine-calls.js';
 import { notifyStateMachine } from '../apply/state-machine-events.js';
@@ -105,6 +105,7 @@ export class DivisionLifeCycle {
     try {
       this.#opened = await openDivision({ ...this.#options, ...this.#openHooks() });
     } catch (error) {
+      if (error instanceof OtherHistoryError) this.#failure = error;
       // A concurrent close does its own cleanup.
       if (this.#closing === undefined) {
         this.#state = 'CLOSED';
@@ -187,10 +188,13 @@ export class DivisionLifeCycle {
     await this.#starting?.catch(() => undefined);
     if (this.#opened === undefined) return;
     const core = this.#core;
+    // A snapshot would purge the entries that tell the two histories apart.
+    const keepsData = this.#failure instanceof OtherHistoryError;
     await closeDivision(this.#opened, {
       logger: this.#logger,
       wasFailed,
-      stop: () => core?.stop(isRemoval, (take) => this.#closeLimit.withSnapshotPermit(take)),
+      stop: () =>
+        core?.stop(isRemoval, (take) => this.#closeLimit.withSnapshotPermit(take), keepsData),
       closeStateMachine: () => this.#calls.run('close', () => this.#options.stateMachine.close()),
     });
   }

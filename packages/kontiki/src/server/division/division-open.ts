@@ -24,6 +24,11 @@ import {
   removeHalfMadeGroup,
 } from '../../storage/index.js';
 import { readIdentityFile, type StoredIdentity } from '../../storage/meta/group-identity-file.js';
+import {
+  readLineageFile,
+  readOtherHistoryFile,
+  type StoredLineage,
+} from '../../storage/meta/lineage-file.js';
 import type {
   OpenedLog,
   RaftLog,
@@ -80,6 +85,7 @@ export interface OpenedDivision {
   readonly dataStreams: GroupStreams | undefined;
   readonly snapshotIndex: number;
   readonly identity: StoredIdentity | undefined;
+  readonly lineage: StoredLineage | undefined;
   readonly retryCache: RetryCache<PendingWrite>;
   readonly retryCacheStore: RetryCacheStore<PendingWrite>;
 }
@@ -98,11 +104,9 @@ export async function openDivision(options: DivisionOpenOptions): Promise<Opened
     // A stored group opens even with duplicate addresses: it can only be repaired while running.
     const shared = isNewStorage(storage) ? sharedAddressOf(group.peers) : undefined;
     if (shared !== undefined) throw new InvalidArgumentError(shared);
+    const history = await readHistory(options, storage.currentDirectory);
     const fromFile = await storage.readConfiguration();
     const snapshotConfiguration = await storage.readTold();
-    const identity = config.useMemoryLog
-      ? undefined
-      : await readIdentityFile(fileSystem, storage.currentDirectory);
     if (options.keepsPeers === true && fromFile === undefined && group.peers.length > 0) {
       await storage.persistConfiguration(initialConfiguration(group.peers));
     }
@@ -140,7 +144,7 @@ export async function openDivision(options: DivisionOpenOptions): Promise<Opened
     await checkFetchedSnapshot(storage, log, engine, snapshotIndex);
     reportStartArguments(options, engine.configuration);
     const caches = { retryCache, retryCacheStore };
-    return { storage, log, engine, ...stores, ...caches, snapshotIndex, identity };
+    return { storage, log, engine, ...stores, ...caches, snapshotIndex, ...history };
   } catch (error) {
     if (isInitialized) await closeMachine(options);
     await log?.close();
@@ -149,6 +153,18 @@ export async function openDivision(options: DivisionOpenOptions): Promise<Opened
     const named = namedError(error, `${group.groupId} cannot be opened`);
     throw withDiskAdvice(named, storage.rootDirectory);
   }
+}
+
+/** Rejects with OtherHistoryError, before anything is changed, if the member has stopped. */
+async function readHistory(
+  { config, fileSystem, logger }: DivisionOpenOptions,
+  directory: string,
+): Promise<Pick<OpenedDivision, 'identity' | 'lineage'>> {
+  if (config.useMemoryLog) return { identity: undefined, lineage: undefined };
+  const stopped = await readOtherHistoryFile(fileSystem, directory);
+  if (stopped !== undefined) throw stopped;
+  const identity = await readIdentityFile(fileSystem, directory);
+  return { identity, lineage: await readLineageFile(fileSystem, directory, logger) };
 }
 
 function engineOf(options: DivisionOpenOptions, state: EngineState): RaftEngine {

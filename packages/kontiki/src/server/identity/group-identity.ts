@@ -1,7 +1,7 @@
 import type { Logger } from '../../common/logger.js';
 import type { Random } from '../../common/runtime.js';
 import type { RaftEngine } from '../../core/types.js';
-import { encodeIdentityClaim, hexOf } from '../../proto/convert/identity-claim.js';
+import { hexOf } from '../../proto/convert/identity-claim.js';
 import { allPeers, type RaftConfiguration } from '../../protocol/configuration.js';
 import {
   IDENTITY_BYTES,
@@ -18,10 +18,19 @@ import { digestOf } from './verdict.js';
 /** What identities read of the engine; they never change it. */
 export type EngineView = Pick<
   RaftEngine,
-  'selfId' | 'role' | 'currentTerm' | 'commitIndex' | 'configuration' | 'lastEntry' | 'termAt'
+  | 'selfId'
+  | 'role'
+  | 'currentTerm'
+  | 'commitIndex'
+  | 'configuration'
+  | 'lastEntry'
+  | 'termAt'
+  | 'lastIndex'
+  | 'leaderId'
 >;
 
-export interface GroupIdentityDependencies extends Omit<IdentityStoreDependencies, 'onDurable'> {
+export interface GroupIdentityDependencies
+  extends Omit<IdentityStoreDependencies<StoredIdentity>, 'onDurable'> {
   readonly engine: EngineView;
   readonly random: Random;
   readonly logger: Logger;
@@ -45,7 +54,7 @@ export class GroupIdentity {
   readonly #engine: EngineView;
   readonly #random: Random;
   readonly #logger: Logger;
-  readonly #store: IdentityStore;
+  readonly #store: IdentityStore<StoredIdentity>;
   #state: StoredIdentity;
   /** The configuration that `#state` was last checked against. */
   #configuration: RaftConfiguration | undefined;
@@ -54,7 +63,7 @@ export class GroupIdentity {
   /** As leader: the claims of the followers that accepted an append in `#reportsTerm`. */
   readonly #reports = new Map<RaftPeerId, IdentityClaim>();
   #reportsTerm = 0;
-  #claim: { readonly fields: IdentityClaim; readonly bytes: Uint8Array } | undefined;
+  #claim: IdentityClaim | undefined;
 
   constructor(deps: GroupIdentityDependencies, stored: StoredIdentity | undefined) {
     this.#engine = deps.engine;
@@ -76,13 +85,9 @@ export class GroupIdentity {
     return this.#state.isEstablished ? this.#state.id : undefined;
   }
 
+  /** The same object for as long as nothing changes. */
   get claim(): IdentityClaim {
-    return this.#currentClaim().fields;
-  }
-
-  /** `claim`, serialized; the same array for as long as nothing changes. */
-  get claimBytes(): Uint8Array {
-    return this.#currentClaim().bytes;
+    return this.#currentClaim();
   }
 
   /**
@@ -229,7 +234,7 @@ export class GroupIdentity {
     return digestOf(allPeers(this.#engine.configuration)).slice(0, FOUNDERS_LENGTH);
   }
 
-  #currentClaim(): { readonly fields: IdentityClaim; readonly bytes: Uint8Array } {
+  #currentClaim(): IdentityClaim {
     this.update();
     const engine = this.#engine;
     const { id, ballot, founders, isRooted, isEstablished } = this.#state;
@@ -238,9 +243,9 @@ export class GroupIdentity {
     const isFounded = isRooted || (!isEstablished && engine.termAt(0) === this.#state.foundedTerm);
     const foundedTerm = isFounded ? this.#state.foundedTerm : 0;
     const known = this.#claim;
-    if (known?.fields.isEmpty === isEmpty && known.fields.foundedTerm === foundedTerm) return known;
+    if (known?.isEmpty === isEmpty && known.foundedTerm === foundedTerm) return known;
     const self = allPeers(engine.configuration).find((peer) => peer.id === engine.selfId);
-    const fields: IdentityClaim = {
+    this.#claim = {
       id,
       ballot,
       foundedTerm,
@@ -254,7 +259,6 @@ export class GroupIdentity {
       isProbe: false,
       refusal: Refusal.NONE,
     };
-    this.#claim = { fields, bytes: encodeIdentityClaim(fields) };
     return this.#claim;
   }
 }

@@ -1,23 +1,22 @@
 import { toError } from '../../common/errors.js';
-import type { StoredIdentity } from '../../storage/meta/group-identity-file.js';
 
-export interface IdentityStoreDependencies {
-  /** Resolves when the identity is durable. */
-  write(identity: StoredIdentity): Promise<void>;
+export interface IdentityStoreDependencies<State> {
+  /** Resolves when the state is durable. */
+  write(state: State): Promise<void>;
   /** `isDurable` has become true. */
   onDurable(): void;
   fail(error: Error): void;
 }
 
-/** Writes the newest state of an identity, one write at a time. */
-export class IdentityStore {
-  readonly #deps: IdentityStoreDependencies;
-  #waiting: StoredIdentity | undefined;
+/** Writes the newest state of an identity or a lineage, one write at a time. */
+export class IdentityStore<State> {
+  readonly #deps: IdentityStoreDependencies<State>;
+  #waiting: State | undefined;
   #writing: Promise<void> | undefined;
   #isClosed = false;
   #isDurable = true;
 
-  constructor(deps: IdentityStoreDependencies) {
+  constructor(deps: IdentityStoreDependencies<State>) {
     this.#deps = deps;
   }
 
@@ -26,10 +25,10 @@ export class IdentityStore {
     return this.#isDurable;
   }
 
-  save(identity: StoredIdentity): void {
+  save(state: State): void {
     this.#isDurable = false;
     if (this.#isClosed) return;
-    this.#waiting = identity;
+    this.#waiting = state;
     this.#writing ??= this.#writeAll();
   }
 

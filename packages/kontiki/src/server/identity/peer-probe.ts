@@ -53,7 +53,7 @@ export class PeerProbe {
     this.#startedAtMs = nowMs();
     this.#ids.clear();
     const identity: ReplyCheck = {
-      claim: encodeIdentityClaim({ ...own, isProbe: true }),
+      claimFor: () => encodeIdentityClaim({ ...own, isProbe: true }),
       checkReply: (_from, claim) => {
         if (claim === undefined) this.#acceptsAll = true;
         else this.#ids.add(decodeIdentityClaim(claim).id);

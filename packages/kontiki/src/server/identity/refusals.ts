@@ -39,6 +39,13 @@ function textOf(refusal: number, sender: Party, receiver: Party): string {
       '--peers or with --join, else correct the address that leads to it'
     );
   }
+  if (sender.claim.id === receiver.claim.id) {
+    return (
+      `${from} and ${to} have different histories of one group, as after a restore or a copy of ` +
+      'some members; stop the one whose data you give up, move its storage directory away, and ' +
+      'replace it'
+    );
+  }
   return (
     `${from} (${identityOf(sender)}) and ${to} (${identityOf(receiver)}) have different ` +
     'histories; correct the address if they are separate installations, else stop the one whose ' +

@@ -12,6 +12,7 @@ import { loadSegments } from '../../storage/log/load-segments.js';
 import { LogMeter } from '../../storage/log/log-meter.js';
 import { parseSegmentName } from '../../storage/log/segment-format.js';
 import { readIdentityFile } from '../../storage/meta/group-identity-file.js';
+import { readOtherHistoryFile } from '../../storage/meta/lineage-file.js';
 import { META_FILE, readMetadata } from '../../storage/meta/raft-meta.js';
 import { readConfigurationFile } from '../../storage/meta/raft-meta-conf.js';
 import { joinPath } from '../../storage/paths.js';
@@ -46,8 +47,10 @@ export interface StorageReport {
   readonly problems: readonly string[];
   /** The repairs that a server would make at startup, and the warnings it would log. */
   readonly repairs: readonly string[];
-  /** True if a server would start under the default corruption policy. */
+  /** True if the files are intact enough for a start under the default corruption policy. */
   readonly canStart: boolean;
+  /** Set if the member has stopped because its group has another history; it does not start. */
+  readonly otherHistory?: string;
 }
 
 export interface InspectOptions {
@@ -87,6 +90,7 @@ class Inspection {
     const stored = await readConfigurationFile(fs, this.#current, warningsTo(problem));
     if (stored !== undefined) this.#configurations.push(stored.configuration);
     const identity = await this.#attempt(async () => [await readIdentityFile(fs, this.#current)]);
+    const stopped = await this.#attempt(() => readOtherHistoryFile(fs, this.#current));
     const segments = await this.#segments();
     const snapshots = await inspectSnapshots(fs, await this.#machineDirectory(), problem);
     const repairs: string[] = [];
@@ -100,6 +104,7 @@ class Inspection {
       problems: [...this.#problems],
       repairs,
       canStart: metadata !== undefined && identity !== undefined && isLoadable,
+      ...(stopped && { otherHistory: stopped.message }),
     };
   }
 

@@ -3,6 +3,7 @@ import { createConfiguration, type RaftConfiguration } from '../../protocol/conf
 import { type RaftPeer, RaftPeerRole } from '../../protocol/peer.js';
 import { copyFile } from '../../storage/copy-file.js';
 import { StorageCorruptedError } from '../../storage/errors.js';
+import { OTHER_HISTORY_FILE } from '../../storage/meta/lineage-file.js';
 import {
   CONFIGURATION_FILE,
   FETCHING_FILE,
@@ -70,6 +71,8 @@ export function recoverGroup(
     await forkIdentity(current, configuration, term, options);
     await writeRecovery(fs, current, { term, index }, logger);
     await writeConfigurationFile(fs, current, configuration, logger);
+    // The operator has chosen this member's history, and the new identity keeps the other out.
+    await removeFileDurably(fs, current, OTHER_HISTORY_FILE);
     return { configuration, before, copy: hadFile ? copy : undefined };
   });
 }

@@ -270,7 +270,7 @@ export class Appender {
 
   /** Set once per stream and identity claim; the other fields hold until this appender stops. */
   #arrangeStandIn(stream: AppendSender): void {
-    const claim = this.#route.identity?.claim;
+    const claim = this.#route.identity?.claimFor(this.peerId);
     if (this.#standIn?.stream === stream && this.#standInClaim === claim) return;
     const header = this.#hooks.engine.standInHeartbeat(this.peerId);
     if (header === undefined) return;
@@ -314,7 +314,7 @@ export class Appender {
       initializing: header.initializing,
       commitInfos: this.#hooks.commitInfos(),
       spanContext: last === undefined ? undefined : this.#hooks.spanContextOf(last),
-      identity: this.#route.identity?.claim,
+      identity: this.#route.identity?.claimFor(this.peerId),
     };
   }
 

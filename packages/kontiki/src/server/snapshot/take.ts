@@ -175,9 +175,9 @@ export class Snapshots {
   /**
    * Takes the final snapshot on close, with no apply in flight. `isRemoval`: the group is removed.
    */
-  async atStop(isRemoval: boolean): Promise<void> {
+  async atStop(isRemoval: boolean, isSkipped = false): Promise<void> {
     const { autoTrigger, triggerWhenStop, triggerWhenRemove } = this.#config;
-    const isWanted = autoTrigger && (isRemoval ? triggerWhenRemove : triggerWhenStop);
+    const isWanted = !isSkipped && autoTrigger && (isRemoval ? triggerWhenRemove : triggerWhenStop);
     const applied = this.#deps.stateMachine.lastAppliedTermIndex.index;
     // Never snapshot a state that corresponds to no index: the next start would trust it.
     const isConsistent = !this.#updater.hasFailed && !this.#updater.isPaused;

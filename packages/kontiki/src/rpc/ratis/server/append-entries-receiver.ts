@@ -26,6 +26,8 @@ function admissionOf(request: AppendEntriesRequestMessage): Admission {
     claim: request.identity,
     leaderTerm: request.leaderTerm,
     position: term === undefined || index === undefined ? undefined : { term, index },
+    lastEntry: request.entries.at(-1),
+    commitIndex: request.leaderCommit,
     startsLog: request.entries[0]?.index === 0,
   };
 }
@@ -72,7 +74,7 @@ class Slot implements AppendSink {
   }
 
   onReply(reply: AppendEntriesReplyMessage): void {
-    if (this.#check !== undefined) reply.identity ??= this.#check.claim;
+    if (this.#check !== undefined) reply.identity ??= this.#check.claimFor(reply.requestorId);
     this.reply = reply;
     this.#stream.replied(this);
     this.#release();

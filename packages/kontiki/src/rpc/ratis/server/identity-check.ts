@@ -11,6 +11,10 @@ export interface Admission {
   readonly leaderTerm?: number;
   /** A position in the leader's log: the entry before an append, or the end of a snapshot. */
   readonly position?: TermIndex | undefined;
+  /** The last entry that an append carries. */
+  readonly lastEntry?: TermIndex | undefined;
+  /** The leader's log is committed at least up to here. */
+  readonly commitIndex?: number | undefined;
   /** The request carries the first entry of the log. */
   readonly startsLog?: boolean;
 }
@@ -25,15 +29,15 @@ export interface AdmissionSink {
 
 /** The receiving end of a group's identity check. */
 export interface RequestCheck {
-  /** For replies. */
-  readonly claim: Uint8Array;
+  /** For replies to this peer. */
+  claimFor(peerId: RaftPeerId): Uint8Array;
   admit(request: Admission, sink: AdmissionSink): void;
 }
 
 /** The sending end of a group's identity check. */
 export interface ReplyCheck {
-  /** For requests. */
-  readonly claim: Uint8Array;
+  /** For requests to this peer; without one, in the form that assumes nothing of the receiver. */
+  claimFor(peerId?: RaftPeerId): Uint8Array;
   /**
    * Why a reply must be discarded; undefined if it counts. `acceptedInTerm` is set when the
    * follower accepted an append in that term.

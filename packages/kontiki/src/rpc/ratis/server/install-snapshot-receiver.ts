@@ -84,14 +84,15 @@ export class InstallSnapshotStream implements StreamListener {
         return;
       }
       // Back-pressure: stop reading from a peer that does not read the replies.
-      this.#busy = !this.#reply(request, reply, refusal ?? check?.claim);
+      this.#busy = !this.#reply(request, reply, refusal ?? check?.claimFor(request.requestorId));
       if (!this.#busy) this.#continue();
     };
     const { requestorId: from, identity: claim, leaderTerm, body } = request;
     const position = body?.kind === 'chunk' ? body.termIndex : body?.firstAvailable;
+    const commitIndex = body?.kind === 'chunk' ? body.termIndex.index : undefined;
     admit(
       check,
-      { from, claim, leaderTerm, position },
+      { from, claim, leaderTerm, position, commitIndex },
       {
         proceed: () => this.#handler.installSnapshot(request, done),
         refuse: (refusal) => done(undefined, { ...REFUSED, term: leaderTerm }, refusal),

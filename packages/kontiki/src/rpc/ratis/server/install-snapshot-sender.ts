@@ -46,7 +46,7 @@ export class InstallStream implements StreamListener {
   send(request: InstallSnapshotRequest): boolean {
     this.#addressee = request.replyId;
     return this.#stream.send(
-      encodeInstallSnapshotRequest({ ...request, identity: this.#identity?.claim }),
+      encodeInstallSnapshotRequest({ ...request, identity: this.#identity?.claimFor() }),
     );
   }
 

@@ -209,7 +209,7 @@ export class PeerStubs {
       replyId: route.to,
       groupId: route.groupId,
       callId: this.#nextCallId++,
-      identity: route.identity?.claim,
+      identity: route.identity?.claimFor(route.to),
     };
   }
 

@@ -121,7 +121,7 @@ export class RaftServerProtocolService {
       check,
       { from: requestorId, claim: request.identity },
       {
-        proceed: () => serve(() => ({ ...head, identity: check?.claim })),
+        proceed: () => serve(() => ({ ...head, identity: check?.claimFor(requestorId) })),
         refuse: (identity) => call.reply(negativeReply({ ...head, identity })),
         onFailure: (error) => call.fail(statusOfError(error)),
       },
