@@ -1,6 +1,6 @@
 import { loanOf } from 'kontiki';
 import { MAX_BLOCK_BYTES, SMALL_BLOCK_BYTES } from '../model/blocks.js';
-import { type Chunk, chunkOf } from '../model/checksums.js';
+import { type Chunk, chunkOf, digestOf } from '../model/checksums.js';
 import { isStoreError, messageOf, type Reason, StoreError } from '../model/errors.js';
 import {
   type BlockData,
@@ -92,7 +92,11 @@ export class ReadRequests {
 
   #block(container: Container, request: DatanodeRequest): Block {
     const block = findCommitted(container, request.localId, request.commitSequenceId);
-    if (block !== undefined) return block;
+    if (block !== undefined) {
+      if (request.digest === 0 || request.digest === digestOf(block.chunks)) return block;
+      const text = `${nameOf(request)} has other bytes here than those that its key committed`;
+      throw new StoreError('Corrupt', text);
+    }
     if (container.row.commitSequenceId >= request.commitSequenceId) {
       throw new StoreError('NoSuchBlock', `${nameOf(request)} is not here`);
     }

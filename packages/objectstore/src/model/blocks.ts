@@ -40,6 +40,11 @@ export interface BlockRef extends BlockId {
   readonly length: number;
   /** The index of the log entry that committed these bytes. */
   readonly commitSequenceId: number;
+  /**
+   * A digest of its checksums, by which a read proves that it gets these bytes. Absent in blocks
+   * that Ozone's clients or the first release wrote.
+   */
+  readonly digest?: number;
 }
 
 /** What a writer has failed on, and does not want again. */

@@ -127,3 +127,10 @@ export function lengthOf(chunks: readonly Chunk[]): number {
   const last = chunks.at(-1);
   return last === undefined ? 0 : last.offset + last.length;
 }
+
+/** A digest of a block's content, from its checksums. It is never 0, which stands for none. */
+export function digestOf(chunks: readonly Chunk[]): number {
+  let digest = 0;
+  for (const { checksums } of chunks) digest = crc32c(checksums, digest);
+  return digest || 1;
+}

@@ -28,7 +28,7 @@ const CASES: [keyof typeof Command, Partial<DatanodeRequest>, Partial<DatanodeRe
   ['GetBlock', { commitSequenceId: 2 ** 33 }, { block }],
   ['GetSmallFile', {}, { chunk, data }],
   ['ReadChunk', { chunk, isUncommitted: true }, { chunk, data }],
-  ['ReadBlock', { offset: 1, length: 2, limit: 3 }, { chunk, data }],
+  ['ReadBlock', { offset: 1, length: 2, limit: 3, digest: 2 ** 32 - 1 }, { chunk, data }],
   ['ListBlock', { limit: 300, verify: true }, { page }],
   ['StreamInit', {}, {}],
 ];

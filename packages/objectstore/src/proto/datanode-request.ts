@@ -177,6 +177,7 @@ export function encodeRequest(request: DatanodeRequest): Buffer {
     body.write(writer, request);
     writer.end(start);
   }
+  if (request.digest !== 0) writer.number(1000, request.digest);
   return writer.finish();
 }
 
@@ -189,6 +190,7 @@ export function decodeRequest(bytes: Uint8Array): DatanodeRequest {
     if (field === 1) request.command = reader.number();
     else if (field === 2) request.traceId = reader.text();
     else if (field === 3) request.containerId = reader.number();
+    else if (field === 1000) request.digest = reader.number();
   }
   if (request.command === 0) throw malformed('it has no command');
   if (request.traceId.length > MAX_TRACE_ID_LENGTH) throw malformed('its traceID is too long');

@@ -74,6 +74,8 @@ export interface DatanodeRequest {
   limit: number;
   verify: boolean;
   isUncommitted: boolean;
+  /** A read: what `digestOf` must give for the block. */
+  digest: number;
   /** A feature that the request uses and we do not support. */
   unsupported: string | undefined;
 }
@@ -98,6 +100,7 @@ export function createRequest(
     limit: 0,
     verify: false,
     isUncommitted: false,
+    digest: 0,
     unsupported: undefined,
   };
 }

@@ -31,10 +31,11 @@ export const keyCommands: SomeCommands<'commitKey' | 'copyKey' | 'updateKey'> = 
       attributes,
       conditions,
     }),
-    apply(tx, given, { timeMs }) {
+    apply(tx, given, { timeMs, level }) {
       const args = withIntent(given, intentOf(tx, given.data));
       const { key, data, owner, etag } = args;
-      return commitData(tx, { data, target: [args.volume, args.bucket, key], timeMs }, (claim) => {
+      const target = [args.volume, args.bucket, key];
+      return commitData(tx, { data, target, timeMs, level }, (claim) => {
         const bucket = requireBucket(tx, args);
         const content = claim();
         if (data.size === 0 && namesDirectory(bucket, key)) {

@@ -56,10 +56,10 @@ export const multipartCommands: SomeCommands<
       etag: v.optional(schema.etag),
       checksum: schema.checksum,
     }),
-    apply(tx, args, { timeMs }) {
+    apply(tx, args, { timeMs, level }) {
       const { partNumber, data, checksum } = args;
       const target = [args.volume, args.bucket, args.key, args.uploadId, partNumber];
-      return commitData(tx, { data, target, timeMs }, (claim) => {
+      return commitData(tx, { data, target, timeMs, level }, (claim) => {
         const bucket = requireBucket(tx, args);
         const upload = requireUpload(tx, bucket, args);
         const etag = args.etag ?? opaqueEtag(nextId(tx));

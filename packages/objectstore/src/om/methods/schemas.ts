@@ -84,6 +84,7 @@ const block = v.object({
   localId: count,
   length: between(0, MAX_BLOCK_BYTES),
   commitSequenceId: count,
+  digest: v.optional(between(1, 2 ** 32 - 1)),
 });
 
 export const writtenData = v.pipe(

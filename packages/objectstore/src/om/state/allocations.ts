@@ -106,17 +106,24 @@ export function unspentBlocks(lease: LeaseRow): StoredBlockId[] {
   return blocks;
 }
 
+interface DataCommit {
+  readonly data: WrittenData;
+  readonly target: readonly unknown[];
+  readonly timeMs: number;
+  readonly level: number;
+}
+
 /**
  * Runs `commit` with the blocks of `data` as its content, unless their open key was committed to
  * the same `target` before: then it returns the result of that commit.
  */
 export function commitData<Result>(
   tx: Transaction,
-  { data, target, timeMs }: { data: WrittenData; target: readonly unknown[]; timeMs: number },
+  { data, target, timeMs, level }: DataCommit,
   commit: (claim: () => Content | undefined) => Result,
 ): Result {
   const { openId } = data;
-  const claim = (): Content | undefined => storeContent(tx, claimBlocks(tx, data));
+  const claim = (): Content | undefined => storeContent(tx, claimBlocks(tx, data, level));
   if (openId === undefined) return commit(claim);
   const receipt = tx.get(RECEIPTS, numberKey(openId));
   const targetText = JSON.stringify(target);
@@ -169,11 +176,12 @@ function closeLease(tx: Transaction, leaseId: number): number {
 }
 
 /** Gives each block one reference. An empty block stays with its holder, which frees it. */
-function claimBlocks(tx: Transaction, { openId, leaseId, blocks }: WrittenData): StoredBlock[] {
+function claimBlocks(tx: Transaction, data: WrittenData, level: number): StoredBlock[] {
+  const { openId, leaseId, blocks } = data;
   if (openId !== undefined) requireOpenKey(tx, openId);
   const claimed: StoredBlock[] = [];
   for (const block of blocks) {
-    const { containerId, localId, length, commitSequenceId } = block;
+    const { containerId, localId, length, commitSequenceId, digest } = block;
     if (length === 0) continue;
     const key = pairKey(containerId, localId);
     const isHeld = leaseId === undefined ? isHeldBy(tx, openId, key) : spend(tx, leaseId, block);
@@ -186,7 +194,8 @@ function claimBlocks(tx: Transaction, { openId, leaseId, blocks }: WrittenData):
       );
     }
     tx.put(BLOCKS, key, [length, 1]);
-    claimed.push([containerId, localId, length, commitSequenceId]);
+    const stored = [containerId, localId, length, commitSequenceId] as const;
+    claimed.push(digest === undefined || level < 2 ? stored : [...stored, digest]);
   }
   return claimed;
 }

@@ -48,11 +48,12 @@ export function summaryOf(key: string, row: KeyRow): KeySummary {
 
 export function keyInfoOf(reader: Reader, key: string, row: KeyRow, withBlocks: boolean): KeyInfo {
   const blocks = (withBlocks ? blocksOf(reader, row.data) : []).map(
-    ([containerId, localId, length, commitSequenceId]) => ({
+    ([containerId, localId, length, commitSequenceId, digest]) => ({
       containerId,
       localId,
       length,
       commitSequenceId,
+      ...(digest !== undefined && { digest }),
     }),
   );
   const parts = partsOf(reader, row.data);

@@ -47,6 +47,7 @@ export type StoredBlock = readonly [
   localId: number,
   length: number,
   commitSequenceId: number,
+  digest?: number,
 ];
 /** The bytes of a key or a part: its only block, or the id of a block list. */
 export type Content = StoredBlock | number;

@@ -8,7 +8,7 @@ import {
   StateMachineException,
 } from 'kontiki';
 import { type BlockId, type BlockRef, CHUNK_BYTES, type Pipeline } from '../../model/blocks.js';
-import { type Chunk, RunningChecksums } from '../../model/checksums.js';
+import { type Chunk, digestOf, RunningChecksums } from '../../model/checksums.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import { frameRequest } from '../../proto/datanode-request.js';
 import { decodeResponse } from '../../proto/datanode-response.js';
@@ -121,7 +121,7 @@ export class PipelineWriter {
     const request = createRequest(Command.PutSmallFile, write.id.containerId, write.id.localId);
     request.chunk = chunkAt(running, 0, write.length);
     request.chunks = [request.chunk];
-    return this.#send(frameRequest(request, write.data), write);
+    return this.#send(frameRequest(request, write.data), write, digestOf(request.chunks));
   }
 
   async #writeChunks(write: BlockWrite): Promise<BlockRef> {
@@ -134,7 +134,7 @@ export class PipelineWriter {
       const request = createRequest(Command.WriteChunk, write.id.containerId, write.id.localId);
       request.chunk = chunkAt(running, chunks.length * WRITE_CHUNK_BYTES, WRITE_CHUNK_BYTES);
       chunks.push(request.chunk);
-      const reply = this.#send(frameRequest(request, piece), write);
+      const reply = this.#send(frameRequest(request, piece), write, 0);
       // The first failure ends the write; those after it are its consequences.
       reply.catch(() => undefined);
       sent.push(reply);
@@ -194,10 +194,11 @@ export class PipelineWriter {
     const request = createRequest(Command.PutBlock, write.id.containerId, write.id.localId);
     request.chunks = chunks;
     request.isLast = true;
-    return this.#send(frameRequest(request), write);
+    return this.#send(frameRequest(request), write, digestOf(chunks));
   }
 
-  async #send(message: Uint8Array, { id, length, signal }: BlockWrite): Promise<BlockRef> {
+  async #send(message: Uint8Array, write: BlockWrite, digest: number): Promise<BlockRef> {
+    const { id, length, signal } = write;
     const reply = await this.client.async().send(message, signal && { signal });
     this.watchdog.progress();
     if (this.#streamPause !== undefined) this.#resumeStreams(this.#streamPause, reply);
@@ -206,7 +207,7 @@ export class PipelineWriter {
       throw new StoreError('ContainerClosed', response.message ?? `result ${response.result}`);
     }
     const commitSequenceId = response.committed?.commitSequenceId ?? 0;
-    return { containerId: id.containerId, localId: id.localId, length, commitSequenceId };
+    return { containerId: id.containerId, localId: id.localId, length, commitSequenceId, digest };
   }
 
   #resumeStreams(

@@ -28,10 +28,11 @@ export async function* readBlock(
     throw new StoreError('InvalidRange', `${nameOf(block)} has no bytes from ${start} to ${end}`);
   }
   if (start === end) return;
-  const { containerId, localId, commitSequenceId } = block;
+  const { containerId, localId, commitSequenceId, digest = 0 } = block;
   let position = start;
   if (block.length <= SMALL_BLOCK_BYTES) {
     const request = createRequest(Command.GetSmallFile, containerId, localId, commitSequenceId);
+    request.digest = digest;
     const source = connect();
     const data = verified(source, await source.call(request, signal), block, start, end);
     position += data.length;
@@ -39,6 +40,7 @@ export async function* readBlock(
     if (position === end) return;
   }
   const request = createRequest(Command.ReadBlock, containerId, localId, commitSequenceId);
+  request.digest = digest;
   request.offset = position;
   request.length = end - position;
   const source = connect();
