@@ -13,7 +13,7 @@ export function addressOf(socket: Pick<Partial<Socket>, 'remoteAddress' | 'remot
   return formatAddress(remoteAddress, remotePort);
 }
 
-/** Logs why connections were refused, rate-limited per host and reason. */
+/** Logs why connections or calls were refused, rate-limited per host and reason. */
 export class RefusalLog {
   readonly #warnings: SparseWarnings;
 
@@ -21,8 +21,8 @@ export class RefusalLog {
     this.#warnings = new SparseWarnings(logger, clock);
   }
 
-  warn(address: string, reason: string): void {
+  warn(address: string, reason: string, what = 'connection'): void {
     const key = `${address.replace(/:\d+$/, '')} ${reason}`;
-    this.#warnings.warn(`connection from ${address} refused: ${reason}`, key);
+    this.#warnings.warn(`${what} from ${address} refused: ${reason}`, key);
   }
 }

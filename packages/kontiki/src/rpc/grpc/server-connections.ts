@@ -10,6 +10,7 @@ import { Http2Connection } from './http2/connection.js';
 import { ErrorCode } from './http2/frames.js';
 import type { Headers } from './http2/hpack.js';
 import type { Http2Stream } from './http2/stream.js';
+import { threadStreamBudget } from './http2/stream-budget.js';
 import { type ConnectionMemory, InboundMemory } from './inbound-memory.js';
 import { Keepalive, type KeepaliveTimes, keepaliveTimes } from './keepalive.js';
 import { type ConnectionOutput, OutboundMemory } from './outbound-memory.js';
@@ -173,6 +174,7 @@ export class ServerConnections {
       windowBytes: limits.flowControlWindowBytes,
       headerListBytesMax: limits.maxHeaderListBytes,
       closeTimeoutMs: this.#times.keepaliveTimeoutMs,
+      streamBudget: threadStreamBudget(),
     };
     const http2 = new Http2Connection(socket, options, {
       onReady: () => {
@@ -183,6 +185,11 @@ export class ServerConnections {
         this.#refusals.warn(address, `${what}: ${error.message}`);
       },
       onStream: (stream, headers) => this.#options.onStream(connection, stream, headers),
+      onTooManyStreams: () => {
+        const open = `${options.streamBudget.streamsMax} calls are open, all that the heap allows`;
+        const advice = 'end the calls that are not needed, or raise --max-old-space-size';
+        this.#refusals.warn(address, `${open}; ${advice}`, 'a call');
+      },
     });
     const connection: Connection = {
       http2,

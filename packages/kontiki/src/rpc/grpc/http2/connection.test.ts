@@ -20,10 +20,12 @@ import {
 } from './frames.js';
 import { encodeHeaders } from './hpack.js';
 import type { Http2Stream } from './stream.js';
+import { StreamBudget } from './stream-budget.js';
 
 const { DATA, HEADERS, CONTINUATION, RST_STREAM, SETTINGS, PING, GOAWAY, WINDOW_UPDATE } =
   FrameType;
-const BLOCK = encodeHeaders({ ':path': '/a' }, false);
+const REQUEST = { ':method': 'POST', ':scheme': 'http', ':path': '/a' };
+const BLOCK = encodeHeaders(REQUEST, false);
 const open = (id: number) => rawFrame(HEADERS, Flag.END_HEADERS, id, BLOCK);
 const zeros = (count: number) => new Uint8Array(count);
 const WIDE_OPEN = numbersFrame(WINDOW_UPDATE, 0, 2 ** 30);
@@ -38,7 +40,7 @@ class Peer {
   readonly connection: Http2Connection;
   isReading = true;
 
-  constructor(isServer: boolean, settings: [number, number][] = []) {
+  constructor(isServer: boolean, settings: [number, number][] = [], streamBudget?: StreamBudget) {
     const reader = new RawFrameReader();
     let skipped = isServer ? 0 : PREFACE.length;
     this.socket = new Duplex({
@@ -54,11 +56,15 @@ class Peer {
     const timers = { ...real.timers, schedule: () => ({ cancel: () => undefined }) };
     const runtime = { ...real, timers, clock: { ...real.clock, nowMs: () => 0 } };
     const options = { isServer, runtime, windowBytes: 0, headerListBytesMax: 0, closeTimeoutMs: 1 };
-    this.connection = new Http2Connection(this.socket as Socket, options, {
-      onReady: () => undefined,
-      onError: ({ errorCode }) => this.events.push(`error ${errorCode}`),
-      onStream: (stream) => this.watch(stream),
-    });
+    this.connection = new Http2Connection(
+      this.socket as Socket,
+      { ...options, ...(streamBudget && { streamBudget }) },
+      {
+        onReady: () => undefined,
+        onError: ({ errorCode }) => this.events.push(`error ${errorCode}`),
+        onStream: (stream) => this.watch(stream),
+      },
+    );
     if (isServer) this.socket.push(PREFACE);
     this.socket.push(settingsFrame(settings));
   }
@@ -140,6 +146,17 @@ describe('an HTTP/2 server', () => {
     ['a short ping', 6, [rawFrame(PING, 0, 0, zeros(7))]],
     ['a window that overflows', 3, [numbersFrame(WINDOW_UPDATE, 0, UINT31_MAX)]],
     ['a frame size of 0', 1, [settingsFrame([[Setting.MAX_FRAME_SIZE, 0]])]],
+    ['a priority for no stream', 1, [rawFrame(FrameType.PRIORITY, 0, 0, zeros(5))]],
+    ['ENABLE_PUSH = 2', 1, [settingsFrame([[Setting.ENABLE_PUSH, 2]])]],
+    ['an acknowledgement with settings', 6, [rawFrame(SETTINGS, Flag.ACK, 0, zeros(6))]],
+    [
+      'a setting that makes the window of a stream overflow',
+      3,
+      [
+        numbersFrame(WINDOW_UPDATE, 1, 1),
+        settingsFrame([[Setting.INITIAL_WINDOW_SIZE, UINT31_MAX]]),
+      ],
+    ],
     ['server push', 1, [rawFrame(FrameType.PUSH_PROMISE, 4, 1, zeros(4))]],
   ] as const) {
     it(`ends the connection for ${what}`, async () => {
@@ -149,6 +166,65 @@ describe('an HTTP/2 server', () => {
       assert.equal(peer.of(GOAWAY)[0]?.payload.readUInt32BE(4), code);
     });
   }
+
+  const headers = (fields: Record<string, string>, flags = 0) =>
+    rawFrame(HEADERS, Flag.END_HEADERS | flags, 1, encodeHeaders(fields, false));
+  const request = (fields: Record<string, string>) => headers({ ...REQUEST, ...fields });
+  const content = (flags: number) => rawFrame(DATA, flags, 1, zeros(2));
+  const resetsOf = (peer: Peer) =>
+    peer.of(RST_STREAM).map(({ stream, payload }) => [stream, payload.readUInt32BE(0)]);
+  const latePseudo = Buffer.concat([encodeHeaders({ a: 'b' }, false), BLOCK]);
+  for (const [what, frames] of [
+    ['no scheme', [headers({ ':method': 'POST', ':path': '/a' })]],
+    ['an empty path', [request({ ':path': '' })]],
+    ['a status', [request({ ':status': '200' })]],
+    ['a late pseudo-header', [rawFrame(HEADERS, Flag.END_HEADERS, 1, latePseudo)]],
+    ['a header of the connection', [request({ 'transfer-encoding': 'chunked' })]],
+    ['a transfer coding', [request({ te: 'gzip' })]],
+    ['a value that ends in a space', [request({ a: 'b ' })]],
+    ['a length that is no number', [request({ 'content-length': '-1' })]],
+    ['too little content', [request({ 'content-length': '3' }), content(Flag.END_STREAM)]],
+    ['too much content', [request({ 'content-length': '1' }), content(0)]],
+    ['a pseudo-header in its trailers', [open(1), headers(REQUEST, Flag.END_STREAM)]],
+  ] as const) {
+    it(`resets a request with ${what}, and serves the next`, async () => {
+      const peer = new Peer(true);
+      await peer.send(...frames, open(3));
+      assert.deepEqual(resetsOf(peer), [[1, ErrorCode.PROTOCOL_ERROR]]);
+      assert.deepEqual([peer.events.includes('end'), peer.streams.at(-1)?.id], [false, 3]);
+    });
+  }
+
+  it('serves a request with the content that it announces', async () => {
+    const peer = new Peer(true);
+    await peer.send(request({ 'content-length': '4' }), content(0), content(Flag.END_STREAM));
+    assert.deepEqual([peer.events, resetsOf(peer)], [['end'], []]);
+  });
+
+  it('does not reset a stream that it answers at the end of the request', async () => {
+    const peer = new Peer(true);
+    const watch = peer.watch.bind(peer);
+    peer.watch = (stream) => {
+      watch(stream).end({ ':status': '405' });
+      return stream;
+    };
+    await peer.send(headers(REQUEST, Flag.END_STREAM));
+    assert.deepEqual([peer.events, resetsOf(peer)], [['end', 'close 0'], []]);
+  });
+
+  it('takes the streams beyond its budget from the connection that has the most', async () => {
+    const budget = new StreamBudget(4);
+    const [greedy, modest] = [new Peer(true, [], budget), new Peer(true, [], budget)];
+    await greedy.send(...[1, 3, 5, 7, 9].map(open));
+    await modest.send(open(1));
+    await greedy.send();
+    const { REFUSED_STREAM, ENHANCE_YOUR_CALM } = ErrorCode;
+    assert.deepEqual(resetsOf(greedy).flat(), [9, REFUSED_STREAM, 1, ENHANCE_YOUR_CALM]);
+    greedy.socket.destroy();
+    await modest.send();
+    await modest.send(...[3, 5, 7, 9].map(open));
+    assert.deepEqual(resetsOf(modest), [[9, REFUSED_STREAM]]);
+  });
 
   it('ends the connection for a flood of resets', async () => {
     const peer = new Peer(true);

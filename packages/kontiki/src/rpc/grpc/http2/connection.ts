@@ -29,6 +29,7 @@ import {
   type StreamOwner,
   WINDOW_UPDATE_PART,
 } from './stream.js';
+import type { StreamBudget, StreamHolder } from './stream-budget.js';
 
 export interface ConnectionOptions {
   readonly isServer: boolean;
@@ -38,6 +39,8 @@ export interface ConnectionOptions {
   readonly headerListBytesMax: number;
   /** How long the peer may take to close its half of the connection. */
   readonly closeTimeoutMs: number;
+  /** Servers: limits the streams of this connection together with those of others. */
+  readonly streamBudget?: StreamBudget;
 }
 
 export interface ConnectionListener {
@@ -49,6 +52,8 @@ export interface ConnectionListener {
   onError(error: Http2Error): void;
   /** Servers: the peer opened a stream. */
   onStream?(stream: Http2Stream, headers: Headers): void;
+  /** Servers: a stream was refused or reset, because the budget is used up. */
+  onTooManyStreams?(): void;
 }
 
 /** Ratis' trailers with serialized stack traces need this much (spec: wire-grpc 4.3). */
@@ -75,7 +80,7 @@ const ABORT_TIMEOUT_MS = 1_000;
  *
  * Unlike `node:http2`, it reads into reused memory and decides itself what to send next.
  */
-export class Http2Connection implements StreamOwner, FrameHandler {
+export class Http2Connection implements StreamOwner, FrameHandler, StreamHolder {
   readonly output: Output;
   readonly input: Input;
   readonly isServer: boolean;
@@ -170,7 +175,7 @@ export class Http2Connection implements StreamOwner, FrameHandler {
   }
 
   remove(stream: Http2Stream, notify: () => void): void {
-    this.#streams.delete(stream.id);
+    if (this.#streams.delete(stream.id)) this.#options.streamBudget?.closed(this);
     this.#waiting.delete(stream);
     this.#options.runtime.timers.enqueue(() => {
       this.output.prune(this.#streams.size);
@@ -180,9 +185,15 @@ export class Http2Connection implements StreamOwner, FrameHandler {
     });
   }
 
-  onDataStart({ streamId, length }: FrameHeader): void {
+  resetOldestStream(): void {
+    const [oldest] = this.#streams.values();
+    oldest?.reset(ErrorCode.ENHANCE_YOUR_CALM);
+    this.#listener.onTooManyStreams?.();
+  }
+
+  onDataStart({ streamId, length, flags }: FrameHeader): void {
     this.#receiving = this.#find(streamId);
-    this.#receiving?.onDataStart(length);
+    this.#receiving?.onDataStart(length, (flags & Flag.END_STREAM) !== 0);
   }
 
   onData(chunk: Uint8Array): void {
@@ -203,13 +214,21 @@ export class Http2Connection implements StreamOwner, FrameHandler {
   onHeaderBlock({ streamId, flags }: FrameHeader, block: Buffer): void {
     const headers = this.#decoder.decode(block);
     const isLast = (flags & Flag.END_STREAM) !== 0;
-    const isNew = this.isServer && streamId > this.#lastId && streamId % 2 === 1;
-    const stream = isNew ? this.#add(streamId, new Http2Stream(this)) : this.#find(streamId);
-    if (stream === undefined) return;
-    if (typeof headers === 'number') stream.reset(headers);
-    else if (!isNew) stream.onHeaders(headers, isLast);
+    if (this.isServer && streamId > this.#lastId && streamId % 2 === 1) {
+      this.#onRequest(this.#add(streamId, new Http2Stream(this)), headers, isLast);
+    } else if (typeof headers === 'number') this.#find(streamId)?.reset(headers);
+    else this.#find(streamId)?.onHeaders(headers, isLast);
+  }
+
+  #onRequest(stream: Http2Stream, headers: Headers | number, isLast: boolean): void {
+    if (this.#options.streamBudget?.opened(this) === false) {
+      stream.reset(ErrorCode.REFUSED_STREAM);
+      this.#listener.onTooManyStreams?.();
+    } else if (typeof headers === 'number') stream.reset(headers);
     else if (this.#hasSentGoaway) stream.reset(ErrorCode.REFUSED_STREAM);
     else {
+      stream.onRequest(headers, isLast);
+      if (stream.isClosed) return;
       this.#listener.onStream?.(stream, headers);
       if (isLast) stream.onRemoteEnd();
     }
@@ -220,8 +239,9 @@ export class Http2Connection implements StreamOwner, FrameHandler {
     if (type === FrameType.WINDOW_UPDATE) this.#onWindowUpdate(streamId, payload);
     else if (type === FrameType.RST_STREAM) this.#onReset(streamId, payload.readUInt32BE(0));
     else if (type === FrameType.PUSH_PROMISE) throw new Http2Error('server push is not enabled');
-    else if (type === FrameType.PRIORITY) return;
-    else if (streamId !== 0) throw new Http2Error(`a frame of type ${type} names a stream`);
+    else if (type === FrameType.PRIORITY) {
+      if (streamId === 0) throw new Http2Error('a PRIORITY frame names no stream');
+    } else if (streamId !== 0) throw new Http2Error(`a frame of type ${type} names a stream`);
     else if (type === FrameType.GOAWAY) this.#onGoaway(payload);
     else if (type === FrameType.SETTINGS) this.#onSettings(payload, isAck);
     else if (!isAck) this.output.sendControl(frameOf(FrameType.PING, Flag.ACK, 0, payload));
@@ -333,6 +353,9 @@ export class Http2Connection implements StreamOwner, FrameHandler {
   }
 
   #onSettings(payload: Buffer, isAck: boolean): void {
+    if (isAck && payload.length > 0) {
+      throw new Http2Error('an acknowledgement has settings', ErrorCode.FRAME_SIZE_ERROR);
+    }
     if (isAck) return;
     const beforeBytes = this.#peerWindowBytes;
     for (let at = 0; at < payload.length; at += 6) {
@@ -342,7 +365,12 @@ export class Http2Connection implements StreamOwner, FrameHandler {
     const addedBytes = this.#peerWindowBytes - beforeBytes;
     if (addedBytes !== 0) {
       this.#countChanges(this.#streams.size);
-      for (const stream of this.#streams.values()) stream.addWindow(addedBytes);
+      for (const stream of this.#streams.values()) {
+        if (stream.sendWindowBytes + addedBytes > UINT31_MAX) {
+          throw new Http2Error('the window of a stream is too large', ErrorCode.FLOW_CONTROL_ERROR);
+        }
+        stream.addWindow(addedBytes);
+      }
     }
     this.#openWaiting();
     if (this.#isReady) return;
@@ -352,7 +380,9 @@ export class Http2Connection implements StreamOwner, FrameHandler {
 
   #applySetting(id: number, value: number): void {
     if (id === Setting.HEADER_TABLE_SIZE) this.#mustClearTable = true;
-    else if (id === Setting.MAX_CONCURRENT_STREAMS) this.#peerStreamsMax = value;
+    else if (id === Setting.ENABLE_PUSH && value > 1) {
+      throw new Http2Error(`ENABLE_PUSH is ${value}`);
+    } else if (id === Setting.MAX_CONCURRENT_STREAMS) this.#peerStreamsMax = value;
     else if (id === Setting.INITIAL_WINDOW_SIZE) {
       if (value > UINT31_MAX) {
         throw new Http2Error('the initial window is too large', ErrorCode.FLOW_CONTROL_ERROR);

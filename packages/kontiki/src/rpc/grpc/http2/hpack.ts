@@ -60,6 +60,7 @@ export class HeaderDecoder {
     const headers: Record<string, string> = Object.create(null);
     let listBytes = 0;
     let refusal: number | undefined;
+    let hasRegular = false;
     while (!reader.isAtEnd) {
       const field = this.#next(reader, listBytes === 0);
       if (field === undefined) continue;
@@ -69,7 +70,9 @@ export class HeaderDecoder {
       const [name, value] = field;
       const earlier = headers[name];
       const isInvalid = !VALID_NAME.test(name) || FORBIDDEN_IN_VALUE.test(value);
-      if (isInvalid || (earlier !== undefined && name.startsWith(':'))) {
+      const isPseudo = name.startsWith(':');
+      hasRegular ||= !isPseudo;
+      if (isInvalid || (isPseudo && (earlier !== undefined || hasRegular))) {
         refusal = ErrorCode.PROTOCOL_ERROR;
       }
       headers[name] = earlier === undefined ? value : `${earlier}, ${value}`;

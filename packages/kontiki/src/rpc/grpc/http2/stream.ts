@@ -1,5 +1,11 @@
 import { ErrorCode, Flag, FrameType, frameOf, numbersFrame, UINT31_MAX } from './frames.js';
 import type { Headers } from './hpack.js';
+import {
+  areValidTrailers,
+  contentLengthOf,
+  isValidRequest,
+  isValidResponse,
+} from './message-check.js';
 import type { Output, Sender } from './output.js';
 
 export type OutgoingHeaders = Readonly<Record<string, string>>;
@@ -57,6 +63,10 @@ export class Http2Stream implements Sender {
   #trailers: OutgoingHeaders | undefined;
   #hasLocalEnd = false;
   #hasRemoteEnd = false;
+  /** The frame that is being handled ends the peer's side. */
+  #isRemoteEnding = false;
+  /** What is still to come of a request that has announced its length. */
+  #contentLeftBytes: number | undefined;
   #isClosed = false;
 
   constructor(owner: StreamOwner) {
@@ -123,6 +133,10 @@ export class Http2Stream implements Sender {
     this.source?.afterWrite();
   }
 
+  get sendWindowBytes(): number {
+    return this.#sendWindowBytes;
+  }
+
   /** Changes the window for sending, which a new setting can make negative. */
   addWindow(byteCount: number): void {
     this.#sendWindowBytes += byteCount;
@@ -130,9 +144,21 @@ export class Http2Stream implements Sender {
     else this.wake();
   }
 
+  /** Servers: the headers that open the stream. Resets it if they are malformed. */
+  onRequest(headers: Headers, isLast: boolean): void {
+    this.#isRemoteEnding = isLast;
+    this.#contentLeftBytes = contentLengthOf(headers);
+    const lacksContent = isLast && (this.#contentLeftBytes ?? 0) > 0;
+    if (lacksContent || !isValidRequest(headers)) this.reset(ErrorCode.PROTOCOL_ERROR);
+  }
+
   onHeaders(headers: Headers, isLast: boolean): void {
+    const isValid = this.#owner.isServer
+      ? areValidTrailers(headers)
+      : isValidResponse(headers, !this.#hasHeaders);
     const isInformational = !this.#hasHeaders && headers[':status']?.startsWith('1') === true;
     if (this.#hasRemoteEnd) this.reset(ErrorCode.STREAM_CLOSED);
+    else if (!isValid) this.reset(ErrorCode.PROTOCOL_ERROR);
     else if (isLast ? isInformational : this.#hasHeaders) this.reset(ErrorCode.PROTOCOL_ERROR);
     else if (!isInformational) {
       this.#hasHeaders = true;
@@ -141,7 +167,8 @@ export class Http2Stream implements Sender {
     }
   }
 
-  onDataStart(length: number): void {
+  onDataStart(length: number, isLast: boolean): void {
+    this.#isRemoteEnding = isLast;
     this.#unreportedBytes += length;
     if (this.#hasRemoteEnd) this.reset(ErrorCode.STREAM_CLOSED);
     else if (!this.#hasHeaders) this.reset(ErrorCode.PROTOCOL_ERROR);
@@ -151,6 +178,10 @@ export class Http2Stream implements Sender {
   }
 
   onData(chunk: Uint8Array): void {
+    if (this.#contentLeftBytes !== undefined) {
+      this.#contentLeftBytes -= chunk.length;
+      if (this.#contentLeftBytes < 0) this.reset(ErrorCode.PROTOCOL_ERROR);
+    }
     if (!this.#isClosed) this.listener?.onData(chunk);
   }
 
@@ -160,6 +191,7 @@ export class Http2Stream implements Sender {
   }
 
   onRemoteEnd(): void {
+    if ((this.#contentLeftBytes ?? 0) > 0) this.reset(ErrorCode.PROTOCOL_ERROR);
     if (this.#isClosed) return;
     this.#hasRemoteEnd = true;
     if (this.#hasLocalEnd) this.close(ErrorCode.NO_ERROR);
@@ -193,7 +225,7 @@ export class Http2Stream implements Sender {
       owner.output.sendControl(frameOf(FrameType.DATA, Flag.END_STREAM, this.id));
     if (this.#hasRemoteEnd) this.close(ErrorCode.NO_ERROR);
     // A client that has not ended its side would keep the stream open (RFC 9113, 8.1).
-    else if (owner.isServer) this.reset(ErrorCode.NO_ERROR);
+    else if (owner.isServer && !this.#isRemoteEnding) this.reset(ErrorCode.NO_ERROR);
   }
 
   #updateWindow(): void {
