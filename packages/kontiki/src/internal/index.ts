@@ -1,6 +1,6 @@
 /**
- * Parts that this repository's benchmarks measure in isolation. Not covered by the compatibility
- * promise.
+ * Parts that only this repository's other packages and benchmarks use. Not covered by the
+ * compatibility promise.
  *
  * @module kontiki/internal
  */
@@ -17,6 +17,7 @@ export {
   type RpcStream,
   type TransportLimits,
 } from '../rpc/transport.js';
+export { readDiskSpace } from '../runtime/vfs/disk-space.js';
 export { crc32c } from '../storage/crc32c.js';
 export { openLog, openStorage } from '../storage/index.js';
 export type { RaftLog, RaftLogConfig } from '../storage/types.js';

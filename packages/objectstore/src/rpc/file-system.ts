@@ -1,5 +1,5 @@
-import { statfs } from 'node:fs/promises';
 import { nodeFileSystem, type VirtualFileSystem } from 'kontiki';
+import { readDiskSpace } from 'kontiki/internal';
 
 export interface DiskSpace {
   readonly totalBytes: number;
@@ -18,15 +18,7 @@ export interface StoreFileSystem extends VirtualFileSystem {
   space(path: string): Promise<DiskSpace>;
 }
 
-async function space(path: string): Promise<DiskSpace> {
-  const { blocks, bavail, bsize } = await statfs(path);
-  return {
-    totalBytes: Math.min(blocks * bsize, Number.MAX_SAFE_INTEGER),
-    availableBytes: Math.min(bavail * bsize, Number.MAX_SAFE_INTEGER),
-  };
-}
-
 /** The file system of this machine. */
 export function machineFileSystem(): StoreFileSystem {
-  return Object.assign(nodeFileSystem(), { space });
+  return Object.assign(nodeFileSystem(), { space: readDiskSpace });
 }

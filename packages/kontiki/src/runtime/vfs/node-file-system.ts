@@ -6,9 +6,7 @@ import {
   readdir,
   rename,
   type Stats,
-  type StatsFs,
   stat,
-  statfs,
   unlink,
 } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -18,6 +16,7 @@ import { AlignedCopies } from './aligned-copies.js';
 import { called } from './called.js';
 import { Descriptor } from './descriptor.js';
 import { DirectorySyncs } from './directory-syncs.js';
+import { readDiskSpace } from './disk-space.js';
 import { systemCodeOf } from './errors.js';
 import { tryLockFile } from './fcntl-lock.js';
 import { retryOnExhaustion } from './retry-on-exhaustion.js';
@@ -227,8 +226,7 @@ class NodeFileSystem implements VirtualFileSystem {
   }
 
   async freeBytes(path: string): Promise<number> {
-    const stats = await called<StatsFs>((done) => statfs(path, done));
-    return stats.bfree * stats.bsize;
+    return (await readDiskSpace(path)).freeBytes;
   }
 
   tryLock(path: string, content: string): Promise<FileLock | undefined> {
