@@ -51,12 +51,21 @@ export function assert(condition: boolean, message: string): asserts condition {
 
 /** The message of anything that was thrown. */
 export function messageOf(thrown: unknown): string {
-  return thrown instanceof Error ? thrown.message : textOf(thrown);
+  return isReadableError(thrown) ? thrown.message : textOf(thrown);
 }
 
 /** Converts any thrown value to an Error. */
 export function toError(thrown: unknown): Error {
-  return thrown instanceof Error ? thrown : new Error(textOf(thrown));
+  return isReadableError(thrown) ? thrown : new Error(textOf(thrown));
+}
+
+/** Even `instanceof` throws for a revoked proxy, and `message` may be a getter or hold anything. */
+function isReadableError(thrown: unknown): thrown is Error {
+  try {
+    return thrown instanceof Error && typeof thrown.message === 'string';
+  } catch {
+    return false;
+  }
 }
 
 /** Like String(), but safe for objects without a prototype, for which String() throws. */

@@ -20,7 +20,7 @@ import { type Handler, migrations, type Program, programAt } from './program.js'
 import { readSnapshot, snapshotContent } from './snapshot-file.js';
 import { Edit, State } from './state/state.js';
 import { Capture } from './state/tokens.js';
-import { errorReply, refusalOf } from './thrown.js';
+import { errorReply, loggable, refusalOf } from './thrown.js';
 import type { CommandContext, TypedMachineOptions } from './types.js';
 import { decodeInput, handlerOf, validated } from './validate.js';
 
@@ -186,10 +186,12 @@ export class TypedStateMachine extends BaseStateMachine {
       reply = encodeResult(edit.plain(result), codec);
       if (context !== undefined) commit = edit.prepare();
     } catch (error) {
-      if (this.logger.isEnabled('debug')) this.logger.log('debug', `${name} threw`, { error });
-      return errorReply(error, errors, (value) => edit.plain(value));
+      if (this.logger.isEnabled('debug'))
+        this.logger.log('debug', `${name} threw`, { error: loggable(error) });
+      reply = errorReply(error, errors);
     }
     commit?.();
+    edit.end();
     return reply;
   }
 
@@ -205,7 +207,9 @@ export class TypedStateMachine extends BaseStateMachine {
         state = State.of(migrated, 'migrate');
       }
     } catch (error) {
-      this.logger.log('error', `the migration to version ${version} failed`, { error });
+      this.logger.log('error', `the migration to version ${version} failed`, {
+        error: loggable(error),
+      });
       return errorReply(error, errors);
     }
     this.logger.log('info', `migrated the state from version ${this.#version} to ${version}`);

@@ -1,6 +1,7 @@
 /** Carries an error from a command or query to its caller. */
-import { messageOf } from '../common/errors.js';
+import { types } from 'node:util';
 import { StateMachineException } from '../protocol/exceptions.js';
+import { boundedCopy } from './bounded-copy.js';
 import { toJsonText } from './codec.js';
 import {
   CommandError,
@@ -22,6 +23,7 @@ const OWN_ERRORS: ErrorClasses = {
 
 /** An error is kept in the retry cache, and must fit in a reply. */
 const CHARACTERS_MAX = 16_384;
+const PROPERTIES_MAX = 1_000;
 
 interface Description {
   /** The key of its class, if both ends may know it. */
@@ -31,50 +33,94 @@ interface Description {
   readonly properties: Readonly<Record<string, unknown>>;
 }
 
+/** A proxy can make up a chain of prototypes without an end. */
+const PROTOTYPES_MAX = 100;
+
+/**
+ * Anything can be thrown, and looking at it can throw again: it may be a revoked proxy, or have
+ * getters. The caller then gets the error without that part.
+ */
+function orNothing<T>(look: () => T): T | undefined {
+  try {
+    return look();
+  } catch {
+    return undefined;
+  }
+}
+
+function textAt(thrown: unknown, key: 'name' | 'message' | 'stack'): string | undefined {
+  const value: unknown = orNothing(() => Reflect.get(Object(thrown), key));
+  return typeof value === 'string' ? value.slice(0, CHARACTERS_MAX) : undefined;
+}
+
+/** Whether it has elements under integer keys, and may have too many to list those. */
+function isIndexed(thrown: unknown): boolean {
+  return Array.isArray(thrown) || types.isTypedArray(thrown) || types.isStringObject(thrown);
+}
+
+function messageOf(thrown: unknown): string {
+  const text = orNothing(() => {
+    const mayBeHuge =
+      typeof thrown === 'bigint' || Array.isArray(thrown) || ArrayBuffer.isView(thrown);
+    return (
+      textAt(thrown, 'message') ?? String(mayBeHuge ? boundedCopy(thrown, CHARACTERS_MAX) : thrown)
+    );
+  });
+  return text?.slice(0, CHARACTERS_MAX) ?? 'a value that cannot be described was thrown';
+}
+
 /** The key of the nearest class of `thrown` that is listed. */
-function typeOf(thrown: object, classes: ErrorClasses): string | undefined {
+function typeOf(thrown: unknown, classes: ErrorClasses): string | undefined {
   const listed = Object.entries({ ...OWN_ERRORS, ...classes });
-  for (let one = Object.getPrototypeOf(thrown); one !== null; one = Object.getPrototypeOf(one)) {
+  let one = thrown;
+  for (let depth = 0; depth < PROTOTYPES_MAX && isObject(one); depth++) {
+    one = orNothing(() => Object.getPrototypeOf(one));
     const found = listed.find(([, type]) => type.prototype === one);
     if (found !== undefined) return found[0];
   }
   return undefined;
 }
 
-function propertiesOf(thrown: object, plain: (value: unknown) => unknown): Record<string, unknown> {
+function keysOf(thrown: object): string[] {
+  const isLong = isIndexed(thrown) && (thrown as ArrayLike<unknown>).length > PROPERTIES_MAX;
+  return isLong ? [] : Object.keys(thrown).slice(0, PROPERTIES_MAX);
+}
+
+/** The properties that can be sent, as far as they fit. */
+function propertiesOf(thrown: object): Record<string, unknown> {
   const properties = {};
-  let size = 0;
-  for (const key of new Set(['code', ...Object.keys(thrown)])) {
-    if (key === 'name' || key === 'message' || key === 'stack' || !(key in thrown)) continue;
-    try {
-      const value = plain(Reflect.get(thrown, key));
-      size += key.length + toJsonText([[value]]).length;
-      if (size > CHARACTERS_MAX) break;
+  let left = CHARACTERS_MAX;
+  for (const key of new Set(['code', ...(orNothing(() => keysOf(thrown)) ?? [])])) {
+    if (key === 'name' || key === 'message' || key === 'stack') continue;
+    orNothing(() => {
+      if (!(key in thrown)) return;
+      const value = boundedCopy(Reflect.get(thrown, key), left);
+      const size = key.length + toJsonText([[value]]).length;
+      if (size > left) return;
+      left -= size;
       setProperty(properties, key, value);
-    } catch {
-      // The caller still gets the error, without the property that cannot be sent.
-    }
+    });
   }
   return properties;
 }
 
-/** The reply that reports `thrown`. `plain` removes views of the state from a value. */
-export function errorReply(
-  thrown: unknown,
-  classes: ErrorClasses,
-  plain: (value: unknown) => unknown = (value) => value,
-): Uint8Array {
-  const { name, message } = Object(thrown) as Partial<Error>;
+/** The reply that reports `thrown`, which may hold views of the state. It never throws. */
+export function errorReply(thrown: unknown, classes: ErrorClasses): Uint8Array {
   const description: Description = {
-    type: isObject(thrown) ? typeOf(thrown, classes) : undefined,
-    name: typeof name === 'string' ? name.slice(0, CHARACTERS_MAX) : 'Error',
-    message: String(typeof message === 'string' ? message : messageOf(thrown)).slice(
-      0,
-      CHARACTERS_MAX,
-    ),
-    properties: isObject(thrown) ? propertiesOf(thrown, plain) : {},
+    type: typeOf(thrown, classes),
+    name: textAt(thrown, 'name') ?? 'Error',
+    message: messageOf(thrown),
+    properties: isObject(thrown) ? propertiesOf(thrown) : {},
   };
   return encodeError(description);
+}
+
+/** An ordinary error with the name, message and stack of `thrown`, which any logger can print. */
+export function loggable(thrown: unknown): Error {
+  const error = new Error(messageOf(thrown));
+  error.name = textAt(thrown, 'name') ?? 'Error';
+  error.stack = textAt(thrown, 'stack') ?? `${error.name}: ${error.message}`;
+  return error;
 }
 
 /** Rebuilds the error that `errorReply` described. The constructor of its class is not called. */
@@ -93,8 +139,8 @@ export function errorOf(described: unknown, classes: ErrorClasses): Error {
 
 /** The exception with which the leader refuses to log a command. */
 export function refusalOf(thrown: unknown): StateMachineException {
-  const type = (isObject(thrown) && typeOf(thrown, {})) || 'InvalidInputError';
-  return new StateMachineException(undefined, type, messageOf(thrown).slice(0, CHARACTERS_MAX));
+  const type = typeOf(thrown, {}) ?? 'InvalidInputError';
+  return new StateMachineException(undefined, type, messageOf(thrown));
 }
 
 /** The error behind a `refusalOf`; any other failure is returned as it is. */

@@ -9,23 +9,55 @@ import type { Copier } from './values.js';
  */
 const ENTRIES_MAX = 8_000_000;
 
+/** The one real entry of a view. Without it, `structuredClone` would return an empty copy. */
 const NOT_CLONEABLE = Symbol('the state cannot be passed to structuredClone');
 
 type Callback<Self> = (value: unknown, key: unknown, self: Self) => void;
 
-abstract class CollectionView {
-  /** Makes `structuredClone` throw; it would otherwise return an empty object. */
-  readonly notCloneable = NOT_CLONEABLE;
+const ITERATOR_PROTOTYPE: object = Object.getPrototypeOf(Object.getPrototypeOf([].values()));
+
+/** Like the iterator of a Map or a Set, and unlike a generator, it goes on after a `break`. */
+class ViewIterator<T> implements IterableIterator<T> {
+  readonly #keys: Iterator<unknown>;
+  readonly #valueOf: (key: unknown) => T;
+
+  constructor(keys: Iterator<unknown>, toValue: (key: unknown) => T) {
+    this.#keys = keys;
+    this.#valueOf = toValue;
+  }
+
+  next(): IteratorResult<T> {
+    const { done, value } = this.#keys.next();
+    return done ? { value: undefined, done } : { value: this.#valueOf(value), done: false };
+  }
+
+  [Symbol.iterator](): this {
+    return this;
+  }
+}
+Object.setPrototypeOf(ViewIterator.prototype, ITERATOR_PROTOTYPE);
+
+/** A base class that makes its subclass add its private fields to an existing object. */
+class Host {
+  constructor(collection: object) {
+    // biome-ignore lint/correctness/noConstructorReturn: changing a prototype later is far slower
+    return collection;
+  }
 }
 
-class MapView extends CollectionView {
-  readonly #overlay: Overlay;
-  readonly #storedSize: number;
+class MapView extends Host {
+  #overlay: Overlay;
+  #storedSize: number;
 
   constructor(overlay: Overlay, storedSize: number) {
-    super();
+    super(new Map().set(NOT_CLONEABLE, undefined));
     this.#overlay = overlay;
     this.#storedSize = storedSize;
+  }
+
+  static rebind(view: MapView, overlay: Overlay, storedSize: number): void {
+    view.#overlay = overlay;
+    view.#storedSize = storedSize;
   }
 
   get size(): number {
@@ -53,23 +85,23 @@ class MapView extends CollectionView {
     this.#overlay.clear();
   }
 
-  keys(): Generator<unknown> {
-    return this.#overlay.keys();
+  keys(): IterableIterator<unknown> {
+    return new ViewIterator(this.#overlay.keys(), (key) => key);
   }
 
-  *values(): Generator<unknown> {
-    for (const key of this.keys()) yield this.get(key);
+  values(): IterableIterator<unknown> {
+    return new ViewIterator(this.#overlay.keys(), (key) => this.get(key));
   }
 
-  *entries(): Generator<[unknown, unknown]> {
-    for (const key of this.keys()) yield [key, this.get(key)];
+  entries(): IterableIterator<[unknown, unknown]> {
+    return new ViewIterator(this.#overlay.keys(), (key) => [key, this.get(key)]);
   }
 
   forEach(callback: Callback<this>, thisArgument?: unknown): void {
     for (const key of this.keys()) callback.call(thisArgument, this.get(key), key, this);
   }
 
-  [Symbol.iterator](): Generator<[unknown, unknown]> {
+  [Symbol.iterator](): IterableIterator<[unknown, unknown]> {
     return this.entries();
   }
 
@@ -78,14 +110,19 @@ class MapView extends CollectionView {
   }
 }
 
-class SetView extends CollectionView {
-  readonly #overlay: Overlay;
-  readonly #storedSize: number;
+class SetView extends Host {
+  #overlay: Overlay;
+  #storedSize: number;
 
   constructor(overlay: Overlay, storedSize: number) {
-    super();
+    super(new Set().add(NOT_CLONEABLE));
     this.#overlay = overlay;
     this.#storedSize = storedSize;
+  }
+
+  static rebind(view: SetView, overlay: Overlay, storedSize: number): void {
+    view.#overlay = overlay;
+    view.#storedSize = storedSize;
   }
 
   get size(): number {
@@ -109,23 +146,23 @@ class SetView extends CollectionView {
     this.#overlay.clear();
   }
 
-  keys(): Generator<unknown> {
-    return this.#overlay.keys();
+  keys(): IterableIterator<unknown> {
+    return new ViewIterator(this.#overlay.keys(), (key) => key);
   }
 
-  values(): Generator<unknown> {
+  values(): IterableIterator<unknown> {
     return this.keys();
   }
 
-  *entries(): Generator<[unknown, unknown]> {
-    for (const value of this.keys()) yield [value, value];
+  entries(): IterableIterator<[unknown, unknown]> {
+    return new ViewIterator(this.#overlay.keys(), (value) => [value, value]);
   }
 
   forEach(callback: Callback<this>, thisArgument?: unknown): void {
     for (const value of this.keys()) callback.call(thisArgument, value, value, this);
   }
 
-  [Symbol.iterator](): Generator<unknown> {
+  [Symbol.iterator](): IterableIterator<unknown> {
     return this.keys();
   }
 
@@ -134,10 +171,29 @@ class SetView extends CollectionView {
   }
 }
 
-// Views pass `instanceof`, but are not subclasses: a method that only some versions of Node have,
-// such as `union`, throws on all of them instead of reading an empty collection.
-Object.setPrototypeOf(MapView.prototype, Map.prototype);
-Object.setPrototypeOf(SetView.prototype, Set.prototype);
+/**
+ * A view is a real collection that has the methods of its class as own, hidden properties. Only
+ * then does `util.isDeepStrictEqual` compare it by its entries. Methods that only some versions of
+ * Node have, such as `union`, throw on all of them. Returns the function that adds the methods.
+ */
+function installer(methods: object, real: object): <T extends object>(view: T) => T {
+  const keys = new Set([...Object.getOwnPropertyNames(real), ...Reflect.ownKeys(methods)]);
+  keys.delete('constructor');
+  const properties = [...keys].map((key) => {
+    const value = (): never => {
+      throw new TypeError(`the state has no method ${String(key)}: copy it, as in new Set(view)`);
+    };
+    const refusal = { value, writable: true, configurable: true };
+    return { key, descriptor: Object.getOwnPropertyDescriptor(methods, key) ?? refusal };
+  });
+  return (view) => {
+    for (const { key, descriptor } of properties) Object.defineProperty(view, key, descriptor);
+    return view;
+  };
+}
+
+const asMap = installer(MapView.prototype, Map.prototype);
+const asSet = installer(SetView.prototype, Set.prototype);
 
 class SetEntries implements Entries {
   readonly #set: Set<unknown>;
@@ -171,15 +227,66 @@ class SetEntries implements Entries {
   }
 }
 
+type Collection = Map<unknown, unknown> | Set<unknown>;
+type View = MapView | SetView;
+
+const SPARES_MAX = 64;
+
+/**
+ * The views of recently used collections. Making one costs more than a whole simple command, and
+ * most commands use the same few collections.
+ */
+export class SpareViews {
+  #views = new WeakMap<Collection, View>();
+  #count = 0;
+
+  take(stored: Collection): View | undefined {
+    const view = this.#views.get(stored);
+    if (view === undefined) return undefined;
+    this.#views.delete(stored);
+    this.#count--;
+    return view;
+  }
+
+  put(stored: Collection, view: View): void {
+    if (++this.#count > SPARES_MAX) {
+      this.#views = new WeakMap();
+      this.#count = 1;
+    }
+    this.#views.set(stored, view);
+  }
+}
+
 /** The pending changes to a Map or a Set. */
 export class CollectionDraft implements Draft {
-  readonly view: MapView | SetView;
+  readonly view: View;
+  readonly #stored: Collection;
   readonly #overlay: Overlay;
 
-  constructor(stored: Map<unknown, unknown> | Set<unknown>, views: Views) {
-    const isMap = stored instanceof Map;
-    this.#overlay = new Overlay(isMap ? stored : new SetEntries(stored), views);
-    this.view = new (isMap ? MapView : SetView)(this.#overlay, stored.size);
+  constructor(stored: Collection, views: Views, spares: SpareViews) {
+    this.#stored = stored;
+    this.#overlay = this.#newOverlay(views);
+    const spare = spares.take(stored);
+    if (spare !== undefined) this.view = this.#rebind(spare, this.#overlay);
+    else if (stored instanceof Map) this.view = asMap(new MapView(this.#overlay, stored.size));
+    else this.view = asSet(new SetView(this.#overlay, stored.size));
+  }
+
+  /** Gives the view away. It gets new `views`, lest it keep alive what this edit has visited. */
+  release(spares: SpareViews, views: Views): void {
+    spares.put(this.#stored, this.#rebind(this.view, this.#newOverlay(views)));
+  }
+
+  #newOverlay(views: Views): Overlay {
+    const stored = this.#stored;
+    return new Overlay(stored instanceof Map ? stored : new SetEntries(stored), views);
+  }
+
+  #rebind(view: View, overlay: Overlay): View {
+    const stored = this.#stored;
+    if (stored instanceof Map) MapView.rebind(view as MapView, overlay, stored.size);
+    else SetView.rebind(view as SetView, overlay, stored.size);
+    return view;
   }
 
   get mayDiffer(): boolean {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { inspect } from 'node:util';
+import { inspect, isDeepStrictEqual } from 'node:util';
 import { caseCount } from '../../common/case-count.test-support.js';
 import { SeededRandom } from '../../common/seeded-random.js';
 import { Edit, State } from './state.js';
@@ -10,6 +10,7 @@ function run<T>(state: State, command: (root: T) => void): void {
   const edit = new Edit(state);
   command(edit.root as T);
   edit.prepare()();
+  edit.end();
 }
 
 function load(capture: Capture): State {
@@ -195,4 +196,44 @@ test('the state keeps no reference to what it was given', () => {
   run(state, (root: { b?: object }) => (root.b = defaults));
   run(state, (root: { b: { tags: number[] } }) => root.b.tags.push(2));
   assert.deepEqual([defaults, state.root], [{ tags: [1] }, { a: defaults, b: { tags: [1, 2] } }]);
+});
+
+test('views compare by their content, with each other and with plain data', () => {
+  const values = () => [
+    ...[new Set(), new Set([1]), new Set([2]), new Set([{ a: 1 }]), new Set([{ a: 2 }])],
+    ...[new Map(), new Map([[1, 1]]), new Map([[1, 2]]), new Map([[{ a: 1 }, new Set([1])]])],
+    ...[[], [1], [new Map([[1, 1]])], {}, { a: new Set([1]) }, { a: new Set([2]) }],
+  ];
+  const views = new Edit(State.of({ a: values(), b: values() }, 'initial')).root;
+  const { a, b } = views as { a: unknown[]; b: unknown[] };
+  const table = (left: unknown[], right: unknown[]) =>
+    left.map((one) => right.map((other) => isDeepStrictEqual(one, other)));
+  const expected = table(values(), values());
+  assert.deepEqual(table(a, b), expected);
+  assert.deepEqual(table(a, values()), expected);
+  assert.deepEqual(table(values(), b), expected);
+  (a[1] as Set<number>).add(2).delete(1);
+  assert.equal(isDeepStrictEqual(a[1], b[2]), true);
+});
+
+test('an iterator of a view goes on after it was left early', () => {
+  const collections = () => [new Set([1, 2, 3]), new Map([1, 2, 3].map((key) => [key, -key]))];
+  const rests = (all: ReturnType<typeof collections>) =>
+    all.flatMap((one) =>
+      [one.keys(), one.values(), one.entries(), one[Symbol.iterator]()].map((iterator) => {
+        const [first] = iterator;
+        return [first, [...iterator]];
+      }),
+    );
+  const views = new Edit(State.of(collections(), 'initial')).root;
+  assert.deepEqual([...rests(views as ReturnType<typeof collections>)], rests(collections()));
+});
+
+test('a view that is used again shows nothing of an edit that was given up', () => {
+  const state = State.of(new Map([['a', 1]]), 'initial');
+  const [first, second] = [new Edit(state), new Edit(state)];
+  const view = (first.root as Map<string, number>).set('b', 2);
+  first.end();
+  assert.equal(second.root, view);
+  assert.deepEqual([view.size, [...view]], [1, [['a', 1]]]);
 });

@@ -1,6 +1,6 @@
 import { typeText } from '../../common/option-checks.js';
 import { UnsupportedValueError } from '../errors.js';
-import { CollectionDraft } from './collection-drafts.js';
+import { CollectionDraft, SpareViews } from './collection-drafts.js';
 import { type Draft, LeafDraft, type Views } from './draft.js';
 import { ArrayDraft, ObjectDraft } from './object-drafts.js';
 import {
@@ -26,6 +26,7 @@ export class State {
    * server that loaded it would change one copy where the others change all.
    */
   readonly shared: WeakSet<object>;
+  readonly spareViews = new SpareViews();
   /** The snapshot being written. */
   observer: ChangeObserver | undefined;
 
@@ -49,14 +50,18 @@ export class State {
   }
 }
 
+/** Of the objects that an edit visits, the first ones are those that other edits need too. */
+const REUSED_MAX = 16;
+
 interface Visited {
   readonly stored: object;
   readonly kind: Kind;
   readonly draft: Draft;
 }
 
-function draftOf(stored: object, kind: Kind, views: Views): Draft {
-  if (kind === 'map' || kind === 'set') return new CollectionDraft(stored as Set<unknown>, views);
+function draftOf(stored: object, kind: Kind, views: Views, spares: SpareViews): Draft {
+  if (kind === 'map' || kind === 'set')
+    return new CollectionDraft(stored as Set<unknown>, views, spares);
   if (kind === 'array') return new ArrayDraft(stored as unknown[], views);
   return isLeaf(kind) ? new LeafDraft(stored as Leaf) : new ObjectDraft(stored, views);
 }
@@ -86,7 +91,7 @@ export class Edit implements Views, CopyRules {
     const known = this.#known.get(stored);
     if (known !== undefined) return known.draft.view;
     const kind = kindOf(stored);
-    const visited = { stored, kind, draft: draftOf(stored, kind, this) };
+    const visited = { stored, kind, draft: draftOf(stored, kind, this, this.#state.spareViews) };
     this.#visited.push(visited);
     this.#known.set(stored, visited).set(visited.draft.view, visited);
     return visited.draft.view;
@@ -124,6 +129,17 @@ export class Edit implements Views, CopyRules {
         change();
       });
     };
+  }
+
+  /** Lets later edits reuse the first views. Nothing of this edit may be used afterwards. */
+  end(): void {
+    const state = this.#state;
+    let next: Edit | undefined;
+    for (const { draft } of this.#visited.slice(0, REUSED_MAX)) {
+      if (!(draft instanceof CollectionDraft)) continue;
+      next ??= new Edit(state);
+      draft.release(state.spareViews, next);
+    }
   }
 
   /** A view that is assigned somewhere stands for its stored object, which may then be shared. */

@@ -17,6 +17,7 @@ import {
   MiniCluster,
   simulate,
 } from '#src/testing/index.js';
+import { ODD_VALUES } from '#src/typed/odd-values.test-support.js';
 
 class Overdrawn extends Error {
   readonly code = 'OVERDRAWN';
@@ -221,4 +222,23 @@ test('an invalid definition is refused with its reason', () => {
   for (const [change, message] of cases) {
     assert.throws(() => defineStateMachine({ ...valid, ...change }).create(), message);
   }
+});
+
+test('nothing that a command or a query throws stops the group', async () => {
+  const raise = (state: { count: number }, what: string) => {
+    state.count++;
+    throw ODD_VALUES[what]!();
+  };
+  const odd = defineStateMachine({
+    initial: () => ({ count: 0 }),
+    commands: { raise, add: (state) => ++state.count },
+    queries: { ask: raise },
+  });
+  await using cluster = await clusterOf(() => odd);
+  await using client = await connect(odd, cluster.client());
+  for (const what of Object.keys(ODD_VALUES)) {
+    await assert.rejects(client.raise(what), CommandError, what);
+    await assert.rejects(client.ask(what), CommandError, what);
+  }
+  assert.equal(await client.add(), 1);
 });
