@@ -12,6 +12,10 @@ export interface RestorePlan {
   readonly writeMs: readonly [number, number, number];
   /** Leaders that are killed in each of those phases, so that either side has the higher term. */
   readonly leaderKills: readonly [number, number, number];
+  /** How long one member campaigns alone before each phase, which without pre-vote skips terms. */
+  readonly aloneMs: readonly [number, number, number];
+  /** The members that keep their disks are killed, and may forget what was committed. */
+  readonly endsByKill: boolean;
   /** The members that keep their disks campaign alone before they meet the others. */
   readonly campaignsAlone: boolean;
   readonly networkDelayUs: number;
@@ -41,7 +45,7 @@ export function drawRestorePlan(seed: number): RestorePlan {
       'raft.server.rpc.timeout.max': 300,
       'raft.server.leaderelection.leader.step-down.wait-time': 600,
       'raft.server.log.preallocated.size': '0',
-      'raft.server.leaderelection.pre-vote': random.chance(60),
+      'raft.server.leaderelection.pre-vote': random.chance(40),
       'raft.server.log.log-metadata.enabled': random.chance(50),
       'raft.server.log.appender.buffer.element-limit': pick([1, 3, 0]),
       ...(random.chance(50) && SHORT_LOG),
@@ -49,6 +53,8 @@ export function drawRestorePlan(seed: number): RestorePlan {
     fetchesSnapshots: random.chance(30),
     writeMs: [ms(), ms(), ms()],
     leaderKills: [kills(), kills(), kills()],
+    aloneMs: [0, pick([0, 3_000]), pick([0, 0, 1_000, 6_000])],
+    endsByKill: random.chance(35),
     campaignsAlone: random.chance(40),
     networkDelayUs: pick([100, 1_000, 10_000]),
     lostPerMille: pick([0, 2, 20]),

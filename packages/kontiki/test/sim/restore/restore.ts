@@ -79,7 +79,7 @@ class RestoreRun {
   }
 
   async run(): Promise<void> {
-    const { restored: count, servers, campaignsAlone } = this.#plan;
+    const { restored: count, servers, campaignsAlone, endsByKill } = this.#plan;
     const all = this.#members;
     const others = this.#random.shuffle(all);
     const restored = others.splice(0, count);
@@ -87,6 +87,7 @@ class RestoreRun {
     await this.#stop(all);
     const copies = restored.map(({ disk }) => disk.tree.afterPowerLoss(this.#random));
     await this.#phase(all, 1);
+    if (endsByKill) for (const member of others) this.#kill(member);
     await this.#stop(all);
     for (const [position, member] of restored.entries()) {
       member.disk.tree = copies[position] ?? member.disk.tree;
@@ -112,6 +113,8 @@ class RestoreRun {
 
   /** Runs these members under writes, until all of them have applied everything. */
   async #phase(members: readonly SimMember[], phase: 0 | 1 | 2): Promise<void> {
+    members[0]?.start();
+    await this.#sleep(this.#plan.aloneMs[phase]);
     for (const member of members) member.start();
     for (let kills = this.#plan.leaderKills[phase]; ; kills--) {
       await this.#until('the members agree', () => this.#isAtRest(members));
