@@ -153,6 +153,13 @@ test('a full disk', async () => {
   await group.write(bytes('x'.repeat(1000)));
   const [finding] = await finds([['fullDisk', follower]], group.peers);
   assert.match(finding?.next ?? '', /^free disk space/);
+  const list = group.peers.map(({ id, address }) => `${id}:${address}`).join(',');
+  const { code, out, err } = await kontiki('status', '--peers', list);
+  assert.match(
+    out,
+    new RegExp(`^${follower} +STOPPED .* stopped serving the group: .*ENOSPC`, 'm'),
+  );
+  assert.deepEqual([code, err.includes(`${follower} stopped serving`)], [1, true]);
 });
 
 test('an expired certificate', async (t) => {

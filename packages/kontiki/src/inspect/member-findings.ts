@@ -90,6 +90,10 @@ function failureFinding({ peer, info }: MemberView): Finding | undefined {
   if (failure === undefined) return undefined;
   const base = { severity: 'error', member: peer.id } as const;
   const what = `${peer.id} stopped serving the group: ${failure}`;
+  if (/have different histories/.test(failure)) {
+    const next = `choose the history to keep, then replace ${peer.id} or recover the group from it`;
+    return { ...base, cause: 'splitGroup', what, next };
+  }
   if (/ENOSPC|EDQUOT|no space/i.test(failure)) {
     const next = `free disk space on ${peer.id}, then restart it`;
     return { ...base, cause: 'fullDisk', what, next };

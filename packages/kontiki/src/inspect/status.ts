@@ -1,4 +1,5 @@
 import { printable } from '../common/printable.js';
+import { STOPPED_SERVING } from '../protocol/misrouting.js';
 import { roleName } from '../protocol/peer.js';
 import type { Finding } from './finding.js';
 import { splitFindings } from './splits.js';
@@ -20,6 +21,7 @@ export interface MemberStatus {
   /** Ratis servers report neither `logBytes` nor `uptimeMs`. */
   readonly logBytes: number | null;
   readonly uptimeMs: number | null;
+  /** Why the member did not reply or has stopped serving, or that it has met another history. */
   readonly error: string | null;
 }
 
@@ -41,6 +43,8 @@ function statusOfMember(
   const { applied, committed, lastEntry, lastSnapshot } = info?.logInfo ?? {};
   const values = info?.diagnostics?.values;
   const term = info?.role.leaderInfo?.term ?? values?.['term'] ?? lastEntry?.term;
+  const failure = info?.diagnostics?.notes['failure'];
+  const stopped = failure === undefined ? undefined : `${STOPPED_SERVING}: ${failure}`;
   const lag =
     leaderCommit === undefined || info === undefined
       ? null
@@ -57,8 +61,13 @@ function statusOfMember(
     snapshotIndex: lastSnapshot?.index ?? null,
     logBytes: values?.['logBytes'] ?? null,
     uptimeMs: values === undefined ? null : Math.round(values['uptimeMs'] ?? 0),
-    error: reason ?? splits.find((split) => split.member === peer.id)?.what ?? null,
+    error: reason ?? stopped ?? splits.find((split) => split.member === peer.id)?.what ?? null,
   };
+}
+
+/** Whether the member's server runs, but has closed the group after a failure. */
+export function hasStopped({ error }: MemberStatus): boolean {
+  return error?.includes(`${STOPPED_SERVING}: `) === true;
 }
 
 export function statusOf(survey: Survey): GroupStatus {
@@ -119,7 +128,7 @@ function rowOf(member: MemberStatus): string[] {
   const number = (value: number | null) => (value === null ? '-' : String(value));
   return [
     member.id,
-    member.role ?? 'no reply',
+    hasStopped(member) ? 'STOPPED' : (member.role ?? 'no reply'),
     number(member.term),
     number(member.commitIndex),
     number(member.appliedIndex),

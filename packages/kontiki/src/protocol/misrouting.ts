@@ -30,6 +30,9 @@ export function isOtherGroup(message: string): boolean {
   return message.startsWith(OTHER_GROUP_PREFIX);
 }
 
+/** Precedes the reason in the error of a member that has failed, which has no exception either. */
+export const STOPPED_SERVING = 'stopped serving the group';
+
 /** No address, port 0 or a wildcard host: none of these names a server. */
 const PLACEHOLDER = /^$|:0+$|^(0\.0\.0\.0|\[::\]):/;
 

@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander';
 import { splitFindings } from '../../inspect/splits.js';
-import { statusOf, statusText } from '../../inspect/status.js';
+import { hasStopped, statusOf, statusText } from '../../inspect/status.js';
 import { isAccessDenied } from '../../inspect/survey.js';
 import { CliError } from '../cli-error.js';
 import type { ConsoleIo } from '../console-io.js';
@@ -57,6 +57,10 @@ async function runStatus(options: StatusOptions, io: ConsoleIo): Promise<void> {
   const status = statusOf(survey);
   if (options.json === true) io.out.write(`${JSON.stringify(status, undefined, 2)}\n`);
   else io.out.write(statusText(status));
+  const stopped = status.members.filter(hasStopped).map(({ id }) => id);
+  if (stopped.length > 0) {
+    throw new CliError(`${stopped.join(', ')} stopped serving; \`kontiki doctor\` says what to do`);
+  }
   if (splitFindings(survey).length > 0) throw new CliError(SPLIT);
   if (status.members.some(({ role }) => role !== null)) return;
   throw new CliError(isAccessDenied(survey) ? NO_ADMINISTRATOR : 'no member replies');

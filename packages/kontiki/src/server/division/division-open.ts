@@ -45,7 +45,7 @@ import type { ServerConfig } from '../shared/server-config.js';
 import type { DivisionMeter } from '../telemetry/division-meter.js';
 import type { PendingWrite } from '../write/pending-write.js';
 import { knownConfigurations } from './known-configurations.js';
-import { compareStartArguments } from './start-arguments.js';
+import { compareStartArguments, otherIdOf } from './start-arguments.js';
 
 /** Options of `openDivision`. */
 export interface DivisionOpenOptions {
@@ -141,8 +141,8 @@ export async function openDivision(options: DivisionOpenOptions): Promise<Opened
     if (snapshotConfiguration !== undefined && snapshotConfiguration.index > newest)
       await storage.persistTold(undefined);
     const engine = engineOf(options, engineState(storage, opened, snapshot, configurations));
+    checkStartArguments(options, engine);
     await checkFetchedSnapshot(storage, log, engine, snapshotIndex);
-    reportStartArguments(options, engine.configuration);
     const caches = { retryCache, retryCacheStore };
     return { storage, log, engine, ...stores, ...caches, snapshotIndex, ...history };
   } catch (error) {
@@ -193,9 +193,13 @@ function openStorageOf(options: DivisionOpenOptions): Promise<RaftStorage> {
   });
 }
 
-function reportStartArguments(options: DivisionOpenOptions, stored: RaftConfiguration): void {
+/** Throws InvalidArgumentError for the directory of another member, and logs other differences. */
+function checkStartArguments(options: DivisionOpenOptions, engine: RaftEngine): void {
+  const stored = engine.configuration;
   const { selfId, group, config, logger } = options;
   const start = { selfId, peers: group.peers, port: config.listeners.server.port, stored };
+  const otherId = otherIdOf(start, engine.votedFor);
+  if (otherId !== undefined) throw new InvalidArgumentError(otherId);
   for (const { level, text } of compareStartArguments(start)) logger.log(level, text);
 }
 

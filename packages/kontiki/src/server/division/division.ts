@@ -4,6 +4,7 @@ import { allPeers, type RaftConfiguration } from '../../protocol/configuration.j
 import { ServerNotReadyException } from '../../protocol/exceptions.js';
 import type { RaftGroup } from '../../protocol/group.js';
 import { memberIdText, type RaftGroupId, type RaftPeerId } from '../../protocol/ids.js';
+import { STOPPED_SERVING } from '../../protocol/misrouting.js';
 import { type RaftPeer, RaftPeerRole } from '../../protocol/peer.js';
 import type {
   CommitInfo,
@@ -394,6 +395,10 @@ export class Division {
   }
 
   #notReady(): ServerNotReadyException {
-    return new ServerNotReadyException(`${this.memberId} is in ${this.lifeCycleState} state`);
+    const { core, failure } = this.#life;
+    // A division that has run reports its failure in its diagnostics.
+    const why =
+      core === undefined && failure !== undefined ? `; ${STOPPED_SERVING}: ${failure.message}` : '';
+    return new ServerNotReadyException(`${this.memberId} is in ${this.lifeCycleState} state${why}`);
   }
 }

@@ -1,5 +1,6 @@
 import { allPeers, type RaftConfiguration } from '../../protocol/configuration.js';
 import type { RaftPeerId } from '../../protocol/ids.js';
+import { sharedAddressOf } from '../../protocol/misrouting.js';
 import type { RaftPeer } from '../../protocol/peer.js';
 
 /** A server's start arguments and its stored configuration. */
@@ -41,6 +42,30 @@ export function compareStartArguments(start: StartArguments): StartNote[] {
     `${GIVEN} are ${given}, but the members stored on disk are ${stored}, and those count. ` +
     'Update the list; members are added and removed with `kontiki member`';
   return [{ level: 'info', text }];
+}
+
+/**
+ * Why the directory is evidently that of a member with another id; undefined if it may be this
+ * server's. No leader would ever call such a server. One that is not a member for other reasons may
+ * be half added, or removed, and does start.
+ */
+export function otherIdOf(start: StartArguments, votedFor: string | undefined): string | undefined {
+  const { selfId, peers } = start;
+  const members = allPeers(start.stored);
+  const isMember = (id: string) => members.some((member) => member.id === id);
+  const self = peers.find(({ id }) => id === selfId);
+  if (self === undefined || members.length === 0 || isMember(selfId) || votedFor === selfId) {
+    return undefined;
+  }
+  const former = members.find((member) => sharedAddressOf([member, self]) !== undefined);
+  if (former === undefined && peers.some(({ id }) => isMember(id))) return undefined;
+  const id = (members.length === 1 ? members[0] : former)?.id ?? 'the member that it belongs to';
+  return (
+    `this server is started as ${selfId}, but the members stored on disk are ${idsOf(members)}. ` +
+    `Start it with the id of ${id} (--id, and in --peers), or correct the storage directory ` +
+    '(--storage). To add it as a new member, start it with --join; to rename the only member, ' +
+    'run `kontiki storage recover` with the new --peers'
+  );
 }
 
 function idsOf(peers: readonly RaftPeer[]): string {
