@@ -38,7 +38,7 @@ export const LONG = [
   'testing/process/process-cluster.',
   'vfs/fcntl-lock.',
   // Campaigns.
-  'build-test/sim/',
+  'kontiki/build-test/sim/',
   'build-test/fuzz/',
   'cluster/snapshot/install-crash.',
   'testing/compliance/',

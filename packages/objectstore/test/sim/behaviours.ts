@@ -1,0 +1,78 @@
+/**
+ * Counts the paths of the store that a run reaches, so that a campaign can name those it never did.
+ */
+import type { HeartbeatReply } from '#src/rpc/scm-api.js';
+import { FAULTS, START_FAULTS } from './faults/index.js';
+import type { Observer } from './observer.js';
+import type { Run } from './run.js';
+import { OPERATIONS } from './workload/operations.js';
+
+const COMMANDS = [
+  'createPipeline',
+  'closePipeline',
+  'closeContainer',
+  'finalizeContainer',
+  'syncContainer',
+  'deleteBlocks',
+  'deleteContainer',
+];
+
+const LOGGED: readonly (readonly [name: string, line: RegExp])[] = [
+  ['container copied', /is in sync/],
+  ['corrupt container found', /is corrupt, and is reported/],
+  ['close forced', /lost too many replicas before it was closed/],
+  ['disk failed', /the disk \S+ is not used/],
+  ['pipeline failed', /must be closed/],
+  ['snapshot taken', /took a snapshot/],
+  ['torn log record cut', /was not written completely/],
+  ['broken Raft log skipped', /a Raft log is broken/],
+  ['node stopped by itself', /the node stops/],
+];
+
+const REMOVED: readonly (readonly [name: string, path: RegExp])[] = [
+  ['pack removed', /\.pack$/],
+  ['block file removed', /\.block$/],
+  ['log of a pipeline purged', /datanode\/raft\/.*log_\d+-/],
+  ['log of a service purged', /(om|scm)\/raft\/.*log_\d+-/],
+];
+
+const CALLED: readonly (readonly [name: string, method: string])[] = [
+  ['database copied', 'continueCopy'],
+  ['member removed', 'removeMember'],
+];
+
+/** Those that the invariants and the recovery count themselves. */
+const OTHERS = [
+  'status without findings',
+  'tolerance exceeded',
+  'loss reported',
+  'damaged node wiped',
+  'all space freed',
+];
+
+export const REACHABLE: readonly string[] = [
+  ...[...FAULTS, ...START_FAULTS].map(({ name }) => `fault: ${name}`),
+  ...OPERATIONS.map(({ name }) => `operation: ${name}`),
+  ...COMMANDS.map((kind) => `command: ${kind}`),
+  ...[...LOGGED, ...REMOVED, ...CALLED].map(([name]) => name),
+  ...OTHERS,
+];
+
+export function behaviours(run: Run): Observer {
+  const noteCommands = (reply: unknown): void => {
+    for (const { kind } of (reply as HeartbeatReply).commands) run.reach(`command: ${kind}`);
+  };
+  return {
+    onLog(_machine, _level, message) {
+      for (const [name, line] of LOGGED) if (line.test(message)) run.reach(name);
+    },
+    onRemoval({ path }) {
+      for (const [name, pattern] of REMOVED) if (pattern.test(path)) run.reach(name);
+    },
+    onCall(_from, { method }, reply) {
+      for (const [name, called] of CALLED) if (method === called) run.reach(name);
+      // The datanode gets the failure.
+      if (method === 'heartbeat') reply.then(noteCommands, () => undefined);
+    },
+  };
+}

@@ -1,0 +1,16 @@
+import { CLUSTER_CHANGES } from './cluster-changes.js';
+import { DATA_MISTAKES } from './data-mistakes.js';
+import { DISK_FAULTS } from './disk-faults.js';
+import type { Fault } from './fault.js';
+import { NETWORK_FAULTS } from './network-faults.js';
+import { PROCESS_FAULTS } from './process-faults.js';
+
+export { START_FAULTS } from './process-faults.js';
+
+export const FAULTS: readonly Fault[] = [
+  ...PROCESS_FAULTS,
+  ...NETWORK_FAULTS,
+  ...DISK_FAULTS,
+  ...DATA_MISTAKES,
+  ...CLUSTER_CHANGES,
+];

@@ -1,0 +1,134 @@
+/** Whatever a node promises to another is durable when the promise leaves. */
+import { SimInode } from 'kontiki/internal/simulator';
+import { CONTAINERS, PIPELINES } from '#src/datanode/rows.js';
+import { numberKey, numberOfKey } from '#src/db/keys.js';
+import type { AllocatedBlock } from '#src/model/blocks.js';
+import type { Heartbeat, ReplicaReport } from '#src/rpc/scm-api.js';
+import type { Observer } from '../observer.js';
+import type { Run } from '../run.js';
+import { copiesOf, describeBlock, holdersOf } from '../workload/copies.js';
+import type { Block } from '../workload/ledger.js';
+import { HOME, type Machine } from '../world/machine.js';
+import { changesOf, durableRow, findDisk } from './index-rows.js';
+
+const NAME = 'durable promises';
+const PROGRESS = ['open', 'sealed', 'closed'];
+
+/** A client commits a block only after a majority of its pipeline has acknowledged it. */
+export function acknowledgedBlocks(run: Run): Observer {
+  const pipelineSizes = new Map<number, number>();
+  const noteAllocation = (reply: unknown): void => {
+    const { blocks = [reply as AllocatedBlock] } = reply as { blocks?: AllocatedBlock[] };
+    for (const { containerId, pipeline } of blocks) {
+      pipelineSizes.set(containerId, pipeline.members.length);
+    }
+  };
+  const check = (block: Block): void => {
+    const { scenario, tolerance } = run;
+    if (tolerance.harmedAtMs >= block.startedMs || tolerance.isRolledBack) return;
+    const copies = copiesOf(
+      block,
+      run.machines.flatMap(({ volumes }) => volumes),
+    );
+    const { size } = holdersOf(copies.filter(({ isDurable }) => isDurable || !scenario.syncWrites));
+    const members = pipelineSizes.get(block.containerId) ?? 1;
+    // A slow client's container may have been closed, and trimmed to a lower count, since.
+    const needed = Math.min((members >> 1) + 1, tolerance.replicasSince(block.startedMs));
+    if (size >= needed) return;
+    run.fail(
+      NAME,
+      `${describeBlock(block)} was acknowledged with ${size} durable copies of ${members}`,
+    );
+  };
+  return {
+    onCall(_from, { method }, reply) {
+      // The caller gets the failure.
+      if (/^(openKey|allocateBlocks|leaseBlocks)$/.test(method))
+        reply.then(noteAllocation, () => undefined);
+    },
+    onAcknowledged: check,
+  };
+}
+
+/** The SCM acts on a heartbeat, so no crash may undo what one has reported. */
+export function heartbeats(run: Run): Observer {
+  /** The containers and pipelines that each process has had a durable row for. */
+  const known = new WeakMap<object, Set<string>>();
+  const knownTo = ({ process }: Machine): Set<string> => {
+    const names = known.get(process ?? run) ?? new Set();
+    known.set(process ?? run, names);
+    return names;
+  };
+  const replicaProblem = (machine: Machine, report: ReplicaReport): string | undefined => {
+    const row = durableRow(machine, ['datanode', CONTAINERS], numberKey(report.containerId));
+    if (row === undefined)
+      return knownTo(machine).has(`${report.containerId}`) ? undefined : 'no row';
+    if (!PROGRESS.includes(row.state)) return undefined;
+    const isBehind =
+      PROGRESS.indexOf(row.state) < PROGRESS.indexOf(report.state) ||
+      row.deletionSequence < report.deletionSequence ||
+      (row.state === 'open' && row.commitSequenceId < report.commitSequenceId);
+    if (isBehind) return `the row ${JSON.stringify(row)}`;
+    const [volume, path] = findDisk(machine, row.diskId) ?? [];
+    const isThere =
+      volume?.isHarmed !== false || volume.isDurable(`${path}/containers/${report.containerId}`);
+    return isThere ? undefined : 'no directory';
+  };
+  const check = (machine: Machine, { replicas, pipelines, disks }: Heartbeat): void => {
+    const fail = (what: string, has: string): void =>
+      run.fail(NAME, `${machine.host} reports ${what}, and durably has ${has}`);
+    for (const report of replicas) {
+      const problem = replicaProblem(machine, report);
+      if (problem !== undefined) fail(JSON.stringify(report), problem);
+    }
+    for (const { id } of pipelines) {
+      const isStored = knownTo(machine).has(id) || durableRow(machine, ['datanode', PIPELINES], id);
+      if (!isStored) fail(`the pipeline ${id}`, 'no row');
+    }
+    for (const disk of disks.filter(({ failure }) => failure === undefined)) {
+      const [volume, path] = machine.locate(disk.path);
+      const lacking = ['disk.json', 'containers'].find(
+        (name) => !volume.isDurable(`${path}/${name}`),
+      );
+      if (lacking !== undefined && !volume.isHarmed) fail(`the disk ${disk.path}`, `no ${lacking}`);
+    }
+  };
+  return {
+    onBatch(machine, database, batch) {
+      if (database !== 'datanode') return;
+      for (const [key] of changesOf(batch, CONTAINERS)) knownTo(machine).add(`${numberOfKey(key)}`);
+      for (const [key] of changesOf(batch, PIPELINES)) knownTo(machine).add(key);
+    },
+    onCall(from, { method, args }) {
+      if (method === 'heartbeat' && from !== undefined) check(from, args as Heartbeat);
+    },
+  };
+}
+
+/** A node that is ready comes back as the same node, with the same databases. */
+export function identities(run: Run): Observer {
+  return {
+    onReady(machine) {
+      const [volume, path] = machine.locate(`${HOME}/node.json`);
+      const file = volume.tree.findDurable(path);
+      const text = file instanceof SimInode ? Buffer.from(file.durable).toString() : '';
+      if (
+        !machine.isDoomed &&
+        !(text.includes(`${machine.node?.id}`) && text.includes('"isSetUp": true'))
+      ) {
+        run.fail(NAME, `${machine.host} is ready, and its node.json is not durable`);
+      }
+    },
+    onRename(machine, path, file) {
+      if (path.includes('/raft/') || file.isFullyDurable) return;
+      run.fail(NAME, `${machine.host} renames ${path} before its content is durable`);
+    },
+    onCall(from, { method }) {
+      if (method !== 'heartbeat' || from === undefined) return;
+      const { directory = '' } = from.databases.get('datanode') ?? {};
+      const [volume, path] = from.locate(directory);
+      if (!volume.isDurable(path))
+        run.fail(NAME, `${from.host} reports, and ${directory} is not durable`);
+    },
+  };
+}

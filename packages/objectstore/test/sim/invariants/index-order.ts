@@ -1,0 +1,140 @@
+/**
+ * A datanode's files and its index change in an order that survives a power failure at any step: a
+ * row becomes durable after the bytes that it names, and a file goes after the rows that name it.
+ */
+import { SimInode } from 'kontiki/internal/simulator';
+import { RECORD_HEADER_BYTES } from '#src/datanode/packs.js';
+import {
+  APPLIED,
+  BLOCKS,
+  type Block,
+  CONTAINERS,
+  fromBlockRow,
+  keyOf,
+  PACKS,
+  PIPELINES,
+  TOMBSTONE,
+} from '#src/datanode/rows.js';
+import type { Batch } from '#src/db/engine/types.js';
+import { APPLIED as SERVICE_APPLIED } from '#src/db/executor.js';
+import { numberKey, numberOfKey } from '#src/db/keys.js';
+import type { DatabaseName, Observer, Removal } from '../observer.js';
+import type { Run } from '../run.js';
+import { HOME, type Machine } from '../world/machine.js';
+import type { Volume } from '../world/volume.js';
+import { changesOf, durableRow, findDisk } from './index-rows.js';
+
+const NAME = 'order of writes';
+const BLOCK_FILE = /^(.*)\/containers\/(\d+)\/(\d+)\.(block|pack)$/;
+const CLOSED_SEGMENT = /\/(om|scm|datanode)\/raft\/([^/]+)\/current\/log_(\d+)-(\d+)$/;
+
+function hasDurably(
+  volume: Volume,
+  directory: string,
+  { localId, record, length }: Block,
+): boolean {
+  const path = `${directory}/${record === undefined ? `${localId}.block` : `${record[0]}.pack`}`;
+  const file = volume.tree.findDurable(path);
+  if (!(file instanceof SimInode) || file !== volume.tree.find(path)) return false;
+  const start = record === undefined ? 0 : record[1] + RECORD_HEADER_BYTES;
+  const durable = file.durable.subarray(start, start + length);
+  const visible = file.content.subarray(start, start + length);
+  return durable.length === length && Buffer.compare(durable, visible) === 0;
+}
+
+function* batchProblems(machine: Machine, batch: Batch): Generator<string> {
+  for (const [key, row] of changesOf(batch, BLOCKS)) {
+    if (row === undefined || row === TOMBSTONE) continue;
+    const id = numberOfKey(key);
+    const block = fromBlockRow(numberOfKey(key, numberKey(0).length), row);
+    const container = durableRow(machine, ['datanode', CONTAINERS], numberKey(id), batch);
+    if (container === undefined || container.isCorrupt || container.state === 'deleted') continue;
+    const [volume, path] = findDisk(machine, container.diskId) ?? [];
+    if (volume === undefined || volume.isHarmed || block.length === 0) continue;
+    if (hasDurably(volume, `${path}/containers/${id}`, block)) continue;
+    yield `stores the row of block ${block.localId} of container ${id} before its bytes`;
+  }
+  for (const [key, row] of changesOf(batch, CONTAINERS)) {
+    const before = row ?? durableRow(machine, ['datanode', CONTAINERS], key);
+    const [volume, path] = (before && findDisk(machine, before.diskId)) ?? [];
+    if (row !== undefined || volume === undefined || volume.isHarmed) continue;
+    if (volume.tree.findDurable(`${path}/containers/${numberOfKey(key)}`) === undefined) continue;
+    yield `forgets container ${numberOfKey(key)} before its directory is durably gone`;
+  }
+  for (const [id, row] of changesOf(batch, PIPELINES)) {
+    const [volume, path] = machine.locate(`${HOME}/datanode/raft/${id}`);
+    if (row !== undefined || volume.tree.findDurable(path) === undefined) continue;
+    yield `forgets the pipeline ${id} before its log is durably gone`;
+  }
+}
+
+function isNamedByRow({ machine, volume, path, keptBytes, replacement }: Removal): boolean {
+  const [, root, id, number, kind] = BLOCK_FILE.exec(path) ?? [];
+  if (id === undefined || replacement !== undefined) return false;
+  const container = durableRow(machine, ['datanode', CONTAINERS], numberKey(Number(id)));
+  if (container === undefined || ['deleted', 'copying'].includes(container.state)) return false;
+  const [home, homePath] = findDisk(machine, container.diskId) ?? [];
+  if (home !== volume || homePath !== root) return false;
+  const key = keyOf(Number(id), Number(number));
+  if (kind === 'pack') return durableRow(machine, ['datanode', PACKS], key) !== undefined;
+  const row = durableRow(machine, ['datanode', BLOCKS], key);
+  const block = row ? fromBlockRow(0, row) : undefined;
+  return block !== undefined && block.record === undefined && block.length > keptBytes;
+}
+
+/**
+ * A purge takes the oldest segment, whose entries the database must have. A truncation does not.
+ */
+function purgeProblem({ machine, volume, path }: Removal): string | undefined {
+  const [, role, group = '', first, last] = CLOSED_SEGMENT.exec(path) ?? [];
+  const database = machine.databases.get(role as DatabaseName);
+  if (database === undefined || machine.isDoomed) return undefined;
+  const folder = volume.tree.folder(path.slice(0, path.lastIndexOf('/')));
+  const starts = [...folder.entries.keys()].map(
+    (name) => /^log_(?:inprogress_)?(\d+)/.exec(name)?.[1],
+  );
+  if (!starts.some((start) => Number(start) > Number(first))) return undefined;
+  if (role === 'datanode' && durableRow(machine, ['datanode', PIPELINES], group)?.closingWith) {
+    return undefined;
+  }
+  const applied =
+    role === 'datanode'
+      ? durableRow(machine, ['datanode', APPLIED], group)
+      : durableRow(machine, [role as DatabaseName, SERVICE_APPLIED], '');
+  if (!volume.isDurable(machine.locate(database.directory)[1]))
+    return `purges ${path} before ${database.directory} is durable`;
+  if ((applied?.index ?? -1) >= Number(last)) return undefined;
+  return `purges ${path}, and its database is durable up to ${applied?.index}`;
+}
+
+/** The log of a pipeline is all that can complete its open containers. */
+function openContainerOf({ machine, volume, path }: Removal): string | undefined {
+  const [, id] = /\/datanode\/raft\/([^/]+)\/current\/log_/.exec(path) ?? [];
+  if (id === undefined || !machine.databases.has('datanode')) return undefined;
+  if (!durableRow(machine, ['datanode', PIPELINES], id)?.closingWith) return undefined;
+  return [...new Set([volume, ...machine.blockVolumes].flatMap((one) => one.containerNames))].find(
+    (name) => {
+      const row = durableRow(machine, ['datanode', CONTAINERS], numberKey(Number(name)));
+      return row?.state === 'open' && row.pipelineId === id;
+    },
+  );
+}
+
+export function indexOrder(run: Run): Observer {
+  return {
+    onBatch(machine, database, batch) {
+      if (database !== 'datanode' || machine.isDoomed) return;
+      for (const problem of batchProblems(machine, batch))
+        run.fail(NAME, `${machine.host} ${problem}`);
+    },
+    onRemoval(removal) {
+      const { machine, path } = removal;
+      const open = openContainerOf(removal);
+      const problem =
+        purgeProblem(removal) ??
+        (open && `removes ${path} while container ${open} is durably open`) ??
+        (isNamedByRow(removal) ? `removes ${path}, which a durable row names` : undefined);
+      if (problem !== undefined) run.fail(NAME, `${machine.host} ${problem}`);
+    },
+  };
+}

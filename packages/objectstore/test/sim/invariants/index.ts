@@ -1,0 +1,22 @@
+import type { Observer } from '../observer.js';
+import type { Run } from '../run.js';
+import { acknowledgedBlocks, heartbeats, identities } from './durable-promises.js';
+import { indexOrder } from './index-order.js';
+import { linearizability } from './linearizability.js';
+import { nodes } from './nodes.js';
+import { bookkeeping, deletions, removals } from './removals.js';
+import { trueStatus } from './true-status.js';
+
+/** Those that watch a run. What must hold once the faults have ended is in `recovery.ts`. */
+export const INVARIANTS: readonly ((run: Run) => Observer)[] = [
+  bookkeeping,
+  acknowledgedBlocks,
+  heartbeats,
+  identities,
+  indexOrder,
+  deletions,
+  removals,
+  trueStatus,
+  nodes,
+  linearizability,
+];

@@ -1,0 +1,113 @@
+/** Bytes leave a disk only for a committed deletion, or when enough other copies exist. */
+import { BLOCKS, keyOf } from '#src/datanode/rows.js';
+import type { WrittenData } from '#src/rpc/om-api.js';
+import type { HeartbeatReply, ScmApi } from '#src/rpc/scm-api.js';
+import type { Observer, Removal } from '../observer.js';
+import type { Run } from '../run.js';
+import { copiesOf, describeBlock, holdersOf, holds } from '../workload/copies.js';
+import type { Block } from '../workload/ledger.js';
+import type { Machine } from '../world/machine.js';
+import { durableRow } from './index-rows.js';
+
+const NAME = 'safe removals';
+/** A copy that a fault destroys this shortly before a decision may count in that decision. */
+const VERIFIED_FOR_MS = 4000;
+
+/** Keeps the ledger: a block is needed from its commit until the OM asks for its deletion. */
+export function bookkeeping(run: Run): Observer {
+  return {
+    onCall(from, { service, method, args }, reply) {
+      if (from?.isClone) return;
+      if (service === 'scm' && method === 'deleteBlocks') {
+        const { blocks } = args as Parameters<ScmApi['deleteBlocks']>[0];
+        for (const block of run.ledger.deleting(blocks)) run.emit((one) => one.onDeletion?.(block));
+      }
+      if (method !== 'commitKey' && method !== 'commitPart') return;
+      const { blocks, isNew } = run.ledger.committing((args as { data: WrittenData }).data);
+      for (const block of isNew ? blocks : []) run.emit((one) => one.onAcknowledged?.(block));
+      if (isNew && Number.isFinite(run.tolerance.harmedAtMs)) run.tolerance.review(blocks);
+      const confirm = (): void => {
+        for (const block of blocks) block.isCommitted = true;
+      };
+      // The caller gets the failure.
+      reply.then(confirm, () => undefined);
+    },
+  };
+}
+
+/** The OM frees no block of an object that is certain to exist. */
+export function deletions(run: Run): Observer {
+  return {
+    onDeletion(block) {
+      if (run.tolerance.isRolledBack) return;
+      for (const [key, value] of run.history.certainValues()) {
+        if (value === block.value)
+          run.fail(NAME, `the OM deletes ${describeBlock(block)} of ${key}`);
+      }
+    },
+  };
+}
+
+export function removals(run: Run): Observer {
+  /**
+   * When each machine sent the heartbeat that was last answered with the deletion of a container.
+   */
+  const orderedAtMs = new Map<string, number>();
+  /** The blocks that each machine's index has had since its process began. */
+  const indexed = new WeakMap<object, Set<string>>();
+  const isIndexed = (machine: Machine, { containerId, localId }: Block): boolean => {
+    const key = keyOf(containerId, localId);
+    if (indexed.get(machine.process ?? run)?.has(BLOCKS.prefix + key)) return true;
+    return durableRow(machine, ['datanode', BLOCKS], key) !== undefined;
+  };
+  const check = (block: Block, { machine, volume, path, file, replacement }: Removal): void => {
+    const { tolerance, nowMs } = run;
+    if (replacement !== undefined && holds(`${block.localId}.block`, replacement.durable, block))
+      return;
+    const others = copiesOf(block, run.volumes).filter((copy) => copy.file !== file);
+    const holders = holdersOf(others.filter(({ isDurable }) => isDurable));
+    if (holders.has(volume.owner)) return;
+    const decidedMs = orderedAtMs.get(`${machine.host} ${block.containerId}`) ?? nowMs;
+    const sinceMs = decidedMs - VERIFIED_FOR_MS;
+    for (const lost of block.destroyed) {
+      if (lost.atMs >= sinceMs && lost.machine !== volume.owner) holders.add(lost.machine);
+    }
+    // A copy that no index has is that of a log entry that was never applied here.
+    const needed = isIndexed(machine, block) ? tolerance.replicasSince(sinceMs) : 1;
+    if (holders.size >= needed || block.mayBeLost) {
+      if (Number.isFinite(tolerance.harmedAtMs)) tolerance.review([block], file);
+      return;
+    }
+    const what = `${machine.host} removes ${path} with ${describeBlock(block)}`;
+    run.fail(NAME, `${what}, which has ${holders.size} other durable copies and needs ${needed}`);
+  };
+  return {
+    onBatch(machine, database, batch) {
+      if (database !== 'datanode' || machine.process === undefined) return;
+      const keys = indexed.get(machine.process) ?? new Set();
+      indexed.set(machine.process, keys);
+      for (const key of batch.keys()) if (key.startsWith(BLOCKS.prefix)) keys.add(key);
+    },
+    onCall(from, { method }, reply) {
+      if (method !== 'heartbeat' || from === undefined) return;
+      const sentMs = run.nowMs;
+      const note = (result: unknown): void => {
+        for (const command of (result as HeartbeatReply).commands) {
+          if (command.kind === 'deleteContainer')
+            orderedAtMs.set(`${from.host} ${command.containerId}`, sentMs);
+        }
+      };
+      // The datanode gets the failure.
+      reply.then(note, () => undefined);
+    },
+    onRemoval(removal) {
+      const { volume, path, file, keptBytes } = removal;
+      const [, id, name = ''] = /\/containers\/(\d+)\/([^/]+)$/.exec(path) ?? [];
+      if (id === undefined || volume.owner.isClone) return;
+      for (const block of run.ledger.needed) {
+        if (block.containerId !== Number(id) || !holds(name, file.content, block)) continue;
+        if (!holds(name, file.content.subarray(0, keptBytes), block)) check(block, removal);
+      }
+    },
+  };
+}

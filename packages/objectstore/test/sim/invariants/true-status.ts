@@ -1,0 +1,82 @@
+/** Whenever `status` finds no problem, there is none that has lasted long enough to be noticed. */
+import type { ClusterStatus } from '#src/index.js';
+import type { Observer } from '../observer.js';
+import type { Run } from '../run.js';
+import { copiesOf, describeBlock, holdersOf } from '../workload/copies.js';
+import { HOME, type Machine } from '../world/machine.js';
+import { VOLUME_BYTES } from '../world/volume.js';
+
+const NAME = 'true status';
+/**
+ * Above the intervals of heartbeats and disk checks, and the time until a node counts as silent.
+ */
+const NOTICED_WITHIN_MS = 4000;
+
+function* machineProblems(run: Run, machine: Machine): Generator<string> {
+  const { host, process } = machine;
+  if (machine.isJoining) return;
+  if (process === undefined || process.isFrozen) yield `${host} does not run`;
+  else if (process.wallShiftMs !== 0 && run.nodes.filter((one) => one.isMember).length > 1) {
+    if (machine.isMember) yield `the clock of ${host} is wrong`;
+  }
+  if (machine.isReady && machine.locate(HOME)[0].availableBytes < VOLUME_BYTES) {
+    yield `the directory of ${host} is nearly full`;
+  }
+}
+
+/** A flipped bit cannot be known until it is read, so here such a copy counts. */
+function* blockProblems(run: Run): Generator<string> {
+  const { tolerance, ledger, nowMs } = run;
+  const replicas = tolerance.replicasSince(nowMs);
+  const mounted = run.nodes.flatMap((machine) => [machine.root, ...machine.mounts.values()]);
+  for (const block of tolerance.isRolledBack ? [] : ledger.needed) {
+    if (!block.isCommitted) continue;
+    const holders = holdersOf(copiesOf(block, mounted));
+    for (const machine of block.rottenOn) holders.add(machine);
+    if (holders.size < replicas) yield `${describeBlock(block)} lacks copies`;
+  }
+}
+
+/** What contradicts a status without findings at once. */
+function* contradictions(run: Run, { storage }: ClusterStatus, sinceMs: number): Generator<string> {
+  const { tolerance } = run;
+  if (storage === undefined || tolerance.isRolledBack) return;
+  if (storage.replicas < tolerance.replicasSince(sinceMs)) {
+    yield `the replica count has fallen to ${storage.replicas} by itself`;
+  }
+  if (!tolerance.hasSetReplicas && storage.nodes.length >= 3 && storage.replicas < 3) {
+    yield `${storage.nodes.length} datanodes keep ${storage.replicas} replicas`;
+  }
+}
+
+export function trueStatus(run: Run): Observer {
+  /** Since when each present problem exists. */
+  let problems = new Map<string, number>();
+  /** The node ids that a ready process has had, and when it last did. */
+  const aliveAtMs = new Map<string, number>();
+  return {
+    onTick() {
+      const all = [
+        ...run.nodes.flatMap((one) => [...machineProblems(run, one)]),
+        ...blockProblems(run),
+      ];
+      problems = new Map(all.map((text) => [text, problems.get(text) ?? run.nowMs]));
+      for (const { process, nodeId } of run.nodes) {
+        if (process !== undefined && nodeId !== undefined) aliveAtMs.set(nodeId, run.nowMs);
+      }
+    },
+    onStatus(status, sinceMs) {
+      if (status.findings.length > 0) return;
+      run.reach('status without findings');
+      const knownByMs = sinceMs - NOTICED_WITHIN_MS;
+      const members = [...(status.om?.members ?? []), ...(status.scm?.members ?? [])];
+      const gone = members.filter(({ id }) => (aliveAtMs.get(id) ?? run.nowMs) < knownByMs);
+      const [problem] = [
+        ...[...problems].filter(([, fromMs]) => fromMs < knownByMs).map(([text]) => text),
+        ...gone.map(({ address }) => `the member at ${address} is gone`),
+        ...contradictions(run, status, sinceMs),
+      ];
+      if (problem !== undefined) run.fail(NAME, `status finds no problem, although ${problem}`);
+    },
+  };
+}

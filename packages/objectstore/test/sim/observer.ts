@@ -1,0 +1,51 @@
+import type { LogLevel } from 'kontiki';
+import type { SimInode } from 'kontiki/internal/simulator';
+import type { Batch } from '#src/db/engine/types.js';
+import type { ClusterStatus } from '#src/index.js';
+import type { ControlRequest } from '#src/rpc/control-protocol.js';
+import type { Block } from './workload/ledger.js';
+import type { Machine } from './world/machine.js';
+import type { Volume } from './world/volume.js';
+
+/** A file that is about to be unlinked, replaced or truncated. */
+export interface Removal {
+  readonly machine: Machine;
+  readonly volume: Volume;
+  /** Within the volume. */
+  readonly path: string;
+  readonly file: SimInode;
+  readonly keptBytes: number;
+  /** The file that takes its name. */
+  readonly replacement?: SimInode;
+}
+
+export type DatabaseName = 'om' | 'scm' | 'datanode';
+
+/**
+ * What an invariant may watch. It reports with `Run.fail`, and never throws or changes anything.
+ */
+export interface Observer {
+  /** An attempt of a control call leaves a node, or with no machine a client. */
+  onCall?(from: Machine | undefined, request: ControlRequest, reply: Promise<unknown>): void;
+  /** A client is about to commit a block that the datanodes have acknowledged. */
+  onAcknowledged?(block: Block): void;
+  /** The OM asks the SCM to delete a block that was needed until now. */
+  onDeletion?(block: Block): void;
+  /** A batch is handed to a database's engine. From now on it may survive a power failure. */
+  onBatch?(machine: Machine, database: DatabaseName, batch: Batch): void;
+  onRemoval?(removal: Removal): void;
+  /** A file is about to get another name. */
+  onRename?(machine: Machine, path: string, file: SimInode): void;
+  onLog?(machine: Machine, level: LogLevel, message: string, error: unknown): void;
+  onReady?(machine: Machine): void;
+  /** A node has refused to start, or has stopped by itself. */
+  onFailure?(machine: Machine, error: unknown): void;
+  /** A request of a client has failed. */
+  onClientError?(error: unknown): void;
+  /** `status` has answered a call that began at `sinceMs`. */
+  onStatus?(status: ClusterStatus, sinceMs: number): void;
+  /** A few times in each second. */
+  onTick?(): void;
+  /** After the recovery, with the real clock available again. */
+  atEnd?(): void;
+}

@@ -1,0 +1,67 @@
+/** What an operator does by the manual. The mistakes and the recovery are made of these steps. */
+import type { ClusterStatus, NodeOptions } from '#src/index.js';
+import { isStoreError } from '#src/model/errors.js';
+import type { Run } from './run.js';
+import { command } from './workload/client.js';
+import type { Machine } from './world/machine.js';
+
+/** Runs `status`, and shows the answer to the invariants. */
+export async function readStatus(run: Run): Promise<ClusterStatus | undefined> {
+  const sinceMs = run.nowMs;
+  const { result: status } = await command(run, ({ store }) => store.admin.status());
+  if (status === undefined) return undefined;
+  run.emit((observer) => observer.onStatus?.(status, sinceMs));
+  if (status.storage !== undefined) run.tolerance.sawReplicas(status.storage.replicas, sinceMs);
+  if (status.findings.length === 0) run.tolerance.sawCleanStatus(sinceMs);
+  return status;
+}
+
+export function joinFlags(run: Run, machine: Machine): Partial<NodeOptions> {
+  const join = run.nodes.filter((other) => other !== machine).map(({ address }) => address);
+  return { ...machine.flags, peers: undefined, join };
+}
+
+/** A new machine that will join, once it is released. */
+export function prepareJoiner(run: Run): Machine {
+  const machine = run.addMachine();
+  machine.flags = joinFlags(run, machine);
+  return machine;
+}
+
+/** Empties all disks of a node that is down. It then joins as a new node. */
+export function wipe(run: Run, machine: Machine): void {
+  const { tolerance } = run;
+  tolerance.damage(machine);
+  tolerance.harm(machine, machine.volumes, () => {
+    for (const volume of machine.volumes) volume.wipe();
+    machine.mountAll();
+  });
+  tolerance.repaired(machine);
+  machine.isDoomed = false;
+  machine.failures = 0;
+  if (machine.flags.peers === undefined || run.isHealing) machine.flags = joinFlags(run, machine);
+}
+
+/** Takes a machine away with all that it holds. */
+export function retire(run: Run, machine: Machine): void {
+  machine.retire();
+  run.tolerance.harm(machine, machine.volumes, () => undefined);
+  run.tolerance.repaired(machine);
+  for (const other of run.nodes) {
+    if (other.flags.join !== undefined) other.flags = joinFlags(run, other);
+  }
+}
+
+/**
+ * Repeats `node remove` until the store has done it or refused it, or the run is as good as over.
+ */
+export async function removeNode(run: Run, nodeId: string): Promise<'removed' | 'refused'> {
+  for (let attempt = 0; attempt < 20; attempt++) {
+    const { error } = await command(run, ({ store }) => store.admin.removeNode(nodeId));
+    if (error === undefined || isStoreError(error, 'NoSuchNode')) return 'removed';
+    run.note('fault', `node remove ${nodeId.slice(0, 8)} fails: ${error.message}`);
+    if (isStoreError(error) && error.reason !== 'Unavailable') break;
+    await run.sleep(1000);
+  }
+  return 'refused';
+}

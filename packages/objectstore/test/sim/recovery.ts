@@ -1,0 +1,152 @@
+/**
+ * What must hold once the faults have ended: every object can be read or is reported as lost, the
+ * redundancy returns, and deleting everything frees all space.
+ */
+import type { ClusterStatus } from '#src/index.js';
+import { readStatus } from './operator.js';
+import { Repairs } from './repairs.js';
+import type { Run } from './run.js';
+import { emptyBuckets, listAll } from './workload/buckets.js';
+import { type Client, command } from './workload/client.js';
+import { copiesOf, describeBlock, holdersOf } from './workload/copies.js';
+import { storeEndpoint } from './workload/endpoints.js';
+import { FAILED } from './workload/history.js';
+
+const STEP_MS = 1000;
+/** Above the longest pause of the store, which is that before it tidies a container again. */
+const WITHIN_MS = 70_000;
+/** A cluster whose tolerance was exceeded may never answer, so it gets less time. */
+const HOPELESS_MS = 12_000;
+
+type Check = (status: ClusterStatus) => Promise<string | undefined>;
+
+export class Recovery {
+  readonly #run: Run;
+  readonly #repairs: Repairs;
+  /** The keys that have been read, or were found to be lost. */
+  readonly #checked = new Set<string>();
+  #unreportedCount = 0;
+
+  constructor(run: Run) {
+    this.#run = run;
+    this.#repairs = new Repairs(run);
+  }
+
+  async run(): Promise<void> {
+    const run = this.#run;
+    if (!(await this.#until('recovery', () => this.#unreadKey()))) return;
+    if (run.tolerance.isExceeded) return;
+    if (!(await this.#until('redundancy', (status) => this.#lackOfRedundancy(status)))) return;
+    run.note('fault', 'the operator deletes everything');
+    run.history.isOver = true;
+    if (await this.#until('no leaks', () => this.#leak())) run.reach('all space freed');
+  }
+
+  /** Repeats a check, with the operator's repairs, until it finds no problem. */
+  async #until(invariant: string, check: Check): Promise<boolean> {
+    const run = this.#run;
+    const startMs = run.nowMs;
+    for (;;) {
+      const status = await readStatus(run);
+      const down = run.nodes.find(({ isReady }) => !isReady);
+      let problem: string | undefined;
+      if (status?.om === undefined || status.storage === undefined) {
+        problem = `the store does not answer: ${status?.findings[0]?.what ?? 'no node does'}`;
+      } else if (down !== undefined && !run.tolerance.isExceeded)
+        problem = `${down.host} is not ready`;
+      else problem = await check(status);
+      if (problem === undefined) return true;
+      const waitedMs = run.nowMs - startMs;
+      if (run.tolerance.isExceeded && waitedMs > HOPELESS_MS) return false;
+      if (waitedMs > WITHIN_MS) {
+        run.fail(invariant, `${Math.round(waitedMs / 1000)} s after the faults, ${problem}`);
+        return false;
+      }
+      await this.#repairs.next(status);
+      await run.sleep(STEP_MS);
+    }
+  }
+
+  async #ask(use: (client: Client) => Promise<string | undefined>): Promise<string | undefined> {
+    const { result, error } = await command(this.#run, use);
+    return error?.message ?? result;
+  }
+
+  /** Reads every key that was written or is listed. One that is lost must be reported. */
+  #unreadKey(): Promise<string | undefined> {
+    const run = this.#run;
+    return this.#ask(async (client) => {
+      const endpoint = storeEndpoint(client);
+      const all = new Set([...run.history.written.keys(), ...(await listAll(endpoint))]);
+      const keys = [...all].filter((key) => !this.#checked.has(key));
+      const values = await Promise.all(
+        keys.map((key) => run.history.get(endpoint.name, key, () => endpoint.get(key))),
+      );
+      const unread = keys.filter((_, n) => values[n] === FAILED);
+      for (const key of keys) if (!unread.includes(key)) this.#checked.add(key);
+      return unread.length === 0 ? undefined : await this.#judgeUnread(client, unread);
+    });
+  }
+
+  async #judgeUnread({ store }: Client, keys: readonly string[]): Promise<string | undefined> {
+    const run = this.#run;
+    const report = await store.admin.fsck();
+    const { findings = [] } = (await readStatus(run)) ?? {};
+    const isExcused = (key: string): boolean =>
+      [...(run.history.written.get(key) ?? [])].some((value) => run.ledger.mayBeLost(value));
+    const unexcused = keys.find((key) => !isExcused(key));
+    if (unexcused !== undefined && !run.tolerance.isExceeded) {
+      return `${unexcused} cannot be read, although no fault took its last copy`;
+    }
+    const named = JSON.stringify(report.problems.filter(({ kind }) => kind === 'lost'));
+    const unnamed = keys.find((key) => !named.includes(`"${key.slice(key.indexOf('/') + 1)}"`));
+    if (unnamed !== undefined) return this.#unreported(`fsck does not name ${unnamed}`);
+    if (!findings.some(({ severity }) => severity === 'error')) {
+      return this.#unreported(`status shows no error for ${keys[0]}`);
+    }
+    run.reach('loss reported');
+    for (const key of keys) this.#checked.add(key);
+    return undefined;
+  }
+
+  /** A key may also be unreadable for a moment, so only a report that stays away is a violation. */
+  #unreported(what: string): string {
+    if (++this.#unreportedCount > 4)
+      this.#run.fail('reported losses', `${what}, which cannot be read`);
+    return what;
+  }
+
+  async #lackOfRedundancy({ findings, storage }: ClusterStatus): Promise<string | undefined> {
+    const run = this.#run;
+    // This also lets the datanodes find the flipped bits that nobody has read.
+    const { result: report, error } = await command(run, ({ store }) => store.admin.fsck());
+    if (report === undefined) return `fsck fails: ${error.message}`;
+    const { hasLostContainers } = run.tolerance;
+    const lost = new Set(
+      run.ledger.needed.filter((one) => one.mayBeLost).map((one) => one.containerId),
+    );
+    for (const block of run.ledger.needed) {
+      if (!block.isCommitted || lost.has(block.containerId)) continue;
+      const { size } = holdersOf(copiesOf(block, run.volumes));
+      if (size < (storage?.replicas ?? 1)) return `${describeBlock(block)} has ${size} copies`;
+    }
+    if (hasLostContainers) return undefined;
+    if (findings[0] !== undefined) return `status finds: ${findings[0].what}`;
+    return report.isHealthy ? undefined : `fsck finds: ${JSON.stringify(report.problems[0])}`;
+  }
+
+  async #leak(): Promise<string | undefined> {
+    const run = this.#run;
+    const problem = await this.#ask((client) => emptyBuckets(client).then(() => undefined));
+    if (problem !== undefined) return problem;
+    const [block] = run.ledger.needed;
+    if (block !== undefined) return `the OM has not freed ${describeBlock(block)}`;
+    for (const volume of run.nodes
+      .filter(({ mayLeak }) => !mayLeak)
+      .flatMap((one) => one.volumes)) {
+      const [path] = volume.blockFiles.find(([, file]) => file.sizeBytes > 0) ?? [];
+      if (path !== undefined) return `${volume.name}${path} is still there`;
+    }
+    return undefined;
+  }
+}

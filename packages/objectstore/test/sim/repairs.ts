@@ -1,0 +1,95 @@
+/** Once the faults have ended, the operator does what `status` and the nodes' messages advise. */
+import type { ClusterStatus, NodeStatus } from '#src/index.js';
+import { whileDown } from './faults/fault.js';
+import { prepareJoiner, wipe } from './operator.js';
+import type { Run } from './run.js';
+import { command } from './workload/client.js';
+import type { Machine } from './world/machine.js';
+
+/** How long a node with damaged metadata gets to recover by itself. */
+const PATIENCE_MS = 12_000;
+const MAX_MACHINES = 9;
+
+export class Repairs {
+  readonly #run: Run;
+  readonly #sinceMs: number;
+  /** How often each machine was restarted for a failed disk. */
+  readonly #restarts = new Map<Machine, number>();
+
+  constructor(run: Run) {
+    this.#run = run;
+    this.#sinceMs = run.nowMs;
+  }
+
+  /** Takes the steps that are due. With no status, the store does not answer. */
+  async next(status: ClusterStatus | undefined): Promise<void> {
+    const run = this.#run;
+    for (const machine of run.nodes) {
+      if (this.#isBeyondRepair(machine, status)) await this.#wipe(machine);
+    }
+    const { om, scm, storage } = status ?? {};
+    if (om === undefined || scm === undefined || storage === undefined) return;
+    for (const node of storage.nodes) await this.#tend(node);
+    if (!run.nodes.every(({ isReady }) => isReady)) return;
+    const ids = new Set(run.nodes.map(({ nodeId }) => nodeId));
+    const gone = [...storage.nodes, ...om.members, ...scm.members].find(({ id }) => !ids.has(id));
+    if (gone !== undefined) {
+      const { error } = await command(run, ({ store }) => store.admin.removeNode(gone.id));
+      this.#tell(`removes the node that was at ${gone.address}: ${error?.message ?? 'done'}`);
+      if (error === undefined) return;
+    }
+    const members = run.nodes.filter(({ isMember }) => isMember).length;
+    if (
+      (run.nodes.length < storage.replicas || members === 2) &&
+      run.machines.length < MAX_MACHINES
+    ) {
+      const machine = prepareJoiner(run);
+      if (members === 2)
+        machine.flags = { ...machine.flags, roles: ['om', 'scm', 'datanode', 's3'] };
+      this.#tell(`adds ${machine.host}`);
+      machine.release();
+    }
+  }
+
+  #isBeyondRepair(machine: Machine, status: ClusterStatus | undefined): boolean {
+    const { tolerance, nowMs, nodes } = this.#run;
+    const isLast = !nodes.some((other) => other !== machine && other.isMember && !other.isDoomed);
+    if (!machine.isDoomed || isLast || tolerance.isRolledBack) return false;
+    const isLate = nowMs - this.#sinceMs > PATIENCE_MS;
+    const isNamed = status?.findings.some(({ what }) => what.includes(machine.address)) === true;
+    return machine.failures >= 2 || (isLate && (isNamed || !machine.isReady));
+  }
+
+  #wipe(machine: Machine): Promise<void> {
+    this.#tell(`wipes ${machine.host}`);
+    this.#run.reach('damaged node wiped');
+    return whileDown(
+      [machine],
+      (one) => one.stop(),
+      () => wipe(this.#run, machine),
+    );
+  }
+
+  async #tend({ id, service, disks, health }: NodeStatus): Promise<void> {
+    const run = this.#run;
+    const machine = run.nodes.find(({ node }) => node?.id === id);
+    if (machine === undefined || health !== 'healthy') return;
+    if (service !== 'inService') {
+      this.#tell(`recommissions ${machine.host}`);
+      await command(run, ({ store }) => store.admin.recommissionNode(id));
+    }
+    const restarts = this.#restarts.get(machine) ?? 0;
+    if (restarts >= 2 || disks.every(({ failure }) => failure === undefined)) return;
+    this.#restarts.set(machine, restarts + 1);
+    this.#tell(`restarts ${machine.host} for its failed disk`);
+    await whileDown(
+      [machine],
+      (one) => one.stop(),
+      () => undefined,
+    );
+  }
+
+  #tell(what: string): void {
+    this.#run.note('fault', `the operator ${what}`);
+  }
+}

@@ -1,0 +1,99 @@
+/** What a run consists of. A scenario is JSON, so that it can be shrunk, printed and kept. */
+import { mix, SeededRandom } from 'kontiki/internal/simulator';
+import { FAULTS, START_FAULTS } from './faults/index.js';
+import { OPERATIONS } from './workload/operations.js';
+
+export interface PlannedFault {
+  readonly name: string;
+  readonly atMs: number;
+  /** Each fault draws from a generator of its own, so that removing one changes no other. */
+  readonly seed: number;
+}
+
+export interface Scenario {
+  readonly seed: number;
+  /** The nodes that form the cluster. */
+  readonly founders: number;
+  /** The nodes that join it before the clients start. */
+  readonly joiners: number;
+  /** The disks of each node. With 0, the blocks are in its directory. */
+  readonly disks: number;
+  readonly syncWrites: boolean;
+  readonly containerBlocks: number;
+  readonly pipelinesPerNode: number;
+  readonly scrubIntervalMs: number;
+  /** The longest fsync. */
+  readonly syncUs: number;
+  /** A careless operator destroys a node's metadata although the cluster cannot spare it. */
+  readonly isCareless: boolean;
+  readonly clients: number;
+  readonly operations: readonly string[];
+  /** How long the clients and the faults go on. */
+  readonly durationMs: number;
+  /** Timed from the first start of the nodes. */
+  readonly startFaults: readonly PlannedFault[];
+  /** Timed from the start of the clients. */
+  readonly faults: readonly PlannedFault[];
+}
+
+export function pick<Item>(random: SeededRandom, items: readonly Item[]): Item {
+  return items[random.below(items.length)] as Item;
+}
+
+export function pickByWeight<Item extends { readonly weight: number }>(
+  random: SeededRandom,
+  items: readonly Item[],
+): Item {
+  let left = random.below(items.reduce((sum, { weight }) => sum + weight, 0));
+  for (const item of items) {
+    left -= item.weight;
+    if (left < 0) return item;
+  }
+  throw new Error('there is nothing to pick');
+}
+
+const SHAPES = [
+  { weight: 3, founders: 1, joiners: 0 },
+  { weight: 1, founders: 1, joiners: 2 },
+  { weight: 9, founders: 3, joiners: 0 },
+  { weight: 5, founders: 3, joiners: 1 },
+];
+
+function plan(
+  random: SeededRandom,
+  kinds: readonly { readonly name: string; readonly weight: number }[],
+  count: number,
+  withinMs: number,
+): PlannedFault[] {
+  return Array.from({ length: count }, () => ({
+    name: pickByWeight(random, kinds).name,
+    atMs: random.below(withinMs),
+    seed: random.below(1_000_000),
+  })).sort((a, b) => a.atMs - b.atMs);
+}
+
+/** A run has only some kinds of fault and operation, so that each gets runs that it dominates. */
+export function drawScenario(seed: number): Scenario {
+  const random = new SeededRandom(mix(seed, 0x5703e));
+  const { founders, joiners } = pickByWeight(random, SHAPES);
+  const durationMs = 4000 + random.below(7000);
+  const kinds = random.shuffle(FAULTS).slice(0, 3 + random.below(12));
+  const operations = OPERATIONS.filter(({ weight }) => weight >= 10 || random.chance(60));
+  return {
+    seed,
+    founders,
+    joiners,
+    disks: pick(random, [0, 1, 1, 2]),
+    syncWrites: random.chance(85),
+    containerBlocks: pick(random, [4, 10, 30]),
+    pipelinesPerNode: pick(random, [1, 1, 2]),
+    scrubIntervalMs: pick(random, [4000, 600_000]),
+    syncUs: pick(random, [500, 5000, 30_000]),
+    isCareless: random.chance(20),
+    clients: 2,
+    operations: operations.map(({ name }) => name),
+    durationMs,
+    startFaults: plan(random, START_FAULTS, random.chance(25) ? 1 + random.below(2) : 0, 100),
+    faults: plan(random, kinds, 2 + random.below(7), durationMs),
+  };
+}

@@ -1,0 +1,89 @@
+/** Small and short enough that a run closes containers, compacts packs, snapshots and repairs. */
+import type { NodeOptions, TransferSettings } from '#src/index.js';
+import type { Scenario } from './scenario.js';
+
+export const ACCESS_KEY = { id: 'SIMULATED', secret: 'simulated-secret' };
+/** The length of a day in lifecycle rules. */
+export const DAY_MS = 3000;
+export const CALL_TIMEOUT_MS = 4000;
+
+/** Above the largest block that goes into a pack, so that full blocks get files of their own. */
+const BLOCK_BYTES = 260 * 1024;
+
+export const transferSettings = (isStreamed: boolean): Partial<TransferSettings> => ({
+  blockBytes: BLOCK_BYTES,
+  retryTimeoutMs: CALL_TIMEOUT_MS,
+  writePath: isStreamed ? 'stream' : 'auto',
+});
+
+const RAFT = {
+  'raft.server.log.appender.buffer.byte-limit': '300KB',
+  'raft.server.log.write.buffer.size': '310KB',
+  'raft.server.log.segment.size.max': '4KB',
+  'raft.server.log.preallocated.size': '2KB',
+  'raft.server.log.purge.gap': 4,
+  'raft.server.log.purge.preservation.log.num': 10,
+  'raft.server.snapshot.creation.gap': 4,
+  'raft.server.snapshot.auto.trigger.threshold': 20,
+};
+
+const PIPELINE_RAFT = {
+  ...RAFT,
+  'raft.server.log.segment.size.max': '1KB',
+  'raft.server.log.preallocated.size': '1KB',
+  'raft.server.rpc.request.timeout': '3s',
+  'raft.server.rpc.slowness.timeout': '5s',
+  'raft.server.notification.no-leader.timeout': '5s',
+  'raft.netty.dataStream.server.channel.inactive.grace-period': '3s',
+  'kontiki.datastream.server.link.timeout': '4s',
+};
+
+export function nodeSettings(scenario: Scenario): Partial<NodeOptions> {
+  const { syncWrites, containerBlocks, pipelinesPerNode, scrubIntervalMs } = scenario;
+  const om = {
+    openKeyMs: 4000,
+    leaseMs: 4000,
+    deletionGraceMs: 700,
+    maintenanceIntervalMs: 500,
+    maintenanceStepRows: 40,
+    lifecycleIntervalMs: 1500,
+    dayMs: DAY_MS,
+    minPartBytes: 0,
+    blockIdStock: 300,
+    containerCacheMs: 300,
+    scmTimeoutMs: 2000,
+  };
+  const scm = {
+    heartbeatMs: 500,
+    silentAfterMs: 1500,
+    staleAfterMs: 2500,
+    deadAfterMs: 4000,
+    pipelinesPerNode,
+    containersPerPipeline: 1,
+    containerBytes: 600_000,
+    containerBlocks,
+    minFreeBytes: 1_000_000,
+    closeTimeoutMs: 1500,
+    syncRetryMs: 200,
+    trimDelayMs: 800,
+  };
+  const datanode = {
+    syncWrites,
+    diskReserveBytes: 4_000_000,
+    diskCheckMs: 1000,
+    packBytes: 3000,
+    compactionDelayMs: 300,
+    maxOpenFiles: 8,
+    followerCacheBytes: 4000,
+    fetchTimeoutMs: 2000,
+    idleBlockMs: 3000,
+    scrubIntervalMs,
+  };
+  return {
+    insecure: true,
+    accessKey: ACCESS_KEY,
+    om: { settings: om, raft: RAFT },
+    scm: { settings: scm, raft: RAFT },
+    datanode: { settings: datanode, raft: PIPELINE_RAFT },
+  };
+}

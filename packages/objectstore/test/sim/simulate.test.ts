@@ -1,0 +1,36 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { drawScenario, type Scenario } from './scenario.js';
+import { simulate } from './simulate.js';
+import { Worker } from './workers.js';
+
+function scenarioWith(seed: number, founders: number, ...names: string[]): Scenario {
+  const faults = names.map((name, n) => ({ name, atMs: 500 + 500 * n, seed: seed + n }));
+  const shape = { founders, joiners: 0, syncWrites: true, isCareless: false };
+  return { ...drawScenario(seed), ...shape, durationMs: 2500, startFaults: [], faults };
+}
+
+test('three nodes survive a crash and a partition, and free all space in the end', async () => {
+  const { violation, reached, operations } = await simulate(
+    scenarioWith(1, 3, 'crash', 'partition'),
+  );
+  assert.equal(violation, undefined);
+  assert.ok(operations > 20, `${operations} requests`);
+  const wanted = ['fault: crash', 'fault: partition', 'pack removed', 'all space freed'];
+  assert.deepEqual(
+    wanted.filter((name) => !reached.has(name)),
+    [],
+  );
+});
+
+test('a scenario replays exactly, after other runs and in another process', async () => {
+  const scenario = scenarioWith(2, 1, 'crash at a step', 'crash twice');
+  const worker = new Worker();
+  const [first, elsewhere] = [await simulate(scenario), await worker.run(scenario)];
+  await worker.close();
+  const other = await simulate({ ...scenario, seed: 3 });
+  assert.deepEqual(await simulate(scenario), first);
+  assert.equal(elsewhere.hash, first.hash);
+  assert.notEqual(other.hash, first.hash);
+  assert.deepEqual([first.violation, other.violation], [undefined, undefined]);
+});

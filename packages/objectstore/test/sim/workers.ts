@@ -1,0 +1,78 @@
+import { type ChildProcess, fork } from 'node:child_process';
+import { once } from 'node:events';
+import { fileURLToPath } from 'node:url';
+import type { Order, Report } from './seed-process.js';
+
+/** Far more than the longest run on a loaded machine. */
+const ENDLESS_MS = 600_000;
+const PROGRAM = fileURLToPath(new URL('./seed-process.js', import.meta.url));
+
+/** As in the library's simulator: less inlining shortens the warm-up of Node 20. */
+const FOR_MUCH_CODE =
+  Number.parseInt(process.versions.v8, 10) > 11
+    ? []
+    : ['--always-sparkplug', '--max-inlined-bytecode-size-cumulative=300'];
+
+/** A process that runs one scenario after the other. */
+export class Worker {
+  readonly #child: ChildProcess;
+
+  constructor(program = PROGRAM) {
+    // Errors are frequent in a run, and their stack traces cost much. A replay shows them.
+    const execArgv = [
+      ...process.execArgv,
+      '--stack-trace-limit=0',
+      '--max-semi-space-size=64',
+      ...FOR_MUCH_CODE,
+    ];
+    this.#child = fork(program, { execArgv, serialization: 'advanced' });
+  }
+
+  /** Rejects if the process exits without a reply, or if the run never ends. */
+  run(order: Order): Promise<Report> {
+    const child = this.#child;
+    return new Promise((resolve, reject) => {
+      const timer = setTimeout(() => child.kill('SIGKILL'), ENDLESS_MS);
+      const onExit = (): void => {
+        clearTimeout(timer);
+        const seed = typeof order === 'number' ? order : order.seed;
+        reject(
+          new Error(`the process that ran seed ${seed} has ${child.killed ? 'hung' : 'ended'}`),
+        );
+      };
+      child.once('exit', onExit);
+      child.once('message', (report: Report) => {
+        clearTimeout(timer);
+        child.off('exit', onExit);
+        resolve(report);
+      });
+      child.send(order);
+    });
+  }
+
+  async close(): Promise<void> {
+    if (!this.#child.connected) return;
+    const exited = once(this.#child, 'exit');
+    this.#child.disconnect();
+    await exited;
+  }
+}
+
+/** Each process takes the next order when it is free. */
+export async function runAll(
+  orders: Iterator<Order>,
+  workers: number,
+  onReport: (report: Report, order: Order) => void,
+): Promise<void> {
+  const work = async (): Promise<void> => {
+    const worker = new Worker();
+    try {
+      for (let next = orders.next(); next.done !== true; next = orders.next()) {
+        onReport(await worker.run(next.value), next.value);
+      }
+    } finally {
+      await worker.close();
+    }
+  };
+  await Promise.all(Array.from({ length: workers }, work));
+}

@@ -1,0 +1,52 @@
+import type { LifecycleRule } from '#src/index.js';
+import { S3_VOLUME } from '#src/model/namespace.js';
+import type { Client } from './client.js';
+import type { Endpoint } from './endpoints.js';
+
+export const FLAT = 'flat';
+/** A bucket of directories. */
+export const TREE = 'tree';
+export const BUCKETS = [FLAT, TREE];
+/** The keys that expire after one day of the simulation. */
+export const BRIEF = 'brief/';
+
+/** Hours of a run, so the second rule applies only if a wrong clock is believed. */
+const RULES: readonly LifecycleRule[] = [
+  {
+    id: 'brief',
+    isEnabled: true,
+    filter: { form: 'filter', prefix: BRIEF },
+    expiration: { days: 1 },
+  },
+  {
+    id: 'all',
+    isEnabled: true,
+    filter: { form: 'filter', prefix: '' },
+    expiration: { days: 3000 },
+  },
+];
+
+export async function createBuckets({ store, cluster }: Client): Promise<void> {
+  await store.createBucket(FLAT, { ifMissing: true });
+  await store.createBucket(TREE, { ifMissing: true, layout: 'directories' });
+  const set = { lifecycle: RULES };
+  await cluster.om.call('updateBucket', { volume: S3_VOLUME, bucket: FLAT, set });
+}
+
+export async function listAll(endpoint: Endpoint): Promise<string[]> {
+  return (await Promise.all(BUCKETS.map((bucket) => endpoint.list(bucket)))).flat();
+}
+
+/** Deletes every key and multipart upload. */
+export async function emptyBuckets({ cluster: { om } }: Client): Promise<void> {
+  for (const bucket of BUCKETS) {
+    const ref = { volume: S3_VOLUME, bucket };
+    const { items } = await om.call('listKeys', { ...ref, limit: 1000 });
+    const keys = items.map(({ key }) => ({ key }));
+    if (keys.length > 0) await om.call('deleteKeys', { ...ref, keys });
+    const uploads = await om.call('listMultipartUploads', { ...ref, limit: 1000 });
+    for (const { key, uploadId } of uploads.items) {
+      await om.call('abortMultipartUpload', { ...ref, key, uploadId });
+    }
+  }
+}

@@ -1,0 +1,96 @@
+import { HistoryRecorder, type KeyValueInput, type KeyValueOutput } from 'kontiki/testing';
+import { messageOf } from '#src/model/errors.js';
+import { identify, type Value } from '../../chaos/contents.js';
+import type { Run } from '../run.js';
+
+export const FAILED = Symbol('failed');
+
+/** What the clients asked and were told. A name is `BUCKET/KEY`. */
+export class History {
+  readonly recorder: HistoryRecorder<KeyValueInput, KeyValueOutput>;
+  /** The values that any write has named for each key. */
+  readonly written = new Map<string, Set<Value>>();
+  /** The keys that a lifecycle rule deletes, and the time from which it may. */
+  readonly expiresAtMs = new Map<string, number>();
+  answered = 0;
+  /** The operator has begun to delete everything. */
+  isOver = false;
+  readonly #run: Run;
+
+  constructor(run: Run) {
+    this.#run = run;
+    this.recorder = new HistoryRecorder({ nowMs: () => run.nowMs });
+  }
+
+  /**
+   * Records a request, which may have several effects. A write that fails may still take effect.
+   */
+  async call(
+    client: string,
+    inputs: readonly KeyValueInput[],
+    request: () => Promise<KeyValueOutput>,
+  ): Promise<KeyValueOutput | typeof FAILED> {
+    for (const input of inputs) {
+      if ('value' in input) this.#valuesOf(input.key).add(input.value);
+    }
+    const calls = inputs.map((input) => this.recorder.invoke(client, input));
+    const text = inputs.map((input) => Object.values(input).join(' ')).join(', ');
+    try {
+      const output = await request();
+      for (const call of calls) call.ok(output);
+      this.answered++;
+      this.#run.note('client', `${client}: ${text} -> ${output ?? 'ok'}`);
+      return output;
+    } catch (error) {
+      if (inputs[0]?.kind === 'get') calls[0]?.failed();
+      this.#run.note('client', `${client}: ${text} failed: ${messageOf(error)}`);
+      this.#run.emit((observer) => observer.onClientError?.(error));
+      return FAILED;
+    }
+  }
+
+  /** Reads a key. Wrong bytes end the run at once, whatever the faults were. */
+  get(client: string, key: string, read: () => Promise<Buffer | undefined>) {
+    return this.call(client, [{ kind: 'get', key }], async () => {
+      const bytes = await read();
+      if (bytes === undefined) return undefined;
+      const { value } = identify(bytes);
+      if (!this.#valuesOf(key).has(value)) {
+        this.#run.fail(
+          'right bytes',
+          `${client} read ${value} from ${key}, which nobody wrote there`,
+        );
+      }
+      return value;
+    });
+  }
+
+  /**
+   * The value that each key must have now: that of an acknowledged write which began after every
+   * other write to the key had ended.
+   */
+  certainValues(): Map<string, Value> {
+    const last = new Map<string, { value: Value | undefined; endMs: number }>();
+    for (const operation of this.isOver ? [] : this.recorder.history) {
+      const { input, invokedMs } = operation;
+      const isAnswered = operation.outcome === 'ok';
+      if (input.kind === 'get' || (isAnswered && operation.output === false)) continue;
+      const earlierEndMs = last.get(input.key)?.endMs ?? -1;
+      const endMs = Math.max(earlierEndMs, isAnswered ? operation.returnedMs : Infinity);
+      const isCertain = isAnswered && earlierEndMs < invokedMs && input.kind !== 'delete';
+      last.set(input.key, { value: isCertain ? input.value : undefined, endMs });
+    }
+    const certain = new Map<string, Value>();
+    for (const [key, { value }] of last) {
+      const mayHaveExpired = this.#run.nowMs >= (this.expiresAtMs.get(key) ?? Infinity);
+      if (value !== undefined && !mayHaveExpired) certain.set(key, value);
+    }
+    return certain;
+  }
+
+  #valuesOf(key: string): Set<Value> {
+    const values = this.written.get(key) ?? new Set();
+    this.written.set(key, values);
+    return values;
+  }
+}

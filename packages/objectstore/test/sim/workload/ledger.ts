@@ -1,0 +1,117 @@
+import type { BlockId, BlockRef } from '#src/index.js';
+import type { WrittenData } from '#src/rpc/om-api.js';
+import { bytesOf, type Value, valueFor } from '../../chaos/contents.js';
+import type { Run } from '../run.js';
+import type { Machine } from '../world/machine.js';
+
+/** An object that a client is going to write. */
+export interface Content {
+  readonly value: Value;
+  readonly bytes: Buffer;
+  /** The bytes in the parts of a multipart upload. */
+  readonly parts: readonly Buffer[];
+}
+
+/** A block that the datanodes have acknowledged. */
+export interface Block extends BlockId {
+  readonly value: Value;
+  readonly bytes: Buffer;
+  /** When its client began to write. */
+  readonly startedMs: number;
+  /** The OM has confirmed that a key or a part uses it. */
+  isCommitted: boolean;
+  /** A fault has left it no reliable copy. */
+  mayBeLost: boolean;
+  /** The machines on which a fault has corrupted its copy. */
+  readonly rottenOn: Set<Machine>;
+  /** The copies that faults have destroyed. */
+  readonly destroyed: { readonly machine: Machine; readonly atMs: number }[];
+}
+
+export const idOf = ({ containerId, localId }: BlockId): string => `${containerId}/${localId}`;
+
+const LEAST_BYTES = 32;
+
+/**
+ * Knows the bytes of every block. No two bodies of a run have the same size, so the size in a
+ * commit tells which bytes its blocks hold, whatever path and ids they took.
+ */
+export class Ledger {
+  /** The blocks whose deletion the OM has not asked for. */
+  needed: Block[] = [];
+  firstWriteMs: number | undefined;
+  readonly #run: Run;
+  readonly #bodies = new Map<number, { value: Value; bytes: Buffer; startedMs: number }>();
+  readonly #sizes = new Set<number>();
+  readonly #blocks = new Map<number, Block[]>();
+  readonly #deletedAtMs = new Map<string, number>();
+
+  constructor(run: Run) {
+    this.#run = run;
+  }
+
+  /** New bytes, in parts of about these sizes. */
+  newContent(wantedSizes: readonly number[]): Content {
+    const sizes = wantedSizes.map((wanted) => {
+      let size = Math.max(LEAST_BYTES, wanted);
+      while (this.#sizes.has(size)) size++;
+      this.#sizes.add(size);
+      return size;
+    });
+    const total = sizes.reduce((sum, size) => sum + size);
+    const value = valueFor(`v${this.#bodies.size}`, total);
+    const bytes = bytesOf(value);
+    let end = 0;
+    const parts = sizes.map((size) => {
+      end += size;
+      return bytes.subarray(end - size, end);
+    });
+    const startedMs = this.#run.nowMs;
+    this.firstWriteMs ??= startedMs;
+    for (const part of parts) this.#bodies.set(part.length, { value, bytes: part, startedMs });
+    return { value, bytes, parts };
+  }
+
+  /** The blocks of a commit. `isNew` is false for a further attempt of it. */
+  committing({ size, blocks }: WrittenData): { blocks: readonly Block[]; isNew: boolean } {
+    const known = this.#blocks.get(size);
+    const body = this.#bodies.get(size);
+    if (known !== undefined || body === undefined) return { blocks: known ?? [], isNew: false };
+    let end = 0;
+    const blockOf = ({ containerId, localId, length }: BlockRef): Block => {
+      end += length;
+      const bytes = body.bytes.subarray(end - length, end);
+      const state = {
+        isCommitted: false,
+        mayBeLost: false,
+        destroyed: [],
+        rottenOn: new Set<Machine>(),
+      };
+      return { ...body, containerId, localId, bytes, ...state };
+    };
+    const fresh = blocks.map(blockOf).filter((block) => !this.#wasDeleted(block));
+    this.#blocks.set(size, fresh);
+    this.needed.push(...fresh);
+    return { blocks: fresh, isNew: true };
+  }
+
+  /** Returns those of the blocks that were needed until now. */
+  deleting(blocks: readonly BlockId[]): Block[] {
+    const ids = new Set(blocks.map(idOf));
+    for (const id of ids) this.#deletedAtMs.set(id, this.#run.nowMs);
+    const deleted = this.needed.filter((block) => ids.has(idOf(block)));
+    this.needed = this.needed.filter((block) => !deleted.includes(block));
+    return deleted;
+  }
+
+  mayBeLost(value: Value): boolean {
+    const all = [...this.#blocks.values()].flat();
+    return all.some((block) => block.value === value && block.mayBeLost);
+  }
+
+  /** After a restore, an id may have been deleted in a history that is gone. */
+  #wasDeleted(block: Block): boolean {
+    const atMs = this.#deletedAtMs.get(idOf(block));
+    return atMs !== undefined && (!this.#run.tolerance.isRolledBack || atMs >= block.startedMs);
+  }
+}

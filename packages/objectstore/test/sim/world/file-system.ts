@@ -1,0 +1,72 @@
+import type { VirtualFile, VirtualFileSystem } from 'kontiki';
+import { SimInode, type SimProcess } from 'kontiki/internal/simulator';
+import type { StoreFileSystem } from '#src/rpc/file-system.js';
+import type { Run } from '../run.js';
+import type { Machine } from './machine.js';
+import { VOLUME_BYTES, type Volume } from './volume.js';
+
+/** The volumes of a machine as one process sees them, each at its mount point. */
+export function mountAll(run: Run, machine: Machine, process: SimProcess): StoreFileSystem {
+  const mounted = new Map<Volume, VirtualFileSystem>();
+  const at = <Result>(
+    given: string,
+    use: (fs: VirtualFileSystem, path: string, volume: Volume) => Result,
+  ): Result => {
+    const [volume, path] = machine.locate(given);
+    const fs = mounted.get(volume) ?? volume.mount(process);
+    mounted.set(volume, fs);
+    return use(fs, path, volume);
+  };
+  const shortens = (volume: Volume, path: string, keptBytes: number, replacement?: SimInode) => {
+    const file = volume.tree.find(path);
+    if (!(file instanceof SimInode) || file.sizeBytes <= keptBytes) return;
+    const removal = { machine, volume, path, file, keptBytes, ...(replacement && { replacement }) };
+    run.emit((observer) => observer.onRemoval?.(removal));
+  };
+  const watched = (file: VirtualFile, volume: Volume, path: string): VirtualFile => {
+    const truncate = file.truncate.bind(file);
+    file.truncate = (sizeBytes) => {
+      shortens(volume, path, sizeBytes);
+      return truncate(sizeBytes);
+    };
+    return file;
+  };
+  return {
+    open: (given, flags) =>
+      at(given, (fs, path, volume) => {
+        if (!path.includes('/containers/')) return fs.open(path, flags);
+        if (flags.startsWith('w') && !flags.includes('x')) shortens(volume, path, 0);
+        return fs.open(path, flags).then((file) => watched(file, volume, path));
+      }),
+    rename: (from, to) =>
+      at(from, (fs, path, volume) => {
+        const [target, targetPath] = machine.locate(to);
+        if (target !== volume) {
+          return Promise.reject(Object.assign(new Error(`EXDEV: ${from}`), { code: 'EXDEV' }));
+        }
+        const file = volume.tree.find(path);
+        if (file instanceof SimInode) {
+          run.emit((observer) => observer.onRename?.(machine, from, file));
+          shortens(volume, targetPath, 0, file);
+        }
+        return fs.rename(path, targetPath);
+      }),
+    space: (given) =>
+      at(given, async (fs, path, volume) => {
+        await fs.stat(path);
+        return { totalBytes: VOLUME_BYTES, availableBytes: volume.availableBytes };
+      }),
+    freeBytes: (given) =>
+      at(given, (fs, path, volume) => fs.stat(path).then(() => volume.availableBytes)),
+    readFile: (given) => at(given, (fs, path) => fs.readFile(path)),
+    unlink: (given) => at(given, (fs, path) => fs.unlink(path)),
+    mkdir: (given, options) => at(given, (fs, path) => fs.mkdir(path, options)),
+    removeTree: (given) => at(given, (fs, path) => fs.removeTree(path)),
+    list: (given) => at(given, (fs, path) => fs.list(path)),
+    exists: (given) => at(given, (fs, path) => fs.exists(path)),
+    stat: (given) => at(given, (fs, path) => fs.stat(path)),
+    isWritable: (given) => at(given, (fs, path) => fs.isWritable(path)),
+    syncDirectory: (given) => at(given, (fs, path) => fs.syncDirectory(path)),
+    tryLock: (given, content) => at(given, (fs, path) => fs.tryLock(path, content)),
+  };
+}

@@ -1,0 +1,132 @@
+/** Carries S3 requests to a node's gateway, in place of Node's HTTP server and its threads. */
+import { EventEmitter } from 'node:events';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { Readable } from 'node:stream';
+import type { SimProcess } from 'kontiki/internal/simulator';
+import { hashNext } from '#src/s3/body/hash-worker.js';
+import { Exchange } from '#src/s3/http/exchange.js';
+import type { S3Platform } from '#src/s3/index.js';
+import type { Run } from '../run.js';
+import type { Machine } from './machine.js';
+
+export interface HttpRequest {
+  readonly method: string;
+  readonly url: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: Uint8Array;
+}
+
+export interface HttpResponse {
+  readonly status: number;
+  /** By lower-case name. */
+  readonly headers: ReadonlyMap<string, string>;
+  readonly body: Buffer;
+}
+
+/** Serves a request. With no response, the connection broke. */
+export type Gateway = (request: HttpRequest, done: (response?: HttpResponse) => void) => void;
+
+class Socket extends EventEmitter {
+  destroyed = false;
+
+  destroy(): void {
+    this.destroyed = true;
+    this.emit('close');
+  }
+}
+
+function messageOf({ method, url, headers, body }: HttpRequest, socket: Socket): IncomingMessage {
+  const message = new Readable({ read: () => undefined });
+  if (body.length > 0) message.push(Buffer.from(body));
+  message.push(null);
+  const rawHeaders = Object.entries(headers).flat();
+  const head = { method, url, headers, rawHeaders, socket, complete: true };
+  return Object.assign(message, head) as unknown as IncomingMessage;
+}
+
+function responseOf(done: (response: HttpResponse) => void): ServerResponse {
+  const headers = new Map<string, string>();
+  const chunks: Buffer[] = [];
+  let status = 0;
+  const response = Object.assign(new EventEmitter(), {
+    writableLength: 0,
+    flushHeaders: () => undefined,
+    writeHead(code: number, all: readonly string[]) {
+      status = code;
+      for (let at = 0; at < all.length; at += 2) headers.set(all[at]!.toLowerCase(), all[at + 1]!);
+    },
+    write(bytes: Uint8Array, onSent?: () => void) {
+      chunks.push(Buffer.from(bytes));
+      onSent?.();
+      return true;
+    },
+    end(bytes?: Uint8Array) {
+      if (bytes !== undefined) chunks.push(Buffer.from(bytes));
+      response.emit('finish');
+      done({ status, headers, body: Buffer.concat(chunks) });
+    },
+  });
+  return response as unknown as ServerResponse;
+}
+
+export function s3PlatformOf(machine: Machine): S3Platform {
+  return {
+    async listen({ port, settings, runtime: { clock, timers }, serve }) {
+      const context = { settings, clock, timers, isClosing: () => false };
+      const open = new Set<Socket>();
+      let lastId = 0;
+      machine.gateway = (request, done) => {
+        const socket = new Socket().once('close', () => done());
+        open.add(socket);
+        const [message, response] = [messageOf(request, socket), responseOf(done)];
+        const exchange = new Exchange(`${++lastId}`, message, response, false, context);
+        void serve(exchange).then(() => open.delete(socket));
+      };
+      const close = async (): Promise<void> => {
+        machine.gateway = undefined;
+        for (const socket of open) socket.destroy();
+      };
+      return { port, connections: 0, updateTls: () => undefined, close };
+    },
+    startHashThread() {
+      const unfinished = new Map();
+      let last: Promise<unknown> = Promise.resolve();
+      return {
+        jobs: 0,
+        failure: undefined,
+        send(request) {
+          const reply = last.then(() => hashNext(unfinished, request));
+          last = reply;
+          return reply;
+        },
+        stop: async () => undefined,
+      };
+    },
+  };
+}
+
+/** Rejects if the connection breaks, or no response comes in time. */
+export function sendHttp(
+  { world: { loop, network } }: Run,
+  { client, server, timeoutMs }: { client: SimProcess; server: Machine; timeoutMs: number },
+  request: HttpRequest,
+): Promise<HttpResponse> {
+  const carry = (from: string, to: SimProcess | undefined, arrive: () => void): void => {
+    if (to === undefined) return;
+    const link = network.link(from, to.host);
+    if (!link.isCut) loop.after(link.drawDelayUs(), 'message', to, arrive);
+  };
+  return new Promise((resolve, reject) => {
+    const timer = client.timers.schedule(timeoutMs, () => reject(new Error('no response')));
+    const done = (response?: HttpResponse): void =>
+      carry(server.host, client, () => {
+        timer.cancel();
+        if (response === undefined) reject(new Error('the connection broke'));
+        else resolve(response);
+      });
+    if (server.process === undefined) done();
+    carry(client.host, server.process, () =>
+      server.gateway === undefined ? done() : server.gateway(request, done),
+    );
+  });
+}

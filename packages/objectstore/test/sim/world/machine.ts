@@ -1,0 +1,239 @@
+import { posix } from 'node:path';
+import { SimInode, type SimProcess } from 'kontiki/internal/simulator';
+import type { StoredRows } from '#src/db/engine/types.js';
+import type { NodeOptions, StoreNode } from '#src/index.js';
+import { messageOf } from '#src/model/errors.js';
+import { startNodeOn } from '#src/node/store-node.js';
+import type { DatabaseName } from '../observer.js';
+import type { Run } from '../run.js';
+import { nodeSettings, transferSettings } from '../settings.js';
+import type { Gateway } from './gateway.js';
+import { loggerOf, platformOf } from './platform.js';
+import { Volume } from './volume.js';
+
+export const HOME = '/srv/node';
+export const PORT = 9854;
+export const DISK_PATHS = ['/mnt/a', '/mnt/b'] as const;
+
+const RESTART_MS = 700;
+
+/** A machine with one node, across all runs of its process. A supervisor restarts that. */
+export class Machine {
+  readonly host: string;
+  readonly address: string;
+  /** Holds the mount points, and whatever is written below one while nothing is mounted there. */
+  readonly root: Volume;
+  /** Holds the node's directory. */
+  readonly home: Volume;
+  readonly disks: readonly Volume[];
+  readonly mounts = new Map<string, Volume>();
+  /** The open databases. Their engines have only rows that are durable. */
+  readonly databases = new Map<DatabaseName, { directory: string; rows: StoredRows }>();
+  flags: Partial<NodeOptions> = {};
+  /** Override the flags while a mistake lasts. */
+  mistakenFlags: Partial<NodeOptions> = {};
+  wallShiftMs = 0;
+  /** The wrong clock outlasts a restart. */
+  keepsWrongClock = false;
+  process: SimProcess | undefined;
+  /** Set once the process is ready. */
+  node: StoreNode | undefined;
+  gateway: Gateway | undefined;
+  /** The starts in a row that have ended in a failure. */
+  failures = 0;
+  /** It was a member of the OM and the SCM when it last became ready; undefined before that. */
+  isMember: boolean | undefined;
+  /** An operator is working on it, so it may refuse to start. */
+  isMishandled = false;
+  /** Its metadata is old or corrupt, so it may refuse to run until it is wiped. */
+  isDoomed = false;
+  /** Its index may not know all its containers. */
+  mayLeak = false;
+  isClone = false;
+  isRetired = false;
+  readonly #run: Run;
+  #holds = 1;
+
+  constructor(run: Run, host: string) {
+    this.#run = run;
+    this.host = host;
+    this.address = `${host}:${PORT}`;
+    this.root = this.#newVolume('/');
+    this.home = this.#newVolume(HOME);
+    this.disks = DISK_PATHS.map((path) => this.#newVolume(path));
+    this.mountAll();
+    const { disks } = run.scenario;
+    if (disks > 0) this.flags = { disks: DISK_PATHS.slice(0, disks) };
+  }
+
+  get volumes(): Volume[] {
+    return [this.root, this.home, ...this.disks];
+  }
+
+  /** The directories that the flags name for blocks. */
+  get blockPaths(): readonly string[] {
+    return this.flags.disks ?? [`${HOME}/blocks`];
+  }
+
+  get blockVolumes(): Volume[] {
+    return this.blockPaths.map((path) => this.locate(path)[0]);
+  }
+
+  get isReady(): boolean {
+    return this.node !== undefined;
+  }
+
+  /** It is new, and has not been ready yet. */
+  get isJoining(): boolean {
+    return this.isMember === undefined && this.flags.join !== undefined;
+  }
+
+  get mayBeMember(): boolean {
+    return this.isMember !== false;
+  }
+
+  /** The id in its `node.json`. */
+  get nodeId(): string | undefined {
+    return this.node?.id ?? /"id": *"([^"]+)"/.exec(this.textOf(`${HOME}/node.json`) ?? '')?.[1];
+  }
+
+  textOf(given: string): string | undefined {
+    const [volume, path] = this.locate(given);
+    const file = volume.tree.find(path);
+    return file instanceof SimInode ? Buffer.from(file.content).toString() : undefined;
+  }
+
+  /** The volume that holds a path, and the path within that volume. */
+  locate(given: string): [Volume, string] {
+    const path = given.includes('..') ? posix.normalize(given) : given;
+    for (const [point, volume] of this.mounts) {
+      if (!path.startsWith(point)) continue;
+      const rest = path.slice(point.length);
+      if (rest === '' || rest.startsWith('/')) return [volume, rest];
+    }
+    return [this.root, path];
+  }
+
+  /** Mounts each volume at its place, and drops what was written to the mount points. */
+  mountAll(): void {
+    const points = ['/srv', HOME, '/mnt', ...DISK_PATHS];
+    this.root.restore(points.map((path) => [path, undefined]));
+    this.mounts.set(HOME, this.home);
+    for (const [n, path] of DISK_PATHS.entries()) this.mounts.set(path, this.disks[n]!);
+  }
+
+  /** Keeps the supervisor from starting the node, until `release`. A new machine is held once. */
+  hold(): void {
+    this.#holds++;
+  }
+
+  release(): void {
+    this.#holds--;
+    this.#start();
+  }
+
+  /** Written data stays in the page cache. */
+  kill(): void {
+    this.#end(5000);
+  }
+
+  /** Without `syncWrites` the store promises nothing about a power failure, so this only kills. */
+  losePower(): void {
+    this.#end(2_000_000);
+    if (!this.#run.scenario.syncWrites) return;
+    for (const volume of this.volumes) volume.losePower();
+  }
+
+  /** As a service manager does: asks the node to stop, and kills it if that takes too long. */
+  async stop(): Promise<void> {
+    const { node, process } = this;
+    if (process?.isFrozen === false && node !== undefined) {
+      // The node logs a failure to close, and `stopped` ends the process.
+      node.close().catch(() => undefined);
+      await this.#run.until(() => this.process !== process, 5000);
+    }
+    if (this.process === process) this.kill();
+  }
+
+  retire(): void {
+    this.hold();
+    this.kill();
+    this.isRetired = true;
+  }
+
+  #newVolume(name: string): Volume {
+    const run = this.#run;
+    const volume = new Volume(run, this, name);
+    volume.watchers.add(({ operation, path }) => {
+      if (operation !== 'unlink' && operation !== 'remove') return;
+      const file = volume.tree.find(path);
+      if (!(file instanceof SimInode)) return;
+      const machine = run.machines.find((one) => [...one.mounts.values()].includes(volume)) ?? this;
+      run.emit((observer) => observer.onRemoval?.({ machine, volume, path, file, keptBytes: 0 }));
+    });
+    return volume;
+  }
+
+  #start(): void {
+    if (this.#holds > 0 || this.process !== undefined) return;
+    const run = this.#run;
+    const process = run.world.startProcess(this.host);
+    if (this.keepsWrongClock) process.wallShiftMs = this.wallShiftMs;
+    this.process = process;
+    for (const volume of this.volumes) volume.hasFailed = false;
+    const options: NodeOptions = {
+      ...nodeSettings(run.scenario),
+      ...{ directory: HOME, address: this.address, logger: loggerOf(run, this) },
+      transfer: transferSettings(process.random.chance(30)),
+      ...this.flags,
+      ...this.mistakenFlags,
+    };
+    run.note('node', `${this.host} starts`);
+    const life = startNodeOn(platformOf(run, this, process), options).then((node) => {
+      if (this.process !== process) return undefined;
+      this.#becomeReady(node);
+      return node.stopped;
+    });
+    const onEnd = (error: unknown): void => {
+      if (this.process === process) this.#onEnd(error);
+    };
+    life.then(onEnd, onEnd);
+  }
+
+  #becomeReady(node: StoreNode): void {
+    const run = this.#run;
+    this.node = node;
+    run.clusterId ??= node.clusterId;
+    if (node.clusterId === run.clusterId) this.isMember = node.roles.includes('om');
+    run.note('node', `${this.host} is ready as ${node.id.slice(0, 8)} (${node.roles})`);
+    run.emit((observer) => observer.onReady?.(this));
+    void run.sleep(5000).then(() => {
+      if (this.node === node) this.failures = 0;
+    });
+  }
+
+  #onEnd(error: unknown): void {
+    const run = this.#run;
+    if (error !== undefined) {
+      this.failures++;
+      run.note(
+        'node',
+        `${this.host} ${this.isReady ? 'stops' : 'fails to start'}: ${messageOf(error)}`,
+      );
+      run.emit((observer) => observer.onFailure?.(this, error));
+    }
+    this.kill();
+  }
+
+  #end(noticedWithinUs: number): void {
+    const { process } = this;
+    if (process === undefined) return;
+    process.end();
+    this.#run.world.network.processEnded(process, noticedWithinUs);
+    this.process = undefined;
+    this.node = undefined;
+    this.gateway = undefined;
+    this.databases.clear();
+    void this.#run.sleep(RESTART_MS * (1 + Math.min(this.failures, 4))).then(() => this.#start());
+  }
+}

@@ -1,0 +1,67 @@
+import type { Logger } from 'kontiki';
+import type { SimProcess } from 'kontiki/internal/simulator';
+import { simulatedEngine } from '#src/db/engine/simulated-engine.test-support.js';
+import type { DatabaseEngine, StoredRows } from '#src/db/engine/types.js';
+import type { Platform } from '#src/node/platform.js';
+import type { StoreRuntime } from '#src/rpc/transport.js';
+import type { DatabaseName } from '../observer.js';
+import type { Run } from '../run.js';
+import { mountAll } from './file-system.js';
+import { s3PlatformOf } from './gateway.js';
+import type { Machine } from './machine.js';
+
+const DATABASE_PATH = /\/(om|scm|datanode)\/(?:db|index)$/;
+
+/** The clock and the network of a node's process, or with no machine of a client's. */
+export function runtimeOf(run: Run, process: SimProcess, machine?: Machine): StoreRuntime {
+  const { clock, timers, random } = process;
+  const transport = run.world.network.transport(process, machine && loggerOf(run, machine));
+  return {
+    ...{ clock, timers, random, transport },
+    observeCall: (request, reply) => run.observeCall(machine, request, reply),
+  };
+}
+
+export function loggerOf(run: Run, machine: Machine): Logger {
+  const isEnabled: Logger['isEnabled'] = (level) => level !== 'debug' && level !== 'trace';
+  return {
+    isEnabled,
+    log(level, message, fields) {
+      // Every start logs all settings.
+      if (!isEnabled(level) || /^(\w+: )?raft\./.test(message)) return;
+      run.note(level as 'info', `${machine.host}: ${message}`);
+      run.emit((observer) => observer.onLog?.(machine, level, message, fields?.['error']));
+    },
+  };
+}
+
+/** The simulated engine, which shows the invariants each batch and the rows that are durable. */
+function engineOf(run: Run, machine: Machine): DatabaseEngine {
+  const engine = simulatedEngine({ compactionBytes: 16 * 1024 });
+  const watch = (directory: string, rows: StoredRows): StoredRows => {
+    const name = DATABASE_PATH.exec(directory)?.[1] as DatabaseName | undefined;
+    if (name === undefined) return rows;
+    machine.databases.set(name, { directory, rows });
+    const write = rows.write.bind(rows);
+    rows.write = (batch) => {
+      run.emit((observer) => observer.onBatch?.(machine, name, batch));
+      return write(batch);
+    };
+    return rows;
+  };
+  return {
+    create: async (directory, fs) => watch(directory, await engine.create(directory, fs)),
+    open: async (directory, fs) => watch(directory, await engine.open(directory, fs)),
+  };
+}
+
+export function platformOf(run: Run, machine: Machine, process: SimProcess): Platform {
+  return {
+    runtime: runtimeOf(run, process, machine),
+    fileSystem: mountAll(run, machine, process),
+    databaseEngine: engineOf(run, machine),
+    processId: process.number,
+    s3: s3PlatformOf(machine),
+    isOwnHost: async (host) => host === machine.host,
+  };
+}

@@ -1,0 +1,96 @@
+import { type DiskUse, SimDisk, SimFolder, SimInode, SimTree } from 'kontiki/internal/simulator';
+import type { Run } from '../run.js';
+import type { Machine } from './machine.js';
+
+export const VOLUME_BYTES = 100 * 1024 ** 3;
+
+/** A copy of a volume: the content of each file, and undefined for each folder. */
+export type Image = readonly (readonly [path: string, content: Uint8Array | undefined])[];
+
+const METADATA_FOLDERS = new Set(['om', 'scm', 'datanode']);
+
+/** One disk of a machine. Its paths start at its mount point. */
+export class Volume extends SimDisk {
+  readonly name: string;
+  readonly owner: Machine;
+  /** What `space` reports. A fault that lowers it also makes the writes fail. */
+  availableBytes = VOLUME_BYTES;
+  /** A fault has changed or failed its files, so they may not be what the index says. */
+  isHarmed = false;
+  /** Called for each operation that succeeds, just before it takes effect. */
+  readonly watchers = new Set<(use: DiskUse) => void>();
+
+  constructor(run: Run, owner: Machine, name: string) {
+    const syncUs = [100, run.scenario.syncUs] as const;
+    super(run.world.loop, run.world.random('disk'), { accessUs: [10, 200], syncUs });
+    this.owner = owner;
+    this.name = `${owner.host}:${name}`;
+  }
+
+  override faultOf(use: DiskUse): string | undefined {
+    const code = super.faultOf(use);
+    if (code !== undefined) this.isHarmed = true;
+    else for (const watcher of this.watchers) watcher(use);
+    return code;
+  }
+
+  /** The paths of the folders that hold containers. */
+  get containerRoots(): string[] {
+    const roots: string[] = [];
+    const visit = (folder: SimFolder, path: string): void => {
+      for (const [name, node] of folder.entries) {
+        if (!(node instanceof SimFolder) || METADATA_FOLDERS.has(name)) continue;
+        if (name === 'containers') roots.push(`${path}/${name}`);
+        else visit(node, `${path}/${name}`);
+      }
+    };
+    visit(this.tree.folder(''), '');
+    return roots;
+  }
+
+  get containerNames(): string[] {
+    return this.containerRoots.flatMap((root) => [...this.tree.folder(root).entries.keys()]);
+  }
+
+  /** The files of all containers. */
+  get blockFiles(): (readonly [path: string, file: SimInode])[] {
+    return this.containerRoots.flatMap((root) => [
+      ...this.tree.files(this.tree.folder(root), root),
+    ]);
+  }
+
+  /** Whether a name survives a power failure, and for a file its content too. */
+  isDurable(path: string): boolean {
+    const node = this.tree.find(path);
+    if (node === undefined || node !== this.tree.findDurable(path)) return false;
+    return !(node instanceof SimInode) || node.isFullyDurable;
+  }
+
+  /** As a snapshot of the file system takes it: all that is visible, at one moment. */
+  image(): Image {
+    const image: [string, Uint8Array | undefined][] = [];
+    const visit = (folder: SimFolder, path: string): void => {
+      for (const [name, node] of folder.entries) {
+        image.push([
+          `${path}/${name}`,
+          node instanceof SimInode ? node.content.slice() : undefined,
+        ]);
+        if (node instanceof SimFolder) visit(node, `${path}/${name}`);
+      }
+    };
+    visit(this.tree.folder(''), '');
+    return image;
+  }
+
+  /** Replaces all content, durably. */
+  restore(image: Image): void {
+    this.tree = new SimTree();
+    for (const [path, content] of image) {
+      const slash = path.lastIndexOf('/');
+      const parent = this.tree.folder(path.slice(0, slash));
+      const node = content === undefined ? new SimFolder() : SimInode.of(content);
+      parent.entries.set(path.slice(slash + 1), node);
+      parent.durable.set(path.slice(slash + 1), node);
+    }
+  }
+}
