@@ -26,6 +26,7 @@ interface Options {
 }
 
 const ONE_RUN = ['seed', 'scenario'];
+const seconds = (ms: number): string => (ms / 1000).toFixed(3);
 const print = (text: string): void => void process.stdout.write(`${text}\n`);
 
 function number(flags: string, description: string, least: number): Option {
@@ -59,7 +60,7 @@ async function replay(given: Scenario, options: Options): Promise<boolean> {
   }
   const isShown = ({ kind }: TimelineEntry) => options.log || /fault|node|error/.test(kind);
   for (const { atMs, kind, text } of result.timeline.filter(isShown)) {
-    print(`${(atMs / 1000).toFixed(3).padStart(8)} ${kind.padEnd(6)} ${text}`);
+    print(`${seconds(atMs).padStart(8)} ${kind.padEnd(6)} ${text}`);
   }
   print(JSON.stringify(scenario));
   if (options.save !== undefined)
@@ -68,7 +69,7 @@ async function replay(given: Scenario, options: Options): Promise<boolean> {
   print(`${events} events, hash ${hash.toString(16)}`);
   print(
     violation
-      ? `failed at ${(violation.atMs / 1000).toFixed(3)} s: ${violation.invariant}: ${violation.message}`
+      ? `failed at ${seconds(violation.atMs)} s: ${violation.invariant}: ${violation.message}`
       : 'passed',
   );
   return violation === undefined;

@@ -17,7 +17,7 @@ const FOR_MUCH_CODE =
 export class Worker {
   readonly #child: ChildProcess;
 
-  constructor(program = PROGRAM) {
+  constructor() {
     // Errors are frequent in a run, and their stack traces cost much. A replay shows them.
     const execArgv = [
       ...process.execArgv,
@@ -25,7 +25,7 @@ export class Worker {
       '--max-semi-space-size=64',
       ...FOR_MUCH_CODE,
     ];
-    this.#child = fork(program, { execArgv, serialization: 'advanced' });
+    this.#child = fork(PROGRAM, { execArgv, serialization: 'advanced' });
   }
 
   /** Rejects if the process exits without a reply, or if the run never ends. */

@@ -1,0 +1,71 @@
+/** Finds each fsync, directory sync and index flush, and each guard before a deletion. */
+import ts from 'typescript';
+import { type Mutant, readSource, simulatedSources } from './mutant.js';
+
+const SYNCS = /^(sync|datasync|syncDirectory|syncLater|syncFiles|flush|writeThrough)$/;
+const DELETIONS =
+  /^(unlink|removeTree|removeFile|removeBlockFiles|purge|deleteContainer|dropDeletions)$/;
+/** The decisions of the SCM that do nothing but permit a deletion. */
+const PERMITS = /^(chooseKeepers|chooseExcess|isEmpty|lastDroppableDeletion)$/;
+
+function calleeOf(node: ts.Node): string {
+  if (!ts.isCallExpression(node)) return '';
+  const { expression } = node;
+  return (ts.isPropertyAccessExpression(expression) ? expression.name : expression).getText();
+}
+
+function* descendants(node: ts.Node): Generator<ts.Node> {
+  yield node;
+  for (const child of node.getChildren()) yield* descendants(child);
+}
+
+const deletes = (node: ts.Node): boolean =>
+  [...descendants(node)].some((one) => DELETIONS.test(calleeOf(one)));
+
+function leaves(statement: ts.Statement): boolean {
+  const last = ts.isBlock(statement) ? statement.statements.at(-1) : statement;
+  return (
+    last !== undefined &&
+    (ts.isReturnStatement(last) || ts.isBreakOrContinueStatement(last) || ts.isThrowStatement(last))
+  );
+}
+
+function functionOf(node: ts.Node): string {
+  const owner = ts.findAncestor(
+    node,
+    (one) => ts.isFunctionDeclaration(one) || ts.isMethodDeclaration(one),
+  );
+  return (owner as ts.FunctionDeclaration | undefined)?.name?.getText() ?? '';
+}
+
+/** The value of the condition that lets the deletion happen, if the statement guards one. */
+function unguarded(guard: ts.IfStatement, source: string): string | undefined {
+  if (deletes(guard.thenStatement)) return 'true';
+  if (!leaves(guard.thenStatement) || !ts.isBlock(guard.parent)) return undefined;
+  const isPermit = source.startsWith('scm/') && PERMITS.test(functionOf(guard));
+  const later = guard.parent.statements.filter(({ pos }) => pos > guard.pos);
+  return isPermit || later.some(deletes) ? 'false' : undefined;
+}
+
+function* mutantsOf(source: string): Generator<Mutant> {
+  const file = ts.createSourceFile(source, readSource(source), ts.ScriptTarget.Latest, true);
+  const mutant = (kind: string, node: ts.Node, replacement: string): Mutant => {
+    const [start, end] = [node.getStart(), node.getEnd()];
+    const { line } = file.getLineAndCharacterOfPosition(start);
+    const text = node.getText().replace(/\s+/g, ' ').slice(0, 70);
+    return { title: `${kind} ${source}:${line + 1} ${text}`, source, start, end, replacement };
+  };
+  for (const node of descendants(file)) {
+    const callee = calleeOf(node);
+    if (SYNCS.test(callee) && !node.getText().startsWith('this.#sync')) {
+      const unsynced = node.getText().replace('writeThrough', 'writev');
+      yield mutant('sync', node, callee === 'writeThrough' ? unsynced : 'Promise.resolve()');
+    }
+    const value = ts.isIfStatement(node) ? unguarded(node, source) : undefined;
+    if (value !== undefined) yield mutant('guard', (node as ts.IfStatement).expression, value);
+  }
+}
+
+export function mechanicalMutants(): Mutant[] {
+  return simulatedSources().flatMap((source) => [...mutantsOf(source)]);
+}
