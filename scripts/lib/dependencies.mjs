@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 const LIBRARY = 'packages/kontiki';
+const OTHER_PACKAGES = ['packages/objectstore', 'packages/console'];
 /** Licences that allow shipping in any program, given a notice. */
 const PERMISSIVE = /^\(?(Apache-2\.0|MIT|ISC|0BSD|BSD-[23]-Clause)( AND BSD-3-Clause)?\)?$/;
 
@@ -23,16 +24,16 @@ function resolveFrom(packages, from, name) {
   return path in packages ? path : undefined;
 }
 
-/** Paths of what the library needs on every platform, or on any; itself not included. */
-function shippedPaths(packages, isAny) {
+/** Paths of what the `roots` need on every platform, or on any; our own packages not included. */
+function shippedPaths(packages, roots, isAny) {
   const found = new Set();
-  const waiting = [LIBRARY];
+  const waiting = [...roots];
   for (let from = waiting.pop(); from !== undefined; from = waiting.pop()) {
     const { dependencies, optionalDependencies } = packages[from];
     const names = Object.keys({ ...dependencies, ...(isAny ? optionalDependencies : {}) });
     for (const name of names) {
       const path = resolveFrom(packages, from, name);
-      if (path === undefined || found.has(path)) continue;
+      if (path === undefined || found.has(path) || packages[path].link === true) continue;
       found.add(path);
       waiting.push(path);
     }
@@ -46,15 +47,20 @@ const sorted = (items) => [...new Set(items)].sort();
 const lockedPackages = (root) =>
   JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')).packages;
 
-/** The page. Throws when the library would ship with a licence that is not permissive. */
+/** The page. Throws when a package would ship with a licence that is not permissive. */
 export function dependenciesPage(root) {
   const packages = lockedPackages(root);
-  const shipped = shippedPaths(packages, true);
-  const everywhere = shippedPaths(packages, false);
-  const rows = sorted(everywhere).map((path) => {
-    const { version, license } = packages[path];
-    return `| ${nameOf(path)} | ${version} | ${license} |`;
-  });
+  const roots = [LIBRARY, ...OTHER_PACKAGES.filter((path) => path in packages)];
+  const shipped = shippedPaths(packages, roots, true);
+  const everywhere = shippedPaths(packages, roots, false);
+  const ofLibrary = shippedPaths(packages, [LIBRARY], false);
+  const tableOf = (paths) => {
+    const rows = sorted(paths).map((path) => {
+      const { version, license } = packages[path];
+      return `| ${nameOf(path)} | ${version} | ${license} |`;
+    });
+    return `| package | version | licence |\n|---|---|---|\n${rows.join('\n')}`;
+  };
   const optional = sorted([...shipped].filter((path) => !everywhere.has(path)));
   for (const path of shipped) {
     const { license } = packages[path];
@@ -72,7 +78,10 @@ export function dependenciesPage(root) {
     '# Dependencies and their licences',
     '<!-- Generated from package-lock.json by `npm run generate`. -->',
     '## Runtime dependencies',
-    `| package | version | licence |\n|---|---|---|\n${rows.join('\n')}`,
+    tableOf(ofLibrary),
+    "The object store and the console need these as well. The object store's " +
+      '[architecture](../docs/objectstore/architecture.md#why-leveldb) says why it uses LevelDB.',
+    tableOf([...everywhere].filter((path) => !ofLibrary.has(path))),
     'Optional packages, all under permissive licences, installed only on matching platforms: ' +
       `${optional.map(nameOf).join(', ')}.`,
     '## Development dependencies',

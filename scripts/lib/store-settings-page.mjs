@@ -14,7 +14,7 @@ const PARTS = [
   ['ozone', "Ports for Ozone's clients", 'ozone'],
   ['transfer', 'Transfers of clients and gateways', 'client'],
 ];
-const FIELD = /^ {2}\/\*\*((?:(?!\*\/)[\s\S])*)\*\/\n {2}readonly (\w+):/gm;
+const FIELD = /^ {2}\/\*\*((?:(?!\*\/)[\s\S])*)\*\/\n {2}readonly (\w+)\??:/gm;
 const TIMES = [
   ['d', 86_400_000],
   ['h', 3_600_000],

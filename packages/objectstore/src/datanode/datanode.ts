@@ -139,11 +139,13 @@ export class Datanode implements DatanodeRole {
     opensGroupsLater: boolean,
   ): Promise<Datanode> {
     await fs.mkdir(context.directory, { recursive: true });
+    const hasLogs = await fs.exists(`${context.directory}/raft`);
     let datanode: Datanode | undefined;
     const index = await Database.open({
       directory: `${context.directory}/index`,
       format: INDEX_FORMAT,
       storage: storageOf(context),
+      mustExist: hasLogs ? 'this datanode has run before' : undefined,
       runtime: context.runtime,
       beforeFlush: async () => (datanode === undefined ? undefined : datanode.#store.syncFiles()),
       onFailure: (error) => context.onFailure(error),

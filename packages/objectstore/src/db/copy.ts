@@ -77,7 +77,7 @@ export async function receiveCopy(
   try {
     for (let page = await nextPage(); page.length > 0; page = await nextPage()) {
       for (const [key, record] of page) {
-        const text = verifyRecord(key, record, 'of the leader');
+        const text = verifyRecord(key, record, 'of the member that is copied');
         if (key === APPLIED.prefix) applied = JSON.parse(text) as TermIndex;
       }
       await rows.write(new Map(page));
@@ -88,9 +88,16 @@ export async function receiveCopy(
   return applied;
 }
 
-/** Replaces the closed database with its copy. A crash leaves one of the two, whole. */
-export async function installCopy(fs: VirtualFileSystem, directory: string): Promise<void> {
-  await fs.rename(directory, replacedOf(directory));
+/**
+ * Replaces the closed database with its copy. A crash leaves one of the two, whole. With `keepAs`,
+ * the old one may be missing, and is kept under that name; a crash may then leave neither in place.
+ */
+export async function installCopy(
+  fs: VirtualFileSystem,
+  directory: string,
+  keepAs?: string,
+): Promise<void> {
+  if (await fs.exists(directory)) await fs.rename(directory, keepAs ?? replacedOf(directory));
   await fs.rename(incomingOf(directory), directory);
   await fs.syncDirectory(dirname(directory));
   await recoverCopy(fs, directory);

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { cp, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -154,7 +154,7 @@ test('a record with wrong bytes stops the database', async (t) => {
   assert.equal(failures.length, 1);
 });
 
-test('a batch that LevelDB drops from the middle of its log is noticed', async (t) => {
+test('a batch that LevelDB would drop from the middle of its log is noticed', async (t) => {
   const { folder, open } = await setUp(t);
   const database = await open();
   for (let index = 0; index < 4; index++) {
@@ -166,7 +166,35 @@ test('a batch that LevelDB drops from the middle of its log is noticed', async (
   const bytes = await readFile(join(folder, 'db', log));
   bytes[60_000]! ^= 1;
   await writeFile(join(folder, 'db', log), bytes);
-  await assert.rejects(open(), { reason: 'Corrupt', message: /a batch of writes is missing/ });
+  await assert.rejects(open(), { reason: 'Corrupt', message: /\.log fails the checksum at byte/ });
+});
+
+test('a missing or empty directory is an error where a database must exist', async (t) => {
+  const { folder, open } = await setUp(t);
+  const expected = { reason: 'Corrupt', message: /is missing, and it was used/ };
+  await assert.rejects(open('db', { mustExist: 'it was used' }), expected);
+  assert.deepEqual(await readdir(folder), []);
+  await mkdir(join(folder, 'db'));
+  await assert.rejects(open('db', { mustExist: 'it was used' }), expected);
+  await (await open()).close();
+  assert.deepEqual(await all(await open('db', { mustExist: 'it was used' })), []);
+});
+
+test('`discardBelow` deletes more rows than a batch holds, and no others', async (t) => {
+  const database = await (await setUp(t)).open();
+  database.write((tx) => {
+    for (let index = 0; index < 5002; index++) tx.put(ROWS, numberKey(index), index);
+  });
+  await database.discardBelow(ROWS, numberKey(5000));
+  assert.deepEqual(
+    (await all(database)).map(([, row]) => row),
+    [5000, 5001],
+  );
+  await database.discardBelow(ROWS, numberKey(5001));
+  assert.deepEqual(
+    (await all(database)).map(([, row]) => row),
+    [5001],
+  );
 });
 
 test('a cached row follows its writes, and not those that are refused', async (t) => {

@@ -15,6 +15,8 @@ export interface DatabaseOptions {
   /** What the database holds, and the version of its rows. Anything else is refused. */
   readonly format: { readonly name: string; readonly version: number };
   readonly storage: DatabaseStorage;
+  /** Why there must be a database already. Without this, a missing one is created. */
+  readonly mustExist?: string | undefined;
   readonly runtime: Runtime;
   /**
    * Awaited before each flush, after its changes are chosen: for files that those changes refer to
@@ -154,6 +156,11 @@ export class Database {
     };
   }
 
+  /** Stops the database as corrupt, for a reason that its files do not show. */
+  condemn(what: string): void {
+    this.#fail(corruption(this.#options.directory, what));
+  }
+
   /** Flushes, unless the database has failed. */
   async close(): Promise<void> {
     try {
@@ -265,9 +272,12 @@ export class Database {
 }
 
 /** A new database gets its name only when it is whole, so a crash never leaves half of one. */
-async function openRows({ directory, storage, format }: DatabaseOptions): Promise<StoredRows> {
-  const { engine, fileSystem } = storage;
-  if (!(await fileSystem.exists(directory))) {
+async function openRows(options: DatabaseOptions): Promise<StoredRows> {
+  const { directory, format, mustExist } = options;
+  const { engine, fileSystem } = options.storage;
+  const exists = await fileSystem.exists(directory);
+  if (!exists || (await fileSystem.list(directory)).length === 0) {
+    if (mustExist !== undefined) throw corruption(directory, `it is missing, and ${mustExist}`);
     const staged = `${directory}.new`;
     await fileSystem.removeTree(staged);
     await fileSystem.mkdir(staged, { recursive: false });
@@ -279,6 +289,7 @@ async function openRows({ directory, storage, format }: DatabaseOptions): Promis
     await rows
       .write(new Map(first.map(([key, row]) => [key, encodeRecord(key, row)])))
       .finally(() => rows.close());
+    if (exists) await fileSystem.removeTree(directory);
     await fileSystem.rename(staged, directory);
   }
   // Also if a process died between a rename and this call.

@@ -28,12 +28,20 @@ export function decodeRecord(key: string, record: string, where: string): unknow
 export class DatabaseError extends StoreError {}
 
 export function corruption(where: string, what: string, cause?: unknown): DatabaseError {
-  return new DatabaseError(
-    'Corrupt',
-    `the database ${where} is corrupt: ${what}. Check the disk, and replace this node's data ` +
-      'from the other nodes',
-    { cause },
-  );
+  const next =
+    "Nothing was deleted. Check the disk. If other nodes have all data, move this node's " +
+    'directory and disks aside and start it empty; otherwise restore its directory from a backup';
+  const finding = `the database ${where} is corrupt: ${what}`;
+  return new DatabaseError('Corrupt', `${finding}. ${next}`, { cause, details: { finding, what } });
+}
+
+export function isCorrupt(error: unknown): error is DatabaseError {
+  return error instanceof DatabaseError && error.reason === 'Corrupt';
+}
+
+/** The message of a `corruption` without its next step, for a caller that knows a better one. */
+export function findingOf(error: DatabaseError): string {
+  return `${error.details['finding']}`;
 }
 
 /** Any failure of a database's engine or files, as a DatabaseError. */

@@ -4,13 +4,11 @@ import * as v from 'valibot';
 import { nodeAddressOf, parseAddress } from '../model/address.js';
 import type { NodeRef } from '../model/blocks.js';
 import { fromErrorRecord, messageOf, StoreError } from '../model/errors.js';
-import type { Connections } from '../rpc/connections.js';
 import { type ControlRequest, decodeJson, encodeJson } from '../rpc/control-protocol.js';
 import type { GroupMembers } from '../rpc/group-api.js';
 import { parser } from '../rpc/parse.js';
-import type { RoleContext } from '../rpc/role.js';
 import type { ArgsOf, MethodName, ResultOf } from '../rpc/service.js';
-import { type CopyPage, CopySource } from './copy.js';
+import { CopySource } from './copy.js';
 import type { Database } from './database.js';
 import type { Query, ServiceDefinition } from './definition.js';
 import {
@@ -23,19 +21,15 @@ import {
 import { GroupLeader, type Leadership } from './group-leader.js';
 import { levelOf, RELEASE_LEVEL } from './levels.js';
 import type { Probe } from './member-probes.js';
+import { MemberRepair, type RepairContext } from './member-repair.js';
 import { RaftMember } from './raft-member.js';
 import { DatabaseError } from './records.js';
 import { DatabaseStateMachine } from './state-machine.js';
-import { type EngineChoice, storageOf } from './storage.js';
+import { storageOf } from './storage.js';
 
 /** What a node gives its OM and its SCM. */
-export interface ServiceContext extends RoleContext, EngineChoice {
-  /** The group's first members. Empty on a node that joined later, and waits to be added. */
-  readonly founders: readonly NodeRef[];
-  readonly connections: Pick<Connections, 'send'>;
-}
+export type ServiceContext = RepairContext;
 
-const COPY_TIMEOUT_MS = 30_000;
 const HEALTH_CHECK_MS = 1000;
 
 const parseCopy = parser<{ copyId: string }>(v.object({ copyId: v.string() }));
@@ -53,6 +47,7 @@ export class ReplicatedService<CommandApi, QueryApi> {
   readonly #machine: DatabaseStateMachine;
   readonly #member: RaftMember;
   readonly #copies: CopySource;
+  readonly #repair: MemberRepair;
   readonly #lead: (leadership: Leadership) => Promise<void>;
   #leader: GroupLeader | undefined;
   #leading: Promise<unknown> = Promise.resolve();
@@ -73,13 +68,20 @@ export class ReplicatedService<CommandApi, QueryApi> {
     this.#context = context;
     this.#lead = lead;
     this.#copies = new CopySource(runtime);
+    this.#repair = new MemberRepair(definition.name, context, {
+      state: () => this.#machine.state,
+      voters: () => this.#member.roster.voters,
+    });
     this.#machine = new DatabaseStateMachine({
       definition,
       directory: join(directory, 'db'),
       storage: storageOf(context),
       runtime,
       logger,
-      startCopy: (address) => this.#startCopy(address),
+      startCopy: (address) =>
+        this.#repair.startCopy(nodeAddressOf(address, `${definition.name}Raft`)),
+      rebuild: (cause, storage, logStart) => this.#repair.rebuild(cause, storage, logStart),
+      beforeCommand: (index, timeMs) => this.#repair.digests.beforeCommand(index, timeMs),
       onLeadership: (isLeader) => this.#setLeadership(isLeader),
       onFailure: (error) => context.onFailure(error),
     });
@@ -102,6 +104,7 @@ export class ReplicatedService<CommandApi, QueryApi> {
 
   async start(): Promise<void> {
     await this.raft.start();
+    this.#repair.digests.start();
     this.#checkHealth();
   }
 
@@ -155,6 +158,7 @@ export class ReplicatedService<CommandApi, QueryApi> {
     this.#isClosed = true;
     this.#healthCheck?.cancel();
     this.#setLeadership(false);
+    await this.#repair.digests.close();
     await this.#copies.close();
     await this.raft.close();
     await this.#leading;
@@ -173,10 +177,12 @@ export class ReplicatedService<CommandApi, QueryApi> {
   async #handleGroupMethod(method: string, args: unknown): Promise<unknown> {
     switch (method) {
       case 'startCopy':
-        await this.#copies.start(parseCopy(args).copyId, this.database);
+        await this.#copies.start(parseCopy(args).copyId, this.#machine.upToDate());
         return {};
       case 'continueCopy':
         return await this.#copies.next(parseCopy(args).copyId);
+      case 'getDigest':
+        return this.#repair.getDigest(args);
       case 'probeMember':
         return this.#describe();
       case 'getMembers': {
@@ -211,7 +217,9 @@ export class ReplicatedService<CommandApi, QueryApi> {
       level: RELEASE_LEVEL,
       wallTimeMs: this.#context.runtime.clock.wallTimeMs(),
       appliedIndex: division?.appliedIndex ?? -1,
-      problem: division?.failure?.message ?? (hasLeft ? 'it has left the group' : undefined),
+      problem:
+        division?.failure?.message ??
+        (hasLeft ? 'it has left the group' : this.#repair.digests.dispute),
     };
   }
 
@@ -254,19 +262,6 @@ export class ReplicatedService<CommandApi, QueryApi> {
     }
     const { timers } = this.#context.runtime;
     this.#healthCheck = timers.schedule(HEALTH_CHECK_MS, () => this.#checkHealth(), true);
-  }
-
-  async #startCopy(leaderRaftAddress: string): Promise<() => Promise<CopyPage>> {
-    const { clusterId, connections } = this.#context;
-    const { name: service } = this.#definition;
-    const address = nodeAddressOf(leaderRaftAddress, `${service}Raft`);
-    const copyId = this.#randomId();
-    const send = (method: string): Promise<unknown> => {
-      const request = { clusterId, service, method, requestId: copyId, args: { copyId } };
-      return connections.send(address, request, COPY_TIMEOUT_MS);
-    };
-    await send('startCopy');
-    return () => send('continueCopy') as Promise<CopyPage>;
   }
 
   #randomId(): string {

@@ -26,6 +26,9 @@ import {
 } from './executor.js';
 import { numberKey } from './keys.js';
 import { isKnownLevel } from './levels.js';
+import { type LogStart, logStartOf } from './log-start.js';
+import { refuseIfMarked } from './rebuild.js';
+import { corruption, type DatabaseError, isCorrupt } from './records.js';
 
 export interface DatabaseStateMachineOptions {
   readonly definition: ServiceDefinition<object, object>;
@@ -35,6 +38,9 @@ export interface DatabaseStateMachineOptions {
   readonly logger: Logger;
   /** Starts a copy of the leader's database, and returns the function that fetches its pages. */
   startCopy(leaderRaftAddress: string): Promise<() => Promise<CopyPage>>;
+  /** Replaces the database, which was found corrupt at the start, or rejects. */
+  rebuild(cause: DatabaseError, storage: RaftStorage, logStart: LogStart): Promise<void>;
+  beforeCommand(index: number, timeMs: number): void;
   onLeadership(isLeader: boolean): void;
   onFailure(error: Error): void;
 }
@@ -65,9 +71,25 @@ export class DatabaseStateMachine extends BaseStateMachine {
     throw new StoreError('Unavailable', 'the database is being opened or replaced');
   }
 
-  override async initialize(_server: StateMachineServer, _storage: RaftStorage): Promise<void> {
-    await recoverCopy(this.#options.storage.fileSystem, this.#options.directory);
-    await this.#open();
+  /** Undefined while the database is being opened or replaced. */
+  get state(): { readonly database: Database; readonly appliedIndex: number } | undefined {
+    const database = this.#failure === undefined ? this.#database : undefined;
+    return database && { database, appliedIndex: this.lastAppliedTermIndex.index };
+  }
+
+  override async initialize(_server: StateMachineServer, storage: RaftStorage): Promise<void> {
+    const { directory } = this.#options;
+    const { fileSystem } = this.#options.storage;
+    const logStart = await logStartOf(fileSystem, storage);
+    await recoverCopy(fileSystem, directory);
+    try {
+      await refuseIfMarked(fileSystem, directory);
+      await this.#open(logStart.index);
+    } catch (error) {
+      if (!isCorrupt(error)) throw error;
+      await this.#options.rebuild(error, storage, logStart);
+      await this.#open(logStart.index);
+    }
   }
 
   override async reinitialize(): Promise<void> {
@@ -76,7 +98,7 @@ export class DatabaseStateMachine extends BaseStateMachine {
     if (copy === undefined || copy.index <= this.lastAppliedTermIndex.index) return;
     await this.close();
     await installCopy(this.#options.storage.fileSystem, this.#options.directory);
-    await this.#open();
+    await this.#open(copy.index + 1);
   }
 
   override async close(): Promise<void> {
@@ -124,6 +146,16 @@ export class DatabaseStateMachine extends BaseStateMachine {
     return position.index;
   }
 
+  /** The database, with a position that includes the entries that are no commands. For a copy. */
+  upToDate(): Database {
+    if (this.#failure !== undefined) throw this.#failure;
+    const { database, lastAppliedTermIndex: position } = this;
+    if (position.index > (database.get(APPLIED, '')?.index ?? -1)) {
+      database.write((tx) => tx.put(APPLIED, '', position));
+    }
+    return database;
+  }
+
   override getLatestSnapshot(): SnapshotInfo | undefined {
     return this.#snapshot === undefined ? undefined : { termIndex: this.#snapshot, files: [] };
   }
@@ -161,6 +193,7 @@ export class DatabaseStateMachine extends BaseStateMachine {
       );
     }
     const position = { term: logEntry.term, index: logEntry.index };
+    this.#options.beforeCommand(position.index, logged.timeMs);
     const outcome = execute(this.database, command, logged, position);
     return outcome instanceof Promise ? outcome.then(encodeJson) : encodeJson(outcome);
   }
@@ -174,11 +207,27 @@ export class DatabaseStateMachine extends BaseStateMachine {
     throw this.#failure;
   }
 
-  async #open(): Promise<void> {
-    const { directory, definition, storage, runtime, onFailure } = this.#options;
-    const format = { name: definition.name, version: definition.formatVersion };
-    this.#database = await Database.open({ directory, format, storage, runtime, onFailure });
-    this.#snapshot = this.#database.get(APPLIED, '');
+  /** The database must have the entries before `logStart`, since the log cannot replay them. */
+  async #open(logStart: number): Promise<void> {
+    const { directory, definition, storage, runtime } = this.#options;
+    let isOpen = false;
+    const database = await Database.open({
+      ...{ directory, storage, runtime },
+      format: { name: definition.name, version: definition.formatVersion },
+      mustExist: logStart > 0 ? 'the start of its Raft log has been purged' : undefined,
+      onFailure: (error) => (isOpen ? this.#options.onFailure(error) : undefined),
+    });
+    try {
+      this.#snapshot = database.get(APPLIED, '');
+      if ((this.#snapshot?.index ?? -1) + 1 < logStart) {
+        throw corruption(directory, `it is older than its Raft log, which starts at ${logStart}`);
+      }
+    } catch (error) {
+      await database.close();
+      throw error;
+    }
+    isOpen = true;
+    this.#database = database;
     if (this.#snapshot !== undefined) this.setLastAppliedTermIndex(this.#snapshot);
   }
 }

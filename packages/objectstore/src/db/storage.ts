@@ -1,5 +1,5 @@
 import { nodeFileSystem, type VirtualFileSystem } from 'kontiki';
-import { levelEngine } from './engine/level-engine.js';
+import { levelEngine } from './engine/level/level-engine.js';
 import type { DatabaseEngine, DatabaseStorage } from './engine/types.js';
 
 /** The part of a role's context that chooses the engine. Only the simulator sets it. */

@@ -19,6 +19,8 @@ export interface Range {
   readonly from?: string;
   /** Exclusive. */
   readonly to?: string;
+  /** The rows are read once, and are not worth caching. */
+  readonly isBulk?: boolean;
 }
 
 export type Entry<Row> = readonly [key: string, row: Row];

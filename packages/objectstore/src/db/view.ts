@@ -75,7 +75,7 @@ export class View implements Transaction {
     const changes = this.#pinned.pending.clone();
     for (const [key, change] of this.changes)
       if (key >= from && key < end) changes.set(key, change);
-    const cursor = this.#pinned.snapshot.scan({ from, end });
+    const cursor = this.#pinned.snapshot.scan({ from, end, isBulk: range.isBulk === true });
     const stored = {
       next: (count: number) => cursor.next(count).catch(fail),
       seek: (key: string) => cursor.seek(key),

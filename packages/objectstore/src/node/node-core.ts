@@ -93,6 +93,8 @@ export class NodeCore {
       platform: this.#deps.platform,
       runtime,
       logger,
+      signal,
+      serveEarly: (name, handle) => this.#control.register(name, handle),
       onFailure: this.#deps.onFailure,
     };
     await this.#startServices(environment);

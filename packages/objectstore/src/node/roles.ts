@@ -2,10 +2,12 @@ import { join, resolve } from 'node:path';
 import { type Logger, withPrefix } from 'kontiki';
 import type { ClusterClient } from '../client/cluster-client.js';
 import { DEFAULT_DATANODE_SETTINGS, startDatanode } from '../datanode/index.js';
+import { RebuildingRole } from '../db/rebuilding-role.js';
 import type { ServiceContext } from '../db/replicated-service.js';
 import { DEFAULT_OM_SETTINGS, startOm } from '../om/index.js';
 import { omSettings } from '../om/settings.js';
 import type { Connections } from '../rpc/connections.js';
+import type { ControlHandler } from '../rpc/control-protocol.js';
 import type { ClusterDescription } from '../rpc/node-api.js';
 import { withDefaults } from '../rpc/options.js';
 import type { DatanodeRole, ServiceRole } from '../rpc/role.js';
@@ -29,6 +31,9 @@ export interface RoleEnvironment {
   readonly platform: Platform;
   readonly runtime: StoreRuntime;
   readonly logger: Logger;
+  readonly signal: AbortSignal;
+  /** Serves the calls of a role whose start has not finished. */
+  serveEarly(role: 'om' | 'scm', handle: ControlHandler): void;
   onFailure(error: Error): void;
 }
 
@@ -43,13 +48,15 @@ export function checkRoleOptions(options: NodeOptions): void {
 
 export async function startScmRole(environment: RoleEnvironment): Promise<ServiceRole> {
   const settings = scmSettings(environment.options.scm?.settings);
-  return await startScm({ ...(await contextOf('scm', environment)), settings });
+  return await startService('scm', environment, (context) => startScm({ ...context, settings }));
 }
 
 export async function startOmRole(environment: RoleEnvironment): Promise<ServiceRole> {
   const { options, client } = environment;
   const settings = withDefaults('om', DEFAULT_OM_SETTINGS, options.om?.settings);
-  return await startOm({ ...(await contextOf('om', environment)), scm: client.scm, settings });
+  return await startService('om', environment, (context) =>
+    startOm({ ...context, scm: client.scm, settings }),
+  );
 }
 
 export async function startDatanodeRole(environment: RoleEnvironment): Promise<DatanodeRole> {
@@ -58,6 +65,18 @@ export async function startDatanodeRole(environment: RoleEnvironment): Promise<D
   const disks = (options.disks ?? [join(directory, 'blocks')]).map((disk) => resolve(disk));
   const context = await contextOf('datanode', environment);
   return await startDatanode({ ...context, disks, scm: client.scm, settings });
+}
+
+async function startService(
+  name: 'om' | 'scm',
+  environment: RoleEnvironment,
+  start: (context: ServiceContext) => Promise<ServiceRole>,
+): Promise<ServiceRole> {
+  return await RebuildingRole.start({
+    ...{ name, start, signal: environment.signal },
+    context: await contextOf(name, environment),
+    serveEarly: (handle) => environment.serveEarly(name, handle),
+  });
 }
 
 async function contextOf(

@@ -176,7 +176,9 @@ async function start(platform: Platform, options: NodeOptions, life: NodeLife): 
     consoleUrl: web?.url,
     accessKey,
     client: store,
-    raftServers: Object.fromEntries(core.running.map(([name, { raft }]) => [name, raft])),
+    get raftServers() {
+      return Object.fromEntries(core.running.map(([name, { raft }]) => [name, raft]));
+    },
     stopped: life.stopped,
     updateTls({ cluster: clusterTls, https }) {
       if (clusterTls !== undefined) core.updateTls(clusterTls);

@@ -30,6 +30,8 @@ export interface OmSettings {
   readonly containerCacheMs: number;
   /** How long a call to the SCM may take. */
   readonly scmTimeoutMs: number;
+  /** How often the members compare their state. Give all members the same value. */
+  readonly digestIntervalMs?: number;
 }
 
 export const DEFAULT_OM_SETTINGS: OmSettings = {
@@ -47,6 +49,7 @@ export const DEFAULT_OM_SETTINGS: OmSettings = {
   blockIdStock: 10_000,
   containerCacheMs: 1000,
   scmTimeoutMs: 5000,
+  digestIntervalMs: 60 * 60_000,
 };
 
 const MAY_BE_ZERO = new Set(['deletionGraceMs', 'minPartBytes', 'containerCacheMs']);

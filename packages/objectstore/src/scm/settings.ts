@@ -32,6 +32,8 @@ export interface ScmSettings {
   readonly syncRetryMs: number;
   /** How long the remaining replicas must have been good before an excess one is deleted. */
   readonly trimDelayMs: number;
+  /** How often the members compare their state. Give all members the same value. */
+  readonly digestIntervalMs?: number;
 }
 
 export const DEFAULT_SCM_SETTINGS: ScmSettings = {
@@ -49,6 +51,7 @@ export const DEFAULT_SCM_SETTINGS: ScmSettings = {
   syncsInAll: 16,
   syncRetryMs: 2000,
   trimDelayMs: 10_000,
+  digestIntervalMs: 60 * 60_000,
 };
 
 /** Adds the defaults, and refuses values that cannot work. */
@@ -60,7 +63,7 @@ export function resolveSettings(given: Partial<ScmSettings> = {}): ScmSettings {
   }
   // A shorter timeout shortens the defaults of those that must come before it.
   const { deadAfterMs } = merged;
-  const before = (name: keyof ScmSettings, limit: number): number =>
+  const before = (name: Exclude<keyof ScmSettings, 'digestIntervalMs'>, limit: number): number =>
     given[name] ?? Math.min(merged[name], Math.ceil(limit));
   const staleAfterMs = before('staleAfterMs', deadAfterMs / 2);
   const silentAfterMs = before('silentAfterMs', staleAfterMs);

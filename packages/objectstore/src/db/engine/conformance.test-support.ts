@@ -5,6 +5,8 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import fc from 'fast-check';
 import { nodeFileSystem } from 'kontiki';
+import { encodeRecord } from '../records.js';
+import { filesOf, restore, variantsOf } from './files.test-support.js';
 import type { DatabaseEngine, StoredCursor, StoredRow, StoredRows } from './types.js';
 
 export const EVERYTHING = { from: '', end: '\u0100' };
@@ -47,14 +49,15 @@ export async function setUp(t: TestContext, engine: DatabaseEngine, fs = nodeFil
   return { folder, directory, rows: opened[0]!, open };
 }
 
-/** What every engine does while its files are intact. */
+/** What every engine must do. */
 export function testEngine(name: string, engine: DatabaseEngine): void {
   testReads(name, engine);
   testSnapshots(name, engine);
+  testCorruption(name, engine);
 }
 
 function testReads(name: string, engine: DatabaseEngine): void {
-  test(`${name}: reads, scans and seeks agree with a sorted map, also after a restart`, async (t) => {
+  test(`${name}: reads, scans and seeks agree with a map, also after a restart`, async (t) => {
     const { rows: first, open } = await setUp(t, engine);
     let rows = first;
     const unit = fc.constantFrom('a', 'b', '\0', '\n', '\x80', '\xfe');
@@ -98,6 +101,14 @@ function testReads(name: string, engine: DatabaseEngine): void {
     const { length } = await cursor.next(1000);
     assert.ok(length >= 1 && length <= 11, `${length} rows`);
     assert.equal((await drain(cursor)).length, 30 - length);
+  });
+
+  test(`${name}: a key of any length is found, also if it is not ASCII`, async (t) => {
+    const { rows } = await setUp(t, engine);
+    const keys = Array.from({ length: 600 }, (_, n) => `t/${n % 2 ? '' : 'a'}${'\xe9'.repeat(n)}`);
+    await rows.write(new Map(keys.map((key) => [key, `${key.length}`])));
+    assert.equal(rows.get('t/'), undefined);
+    for (const key of keys) assert.equal(rows.get(key), `${key.length}`);
   });
 
   test(`${name}: a write that has resolved is in the files`, async (t) => {
@@ -145,5 +156,55 @@ function testSnapshots(name: string, engine: DatabaseEngine): void {
       await written;
       assert.deepEqual(await allRows(rows), [...batchOf(`${round}`)]);
     }
+  });
+}
+
+export const ROUND_KEYS = Array.from({ length: 90 }, (_, index) => `t/photo-${index}`);
+
+/** Three rounds of rows, each of which overwrites and deletes some of those before it. */
+export async function writeRounds(first: StoredRows, reopen: () => Promise<StoredRows>) {
+  const model = new Map<string, string>();
+  let rows = first;
+  for (const round of [1, 2, 3]) {
+    if (round > 1) rows = await rows.close().then(reopen);
+    for (const half of [ROUND_KEYS.slice(0, 45), ROUND_KEYS.slice(45)]) {
+      const batch = new Map<string, string | undefined>();
+      for (const [index, key] of half.entries()) {
+        if (index % round !== 0) continue;
+        const record = encodeRecord(key, `${round}`.repeat(60));
+        batch.set(key, round > 1 && index % 5 === 0 ? undefined : record);
+        if (batch.get(key) === undefined) model.delete(key);
+        else model.set(key, record);
+      }
+      await rows.write(batch);
+    }
+  }
+  return { rows, model };
+}
+
+function testCorruption(name: string, engine: DatabaseEngine): void {
+  test(`${name}: a corrupt or missing file is refused untouched, or harmless`, async (t) => {
+    const { rows: first, directory, open } = await setUp(t, engine);
+    const { rows, model } = await writeRounds(first, open);
+    await rows.close();
+    const good = filesOf(directory);
+    const refused = new Set<string>();
+    for (const { what, name, files } of variantsOf(good)) {
+      restore(directory, files);
+      const opened = await engine.open(directory, nodeFileSystem()).catch((error) => {
+        assert.equal(error.reason, 'Corrupt', `${what}: ${error.stack}`);
+        assert.deepEqual(filesOf(directory), files, what);
+        refused.add(name);
+      });
+      if (opened === undefined) continue;
+      try {
+        for (const key of ROUND_KEYS) assert.equal(opened.get(key), model.get(key), what);
+        assert.deepEqual(await allRows(opened), sorted(model), what);
+      } finally {
+        await opened.close();
+      }
+    }
+    const needed = [...good.keys()].filter((path) => !/LOCK$|LOG(\.old)?$/.test(path));
+    assert.deepEqual([...refused], needed);
   });
 }

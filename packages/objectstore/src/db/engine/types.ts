@@ -21,7 +21,7 @@ export interface DatabaseEngine {
 /** An open database. A read during a write sees each key from before or from after the write. */
 export interface StoredRows {
   get(key: string): string | undefined;
-  /** The state between two batches. The caller closes it. */
+  /** The state between two batches. The caller closes it, once. */
   snapshot(): StoredSnapshot;
   /** Atomic, and durable when it resolves. One at a time, and none after one has failed. */
   write(batch: Batch): Promise<void>;

@@ -1,0 +1,157 @@
+/**
+ * The production engine: LevelDB, made to verify what it reads. All files are checked before it
+ * opens them (`inspect.ts`), and every read is checked against a witness (`witnessed-rows.ts`).
+ *
+ * The witness lies in the folder `witness` of the database. Both get the same changes, so their
+ * sequence numbers differ by a constant, which the witness has in its file `OFFSET`. A database of
+ * an earlier release has no witness, and gets one when it opens; its own files keep their format.
+ */
+import type { VirtualFileSystem } from 'kontiki';
+import { endOfPrefix } from '../../keys.js';
+import { corruption, decodeRecord, encodeRecord, verifyRecord } from '../../records.js';
+import type { DatabaseEngine, StoredRows } from '../types.js';
+import { type Inspection, inspect } from './inspect.js';
+import { inUse, NativeRows } from './native-rows.js';
+import { WitnessedRows, witnessBatchOf } from './witnessed-rows.js';
+
+const MIB = 1024 * 1024;
+const ROWS = { cacheSize: 8 * MIB, writeBufferSize: 4 * MIB, createIfMissing: false };
+/** Checksums do not compress, and LevelDB reads an uncompressed block in place, without a cache. */
+const WITNESS = { ...ROWS, cacheSize: MIB, writeBufferSize: 2 * MIB, compression: false };
+const OFFSET = 'OFFSET';
+const PAGE_ROWS = 8192;
+
+/** It works only on the machine's file system, or on one that passes its calls on to that. */
+export const levelEngine: DatabaseEngine = {
+  async create(directory, fs) {
+    const rows = await NativeRows.open(directory, fs, { ...ROWS, createIfMissing: true });
+    return await withWitness(directory, rows, () => buildWitness(fs, directory, rows, 0));
+  },
+
+  async open(directory, fs) {
+    const { found, witnessed } = await inspectBoth(fs, directory);
+    const missed = found.batches.filter(({ last }) => last > (witnessed ?? 0));
+    // A witness that is far behind was left by an earlier release that ran on this directory.
+    const isUsable =
+      found.written === found.sequence && witnessed === (missed[0]?.before ?? found.written);
+    if (!isUsable || missed.length > 0) await syncLogs(fs, directory, found);
+    if (!isUsable) {
+      const rows = await NativeRows.open(directory, fs, ROWS);
+      const build = () => buildWitness(fs, directory, rows, found.sequence);
+      return await withWitness(directory, rows, build);
+    }
+    // The witness catches up first, because LevelDB deletes the log with those batches as it opens.
+    const witness = await NativeRows.open(`${directory}/witness`, fs, WITNESS);
+    try {
+      for (const batch of missed) await witness.write(witnessBatchOf(batch.changes()));
+      return new WitnessedRows(directory, await NativeRows.open(directory, fs, ROWS), witness);
+    } catch (error) {
+      await witness.close();
+      throw error;
+    }
+  },
+};
+
+/** `witnessed` is the sequence number of the last change of the rows that the witness has. */
+async function inspectBoth(
+  fs: VirtualFileSystem,
+  directory: string,
+): Promise<{ found: Inspection; witnessed: number | undefined }> {
+  // The files of a database that is open would change while they are read.
+  if (await fs.exists(`${directory}/LOCK`)) {
+    const lock = await fs.tryLock(`${directory}/LOCK`, '');
+    if (lock === undefined) throw inUse(directory);
+    await lock.release();
+  }
+  const found = await inspect(fs, directory);
+  const witness = `${directory}/witness`;
+  const seen = (await fs.exists(witness)) ? await inspect(fs, witness) : undefined;
+  const witnessed = seen && seen.written + (await readOffset(fs, witness));
+  if ((witnessed ?? found.sequence) > found.written) {
+    throw corruption(directory, 'a batch of writes is missing from the end of its log');
+  }
+  // Only the witness can show that the write with the wrong bytes never finished.
+  if (found.tornLog !== undefined && witnessed !== found.written) {
+    throw corruption(directory, `its file ${found.tornLog} fails a checksum`);
+  }
+  // A witness that has counted a failed write is out of step, and is built again.
+  return { found, witnessed: seen?.written === seen?.sequence ? witnessed : undefined };
+}
+
+async function readOffset(fs: VirtualFileSystem, witness: string): Promise<number> {
+  const path = `${witness}/${OFFSET}`;
+  if (!(await fs.exists(path))) throw corruption(witness, `its file ${OFFSET} is missing`);
+  return decodeRecord(OFFSET, Buffer.from(await fs.readFile(path)).toString(), witness) as number;
+}
+
+/** A process may have died before its fsync, and the witness must not get ahead of the disk. */
+async function syncLogs(fs: VirtualFileSystem, directory: string, found: Inspection) {
+  for (const path of found.logPaths) {
+    const file = await fs.open(path, 'r+');
+    await file.datasync().finally(() => file.close());
+  }
+  await fs.syncDirectory(directory);
+}
+
+async function withWitness(
+  directory: string,
+  rows: StoredRows,
+  openWitness: () => Promise<StoredRows>,
+): Promise<StoredRows> {
+  try {
+    return new WitnessedRows(directory, rows, await openWitness());
+  } catch (error) {
+    await rows.close();
+    throw error;
+  }
+}
+
+/** The witness gets its name when it is whole. After a crash, the next start begins again. */
+async function buildWitness(
+  fs: VirtualFileSystem,
+  directory: string,
+  rows: StoredRows,
+  sequence: number,
+): Promise<StoredRows> {
+  const path = `${directory}/witness`;
+  const staged = `${path}.new`;
+  await fs.removeTree(staged);
+  if (await fs.exists(path)) {
+    await fs.rename(path, staged);
+    await fs.syncDirectory(directory);
+    await fs.removeTree(staged);
+  }
+  const witness = await NativeRows.open(staged, fs, { ...WITNESS, createIfMissing: true });
+  const count = await copyWitnesses(directory, rows, witness).finally(() => witness.close());
+  const file = await fs.open(`${staged}/${OFFSET}`, 'wx');
+  try {
+    await file.writev([Buffer.from(encodeRecord(OFFSET, sequence - count))], 0);
+    await file.datasync();
+  } finally {
+    await file.close();
+  }
+  await fs.syncDirectory(staged);
+  await fs.rename(staged, path);
+  await fs.syncDirectory(directory);
+  return await NativeRows.open(path, fs, WITNESS);
+}
+
+async function copyWitnesses(
+  directory: string,
+  rows: StoredRows,
+  witness: StoredRows,
+): Promise<number> {
+  const snapshot = rows.snapshot();
+  try {
+    const cursor = snapshot.scan({ from: '', end: endOfPrefix(''), isBulk: true });
+    for (let count = 0; ; ) {
+      const page = await cursor.next(PAGE_ROWS);
+      if (page.length === 0) return count;
+      for (const [key, record] of page) verifyRecord(key, record, directory);
+      await witness.write(witnessBatchOf(page));
+      count += page.length;
+    }
+  } finally {
+    await snapshot.close();
+  }
+}

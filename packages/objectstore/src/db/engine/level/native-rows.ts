@@ -1,0 +1,122 @@
+import { ClassicLevel } from 'classic-level';
+import type { VirtualFileSystem } from 'kontiki';
+import { messageOf } from '../../../model/errors.js';
+import { corruption, DatabaseError, unavailable } from '../../records.js';
+import type { Batch, StoredRows, StoredSnapshot } from '../types.js';
+
+export interface NativeOptions {
+  readonly createIfMissing: boolean;
+  readonly cacheSize: number;
+  readonly writeBufferSize: number;
+  readonly compression?: boolean;
+}
+
+type Level = ClassicLevel<string, string>;
+
+const MAX_OPEN_FILES = 256;
+const READ_AHEAD_BYTES = 512 * 1024;
+/** An index that points beyond the end of its table, or a table that is gone. */
+const LOST_BLOCK = /\.(ldb|sst): (Invalid argument|No such file or directory)$/;
+
+export function inUse(directory: string): DatabaseError {
+  const next = 'stop that one, or choose another directory';
+  return new DatabaseError(
+    'Unavailable',
+    `another process uses the database ${directory}: ${next}`,
+  );
+}
+
+/** One LevelDB database. It verifies no block that it reads, so its answers need a witness. */
+export class NativeRows implements StoredRows {
+  readonly #level: Level;
+  readonly #fileSystem: VirtualFileSystem;
+  #maxKeyLength = 0;
+
+  private constructor(level: Level, fileSystem: VirtualFileSystem) {
+    this.#level = level;
+    this.#fileSystem = fileSystem;
+  }
+
+  static async open(
+    directory: string,
+    fileSystem: VirtualFileSystem,
+    options: NativeOptions,
+  ): Promise<NativeRows> {
+    const level: Level = new ClassicLevel(directory, { ...options, maxOpenFiles: MAX_OPEN_FILES });
+    const rows = new NativeRows(level, fileSystem);
+    await level.open().catch(rows.#fail);
+    return rows;
+  }
+
+  get(key: string): string | undefined {
+    return this.#get(key, undefined);
+  }
+
+  snapshot(): StoredSnapshot {
+    const snapshot = this.#level.snapshot();
+    const options = { snapshot };
+    const iterators: { close(): Promise<void> }[] = [];
+    return {
+      get: (key) => this.#get(key, options),
+      scan: ({ from, end, isBulk = false }) => {
+        const iterator = this.#level.iterator({
+          gte: from,
+          lt: end,
+          snapshot,
+          highWaterMarkBytes: READ_AHEAD_BYTES,
+          ...(isBulk && { fillCache: false }),
+        });
+        iterators.push(iterator);
+        return {
+          next: (count) => iterator.nextv(count).catch(this.#fail),
+          seek: (key) => iterator.seek(key),
+        };
+      },
+      async close() {
+        await Promise.all(iterators.map((iterator) => iterator.close()));
+        await snapshot.close();
+      },
+    };
+  }
+
+  async write(rows: Batch): Promise<void> {
+    const batch = this.#level.batch();
+    for (const [key, record] of rows) {
+      if (record === undefined) batch.del(key);
+      else batch.put(key, record);
+    }
+    await batch.write({ sync: true }).catch(this.#fail);
+    // LevelDB does not sync the directory entry of a new log file.
+    await this.#fileSystem.syncDirectory(this.#level.location);
+  }
+
+  close(): Promise<void> {
+    return this.#level.close();
+  }
+
+  #get(key: string, options: { snapshot: ReturnType<Level['snapshot']> } | undefined) {
+    try {
+      if (key.length > this.#maxKeyLength) {
+        // classic-level 3.0.0 enlarges its key buffer only when a key fills it to the last byte,
+        // and otherwise looks up the part that fitted. An ASCII key always enlarges it.
+        this.#maxKeyLength = 2 * key.length;
+        this.#level.getSync(' '.repeat(3 * this.#maxKeyLength));
+      }
+      return options === undefined
+        ? this.#level.getSync(key)
+        : this.#level.getSync<string, string>(key, options);
+    } catch (error) {
+      return this.#fail(error);
+    }
+  }
+
+  readonly #fail = (error: unknown): never => {
+    const directory = this.#level.location;
+    const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
+    const code = (cause as { code?: unknown } | undefined)?.code;
+    if (code === 'LEVEL_CORRUPTION' || LOST_BLOCK.test(messageOf(cause))) {
+      throw corruption(directory, messageOf(cause), cause);
+    }
+    throw code === 'LEVEL_LOCKED' ? inUse(directory) : unavailable(directory, cause);
+  };
+}

@@ -1,0 +1,47 @@
+import { createHash } from 'node:crypto';
+import type { Runtime } from 'kontiki';
+import { sleep } from '../rpc/time.js';
+import type { Database } from './database.js';
+import { APPLIED, OUTCOMES } from './executor.js';
+import { endOfPrefix } from './keys.js';
+import type { Table } from './types.js';
+
+const EVERY_TABLE: Table<unknown> = { prefix: '' };
+/** Members write or drop these rows at different moments. */
+const LOCAL_PREFIXES = [APPLIED.prefix, OUTCOMES.prefix, '_flush/'];
+
+/** A step takes a few milliseconds, so a digest uses a small part of one core. */
+const STEP_ROWS = 256;
+const PAUSE_MS = 20;
+
+/**
+ * The SHA-256 of the replicated rows as they are when this is called. It reads them slowly, and
+ * thereby also finds corruption in rows that nobody asks for.
+ */
+export function digestOf(
+  database: Pick<Database, 'read'>,
+  runtime: Runtime,
+  signal: AbortSignal,
+): Promise<string> {
+  return database.read(async (reader) => {
+    const hash = createHash('sha256');
+    const cursor = reader.scan(EVERY_TABLE, { isBulk: true });
+    for (;;) {
+      const rows = await cursor.take(STEP_ROWS);
+      let local: string | undefined;
+      for (const [key, row] of rows) {
+        local = LOCAL_PREFIXES.find((prefix) => key.startsWith(prefix));
+        if (local === undefined) hash.update(JSON.stringify([key, row], withSortedFields));
+      }
+      if (rows.length < STEP_ROWS) return hash.digest('hex');
+      if (local !== undefined) cursor.seek(endOfPrefix(local));
+      await sleep(runtime, PAUSE_MS, signal);
+    }
+  });
+}
+
+/** The order of a row's fields can depend on whether it was made from a flushed row. */
+function withSortedFields(_name: string, value: unknown): unknown {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
+  return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
+}
