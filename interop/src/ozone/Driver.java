@@ -77,6 +77,7 @@ public final class Driver {
       case "use" -> use(args[0], args[1], pairs(args, 2));
       case "create" -> upload = bucket.createKey(args[0], 0, null, pairs(args, 1));
       case "create-stream" -> upload = bucket.createStreamKey(args[0], 0, null, pairs(args, 1));
+      case "create-file" -> upload = bucket.createFile(args[0], 0, null, true, true);
       case "create-if-absent" ->
           upload = bucket.createKeyIfNotExists(args[0], 0, null, Map.of(), pairs(args, 1));
       case "write" -> upload.write(Files.readAllBytes(Path.of(args[0])));

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
+import { userInfo } from 'node:os';
 import { describe, it } from 'node:test';
 import { BLOCK_BYTES, GRPC, MIB, OFS, sharedLab } from './lab.js';
 
@@ -53,6 +54,42 @@ describe("Ozone's file system and shell on a single node", () => {
     await lab.ok('fs', '-rm', '-r', '-skipTrash', `${ROOT}/z`);
     assert.deepEqual(await list(ROOT), ['many']);
     assert.match(await lab.fails('fs', '-cat', `${ROOT}/z/raft`), /No such file/);
+  });
+
+  it('does not let a slow writer bring back a deleted directory', async () => {
+    const lab = shared();
+    await lab.ok('use', 'vol', 'files');
+    for (const status of ['DIRECTORY_NOT_FOUND', 'KEY_NOT_FOUND']) {
+      await lab.ok('create-file', 'out/_temporary/0/part');
+      await lab.ok('write', lab.file(10).path);
+      await lab.ok('fs', '-rm', '-r', '-skipTrash', `${ROOT}/out`);
+      if (status === 'KEY_NOT_FOUND')
+        await lab.ok('fs', '-mkdir', '-p', `${ROOT}/out/_temporary/0`);
+      assert.match(await lab.fails('close'), new RegExp(`^${status}`));
+      assert.equal(await lab.store.head('/vol/files', 'out/_temporary/0/part'), undefined);
+    }
+  });
+
+  it('moves a deleted key to the trash, takes long paths, and reserves .snapshot', async () => {
+    const lab = shared();
+    const path = `${`${'d'.repeat(200)}/`.repeat(7)}file`;
+    await lab.ok('fs', '-mkdir', '-p', `${ROOT}/${path.slice(0, -'/file'.length)}`);
+    await lab.ok('fs', '-put', lab.file(10).path, `${ROOT}/${path}`);
+    await lab.ok('sh', '-D', 'fs.trash.interval=60', 'key', 'delete', `/vol/files/${path}`);
+    const trashed = `.Trash/${userInfo().username}/Current/${path}`;
+    assert.equal((await lab.store.head('/vol/files', trashed))?.size, 10);
+    assert.match(await lab.ok('sh', 'key', 'info', '/vol/files/.Trash'), /"name" : "\.Trash\/"/);
+    assert.match(await lab.fails('fs', '-mkdir', `${ROOT}/.snapshot`), /snapshot/);
+  });
+
+  it("counts buckets against a volume's namespace quota", async () => {
+    const lab = shared();
+    await lab.ok('sh', 'volume', 'create', '/small', '--namespace-quota', '1');
+    await lab.ok('sh', 'bucket', 'create', '/small/one');
+    assert.match(await lab.fails('sh', 'bucket', 'create', '/small/two'), /^QUOTA_EXCEEDED/);
+    assert.match(await lab.ok('sh', 'volume', 'info', '/small'), /"usedNamespace" : 1/);
+    await lab.ok('sh', 'bucket', 'delete', '/small/one');
+    await lab.ok('sh', 'volume', 'delete', '/small');
   });
 
   it('writes on a condition, and keeps to a quota', async () => {

@@ -22,6 +22,7 @@ export type {
   RepairStatus,
   StorageStatus,
   StoreStatus,
+  VisibleBucket,
 } from './api/store.js';
 export { ConsoleError, type ConsoleErrorReason } from './errors.js';
 export type {

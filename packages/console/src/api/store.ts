@@ -114,6 +114,10 @@ export interface BucketSummary {
   readonly canWrite: boolean;
 }
 
+/** A bucket beside its keys. Another user's has no owner, age and usage. */
+export type VisibleBucket = Pick<BucketSummary, 'name' | 'versioning' | 'isPublic' | 'canWrite'> &
+  Partial<BucketSummary>;
+
 export interface ObjectSummary {
   readonly key: string;
   readonly size: number;
@@ -124,17 +128,18 @@ export interface ObjectSummary {
 }
 
 export interface ObjectListing extends Page<ObjectSummary> {
-  readonly bucket: BucketSummary;
+  readonly bucket: VisibleBucket;
   /** The common prefixes, each ending in a slash. */
   readonly folders: readonly string[];
 }
 
 export interface ObjectReport {
-  readonly bucket: BucketSummary;
+  readonly bucket: VisibleBucket;
   /** Null if the key is deleted, and only its versions remain. */
   readonly current:
     | (ObjectSummary & {
         readonly etag: string;
+        /** Empty if the access key may not list the bucket. */
         readonly owner: string;
         readonly contentType: string | null;
         readonly metadata: readonly (readonly [string, string])[];

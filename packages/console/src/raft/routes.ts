@@ -8,11 +8,11 @@ import { isSameSecret } from '../server/tokens.js';
 import { perform } from './actions.js';
 import type { Monitor } from './monitor.js';
 
-const LIST = v.object({
+const LIST = {
   search: v.optional(v.string(), ''),
   offset: count(0, 1e9, 0),
   limit: count(1, 1000, 50),
-});
+};
 const target = { group: name, member: name, confirm };
 const ACTION = v.variant('action', [
   v.strictObject({
@@ -52,12 +52,12 @@ export function raftApp(
   };
   const backend: Backend<true> = {
     kind: 'raft',
-    logIn: async (call) => sessionOf((await call.json(v.object({ token: name }))).token),
+    logIn: async (call) => sessionOf((await call.json(v.strictObject({ token: name }))).token),
     sessionOf,
     describe: () => Promise.resolve({ user: null, permissions }),
     routes: {
       'GET /api/raft/groups': (call) => monitor.list(call.query(LIST)),
-      'GET /api/raft/group': (call) => monitor.report(call.query(v.object({ id: name })).id),
+      'GET /api/raft/group': (call) => monitor.report(call.query({ id: name }).id),
       'GET /api/raft/events': () => ({ events: monitor.timeline.events }),
       'POST /api/raft/actions': act,
     },

@@ -5,7 +5,7 @@ import type { ConsoleInfo, ErrorReply, SessionInfo } from '../api/common.js';
 import { ConsoleError, messageOf } from '../errors.js';
 import type { ServingOptions } from '../options.js';
 import { Call } from './call.js';
-import { checkHost, checkOrigin, SECURITY_HEADERS } from './guards.js';
+import { checkChange, checkHost, checkOrigin, SECURITY_HEADERS } from './guards.js';
 import type { RequestHandler } from './listen.js';
 import { ExpiringMap } from './tokens.js';
 
@@ -72,6 +72,7 @@ export class App<Session> implements RequestHandler {
       return call.send(200, type, await readFile(new URL(`../web/${file}`, import.meta.url)));
     }
     checkOrigin(request);
+    checkChange(request);
     const route = `${request.method} ${path}`;
     const byTicket = this.#backend.ticketRoutes?.[route];
     if (byTicket !== undefined) return await byTicket(call);

@@ -19,7 +19,8 @@ function parse<Output>(schema: v.GenericSchema<unknown, Output>, input: unknown)
   const result = v.safeParse(schema, input, { abortEarly: true });
   if (result.success) return result.output;
   const [issue] = result.issues;
-  const expected = issue.input === undefined ? 'is missing' : 'is not valid';
+  let expected = issue.input === undefined ? 'is missing' : 'is not valid';
+  if (issue.expected === 'never') expected = 'is not known here';
   const what = `${JSON.stringify(v.getDotPath(issue) ?? 'the request')} ${expected}`;
   throw new ConsoleError('BadRequest', `${what}. Correct it, and try again.`);
 }
@@ -54,14 +55,27 @@ export class Call {
     return this.request.iterator({ destroyOnReturn: false });
   }
 
-  query<Output>(schema: v.GenericSchema<unknown, Output>): Output {
-    return parse(schema, Object.fromEntries(new URLSearchParams(this.#search)));
+  /** The parameters of the request, which may have no others: a misspelt one would be lost. */
+  query<Entries extends v.ObjectEntries>(
+    entries: Entries,
+  ): v.InferOutput<v.StrictObjectSchema<Entries, undefined>> {
+    try {
+      decodeURIComponent(this.#search);
+    } catch (cause) {
+      throw new ConsoleError('BadRequest', 'Percent-encode the query as UTF-8.', { cause });
+    }
+    const pairs = [...new URLSearchParams(this.#search)];
+    if (new Map(pairs).size < pairs.length) {
+      throw new ConsoleError('BadRequest', 'A parameter is repeated. Give each one once.');
+    }
+    return parse(v.strictObject(entries), Object.fromEntries(pairs));
   }
 
   async json<Output>(schema: v.GenericSchema<unknown, Output>): Promise<Output> {
     if (!/^application\/json\s*(;|$)/i.test(this.request.headers['content-type'] ?? '')) {
       throw new ConsoleError('BadRequest', 'Send the body as application/json.');
     }
+    this.query({});
     const chunks: Uint8Array[] = [];
     let size = 0;
     for await (const chunk of this.body) {
@@ -73,7 +87,7 @@ export class Call {
     }
     let value: unknown;
     try {
-      value = JSON.parse(Buffer.concat(chunks).toString());
+      value = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(Buffer.concat(chunks)));
     } catch (cause) {
       throw new ConsoleError('BadRequest', 'The body is not JSON. Correct it.', { cause });
     }

@@ -52,3 +52,23 @@ export function checkOrigin({ headers }: IncomingMessage): void {
       'header.',
   );
 }
+
+const UNSUPPORTED_IN_CHANGES = [
+  'if-match',
+  'if-none-match',
+  'if-unmodified-since',
+  'content-range',
+  'content-encoding',
+];
+
+/** A change is refused if it asks for a condition or a part, which no route would honour. */
+export function checkChange({ method, headers }: IncomingMessage): void {
+  if (method === 'GET' || method === 'HEAD') return;
+  const name = UNSUPPORTED_IN_CHANGES.find((one) => headers[one] !== undefined);
+  if (name !== undefined) {
+    throw new ConsoleError('BadRequest', `The console does not support ${name}. Leave it out.`);
+  }
+  if (method === 'DELETE' && (Number(headers['content-length']) || headers['transfer-encoding'])) {
+    throw new ConsoleError('BadRequest', 'A DELETE has no body. Put its arguments in the query.');
+  }
+}

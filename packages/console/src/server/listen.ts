@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { type AddressInfo, isIPv6 } from 'node:net';
 import { InvalidArgumentError, ListenError } from 'kontiki';
+import { loadHttpsIdentity } from 'kontiki/internal';
 import { messageOf } from '../errors.js';
 import type { HttpsOptions, ServingOptions } from '../options.js';
 
@@ -9,7 +10,10 @@ export interface RunningConsole extends AsyncDisposable {
   /** Reaches the console from this machine. */
   readonly url: string;
   readonly port: number;
-  /** New connections get this certificate. Does nothing if the console serves plain HTTP. */
+  /**
+   * New connections get this certificate. If it is unusable, this throws and the old one stays.
+   * Does nothing if the console serves plain HTTP.
+   */
   updateHttps(https: HttpsOptions): void;
   /** Stops listening, and breaks off the requests in flight. */
   close(): Promise<void>;
@@ -26,14 +30,23 @@ const IDLE_TIMEOUT_MS = 120_000;
 const TIMEOUTS = { requestTimeout: 0, headersTimeout: 30_000, keepAliveTimeout: 30_000 };
 const LOOPBACK = /^(localhost|::1|127(\.\d+){3})$/;
 
-async function createHttpsServer({ cert, key }: HttpsOptions) {
-  const https = await import('node:https');
+function unusable(cause: unknown): InvalidArgumentError {
+  const what = `the console cannot use its certificate and key (${messageOf(cause)})`;
+  return new InvalidArgumentError(`${what}: pass a valid, matching pair in PEM`, { cause });
+}
+
+function loadIdentity(https: HttpsOptions): ReturnType<typeof loadHttpsIdentity> {
   try {
-    return https.createServer({ ...TIMEOUTS, cert, key });
+    return loadHttpsIdentity(https);
   } catch (cause) {
-    const what = `the console cannot use its certificate and key (${messageOf(cause)})`;
-    throw new InvalidArgumentError(`${what}: pass a matching pair in PEM`, { cause });
+    throw unusable(cause);
   }
+}
+
+async function createHttpsServer(https: HttpsOptions, logger: ServingOptions['logger']) {
+  const { pem, problem } = loadIdentity(https);
+  if (problem) logger?.log('error', `browsers will refuse the console: ${problem.message}`);
+  return (await import('node:https')).createServer({ ...TIMEOUTS, ...pem });
 }
 
 /** Listens at once, and calls `load` when the first request arrives. */
@@ -41,8 +54,9 @@ export async function listen(
   { host = '127.0.0.1', port = 0, https, logger }: ServingOptions,
   load: () => Promise<RequestHandler>,
 ): Promise<RunningConsole> {
-  if (host === '') throw new InvalidArgumentError('the host of the console is empty: name one');
-  const secure = https && (await createHttpsServer(https));
+  if (host.trim() === '')
+    throw new InvalidArgumentError('the host of the console is empty: name one');
+  const secure = https && (await createHttpsServer(https, logger));
   const server = secure ?? createServer(TIMEOUTS);
   server.maxConnections = MAX_CONNECTIONS;
   server.timeout = IDLE_TIMEOUT_MS;
@@ -78,7 +92,12 @@ export async function listen(
   return {
     url: `${secure ? 'https' : 'http'}://${isIPv6(name) ? `[${name}]` : name}:${bound}`,
     port: bound,
-    updateHttps: ({ cert, key }) => secure?.setSecureContext({ cert, key }),
+    updateHttps(renewed) {
+      if (secure === undefined) return;
+      const { pem, problem } = loadIdentity(renewed);
+      if (problem !== undefined) throw unusable(problem);
+      secure.setSecureContext(pem);
+    },
     close,
     [Symbol.asyncDispose]: close,
   };

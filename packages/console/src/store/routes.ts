@@ -20,7 +20,7 @@ const flag = v.optional(v.boolean(), false);
 const prefix = v.optional(v.pipe(v.string(), v.maxLength(1024)), '');
 const cursor = v.optional(v.pipe(v.string(), v.maxLength(8192)));
 const object = { bucket: name, key: name, versionId: v.optional(name) };
-const LIST = v.object({
+const LIST = {
   bucket: name,
   prefix,
   cursor,
@@ -29,7 +29,7 @@ const LIST = v.object({
     v.optional(v.picklist(['true', 'false']), 'false'),
     v.transform((text) => text === 'true'),
   ),
-});
+};
 const SHARE = v.strictObject({
   ...object,
   seconds: v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(MAX_SHARE_SECONDS)),
@@ -53,7 +53,7 @@ const withAccount =
 
 const BUCKET_ROUTES: Routes = {
   'GET /api/store/buckets': withAccount((account, call) => {
-    const query = call.query(v.object({ prefix, cursor }));
+    const query = call.query({ prefix, cursor });
     return account.listBuckets(query.prefix, query.cursor);
   }),
   'POST /api/store/buckets': withAccount(async (account, call) => {
@@ -61,18 +61,17 @@ const BUCKET_ROUTES: Routes = {
     await account.createBucket(bucket.name, bucket.isVersioned);
   }),
   'DELETE /api/store/buckets': withAccount((account, call) =>
-    account.deleteBucket(call.query(v.object({ name })).name),
+    account.deleteBucket(call.query({ name }).name),
   ),
   'GET /api/store/objects': withAccount((account, call) => account.listObjects(call.query(LIST))),
   'GET /api/store/object': withAccount((account, call) =>
-    account.describeObject(call.query(v.object({ bucket: name, key: name }))),
+    account.describeObject(call.query({ bucket: name, key: name })),
   ),
   'GET /api/store/replicas': withAccount((account, call) =>
-    account.locateObject(call.query(v.object(object))),
+    account.locateObject(call.query(object)),
   ),
-  // Strict, so that a misspelt version does not delete the current one.
   'DELETE /api/store/object': withAccount((account, call) =>
-    account.deleteObject(call.query(v.strictObject(object))),
+    account.deleteObject(call.query(object)),
   ),
   'POST /api/store/shares': withAccount(async (account, call) => ({
     url: await account.share({ ...(await call.json(SHARE)), hostname: call.hostname }),
@@ -81,15 +80,13 @@ const BUCKET_ROUTES: Routes = {
 
 const KEY_ROUTES: Routes = {
   'GET /api/store/keys': withAccount((account, call) =>
-    requirePermission(account, 'manageKeys').listAccessKeys(
-      call.query(v.object({ cursor })).cursor,
-    ),
+    requirePermission(account, 'manageKeys').listAccessKeys(call.query({ cursor }).cursor),
   ),
   'POST /api/store/keys': withAccount(async (account, call) =>
     requirePermission(account, 'manageKeys').createAccessKey(await call.json(NEW_KEY)),
   ),
   'DELETE /api/store/keys': withAccount((account, call) =>
-    requirePermission(account, 'manageKeys').revokeAccessKey(call.query(v.object({ id: name })).id),
+    requirePermission(account, 'manageKeys').revokeAccessKey(call.query({ id: name }).id),
   ),
 };
 
@@ -111,16 +108,18 @@ function clusterRoutes({ allowChanges, logger }: StoreConsoleOptions): Routes {
       shared.report ??= read(account, shared);
       return await shared.report;
     },
-    'POST /api/store/actions': withAccount(async (account, call) => {
-      requirePermission(account, 'changeCluster');
+    'POST /api/store/actions': async (call, session) => {
+      requirePermission(await session.account(), 'changeCluster');
       if (allowChanges !== true) {
         const next = 'Start the node with --console-allow-changes.';
         throw new ConsoleError('Forbidden', `This console may not change the cluster. ${next}`);
       }
       const { node, action } = await call.json(NODE_ACTION);
+      // The key may have been revoked while the body was on its way.
+      const account = requirePermission(await session.account(), 'changeCluster');
       await account.changeNode(node, action);
       logger?.log('info', `console: ${action} of node ${node} by ${account.user}`);
-    }),
+    },
   };
 }
 
@@ -130,7 +129,7 @@ export function storeApp(options: StoreConsoleOptions): RequestHandler {
   const backend: Backend<StoreSession> = {
     kind: 'store',
     async logIn(call) {
-      const credentials = await call.json(v.object({ id: name, secret: name }));
+      const credentials = await call.json(v.strictObject({ id: name, secret: name }));
       const account = await store.authenticate(credentials, LOOKUP_TIMEOUT_MS);
       return account && new StoreSession(store, credentials, account);
     },

@@ -8,11 +8,11 @@ import type { ObjectName } from './source.js';
 
 const MAX_TRANSFERS = 8;
 const TICKET_MS = 60_000;
-const UPLOAD = v.object({
+const UPLOAD = {
   bucket: name,
   key: name,
   replace: v.optional(v.picklist(['true', 'false'])),
-});
+};
 
 /** A `Content-Disposition` that saves the key under its last segment. */
 export function attachmentOf(key: string): string {
@@ -44,7 +44,7 @@ export class Transfers {
 
   /** Whatever its type, the content is an attachment that no browser renders or runs. */
   async download(call: Call): Promise<void> {
-    const { ticket } = call.query(v.object({ ticket: name }));
+    const { ticket } = call.query({ ticket: name });
     const [session, object] = this.#tickets.get(ticket) ?? [];
     this.#tickets.delete(ticket);
     if (session === undefined || object === undefined) {

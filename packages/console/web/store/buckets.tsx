@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import type { BucketSummary, Page } from '../../src/api/store.js';
+import type { BucketSummary, Page, VisibleBucket } from '../../src/api/store.js';
 import { request, useResource } from '../api.js';
 import {
   Badge,
@@ -50,7 +50,7 @@ function deleteBucket(name: string): void {
   });
 }
 
-export const BucketTraits = ({ bucket }: { bucket: BucketSummary }) => (
+export const BucketTraits = ({ bucket }: { bucket: VisibleBucket }) => (
   <span class="chips">
     {bucket.versioning === 'enabled' && <Badge>Versioned</Badge>}
     {bucket.isPublic && <Badge tone="warning">Public</Badge>}

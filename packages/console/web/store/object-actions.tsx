@@ -1,4 +1,4 @@
-import type { BucketSummary, ObjectSummary } from '../../src/api/store.js';
+import type { ObjectSummary, VisibleBucket } from '../../src/api/store.js';
 import { request, toApiError } from '../api.js';
 import { IconButton, Name } from '../components/basics.js';
 import { Choice, Copyable, dialog, toast } from '../components/dialog.js';
@@ -49,7 +49,7 @@ export function share(target: Target): void {
   });
 }
 
-export function remove(target: Target, { versioning }: BucketSummary): void {
+export function remove(target: Target, { versioning }: VisibleBucket): void {
   const [folder, name] = splitKey(target.key);
   const isVersion = target.versionId !== undefined;
   const isKept = !isVersion && versioning === 'enabled';
@@ -66,7 +66,7 @@ export function remove(target: Target, { versioning }: BucketSummary): void {
 }
 
 export function RowActions(props: {
-  bucket: BucketSummary;
+  bucket: VisibleBucket;
   object: ObjectSummary;
   isVersion: boolean;
 }) {

@@ -67,7 +67,7 @@ function Details({ object }: { object: NonNullable<ObjectReport['current']> }) {
     ['Modified', date(object.modifiedMs)],
     ['Content type', object.contentType ?? NONE],
     ['Key', object.key],
-    ['Owner', object.owner],
+    ['Owner', object.owner || 'Not public'],
     ['ETag', object.etag],
     ...object.metadata.map(([name, value]) => [`Metadata: ${name}`, value] as const),
     ...object.tags.map(([name, value]) => [`Tag: ${name}`, value] as const),

@@ -10,6 +10,7 @@ export {
   decodeAppendEntriesRequest,
   encodeAppendEntriesRequest,
 } from '../proto/wire/index.js';
+export { loadHttpsIdentity } from '../rpc/tls/https.js';
 export {
   OK_STATUS,
   type RpcChannel,

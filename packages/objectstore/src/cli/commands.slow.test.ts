@@ -89,6 +89,14 @@ test('a failure is one line and a status, and leaves no file', async () => {
   assert.deepEqual(left, []);
 });
 
+test('rm --recursive deletes nothing outside the path that it is given', async () => {
+  await store.client.createBucket('tree');
+  for (const key of ['/rooted', 'a', 'a/b', 'other']) await store.client.put('tree', key, '');
+  for (const path of ['tree//', 'tree/a/']) await json('rm', '-r', path);
+  const left = (await json('ls', '-r', 'tree')).map(({ key }) => key);
+  assert.deepEqual(left, ['a', 'other']);
+});
+
 test('an empty value never stands for the default', async () => {
   const results = await Promise.all([
     run('key', 'create', ''),

@@ -79,6 +79,9 @@ function put(file: string, path: string, flags: PutFlags): Promise<void> {
   const isFolder = given === '' || given.endsWith('/');
   if (isFolder && file === '-') throw badArgument(`${path} names no key: write ${PATH_HELP}`);
   const key = isFolder ? given + basename(file) : given;
+  if (new Map(flags.metadata).size < (flags.metadata?.length ?? 0)) {
+    throw badArgument('--metadata has a name twice: give each name once');
+  }
   return withStore(flags, async (store, signal) => {
     const { body, size } = await openSource(file);
     const bar = new ProgressBar('uploading');
@@ -124,8 +127,11 @@ async function get(
 }
 
 function ls(path: string | undefined, flags: RecursiveFlags): Promise<void> {
+  const volume = /^\/([^/]+)\/?$/.exec(path ?? '')?.[1];
+  if (flags.recursive && (path === undefined || path === '/' || volume !== undefined)) {
+    throw badArgument('--recursive lists the keys of one bucket: name it');
+  }
   return withStore(flags, async (store, signal) => {
-    const volume = /^\/([^/]+)\/?$/.exec(path ?? '')?.[1];
     if (path === '/') {
       for (const one of await store.listVolumes({ signal })) report(flags, one, `/${one.name}`);
     } else if (path === undefined || volume !== undefined) {
@@ -162,7 +168,7 @@ function remove(path: string, flags: RecursiveFlags): Promise<void> {
   const { bucket, key } = flags.recursive ? parseKeyPath(path) : keyOf(path);
   return withStore(flags, async (store, signal) => {
     const deleted = flags.recursive
-      ? await removeTree(store, bucket, key.replace(/\/$/, ''), signal)
+      ? await removeTree(store, bucket, key, signal)
       : Number(await store.delete(bucket, key, { signal }));
     if (deleted === 0 && !flags.recursive) {
       throw new StoreError('NoSuchKey', `there is no key ${path}; for a prefix, add --recursive`);
@@ -171,7 +177,7 @@ function remove(path: string, flags: RecursiveFlags): Promise<void> {
   });
 }
 
-/** A directory counts as one key. */
+/** Deletes `root` and all below it. A directory counts as one key. */
 async function removeTree(
   store: ObjectStore,
   bucket: string,
@@ -188,7 +194,8 @@ async function removeTree(
     deleted += (await Promise.all(removals)).filter(Boolean).length;
   };
   await flush();
-  const options = { prefix: root && `${root}/`, delimiter: hasDirectories ? '/' : '', signal };
+  const prefix = root === '' || root.endsWith('/') ? root : `${root}/`;
+  const options = { prefix, delimiter: hasDirectories ? '/' : '', signal };
   for await (const { key, isPrefix } of store.list(bucket, options)) {
     if (batch.push(isPrefix ? key.slice(0, -1) : key) === PARALLEL_DELETES) await flush();
   }

@@ -2,7 +2,7 @@
 import type { Logger, RaftOptions, TlsOptions } from 'kontiki';
 import * as v from 'valibot';
 import type { BucketLayout } from '../model/namespace.js';
-import { anyObject, callback, flag, signal, text, whole } from '../rpc/options.js';
+import { anyObject, callback, filledText, flag, signal, text, whole } from '../rpc/options.js';
 import type { TransferSettings } from './settings.js';
 
 export interface Abortable {
@@ -27,7 +27,7 @@ export interface ConnectOptions extends Abortable {
 export const CONNECT_OPTIONS = {
   signal,
   tls: anyObject,
-  user: text,
+  user: filledText,
   connectTimeoutMs: whole,
   timeoutMs: whole,
   transfer: anyObject,
@@ -38,7 +38,7 @@ export const CONNECT_OPTIONS = {
 export interface CreateBucketOptions extends Abortable {
   /** Default: `flat`. `directories` has atomic renames of directories, for `ofs://`. */
   readonly layout?: BucketLayout | undefined;
-  /** Succeeds if the bucket exists. */
+  /** Succeeds if the bucket exists, unless `layout` is given and the bucket has another. */
   readonly ifMissing?: boolean | undefined;
 }
 export const CREATE_BUCKET_OPTIONS = {
@@ -66,14 +66,23 @@ export interface PutOptions extends Abortable {
   readonly size?: number | undefined;
   readonly onProgress?: ((progress: Progress) => void) | undefined;
 }
-const strings = v.optional(v.record(v.string(), v.string()));
+/** The entries of a Map or of Headers are no properties, and would be lost. */
+const isPlain = (value: unknown): boolean =>
+  Object.prototype.toString.call(value) === '[object Object]' &&
+  !(Symbol.iterator in (value as object));
+const strings = v.optional(
+  v.pipe(v.custom(isPlain, 'be a plain object'), v.any(), v.record(v.string(), v.string())),
+);
+const etag = v.optional(
+  v.pipe(v.string(), v.regex(/^(W\/)?"?[^\s",]+"?$/, 'be one entity tag, or *')),
+);
 export const PUT_OPTIONS = {
   signal,
   contentType: text,
   metadata: strings,
   tags: strings,
-  ifMatch: text,
-  ifNoneMatch: text,
+  ifMatch: etag,
+  ifNoneMatch: etag,
   size: whole,
   onProgress: callback,
 };
@@ -81,7 +90,7 @@ export const PUT_OPTIONS = {
 export interface VersionOptions extends Abortable {
   readonly versionId?: string | undefined;
 }
-export const VERSION_OPTIONS = { signal, versionId: text };
+export const VERSION_OPTIONS = { signal, versionId: filledText };
 
 export interface GetOptions extends VersionOptions {
   /** The first byte. Default: 0. */

@@ -187,3 +187,18 @@ test('deleted data is reclaimed, and fsck finds no leak', async () => {
     WAIT_MS,
   );
 });
+
+test('an option that would have no effect is refused', async () => {
+  await store.put('main', 'guarded', 'old');
+  const map = new Map([['a', 'b']]) as never;
+  for (const options of [{ ifNoneMatch: '' }, { ifNoneMatch: '"a", "b"' }, { metadata: map }]) {
+    await assert.rejects(store.put('main', 'guarded', 'new', options), {
+      reason: 'InvalidArgument',
+    });
+  }
+  await assert.rejects(store.delete('main', 'guarded', { versionId: '' }), /must not be empty/);
+  await assert.rejects(store.createBucket('main', { ifMissing: true, layout: 'directories' }), {
+    reason: 'BucketExists',
+  });
+  assert.equal(String(await store.getBytes('main', 'guarded')), 'old');
+});

@@ -144,7 +144,10 @@ export class ObjectStore implements AsyncDisposable {
       );
     } catch (error) {
       if (!ifMissing || !isStoreError(error, 'BucketExists')) throw error;
-      return await this.#om.call('getBucket', name, { signal });
+      const existing = await this.#om.call('getBucket', name, { signal });
+      if ((options.layout ?? existing.layout) === existing.layout) return existing;
+      const what = `the bucket ${bucket} exists with the layout "${existing.layout}"`;
+      throw new StoreError('BucketExists', `${what}: choose another name`);
     }
   }
 

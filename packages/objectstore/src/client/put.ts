@@ -17,7 +17,7 @@ export function attributesOf({ contentType, metadata, tags }: PutOptions): KeyAt
 
 export function conditionsOf({ ifMatch, ifNoneMatch }: PutOptions): { conditions?: Conditions } {
   if (ifMatch === undefined && ifNoneMatch === undefined) return {};
-  const unquoted = (etag: string): string[] => [etag.replace(/^"(.*)"$/, '$1')];
+  const unquoted = (etag: string): string[] => [etag.replace(/^(?:W\/)?"(.*)"$/, '$1')];
   return {
     conditions: {
       ...(ifMatch !== undefined && { ifMatch: unquoted(ifMatch) }),

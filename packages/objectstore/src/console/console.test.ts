@@ -7,6 +7,7 @@ import { eventually } from 'kontiki/testing';
 import type { ObjectListing } from 'kontiki-console';
 import type { AccessKeyOptions } from '../client/admin.js';
 import { type EmbeddedStore, startObjectStore } from '../node/embedded.js';
+import { HttpClient } from '../s3/test/http-client.test-support.js';
 
 let store: EmbeddedStore;
 let admin: Awaited<ReturnType<typeof logIn>>;
@@ -176,4 +177,64 @@ test('revoking a key ends its sessions and its downloads', async () => {
   await store.client.admin.createAccessKey({ user: 'admin', id: user.key.id });
   assert.equal((await content(url)).status, 401);
   assert.equal(await user.statusOf('GET store/buckets'), 401);
+});
+
+test('a key that is revoked while its request arrives creates no key and no bucket', async () => {
+  for (const [path, fields] of [
+    ['keys', { user: 'late', isAdmin: true }],
+    ['buckets', { name: 'late' }],
+  ] as const) {
+    const { key, session } = await logIn({ user: 'admin', isAdmin: true });
+    const headers = { authorization: `Bearer ${session}`, 'content-type': 'application/json' };
+    const sent = request(`${store.node.consoleUrl}/api/store/${path}`, { method: 'POST', headers });
+    await new Promise((done) => sent.write(' ', done));
+    // By the end of a later request, the console has checked the key of this one.
+    await admin.call('GET store/buckets');
+    await store.client.admin.revokeAccessKey(key.id);
+    const [reply] = await once(sent.end(JSON.stringify(fields)), 'response');
+    assert.equal(reply.resume().statusCode, 401);
+  }
+  await assert.rejects(store.client.getBucket('late'), { reason: 'NoSuchBucket' });
+});
+
+test('a public object shows nothing of its private bucket', async () => {
+  const client = new HttpClient(Number(new URL(store.endpoint).port), store.config.credentials);
+  await client.put('/two/logo', 'data', { 'x-amz-acl': 'public-read' });
+  const guest = await logIn({ user: 'guest' });
+  const { json } = await guest.call('GET store/object', { bucket: 'two', key: 'logo' });
+  assert.deepEqual(json.bucket, {
+    name: 'two',
+    versioning: null,
+    isPublic: false,
+    canWrite: false,
+  });
+  assert.deepEqual([json.current.size, json.current.owner], [4, '']);
+});
+
+test('a parameter, a condition or a version that would be ignored is refused', async () => {
+  await store.client.put('two', 'kept', 'v');
+  const statusOf = async (method: string, query: string, more = {}) => {
+    const headers = { authorization: `Bearer ${admin.session}`, ...more };
+    const url = `${store.node.consoleUrl}/api/store/object?bucket=two&${query}`;
+    return (await fetch(url, { method, headers })).status;
+  };
+  for (const refused of [
+    statusOf('GET', 'key=kept&versionId=null'),
+    statusOf('PUT', 'key=kept&replace=true&public=true'),
+    statusOf('PUT', 'key=kept&replace=true', { 'if-match': '"other"' }),
+    statusOf('PUT', 'key=%E9'),
+    statusOf('DELETE', 'key=other&key=kept'),
+    statusOf('DELETE', 'key=kept&versionId=nonsense'),
+  ]) {
+    assert.equal(await refused, 400);
+  }
+  assert.equal(String(await store.client.getBytes('two', 'kept')), 'v');
+});
+
+test('a login ignores the white space around pasted credentials', async () => {
+  const { id, secret } = admin.key;
+  assert.equal(
+    (await send('', 'POST session', { id: ` ${id}`, secret: `${secret}\n` })).status,
+    200,
+  );
 });

@@ -26,6 +26,7 @@ export async function shown<Result>(result: Promise<Result>): Promise<Result> {
     const message = cause.message.replace(/^(the|a|an|no|there) /, (word) =>
       word.replace(/^./, (first) => first.toUpperCase()),
     );
-    throw new ConsoleError(REASONS[cause.reason] ?? 'Conflict', message, { cause });
+    const reason = cause.details['isCaller'] ? 'LoginRequired' : REASONS[cause.reason];
+    throw new ConsoleError(reason ?? 'Conflict', message, { cause });
   }
 }

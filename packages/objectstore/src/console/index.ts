@@ -1,10 +1,12 @@
 /** Gives the web console its data. */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { AccessKeySummary, Page, StoreAccount, StoreSource } from 'kontiki-console';
+import { generateCredentials } from '../client/access-keys.js';
 import { ClusterAdmin } from '../client/admin.js';
 import type { ClusterClient } from '../client/cluster-client.js';
 import { withoutStraySpace } from '../model/credentials.js';
 import { type AccessKey, S3_VOLUME } from '../model/namespace.js';
+import { callerOf } from '../rpc/om-api.js';
 import { shown } from './errors.js';
 import { Objects, type Presign } from './objects.js';
 import { statusOf } from './status.js';
@@ -55,12 +57,16 @@ function accountOf(cluster: ClusterClient, key: AccessKey, presign?: Presign): S
     deleteObject: (name) => shown(objects.delete(name)),
     share: (request) => shown(objects.share(request, presign)),
     listAccessKeys: (cursor) => shown(listAccessKeys(cluster, cursor)),
-    async createAccessKey(wanted) {
-      const created = admin.createAccessKey({ ...wanted, buckets: wanted.buckets ?? undefined });
-      const { id, secret } = await shown(created);
-      return { id, secret };
+    async createAccessKey({ user, isAdmin, isReadOnly, buckets }) {
+      const credentials = generateCredentials(cluster.runtime.random);
+      const limits = { ...(isReadOnly && { isReadOnly }), ...(buckets && { buckets }) };
+      const created = { ...credentials, user, ...(isAdmin && { isAdmin }), ...limits };
+      await shown(cluster.om.call('createAccessKey', { key: created, ...callerOf(key) }));
+      return credentials;
     },
-    revokeAccessKey: (id) => shown(admin.revokeAccessKey(id)),
+    async revokeAccessKey(id) {
+      await shown(cluster.om.call('revokeAccessKey', { id, ...callerOf(key) }));
+    },
   };
 }
 

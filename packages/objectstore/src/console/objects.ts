@@ -12,6 +12,7 @@ import type {
   Page,
   ShareRequest,
   UploadRequest,
+  VisibleBucket,
 } from 'kontiki-console';
 import type { ClusterClient } from '../client/cluster-client.js';
 import { compareNames } from '../client/pages.js';
@@ -21,11 +22,12 @@ import { fromErrorRecord, StoreError } from '../model/errors.js';
 import {
   type AccessKey,
   type BucketInfo,
+  isVersionId,
   type KeyInfo,
   type KeySummary,
   S3_VOLUME,
 } from '../model/namespace.js';
-import type { BucketRef, Listing } from '../rpc/om-api.js';
+import { type BucketRef, callerOf, type Listing } from '../rpc/om-api.js';
 import { containerOf } from './status.js';
 
 /** Makes a presigned URL. Absent on a node that knows no S3 gateway. */
@@ -81,7 +83,7 @@ export class Objects {
     this.#authorize('write', { name: bucket, owner });
     const settings = isVersioned ? ({ versioning: 'enabled' } as const) : {};
     const args = { volume: S3_VOLUME, bucket, owner, layout: 'flat', settings } as const;
-    await this.#cluster.om.call('createBucket', args);
+    await this.#cluster.om.call('createBucket', { ...args, ...callerOf(this.#key) });
   }
 
   async deleteBucket(bucket: string): Promise<void> {
@@ -98,7 +100,7 @@ export class Objects {
       : await om.call('listKeys', args);
     const items = page.items.map(summaryOf);
     return {
-      bucket: this.#summaryOf(bucket),
+      bucket: this.#visible(bucket),
       folders: page.prefixes,
       items,
       next: cursorAfter(page),
@@ -107,7 +109,8 @@ export class Objects {
 
   async describe(name: ObjectName): Promise<ObjectReport> {
     const { bucket, ref, object } = await this.#open('read', name);
-    const hasVersions = bucket.versioning && decideAccess(this.#key, 'list', bucket) === 'allowed';
+    const mayList = decideAccess(this.#key, 'list', bucket) === 'allowed';
+    const hasVersions = bucket.versioning && mayList;
     const args = { ...ref, prefix: name.key, limit: MAX_VERSIONS + 1 };
     const listed = hasVersions ? (await this.#cluster.om.call('listVersions', args)).items : [];
     const versions = listed.filter(({ key }) => key === name.key).map(summaryOf);
@@ -115,13 +118,13 @@ export class Objects {
     const current = object && {
       ...summaryOf(object),
       etag: object.etag,
-      owner: object.owner,
+      owner: mayList ? object.owner : '',
       contentType: new Map(object.headers).get('content-type') ?? null,
       metadata: object.metadata ?? [],
       tags: decideAccess(this.#key, 'inspect', bucket) === 'allowed' ? (object.tags ?? []) : [],
     };
     return {
-      bucket: this.#summaryOf(bucket),
+      bucket: this.#visible(bucket),
       current: current ?? null,
       versions: versions.slice(0, MAX_VERSIONS),
       hasMoreVersions: versions.length > MAX_VERSIONS,
@@ -190,6 +193,9 @@ export class Objects {
 
   async delete({ bucket, key, versionId }: ObjectName): Promise<void> {
     const { ref } = await this.#open('write', { bucket });
+    if (versionId !== undefined && !isVersionId(versionId)) {
+      throw new StoreError('InvalidArgument', 'no version can have this id: choose a listed one');
+    }
     const keys = [{ key, ...(versionId !== undefined && { versionId }) }];
     const args = { ...ref, keys, owner: this.#key.user };
     const [result] = (await this.#cluster.om.call('deleteKeys', args)).results;
@@ -223,13 +229,20 @@ export class Objects {
     }
     const object = found.key?.isDeleteMarker || found.key?.isDirectory ? undefined : found.key;
     this.#authorize(action, bucket, object);
-    return { bucket, object, ref: { ...where, bucketId: bucket.id, accessKeyId: this.#key.id } };
+    return { bucket, object, ref: { ...where, bucketId: bucket.id, ...callerOf(this.#key) } };
   }
 
   async #find(action: Action, name: ObjectName): Promise<KeyInfo> {
     const { object } = await this.#open(action, name, true);
     if (object === undefined) throw missing(name);
     return object;
+  }
+
+  /** As over S3, what is public in a bucket tells nothing about the bucket itself. */
+  #visible(bucket: BucketInfo): VisibleBucket {
+    if (decideAccess(this.#key, 'inspect', bucket) === 'allowed') return this.#summaryOf(bucket);
+    const { name, isPublic = false } = bucket;
+    return { name, versioning: null, isPublic, canWrite: false };
   }
 
   #summaryOf(bucket: BucketInfo): BucketSummary {

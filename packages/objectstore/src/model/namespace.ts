@@ -6,6 +6,11 @@ export const S3_VOLUME = 's3v';
 /** The version id of a key that was written while versioning was not enabled. */
 export const NULL_VERSION = 'null';
 
+/** Whether any version could have this id. */
+export function isVersionId(text: string): boolean {
+  return text === NULL_VERSION || /^[01][0-9a-f]{13}$/.test(text);
+}
+
 /** Names and values that users choose. Not an object, where `__proto__` would be special. */
 export type Pairs = readonly (readonly [name: string, value: string])[];
 
@@ -20,6 +25,7 @@ export interface VolumeInfo {
   readonly owner: string;
   readonly createdMs: number;
   readonly metadata: Pairs;
+  /** Here `keys` limits the number of buckets, as in Ozone. */
   readonly quota: Quota;
 }
 
@@ -65,6 +71,8 @@ export interface BucketSettings {
   readonly cors?: readonly CorsRule[];
   readonly lifecycle?: readonly LifecycleRule[];
   readonly quota?: Quota;
+  /** With `BucketOwnerPreferred`, the ACL `bucket-owner-full-control` gives an object away. */
+  readonly objectOwnership?: 'ObjectWriter' | 'BucketOwnerPreferred';
 }
 
 export interface BucketInfo extends BucketSettings {
@@ -158,4 +166,6 @@ export interface AccessKey {
   /** If present, the only buckets that the key may use. */
   readonly buckets?: readonly string[];
   readonly createdMs: number;
+  /** Differs from that of an earlier key with the same id. Keys of older releases have none. */
+  readonly serial?: number;
 }

@@ -182,7 +182,8 @@ async function start(platform: Platform, options: NodeOptions, life: NodeLife): 
     stopped: life.stopped,
     updateTls({ cluster: clusterTls, https }) {
       if (clusterTls !== undefined) core.updateTls(clusterTls);
-      if (https !== undefined) frontEnds.s3?.updateTls(https);
+      const isOnlyForConsole = options.console?.tls && !options.s3?.tls;
+      if (https !== undefined && !isOnlyForConsole) frontEnds.s3?.updateTls(https);
       if (https !== undefined) web?.updateHttps(https);
     },
     close: () => life.close(),

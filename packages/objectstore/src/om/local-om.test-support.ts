@@ -61,13 +61,17 @@ export type LocalOm = Awaited<ReturnType<typeof localOm>>;
 
 /** The result is an `OmClient`. Background work happens only in `maintain`. */
 export async function localOm(
-  options: { readonly settings?: Partial<OmSettings>; readonly now?: () => number } = {},
+  options: {
+    readonly settings?: Partial<OmSettings>;
+    readonly now?: () => number;
+    readonly level?: () => number;
+  } = {},
 ) {
   const scm = new FakeScm();
   const settings = omSettings(options.settings);
   let offsetMs = 0;
   const now = (): number => (options.now ?? Date.now)() + offsetMs;
-  const service = await localService(omDefinition({ scm, settings }), now);
+  const service = await localService(omDefinition({ scm, settings }), now, options.level);
   const work: Maintenance = {
     read: (body) => service.database.read(body),
     om: service,

@@ -117,7 +117,7 @@ test('access keys are created once, listed without secrets, and revoked at once'
   const { items } = await om.call('listAccessKeys', { limit: 9 });
   assert.deepEqual(items, [{ id: 'AK1', user: owner, createdMs: START_MS }]);
   const lookup = () => om.call('lookup', { volume: 's3v', accessKeyId: 'AK1', bucket: 'none' });
-  assert.deepEqual(await lookup(), { accessKey: { ...key, createdMs: START_MS } });
+  assert.deepEqual(await lookup(), { accessKey: { ...key, createdMs: START_MS, serial: 1 } });
   const bucket = await newBucket(om);
   await bucket.put('k', { accessKeyId: 'AK1' });
   await om.call('revokeAccessKey', key);

@@ -21,9 +21,11 @@ import type { OmClient } from '../rpc/om-api.js';
 import type { ScmClient } from '../rpc/scm-api.js';
 import type { ServiceClient } from '../rpc/service.js';
 import type { Commands, Reply } from './commands/command.js';
+import { conditionsOf } from './commands/conditions.js';
 import { fileCommands } from './commands/files.js';
 import { keyCommands } from './commands/keys.js';
 import { multipartCommands } from './commands/multipart.js';
+import { keyArgsIn, normalizePaths } from './commands/paths.js';
 import { bucketCommands, volumeCommands } from './commands/volumes-and-buckets.js';
 import { writeCommands } from './commands/writes.js';
 import { Placement } from './placement.js';
@@ -146,6 +148,11 @@ export class OzoneService {
       if (command === undefined) {
         throw unsupported(`the command ${name}`, 'its manual lists the commands that it serves');
       }
+      const keyArgs = keyArgsIn(request);
+      if (keyArgs && !command.isConditional && conditionsOf(keyArgs)) {
+        throw unsupported(`${name} with an expected ETag or generation`, 'send it without');
+      }
+      await normalizePaths(request, limited(om, settings.leaderTimeoutMs));
       const reply = await command.run(request, {
         om: limited(om, settings.leaderTimeoutMs, caller.callId && `${caller.callId}.${cmdType}`),
         placement: this.#placement,

@@ -25,13 +25,22 @@ import type {
 } from '../model/namespace.js';
 import type { Empty, ServiceClient } from './service.js';
 
-export interface BucketRef {
+/** The access key that a call was authorized with. Once it is revoked: `NoSuchAccessKey`. */
+export interface Caller {
+  readonly accessKeyId?: string;
+  /** Tells the key from a later one with the same id. 0 for a key without a `serial`. */
+  readonly accessKeySerial?: number;
+}
+
+export function callerOf({ id, serial = 0 }: AccessKey): Caller {
+  return { accessKeyId: id, accessKeySerial: serial };
+}
+
+export interface BucketRef extends Caller {
   readonly volume: string;
   readonly bucket: string;
   /** If given, a bucket with this name and another id counts as `NoSuchBucket`. */
   readonly bucketId?: number;
-  /** If given, the call fails with `NoSuchAccessKey` once that key is revoked. */
-  readonly accessKeyId?: string;
 }
 
 export interface KeyRef extends BucketRef {
@@ -134,15 +143,17 @@ export interface OmCommands {
   createVolume(args: { volume: string; owner: string; metadata?: Pairs; quota?: Quota }): Empty;
   deleteVolume(args: { volume: string }): Empty;
   /** `BucketExists` has the `owner` in its details. */
-  createBucket(args: {
-    volume: string;
-    bucket: string;
-    owner: string;
-    layout: BucketLayout;
-    location?: string;
-    metadata?: Pairs;
-    settings?: BucketSettings;
-  }): BucketInfo;
+  createBucket(
+    args: Caller & {
+      volume: string;
+      bucket: string;
+      owner: string;
+      layout: BucketLayout;
+      location?: string;
+      metadata?: Pairs;
+      settings?: BucketSettings;
+    },
+  ): BucketInfo;
   /** Open multipart uploads go with the bucket. */
   deleteBucket(args: BucketRef): Empty;
   updateBucket(
@@ -158,7 +169,10 @@ export interface OmCommands {
     exclude?: Exclusions;
     /** Checked now, to fail early. With `file`, by the rules of Hadoop's `create`. */
     target?: KeyRef & { uploadId?: string; file?: { overwrite: boolean; parents: boolean } };
-    /** For Ozone's clients, which cannot renew: the upload is valid for a week. */
+    /**
+     * For Ozone's clients, which cannot renew: the upload is valid for a week. The parents of its
+     * `target` are created at once, and the commit fails if the path leads elsewhere by then.
+     */
     isLongLived?: boolean;
     /** `commitKey` takes its owner, and what it lacks itself. The metadata of both are joined. */
     intent?: WriteIntent;
@@ -247,6 +261,8 @@ export interface OmCommands {
       checksum?: { algorithm: ChecksumAlgorithm; value: string; type?: ChecksumType };
       /** `ChecksumMismatch` if the upload was started with the other type. */
       checksumType?: ChecksumType;
+      /** The caller has read the named parts, and found this checksum of all their bytes. */
+      verifiedChecksum?: ObjectChecksum;
       size?: number;
       conditions?: Conditions;
     },
@@ -254,20 +270,24 @@ export interface OmCommands {
   abortMultipartUpload(args: UploadRef): Empty;
 
   /** With `ifNone`, it does nothing once the store has had any key: for the first start. */
-  createAccessKey(args: { key: Omit<AccessKey, 'createdMs'>; ifNone?: boolean }): {
+  createAccessKey(args: Caller & { key: Omit<AccessKey, 'createdMs'>; ifNone?: boolean }): {
     isCreated: boolean;
   };
-  revokeAccessKey(args: { id: string }): Empty;
+  revokeAccessKey(args: Caller & { id: string }): Empty;
 }
 
+/** `bucketCount` is present if the query asked for it. */
+export type CountedVolume = VolumeInfo & { readonly bucketCount?: number };
+
 export interface OmQueries {
-  getVolume(args: { volume: string }): VolumeInfo;
+  getVolume(args: { volume: string; countBuckets?: boolean }): CountedVolume;
   listVolumes(args: {
     owner?: string;
     prefix?: string;
     after?: string;
     limit: number;
-  }): Page<VolumeInfo>;
+    countBuckets?: boolean;
+  }): Page<CountedVolume>;
   getBucket(args: BucketRef): BucketInfo;
   listBuckets(args: {
     volume: string;
@@ -308,8 +328,8 @@ export interface OmQueries {
   getMultipartUpload(args: UploadRef): MultipartUploadInfo;
   listMultipartUploads(args: ListArgs & { afterUploadId?: string }): Listing<MultipartUploadInfo>;
   listParts(
-    args: UploadRef & { after?: number; limit: number },
-  ): Page<PartInfo> & { upload: MultipartUploadInfo };
+    args: UploadRef & { after?: number; limit: number; withBlocks?: boolean },
+  ): Page<PartInfo & { blocks?: readonly BlockRef[] }> & { upload: MultipartUploadInfo };
 
   listAccessKeys(args: { after?: string; limit: number }): Page<Omit<AccessKey, 'secret'>>;
 

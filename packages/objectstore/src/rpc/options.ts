@@ -2,6 +2,8 @@ import * as v from 'valibot';
 import { StoreError } from '../model/errors.js';
 
 export const text = v.optional(v.string());
+/** For a value whose absence has a meaning, which an empty text must not get by accident. */
+export const filledText = v.optional(v.pipe(v.string(), v.regex(/\S/, 'not be empty')));
 export const flag = v.optional(v.boolean());
 export const texts = v.optional(v.array(v.string()));
 export const whole = v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(0)));
@@ -19,6 +21,7 @@ export function checkOptions(caller: string, options: unknown, entries: v.Object
   let problem = `option "${name}" must be ${issue.expected ?? `a valid ${issue.type}`}`;
   if (name === null) problem = 'the options must be an object';
   else if (issue.expected === 'never') problem = `unknown option "${name}"${known}`;
+  else if (/^not |^be /.test(issue.message)) problem = `option "${name}" must ${issue.message}`;
   else if (issue.input === undefined) problem = `option "${name}" is required`;
   throw new StoreError('InvalidArgument', `${caller}: ${problem}`);
 }

@@ -2,7 +2,7 @@ import type { Runtime } from 'kontiki';
 import type { DataAccess } from '../client/data-access.js';
 import { type AccessTarget, type Action, DENIAL_MESSAGES, decideAccess } from '../model/access.js';
 import { type AccessKey, type BucketInfo, type KeyInfo, S3_VOLUME } from '../model/namespace.js';
-import type { BucketRef, OmClient } from '../rpc/om-api.js';
+import { type BucketRef, callerOf, type OmClient } from '../rpc/om-api.js';
 import type { ChunkVerifier } from './auth/claim.js';
 import type { HashPool } from './body/hash-pool.js';
 import { S3Error } from './errors.js';
@@ -88,7 +88,7 @@ export function accessKeyOf({ accessKey }: Call): AccessKey {
  */
 export function bucketRef({ accessKey }: Call, { name, id }: BucketInfo): BucketRef {
   const ref = { volume: S3_VOLUME, bucket: name, bucketId: id };
-  return accessKey === undefined ? ref : { ...ref, accessKeyId: accessKey.id };
+  return accessKey === undefined ? ref : { ...ref, ...callerOf(accessKey) };
 }
 
 export const refOf = (call: BucketCall): BucketRef => bucketRef(call, call.bucket);
@@ -99,7 +99,11 @@ export function noSuchBucket(name: string): S3Error {
   });
 }
 
-export function checkExpectedOwner(request: S3Request, header: string, bucket: BucketInfo): void {
+export function checkExpectedOwner(
+  request: S3Request,
+  header: string,
+  bucket: Pick<BucketInfo, 'owner'>,
+): void {
   if ((request.headers.get(header) ?? bucket.owner) === bucket.owner) return;
   throw new S3Error('AccessDenied', `The owner of the bucket is not the one that ${header} names.`);
 }

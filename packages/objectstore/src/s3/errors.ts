@@ -53,6 +53,7 @@ const STATUSES = {
   ServerSideEncryptionConfigurationNotFoundError: 404,
   MethodNotAllowed: 405,
   BucketAlreadyExists: 409,
+  BucketAlreadyOwnedByYou: 409,
   BucketNotEmpty: 409,
   PathConflict: 409,
   MissingContentLength: 411,

@@ -1,7 +1,7 @@
 import type { Logger } from 'kontiki';
 import { messageOf } from '../model/errors.js';
 import { S3_VOLUME } from '../model/namespace.js';
-import { type Claim, unknownAccessKey } from './auth/claim.js';
+import { type Claim, unknownAccessKey, verifyWith } from './auth/claim.js';
 import { readClaim } from './auth/index.js';
 import {
   authorize,
@@ -89,8 +89,9 @@ export class Handler {
     const { bucket, accessKey, key: object } = found;
     if (bucket?.cors) exchange.commonHeaders.push(...corsHeaders(bucket.cors, request));
     if (claim !== undefined && accessKey === undefined) throw unknownAccessKey(claim.accessKeyId);
+    const nowMs = services.runtime.clock.wallTimeMs();
     const verifier =
-      accessKey && claim?.verify(accessKey.secret, services.runtime.clock.wallTimeMs());
+      accessKey && verifyWith(accessKey.secret, (secret) => claim?.verify(secret, nowMs));
     const call: Call = { services, exchange, request, accessKey, verifier, bucket, object };
     try {
       const reply = await run(route, call);

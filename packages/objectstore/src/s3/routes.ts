@@ -1,11 +1,15 @@
 /** Chooses the operation of a request. A request that fits none exactly is refused. */
 import type { Action } from '../model/access.js';
+import { refuseBody } from './body/transfer.js';
 import type { BucketCall, Call } from './call.js';
-import { invalidArgument, notImplemented, S3Error } from './errors.js';
+import { checkInputs } from './check-inputs.js';
+import { notImplemented, S3Error } from './errors.js';
 import type { Reply } from './http/reply.js';
 import { checkKey, type S3Request, versionIdOf } from './http/request.js';
+import { INPUTS, type OperationName } from './inputs.js';
 import * as acl from './operations/acl.js';
 import * as buckets from './operations/buckets.js';
+import { completeMultipartUpload } from './operations/complete-upload.js';
 import { COPY_SOURCE, copyObject, uploadPartCopy } from './operations/copy.js';
 import * as cors from './operations/cors.js';
 import { deleteObject, deleteObjects } from './operations/delete-objects.js';
@@ -13,11 +17,12 @@ import { getObject, getObjectAttributes } from './operations/get-object.js';
 import * as lifecycle from './operations/lifecycle.js';
 import * as listing from './operations/listing.js';
 import * as multipart from './operations/multipart.js';
+import * as ownership from './operations/ownership.js';
 import { postObject } from './operations/post-object.js';
 import { putObject } from './operations/put-object.js';
 import * as tagging from './operations/tagging.js';
 import { UNSET_SETTINGS } from './operations/unset-settings.js';
-import { refuseUnsupportedHeaders, UNSUPPORTED_SUBRESOURCES } from './unsupported.js';
+import { UNSUPPORTED_SUBRESOURCES } from './unsupported.js';
 
 /** Undefined if the operation has sent the response itself. */
 type Run<C> = (call: C) => Reply | Promise<Reply | undefined>;
@@ -31,11 +36,23 @@ export type Route = { readonly name: string; readonly needs?: Needs | undefined 
   | { readonly action: Action | 'form'; readonly run: Run<BucketCall> }
 );
 
-function on(name: string, action: Action | 'form', run: Run<BucketCall>, needs?: Needs): Route {
-  return { name, action, run, needs };
+type Operation = Route & { readonly name: OperationName };
+
+function on(
+  name: OperationName,
+  action: Action | 'form',
+  run: Run<BucketCall>,
+  needs?: Needs,
+): Operation {
+  if (action !== 'write' || INPUTS[name].hasBody) return { name, action, run, needs };
+  const runWithoutBody: Run<BucketCall> = async (call) => {
+    await refuseBody(call, name);
+    return await run(call);
+  };
+  return { name, action, run: runWithoutBody, needs };
 }
 
-type Routes = Readonly<Record<string, Route>>;
+type Routes = Readonly<Record<string, Operation>>;
 
 /** By method, and subresource if there is one. */
 const SERVICE_ROUTES: Routes = {
@@ -66,6 +83,21 @@ const BUCKET_ROUTES: Routes = {
   'GET lifecycle': on('GetBucketLifecycle', 'inspect', lifecycle.getBucketLifecycle),
   'PUT lifecycle': on('PutBucketLifecycle', 'write', lifecycle.putBucketLifecycle),
   'DELETE lifecycle': on('DeleteBucketLifecycle', 'write', buckets.deleteSetting('lifecycle')),
+  'GET ownershipControls': on(
+    'GetBucketOwnershipControls',
+    'inspect',
+    ownership.getOwnershipControls,
+  ),
+  'PUT ownershipControls': on(
+    'PutBucketOwnershipControls',
+    'write',
+    ownership.putOwnershipControls,
+  ),
+  'DELETE ownershipControls': on(
+    'DeleteBucketOwnershipControls',
+    'write',
+    buckets.deleteSetting('objectOwnership'),
+  ),
   ...Object.fromEntries(
     Object.entries(UNSET_SETTINGS).map(([name, run]) => [
       `GET ${name}`,
@@ -88,7 +120,7 @@ const OBJECT_ROUTES: Routes = {
   'POST uploads': on('CreateMultipartUpload', 'write', multipart.createMultipartUpload),
   'PUT uploadId': on('UploadPart', 'write', multipart.uploadPart),
   'GET uploadId': on('ListParts', 'inspect', multipart.listParts),
-  'POST uploadId': on('CompleteMultipartUpload', 'write', multipart.completeMultipartUpload),
+  'POST uploadId': on('CompleteMultipartUpload', 'write', completeMultipartUpload),
   'DELETE uploadId': on('AbortMultipartUpload', 'write', multipart.abortMultipartUpload),
 };
 
@@ -102,44 +134,34 @@ const SUBRESOURCES = new Set([
   ...UNSUPPORTED_SUBRESOURCES,
 ]);
 
-/** Parameters that clients may send without a value. */
-const ARGUMENT = /^(x-|max-)|(prefix|delimiter|marker|token|-type|-after|-owner|versionId)$/i;
-
 export function routeOf(request: S3Request): Route {
   const { method, bucket, key, query, headers } = request;
   if (method === 'OPTIONS') return PREFLIGHT;
   checkKey(key);
   const subresource = subresourceOf(request);
   const routes = key !== '' ? OBJECT_ROUTES : bucket === undefined ? SERVICE_ROUTES : BUCKET_ROUTES;
-  const route = routes[subresource === undefined ? method : `${method} ${subresource}`];
-  if (route === undefined) {
+  const found = routes[subresource === undefined ? method : `${method} ${subresource}`];
+  if (found === undefined) {
     if (subresource !== undefined) throw notImplemented(`${method} with ?${subresource} here`);
     throw new S3Error('MethodNotAllowed', `${method} is not allowed on this resource.`);
   }
-  refuseUnsupportedHeaders(headers);
-  if (method === 'GET' || method === 'HEAD') return route;
-  const { name } = route;
-  if (query.has('partNumber') && name !== 'UploadPart') {
-    throw invalidArgument('partNumber', `${name} does not take a partNumber.`);
-  }
-  if (versionIdOf(query) !== undefined && route.needs === undefined && name !== 'DeleteObject') {
-    throw invalidArgument('versionId', `${name} does not take a versionId.`);
-  }
-  if (name === 'UploadPart' && headers.has(COPY_SOURCE)) return PART_COPY;
-  if (name !== 'PutObject') return route;
+  const route = variantOf(found, headers);
+  checkInputs(route.name, request, subresource);
+  versionIdOf(query);
+  return route;
+}
+
+function variantOf(route: Operation, headers: S3Request['headers']): Operation {
+  if (route.name === 'UploadPart' && headers.has(COPY_SOURCE)) return PART_COPY;
+  if (route.name !== 'PutObject') return route;
   if (headers.has(COPY_SOURCE)) return COPY;
   return headers.has('if-match') || headers.has('if-none-match') ? CONDITIONAL_PUT : route;
 }
 
-/**
- * An unknown parameter without a value may be a subresource that is newer than this code. Only the
- * read of an object ignores it, since browsers add such parameters to get past caches.
- */
-function subresourceOf({ method, key, query }: S3Request): string | undefined {
-  const isRead = key !== '' && (method === 'GET' || method === 'HEAD');
+function subresourceOf({ query }: S3Request): string | undefined {
   let subresource: string | undefined;
-  for (const [name, value] of query) {
-    if (!SUBRESOURCES.has(name) && (isRead || value !== '' || ARGUMENT.test(name))) continue;
+  for (const name of query.keys()) {
+    if (!SUBRESOURCES.has(name)) continue;
     if (subresource !== undefined) throw notImplemented(`?${subresource} together with ?${name}`);
     subresource = name;
   }

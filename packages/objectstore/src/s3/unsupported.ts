@@ -1,6 +1,5 @@
 /** What requests can ask for and the store lacks. Ignoring it would deceive the client. */
 import { notImplemented, S3Error } from './errors.js';
-import type { Headers } from './http/request.js';
 
 /** Besides those that the routes name. */
 export const UNSUPPORTED_SUBRESOURCES: readonly string[] = `abac analytics annotation
@@ -23,20 +22,24 @@ const UNSUPPORTED_HEADER = new RegExp(
 
 const OTHER_STORAGE_CLASS = /^(REDUCED_REDUNDANCY|\w+_IA|INTELLIGENT_TIERING|GLACIER\w*|DEEP_\w+)$/;
 
-export function refuseUnsupportedHeaders(headers: Headers): void {
-  for (const name of headers.keys()) {
-    if (UNSUPPORTED_HEADER.test(name)) throw notImplemented(`the header ${name}`);
-  }
-  if (headers.get('x-amz-bucket-object-lock-enabled')?.toLowerCase() === 'true') {
-    throw notImplemented('object lock');
-  }
-  if (headers.get('x-amz-object-ownership') === 'BucketOwnerEnforced') {
-    throw notImplemented('buckets whose ACLs are disabled');
-  }
-  const storageClass = headers.get('x-amz-storage-class') || 'STANDARD';
-  if (storageClass === 'STANDARD') return;
-  if (OTHER_STORAGE_CLASS.test(storageClass)) {
-    throw notImplemented(`the storage class ${storageClass}. Use STANDARD`);
+/** Headers of which only one value can be served, and what the others ask for. */
+const ONLY_VALUES = new Map<string, readonly [value: string, otherwise: string]>([
+  ['x-amz-bucket-object-lock-enabled', ['false', 'object lock']],
+  ['x-amz-bucket-namespace', ['global', 'namespaces of buckets']],
+  ['x-amz-meta-snowball-auto-extract', ['false', 'unpacking archives. Upload each object']],
+  [
+    'x-amz-transition-default-minimum-object-size',
+    ['all_storage_classes_128k', 'lifecycle transitions'],
+  ],
+]);
+
+export function refuseUnsupported(header: string, value: string): void {
+  if (UNSUPPORTED_HEADER.test(header)) throw notImplemented(`the header ${header}`);
+  const only = ONLY_VALUES.get(header);
+  if (only !== undefined && value.toLowerCase() !== only[0]) throw notImplemented(only[1]);
+  if (header !== 'x-amz-storage-class' || value === 'STANDARD') return;
+  if (OTHER_STORAGE_CLASS.test(value)) {
+    throw notImplemented(`the storage class ${value}. Use STANDARD`);
   }
   throw new S3Error('InvalidStorageClass', 'The only storage class is STANDARD.');
 }

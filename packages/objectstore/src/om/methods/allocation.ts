@@ -1,6 +1,6 @@
 /** The commands that hand out blocks. */
 import * as v from 'valibot';
-import type { Reader } from '../../db/types.js';
+import type { Reader, Transaction } from '../../db/types.js';
 import type { AllocatedBlock, Exclusions } from '../../model/blocks.js';
 import type { BlockLease, Conditions, OmCommands } from '../../rpc/om-api.js';
 import { count } from '../../rpc/parse.js';
@@ -8,7 +8,15 @@ import type { ArgsOf } from '../../rpc/service.js';
 import type { OmSettings } from '../settings.js';
 import { closeOpenKey, createLease, createOpenKey, extendOpenKey } from '../state/allocations.js';
 import { requireBucket } from '../state/buckets.js';
-import { checkedSlot, keyExists, namesDirectory, noParent, notAFile } from '../state/entries.js';
+import {
+  checkedSlot,
+  keyExists,
+  makeSlot,
+  namesDirectory,
+  noParent,
+  notAFile,
+  parentIdOf,
+} from '../state/entries.js';
 import { checkConditions } from '../state/key-writes.js';
 import { MAX_BLOCKS_PER_CALL } from '../state/limits.js';
 import { requireUpload } from '../state/uploads.js';
@@ -56,9 +64,11 @@ export function allocationCommands(
       blocks: await supply.blocks(blockCount, exclude),
       validMs: isLongLived ? settings.longLivedOpenKeyMs : settings.openKeyMs,
     }),
-    apply(tx, { target, intent }, { timeMs, prepared: { blocks, validMs } }) {
+    apply(tx, { target, intent, isLongLived }, { timeMs, level, prepared: { blocks, validMs } }) {
       if (target !== undefined) checkTarget(tx, target, intent?.conditions);
-      const openId = createOpenKey(tx, validMs, timeMs, intent);
+      const isPinned = level >= 2 && target && isLongLived;
+      const parent = isPinned ? makeParent(tx, target, intent?.owner, timeMs) : {};
+      const openId = createOpenKey(tx, validMs, timeMs, { intent, ...parent });
       extendOpenKey(tx, openId, blocks, timeMs);
       return { openId, blocks, validMs };
     },
@@ -92,11 +102,20 @@ export function allocationCommands(
   return { openKey, allocateBlocks, abortKey, leaseBlocks };
 }
 
-function checkTarget(
-  reader: Reader,
-  target: NonNullable<ArgsOf<OmCommands, 'openKey'>['target']>,
-  conditions: Conditions | undefined,
-): void {
+type Target = NonNullable<ArgsOf<OmCommands, 'openKey'>['target']>;
+
+/**
+ * Creates the parents of a file when it is opened, and not when it is committed. Otherwise a slow
+ * task of a failed job would bring back its deleted directory, or add its output to the next run's.
+ */
+function makeParent(tx: Transaction, target: Target, owner: string | undefined, timeMs: number) {
+  const bucket = requireBucket(tx, target);
+  if (target.uploadId !== undefined || namesDirectory(bucket, target.key)) return {};
+  const slot = makeSlot(tx, bucket, target.key, { owner: owner ?? bucket.owner, timeMs });
+  return { parentId: parentIdOf(slot) };
+}
+
+function checkTarget(reader: Reader, target: Target, conditions: Conditions | undefined): void {
   const { key, uploadId, file } = target;
   const bucket = requireBucket(reader, target);
   if (uploadId !== undefined) {

@@ -1,7 +1,17 @@
 import * as v from 'valibot';
 import { numberKey } from '../../db/keys.js';
+import type { Reader } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
-import { addUsage, bucketInfo, requireBucket, requireVolume, usageOf } from '../state/buckets.js';
+import type { VolumeInfo } from '../../model/namespace.js';
+import {
+  addUsage,
+  bucketInfo,
+  countBuckets,
+  requireBucket,
+  requireCaller,
+  requireVolume,
+  usageOf,
+} from '../state/buckets.js';
 import { addGarbage } from '../state/content.js';
 import { addCount, admit, nextId } from '../state/counters.js';
 import { hasChildren } from '../state/entries.js';
@@ -11,6 +21,7 @@ import { fields, pageOf, type SomeCommands, type SomeQueries } from './method-ty
 import {
   bucketRef,
   bucketSettings,
+  caller,
   listOf,
   name,
   owner,
@@ -29,16 +40,23 @@ export const bucketCommands: SomeCommands<'createBucket' | 'deleteBucket' | 'upd
       location: v.optional(text(256)),
       metadata: v.optional(pairs),
       settings: v.optional(bucketSettings),
+      ...caller,
     }),
-    apply(tx, { bucket: name, metadata = [], settings, ...chosen }, { timeMs }) {
+    async apply(tx, { bucket: name, metadata = [], settings, ...rest }, { timeMs, level }) {
+      const { accessKeyId: _id, accessKeySerial: _serial, ...named } = rest;
+      // The older release does not know the caller, and stores it with the other arguments.
+      const chosen = level >= 2 ? named : rest;
+      if (level >= 2) requireCaller(tx, rest);
       checkName('bucket', name);
-      const volumeId = requireVolume(tx, chosen.volume).id;
+      const volume = requireVolume(tx, chosen.volume);
+      const volumeId = volume.id;
       const existing = tx.get(BUCKETS, childKey(volumeId, name));
       if (existing !== undefined) {
         throw new StoreError('BucketExists', `the bucket ${name} exists: choose another name`, {
           details: { owner: existing.owner },
         });
       }
+      if (level >= 2) await checkBucketQuota(tx, volume);
       admit(tx, 'buckets');
       const id = nextId(tx);
       const bucket = { ...chosen, name, id, volumeId, createdMs: timeMs, metadata, ...settings };
@@ -99,6 +117,13 @@ export const bucketQueries: SomeQueries<'getBucket' | 'listBuckets'> = {
     },
   },
 };
+
+async function checkBucketQuota(reader: Reader, { id, name, quota }: VolumeInfo): Promise<void> {
+  const most = quota.keys;
+  if (most === undefined || (await countBuckets(reader, id, most)) < most) return;
+  const what = `this would exceed the quota of ${most} buckets of the volume ${name}`;
+  throw new StoreError('QuotaExceeded', `${what}: delete a bucket, or use another volume`);
+}
 
 function checked(bucket: Bucket): Bucket {
   if (bucket.versioning === undefined || bucket.layout === 'flat') return bucket;

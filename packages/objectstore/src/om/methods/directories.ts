@@ -18,6 +18,7 @@ import {
   notAFile,
   putDirectory,
   type Slot,
+  touchParent,
 } from '../state/entries.js';
 import { keyInfoOf } from '../state/key-rows.js';
 import { noSuchKey } from '../state/key-writes.js';
@@ -44,7 +45,7 @@ export const directoryCommands: SomeCommands<'createDirectory' | 'renameKey'> = 
   },
   renameKey: {
     parse: fields({ ...keyRef, to: name, overwrite: flag, intoDirectory: flag }),
-    async apply(tx, args, { timeMs }) {
+    async apply(tx, args, { timeMs, level }) {
       const bucket = requireBucket(tx, args);
       if (bucket.versioning !== undefined) {
         const message = 'a key with versions cannot be renamed: copy it, and delete the original';
@@ -67,6 +68,7 @@ export const directoryCommands: SomeCommands<'createDirectory' | 'renameKey'> = 
       }
       detach(tx, from, from.row);
       attach(tx, to, from.row);
+      if (level >= 2) for (const slot of [from, to]) touchParent(tx, slot, timeMs);
       return {};
     },
   },

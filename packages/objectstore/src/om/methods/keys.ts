@@ -5,10 +5,10 @@ import { StoreError } from '../../model/errors.js';
 import type { KeyAttributes } from '../../model/namespace.js';
 import type { WriteIntent } from '../../rpc/om-api.js';
 import { count } from '../../rpc/parse.js';
-import { commitData, discardData, intentOf } from '../state/allocations.js';
+import { commitData, discardData, openKeyOf } from '../state/allocations.js';
 import { bucketInfo, findBucket, requireBucket, withinQuota } from '../state/buckets.js';
 import { retainContent } from '../state/content.js';
-import { findSlot, namesDirectory, notAFile } from '../state/entries.js';
+import { checkParent, findSlot, namesDirectory, notAFile } from '../state/entries.js';
 import { etagOf, keyInfoOf, storedChecksum, writtenOf } from '../state/key-rows.js';
 import { checkConditions, withVersion, writeKey } from '../state/key-writes.js';
 import { quoted } from '../state/limits.js';
@@ -32,11 +32,13 @@ export const keyCommands: SomeCommands<'commitKey' | 'copyKey' | 'updateKey'> = 
       conditions,
     }),
     apply(tx, given, { timeMs, level }) {
-      const args = withIntent(given, intentOf(tx, given.data));
+      const { intent, parentId } = openKeyOf(tx, given.data) ?? {};
+      const args = withIntent(given, intent);
       const { key, data, owner, etag } = args;
       const target = [args.volume, args.bucket, key];
       return commitData(tx, { data, target, timeMs, level }, (claim) => {
         const bucket = requireBucket(tx, args);
+        if (parentId !== undefined) checkParent(tx, bucket, key, parentId);
         const content = claim();
         if (data.size === 0 && namesDirectory(bucket, key)) {
           // This is how S3 clients make a folder.

@@ -22,7 +22,15 @@ import {
 import { type Bucket, PARTS, type PartRow, type StoredBlock, UPLOADS } from '../state/tables.js';
 import { noSuchUpload, removeUpload, uploadKey } from '../state/uploads.js';
 import { fields, type PreparedCommand } from './method-types.js';
-import { algorithm, checksumType, conditions, listOf, text, uploadRef } from './schemas.js';
+import {
+  algorithm,
+  checksum,
+  checksumType,
+  conditions,
+  listOf,
+  text,
+  uploadRef,
+} from './schemas.js';
 
 type Completion = ArgsOf<OmCommands, 'completeMultipartUpload'>;
 type NamedPart = Completion['parts'][number];
@@ -43,11 +51,12 @@ export function completionCommand({
       parts: v.pipe(listOf(namedPart, MAX_PARTS), v.minLength(1)),
       checksum: v.optional(v.object({ ...claimed, type: v.optional(checksumType) })),
       checksumType: v.optional(checksumType),
+      verifiedChecksum: checksum,
       size: v.optional(count),
       conditions,
     }),
     prepare: () => ({ minPartBytes }),
-    async apply(tx, args, { timeMs, prepared }) {
+    async apply(tx, args, { timeMs, prepared, level }) {
       const bucket = requireBucket(tx, args);
       const upload = tx.get(UPLOADS, uploadKey(bucket, args));
       if (upload === undefined) return earlierResult(tx, bucket, args);
@@ -56,7 +65,8 @@ export function completionCommand({
       const parts = chosen.map(({ info }) => info);
       const size = checkedSize(parts, args.size, prepared.minPartBytes);
       checkType(upload.info, args.checksumType);
-      const sum = storedChecksum(checkedChecksum(upload.info, parts, args.checksum));
+      const verified = level >= 2 ? args.verifiedChecksum : undefined;
+      const sum = storedChecksum(verified ?? checkedChecksum(upload.info, parts, args.checksum));
 
       const blocks: StoredBlock[] = [];
       const isChosen = new Set(chosen);

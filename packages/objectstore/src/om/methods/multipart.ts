@@ -11,7 +11,7 @@ import { addGarbage, releaseContent } from '../state/content.js';
 import { admit, nextId } from '../state/counters.js';
 import { checkedSlot, notAFile } from '../state/entries.js';
 import { collect } from '../state/garbage.js';
-import { opaqueEtag } from '../state/key-rows.js';
+import { blockRefsOf, opaqueEtag } from '../state/key-rows.js';
 import { MAX_PARTS } from '../state/limits.js';
 import { defaultType, supportsType } from '../state/multipart-checksums.js';
 import { type Bucket, PARTS, pairKey, UPLOADS, type UploadRow } from '../state/tables.js';
@@ -94,11 +94,18 @@ export const multipartQueries: SomeQueries<'getMultipartUpload' | 'listParts'> =
     run: (reader, args) => requireUpload(reader, requireBucket(reader, args), args).info,
   },
   listParts: {
-    parse: fields({ ...uploadRef, after: v.optional(count), limit: schema.pageLimit }),
+    parse: fields({
+      ...uploadRef,
+      after: v.optional(count),
+      limit: schema.pageLimit,
+      withBlocks: schema.flag,
+    }),
     async run(reader, args) {
       const { id, info } = requireUpload(reader, requireBucket(reader, args), args);
       const range = { prefix: numberKey(id), from: `${pairKey(id, args.after ?? 0)}\0` };
-      const page = await pageOf(reader.scan(PARTS, range), args.limit, (part) => part.info);
+      const page = await pageOf(reader.scan(PARTS, range), args.limit, ({ info, data }) =>
+        args.withBlocks ? { ...info, blocks: blockRefsOf(reader, data) } : info,
+      );
       return { ...page, upload: info };
     },
   },

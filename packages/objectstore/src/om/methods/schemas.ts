@@ -42,12 +42,8 @@ export const pairs = v.pipe(
   ),
 );
 
-export const bucketRef = {
-  volume: name,
-  bucket: name,
-  bucketId: v.optional(count),
-  accessKeyId: optionalName,
-};
+export const caller = { accessKeyId: optionalName, accessKeySerial: v.optional(count) };
+export const bucketRef = { volume: name, bucket: name, bucketId: v.optional(count), ...caller };
 export const keyRef = { ...bucketRef, key: name };
 export const versionRef = { ...keyRef, versionId: optionalName };
 export const uploadRef = { ...keyRef, uploadId: name };
@@ -161,4 +157,5 @@ export const bucketSettings = v.object({
   cors: v.optional(rulesOf(corsRule, 100)),
   lifecycle: v.optional(rulesOf(lifecycleRule, 1000)),
   quota: v.optional(quota),
+  objectOwnership: v.optional(v.picklist(['ObjectWriter', 'BucketOwnerPreferred'])),
 });

@@ -1,13 +1,15 @@
 import * as v from 'valibot';
 import { numberKey, textKey } from '../../db/keys.js';
+import type { Reader } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
 import { S3_VOLUME, type VolumeInfo } from '../../model/namespace.js';
-import { findVolume, requireVolume, S3_VOLUME_INFO } from '../state/buckets.js';
+import type { CountedVolume } from '../../rpc/om-api.js';
+import { countBuckets, findVolume, requireVolume, S3_VOLUME_INFO } from '../state/buckets.js';
 import { addCount, admit, nextId } from '../state/counters.js';
 import { checkName } from '../state/limits.js';
 import { BUCKETS, VOLUMES } from '../state/tables.js';
 import { fields, pageOf, type SomeCommands, type SomeQueries } from './method-types.js';
-import { name, owner, pageArgs, pairs, quota } from './schemas.js';
+import { flag, name, owner, pageArgs, pairs, quota } from './schemas.js';
 
 export const volumeCommands: SomeCommands<'createVolume' | 'deleteVolume'> = {
   createVolume: {
@@ -43,12 +45,15 @@ export const volumeCommands: SomeCommands<'createVolume' | 'deleteVolume'> = {
 
 export const volumeQueries: SomeQueries<'getVolume' | 'listVolumes'> = {
   getVolume: {
-    parse: fields({ volume: name }),
-    run: (reader, { volume }) => requireVolume(reader, volume),
+    parse: fields({ volume: name, countBuckets: flag }),
+    run(reader, args) {
+      const volume = requireVolume(reader, args.volume);
+      return args.countBuckets ? counted(reader, volume) : volume;
+    },
   },
   listVolumes: {
-    parse: fields({ owner: v.optional(owner), ...pageArgs }),
-    async run(reader, { owner, prefix = '', after = '', limit }) {
+    parse: fields({ owner: v.optional(owner), ...pageArgs, countBuckets: flag }),
+    async run(reader, { owner, prefix = '', after = '', limit, countBuckets: isCounted }) {
       const range = { prefix: textKey(prefix), from: `${textKey(after)}\0` };
       const isOwned = (volume: VolumeInfo): boolean => (owner ?? volume.owner) === volume.owner;
       const stored = await pageOf(reader.scan(VOLUMES, range), limit + 1, (volume) =>
@@ -59,7 +64,15 @@ export const volumeQueries: SomeQueries<'getVolume' | 'listVolumes'> = {
         volumes.push(S3_VOLUME_INFO);
         volumes.sort((a, b) => (a.name < b.name ? -1 : 1));
       }
-      return { items: volumes.slice(0, limit), isTruncated: volumes.length > limit };
+      const items: CountedVolume[] = [];
+      for (const volume of volumes.slice(0, limit)) {
+        items.push(isCounted ? await counted(reader, volume) : volume);
+      }
+      return { items, isTruncated: volumes.length > limit };
     },
   },
 };
+
+async function counted(reader: Reader, volume: VolumeInfo): Promise<CountedVolume> {
+  return { ...volume, bucketCount: await countBuckets(reader, volume.id) };
+}

@@ -3,7 +3,7 @@ import { numberKey, numberOfKey } from '../../db/keys.js';
 import type { Transaction } from '../../db/types.js';
 import type { BlockId } from '../../model/blocks.js';
 import { StoreError } from '../../model/errors.js';
-import type { WriteIntent, WrittenData } from '../../rpc/om-api.js';
+import type { WrittenData } from '../../rpc/om-api.js';
 import { freeBlocks, NEVER_COMMITTED, storeContent } from './content.js';
 import { addCount, admit, nextId } from './counters.js';
 import { MAX_BLOCKS_PER_OPEN_KEY } from './limits.js';
@@ -30,18 +30,24 @@ export function createOpenKey(
   tx: Transaction,
   validMs: number,
   timeMs: number,
-  intent?: WriteIntent,
+  purpose: Pick<OpenKeyRow, 'intent' | 'parentId'>,
 ): number {
   admit(tx, 'openKeys');
   const openId = nextId(tx);
   const expiresMs = timeMs + validMs;
-  tx.put(OPEN_KEYS, numberKey(openId), { expiresMs, validMs, allocations: 0, blocks: 0, intent });
+  tx.put(OPEN_KEYS, numberKey(openId), {
+    expiresMs,
+    validMs,
+    allocations: 0,
+    blocks: 0,
+    ...purpose,
+  });
   setDeadline(tx, expiresMs, openId, 'openKey');
   return openId;
 }
 
-export function intentOf(tx: Transaction, { openId }: WrittenData): WriteIntent | undefined {
-  return openId === undefined ? undefined : tx.get(OPEN_KEYS, numberKey(openId))?.intent;
+export function openKeyOf(tx: Transaction, { openId }: WrittenData): OpenKeyRow | undefined {
+  return openId === undefined ? undefined : tx.get(OPEN_KEYS, numberKey(openId));
 }
 
 /** Adds blocks to an open key, and renews it. */

@@ -1,10 +1,11 @@
 /** Finds volumes and buckets, and keeps their usage. */
 import { numberKey, textKey } from '../../db/keys.js';
+import { levelOf } from '../../db/levels.js';
 import type { Reader, Transaction } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
 import { type BucketInfo, type Quota, S3_VOLUME, type VolumeInfo } from '../../model/namespace.js';
-import type { BucketRef } from '../../rpc/om-api.js';
-import { quoted } from './limits.js';
+import type { BucketRef, Caller } from '../../rpc/om-api.js';
+import { MAX_COUNTS, quoted } from './limits.js';
 import {
   ACCESS_KEYS,
   BUCKETS,
@@ -43,20 +44,43 @@ export function findBucket(reader: Reader, volume: string, name: string): Bucket
 }
 
 export function requireBucket(reader: Reader, ref: BucketRef): Bucket {
-  if (ref.accessKeyId !== undefined) requireAccessKey(reader, ref.accessKeyId);
+  requireCaller(reader, ref);
   const bucket = reader.get(BUCKETS, childKey(requireVolume(reader, ref.volume).id, ref.bucket));
   if (bucket !== undefined && (ref.bucketId ?? bucket.id) === bucket.id) return bucket;
   const message = `the volume ${ref.volume} has no bucket ${quoted(ref.bucket)}: create it first`;
   throw new StoreError('NoSuchBucket', message);
 }
 
-export function requireAccessKey(reader: Reader, id: string): void {
-  if (reader.get(ACCESS_KEYS, textKey(id)) !== undefined) return;
-  const message = `the access key ${quoted(id)} does not exist or was revoked: check its id`;
-  throw new StoreError('NoSuchAccessKey', message);
+/** Refuses a call whose access key was revoked, also if another key has its id by now. */
+export function requireCaller(reader: Reader, { accessKeyId: id, accessKeySerial }: Caller): void {
+  if (id === undefined) return;
+  const key = reader.get(ACCESS_KEYS, textKey(id));
+  const serial = key?.serial ?? 0;
+  if (key !== undefined && (accessKeySerial ?? serial) === serial) return;
+  // An outcome is stored, so at level 1 it must be that of the older release.
+  throw noSuchAccessKey(id, levelOf(reader) >= 2 ? { details: { isCaller: true } } : {});
 }
 
-export function bucketInfo(reader: Reader, { volumeId: _, ...bucket }: Bucket): BucketInfo {
+export function noSuchAccessKey(id: string, options: { details?: { isCaller: true } } = {}) {
+  const message = `the access key ${quoted(id)} does not exist or was revoked: check its id`;
+  return new StoreError('NoSuchAccessKey', message, options);
+}
+
+/** The number of buckets in a volume, counted up to `most`. */
+export async function countBuckets(
+  reader: Reader,
+  volumeId: number,
+  most: number = MAX_COUNTS.buckets,
+) {
+  const cursor = reader.scan(BUCKETS, { prefix: numberKey(volumeId) });
+  let count = 0;
+  while (count < most && (await cursor.next()) !== undefined) count++;
+  return count;
+}
+
+/** A bucket that was created at level 1 has the `Caller` in its row. */
+export function bucketInfo(reader: Reader, row: Bucket & Caller): BucketInfo {
+  const { volumeId: _, accessKeyId: _id, accessKeySerial: _serial, ...bucket } = row;
   const { bytes, keys } = usageOf(reader, bucket.id);
   return { ...bucket, usedBytes: bytes, keyCount: keys };
 }
@@ -89,7 +113,8 @@ export function withinQuota<Result>(tx: Transaction, bucket: Bucket, change: () 
   for (const unit of ['bytes', 'keys'] as const) {
     if (after[unit] <= before[unit]) continue;
     checkQuota(tx, 'bucket', bucket, unit);
-    checkQuota(tx, 'volume', volume, unit);
+    // From level 2, the `keys` of a volume's quota limit its buckets.
+    if (unit === 'bytes' || levelOf(tx) < 2) checkQuota(tx, 'volume', volume, unit);
   }
   return result;
 }

@@ -1,5 +1,6 @@
 /** The current keys and the directories of a bucket, in either layout. */
 import { numberKey } from '../../db/keys.js';
+import { levelOf } from '../../db/levels.js';
 import type { Reader, Transaction } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
 import { addUsage, usageOf } from './buckets.js';
@@ -31,7 +32,7 @@ export function namesDirectory(bucket: Bucket, key: string): boolean {
 
 /** Like `findSlot` for a name that is to be written: it must be valid, and not below a file. */
 export function checkedSlot(reader: Reader, bucket: Bucket, key: string): Slot | undefined {
-  checkKeyName(key, bucket.layout === 'directories');
+  checkKeyName(key, bucket.layout === 'directories', levelOf(reader));
   return walk(reader, bucket, key, (rowKey) => refuseFile(reader, rowKey, key));
 }
 
@@ -42,7 +43,7 @@ export function makeSlot(
   key: string,
   creator: { readonly owner: string; readonly timeMs: number },
 ): Slot {
-  checkKeyName(key, bucket.layout === 'directories');
+  checkKeyName(key, bucket.layout === 'directories', levelOf(tx));
   const slot = walk(tx, bucket, key, (rowKey) => {
     refuseFile(tx, rowKey, key);
     return putDirectory(tx, rowKey, creator);
@@ -59,6 +60,29 @@ export function putDirectory(
   tx.put(KEYS, rowKey, row);
   tx.put(KEYS, `${rowKey}/`, row);
   return row;
+}
+
+/** The id of the directory or the bucket that holds a slot. */
+export function parentIdOf({ parents, bucket }: Slot): number {
+  return parents.at(-1) ?? bucket.id;
+}
+
+/** Sets the modification time of the directory that holds a slot. A bucket has none. */
+export function touchParent(tx: Transaction, { bucket, key, parents }: Slot, timeMs: number): void {
+  if (parents.length === 0) return;
+  const parent = findSlot(tx, bucket, key.slice(0, key.lastIndexOf('/')));
+  if (parent?.row !== undefined) tx.put(KEYS, parent.rowKey, { ...parent.row, modifiedMs: timeMs });
+}
+
+/** Refuses a file whose directory was deleted, renamed or replaced since the file was opened. */
+export function checkParent(reader: Reader, bucket: Bucket, key: string, parentId: number): void {
+  const slot = findSlot(reader, bucket, key);
+  if (slot !== undefined && parentIdOf(slot) === parentId) return;
+  const what = slot === undefined ? 'deleted or renamed' : 'replaced';
+  throw new StoreError(
+    slot === undefined ? 'NoSuchDirectory' : 'NoSuchKey',
+    `the directory of ${quoted(key)} was ${what} while the file was open: write the file again`,
+  );
 }
 
 /** Puts a key, or a directory with its contents, into an empty slot. */

@@ -1,9 +1,10 @@
 /** Converts between the compact rows of keys and what clients see. */
 import type { Reader } from '../../db/types.js';
+import type { BlockRef } from '../../model/blocks.js';
 import type { KeyInfo, KeySummary, ObjectChecksum } from '../../model/namespace.js';
 import type { Written } from '../../rpc/om-api.js';
 import { blocksOf, partsOf } from './content.js';
-import type { KeyRow } from './tables.js';
+import type { Content, KeyRow } from './tables.js';
 import { versionIdOf } from './versions.js';
 
 type Writable<Value> = { -readonly [Name in keyof Value]: Value[Name] };
@@ -46,8 +47,8 @@ export function summaryOf(key: string, row: KeyRow): KeySummary {
   return summary;
 }
 
-export function keyInfoOf(reader: Reader, key: string, row: KeyRow, withBlocks: boolean): KeyInfo {
-  const blocks = (withBlocks ? blocksOf(reader, row.data) : []).map(
+export function blockRefsOf(reader: Reader, content: Content | undefined): BlockRef[] {
+  return blocksOf(reader, content).map(
     ([containerId, localId, length, commitSequenceId, digest]) => ({
       containerId,
       localId,
@@ -56,6 +57,10 @@ export function keyInfoOf(reader: Reader, key: string, row: KeyRow, withBlocks: 
       ...(digest !== undefined && { digest }),
     }),
   );
+}
+
+export function keyInfoOf(reader: Reader, key: string, row: KeyRow, withBlocks: boolean): KeyInfo {
+  const blocks = withBlocks ? blockRefsOf(reader, row.data) : [];
   const parts = partsOf(reader, row.data);
   const details = { objectId: row.id, createdMs: row.ms, blocks };
   return Object.assign(summaryOf(key, row), details, row.attrs, parts && { parts });

@@ -1,7 +1,10 @@
 /** Limits and name rules. Members must agree on them, so they are not settings. */
 import { StoreError } from '../../model/errors.js';
 
+/** Of a key, and of each name in a path. */
 export const MAX_KEY_BYTES = 1024;
+/** Of a whole path in a bucket of directories. */
+export const MAX_PATH_BYTES = 4096;
 /** The block list of a key must fit into one control message. */
 export const MAX_BLOCKS_PER_KEY = 250_000;
 /** With the blocks that a writer gave up. */
@@ -43,10 +46,23 @@ export function checkName(kind: 'volume' | 'bucket', name: string): void {
   );
 }
 
-export function checkKeyName(key: string, isPath: boolean): void {
+/** Level 2 allows longer paths, and reserves `.snapshot`. */
+export function checkKeyName(key: string, isPath: boolean, level: number): void {
   const bytes = Buffer.byteLength(key);
-  if (bytes === 0 || bytes > MAX_KEY_BYTES) {
-    const message = `the key has ${bytes} bytes: use a name of 1 to ${MAX_KEY_BYTES} bytes`;
+  const most = isPath && level >= 2 ? MAX_PATH_BYTES : MAX_KEY_BYTES;
+  if (bytes === 0 || bytes > most) {
+    const message = `the key has ${bytes} bytes: use a name of 1 to ${most} bytes`;
+    throw new StoreError('InvalidName', message);
+  }
+  if (
+    bytes > MAX_KEY_BYTES &&
+    key.split('/').some((one) => Buffer.byteLength(one) > MAX_KEY_BYTES)
+  ) {
+    const message = `a name in ${quoted(key)} is too long: use at most ${MAX_KEY_BYTES} bytes each`;
+    throw new StoreError('InvalidName', message);
+  }
+  if (isPath && level >= 2 && /^\.snapshot(\/|$)/.test(key)) {
+    const message = "Ozone's clients reserve .snapshot at the top of a bucket: choose another name";
     throw new StoreError('InvalidName', message);
   }
   if (isPath && key.split('/').some((name) => name === '' || name === '.' || name === '..')) {

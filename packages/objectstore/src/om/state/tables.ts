@@ -100,6 +100,8 @@ export interface OpenKeyRow {
   readonly allocations: number;
   readonly blocks: number;
   readonly intent?: WriteIntent | undefined;
+  /** The directory or bucket that the key was opened in, if it may be committed only there. */
+  readonly parentId?: number;
 }
 
 export interface LeaseRow {

@@ -4,7 +4,7 @@
  */
 import { numberKey } from '../../db/keys.js';
 import type { Reader, Transaction } from '../../db/types.js';
-import { NULL_VERSION } from '../../model/namespace.js';
+import { isVersionId, NULL_VERSION } from '../../model/namespace.js';
 import { addUsage } from './buckets.js';
 import { releaseContent } from './content.js';
 import { nextId } from './counters.js';
@@ -20,7 +20,7 @@ export function versionIdOf(row: KeyRow): string {
 /** The `id` that a version has or had. Undefined if that is unknown. */
 export function idOfVersion(reader: Reader, slot: Slot, versionId: string): number | undefined {
   if (versionId !== NULL_VERSION) {
-    return /^[01][0-9a-f]{13}$/.test(versionId) ? Number.parseInt(versionId, 16) : undefined;
+    return isVersionId(versionId) ? Number.parseInt(versionId, 16) : undefined;
   }
   if (slot.row !== undefined && !slot.row.hasVersionId) return slot.row.id;
   return slot.bucket.versioning === undefined ? undefined : reader.get(NULL_VERSIONS, slot.rowKey);

@@ -27,6 +27,8 @@ export type Reply = Exclude<MessageInitShape<typeof OMResponseSchema>, { $typeNa
 
 export interface Command {
   readonly statuses?: Statuses;
+  /** It honours the conditions in `keyArgs`. Any other command is refused if it has some. */
+  readonly isConditional?: true;
   run(request: OMRequest, call: Call): Promise<Reply>;
 }
 

@@ -5,8 +5,9 @@ import type { ListKeysRequest } from '../../proto/gen/om_commands_pb.js';
 import { Status } from '../../proto/gen/om_pb.js';
 import type { KeyArgs } from '../../proto/gen/om_types_pb.js';
 import type { Deleted, KeyRef } from '../../rpc/om-api.js';
-import { nameOf, required, statusOf } from '../refusals.js';
+import { nameOf, required, statusOf, unsupported } from '../refusals.js';
 import { type Call, type Commands, keyArgsOf, keyValuesOf, pageLimit, pairsOf } from './command.js';
+import { conditionsOf } from './conditions.js';
 import { basicMessage, describerOf, partOf } from './key-messages.js';
 import { volumeMessage } from './volumes-and-buckets.js';
 
@@ -16,6 +17,12 @@ export async function describeKey(call: Call, args: KeyArgs, ref: KeyRef) {
   const whole = await call.om.call('getKey', { ...ref, withBlocks: !args.headOp });
   const key = args.multipartNumber > 0 ? partOf(whole, args.multipartNumber) : whole;
   return (await describerOf(call, ref, [key], args.forceUpdateContainerCacheFromSCM))(key);
+}
+
+/** Outside the commands of the file system, the name of a directory ends with a slash. */
+async function describeAsKey(call: Call, args: KeyArgs, ref: KeyRef) {
+  const info = await describeKey(call, args, ref);
+  return info.isFile || info.keyName === '' ? info : { ...info, keyName: `${info.keyName}/` };
 }
 
 async function listKeys({ om }: Call, given: ListKeysRequest | undefined) {
@@ -44,9 +51,9 @@ export const keyCommands: Commands = {
     async run({ getKeyInfoRequest }, call) {
       const { args, ref } = keyArgsOf(getKeyInfoRequest);
       if (!getKeyInfoRequest?.assumeS3Context) {
-        return { getKeyInfoResponse: { keyInfo: await describeKey(call, args, ref) } };
+        return { getKeyInfoResponse: { keyInfo: await describeAsKey(call, args, ref) } };
       }
-      const keyInfo = await describeKey(call, args, { ...ref, volume: S3_VOLUME });
+      const keyInfo = await describeAsKey(call, args, { ...ref, volume: S3_VOLUME });
       const volumeInfo = volumeMessage(await call.om.call('getVolume', { volume: S3_VOLUME }));
       return { getKeyInfoResponse: { keyInfo, volumeInfo, UserPrincipal: call.user } };
     },
@@ -54,7 +61,7 @@ export const keyCommands: Commands = {
   LookupKey: {
     async run({ lookupKeyRequest }, call) {
       const { args, ref } = keyArgsOf(lookupKeyRequest);
-      return { lookupKeyResponse: { keyInfo: await describeKey(call, args, ref) } };
+      return { lookupKeyResponse: { keyInfo: await describeAsKey(call, args, ref) } };
     },
   },
   ListKeys: {
@@ -89,10 +96,16 @@ export const keyCommands: Commands = {
     },
   },
   DeleteKey: {
+    isConditional: true,
+    statuses: { PreconditionFailed: Status.ETAG_MISMATCH },
     async run({ deleteKeyRequest }, { om }) {
       const { args, ref } = keyArgsOf(deleteKeyRequest);
       const { key, ...bucket } = ref;
-      const keys = [{ key, recursive: args.recursive }];
+      const { ifMatch, ...others } = conditionsOf(args) ?? {};
+      if (Object.keys(others).length > 0) {
+        throw unsupported('a deletion that expects a generation', 'expect an ETag');
+      }
+      const keys = [{ key, recursive: args.recursive, ...(ifMatch && { ifMatch }) }];
       const { results } = await om.call('deleteKeys', { ...bucket, keys });
       const failure = failureOf(key, results[0] as Deleted);
       if (failure !== undefined) throw fromErrorRecord(failure);

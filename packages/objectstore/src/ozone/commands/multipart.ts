@@ -1,7 +1,7 @@
-import { required } from '../refusals.js';
+import { required, unsupported } from '../refusals.js';
 import { type Commands, keyArgsOf, pageLimit } from './command.js';
+import { conditionsOf } from './conditions.js';
 import { attributesOf, writtenDataOf } from './key-messages.js';
-import { conditionsOf } from './writes.js';
 
 /** The name of a part is its entity tag. */
 export const multipartCommands: Commands = {
@@ -33,6 +33,7 @@ export const multipartCommands: Commands = {
     },
   },
   CompleteMultiPartUpload: {
+    isConditional: true,
     async run({ completeMultiPartUploadRequest: request }, { om }) {
       const { args, ref } = keyArgsOf(request);
       const parts = required(request, 'completeMultiPartUploadRequest').partsList.map(
@@ -85,6 +86,10 @@ export const multipartCommands: Commands = {
       const limit = pageLimit(request.maxUploads);
       const args = { volume, bucket, prefix, after, afterUploadId, limit };
       const { items, isTruncated } = await om.call('listMultipartUploads', args);
+      // An older client expects all uploads, and would take one page for them.
+      if (isTruncated && !request.withPagination && request.maxUploads <= 0) {
+        throw unsupported(`listing more than ${limit} uploads at once`, 'give a longer prefix');
+      }
       const replication = await placement.replication();
       const last = isTruncated ? items.at(-1) : undefined;
       return {

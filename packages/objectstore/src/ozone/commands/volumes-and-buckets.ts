@@ -1,10 +1,10 @@
 import { isFieldSet } from '@bufbuild/protobuf';
+import { StoreError } from '../../model/errors.js';
 import {
   type BucketInfo,
   type BucketLayout,
   type Quota,
   S3_VOLUME,
-  type VolumeInfo,
 } from '../../model/namespace.js';
 import { NodeType, StorageTypeProto } from '../../proto/gen/hdds_pb.js';
 import { ListVolumeRequest_Scope as Scope } from '../../proto/gen/om_commands_pb.js';
@@ -15,6 +15,7 @@ import {
   BucketLayoutProto,
   type BucketInfo as BucketMessage,
 } from '../../proto/gen/om_types_pb.js';
+import type { CountedVolume } from '../../rpc/om-api.js';
 import { nameOf, required, unsupported } from '../refusals.js';
 import { type Commands, keyValuesOf, pageLimit, pairsOf } from './command.js';
 
@@ -25,7 +26,8 @@ import { type Commands, keyValuesOf, pageLimit, pairsOf } from './command.js';
 const OM_VERSION = 12;
 const NO_QUOTA = -1n;
 
-export function volumeMessage({ name, id, owner, createdMs, metadata, quota }: VolumeInfo) {
+export function volumeMessage(volume: CountedVolume) {
+  const { name, id, owner, createdMs, metadata, quota, bucketCount = 0 } = volume;
   return {
     volume: name,
     adminName: owner,
@@ -35,6 +37,7 @@ export function volumeMessage({ name, id, owner, createdMs, metadata, quota }: V
     modificationTime: BigInt(createdMs),
     quotaInBytes: BigInt.asUintN(64, BigInt(quota.bytes ?? NO_QUOTA)),
     quotaInNamespace: BigInt(quota.keys ?? NO_QUOTA),
+    usedNamespace: BigInt(bucketCount),
     metadata: keyValuesOf(metadata),
   };
 }
@@ -69,10 +72,10 @@ function quotaOf(given: { quotaInBytes: bigint; quotaInNamespace: bigint }): Quo
 
 function layoutOf(info: BucketMessage): BucketLayout {
   if (!isFieldSet(info, BucketInfoSchema.field.bucketLayout)) return 'directories';
-  if (info.bucketLayout === BucketLayoutProto.LEGACY) {
-    throw unsupported('the bucket layout LEGACY', 'use FILE_SYSTEM_OPTIMIZED or OBJECT_STORE');
-  }
-  return info.bucketLayout === BucketLayoutProto.OBJECT_STORE ? 'flat' : 'directories';
+  if (info.bucketLayout === BucketLayoutProto.OBJECT_STORE) return 'flat';
+  if (info.bucketLayout === BucketLayoutProto.FILE_SYSTEM_OPTIMIZED) return 'directories';
+  const what = `the bucket layout ${nameOf(BucketLayoutProto, info.bucketLayout)}`;
+  throw unsupported(what, 'use FILE_SYSTEM_OPTIMIZED or OBJECT_STORE');
 }
 
 function refuseBucketOptions(info: BucketMessage): void {
@@ -122,7 +125,7 @@ export const volumeCommands: Commands = {
   InfoVolume: {
     async run({ infoVolumeRequest }, { om }) {
       const volume = required(infoVolumeRequest, 'infoVolumeRequest').volumeName;
-      const volumeInfo = volumeMessage(await om.call('getVolume', { volume }));
+      const volumeInfo = volumeMessage(await om.call('getVolume', { volume, countBuckets: true }));
       return { infoVolumeResponse: { volumeInfo } };
     },
   },
@@ -141,6 +144,7 @@ export const volumeCommands: Commands = {
         prefix: request.prefix,
         after: request.prevKey,
         limit: pageLimit(request.maxKeys),
+        countBuckets: true,
       });
       return { listVolumeResponse: { volumeInfo: items.map(volumeMessage) } };
     },
@@ -181,6 +185,9 @@ export const bucketCommands: Commands = {
       const other = names.find((name) => !/^(volumeName|bucketName|quotaIn\w+)$/.test(name));
       if (other !== undefined) {
         throw unsupported(`SetBucketProperty with ${other}`, 'only the quota can be changed');
+      }
+      if (given.some(({ name }) => args[name as keyof typeof args] === 0n)) {
+        throw new StoreError('InvalidArgument', 'a quota cannot be 0: give 1 or more, or clear it');
       }
       const ref = { volume: args.volumeName, bucket: args.bucketName };
       const bucket = await om.call('getBucket', ref);

@@ -1,34 +1,24 @@
 /** The commands that write a key or a file. */
-import { isFieldSet } from '@bufbuild/protobuf';
 import type { AllocatedBlock, Exclusions } from '../../model/blocks.js';
 import { isStoreError } from '../../model/errors.js';
 import type { ExcludeListProto, PipelineID } from '../../proto/gen/hdds_pb.js';
 import { Status } from '../../proto/gen/om_pb.js';
-import { type KeyArgs, KeyArgsSchema } from '../../proto/gen/om_types_pb.js';
+import type { KeyArgs } from '../../proto/gen/om_types_pb.js';
 import type { Conditions, OmCommands } from '../../rpc/om-api.js';
 import type { ArgsOf } from '../../rpc/service.js';
 import { pipelineMessage, replicationOf } from '../placement.js';
 import { required, unsupported } from '../refusals.js';
 import { type Call, type Commands, keyArgsOf } from './command.js';
-import { attributesOf, locationMessage, withoutQuotes, writtenDataOf } from './key-messages.js';
+import { conditionsOf, IF_ABSENT } from './conditions.js';
+import { attributesOf, locationMessage, writtenDataOf } from './key-messages.js';
 
 type Target = NonNullable<ArgsOf<OmCommands, 'openKey'>['target']>;
 
 const MAX_EXCLUSIONS = 1000;
-const IF_ABSENT: Conditions = { ifNoneMatch: ['*'] };
 
 function emptyBlockMessage(block: AllocatedBlock, { settings }: Call) {
   const empty = { ...block, length: settings.blockBytes, commitSequenceId: 0 };
   return locationMessage(empty, pipelineMessage(block.pipeline));
-}
-
-/** A generation is the `updateID` of a key; 0 asks that there is no such key. */
-export function conditionsOf(args: KeyArgs): Conditions | undefined {
-  const { expectedDataGeneration, expectedETag } = KeyArgsSchema.field;
-  if (isFieldSet(args, expectedETag)) return { ifMatch: [withoutQuotes(args.expectedETag)] };
-  if (!isFieldSet(args, expectedDataGeneration)) return undefined;
-  const ifObjectId = Number(args.expectedDataGeneration);
-  return ifObjectId === 0 ? IF_ABSENT : { ifObjectId };
 }
 
 /** One block is allocated at a time, so that each is on a pipeline that works when it is needed. */
@@ -97,32 +87,41 @@ async function allocate({ om, stoppedNodes }: Call, openId: number, given: Exclu
 
 export const writeCommands: Commands = {
   CreateKey: {
+    isConditional: true,
     async run({ createKeyRequest }, call) {
       const { args, ref } = keyArgsOf(createKeyRequest);
       const target = args.isMultipartKey ? { ...ref, uploadId: args.multipartUploadID } : ref;
       const conditions = conditionsOf(args);
+      if (conditions && args.isMultipartKey) {
+        throw unsupported('a condition on a part', 'give it when the upload is completed');
+      }
       try {
         return { createKeyResponse: await open(call, args, target, conditions) };
       } catch (error) {
         if (!isStoreError(error, 'PreconditionFailed')) throw error;
         const other = conditions?.ifMatch ? Status.ETAG_MISMATCH : Status.KEY_NOT_FOUND;
-        const status = conditions === IF_ABSENT ? Status.KEY_ALREADY_EXISTS : other;
+        const status = conditions?.ifNoneMatch ? Status.KEY_ALREADY_EXISTS : other;
         return { status, message: error.message };
       }
     },
   },
   CreateFile: {
+    isConditional: true,
     statuses: { KeyExists: Status.FILE_ALREADY_EXISTS },
     async run({ createFileRequest }, call) {
       const { args, ref } = keyArgsOf(createFileRequest);
       const request = required(createFileRequest, 'createFileRequest');
       const file = { overwrite: request.isOverwrite, parents: request.isRecursive };
       // Of two writers that must not overwrite, the second one to commit fails.
-      const conditions = file.overwrite ? undefined : IF_ABSENT;
+      const conditions = file.overwrite
+        ? conditionsOf(args)
+        : { ...conditionsOf(args), ...IF_ABSENT };
       return { createFileResponse: await open(call, args, { ...ref, file }, conditions) };
     },
   },
   AllocateBlock: {
+    // The commit decides them.
+    isConditional: true,
     async run({ allocateBlockRequest }, call) {
       const { clientID, excludeList } = required(allocateBlockRequest, 'allocateBlockRequest');
       const exclude = excludeList === undefined ? {} : exclusionsOf(excludeList);
@@ -136,6 +135,7 @@ export const writeCommands: Commands = {
     },
   },
   CommitKey: {
+    isConditional: true,
     async run({ commitKeyRequest }, { om, user }) {
       const { args, ref } = keyArgsOf(commitKeyRequest);
       const { clientID, hsync, recovery } = required(commitKeyRequest, 'commitKeyRequest');
@@ -144,7 +144,9 @@ export const writeCommands: Commands = {
         throw unsupported(what, 'a file appears when it is closed; unset ozone.fs.hsync.enabled');
       }
       const data = writtenDataOf(args, clientID);
-      await om.call('commitKey', { ...ref, data, owner: user, ...attributesOf(args) });
+      const conditions = conditionsOf(args);
+      const rest = { ...attributesOf(args), ...(conditions && { conditions }) };
+      await om.call('commitKey', { ...ref, data, owner: user, ...rest });
       return {};
     },
   },

@@ -1,4 +1,5 @@
 import { timingSafeEqual } from 'node:crypto';
+import { withoutStraySpace } from '../../model/credentials.js';
 import { S3Error } from '../errors.js';
 import type { Headers } from '../http/request.js';
 
@@ -34,6 +35,33 @@ export function signatureMismatch(fields: Readonly<Record<string, string>>): S3E
       'changes the Host header or the path.',
     { fields },
   );
+}
+
+/** Runs `verify`. A mismatch names the commonest cause that the client's user cannot see. */
+export function verifyWith<Result>(secret: string, verify: (secret: string) => Result): Result {
+  const isMismatch = (error: unknown): error is S3Error =>
+    error instanceof S3Error && error.code === 'SignatureDoesNotMatch';
+  const fits = (other: string): boolean => {
+    try {
+      verify(other);
+      return true;
+    } catch (error) {
+      if (isMismatch(error)) return false;
+      throw error;
+    }
+  };
+  try {
+    return verify(secret);
+  } catch (error) {
+    if (!isMismatch(error)) throw error;
+    const bare = withoutStraySpace(secret);
+    const endings = ['', '\n', '\r\n', '\r', ' '].map((ending) => bare + ending);
+    if (![...endings, ` ${bare}`, `\ufeff${bare}`].some(fits)) throw error;
+    const message =
+      "The client's secret key differs from the stored one only in the white space around it, " +
+      'such as a final line feed or a byte order mark. Remove that white space.';
+    throw new S3Error('SignatureDoesNotMatch', message, { fields: error.fields });
+  }
 }
 
 export function unknownAccessKey(id: string): S3Error {

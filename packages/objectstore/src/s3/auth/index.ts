@@ -1,6 +1,6 @@
 import { invalidArgument, notImplemented } from '../errors.js';
 import { isHeaderName, isHeaderValue, toHeaderBytes } from '../http/encoding.js';
-import type { Headers, S3Request } from '../http/request.js';
+import type { S3Request } from '../http/request.js';
 import type { Claim } from './claim.js';
 import { headerClaimV2, queryClaimV2 } from './sigv2.js';
 import { ALGORITHM, headerClaimV4, queryClaimV4 } from './sigv4.js';
@@ -13,6 +13,22 @@ const EMPTY_CHECKSUMS = new Set([
   '47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=',
 ]);
 
+/** The parameters of a presigned URL that stand for headers. */
+const URL_HEADER = /^(x-amz-|content-(type|md5|disposition|encoding|language)$|cache-control$)/i;
+
+export function isEmptyChecksum(header: string, value: string): boolean {
+  return header.startsWith('x-amz-checksum-') && EMPTY_CHECKSUMS.has(value);
+}
+
+export function isPresigned(query: S3Request['query']): boolean {
+  return query.has('X-Amz-Signature') || query.has('AWSAccessKeyId');
+}
+
+/** Whether a presigned URL uses this parameter for its signature, or in place of a header. */
+export function isUrlParameter(name: string): boolean {
+  return URL_HEADER.test(name) || /^(AWSAccessKeyId|Signature|Expires)$/.test(name);
+}
+
 /** Reads the credentials of a request, without checking them. Undefined if it has none. */
 export function readClaim(request: S3Request): Claim | undefined {
   const { query } = request;
@@ -23,10 +39,13 @@ export function readClaim(request: S3Request): Claim | undefined {
   if (Number(isV4Url) + Number(isV2Url) + Number(authorization !== '') > 1) {
     throw invalidArgument('Authorization', 'Sign either the URL or the headers, and only once.');
   }
-  if (isV4Url) return queryClaimV4(request, withQueryHeaders(request, /^x-amz-/));
-  if (isV2Url) {
-    return queryClaimV2(request, withQueryHeaders(request, /^x-amz-|^content-(type|md5)$/));
+  if (isV4Url) {
+    const headers = withQueryHeaders(request);
+    // Version 4 fixes the type only as a signed header, so the uploader's own type wins.
+    const type = request.headers.get('content-type');
+    return queryClaimV4(request, type === undefined ? headers : headers.set('content-type', type));
   }
+  if (isV2Url) return queryClaimV2(request, withQueryHeaders(request));
   if (authorization === '') return undefined;
   if (authorization.startsWith(`${ALGORITHM} `)) return headerClaimV4(request, authorization);
   if (authorization.startsWith('AWS ')) return headerClaimV2(request, authorization);
@@ -34,12 +53,11 @@ export function readClaim(request: S3Request): Claim | undefined {
   throw invalidArgument('Authorization', `Unsupported authorization type. Use ${ALGORITHM}.`);
 }
 
-function withQueryHeaders({ headers, query }: S3Request, names: RegExp): Headers {
+function withQueryHeaders({ headers, query }: S3Request): Map<string, string> {
   const merged = new Map(headers);
   for (const [parameter, text] of query) {
     const name = parameter.toLowerCase();
-    if (!names.test(name)) continue;
-    if (name.startsWith('x-amz-checksum-') && EMPTY_CHECKSUMS.has(text)) continue;
+    if (!URL_HEADER.test(name) || isEmptyChecksum(name, text)) continue;
     const value = toHeaderBytes(text);
     if (!isHeaderName(name) || !isHeaderValue(value)) {
       throw invalidArgument(name, 'This parameter has characters that a header cannot have.');

@@ -6,6 +6,7 @@ import { leaf } from '../xml/write.js';
 import type { Digests } from './digests.js';
 
 export const ALGORITHMS = ['CRC32', 'CRC32C', 'CRC64NVME', 'SHA1', 'SHA256'] as const;
+export const SDK_ALGORITHM = 'x-amz-sdk-checksum-algorithm';
 const PREFIX = 'x-amz-checksum-';
 const NOT_VALUES = new Set(['algorithm', 'type', 'mode'].map((name) => PREFIX + name));
 
@@ -28,6 +29,12 @@ export function parseAlgorithm(text: string): ChecksumAlgorithm {
 /** The algorithm that `x-amz-checksum-algorithm` asks for. */
 export function requestedAlgorithm(headers: Headers): ChecksumAlgorithm | undefined {
   const text = headers.get('x-amz-checksum-algorithm');
+  return text === undefined ? undefined : parseAlgorithm(text);
+}
+
+/** A presigned URL announces the checksum of the empty body, which is ignored. */
+export function announcedAlgorithm(headers: Headers): ChecksumAlgorithm | undefined {
+  const text = headers.has('authorization') ? headers.get(SDK_ALGORITHM) : undefined;
   return text === undefined ? undefined : parseAlgorithm(text);
 }
 

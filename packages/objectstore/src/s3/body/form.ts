@@ -64,6 +64,9 @@ export class Form {
     parser.on('field', (name: string | undefined, value: string) => {
       if (this.#state !== 'fields' || name === undefined) return;
       const earlier = this.fields.get(name.toLowerCase());
+      if (earlier !== undefined && name.toLowerCase() === 'key') {
+        this.#failure ??= invalidArgument('key', 'The form has two keys. Give one.');
+      }
       this.fields.set(name.toLowerCase(), earlier === undefined ? value : `${earlier},${value}`);
     });
     parser.on('file', (_name: string, file: NodeJS.ReadableStream, fileName = '') => {

@@ -5,8 +5,10 @@ import { countOf, type Headers } from '../http/request.js';
 import { AwsChunkedDecoder, badTrailer } from './aws-chunked.js';
 import {
   algorithmOfHeader,
+  announcedAlgorithm,
   checksumHeaderName,
   claimedChecksum,
+  requestedAlgorithm,
   severalChecksums,
 } from './checksums.js';
 import type { DigestName, Digests } from './digests.js';
@@ -82,6 +84,7 @@ export class RequestPayload implements Payload {
       }
       this.#trailerName = checksumHeaderName(this.algorithm);
     }
+    if (this.algorithm !== undefined) checkAlgorithm(headers, this.algorithm);
     if (this.#sha256 !== undefined) this.digestNames.push('SHA256');
     if (this.#md5 !== undefined) this.digestNames.push('MD5');
     if (this.algorithm !== undefined) this.digestNames.push(this.algorithm);
@@ -141,6 +144,13 @@ export class RequestPayload implements Payload {
     throw new S3Error(tooLarge, `The body of this request may have at most ${maxBytes} bytes.`, {
       fields: { ProposedSize: size, MaxSizeAllowed: maxBytes },
     });
+  }
+}
+
+function checkAlgorithm(headers: Headers, sent: ChecksumAlgorithm): void {
+  for (const named of [announcedAlgorithm(headers), requestedAlgorithm(headers)]) {
+    if (named === undefined || named === sent) continue;
+    throw new S3Error('BadDigest', `The request announces ${named}, and has a ${sent} checksum.`);
   }
 }
 

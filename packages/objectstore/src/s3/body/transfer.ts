@@ -5,12 +5,11 @@ import type { ChecksumAlgorithm, ObjectChecksum } from '../../model/namespace.js
 import type { WrittenData } from '../../rpc/om-api.js';
 import { type Call, hold, type Services, TINY_BODY_BYTES } from '../call.js';
 import { S3Error } from '../errors.js';
-import { parseXml, type XmlElement } from '../xml/parse.js';
-import { checksumOf } from './checksums.js';
+import { countOf } from '../http/request.js';
+import { type DocumentType, parseXml } from '../xml/parse.js';
+import { announcedAlgorithm, checksumOf, SDK_ALGORITHM } from './checksums.js';
 import { type DigestName, type Digests, digestsOf } from './digests.js';
 import { type Payload, RequestPayload } from './payload.js';
-
-const SDK_ALGORITHM = 'x-amz-sdk-checksum-algorithm';
 
 /** Verified bytes on the datanodes, which no key refers to yet. */
 export interface Stored {
@@ -28,9 +27,7 @@ export function uploadPayload({ exchange, request, verifier, services }: Call): 
   const maxBytes = services.settings.maxUploadBytes;
   const options = { verifier, maxBytes, tooLarge: 'EntityTooLarge' } as const;
   const payload = new RequestPayload(exchange, headers, options);
-  // A presigned URL announces the checksum of the empty body, which is ignored.
-  const isAnnounced = headers.has(SDK_ALGORITHM) && headers.has('authorization');
-  if (!isAnnounced || payload.algorithm !== undefined) return payload;
+  if (payload.algorithm !== undefined || announcedAlgorithm(headers) === undefined) return payload;
   throw new S3Error('InvalidRequest', `${SDK_ALGORITHM} needs a checksum in a header or trailer.`);
 }
 
@@ -140,6 +137,15 @@ export async function readBody(
   return bytes;
 }
 
-export async function readXml(call: Call, ...rootNames: readonly string[]): Promise<XmlElement> {
-  return parseXml(await readBody(call), ...rootNames);
+export async function readXml<Value>(call: Call, type: DocumentType<Value>): Promise<Value> {
+  return parseXml(await readBody(call), type);
+}
+
+/** A deletion that comes with a list of what to delete must not delete everything. */
+export async function refuseBody(call: Call, operation: string): Promise<void> {
+  const { headers } = call.request;
+  if (!headers.has('transfer-encoding') && !countOf(headers, 'content-length')) return;
+  // Only reading tells whether a chunked body is empty.
+  if ((await readBody(call)).length === 0) return;
+  throw new S3Error('InvalidRequest', `${operation} takes no body. Send the request without one.`);
 }

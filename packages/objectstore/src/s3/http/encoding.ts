@@ -91,5 +91,8 @@ export function parseHttpDate(text: string | undefined): number | undefined {
 export function parseIsoDate(text: string): number | undefined {
   if (!/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/.test(text)) return undefined;
   const timeMs = Date.parse(text);
-  return Number.isNaN(timeMs) ? undefined : timeMs;
+  if (Number.isNaN(timeMs)) return undefined;
+  // The parser would take February 30 for a day in March.
+  const day = text.slice(0, 'YYYY-MM-DD'.length);
+  return new Date(day).toISOString().startsWith(day) ? timeMs : undefined;
 }

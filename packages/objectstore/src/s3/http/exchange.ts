@@ -150,6 +150,11 @@ export class Exchange {
     if (!(await this.#wait(response, 'finish', this.#context.settings.idleTimeoutMs))) this.abort();
   }
 
+  /** Makes this response the last one of its connection. */
+  closeAfterwards(): void {
+    this.#mustClose = true;
+  }
+
   /** Breaks the connection, so that the client cannot take a short body for a whole one. */
   abort(): void {
     this.#socket.destroy();

@@ -1,3 +1,4 @@
+import { isVersionId } from '../../model/namespace.js';
 import { invalidArgument, S3Error } from '../errors.js';
 import { parsePairs, uriDecode, uriEncodePath } from './encoding.js';
 
@@ -107,8 +108,12 @@ export function partNumberOf({ query }: S3Request): number | undefined {
 
 export function versionIdOf(query: ReadonlyMap<string, string>): string | undefined {
   const versionId = query.get('versionId');
-  if (versionId === '') throw invalidArgument('versionId', 'The version id cannot be empty.');
-  return versionId;
+  if (versionId === undefined || isVersionId(versionId)) return versionId;
+  throw invalidVersionId('versionId');
+}
+
+export function invalidVersionId(name: string): S3Error {
+  return invalidArgument(name, 'No version can have this id. Take it from a listing of versions.');
 }
 
 /** The URL of an object in the request's bucket, addressed as the request is. */

@@ -5,6 +5,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { SecureContextOptions } from 'node:tls';
 import type { Logger, Runtime } from 'kontiki';
+import { loadHttpsIdentity } from 'kontiki/internal';
 import { formatAddress } from '../../model/address.js';
 import { messageOf, StoreError } from '../../model/errors.js';
 import { S3Error } from '../errors.js';
@@ -39,6 +40,9 @@ interface Queue {
   length: number;
   last: Exchange;
   answered: Promise<void>;
+  answeredBeforeLast?: Promise<void> | undefined;
+  /** The parser has refused what followed. */
+  isBroken?: boolean;
 }
 
 /** Listens for HTTP or HTTPS, with limits that fit long transfers. */
@@ -70,7 +74,12 @@ export class HttpServer {
       server = createServer(limits);
     } else {
       const https = await import('node:https');
-      server = withCertificate(() => https.createServer({ ...tls, ...limits }));
+      server = withCertificate(() => {
+        const { pem, problem } = loadHttpsIdentity(tls);
+        // The other roles of the node must start, and a renewal can still help.
+        if (problem) logger.log('error', `S3 clients will refuse this node: ${problem.message}`);
+        return https.createServer({ ...tls, ...pem, ...limits });
+      });
     }
     const listener = new HttpServer(server, options);
     try {
@@ -123,7 +132,11 @@ export class HttpServer {
         'the S3 gateway was started without TLS. Restart it with a certificate',
       );
     }
-    withCertificate(() => server.setSecureContext(tls));
+    withCertificate(() => {
+      const { pem, problem } = loadHttpsIdentity(tls);
+      if (problem !== undefined) throw problem;
+      server.setSecureContext({ ...tls, ...pem });
+    });
   }
 
   close(): Promise<void> {
@@ -175,17 +188,38 @@ export class HttpServer {
     const queue: Queue = before ?? { length: 0, last: exchange, answered };
     queue.length++;
     queue.last = exchange;
+    queue.answeredBeforeLast = before?.answered;
     queue.answered = answered;
     this.#queues.set(socket, queue);
   }
 
-  /** Answers what Node's HTTP parser has refused. */
+  /**
+   * Handles what Node's HTTP parser has refused. The complete requests before it are carried out,
+   * so they get their answers first: bytes beyond a Content-Length belong to the next request.
+   */
   #refuse(cause: NodeJS.ErrnoException, socket: Duplex): void {
     const error = parserError(cause.code ?? '');
-    const exchange = this.#queues.get(socket)?.last;
-    const canAnswer =
-      exchange === undefined || (exchange.status === 0 && !exchange.message.complete);
-    if (error !== undefined && socket.writable && canAnswer) {
+    const queue = this.#queues.get(socket);
+    if (error === undefined || queue === undefined) {
+      this.#closeWith(error, socket, undefined);
+      return;
+    }
+    // The parser repeats its error for all further bytes.
+    if (queue.isBroken) return;
+    queue.isBroken = true;
+    const { last, answered, answeredBeforeLast } = queue;
+    if (last.message.complete) {
+      last.closeAfterwards();
+      void answered.then(() => socket.end(() => socket.destroy()));
+    } else if (answeredBeforeLast === undefined) {
+      this.#closeWith(error, socket, last);
+    } else {
+      void answeredBeforeLast.then(() => this.#closeWith(error, socket, last));
+    }
+  }
+
+  #closeWith(error: S3Error | undefined, socket: Duplex, exchange: Exchange | undefined): void {
+    if (error !== undefined && socket.writable && !exchange?.status) {
       const id = exchange?.id ?? this.#nextId();
       const body = XML_DECLARATION + errorReply(error, '/', id).xml;
       const head = [
@@ -223,8 +257,7 @@ function withCertificate<Result>(use: () => Result): Result {
   } catch (cause) {
     throw new StoreError(
       'InvalidConfiguration',
-      `the S3 gateway cannot use this certificate and key (${messageOf(cause)}). ` +
-        'Give a PEM certificate chain and the private key that belongs to it',
+      `the S3 gateway cannot use this certificate and key: ${messageOf(cause)}`,
       { cause },
     );
   }

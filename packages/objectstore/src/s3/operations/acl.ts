@@ -1,10 +1,13 @@
-/** Canned ACLs. Of all that they can grant, only public reading exists here. */
+/** ACLs. Of all that they can grant, only public reading exists here. */
 import { readBody } from '../body/transfer.js';
 import { type BucketCall, refOf } from '../call.js';
 import { compact } from '../compact.js';
 import { invalidArgument, notImplemented, S3Error } from '../errors.js';
 import type { Reply } from '../http/reply.js';
 import { type Headers, versionIdOf } from '../http/request.js';
+import { ACCESS_CONTROL_POLICY, type GRANT } from '../xml/documents.js';
+import { parseXml } from '../xml/parse.js';
+import { malformedXml, type ValueOf } from '../xml/shape.js';
 import { element, leaf, root, userXml } from '../xml/write.js';
 import { objectOf, versionHeaders } from './object-headers.js';
 
@@ -17,11 +20,12 @@ const PRIVATE_ACLS = [
   'bucket-owner-full-control',
   'log-delivery-write',
 ];
+const MAX_DOCUMENT_BYTES = 64 * 1024;
 const ALL_USERS = 'http://acs.amazonaws.com/groups/global/AllUsers';
 
 /** Whether `x-amz-acl` makes the bucket or the object public. */
 export function isPublicAcl(headers: Headers): boolean {
-  const acl = headers.get('x-amz-acl') || 'private';
+  const acl = headers.get('x-amz-acl') ?? 'private';
   if (PRIVATE_ACLS.includes(acl)) return false;
   if (PUBLIC_ACLS.includes(acl)) return true;
   throw invalidArgument('x-amz-acl', 'Unknown canned ACL. Use private or public-read.');
@@ -44,14 +48,37 @@ function policyXml({ owner, isPublic }: { owner: string; isPublic?: boolean }): 
   return root('AccessControlPolicy', userXml('Owner', owner), element('AccessControlList', grants));
 }
 
-async function requestedAccess(call: BucketCall): Promise<boolean> {
+/** What a grant gives, if it is one of the two that exist here. */
+function kindOf({ Grantee, Permission }: ValueOf<typeof GRANT>, owner: string) {
+  const { ID, URI, EmailAddress } = Grantee.value;
+  if ([ID, URI, EmailAddress].filter((name) => name !== undefined).length !== 1) {
+    throw malformedXml('a Grantee has one of ID, URI and EmailAddress');
+  }
+  const isOfType = (type: string): boolean => (Grantee.attribute ?? type) === type;
+  if (ID === owner && isOfType('CanonicalUser') && Permission === 'FULL_CONTROL') return 'owner';
+  if (URI === ALL_USERS && isOfType('Group') && Permission === 'READ') return 'public';
+  throw notImplemented('grants other than FULL_CONTROL for the owner and READ for all users');
+}
+
+/** Whether the canned ACL or the document of the request means `public-read`, or `private`. */
+async function requestedAccess(call: BucketCall, owner: string): Promise<boolean> {
   const { headers } = call.request;
   const isPublic = isPublicAcl(headers);
-  if ((await readBody(call)).length > 0) {
-    throw notImplemented('lists of grants. Send a canned ACL in the header x-amz-acl');
+  const body = await readBody(call, { maxBytes: MAX_DOCUMENT_BYTES });
+  if (headers.has('x-amz-acl')) {
+    if (body.length === 0) return isPublic;
+    throw new S3Error('InvalidRequest', 'Send either a canned ACL or a list of grants.');
   }
-  if (headers.get('x-amz-acl')) return isPublic;
-  throw new S3Error('MissingSecurityHeader', 'The request needs a canned ACL in x-amz-acl.');
+  if (body.length === 0) {
+    throw new S3Error('MissingSecurityHeader', 'The request needs a canned ACL in x-amz-acl.');
+  }
+  const { Owner, AccessControlList } = await parseXml(body, ACCESS_CONTROL_POLICY);
+  if ((Owner?.ID ?? owner) !== owner) {
+    throw new S3Error('AccessDenied', 'An ACL cannot change the owner. Name the present one.');
+  }
+  const kinds = AccessControlList?.Grant.map((grant) => kindOf(grant, owner)) ?? [];
+  if (kinds.includes('owner')) return kinds.includes('public');
+  throw notImplemented('an ACL without FULL_CONTROL for the owner');
 }
 
 export function getBucketAcl({ bucket }: BucketCall): Reply {
@@ -59,7 +86,7 @@ export function getBucketAcl({ bucket }: BucketCall): Reply {
 }
 
 export async function putBucketAcl(call: BucketCall): Promise<Reply> {
-  const isPublic = await requestedAccess(call);
+  const isPublic = await requestedAccess(call, call.bucket.owner);
   await call.services.om.call('updateBucket', { ...refOf(call), set: { isPublic } });
   return {};
 }
@@ -71,8 +98,7 @@ export function getObjectAcl(call: BucketCall): Reply {
 
 export async function putObjectAcl(call: BucketCall): Promise<Reply> {
   const { key, query } = call.request;
-  objectOf(call);
-  const isPublic = await requestedAccess(call);
+  const isPublic = await requestedAccess(call, objectOf(call).owner);
   const args = compact({ ...refOf(call), key, versionId: versionIdOf(query), isPublic });
   const { versionId } = await call.services.om.call('updateKey', args);
   return { headers: versionHeaders(call.bucket, versionId) };

@@ -1,17 +1,28 @@
+import { isDeepStrictEqual } from 'node:util';
 import { isStoreError } from '../../model/errors.js';
 import { type BucketInfo, type BucketSettings, S3_VOLUME } from '../../model/namespace.js';
+import { callerOf } from '../../rpc/om-api.js';
 import { readBody, readXml } from '../body/transfer.js';
-import { accessKeyOf, authorize, type BucketCall, type Call, refOf } from '../call.js';
+import {
+  accessKeyOf,
+  authorize,
+  type BucketCall,
+  type Call,
+  checkExpectedOwner,
+  refOf,
+} from '../call.js';
 import { compact } from '../compact.js';
 import { invalidArgument, notImplemented, S3Error } from '../errors.js';
 import { isoDate } from '../http/encoding.js';
 import { NO_CONTENT, type Reply } from '../http/reply.js';
 import { countOf, isBucketName } from '../http/request.js';
-import { malformedXml, parseXml } from '../xml/parse.js';
+import { BUCKET_CONFIGURATION, VERSIONING } from '../xml/documents.js';
+import { parseXml } from '../xml/parse.js';
 import { element, escapeXml, leaf, root, userXml } from '../xml/write.js';
 import { isPublicAcl } from './acl.js';
 import { decodeToken, encodeToken } from './listing.js';
-import { checkedTags, tagOf } from './tagging.js';
+import { parseOwnership } from './ownership.js';
+import { MAX_BUCKET_TAGS, tagsOf } from './tagging.js';
 
 const DEFAULT_REGION = 'us-east-1';
 const MAX_LISTED_BUCKETS = 10_000;
@@ -62,7 +73,7 @@ export async function listBuckets(call: Call): Promise<Reply> {
 }
 
 export async function createBucket(call: Call): Promise<Reply> {
-  const { bucket: name = '', headers } = call.request;
+  const { bucket: name = '' } = call.request;
   const owner = accessKeyOf(call).user;
   if (!isBucketName(name)) {
     const message =
@@ -71,34 +82,69 @@ export async function createBucket(call: Call): Promise<Reply> {
     throw new S3Error('InvalidBucketName', message, { fields: { BucketName: name } });
   }
   authorize(call, 'write', { name, owner });
-  const isPublic = isPublicAcl(headers) || undefined;
-  const body = await readBody(call);
-  const document =
-    body.length === 0
-      ? undefined
-      : await parseXml(body, 'CreateBucketConfiguration', 'CreateBucketConstraint');
-  if (document?.child('Bucket') || document?.child('Location')) {
-    throw notImplemented('directory buckets');
+  checkExpectedOwner(call.request, 'x-amz-expected-bucket-owner', { owner });
+  const wanted = await requestedBucket(call);
+  const existing = call.bucket ?? (await createUnlessExists(call, name, wanted));
+  const fields = { BucketName: name };
+  if (existing !== undefined && existing.owner !== owner) {
+    const message = 'Another user has a bucket of this name. Choose another name.';
+    throw new S3Error('BucketAlreadyExists', message, { fields });
   }
-  const location = document?.textOf('LocationConstraint')?.trim() || undefined;
+  if (existing !== undefined && !isAsWanted(existing, wanted)) {
+    const message = 'You have this bucket already, with other settings. They were not changed.';
+    throw new S3Error('BucketAlreadyOwnedByYou', message, { fields });
+  }
+  return { headers: ['Location', `/${name}`] };
+}
+
+/** What a request says about a new bucket. */
+type Wanted = Pick<BucketInfo, 'location' | 'isPublic' | 'tags' | 'objectOwnership'>;
+
+async function requestedBucket(call: Call): Promise<Wanted> {
+  const { headers } = call.request;
+  const isPublic = headers.has('x-amz-acl') ? isPublicAcl(headers) : undefined;
+  const ownership = headers.get('x-amz-object-ownership');
+  const objectOwnership = ownership === undefined ? undefined : parseOwnership(ownership);
+  const body = await readBody(call);
+  const document = body.length === 0 ? undefined : await parseXml(body, BUCKET_CONFIGURATION);
+  const location = document?.LocationConstraint?.trim() || undefined;
   if (location !== undefined && !/^[ -~]{1,64}$/.test(location)) {
     throw invalidArgument('LocationConstraint', 'A location has up to 64 ASCII characters.');
   }
-  const tags = document?.child('Tags')?.all('Tag').map(tagOf);
-  const settings = compact({ isPublic, tags: tags && checkedTags(tags, 50) });
-  const args = compact({ volume: S3_VOLUME, bucket: name, owner, layout: 'flat', location });
+  const tags = document?.Tags && tagsOf(document.Tags.Tag, MAX_BUCKET_TAGS);
+  return compact({ location, isPublic, tags, objectOwnership });
+}
+
+/** Returns the bucket that another request has created meanwhile, if there is one. */
+async function createUnlessExists(
+  call: Call,
+  bucket: string,
+  { location, isPublic, ...rest }: Wanted,
+): Promise<BucketInfo | undefined> {
+  const { om } = call.services;
+  const where = { volume: S3_VOLUME, bucket };
+  const settings = compact({ isPublic: isPublic || undefined, ...rest });
+  const accessKey = accessKeyOf(call);
+  const args = compact({ ...where, owner: accessKey.user, layout: 'flat', location, settings });
   try {
-    if (call.bucket?.owner !== owner) {
-      await call.services.om.call('createBucket', { ...args, settings });
-    }
+    await om.call('createBucket', { ...args, ...callerOf(accessKey) });
+    return undefined;
   } catch (error) {
     if (!isStoreError(error, 'BucketExists')) throw error;
-    if (error.details['owner'] !== owner) {
-      const message = 'Another user has a bucket of this name. Choose another name.';
-      throw new S3Error('BucketAlreadyExists', message, { fields: { BucketName: name } });
-    }
+    const found = await om.call('lookup', where);
+    if (found.bucket !== undefined) return found.bucket;
+    throw new S3Error('SlowDown', 'The bucket was created and deleted meanwhile. Try again.');
   }
-  return { headers: ['Location', `/${name}`] };
+}
+
+function isAsWanted(bucket: BucketInfo, wanted: Wanted): boolean {
+  const { location, isPublic, tags, objectOwnership } = wanted;
+  return (
+    (location === undefined || location === regionOf(bucket)) &&
+    (isPublic === undefined || isPublic === (bucket.isPublic ?? false)) &&
+    (objectOwnership === undefined || objectOwnership === bucket.objectOwnership) &&
+    (tags === undefined || isDeepStrictEqual(new Map(tags), new Map(bucket.tags)))
+  );
 }
 
 export async function deleteBucket(call: BucketCall): Promise<Reply> {
@@ -121,17 +167,10 @@ export function getBucketVersioning({ bucket: { versioning } }: BucketCall): Rep
 }
 
 export async function putBucketVersioning(call: BucketCall): Promise<Reply> {
-  const document = await readXml(call, 'VersioningConfiguration');
-  document.allowOnly('Status', 'MfaDelete', 'MFADelete');
-  if ((document.textOf('MfaDelete') ?? document.textOf('MFADelete')) === 'Enabled') {
-    throw notImplemented('MFA delete');
-  }
-  const status = document.textOf('Status');
+  const { Status: status, MfaDelete, MFADelete } = await readXml(call, VERSIONING);
+  if (MfaDelete === 'Enabled' || MFADelete === 'Enabled') throw notImplemented('MFA delete');
   if (status === undefined) {
     throw new S3Error('IllegalVersioningConfigurationException', 'The Status must be specified.');
-  }
-  if (status !== 'Enabled' && status !== 'Suspended') {
-    throw malformedXml('Status must be Enabled or Suspended');
   }
   const versioning = status === 'Enabled' ? 'enabled' : 'suspended';
   await call.services.om.call('updateBucket', { ...refOf(call), set: { versioning } });

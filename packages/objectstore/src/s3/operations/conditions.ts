@@ -9,14 +9,15 @@ export function unquote(etag: string): string {
   return etag.trim().replace(/^(?:W\/)?"(.*)"$/, '$1');
 }
 
+/** An empty text is an ETag that no object has. */
 export function parseEtags(text: string | undefined): string[] | undefined {
-  return text === undefined || text === '' ? undefined : text.split(',').map(unquote);
+  return text?.split(',').map(unquote);
 }
 
 const matches = (etags: readonly string[], etag: string): boolean =>
   etags.includes('*') || etags.includes(etag);
 
-export function preconditionFailed(header: string): S3Error {
+function preconditionFailed(header: string): S3Error {
   const message = 'At least one of the pre-conditions you specified did not hold';
   return new S3Error('PreconditionFailed', message, { fields: { Condition: header } });
 }
@@ -28,7 +29,7 @@ const conditionNames = (prefix: string) => ({
   unmodified: `${prefix}if-unmodified-since`,
 });
 export const READ_CONDITIONS = conditionNames('');
-export const COPY_CONDITIONS = conditionNames('x-amz-copy-source-');
+const COPY_CONDITIONS = conditionNames('x-amz-copy-source-');
 
 /** Throws PreconditionFailed, or returns the header by which the object counts as not modified. */
 export function checkReadConditions(
@@ -51,8 +52,21 @@ export function checkReadConditions(
 
 /** An empty header is a client's lost ETag, and ignoring it would make the write unconditional. */
 function requiredEtags(headers: Headers, name: string): string[] | undefined {
-  if (headers.get(name) === '') throw invalidArgument(name, `${name} cannot be empty.`);
-  return parseEtags(headers.get(name));
+  const etags = parseEtags(headers.get(name));
+  if (etags?.every((etag) => etag === '')) throw invalidArgument(name, `${name} cannot be empty.`);
+  return etags;
+}
+
+/** HTTP has a read ignore a date that is not valid. A copy is a write, and must not. */
+export function checkCopyConditions(headers: Headers, source: KeyInfo): void {
+  const { modified, unmodified, noneMatch } = COPY_CONDITIONS;
+  requiredEtags(headers, noneMatch);
+  for (const name of [modified, unmodified]) {
+    if (!headers.has(name) || parseHttpDate(headers.get(name)) !== undefined) continue;
+    throw invalidArgument(name, `${name} must be a date such as Thu, 31 Jan 2030 00:00:00 GMT.`);
+  }
+  const failed = checkReadConditions(headers, COPY_CONDITIONS, source);
+  if (failed !== undefined) throw preconditionFailed(failed);
 }
 
 /** The conditions of a write, which the OM decides together with the commit. */

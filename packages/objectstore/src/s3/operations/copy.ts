@@ -5,19 +5,10 @@ import {
   type ChecksumAlgorithm,
   type KeyInfo,
   NULL_VERSION,
-  type ObjectChecksum,
   S3_VOLUME,
 } from '../../model/namespace.js';
+import { checksumValueXml, checksumXml, requestedAlgorithm } from '../body/checksums.js';
 import {
-  checksumOf,
-  checksumValueXml,
-  checksumXml,
-  requestedAlgorithm,
-} from '../body/checksums.js';
-import type { Payload } from '../body/payload.js';
-import { hashed } from '../body/transfer.js';
-import {
-  accessKeyOf,
   authorize,
   type BucketCall,
   bucketRef,
@@ -29,18 +20,15 @@ import {
 import { compact } from '../compact.js';
 import { invalidArgument, S3Error } from '../errors.js';
 import { isoDate, parsePairs, uriDecode } from '../http/encoding.js';
-import { type Reply, XML_TYPE } from '../http/reply.js';
+import type { Reply } from '../http/reply.js';
 import { checkKey, type Headers, splitBucket, versionIdOf } from '../http/request.js';
-import { etagXml, leaf, root, XML_DECLARATION } from '../xml/write.js';
+import { etagXml, leaf, root } from '../xml/write.js';
 import { isPublicAcl } from './acl.js';
-import {
-  COPY_CONDITIONS,
-  checkReadConditions,
-  preconditionFailed,
-  writeConditions,
-} from './conditions.js';
+import { checkCopyConditions, writeConditions } from './conditions.js';
 import { writePart } from './multipart.js';
 import { metadataOf, missingObject, writtenHeaders } from './object-headers.js';
+import { newOwnerOf } from './ownership.js';
+import { calculateChecksum, withBytes, withHeartbeat } from './stored-bytes.js';
 import { tagsOfHeader } from './tagging.js';
 
 export const COPY_SOURCE = 'x-amz-copy-source';
@@ -59,10 +47,10 @@ interface Source {
 export function parseCopySource(text: string) {
   const mark = text.indexOf('?');
   let path: string;
-  let query: Map<string, string>;
+  let pairs: [string, string][];
   try {
     path = uriDecode(mark < 0 ? text : text.slice(0, mark));
-    query = new Map(mark < 0 ? [] : parsePairs(text.slice(mark + 1)));
+    pairs = mark < 0 ? [] : parsePairs(text.slice(mark + 1));
   } catch {
     throw invalidArgument(COPY_SOURCE, 'The source of a copy must be UTF-8, encoded like a URL.');
   }
@@ -70,8 +58,12 @@ export function parseCopySource(text: string) {
   if (bucket === '' || key === '') {
     throw invalidArgument(COPY_SOURCE, 'The source of a copy must be BUCKET/KEY.');
   }
+  if (mark >= 0 && (pairs.length !== 1 || pairs[0]?.[0] !== 'versionId')) {
+    const message = 'Only ?versionId=ID may follow the source. Write a ? in its key as %3F.';
+    throw invalidArgument(COPY_SOURCE, message);
+  }
   checkKey(key);
-  return { bucket, key, versionId: versionIdOf(query) };
+  return { bucket, key, versionId: versionIdOf(new Map(pairs)) };
 }
 
 /** Finds the source, and checks the access to it and the conditions on it. */
@@ -88,8 +80,7 @@ async function findSource(call: BucketCall, withBlocks: boolean): Promise<Source
     throw new S3Error('InvalidRequest', 'The source of a copy cannot be a delete marker.');
   }
   if (object === undefined || object.isDeleteMarker) throw missingObject(key, versionId);
-  const unmodified = checkReadConditions(request.headers, COPY_CONDITIONS, object);
-  if (unmodified !== undefined) throw preconditionFailed(unmodified);
+  checkCopyConditions(request.headers, object);
   return { bucket, object, key, versionId };
 }
 
@@ -111,68 +102,15 @@ function isReplaced(headers: Headers, name: string): boolean {
   throw invalidArgument(name, `${name} must be COPY or REPLACE.`);
 }
 
-/** Sends 200 and then spaces while `work` is slow, because clients wait only so long for a byte. */
-async function withHeartbeat<Result>(
-  { exchange, services }: BucketCall,
-  headers: readonly string[],
-  work: Promise<Result>,
-): Promise<Result> {
-  const schedule = () => services.runtime.timers.schedule(services.settings.heartbeatMs, beat);
-  const beat = (): void => {
-    const isFirst = exchange.status === 0;
-    if (isFirst) exchange.begin(200, [...headers, ...XML_TYPE], undefined);
-    exchange.writeNow(Buffer.from(isFirst ? XML_DECLARATION : ' '));
-    timer = schedule();
-  };
-  let timer = schedule();
-  try {
-    return await work;
-  } finally {
-    timer.cancel();
-  }
-}
-
-/** Calls `use` with a range of the source, and ends the read whatever happens. */
-async function withBytes<Result>(
-  { services, exchange }: BucketCall,
-  { blocks }: KeyInfo,
-  range: { readonly start: number; readonly end: number },
-  use: (payload: Payload) => Promise<Result>,
-): Promise<Result> {
-  let chunks: AsyncIterator<Uint8Array> | undefined;
-  const options = { ...range, signal: exchange.signal };
-  try {
-    return await use({
-      length: range.end - range.start,
-      algorithm: undefined,
-      digestNames: [],
-      async read() {
-        chunks ??= services.data.read(blocks, options)[Symbol.asyncIterator]();
-        const next = await chunks.next();
-        return next.done ? undefined : next.value;
-      },
-      // The read has verified the stored checksums.
-      verify: () => undefined,
-    });
-  } finally {
-    await chunks?.return?.();
-  }
-}
-
 async function newChecksum(call: BucketCall, source: Source, algorithm: ChecksumAlgorithm) {
   const { object } = source;
-  let { checksum }: { checksum?: ObjectChecksum | undefined } = object;
+  const { checksum } = object;
   if (checksum?.algorithm === algorithm && checksum.type === 'FULL_OBJECT') return checksum;
-  const work = call.services.transfers.run(() =>
-    withBytes(call, object, { start: 0, end: object.size }, async (payload) => {
-      const chunks = hashed(call.services, payload, [algorithm], (digests) => {
-        checksum = checksumOf(digests, algorithm);
-      });
-      while (!(await chunks.next()).done);
-    }),
+  return await withHeartbeat(
+    call,
+    sourceHeaders(source),
+    calculateChecksum(call, object, algorithm),
   );
-  await withHeartbeat(call, sourceHeaders(source), work);
-  return checksum;
 }
 
 export async function copyObject(call: BucketCall): Promise<Reply> {
@@ -190,7 +128,6 @@ export async function copyObject(call: BucketCall): Promise<Reply> {
 
 async function copyOnce(call: BucketCall): Promise<Reply> {
   const { key, headers } = call.request;
-  if (headers.has(RANGE)) throw invalidArgument(RANGE, 'Only UploadPartCopy takes a range.');
   const metadata = isReplaced(headers, 'x-amz-metadata-directive') && metadataOf(headers);
   const tags = isReplaced(headers, 'x-amz-tagging-directive') && tagsOfHeader(headers);
   const isPublic = isPublicAcl(headers);
@@ -219,7 +156,7 @@ async function copyOnce(call: BucketCall): Promise<Reply> {
     key,
     source: compact({ ...bucketRef(call, source.bucket), key: source.key, versionId }),
     sourceObjectId: object.objectId,
-    owner: accessKeyOf(call).user,
+    owner: newOwnerOf(call, headers),
     attributes,
   });
   const modified = leaf('LastModified', isoDate(written.modifiedMs));

@@ -6,14 +6,15 @@ import { invalidArgument, S3Error } from '../errors.js';
 import { isHeaderName } from '../http/encoding.js';
 import type { Reply } from '../http/reply.js';
 import type { S3Request } from '../http/request.js';
-import { malformedXml, parseXml, type XmlElement } from '../xml/parse.js';
+import { CORS, type CORS_RULE } from '../xml/documents.js';
+import { parseXml } from '../xml/parse.js';
+import type { ValueOf } from '../xml/shape.js';
 import { element, leaf, root } from '../xml/write.js';
 
 const MAX_RULES = 100;
 /** Every request to the bucket fetches the rules, and one with an Origin searches them. */
 const MAX_DOCUMENT_BYTES = 64 * 1024;
 const METHODS = ['GET', 'PUT', 'POST', 'DELETE', 'HEAD'];
-const LISTS = ['AllowedOrigin', 'AllowedMethod', 'AllowedHeader', 'ExposeHeader'];
 const VARY = ['Vary', 'Origin, Access-Control-Request-Headers, Access-Control-Request-Method'];
 
 export function getBucketCors({ bucket }: BucketCall): Reply {
@@ -36,8 +37,7 @@ export function getBucketCors({ bucket }: BucketCall): Reply {
 
 export async function putBucketCors(call: BucketCall): Promise<Reply> {
   const body = await readBody(call, { maxBytes: MAX_DOCUMENT_BYTES });
-  const rules = (await parseXml(body, 'CORSConfiguration')).allowOnly('CORSRule').children;
-  if (rules.length === 0) throw malformedXml('it has no CORSRule');
+  const rules = (await parseXml(body, CORS)).CORSRule;
   if (rules.length > MAX_RULES) {
     throw invalidArgument('CORSRule', `There may be at most ${MAX_RULES} CORS rules.`);
   }
@@ -46,21 +46,16 @@ export async function putBucketCors(call: BucketCall): Promise<Reply> {
   return {};
 }
 
-function parseRule(xml: XmlElement): CorsRule {
-  xml.allowOnly('ID', 'MaxAgeSeconds', ...LISTS);
-  const list = (name: string): string[] => xml.all(name).map(({ text }) => text.trim());
+function parseRule(xml: ValueOf<typeof CORS_RULE>): CorsRule {
   const invalid = (message: string): S3Error => new S3Error('InvalidRequest', message);
   const rule = compact({
-    id: xml.textOf('ID'),
-    allowedOrigins: list('AllowedOrigin'),
-    allowedMethods: list('AllowedMethod'),
-    allowedHeaders: list('AllowedHeader'),
-    exposeHeaders: list('ExposeHeader'),
-    maxAgeSeconds: xml.integerOf('MaxAgeSeconds'),
+    id: xml.ID,
+    allowedOrigins: xml.AllowedOrigin,
+    allowedMethods: xml.AllowedMethod,
+    allowedHeaders: xml.AllowedHeader,
+    exposeHeaders: xml.ExposeHeader,
+    maxAgeSeconds: xml.MaxAgeSeconds,
   });
-  if (rule.allowedOrigins.length === 0 || rule.allowedMethods.length === 0) {
-    throw malformedXml('a CORSRule needs an AllowedOrigin and an AllowedMethod');
-  }
   if (!rule.allowedMethods.every((method) => METHODS.includes(method))) {
     throw invalid(`An AllowedMethod must be one of ${METHODS.join(', ')}.`);
   }

@@ -39,6 +39,8 @@ export function parseRange(text: string, size: number): { start: number; end: nu
   const start = first === '' ? Math.max(0, size - Number(last)) : Number(first);
   const end = first === '' || last === '' ? size : Math.min(size, Number(last) + 1);
   if (start < size) return { start, end };
+  // Any suffix of an empty object is all of it, which no Content-Range can describe.
+  if (first === '' && Number(last) > 0) return undefined;
   throw new S3Error('InvalidRange', 'The requested range is not satisfiable', {
     fields: { RangeRequested: text, ActualObjectSize: size },
     headers: ['Content-Range', `bytes */${size}`],
@@ -183,7 +185,8 @@ function partsXml({ parts }: KeyInfo, headers: Headers): string {
   const maxParts = countOf(headers, 'x-amz-max-parts') ?? MAX_PAGE_ENTRIES;
   const marker = countOf(headers, 'x-amz-part-number-marker') ?? 0;
   if (parts === undefined) return '';
-  const rest = parts.filter(({ partNumber }) => partNumber > marker);
+  // The parts of an object count from 1, as in `partNumber`, whatever gaps their upload had.
+  const rest = parts.map((part, index) => ({ ...part, partNumber: index + 1 })).slice(marker);
   const page = rest.slice(0, Math.min(maxParts, MAX_PAGE_ENTRIES));
   return element(
     'ObjectParts',

@@ -1,12 +1,12 @@
 /** The listings of objects, versions and multipart uploads. */
-import type { KeySummary } from '../../model/namespace.js';
+import { isVersionId, type KeySummary } from '../../model/namespace.js';
 import type { ListArgs, Listing } from '../../rpc/om-api.js';
 import { type BucketCall, hold, refOf } from '../call.js';
 import { compact } from '../compact.js';
 import { invalidArgument } from '../errors.js';
 import { compareUtf8, isoDate, uriEncodePath } from '../http/encoding.js';
 import type { Reply } from '../http/reply.js';
-import { countOf } from '../http/request.js';
+import { countOf, invalidVersionId } from '../http/request.js';
 import { element, escapeXml, etagXml, leaf, root, userXml } from '../xml/write.js';
 
 export const MAX_PAGE_ENTRIES = 1000;
@@ -35,7 +35,7 @@ class ListRequest {
 
   constructor(call: BucketCall, maxName: string) {
     const { query } = call.request;
-    const encoding = query.get('encoding-type') || undefined;
+    const encoding = query.get('encoding-type');
     if (encoding !== undefined && encoding !== 'url') {
       throw invalidArgument('encoding-type', 'The only encoding type is url.');
     }
@@ -131,6 +131,10 @@ export async function listObjectsV2(call: BucketCall): Promise<Reply> {
   const { query } = call.request;
   if (query.get('list-type') !== '2') throw invalidArgument('list-type', 'list-type must be 2.');
   const list = new ListRequest(call, 'max-keys');
+  const fetchOwner = query.get('fetch-owner')?.toLowerCase() ?? 'false';
+  if (fetchOwner !== 'true' && fetchOwner !== 'false') {
+    throw invalidArgument('fetch-owner', 'fetch-owner must be true or false.');
+  }
   const token = query.get('continuation-token');
   const startAfter = query.get('start-after');
   const after = decodeToken(token) ?? startAfter;
@@ -146,7 +150,7 @@ export async function listObjectsV2(call: BucketCall): Promise<Reply> {
     leaf('KeyCount', page.items.length + page.prefixes.length),
     leaf('MaxKeys', list.maxEntries),
     list.commonXml(page),
-    list.contentsXml(page, query.get('fetch-owner')?.toLowerCase() === 'true'),
+    list.contentsXml(page, fetchOwner === 'true'),
   );
   return { xml };
 }
@@ -158,6 +162,9 @@ export async function listObjectVersions(call: BucketCall): Promise<Reply> {
   const afterVersionId = query.get('version-id-marker') || undefined;
   if (afterVersionId !== undefined && keyMarker === '') {
     throw invalidArgument('version-id-marker', 'A version-id-marker needs a key-marker.');
+  }
+  if (afterVersionId !== undefined && !isVersionId(afterVersionId)) {
+    throw invalidVersionId('version-id-marker');
   }
   const page = await list.fetch(keyMarker, (args) =>
     call.services.om.call('listVersions', { ...args, ...compact({ afterVersionId }) }),

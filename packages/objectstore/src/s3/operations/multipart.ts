@@ -1,37 +1,32 @@
-import { isStoreError } from '../../model/errors.js';
 import { uploadExpirationOf } from '../../model/lifecycle.js';
 import type { BucketInfo, MultipartUploadInfo, PartInfo } from '../../model/namespace.js';
 import type { UploadRef } from '../../rpc/om-api.js';
 import {
   checksumHeaderName,
   checksumValueXml,
-  checksumXml,
-  claimedChecksum,
-  parseAlgorithm,
   requestedAlgorithm,
   requestedType,
 } from '../body/checksums.js';
 import type { Payload } from '../body/payload.js';
-import { readBody, store, uploadPayload } from '../body/transfer.js';
-import { accessKeyOf, type BucketCall, hold, refOf } from '../call.js';
+import { store, uploadPayload } from '../body/transfer.js';
+import { type BucketCall, hold, refOf } from '../call.js';
 import { compact } from '../compact.js';
 import { invalidArgument, S3Error } from '../errors.js';
 import { httpDate, isoDate } from '../http/encoding.js';
 import { NO_CONTENT, type Reply } from '../http/reply.js';
-import { countOf, MAX_PART_NUMBER, objectUrl, partNumberOf } from '../http/request.js';
-import { malformedXml, parseXml, type XmlElement } from '../xml/parse.js';
+import { countOf, partNumberOf } from '../http/request.js';
 import { element, etagXml, leaf, root, userXml } from '../xml/write.js';
-import { unquote, writeConditions } from './conditions.js';
 import { MAX_PAGE_ENTRIES, STORAGE_CLASS_XML } from './listing.js';
-import { ruleIdText, writtenHeaders } from './object-headers.js';
+import { ruleIdText } from './object-headers.js';
+import { newOwnerOf } from './ownership.js';
 import { attributesOf } from './put-object.js';
 
-function uploadRef(call: BucketCall): UploadRef {
+export function uploadRef(call: BucketCall): UploadRef {
   const { key, query } = call.request;
   return { ...refOf(call), key, uploadId: query.get('uploadId') ?? '' };
 }
 
-function namesXml({ bucket, request }: BucketCall): string {
+export function namesXml({ bucket, request }: BucketCall): string {
   return leaf('Bucket', bucket.name) + leaf('Key', request.key);
 }
 
@@ -54,7 +49,7 @@ export async function createMultipartUpload(call: BucketCall): Promise<Reply> {
     ...refOf(call),
     ...compact({ checksumAlgorithm, checksumType }),
     key,
-    owner: accessKeyOf(call).user,
+    owner: newOwnerOf(call, headers),
     attributes: attributesOf(headers),
   });
   const reply = abortHeaders(call.bucket, upload);
@@ -86,55 +81,6 @@ export async function uploadPart(call: BucketCall): Promise<Reply> {
   const headers = ['ETag', `"${etag}"`];
   if (checksum) headers.push(checksumHeaderName(checksum.algorithm), checksum.value);
   return { headers };
-}
-
-function parsePart(xml: XmlElement) {
-  const partNumber = xml.integerOf('PartNumber');
-  if (partNumber === undefined) throw malformedXml('a Part has no PartNumber');
-  if (partNumber < 1 || partNumber > MAX_PART_NUMBER) {
-    throw invalidArgument('PartNumber', `PartNumber must be from 1 to ${MAX_PART_NUMBER}.`);
-  }
-  const [checksum, another] = xml.children
-    .filter(({ name, text }) => name.startsWith('Checksum') && text !== '')
-    .map(({ name, text }) => ({
-      algorithm: parseAlgorithm(name.slice('Checksum'.length)),
-      value: text,
-    }));
-  if (another) throw new S3Error('InvalidPart', `Part ${partNumber} has only one checksum.`);
-  return compact({ partNumber, etag: unquote(xml.required('ETag').text), checksum });
-}
-
-export async function completeMultipartUpload(call: BucketCall): Promise<Reply> {
-  const { request, bucket } = call;
-  const { headers, key } = request;
-  const claimed = claimedChecksum(headers);
-  const checksumType = requestedType(headers);
-  const options = compact({
-    checksum: claimed && compact({ ...claimed, type: checksumType }),
-    checksumType,
-    size: countOf(headers, 'x-amz-mp-object-size'),
-    conditions: writeConditions(headers),
-  });
-  const body = await readBody(call, { ignoresChecksum: true });
-  const document = await parseXml(body, 'CompleteMultipartUpload', 'CompletedMultipartUpload');
-  const parts = document.all('Part').map(parsePart);
-  if (parts.length === 0 || parts.length > MAX_PART_NUMBER) {
-    throw malformedXml(`it must name 1 to ${MAX_PART_NUMBER} parts`);
-  }
-  const args = { ...uploadRef(call), ...options, parts };
-  const written = await call.services.om.call('completeMultipartUpload', args).catch((cause) => {
-    // Another size or checksum algorithm than the upload has.
-    if (!isStoreError(cause, 'InvalidArgument')) throw cause;
-    throw new S3Error('InvalidRequest', cause.message, { cause });
-  });
-  const xml = root(
-    'CompleteMultipartUploadResult',
-    leaf('Location', objectUrl(request, key, call.exchange.isSecure)),
-    namesXml(call),
-    etagXml(written.etag),
-    checksumXml(written.checksum),
-  );
-  return { headers: writtenHeaders(bucket, key, written), xml };
 }
 
 export async function abortMultipartUpload(call: BucketCall): Promise<Reply> {

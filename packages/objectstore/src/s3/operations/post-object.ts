@@ -1,20 +1,22 @@
 /** Uploads from an HTML form. */
-import { S3_VOLUME } from '../../model/namespace.js';
-import { unknownAccessKey } from '../auth/claim.js';
+import { type KeyAttributes, S3_VOLUME } from '../../model/namespace.js';
+import { unknownAccessKey, verifyWith } from '../auth/claim.js';
 import { checkPolicy, readFormClaim, type SizeRange } from '../auth/post-policy.js';
 import { Form, fieldsTooLarge } from '../body/form.js';
 import { type BodySource, RequestPayload } from '../body/payload.js';
 import { authorize, type BucketCall } from '../call.js';
+import { checkHeaders, hasMeaning } from '../check-inputs.js';
 import { invalidArgument, S3Error } from '../errors.js';
 import { isHeaderName, isHeaderValue, toHeaderBytes, uriEncode } from '../http/encoding.js';
 import type { Reply } from '../http/reply.js';
 import { checkKey, type Headers, objectUrl } from '../http/request.js';
-import { refuseUnsupportedHeaders } from '../unsupported.js';
+import { FORM_INPUTS } from '../inputs.js';
+import { TAGGING } from '../xml/documents.js';
 import { parseXml } from '../xml/parse.js';
 import { element, etagXml, leaf } from '../xml/write.js';
 import { STORED_HEADERS } from './object-headers.js';
 import { attributesOf, writeObject } from './put-object.js';
-import { tagsOfXml } from './tagging.js';
+import { tagsOf } from './tagging.js';
 
 type Fields = ReadonlyMap<string, string>;
 
@@ -38,12 +40,8 @@ export async function postObject(call: BucketCall): Promise<Reply> {
   checkKey(key);
 
   const headers = headersOf(fields);
-  refuseUnsupportedHeaders(headers);
-  const tagging = fields.get('tagging');
-  const attributes = {
-    ...attributesOf(headers),
-    ...(tagging && { tags: tagsOfXml(await parseXml(Buffer.from(tagging), 'Tagging')) }),
-  };
+  checkHeaders('a form', FORM_INPUTS, headers, false);
+  const attributes = { ...attributesOf(headers), ...(await tagsOfForm(fields)) };
   const payload = new RequestPayload(atLeast(range.min, form), headers, {
     maxBytes: Math.min(range.max, maxUploadBytes),
     tooLarge: 'EntityTooLarge',
@@ -74,9 +72,16 @@ async function authenticate(call: BucketCall, fields: Fields): Promise<SizeRange
   const { accessKeyId } = claim;
   const { accessKey } = await om.call('lookup', { volume: S3_VOLUME, accessKeyId });
   if (accessKey === undefined) throw unknownAccessKey(accessKeyId);
-  claim.verify(accessKey.secret);
+  verifyWith(accessKey.secret, claim.verify);
   call.accessKey = accessKey;
   return checkPolicy(claim.policy, fields, runtime.clock.wallTimeMs());
+}
+
+async function tagsOfForm(fields: Fields): Promise<Pick<KeyAttributes, 'tags'>> {
+  const tagging = fields.get('tagging');
+  if (tagging === undefined) return {};
+  if (fields.has('x-amz-tagging')) throw invalidArgument('tagging', 'Give the tags in one field.');
+  return { tags: tagsOf((await parseXml(Buffer.from(tagging), TAGGING)).TagSet.Tag) };
 }
 
 /** The fields that stand for headers of a PUT. */
@@ -84,10 +89,13 @@ function headersOf(fields: Fields): Headers {
   const headers = new Map<string, string>();
   for (const [field, text] of fields) {
     const name = field === 'acl' ? 'x-amz-acl' : field;
-    if (!name.startsWith('x-amz-') && !STORED_HEADERS.has(name) && name !== 'content-md5') continue;
+    if (!hasMeaning(name) && !STORED_HEADERS.has(name) && name !== 'content-md5') continue;
     const value = toHeaderBytes(text);
     if (!isHeaderName(name) || !isHeaderValue(value)) {
       throw invalidArgument(field, 'This field has characters that a header cannot have.');
+    }
+    if ((headers.get(name) ?? value) !== value) {
+      throw invalidArgument(field, 'The fields acl and x-amz-acl differ. Give one of them.');
     }
     headers.set(name, value);
   }

@@ -1,14 +1,16 @@
 import type { KeyAttributes } from '../../model/namespace.js';
 import type { Conditions, Written } from '../../rpc/om-api.js';
-import { checksumHeaders, requestedAlgorithm } from '../body/checksums.js';
+import { checksumHeaders, requestedAlgorithm, requestedType } from '../body/checksums.js';
 import type { Payload } from '../body/payload.js';
 import { store, uploadPayload } from '../body/transfer.js';
-import { accessKeyOf, type BucketCall, refOf } from '../call.js';
+import { type BucketCall, refOf } from '../call.js';
+import { S3Error } from '../errors.js';
 import type { Reply } from '../http/reply.js';
 import type { Headers } from '../http/request.js';
 import { isPublicAcl } from './acl.js';
 import { checkEarly, writeConditions } from './conditions.js';
 import { metadataOf, writtenHeaders } from './object-headers.js';
+import { newOwnerOf } from './ownership.js';
 import { tagsOfHeader } from './tagging.js';
 
 /** What the headers of an upload set besides the bytes. */
@@ -29,7 +31,10 @@ export async function writeObject(
   call: BucketCall,
   { key, payload, headers, attributes, conditions }: NewObject,
 ): Promise<{ written: Written; headers: string[] }> {
-  const owner = accessKeyOf(call).user;
+  const owner = newOwnerOf(call, headers);
+  if (requestedType(headers) === 'COMPOSITE') {
+    throw new S3Error('InvalidRequest', 'Only a multipart upload has a COMPOSITE checksum.');
+  }
   const algorithm = payload.algorithm ?? requestedAlgorithm(headers);
   const written = await store(call, payload, algorithm, (stored) => {
     const args = Object.assign({ key, owner, attributes }, refOf(call), stored);

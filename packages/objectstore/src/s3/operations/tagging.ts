@@ -6,16 +6,17 @@ import { invalidArgument, S3Error } from '../errors.js';
 import { compareUtf8, parsePairs } from '../http/encoding.js';
 import { NO_CONTENT, type Reply } from '../http/reply.js';
 import { type Headers, versionIdOf } from '../http/request.js';
-import type { XmlElement } from '../xml/parse.js';
+import { type TAG, TAGGING } from '../xml/documents.js';
+import type { ValueOf } from '../xml/shape.js';
 import { element, leaf, root } from '../xml/write.js';
 import { objectOf, versionHeaders } from './object-headers.js';
 
 const MAX_OBJECT_TAGS = 10;
-const MAX_BUCKET_TAGS = 50;
+export const MAX_BUCKET_TAGS = 50;
 const MAX_KEY_CHARACTERS = 128;
 const MAX_VALUE_CHARACTERS = 256;
 
-export function checkedTags(tags: Pairs, maxCount = MAX_OBJECT_TAGS): Pairs {
+function checkedTags(tags: Pairs, maxCount = MAX_OBJECT_TAGS): Pairs {
   const invalid = (message: string): S3Error => new S3Error('InvalidTag', message);
   if (tags.length > maxCount) throw invalid(`There may be at most ${maxCount} tags.`);
   for (const [key, value] of tags) {
@@ -44,12 +45,11 @@ export function tagsOfHeader(headers: Headers): Pairs {
   return checkedTags(tags);
 }
 
-export function tagOf(tag: XmlElement): [key: string, value: string] {
-  return [tag.required('Key').text, tag.textOf('Value') ?? ''];
-}
-
-export function tagsOfXml(tagging: XmlElement, maxCount?: number): Pairs {
-  return checkedTags(tagging.required('TagSet').allowOnly('Tag').children.map(tagOf), maxCount);
+export function tagsOf(tags: readonly ValueOf<typeof TAG>[], maxCount?: number): Pairs {
+  return checkedTags(
+    tags.map(({ Key, Value = '' }) => [Key, Value]),
+    maxCount,
+  );
 }
 
 export function tagsXml(tags: Pairs = []): string[] {
@@ -67,7 +67,7 @@ export function getBucketTagging({ bucket }: BucketCall): Reply {
 }
 
 export async function putBucketTagging(call: BucketCall): Promise<Reply> {
-  const tags = tagsOfXml(await readXml(call, 'Tagging'), MAX_BUCKET_TAGS);
+  const tags = tagsOf((await readXml(call, TAGGING)).TagSet.Tag, MAX_BUCKET_TAGS);
   await call.services.om.call('updateBucket', { ...refOf(call), set: { tags } });
   return NO_CONTENT;
 }
@@ -78,7 +78,7 @@ export function getObjectTagging(call: BucketCall): Reply {
 }
 
 export async function putObjectTagging(call: BucketCall): Promise<Reply> {
-  return { headers: await setTags(call, tagsOfXml(await readXml(call, 'Tagging'))) };
+  return { headers: await setTags(call, tagsOf((await readXml(call, TAGGING)).TagSet.Tag)) };
 }
 
 export async function deleteObjectTagging(call: BucketCall): Promise<Reply> {

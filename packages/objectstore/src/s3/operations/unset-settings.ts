@@ -16,7 +16,6 @@ export const UNSET_SETTINGS: Readonly<Record<string, (call: BucketCall) => Reply
   replication: absent('ReplicationConfigurationNotFoundError'),
   encryption: absent('ServerSideEncryptionConfigurationNotFoundError'),
   publicAccessBlock: absent('NoSuchPublicAccessBlockConfiguration'),
-  ownershipControls: absent('OwnershipControlsNotFoundError'),
   accelerate: () => ({ xml: root('AccelerateConfiguration') }),
   logging: () => ({ xml: root('BucketLoggingStatus') }),
   notification: () => ({ xml: root('NotificationConfiguration') }),

@@ -15,6 +15,7 @@ import { parseRange } from '../operations/get-object.js';
 import { decodeToken, encodeToken } from '../operations/listing.js';
 import { routeOf } from '../routes.js';
 import { parseXml } from '../xml/parse.js';
+import * as shape from '../xml/shape.js';
 import { leaf } from '../xml/write.js';
 
 const RUNS = { numRuns: Number(process.env['FUZZ_RUNS'] ?? 100) };
@@ -168,7 +169,7 @@ describe('request heads', () => {
     const property = fc.property(anyText, (key) => {
       const path = `/bucket/${uriEncodePath(key)}`;
       assert.equal(parseRequest({ method: 'GET', url: path, rawHeaders: [] }, []).key, key);
-      assert.equal(parseCopySource(`${path}?versionId=1`).key, key);
+      assert.equal(parseCopySource(`${path}?versionId=null`).key, key);
       assert.equal(decodeToken(encodeToken(key)), key);
     });
     fc.assert(property, RUNS);
@@ -223,6 +224,9 @@ describe('request heads', () => {
 });
 
 describe('XML', () => {
+  const TEXT = { roots: ['a'], shape: shape.text };
+  const PARENT = { roots: ['a'], shape: shape.elements({ b: shape.required(shape.text) }) };
+
   it('reads back all text that XML can carry', async () => {
     const text = from(
       '<',
@@ -239,16 +243,16 @@ describe('XML', () => {
       '\u{1f600}',
     );
     const property = fc.asyncProperty(text, async (value) => {
-      assert.equal((await parseXml(Buffer.from(leaf('a', value)), 'a')).text, value);
+      assert.equal(await parseXml(Buffer.from(leaf('a', value)), TEXT), value);
     });
     await fc.assert(property, RUNS);
   });
 
   it('reads or refuses a damaged document', async () => {
-    const valid = '<?xml version="1.0"?><a xmlns="x"><b>1&amp;&#x41;</b><![CDATA[c]]><!--d--></a>';
+    const valid = '<?xml version="1.0"?><a xmlns="x"><b>1&amp;&#x41;<![CDATA[c]]></b><!--d--></a>';
     const property = fc.asyncProperty(mutated(valid), async (text) => {
-      const document = await attempt(() => parseXml(Buffer.from(text, 'latin1'), 'a'));
-      assert.equal(document?.name ?? 'a', 'a');
+      const document = await attempt(() => parseXml(Buffer.from(text, 'latin1'), PARENT));
+      assert.equal(typeof (document?.b ?? ''), 'string');
     });
     await fc.assert(property, RUNS);
   });

@@ -9,6 +9,7 @@ import { describeListing } from './rules/listing.test-support.js';
 import { describeMultipart, MIN_PART_BYTES } from './rules/multipart.test-support.js';
 import { describeObjects } from './rules/objects.test-support.js';
 import { describeSignatures } from './rules/signatures.test-support.js';
+import { describeStrictness } from './rules/strictness.test-support.js';
 import { describeVersions } from './rules/versions.test-support.js';
 import { startTestStore } from './store.test-support.js';
 
@@ -28,4 +29,5 @@ describeListing(store);
 describeMultipart(store);
 describeVersions(store);
 describeBrowsers(store);
+describeStrictness(store);
 describeGateway(store);

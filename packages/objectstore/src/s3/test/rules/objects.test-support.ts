@@ -150,7 +150,7 @@ export function describeObjects(store: TestStore): void {
       }
       for (const text of ['10-', '-0'])
         await alice.expect('416 InvalidRange', `GET ${b}/k`, range(text));
-      for (const text of ['0-', '-1'])
+      for (const text of ['0-', '-0'])
         await alice.expect('416 InvalidRange', `GET ${b}/empty`, range(text));
       for (const text of ['0-1,3-4', '4-2', '-', 'x'])
         await alice.expect(200, `GET ${b}/k`, range(text));

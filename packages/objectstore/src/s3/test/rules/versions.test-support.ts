@@ -58,7 +58,7 @@ export function describeVersions(store: TestStore): void {
         assert.equal(headers['x-amz-delete-marker'], expected);
       }
       await alice.expect('405 MethodNotAllowed', `GET ${b}/k?versionId=${marker}`);
-      await alice.expect('404 NoSuchVersion', `GET ${b}/k?versionId=unknown`);
+      await alice.expect('404 NoSuchVersion', `GET ${b}/k?versionId=0fffffffffffff`);
       await alice.put(`${b}/k?tagging&versionId=${first}`, tagging(['a', 'b']));
       const copy = await alice.put(`${b}/copy`, '', {
         'x-amz-copy-source': `${b}/k?versionId=${first}`,
@@ -68,7 +68,7 @@ export function describeVersions(store: TestStore): void {
       for (const id of [marker, second, second]) {
         assert.equal((await remove(`${b}/k?versionId=${id}`))['x-amz-version-id'], id);
       }
-      await remove(`${b}/k?versionId=a%0Ab`);
+      await alice.expect('400 InvalidArgument', `DELETE ${b}/k?versionId=a%0Ab`);
       assert.equal((await alice.get(`${b}/k`)).text, '1');
       const body = x('Delete', x('Object', x('Key', 'missing')));
       const { text } = await alice.expect(200, `POST ${b}?delete`, { body });

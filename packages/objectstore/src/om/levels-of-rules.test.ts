@@ -1,0 +1,33 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { newBucket, refused } from './fixture.test-support.js';
+import { localOm } from './local-om.test-support.js';
+
+test('while an older member may apply the log, its rules for names and quotas hold', async () => {
+  let level = 1;
+  await using om = await localOm({ level: () => level });
+  const tree = await newBucket(om, 'directories');
+  const long = `${'a'.repeat(1000)}/${'b'.repeat(1000)}`;
+  await refused(tree.put(long), 'InvalidName');
+  await tree.put('.snapshot/old');
+  await om.call('openKey', {
+    blockCount: 0,
+    isLongLived: true,
+    target: { ...tree.ref, key: 'd/f' },
+  });
+  await refused(tree.get('d'), 'NoSuchKey');
+  await om.call('createVolume', { volume: 'vol', owner: 'ann', quota: { keys: 1 } });
+  const bucket = { volume: 'vol', owner: 'ann', layout: 'flat', accessKeyId: 'revoked' } as const;
+  await om.call('createBucket', { ...bucket, bucket: 'one' });
+  assert.equal(
+    'accessKeyId' in (await om.call('getBucket', { volume: 'vol', bucket: 'one' })),
+    false,
+  );
+  await om.call('createBucket', { ...bucket, bucket: 'two' });
+
+  level = 2;
+  await refused(om.call('createBucket', { ...bucket, bucket: 'three' }), 'NoSuchAccessKey');
+  await tree.put(long);
+  await om.call('renameKey', { ...tree.ref, key: '.snapshot', to: 'kept' });
+  assert.equal((await tree.get('kept/old')).size, 10);
+});

@@ -1,0 +1,38 @@
+/** Who owns the objects of a bucket. */
+import type { BucketSettings } from '../../model/namespace.js';
+import { readXml } from '../body/transfer.js';
+import { accessKeyOf, type BucketCall, refOf } from '../call.js';
+import { invalidArgument, notImplemented, S3Error } from '../errors.js';
+import type { Reply } from '../http/reply.js';
+import type { Headers } from '../http/request.js';
+import { OWNERSHIP_CONTROLS } from '../xml/documents.js';
+import { element, leaf, root } from '../xml/write.js';
+
+export function parseOwnership(text: string): NonNullable<BucketSettings['objectOwnership']> {
+  if (text === 'ObjectWriter' || text === 'BucketOwnerPreferred') return text;
+  if (text === 'BucketOwnerEnforced') throw notImplemented('buckets whose ACLs are disabled');
+  throw invalidArgument('ObjectOwnership', 'Use ObjectWriter or BucketOwnerPreferred.');
+}
+
+/** The owner of an object that is written with these headers. */
+export function newOwnerOf(call: BucketCall, headers: Headers): string {
+  const { user } = accessKeyOf(call);
+  const { objectOwnership, owner } = call.bucket;
+  if (objectOwnership !== 'BucketOwnerPreferred') return user;
+  return headers.get('x-amz-acl') === 'bucket-owner-full-control' ? owner : user;
+}
+
+export function getOwnershipControls({ bucket }: BucketCall): Reply {
+  if (bucket.objectOwnership === undefined) {
+    throw new S3Error('OwnershipControlsNotFoundError', 'The bucket has no ownership controls.');
+  }
+  const rule = element('Rule', leaf('ObjectOwnership', bucket.objectOwnership));
+  return { xml: root('OwnershipControls', rule) };
+}
+
+export async function putOwnershipControls(call: BucketCall): Promise<Reply> {
+  const { Rule } = await readXml(call, OWNERSHIP_CONTROLS);
+  const set = { objectOwnership: parseOwnership(Rule.ObjectOwnership) };
+  await call.services.om.call('updateBucket', { ...refOf(call), set });
+  return {};
+}

@@ -1,0 +1,73 @@
+/** For operations that read stored bytes without sending them, and so may be silent for long. */
+import type { ChecksumAlgorithm, KeyInfo, ObjectChecksum } from '../../model/namespace.js';
+import { checksumOf } from '../body/checksums.js';
+import type { Payload } from '../body/payload.js';
+import { hashed } from '../body/transfer.js';
+import type { BucketCall } from '../call.js';
+import { XML_TYPE } from '../http/reply.js';
+import { XML_DECLARATION } from '../xml/write.js';
+
+/** Sends 200 and then spaces while `work` is slow, because clients wait only so long for a byte. */
+export async function withHeartbeat<Result>(
+  { exchange, services }: BucketCall,
+  headers: readonly string[],
+  work: Promise<Result>,
+): Promise<Result> {
+  const schedule = () => services.runtime.timers.schedule(services.settings.heartbeatMs, beat);
+  const beat = (): void => {
+    const isFirst = exchange.status === 0;
+    if (isFirst) exchange.begin(200, [...headers, ...XML_TYPE], undefined);
+    exchange.writeNow(Buffer.from(isFirst ? XML_DECLARATION : ' '));
+    timer = schedule();
+  };
+  let timer = schedule();
+  try {
+    return await work;
+  } finally {
+    timer.cancel();
+  }
+}
+
+/** Calls `use` with a range of the source, and ends the read whatever happens. */
+export async function withBytes<Result>(
+  { services, exchange }: BucketCall,
+  { blocks }: Pick<KeyInfo, 'blocks'>,
+  range: { readonly start: number; readonly end: number },
+  use: (payload: Payload) => Promise<Result>,
+): Promise<Result> {
+  let chunks: AsyncIterator<Uint8Array> | undefined;
+  const options = { ...range, signal: exchange.signal };
+  try {
+    return await use({
+      length: range.end - range.start,
+      algorithm: undefined,
+      digestNames: [],
+      async read() {
+        chunks ??= services.data.read(blocks, options)[Symbol.asyncIterator]();
+        const next = await chunks.next();
+        return next.done ? undefined : next.value;
+      },
+      // The read has verified the stored checksums.
+      verify: () => undefined,
+    });
+  } finally {
+    await chunks?.return?.();
+  }
+}
+
+export async function calculateChecksum(
+  call: BucketCall,
+  content: Pick<KeyInfo, 'blocks' | 'size'>,
+  algorithm: ChecksumAlgorithm,
+): Promise<ObjectChecksum | undefined> {
+  let checksum: ObjectChecksum | undefined;
+  await call.services.transfers.run(() =>
+    withBytes(call, content, { start: 0, end: content.size }, async (payload) => {
+      const chunks = hashed(call.services, payload, [algorithm], (digests) => {
+        checksum = checksumOf(digests, algorithm);
+      });
+      while (!(await chunks.next()).done);
+    }),
+  );
+  return checksum;
+}

@@ -1,0 +1,148 @@
+/** Every document that a request can carry. */
+import {
+  boolean,
+  elements,
+  integer,
+  oneOf,
+  optional,
+  repeated,
+  required,
+  text,
+  unsupported,
+  withAttribute,
+  word,
+} from './shape.js';
+
+export const TAG = elements({ Key: required(text), Value: optional(text) });
+const TAGS = elements({ Tag: repeated(TAG) });
+
+export const TAGGING = { roots: ['Tagging'], shape: elements({ TagSet: required(TAGS) }) };
+
+export const BUCKET_CONFIGURATION = {
+  roots: ['CreateBucketConfiguration', 'CreateBucketConstraint'],
+  shape: elements({
+    Bucket: unsupported('directory buckets'),
+    Location: unsupported('directory buckets'),
+    // An empty one is how S3 writes us-east-1.
+    LocationConstraint: optional(text),
+    Tags: optional(TAGS),
+  }),
+};
+
+const SWITCH = oneOf('Enabled', 'Disabled');
+
+export const VERSIONING = {
+  roots: ['VersioningConfiguration'],
+  shape: elements({
+    Status: optional(oneOf('Enabled', 'Suspended')),
+    MfaDelete: optional(SWITCH),
+    MFADelete: optional(SWITCH),
+  }),
+};
+
+export const OWNERSHIP_CONTROLS = {
+  roots: ['OwnershipControls'],
+  shape: elements({ Rule: required(elements({ ObjectOwnership: required(word) })) }),
+};
+
+const USER = { ID: optional(word), DisplayName: optional(text) };
+export const GRANT = elements({
+  Grantee: required(
+    withAttribute('type', elements({ ...USER, URI: optional(word), EmailAddress: optional(word) })),
+  ),
+  Permission: required(oneOf('FULL_CONTROL', 'READ', 'WRITE', 'READ_ACP', 'WRITE_ACP')),
+});
+
+export const ACCESS_CONTROL_POLICY = {
+  roots: ['AccessControlPolicy'],
+  shape: elements({
+    Owner: optional(elements(USER)),
+    AccessControlList: optional(elements({ Grant: repeated(GRANT) })),
+  }),
+};
+
+export const CORS_RULE = elements({
+  ID: optional(text),
+  AllowedOrigin: repeated(word, 1),
+  AllowedMethod: repeated(word, 1),
+  AllowedHeader: repeated(word),
+  ExposeHeader: repeated(word),
+  MaxAgeSeconds: optional(integer),
+});
+
+export const CORS = {
+  roots: ['CORSConfiguration'],
+  shape: elements({ CORSRule: repeated(CORS_RULE, 1) }),
+};
+
+const PREDICATES = {
+  // An empty prefix is how S3 writes the whole bucket.
+  Prefix: optional(text),
+  Tag: repeated(TAG),
+  ObjectSizeGreaterThan: optional(integer),
+  ObjectSizeLessThan: optional(integer),
+};
+
+export const LIFECYCLE_RULE = elements({
+  Transition: unsupported('lifecycle transitions'),
+  NoncurrentVersionTransition: unsupported('lifecycle transitions'),
+  ID: optional(text),
+  Status: required(SWITCH),
+  Prefix: optional(text),
+  Filter: optional(elements({ ...PREDICATES, And: optional(elements(PREDICATES)) })),
+  Expiration: optional(
+    elements({
+      Days: optional(integer),
+      Date: optional(word),
+      ExpiredObjectDeleteMarker: optional(boolean),
+    }),
+  ),
+  NoncurrentVersionExpiration: optional(
+    elements({ NoncurrentDays: required(integer), NewerNoncurrentVersions: optional(integer) }),
+  ),
+  AbortIncompleteMultipartUpload: optional(elements({ DaysAfterInitiation: required(integer) })),
+});
+
+export const LIFECYCLE = {
+  roots: ['LifecycleConfiguration', 'BucketLifecycleConfiguration'],
+  shape: elements({ Rule: repeated(LIFECYCLE_RULE, 1) }),
+};
+
+const OTHER_CONDITION = unsupported('deletions on condition of size or time. Use the ETag');
+export const OBJECT_TO_DELETE = elements({
+  Size: OTHER_CONDITION,
+  LastModifiedTime: OTHER_CONDITION,
+  Key: required(text),
+  // An empty one fails the deletion of this object alone.
+  VersionId: optional(text),
+  ETag: optional(text),
+});
+
+export const DELETE = {
+  roots: ['Delete'],
+  shape: elements({ Object: repeated(OBJECT_TO_DELETE, 1), Quiet: optional(boolean) }),
+};
+
+const OTHER_CHECKSUM = unsupported('SHA512, MD5 and XXHASH checksums');
+export const PART = elements({
+  PartNumber: required(integer),
+  ETag: required(text),
+  ChecksumCRC32: optional(word),
+  ChecksumCRC32C: optional(word),
+  ChecksumCRC64NVME: optional(word),
+  ChecksumSHA1: optional(word),
+  ChecksumSHA256: optional(word),
+  ChecksumSHA512: OTHER_CHECKSUM,
+  ChecksumMD5: OTHER_CHECKSUM,
+  ChecksumXXHASH64: OTHER_CHECKSUM,
+  ChecksumXXHASH3: OTHER_CHECKSUM,
+  ChecksumXXHASH128: OTHER_CHECKSUM,
+  // Some clients send back the entries of ListParts. The ETag identifies the part.
+  LastModified: optional(word),
+  Size: optional(integer),
+});
+
+export const COMPLETION = {
+  roots: ['CompleteMultipartUpload', 'CompletedMultipartUpload'],
+  shape: elements({ Part: repeated(PART, 1) }),
+};
