@@ -8,6 +8,7 @@ export type { Credentials } from './client/access-keys.js';
 export { type AccessKeyInfo, type AccessKeyOptions, ClusterAdmin } from './client/admin.js';
 export type { ByteSource } from './client/data-access.js';
 export type { FsckOptions, FsckProblem, FsckReport } from './client/fsck.js';
+export type { LostKey } from './client/lost-keys.js';
 export { MultipartUpload } from './client/multipart-upload.js';
 export type {
   Abortable,
@@ -24,6 +25,7 @@ export type {
 export { type Download, type ListEntry, ObjectStore } from './client/object-store.js';
 export type { TransferSettings } from './client/settings.js';
 export type { ClusterStatus, Finding } from './client/status.js';
+export type { StopCheck } from './client/stop-check.js';
 export type { DatanodeSettings } from './datanode/index.js';
 export type { BlockId, BlockRef, NodeRef, Pipeline } from './model/blocks.js';
 export { type ErrorDetails, isStoreError, type Reason, StoreError } from './model/errors.js';
@@ -66,7 +68,7 @@ export type { FirstKey } from './node/set-up.js';
 export { type StoreNode, startNode } from './node/store-node.js';
 export type { OmSettings } from './om/index.js';
 export type { OzoneSettings } from './ozone/settings.js';
-export type { GroupMembers } from './rpc/group-api.js';
+export type { GroupMembers, MemberState } from './rpc/group-api.js';
 export type { RoleName } from './rpc/node-api.js';
 export type { OmStatistics, Written } from './rpc/om-api.js';
 export type { DiskReport, NodeStatus, PipelineStatus, StorageStatus } from './rpc/scm-api.js';

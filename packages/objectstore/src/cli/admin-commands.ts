@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type { ClusterAdmin } from '../client/admin.js';
+import { counted } from '../model/text.js';
 import { integer } from './arguments.js';
 import { type ClientFlags, clientCommand, withStore } from './client-command.js';
 import { printJson, printLine } from './output.js';
@@ -38,6 +39,29 @@ export function addAdminCommands(program: Command): void {
         }),
       );
   }
+  const disks = program.command('disk').description('give up disks that are lost');
+  clientCommand(disks, 'write-off', 'stop waiting for a disk that is lost for good')
+    .argument('<node>', 'its address, or the start of its id')
+    .argument('<path>', 'the path of the disk, as `status` shows it')
+    .action((node: string, path: string, flags: ClientFlags) =>
+      withStore(flags, async ({ admin }) => {
+        const containers = await admin.writeOffDisk(node, path);
+        if (flags.json) printJson({ node, path, containers });
+        else
+          printLine(`${node} no longer waits for ${counted(containers, 'container')} of ${path}`);
+      }),
+    );
+  clientCommand(
+    program,
+    'accept-clock',
+    "confirm a single node's clock after it has jumped",
+  ).action((flags: ClientFlags) =>
+    withStore(flags, async ({ admin }) => {
+      await admin.acceptClock();
+      if (flags.json) printJson({ isAccepted: true });
+      else printLine('the clock is trusted, and lifecycle rules and deletion go on');
+    }),
+  );
   clientCommand(program, 'replicas', 'set the number of replicas of all data')
     .argument('<count>', '1, 2 or 3', integer(1, 3))
     .action((replicas: number, flags: ClientFlags) =>

@@ -1,11 +1,7 @@
 import { printable } from 'kontiki';
+import { sizeText } from '../model/text.js';
 
-const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
-
-export function sizeText(bytes: number): string {
-  const power = Math.min(UNITS.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
-  return `${(bytes / 1024 ** power).toFixed(power === 0 ? 0 : 1)} ${UNITS[power]}`;
-}
+export { sizeText };
 
 /** Prints one line. Whatever names it holds cannot control the terminal. */
 export function printLine(text = ''): void {

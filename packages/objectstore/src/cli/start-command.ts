@@ -33,7 +33,7 @@ export function addStartCommand(program: Command): void {
     .option('--roles <roles>', 'some of om, scm, datanode and s3 (default: all)', list)
     .option(
       '--replicas <count>',
-      'set the replica count (default: 3 with three nodes)',
+      'raise the replica count to this (default: 3 with three nodes)',
       integer(1, 3),
     )
     .option('--insecure', 'let ports without authentication listen beyond loopback')

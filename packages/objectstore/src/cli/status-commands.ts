@@ -1,10 +1,17 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { ExitCode } from 'kontiki/cli';
 import type { FsckReport } from '../client/fsck.js';
+import type { ObjectStore } from '../client/object-store.js';
 import type { ClusterStatus } from '../client/status.js';
+import { S3_VOLUME } from '../model/namespace.js';
+import { counted } from '../model/text.js';
 import type { GroupMembers } from '../rpc/group-api.js';
+import { integer } from './arguments.js';
 import { type ClientFlags, clientCommand, withStore } from './client-command.js';
 import { printJson, printLine, printTable, sizeText } from './output.js';
+
+type GateFlags = ClientFlags & { readonly wait?: number };
 
 export function addStatusCommands(program: Command): void {
   clientCommand(
@@ -19,6 +26,12 @@ export function addStatusCommands(program: Command): void {
       if (hasError) process.exitCode = ExitCode.FAILURE;
     }),
   );
+  clientCommand(program, 'safe-to-stop', 'exits with 0 if a node may be stopped or wiped now')
+    .argument('[node]', 'its address, or the start of its id; default: any one node')
+    .option('--wait <seconds>', 'wait this long for it to become safe', integer(0, 7 * 86_400))
+    .action((node: string | undefined, flags: GateFlags) =>
+      withStore(flags, (store, signal) => safeToStop(store, node, flags, signal)),
+    );
   clientCommand(program, 'fsck', 'check every replica of every block; exits with 1 on a problem')
     .option('--quick', 'compare the indexes only, without reading the bytes')
     .action((flags: ClientFlags & { readonly quick?: boolean }) =>
@@ -30,10 +43,36 @@ export function addStatusCommands(program: Command): void {
     );
 }
 
+async function safeToStop(
+  store: ObjectStore,
+  node: string | undefined,
+  flags: GateFlags,
+  signal: AbortSignal,
+): Promise<void> {
+  const deadlineMs = performance.now() + (flags.wait ?? 0) * 1000;
+  for (let told = ''; ; await sleep(1000, undefined, { signal })) {
+    const check = await store.admin.checkStop({ node, signal });
+    const isLast = check.isSafe || performance.now() >= deadlineMs;
+    if (flags.json && isLast) printJson(check);
+    if (!flags.json && check.reasons.join() !== told) {
+      for (const reason of check.reasons) printLine(`${isLast ? 'no' : 'not yet'}: ${reason}`);
+    }
+    told = check.reasons.join();
+    if (!isLast) continue;
+    if (!check.isSafe) process.exitCode = ExitCode.FAILURE;
+    if (flags.json) return;
+    if (check.isSafe) printLine(`${node ?? 'Any one node'} may be stopped or wiped now.`);
+    else printLine(`Do not stop or wipe ${node ?? 'a node'} now. \`status\` says what to do.`);
+    return;
+  }
+}
+
 function memberText(group: GroupMembers | undefined, id: string): string {
   if (group === undefined) return '?';
   if (group.leaderId === id) return 'leader';
-  return group.members.some((member) => member.id === id) ? 'member' : '-';
+  if (!group.members.some((member) => member.id === id)) return '-';
+  const { isVoter = true, health = 'healthy' } = group.states?.find((one) => one.id === id) ?? {};
+  return (isVoter ? 'member' : 'listener') + (health === 'healthy' ? '' : `, ${health}`);
 }
 
 function printStatus({ clusterId, om, scm, storage, findings }: ClusterStatus): void {
@@ -77,6 +116,10 @@ function printFsck(report: FsckReport): void {
     const block = localId === undefined ? '' : `, block ${localId}`;
     printLine(`${kind}: container ${containerId}${block}${node ? ` on ${node}` : ''}: ${detail}`);
   }
+  for (const { volume, bucket, key, versionId } of report.lostKeys) {
+    const version = versionId === 'null' ? '' : ` (version ${versionId})`;
+    printLine(`lost key: ${volume === S3_VOLUME ? '' : `/${volume}/`}${bucket}/${key}${version}`);
+  }
   printLine(
     `Checked ${blocks} blocks (${sizeText(bytes)}) in ${containers} containers; ` +
       `${pendingBlocks} more are being written or deleted.`,
@@ -88,7 +131,13 @@ function printFsck(report: FsckReport): void {
   }
   const found = Object.entries(counts).filter(([, count]) => count > 0);
   printLine(`Problems: ${found.map(([kind, count]) => `${count} ${kind}`).join(', ')}.`);
-  printLine(
-    'Start the nodes that are down. Replicas are repaired while a good one exists: see `status`.',
-  );
+  if (counts.lost > 0) {
+    printLine(
+      `${counted(report.lostKeyCount, 'key')} cannot be read. Start the nodes that are down, with ` +
+        'their disks. If all run, upload these keys again, or delete them.',
+    );
+  }
+  if (counts.underReplicated + counts.unreachable > 0) {
+    printLine('Start the nodes that are down. Replicas are repaired while a good one exists.');
+  }
 }

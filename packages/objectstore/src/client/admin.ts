@@ -1,9 +1,11 @@
+import type { NodeRef } from '../model/blocks.js';
 import { cleanCredential } from '../model/credentials.js';
 import { isStoreError, StoreError } from '../model/errors.js';
 import type { AccessKey } from '../model/namespace.js';
 import { describeDoubt } from '../rpc/clock-doubt.js';
 import type { GroupApi } from '../rpc/group-api.js';
 import type { LeaderClient } from '../rpc/leader-client.js';
+import { writeOffDisk } from '../rpc/node-api.js';
 import { checkOptions, flag, signal, text, texts } from '../rpc/options.js';
 import { generateCredentials } from './access-keys.js';
 import type { ClusterClient } from './cluster-client.js';
@@ -11,6 +13,7 @@ import { type FsckOptions, type FsckReport, fsck } from './fsck.js';
 import { ABORTABLE, type Abortable } from './object-options.js';
 import { allPages, PAGE_SIZE } from './pages.js';
 import { type ClusterStatus, readStatus } from './status.js';
+import { checkStop, type StopCheck } from './stop-check.js';
 
 export interface AccessKeyOptions {
   /** Owns the buckets that the key creates. */
@@ -91,6 +94,28 @@ export class ClusterAdmin {
     await this.#cluster.scm.call('setReplicas', { replicas });
   }
 
+  /**
+   * Whether a node may be stopped or wiped now, without an outage and without a loss. With no
+   * `node`, whether any one may. Ask before each step of a rolling restart.
+   */
+  async checkStop(
+    options: Abortable & { readonly node?: string | undefined } = {},
+  ): Promise<StopCheck> {
+    checkOptions('checkStop', options, { ...ABORTABLE, node: text });
+    const node = options.node === undefined ? undefined : await this.#find(options.node);
+    return await checkStop(this.#cluster, node, options.signal);
+  }
+
+  /**
+   * Stops waiting for a disk of a running node that is lost for good, and returns the number of
+   * containers that it held. Those that were open are closed from their other replicas.
+   */
+  async writeOffDisk(node: string, path: string): Promise<number> {
+    const { connections, clusterId } = this.#cluster;
+    const { address } = await this.#find(node);
+    return await writeOffDisk(connections, { address, path }, { clusterId, timeoutMs: 30_000 });
+  }
+
   /** Confirms that the clock of a single node is right after a jump, so that deletion resumes. */
   async acceptClock(): Promise<void> {
     const { doubt } = await this.#cluster.om.call('acceptClock', {});
@@ -123,7 +148,7 @@ export class ClusterAdmin {
     await scm.call('removeMember', { nodeId });
   }
 
-  async #find(name: string): Promise<{ id: string; isDatanode: boolean }> {
+  async #find(name: string): Promise<NodeRef & { isDatanode: boolean }> {
     const { om, scm } = this.#cluster;
     const [{ nodes }, ...groups] = await Promise.all([
       scm.call('getStatus', {}),
@@ -134,7 +159,8 @@ export class ClusterAdmin {
     const matches = all.filter(({ id, address }) => address === name || id.startsWith(name));
     const [id, ...others] = new Set(matches.map((node) => node.id));
     if (id !== undefined && others.length === 0 && name !== '') {
-      return { id, isDatanode: nodes.some((node) => node.id === id) };
+      const address = matches[0]?.address ?? name;
+      return { id, address, isDatanode: nodes.some((node) => node.id === id) };
     }
     const known = [...new Set(all.map((node) => `${node.address} (${node.id})`))].join(', ');
     const what = id === undefined ? 'no node' : 'more than one node';

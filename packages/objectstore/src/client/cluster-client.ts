@@ -35,6 +35,7 @@ const MEMBERS_EVERY_MS = 10_000;
 export class ClusterClient {
   readonly clusterId: string;
   readonly runtime: StoreRuntime;
+  readonly connections: Pick<Connections, 'send'>;
   readonly om: LeaderClient<OmApi & OmClock & GroupApi>;
   readonly scm: LeaderClient<ScmApi & GroupApi>;
   readonly blocks: ReturnType<typeof createBlockClient>;
@@ -48,6 +49,7 @@ export class ClusterClient {
     const common = { clusterId: cluster.id, connections, runtime, timeoutMs };
     this.clusterId = cluster.id;
     this.runtime = runtime;
+    this.connections = connections;
     this.om = new LeaderClient({ ...common, service: 'om', members: cluster.om });
     this.scm = new LeaderClient({ ...common, service: 'scm', members: cluster.scm });
     this.blocks = createBlockClient({ tls, runtime, logger, localReads, ...(raft && { raft }) });

@@ -1,10 +1,11 @@
 /** Compares the blocks that the OM accounts for with those that the datanodes hold. */
 import type { NodeRef } from '../model/blocks.js';
-import { isStoreError, messageOf } from '../model/errors.js';
+import { isStoreError, messageOf, StoreError } from '../model/errors.js';
 import type { StoredBlock } from '../rpc/block-client.js';
 import type { OmQueries } from '../rpc/om-api.js';
 import type { ContainerStatus } from '../rpc/scm-api.js';
 import type { ClusterClient } from './cluster-client.js';
+import { type LostKey, lostKeys } from './lost-keys.js';
 import { itemsOf, PAGE_SIZE } from './pages.js';
 
 export interface FsckOptions {
@@ -41,6 +42,9 @@ export interface FsckReport {
   readonly counts: Readonly<Record<FsckProblem['kind'], number>>;
   /** The first 1,000. */
   readonly problems: readonly FsckProblem[];
+  /** The versions of keys that have a lost block, and the first 100,000 of them. */
+  readonly lostKeyCount: number;
+  readonly lostKeys: readonly LostKey[];
 }
 
 type Cluster = Pick<ClusterClient, 'om' | 'scm' | 'blocks'>;
@@ -54,33 +58,60 @@ interface Examination {
 }
 
 const MAX_PROBLEMS = 1000;
+const MAX_LOST_KEYS = 100_000;
 /** A verified page is read whole within one call. */
 const VERIFIED_PAGE = 256;
 
-/** The cluster may be in use. Memory grows with the blocks of one container. */
+/** The cluster may be in use. Memory grows with the blocks of one container, and the lost ones. */
 export async function fsck(cluster: Cluster, options: FsckOptions): Promise<FsckReport> {
   const { replicas } = await cluster.scm.call('getStatus', {}, { signal: options.signal });
   const counts = { lost: 0, underReplicated: 0, corrupt: 0, leaked: 0, unreachable: 0 };
   const totals = { containers: 0, blocks: 0, bytes: 0, pendingBlocks: 0 };
   const problems: FsckProblem[] = [];
+  const lost = new Map<number, Set<number>>();
   for (let id = await nextContainer(cluster, 0); id !== undefined; ) {
-    let found = await examine(cluster, id, replicas, options);
-    if (found.problems.length > 0) {
-      // What a write or a deletion in flight explains does not show twice.
-      const earlier = new Set(found.problems.map(identityOf));
-      found = await examine(cluster, id, replicas, options);
-      const lasting = found.problems.filter((problem) => earlier.has(identityOf(problem)));
-      for (const { kind } of lasting) counts[kind]++;
-      problems.push(...lasting.slice(0, MAX_PROBLEMS - problems.length));
-    }
+    const found = await examineTwice(cluster, id, replicas, options);
+    for (const { kind } of found.problems) counts[kind]++;
+    problems.push(...found.problems.slice(0, MAX_PROBLEMS - problems.length));
+    const lostIds = found.problems.flatMap(({ kind, localId = 0 }) =>
+      kind === 'lost' ? localId : [],
+    );
+    if (lostIds.length > 0) lost.set(id, new Set(lostIds));
     totals.containers++;
     totals.blocks += found.blocks;
     totals.bytes += found.bytes;
     totals.pendingBlocks += found.pendingBlocks;
     id = await nextContainer(cluster, id);
   }
-  const isHealthy = problems.length === 0;
-  return { schema: 'kontiki.objectstore.fsck/1', isHealthy, replicas, ...totals, counts, problems };
+  const keys = { lostKeyCount: 0, lostKeys: [] as LostKey[] };
+  for await (const key of lost.size === 0 ? [] : lostKeys(cluster.om, lost, options.signal)) {
+    if (keys.lostKeyCount++ < MAX_LOST_KEYS) keys.lostKeys.push(key);
+  }
+  const [schema, isHealthy] = ['kontiki.objectstore.fsck/1' as const, problems.length === 0];
+  return { schema, isHealthy, replicas, ...totals, counts, problems, ...keys };
+}
+
+/** The blocks of keys that are in the index of no running replica of a container. */
+export async function countLostBlocks(
+  cluster: Cluster,
+  containerId: number,
+  signal: AbortSignal,
+): Promise<number> {
+  const { problems } = await examineTwice(cluster, containerId, 1, { verify: false, signal });
+  const lostBlocks = problems.filter(({ kind }) => kind === 'lost').length;
+  const unreachable = problems.find(({ kind }) => kind === 'unreachable');
+  if (lostBlocks > 0 && unreachable) throw new StoreError('Unavailable', unreachable.detail);
+  return lostBlocks;
+}
+
+/** What a write or a deletion in flight explains does not show twice. */
+async function examineTwice(...args: Parameters<typeof examine>): Promise<Examination> {
+  const first = await examine(...args);
+  if (first.problems.length === 0) return first;
+  const earlier = new Set(first.problems.map(identityOf));
+  const found = await examine(...args);
+  const problems = found.problems.filter((problem) => earlier.has(identityOf(problem)));
+  return { ...found, problems };
 }
 
 const identityOf = ({ kind, localId, node }: FsckProblem): string => `${kind} ${localId} ${node}`;

@@ -1,14 +1,16 @@
-import { messageOf } from '../model/errors.js';
+import type { NodeRef } from '../model/blocks.js';
+import { isStoreError, messageOf } from '../model/errors.js';
+import type { Finding } from '../model/findings.js';
 import type { GroupMembers } from '../rpc/group-api.js';
+import { inspectNode } from '../rpc/node-api.js';
 import type { OmStatistics } from '../rpc/om-api.js';
 import type { StorageStatus } from '../rpc/scm-api.js';
+import type { CallOptions } from '../rpc/service.js';
+import { sleep } from '../rpc/time.js';
 import type { ClusterClient } from './cluster-client.js';
+import { type Clock, memberFindings, type NodeReply } from './member-findings.js';
 
-export interface Finding {
-  readonly severity: 'error' | 'warning';
-  readonly what: string;
-  readonly next: string;
-}
+export type { Finding } from '../model/findings.js';
 
 /** A part is absent if its service did not answer; `findings` then says why. */
 export interface ClusterStatus {
@@ -21,31 +23,107 @@ export interface ClusterStatus {
   readonly findings: readonly Finding[];
 }
 
+export type StatusSource = Pick<
+  ClusterClient,
+  'om' | 'scm' | 'clusterId' | 'connections' | 'runtime'
+>;
+
 const STATUS_TIMEOUT_MS = 6000;
+const INSPECT_TIMEOUT_MS = 3000;
+/** The audits after a restart usually take less, and are then not worth a warning. */
+const AUDIT_WAIT_MS = 2000;
 
 export async function readStatus(
-  { om, scm, clusterId }: Pick<ClusterClient, 'om' | 'scm' | 'clusterId'>,
+  cluster: StatusSource,
   signal: AbortSignal | undefined,
 ): Promise<ClusterStatus> {
+  return (await examineCluster(cluster, signal)).status;
+}
+
+/** The status, and the replies of the single nodes that it rests on. */
+export async function examineCluster(
+  cluster: StatusSource,
+  signal: AbortSignal | undefined,
+): Promise<{ readonly status: ClusterStatus; readonly replies: readonly NodeReply[] }> {
+  const { om, scm, clusterId } = cluster;
   const options = { timeoutMs: STATUS_TIMEOUT_MS, signal };
-  const [names, storage] = await Promise.allSettled([
-    Promise.all([om.call('getMembers', {}, options), om.call('getStatistics', {}, options)]),
-    Promise.all([scm.call('getMembers', {}, options), scm.call('getStatus', {}, options)]),
+  const fresh = { isFresh: true };
+  const [names, blocks] = await Promise.allSettled([
+    Promise.all([
+      om.call('getMembers', fresh, options),
+      om.call('getStatistics', {}, options),
+      readClock(cluster, options),
+    ]),
+    Promise.all([scm.call('getMembers', fresh, options), readStorage(cluster, options)]),
   ]);
   signal?.throwIfAborted();
-  const findings = [
-    ...(names.status === 'rejected' ? [silent('OM', names.reason)] : groupFindings(names.value[0])),
-    ...(storage.status === 'rejected'
-      ? [silent('SCM', storage.reason)]
-      : storage.value[1].findings),
+  const [omGroup, statistics, clock] = names.status === 'fulfilled' ? names.value : [];
+  const [scmGroup, storage] = blocks.status === 'fulfilled' ? blocks.value : [];
+  const all = [
+    ...(omGroup?.members ?? []),
+    ...(scmGroup?.members ?? []),
+    ...(storage?.nodes ?? []),
   ];
-  return {
+  const nodes = new Map(all.map(({ id, address }) => [id, { id, address }]));
+  const replies = await Promise.all([...nodes.values()].map((node) => ask(cluster, node, signal)));
+  signal?.throwIfAborted();
+  const findings = [
+    ...(names.status === 'rejected' ? [silent('OM', names.reason)] : []),
+    ...(blocks.status === 'rejected' ? [silent('SCM', blocks.reason)] : []),
+    ...memberFindings({ om: omGroup, scm: scmGroup, storage, clock, replies }),
+    ...(storage?.findings ?? []),
+  ];
+  const status: ClusterStatus = {
     schema: 'kontiki.objectstore.status/1',
     clusterId,
-    ...(names.status === 'fulfilled' && { om: { ...names.value[0], ...names.value[1] } }),
-    ...(storage.status === 'fulfilled' && { scm: storage.value[0], storage: storage.value[1] }),
+    ...(omGroup && statistics && { om: { ...omGroup, ...statistics } }),
+    ...(scmGroup && storage && { scm: scmGroup, storage }),
     findings: findings.sort((a, b) => a.severity.localeCompare(b.severity)),
   };
+  return { status, replies };
+}
+
+async function readStorage(
+  { scm, runtime }: StatusSource,
+  options: CallOptions,
+): Promise<StorageStatus> {
+  const deadlineMs = runtime.clock.nowMs() + AUDIT_WAIT_MS;
+  for (;;) {
+    const storage = await scm.call('getStatus', {}, options);
+    const isAllThatLacks = (storage.pendingAudits ?? 0) > 0 && storage.findings.length === 1;
+    if (!isAllThatLacks || runtime.clock.nowMs() >= deadlineMs) return storage;
+    await sleep(runtime, 100, options.signal);
+  }
+}
+
+/** Undefined if the leader runs the first release. */
+async function readClock(
+  { om, runtime }: StatusSource,
+  options: CallOptions,
+): Promise<Clock | undefined> {
+  try {
+    const time = await om.call('getTime', {}, options);
+    return { ...time, offsetMs: time.timeMs - runtime.clock.nowMs() };
+  } catch (error) {
+    if (isStoreError(error, 'NotSupported')) return undefined;
+    throw error;
+  }
+}
+
+async function ask(
+  { connections, clusterId, runtime }: StatusSource,
+  node: NodeRef,
+  signal: AbortSignal | undefined,
+): Promise<NodeReply> {
+  try {
+    const options = { clusterId, timeoutMs: INSPECT_TIMEOUT_MS, signal };
+    const { id, wallTimeMs, findings } = await inspectNode(connections, node.address, options);
+    if (id !== node.id) return { node, failure: `another node, ${id}, answers at its address` };
+    return { node, offsetMs: wallTimeMs - runtime.clock.nowMs(), findings };
+  } catch (error) {
+    if (isStoreError(error, 'NotSupported')) return { node, isOutdated: true };
+    return { node, failure: messageOf(error).replace(`cannot reach ${node.address}: `, '') };
+  }
 }
 
 function silent(service: string, error: unknown): Finding {
@@ -54,10 +132,4 @@ function silent(service: string, error: unknown): Finding {
     what: messageOf(error).replace(/\. Run .*$/, ''),
     next: `start the nodes that are down: the ${service} needs a majority of its members`,
   };
-}
-
-function groupFindings({ members }: GroupMembers): Finding[] {
-  if (members.length !== 2) return [];
-  const what = 'the OM has two members, and stops when either is down';
-  return [{ severity: 'warning', what, next: 'add a third node with --join' }];
 }

@@ -1,5 +1,6 @@
 import type { TermIndex } from 'kontiki';
 import type { Transaction } from '../db/types.js';
+import { StoreError } from '../model/errors.js';
 import {
   Command,
   type DatanodeRequest,
@@ -35,7 +36,7 @@ export class Applier {
     const { store } = this.#deps;
     for (const container of store.unclosed(this.#pipelineId)) {
       await container.settled();
-      if (container.row.state !== 'open') continue;
+      if (container.row.state !== 'open' || container.isAbsent) continue;
       // The blocks that are not found make the container corrupt when their entries are applied.
       await container.packs
         .recover(appliedIndex)
@@ -53,7 +54,7 @@ export class Applier {
     const { containerId, localId } = request;
     const container = store.ofPipeline(containerId, this.#pipelineId);
     const found = container.find(localId);
-    if (container.row.state !== 'open' || found === 'deleted') return;
+    if (container.row.state !== 'open' || container.isAbsent || found === 'deleted') return;
     const chunks = request.chunks.slice(found?.chunks.length ?? 0);
     if (await hasChunks(environment, container, { localId, chunks, record: undefined })) {
       container.syncLater(container.blockPath(localId));
@@ -63,12 +64,18 @@ export class Applier {
     }
   }
 
-  /** Applies an entry, atomically with its position. */
-  apply(request: DatanodeRequest, position: TermIndex): DatanodeResponse {
+  /**
+   * Applies an entry, atomically with its position. With `isInOrder` false an earlier entry was left
+   * out, and the position stays before that one. Throws for an open container without its disk.
+   */
+  apply(request: DatanodeRequest, position: TermIndex, isInOrder = true): DatanodeResponse {
     const { environment, store } = this.#deps;
     const container = store.ofPipeline(request.containerId, this.#pipelineId);
+    if (container.row.state === 'open' && container.isAbsent) {
+      throw new StoreError('Unavailable', `the disk of container ${container.id} is missing`);
+    }
     return environment.index.write((tx) => {
-      tx.put(APPLIED, this.#pipelineId, position);
+      if (isInOrder) tx.put(APPLIED, this.#pipelineId, position);
       if (request.command === Command.CloseContainer) return this.#close(tx, container);
       if (container.row.state !== 'open') {
         const message = `container ${container.id} is closed`;

@@ -1,13 +1,16 @@
 import { setMaxListeners } from 'node:events';
 import { NotLeaderException } from 'kontiki';
+import type { NodeRef } from '../model/blocks.js';
 import { messageOf, StoreError } from '../model/errors.js';
 import type { DatanodeCommand, Heartbeat } from '../rpc/scm-api.js';
+import { sleep } from '../rpc/time.js';
 import type { Container } from './container.js';
-import { ContainerSync, type SyncDependencies } from './container-sync.js';
+import { ContainerSync, type SyncDependencies, type SyncOrder } from './container-sync.js';
 import { deleteBlocks } from './deletion.js';
 import { Semaphore, type Tasks } from './limits.js';
 import type { Maintenance } from './maintenance.js';
 import type { Pipelines } from './pipelines.js';
+import { compareWithKeepers, judge, type Proof } from './trimming.js';
 
 export interface CommandsDependencies extends SyncDependencies {
   readonly pipelines: Pipelines;
@@ -17,6 +20,9 @@ export interface CommandsDependencies extends SyncDependencies {
 }
 
 type CommandOf<Kind> = Extract<DatanodeCommand, { kind: Kind }>;
+
+/** The pause before an excess replica is compared again after a failure. */
+const TRIM_RETRY_MS = 2000;
 
 function subjectOf(command: DatanodeCommand): string {
   if (command.kind === 'createPipeline') return command.pipeline.id;
@@ -31,6 +37,9 @@ export class Commands {
   readonly #running = new Set<string>();
   readonly #syncs = new Map<number, { sync: ContainerSync; controller: AbortController }>();
   readonly #syncPermits: Semaphore;
+  /** Excess replicas are compared one at a time, beside the copies that repair. */
+  readonly #comparisons = new Semaphore(1);
+  readonly #proofs = new WeakMap<Container, Proof>();
 
   constructor(dependencies: CommandsDependencies) {
     this.#deps = dependencies;
@@ -74,6 +83,8 @@ export class Commands {
       case 'finalizeContainer':
         return this.#with(command.containerId, async (container) => {
           if (container.row.state !== 'sealed' || !container.isReplica) return;
+          // Its log is lost, so a file without a row may hold an acknowledged block.
+          if (container.row.logEnd === undefined) await container.preserve();
           container.update({ state: 'closed', logEnd: undefined, isUntidy: true });
         });
       case 'syncContainer':
@@ -81,7 +92,9 @@ export class Commands {
       case 'deleteBlocks':
         return this.#deleteBlocks(command);
       case 'deleteContainer':
-        return this.#deleteContainer(command);
+        return command.keepers === undefined
+          ? this.#deleteContainer(command)
+          : this.#trim(command, command.keepers);
       default: {
         const { kind } = command satisfies never as DatanodeCommand;
         throw new StoreError('NotSupported', `the command ${kind} is unknown: upgrade this node`);
@@ -112,21 +125,56 @@ export class Commands {
     });
   }
 
-  #deleteContainer({ containerId }: CommandOf<'deleteContainer'>): Promise<void> {
+  /**
+   * The deletion waits for the command to come again after the comparison. The SCM may have chosen
+   * other replicas to keep meanwhile, and two nodes must never delete on the strength of each other.
+   */
+  async #trim(command: CommandOf<'deleteContainer'>, keepers: readonly NodeRef[]): Promise<void> {
+    const { store, environment, nodeId } = this.#deps;
+    const { runtime, signal } = environment;
+    const container = store.containers.get(command.containerId);
+    if (container?.isReplica !== true || container.row.state === 'open') return;
+    if (container.isForeignTo(command.origin) || this.#syncs.has(container.id)) return;
+    if (keepers.length === 0 || keepers.some(({ id }) => id === nodeId)) {
+      throw new StoreError('Internal', 'an excess replica needs keepers other than itself');
+    }
+    const nowMs = runtime.clock.nowMs();
+    const step = judge(this.#proofs.get(container), container, { keepers, nowMs });
+    if (step === 'wait') return;
+    this.#proofs.delete(container);
+    if (step === 'delete') {
+      const { state, logEnd } = container.row;
+      if (command.isForced && state === 'sealed' && !logEnd) await container.preserve();
+      return await this.#deleteContainer(command);
+    }
+    try {
+      if (step === 'merge') return await this.#sync({ ...command, sources: keepers });
+      const compare = () => compareWithKeepers(this.#deps, container, keepers);
+      this.#proofs.set(container, await this.#comparisons.run(compare));
+      this.#deps.onNews();
+    } catch (error) {
+      await sleep(runtime, TRIM_RETRY_MS, signal);
+      throw error;
+    }
+  }
+
+  #deleteContainer({ containerId, origin }: CommandOf<'deleteContainer'>): Promise<void> {
     this.#syncs.get(containerId)?.controller.abort(new StoreError('Closed', 'it was deleted'));
     return this.#with(containerId, async (container) => {
-      if (container.row.state === 'deleted') return;
+      if (container.row.state === 'deleted' || container.isForeignTo(origin)) return;
       container.update({ state: 'deleted', isUntidy: true });
       for (const block of container.openBlocks.values()) block.forget();
       await this.#deps.store.purge(container);
     });
   }
 
-  async #sync({ containerId, sources }: CommandOf<'syncContainer'>): Promise<void> {
+  async #sync(order: SyncOrder): Promise<void> {
+    const { containerId } = order;
+    if (this.#syncs.has(containerId)) return;
     const { environment, store, maintenance, onNews } = this.#deps;
     const controller = new AbortController();
     setMaxListeners(0, controller.signal);
-    const sync = new ContainerSync(this.#deps, containerId, sources, controller.signal);
+    const sync = new ContainerSync(this.#deps, order, controller.signal);
     this.#syncs.set(containerId, { sync, controller });
     try {
       await this.#syncPermits.run(() => sync.run());
@@ -139,7 +187,10 @@ export class Commands {
     } finally {
       this.#syncs.delete(containerId);
       const container = store.containers.get(containerId);
-      if (container !== undefined) maintenance.resweep(container);
+      if (container !== undefined) {
+        this.#proofs.delete(container);
+        maintenance.resweep(container);
+      }
     }
   }
 }

@@ -4,12 +4,14 @@ import { isStoreError, messageOf, StoreError } from '../model/errors.js';
 import { type BlockData, type BlockPage, Command, createRequest } from '../proto/datanode-types.js';
 import type { ReadConnections } from '../rpc/datanode/read-connections.js';
 import { listPage, nameOf } from '../rpc/datanode/reads.js';
-import { piecesOf, tryPiece } from './block-reader.js';
+import type { ContainerHistory } from '../rpc/scm-api.js';
+import { hasChunks, piecesOf, tryPiece } from './block-reader.js';
 import type { Container } from './container.js';
 import { removeBlockFiles } from './deletion.js';
 import { type Environment, makeDirectory, removeFile } from './environment.js';
 import { allFinished, Semaphore, type Throttle } from './limits.js';
-import { createBlock, type PackPosition } from './rows.js';
+import { type Block, createBlock, type PackPosition } from './rows.js';
+import { setAside } from './set-aside.js';
 import type { Store } from './store.js';
 
 export interface SyncDependencies {
@@ -24,26 +26,33 @@ const PAGE_BLOCKS = 512;
 /** Blocks in flight, each with at most one piece in memory. */
 const PARALLEL_BLOCKS = 8;
 
-/** One run of the command `syncContainer`. */
+export type SyncOrder = {
+  readonly containerId: number;
+  readonly sources: readonly NodeRef[];
+} & ContainerHistory;
+
+/**
+ * One run of the command `syncContainer`. The result is the union of the local replica and the
+ * source: that the source lacks a block does not prove that the block was deleted, since the source
+ * may have been closed by force, or restored from an old copy. The replica instead goes back to the
+ * earlier of the two deletion sequences, and the SCM sends it the deletions after that again.
+ */
 export class ContainerSync {
   copiedBytes = 0;
   readonly #deps: SyncDependencies;
   readonly #id: number;
+  readonly #history: ContainerHistory;
   readonly #signal: AbortSignal;
   /** A source that cannot be reached moves to the end. */
   readonly #sources: NodeRef[];
   /** The blocks of which no source has a good copy. */
   readonly #lost: number[] = [];
 
-  constructor(
-    deps: SyncDependencies,
-    id: number,
-    sources: readonly NodeRef[],
-    signal: AbortSignal,
-  ) {
+  constructor(deps: SyncDependencies, order: SyncOrder, signal: AbortSignal) {
     this.#deps = deps;
-    this.#id = id;
-    this.#sources = [...sources];
+    this.#id = order.containerId;
+    this.#history = order;
+    this.#sources = [...order.sources];
     this.#signal = signal;
   }
 
@@ -54,8 +63,9 @@ export class ContainerSync {
       store.containers.get(this.#id) ?? store.create(this.#id, 'copying', undefined);
     await container.exclusive(async () => {
       this.#signal.throwIfAborted();
+      this.#checkReplaceable(container, first);
       try {
-        await this.#prepare(container);
+        await this.#prepare(container, first);
         await this.#copy(container, source, first);
       } catch (error) {
         store.onWriteError(container, error);
@@ -92,20 +102,37 @@ export class ContainerSync {
     throw new StoreError('Unavailable', `the replica at ${source.address} is not closed`);
   }
 
-  /** Leaves a container that has a directory, and that no log writes to. */
-  async #prepare(container: Container): Promise<void> {
-    const { store, environment } = this.#deps;
-    if (store.containers.get(this.#id) !== container) {
+  #checkReplaceable(container: Container, source: BlockPage): void {
+    if (this.#deps.store.containers.get(this.#id) !== container) {
       throw new StoreError('Unavailable', 'the replica was being deleted');
     }
+    if (container.row.state !== 'deleted' && container.isForeignTo(this.#history.origin)) {
+      throw new StoreError('Unavailable', 'this node has another container with the same id');
+    }
+    if (container.isAbsent && container.row.commitSequenceId > source.commitSequenceId) {
+      throw new StoreError('Unavailable', 'its missing disk has a later replica than the source');
+    }
+  }
+
+  /** Leaves a container that has a directory, and that no log writes to. */
+  async #prepare(container: Container, source: BlockPage): Promise<void> {
+    const { store, environment } = this.#deps;
+    const { origin, isForced = false } = this.#history;
     if (container.row.state === 'open') container.update({ state: 'sealed', logEnd: undefined });
     await container.settled();
-    if (container.row.state === 'deleted' || container.disk === undefined) {
+    const { state, diskId, pipelineId, logEnd, preservedPacks, commitSequenceId } = container.row;
+    if (state === 'deleted' || container.disk === undefined) {
       if (store.chooseDisk() === undefined) throw new StoreError('Unavailable', 'no disk works');
+      const isCovered = !isForced && commitSequenceId <= source.commitSequenceId;
+      const replaces = state !== 'deleted' && preservedPacks === undefined && isCovered;
       container.update({ state: 'copying' });
       await store.clear(container);
-      store.create(this.#id, 'copying', container.row.pipelineId);
+      store.create(this.#id, 'copying', pipelineId);
+      if (replaces) container.update({ replacedDiskId: diskId });
+    } else if (isForced && state === 'sealed' && logEnd === undefined) {
+      await container.preserve();
     }
+    if (origin !== undefined) container.update({ origin });
     await container.ready;
     // Files, or the whole directory, may have been removed while they were open.
     environment.files.forgetDirectory(container.directory);
@@ -115,13 +142,19 @@ export class ContainerSync {
 
   async #copy(container: Container, source: NodeRef, first: BlockPage): Promise<void> {
     const { index, runtime } = this.#deps.environment;
-    const { state, deletionSequence } = container.row;
-    // What such a replica lacks, it has deleted. The others still have their tombstones.
-    const isAhead = state === 'closed' && deletionSequence > first.deletionSequence;
+    const { state, deletionSequence: own, blockCount } = container.row;
+    const earlier =
+      blockCount === 0 ? first.deletionSequence : Math.min(own, first.deletionSequence);
+    // The first release dropped deletions once the running replicas had applied them.
+    const canReplay = earlier >= (this.#history.keptAfter ?? Number.POSITIVE_INFINITY);
+    // Then what a replica that is ahead lacks, it has deleted.
+    const isAhead = !canReplay && state === 'closed' && own > first.deletionSequence;
+    const deletedUpTo = !canReplay && own < first.deletionSequence ? first.commitSequenceId : -1;
+    if (canReplay && earlier < own) container.update({ deletionSequence: earlier });
     const permits = new Semaphore(PARALLEL_BLOCKS);
     for (let page = first, from = 0; ; page = await this.#list(source, from)) {
       const to = page.blocks.at(-1)?.localId ?? Number.POSITIVE_INFINITY;
-      await this.#removeOthers(container, page.blocks, from, to);
+      await this.#reviewOthers(container, page.blocks, { from, to, deletedUpTo });
       if (page.blocks.length === 0) break;
       const wanted = page.blocks.filter(({ localId }) => {
         const found = container.find(localId);
@@ -144,7 +177,7 @@ export class ContainerSync {
     container.update({
       state: 'closed',
       commitSequenceId: first.commitSequenceId,
-      deletionSequence: Math.max(deletionSequence, first.deletionSequence),
+      deletionSequence: canReplay ? earlier : Math.max(own, first.deletionSequence),
       logEnd: undefined,
       isCorrupt: this.#lost.length > 0 ? true : undefined,
       isUntidy: true,
@@ -152,17 +185,31 @@ export class ContainerSync {
     });
   }
 
-  /** Removes the local blocks in a range of ids that the source does not have. */
-  async #removeOthers(
+  /**
+   * Goes through the local blocks in a range of ids that the source does not have. Those committed
+   * up to `deletedUpTo` are removed: the source had them, and has applied deletions that are gone.
+   * An unreadable one is removed if the source has every acknowledged block. The others stay.
+   */
+  async #reviewOthers(
     container: Container,
-    kept: readonly BlockData[],
-    from: number,
-    to: number,
+    listed: readonly BlockData[],
+    { from, to, deletedUpTo }: { from: number; to: number; deletedUpTo: number },
   ): Promise<void> {
-    const { environment } = this.#deps;
-    const keptIds = new Set(kept.map(({ localId }) => localId));
+    const { environment, throttle } = this.#deps;
+    const listedIds = new Set(listed.map(({ localId }) => localId));
     for await (const page of container.blocks(from)) {
-      const others = page.filter(({ localId }) => localId <= to && !keptIds.has(localId));
+      const others: Block[] = [];
+      for (const block of page.filter(({ localId }) => localId <= to && !listedIds.has(localId))) {
+        if (block.commitSequenceId > deletedUpTo) {
+          await throttle.take(block.length, this.#signal);
+          if (await hasChunks(environment, container, block)) continue;
+          if (this.#history.isForced === true) {
+            this.#lost.push(block.localId);
+            continue;
+          }
+        }
+        others.push(block);
+      }
       environment.index.write((tx) => {
         for (const block of others) {
           container.replace(tx, block.localId, [block, undefined], { isUntidy: true });
@@ -188,6 +235,13 @@ export class ContainerSync {
       await this.#deps.throttle.take(piece.length, this.#signal);
       return agrees ? tryPiece(environment, container, local, piece) : undefined;
     };
+    if (agrees && local.length > lengthOf(chunks)) {
+      if (await hasChunks(environment, container, local)) return;
+    } else if (local !== undefined && !agrees) {
+      // Two histories have given this id to different blocks.
+      await container.preserve();
+      await setAside(environment, container, `${localId}.block`);
+    }
     let isGood = agrees && local.length === lengthOf(chunks);
     for (const piece of isGood ? piecesOf(wanted) : []) {
       isGood &&= (await readLocal(piece)) !== undefined;

@@ -2,7 +2,7 @@ import { numberKey, numberOfKey } from '../db/keys.js';
 import type { Table, Transaction } from '../db/types.js';
 import type { Chunk } from '../model/checksums.js';
 import type { ReplicaReport } from '../rpc/scm-api.js';
-import type { Disk } from './disks.js';
+import type { Disk } from './disk.js';
 import type { Environment } from './environment.js';
 import { Semaphore } from './limits.js';
 import { OpenBlock } from './open-block.js';
@@ -14,6 +14,7 @@ import {
   type ContainerRow,
   fromBlockRow,
   keyOf,
+  originOf,
   PACKS,
   TOMBSTONE,
   toBlockRow,
@@ -30,6 +31,12 @@ export type Found = Block | 'deleted' | undefined;
 
 const PAGE_ROWS = 256;
 const LOCAL_ID_AT = numberKey(0).length;
+
+/** Ids are consecutive, so their plain sums would often be equal. */
+function hashOf(localId: number): number {
+  const mixed = Math.imul((localId >>> 0) ^ Math.floor(localId / 2 ** 32), 0x9e3779b1);
+  return Math.imul(mixed ^ (mixed >>> 15), 0x85ebca6b) >>> 0;
+}
 
 /** One replica of a container: its rows in the index, and the writes in flight. */
 export class Container {
@@ -86,12 +93,32 @@ export class Container {
     return state !== 'copying' && state !== 'deleted' && this.disk !== undefined;
   }
 
+  /** It was a replica until its disk or its directory went missing, and may be one again. */
+  get isAbsent(): boolean {
+    const { state, isWrittenOff } = this.#row;
+    return state !== 'copying' && state !== 'deleted' && !isWrittenOff && this.disk === undefined;
+  }
+
+  /** Whether it is another container with the same id than the one that began on `origin`. */
+  isForeignTo(origin: string | undefined): boolean {
+    return origin !== undefined && (originOf(this.#row) ?? origin) !== origin;
+  }
+
+  /** From now on, files that its rows do not account for are set aside, and not removed. */
+  async preserve(): Promise<void> {
+    const lastPack = (await this.packs.list()).at(-1) ?? 0;
+    this.update({ preservedPacks: Math.max(lastPack, this.#row.preservedPacks ?? 0) });
+  }
+
   get report(): ReplicaReport | undefined {
     const { state, usedBytes, blockCount, commitSequenceId, deletionSequence } = this.#row;
-    const { isCorrupt, logEnd } = this.#row;
+    const { isCorrupt, logEnd, idSum } = this.#row;
+    const origin = originOf(this.#row);
     if (state === 'copying' || state === 'deleted' || this.disk === undefined) return undefined;
     return {
       ...{ containerId: this.id, state, usedBytes, blockCount, commitSequenceId, deletionSequence },
+      ...(origin !== undefined && { origin }),
+      ...(idSum !== undefined && { idSum }),
       ...(isCorrupt === true && { isCorrupt }),
       ...(state === 'sealed' && logEnd !== undefined && { logEnd }),
     };
@@ -185,7 +212,10 @@ export class Container {
       blockCount++;
       this.#countRecord(tx, after, 1);
     }
-    this.update(Object.assign({ usedBytes, blockCount }, change), tx);
+    const added = blockCount - this.#row.blockCount;
+    const sum = this.#row.idSum;
+    const idSum = sum === undefined ? undefined : (sum + added * hashOf(localId)) >>> 0;
+    this.update(Object.assign({ usedBytes, blockCount, idSum }, change), tx);
   }
 
   /** Deletes the rows of its blocks and packs, or only the tombstones. */

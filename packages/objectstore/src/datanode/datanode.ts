@@ -13,7 +13,9 @@ import {
 import { Database } from '../db/database.js';
 import { type EngineChoice, storageOf } from '../db/storage.js';
 import { PORT_OFFSETS, parseAddress } from '../model/address.js';
+import type { NodeRef } from '../model/blocks.js';
 import { messageOf, StoreError } from '../model/errors.js';
+import { error as errorFinding, type Finding } from '../model/findings.js';
 import { READ_SERVICE_PATH } from '../proto/datanode-types.js';
 import { READ_LIMITS, ReadConnections } from '../rpc/datanode/read-connections.js';
 import type { StoreFileSystem } from '../rpc/file-system.js';
@@ -23,7 +25,9 @@ import type { ScmClient } from '../rpc/scm-api.js';
 import { transportOf } from '../rpc/transport.js';
 import { withRoutineRefusals } from './block-stream.js';
 import { Commands } from './commands.js';
+import type { DiskPaths } from './disks.js';
 import type { Environment } from './environment.js';
+import { findingsOf } from './findings.js';
 import { Heartbeats } from './heartbeats.js';
 import { Semaphore, Tasks, Throttle } from './limits.js';
 import { LocalReads } from './local-reads.js';
@@ -38,9 +42,11 @@ import { type DatanodeSettings, RAFT_DEFAULTS } from './settings.js';
 import type { LeaderMemory } from './state-machine.js';
 import { Store } from './store.js';
 
-export interface DatanodeContext extends RoleContext, EngineChoice {
-  /** The directories for blocks, one on each disk. The index and the logs are in `directory`. */
-  readonly disks: readonly string[];
+export interface DatanodeContext extends RoleContext, EngineChoice, DiskPaths {
+  /** See `Heartbeat.raisesReplicas`. */
+  readonly raisesReplicas?: boolean | undefined;
+  /** No heartbeat is sent, and so no command is executed, before `register` is called. */
+  readonly registersLater?: boolean | undefined;
   readonly scm: ScmClient;
   readonly settings?: Partial<DatanodeSettings> | undefined;
 }
@@ -68,6 +74,7 @@ export class Datanode implements DatanodeRole {
   readonly #readServer: RpcServer;
   /** While it is set, the server leaves the groups that it finds on disk alone. */
   #opensGroupsLater = false;
+  #isOpen = false;
   #closing: Promise<void> | undefined;
 
   private constructor(
@@ -108,7 +115,8 @@ export class Datanode implements DatanodeRole {
     this.#connections = connections;
     this.#pipelines = pipelines;
     this.#commands = commands;
-    this.#heartbeats = new Heartbeats({ environment, node, scm, store, pipelines, commands });
+    const reporting = { environment, node, scm, raisesReplicas: context.raisesReplicas === true };
+    this.#heartbeats = new Heartbeats({ ...reporting, store, pipelines, commands });
     const largeReads = new Semaphore(MAX_LARGE_READS);
     const service = { requests: new ReadRequests(environment, store), metrics, largeReads };
     this.#readServer = this.#createReadServer(service);
@@ -165,6 +173,34 @@ export class Datanode implements DatanodeRole {
     return this.#heartbeats.isRegistered;
   }
 
+  get isCatchingUp(): boolean {
+    return this.#heartbeats.isCatchingUp;
+  }
+
+  get partners(): readonly NodeRef[] {
+    return this.#pipelines.partners;
+  }
+
+  register(): void {
+    this.#heartbeats.start();
+  }
+
+  async findings(): Promise<Finding[]> {
+    const { address } = this.#context.node;
+    const keptLogs = await this.#pipelines.keptLogs();
+    const findings = await findingsOf(this.#environment, this.#store, { address, keptLogs });
+    if (!this.#heartbeats.isScmOutdated) return findings;
+    const what = `${address} ignores the SCM, which is at an earlier term than it has been`;
+    const next = 'If the SCM was restored from a copy on purpose, restart that datanode';
+    return [errorFinding(what, next), ...findings];
+  }
+
+  async writeOffDisk(path: string): Promise<number> {
+    const count = this.#store.writeOff(path);
+    await this.#environment.index.flush();
+    return count;
+  }
+
   updateTls(tls: TlsOptions): void {
     this.raft.updateTls({ default: tls });
     this.#readServer.updateTls?.(tls);
@@ -177,7 +213,7 @@ export class Datanode implements DatanodeRole {
   }
 
   async #open(opensGroupsLater: boolean): Promise<void> {
-    await this.#store.open(this.#context.disks);
+    await this.#store.open(this.#context);
     await this.#pipelines.load();
     await this.#readServer.listen();
     this.#opensGroupsLater = opensGroupsLater;
@@ -185,7 +221,8 @@ export class Datanode implements DatanodeRole {
     this.#opensGroupsLater = false;
     if (opensGroupsLater) await this.#pipelines.recoverEach();
     this.#maintenance.start(this.#store, () => this.#heartbeats.hurry());
-    this.#heartbeats.start();
+    this.#isOpen = true;
+    if (this.#context.registersLater !== true) this.register();
   }
 
   async #close(): Promise<void> {
@@ -198,9 +235,11 @@ export class Datanode implements DatanodeRole {
     await this.#tasks.settled();
     await Promise.all([...this.#store.containers.values()].map((one) => one.settled()));
     try {
+      if (this.#isOpen) await this.#store.disks.renewMarks();
       await this.#environment.index.close();
     } finally {
       await this.#environment.files.close();
+      await this.#store.disks.close();
     }
   }
 
@@ -243,7 +282,7 @@ export class Datanode implements DatanodeRole {
 
   #observe(registry: MetricRegistry, memory: LeaderMemory): void {
     const { containers, disks } = this.#store;
-    const working = () => disks.all.filter(({ failure }) => failure === undefined);
+    const working = () => disks.working;
     registry.gauge('containers', () => [...containers.values()].filter((c) => c.isReplica).length);
     registry.gauge('pipelines', () => this.#pipelines.size);
     registry.gauge('failedDisks', () => disks.all.length - working().length);

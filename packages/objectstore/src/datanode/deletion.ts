@@ -5,6 +5,7 @@ import type { Container } from './container.js';
 import { type Environment, removeFile } from './environment.js';
 import { allFinished } from './limits.js';
 import { type Block, keyOf, PACKS, type PackRow } from './rows.js';
+import { isDoubtful, setAside } from './set-aside.js';
 
 /** A pack is compacted when at most this part of it is live. */
 const LIVE_RATIO = 0.5;
@@ -71,12 +72,14 @@ export async function sweep(environment: Environment, container: Container): Pro
   }
   const unused: number[] = [];
   for (const { name } of await environment.fs.list(container.directory)) {
-    if (name.endsWith('.new')) await removeFile(environment, `${container.directory}/${name}`);
+    if (/^\d+\.block\.new$/.test(name))
+      await removeFile(environment, `${container.directory}/${name}`);
     if (!/^\d+\.block$/.test(name)) continue;
     const localId = Number.parseInt(name, 10);
     const found = container.find(localId);
     const isUnused = found === undefined ? isFinal : found === 'deleted' || found.record;
-    if (isUnused) unused.push(localId);
+    if (isUnused && isDoubtful(container, name)) await setAside(environment, container, name);
+    else if (isUnused) unused.push(localId);
   }
   await removeBlockFiles(environment, container, unused);
   if (state === 'closed') await container.clearRows('tombstones');
@@ -89,6 +92,8 @@ export async function sweep(environment: Environment, container: Container): Pro
 export async function compact(environment: Environment, container: Container): Promise<boolean> {
   const { index, fs, metrics } = environment;
   const { packs } = container;
+  // Its log is lost, so a record without a row may be an acknowledged block.
+  if (container.row.state === 'sealed' && container.row.logEnd === undefined) return true;
   let isComplete = true;
   for (const pack of await packs.list()) {
     const key = keyOf(container.id, pack);
@@ -105,7 +110,9 @@ export async function compact(environment: Environment, container: Container): P
     // This fsyncs the new pack, and then the index.
     await index.flush();
     if (container.disk === undefined) break;
-    await removeFile(environment, packs.pathOf(pack));
+    if (isDoubtful(container, `${pack}.pack`))
+      await setAside(environment, container, `${pack}.pack`);
+    else await removeFile(environment, packs.pathOf(pack));
     metrics.compactions.increment();
   }
   return isComplete;

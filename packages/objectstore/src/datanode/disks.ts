@@ -1,97 +1,41 @@
-import { dirname, resolve } from 'node:path';
-import { RaftGroupId, type Runtime } from 'kontiki';
-import * as v from 'valibot';
-import { messageOf, StoreError } from '../model/errors.js';
-import { decodeJson, encodeJson } from '../rpc/control-protocol.js';
-import type { DiskReport } from '../rpc/scm-api.js';
+import { resolve } from 'node:path';
+import { messageOf } from '../model/errors.js';
+import { createDirectory } from '../rpc/file-system.js';
+import { Disk } from './disk.js';
+import {
+  checkOwner,
+  type DiskIdentity,
+  formatDisk,
+  isEmptyDisk,
+  LOCK_FILE,
+  randomUuid,
+  readDiskIdentity,
+} from './disk-identity.js';
+import { renewMark } from './disk-marks.js';
 import { codeOf, type Environment } from './environment.js';
 import { DISKS, INDEX_ID } from './rows.js';
-
-const FORMAT_VERSION = 1;
-const IDENTITY_FILE = 'disk.json';
-/** What a disk may hold before it is formatted. */
-const LEFTOVERS = new Set(['lost+found', `${IDENTITY_FILE}.new`]);
-
-const VERSIONED = v.object({ version: v.number() });
-const IDENTITY = v.object({
-  id: v.string(),
-  clusterId: v.string(),
-  nodeId: v.string(),
-  indexId: v.string(),
-});
-
-type Identity = v.InferOutput<typeof IDENTITY>;
 
 export interface DiskOwner {
   readonly clusterId: string;
   readonly nodeId: string;
 }
 
-export function randomUuid(runtime: Runtime): string {
-  return RaftGroupId.of(runtime.random.bytes(16)).uuid;
-}
-
-/** A data directory. Once it has failed it stays so; a repaired one is a new object. */
-export class Disk {
-  readonly id: string;
-  readonly path: string;
-  /** The size of its blocks. */
-  usedBytes = 0;
-  failure: string | undefined;
-  readonly #settings: Environment['settings'];
-  #totalBytes = 0;
-  #availableBytes = 0;
-
-  constructor(id: string, path: string, settings: Environment['settings']) {
-    this.id = id;
-    this.path = path;
-    this.#settings = settings;
-  }
-
-  get containersDirectory(): string {
-    return `${this.path}/containers`;
-  }
-
-  /** What new blocks may use. */
-  get freeBytes(): number {
-    if (this.failure !== undefined) return 0;
-    const belowCapacity = this.#settings.diskCapacityBytes - this.usedBytes;
-    return Math.max(0, Math.min(belowCapacity, this.#availableBytes - this.#reserveBytes));
-  }
-
-  /** Until its containers are closed, a follower may use half of the reserve. */
-  get isExhausted(): boolean {
-    return this.#availableBytes < this.#reserveBytes / 2;
-  }
-
-  get report(): DiskReport {
-    const { id, path, freeBytes, usedBytes, failure } = this;
-    const capacityBytes = Math.min(this.#totalBytes, this.#settings.diskCapacityBytes);
-    return { id, path, capacityBytes, freeBytes, usedBytes, ...(failure && { failure }) };
-  }
-
-  get #reserveBytes(): number {
-    return Math.min(this.#settings.diskReserveBytes, Math.floor(this.#totalBytes / 4));
-  }
-
-  /** Accounts for a write until the next `measure`. */
-  consume(bytes: number): void {
-    this.#availableBytes -= bytes;
-  }
-
-  async measure(fs: Pick<Environment['fs'], 'space'>): Promise<void> {
-    const { totalBytes, availableBytes } = await fs.space(this.path);
-    this.#totalBytes = totalBytes;
-    this.#availableBytes = availableBytes;
-  }
+/** Where a node looks for its disks. */
+export interface DiskPaths {
+  /** Those that the options name. */
+  readonly disks: readonly string[];
+  /** Is used if they name none, unless the node has its containers elsewhere. */
+  readonly defaultDisk?: string | undefined;
 }
 
 /** The disks of a datanode: their identities, health and space. */
 export class Disks {
   readonly all: Disk[] = [];
   readonly #environment: Environment;
-  readonly #owner: Omit<Identity, 'id'>;
+  readonly #owner: Omit<DiskIdentity, 'id'>;
   readonly #onChange: (disk: Disk) => void;
+  /** Why each disk that holds containers and is not named could not be opened, by its id. */
+  readonly #unnamedFailures = new Map<string, string>();
 
   /** `onChange` is called when a disk has failed, or has replaced one that had. */
   constructor(environment: Environment, owner: DiskOwner, onChange: (disk: Disk) => void) {
@@ -103,12 +47,23 @@ export class Disks {
     this.#onChange = onChange;
   }
 
-  /** Opens or formats each path. A disk that cannot be used is kept, with its failure. */
-  async open(paths: readonly string[]): Promise<void> {
+  get working(): Disk[] {
+    return this.all.filter(({ failure }) => failure === undefined);
+  }
+
+  /**
+   * Opens or formats each named path; one that cannot be used is kept, with its failure. Then it
+   * opens the disks in `usedIds` that no path has led to, so that an omission drops no disk.
+   */
+  async open(paths: DiskPaths, usedIds: ReadonlySet<string>): Promise<void> {
     const { index, settings, runtime } = this.#environment;
     const known = await index.read((reader) => reader.scan(DISKS).take(Number.MAX_SAFE_INTEGER));
+    const used = known.filter(([id]) => usedIds.has(id));
     await index.flush();
-    for (const path of paths.map((given) => resolve(given))) {
+    const fallback = paths.defaultDisk === undefined ? [] : [resolve(paths.defaultDisk)];
+    const usesDefault = used.length === 0 || used.some(([, path]) => fallback.includes(path));
+    const named = paths.disks.length === 0 && usesDefault ? fallback : paths.disks;
+    for (const path of named.map((given) => resolve(given))) {
       const formerId = known.findLast(([, formerPath]) => formerPath === path)?.[0];
       try {
         this.all.push(await this.#open(path, formerId !== undefined));
@@ -118,6 +73,9 @@ export class Disks {
         this.#markFailed(disk, error);
       }
     }
+    for (const [id, path] of used) {
+      if (this.find(id) === undefined) await this.#openUnnamed(id, [...fallback, path]);
+    }
   }
 
   /** The disk with this id, if it works. */
@@ -125,11 +83,22 @@ export class Disks {
     return this.all.find((disk) => disk.id === id && disk.failure === undefined);
   }
 
+  /** Where a disk was last seen, and why it is not in use if it is not. */
+  describe(id: string): { readonly path: string; readonly failure: string | undefined } {
+    const disk = this.find(id) ?? this.all.find((one) => one.id === id);
+    const path = disk?.path ?? this.#environment.index.get(DISKS, id) ?? id;
+    if (disk !== undefined) return { path, failure: disk.failure };
+    const isReplaced = this.all.some((other) => other.path === path);
+    const failure = isReplaced ? 'another disk is at its path' : this.#unnamedFailures.get(id);
+    return { path, failure: failure ?? 'it is missing' };
+  }
+
   /** The disk for a new container: the one with the most space for each open container. */
   choose(openContainersOn: (disk: Disk) => number): Disk | undefined {
     const score = (disk: Disk): number => disk.freeBytes / (1 + openContainersOn(disk));
-    const working = this.all.filter((disk) => disk.failure === undefined);
-    return working.sort((a, b) => score(b) - score(a))[0];
+    const enoughBytes = 2 * this.#environment.settings.packBytes;
+    const named = this.working.filter((disk) => disk.isNamed && disk.freeBytes >= enoughBytes);
+    return (named.length > 0 ? named : this.working).sort((a, b) => score(b) - score(a))[0];
   }
 
   fail(disk: Disk, cause: unknown): void {
@@ -141,10 +110,12 @@ export class Disks {
 
   /** Measures each disk, fails one that is gone or swapped, and formats an empty replacement. */
   async check(): Promise<void> {
+    const { fs } = this.#environment;
     for (const [n, disk] of this.all.entries()) {
       if (disk.failure !== undefined) {
+        await this.#unlock(disk);
         // The reason why it cannot be used has been reported.
-        if (!(await this.#isEmpty(disk.path).catch(() => false))) continue;
+        if (!disk.isNamed || !(await isEmptyDisk(fs, disk.path).catch(() => false))) continue;
         const replacement = await this.#open(disk.path, true).catch(() => undefined);
         if (replacement === undefined) continue;
         this.all[n] = replacement;
@@ -152,14 +123,53 @@ export class Disks {
         continue;
       }
       try {
-        if ((await this.#readIdentity(disk.path))?.id !== disk.id) {
+        const identity = await readDiskIdentity(fs, disk.path);
+        if (identity !== undefined) checkOwner(identity, this.#owner);
+        if (identity?.id !== disk.id) {
           throw new Error('it was removed, wiped or swapped. Put it back and restart the node');
         }
-        await disk.measure(this.#environment.fs);
+        await disk.measure(fs);
       } catch (error) {
         if (codeOf(error) !== 'EMFILE' && codeOf(error) !== 'ENFILE') this.fail(disk, error);
       }
     }
+  }
+
+  /** See `disk-marks.ts`. A disk that cannot be marked now, as a full one, keeps its old mark. */
+  async renewMarks(): Promise<void> {
+    const { fs, logger } = this.#environment;
+    for (const disk of this.working) {
+      try {
+        // Whatever is at its path now may be an empty mount point, or another disk.
+        if ((await readDiskIdentity(fs, disk.path))?.id !== disk.id) continue;
+        await renewMark(this.#environment, disk);
+      } catch (error) {
+        const code = codeOf(error);
+        if (code === 'EIO') this.fail(disk, error);
+        const level = code === 'ENOSPC' || code === 'EDQUOT' ? 'debug' : 'warn';
+        logger.log(level, `the disk ${disk.path} was not marked: ${messageOf(error)}`);
+      }
+    }
+  }
+
+  /** Stops reporting a failed disk that no option names. */
+  forgetUnnamed(path: string): void {
+    const isGone = (disk: Disk): boolean => !disk.isNamed && disk.failure !== undefined;
+    const n = this.all.findIndex((disk) => disk.path === path && isGone(disk));
+    if (n >= 0) this.all.splice(n, 1);
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.all.map((disk) => this.#unlock(disk)));
+  }
+
+  async #unlock(disk: Disk): Promise<void> {
+    const { lock } = disk;
+    disk.lock = undefined;
+    await lock?.release().catch((error) => {
+      const text = `the lock of the disk ${disk.path} was not released: ${messageOf(error)}`;
+      this.#environment.logger.log(disk.failure === undefined ? 'warn' : 'debug', text);
+    });
   }
 
   #markFailed(disk: Disk, cause: unknown): void {
@@ -167,74 +177,59 @@ export class Disks {
     this.#environment.logger.log('error', `the disk ${disk.path} is not used: ${disk.failure}`);
   }
 
+  async #openUnnamed(id: string, paths: readonly string[]): Promise<void> {
+    const { fs, logger } = this.#environment;
+    for (const path of paths) {
+      if (this.all.some((disk) => disk.path === path)) continue;
+      try {
+        if ((await readDiskIdentity(fs, path))?.id !== id) continue;
+        const disk = await this.#open(path, true);
+        disk.isNamed = false;
+        this.all.push(disk);
+        logger.log('warn', `the disk ${path} holds containers, and is used: name it with --disk`);
+        return;
+      } catch (error) {
+        this.#unnamedFailures.set(id, messageOf(error));
+      }
+    }
+  }
+
   async #open(path: string, wasUsed: boolean): Promise<Disk> {
     const { fs, index, settings } = this.#environment;
-    const identity = (await this.#readIdentity(path)) ?? (await this.#format(path, wasUsed));
+    const identity = (await readDiskIdentity(fs, path)) ?? (await this.#format(path, wasUsed));
+    checkOwner(identity, this.#owner);
     const twin = this.find(identity.id);
     if (twin !== undefined) throw new Error(`it is the same disk as ${twin.path}, or a copy of it`);
     const disk = new Disk(identity.id, path, settings);
-    if (!(await fs.exists(disk.containersDirectory))) {
-      await fs.mkdir(disk.containersDirectory, { recursive: false });
-      await fs.syncDirectory(path);
+    disk.lock = await fs.tryLock(`${path}/${LOCK_FILE}`, '');
+    if (disk.lock === undefined) {
+      throw new Error('a running copy of this node uses it. Stop one of the two');
     }
-    await disk.measure(fs);
+    try {
+      if (!(await fs.exists(disk.containersDirectory))) {
+        await fs.mkdir(disk.containersDirectory, { recursive: false });
+        await fs.syncDirectory(path);
+      }
+      await disk.measure(fs);
+    } catch (error) {
+      await this.#unlock(disk);
+      throw error;
+    }
     index.write((tx) => tx.put(DISKS, disk.id, path));
     return disk;
   }
 
-  /** Undefined if there is none. Throws if the disk is not ours. */
-  async #readIdentity(path: string): Promise<Identity | undefined> {
-    const file = `${path}/${IDENTITY_FILE}`;
-    let json: unknown;
-    try {
-      json = decodeJson(await this.#environment.fs.readFile(file));
-    } catch (error) {
-      if (codeOf(error) === 'ENOENT') return undefined;
-      if (!(error instanceof SyntaxError)) throw error;
-    }
-    if (v.is(VERSIONED, json) && json.version !== FORMAT_VERSION) {
-      throw new StoreError(
-        'UnsupportedFormat',
-        `it has format version ${json.version}, and this release reads version ` +
-          `${FORMAT_VERSION}. Start the release that wrote it`,
-      );
-    }
-    if (!v.is(IDENTITY, json)) throw new Error(`${file} is corrupt. Restore it, or empty the disk`);
-    const { clusterId, nodeId, indexId } = this.#owner;
-    const foreign = (whose: string): Error =>
-      new Error(`it belongs to ${whose}. Check the path, or empty the disk to reuse it`);
-    if (json.clusterId !== clusterId) throw foreign(`the cluster ${json.clusterId}`);
-    if (json.nodeId !== nodeId) throw foreign(`the node ${json.nodeId}`);
-    if (json.indexId !== indexId) throw foreign('a block index that this node has lost');
-    return json;
-  }
-
-  async #format(path: string, wasUsed: boolean): Promise<Identity> {
+  async #format(path: string, wasUsed: boolean): Promise<DiskIdentity> {
     const { fs, runtime, logger } = this.#environment;
     if (!(await fs.exists(path))) {
       if (wasUsed) {
         throw new Error('it is missing. Mount it and restart, or create an empty directory there');
       }
-      await fs.mkdir(path, { recursive: true });
+      await createDirectory(fs, path, 0o777);
     }
-    if (!(await this.#isEmpty(path))) {
-      throw new Error(`it has no ${IDENTITY_FILE} and is not empty. Choose an empty directory`);
-    }
+    const identity = { id: randomUuid(runtime), ...this.#owner };
+    await formatDisk(fs, path, identity);
     if (wasUsed) logger.log('warn', `the disk ${path} is empty, and is used as a new one`);
-    const identity = { version: FORMAT_VERSION, id: randomUuid(runtime), ...this.#owner };
-    const file = await fs.open(`${path}/${IDENTITY_FILE}.new`, 'w');
-    try {
-      await file.writev([encodeJson(identity)], 0);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-    await fs.rename(`${path}/${IDENTITY_FILE}.new`, `${path}/${IDENTITY_FILE}`);
-    await Promise.all([fs.syncDirectory(path), fs.syncDirectory(dirname(path))]);
     return identity;
-  }
-
-  async #isEmpty(path: string): Promise<boolean> {
-    return (await this.#environment.fs.list(path)).every(({ name }) => LEFTOVERS.has(name));
   }
 }

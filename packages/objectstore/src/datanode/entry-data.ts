@@ -47,7 +47,7 @@ export class EntryData {
     const { store, pipelineId } = this.#deps;
     const container = store.ofPipeline(request.containerId, pipelineId);
     const { state } = container.row;
-    if (state === 'sealed') {
+    if (state === 'sealed' || (state === 'open' && container.isAbsent)) {
       throw new StoreError('Unavailable', `container ${container.id} has missed writes here`);
     }
     // In any other state it was closed without this member's log.

@@ -45,3 +45,20 @@ export async function makeDirectory(fs: VirtualFileSystem, path: string): Promis
   });
   await fs.syncDirectory(dirname(path));
 }
+
+/** Creates or replaces a small file, atomically and durably. */
+export async function replaceFile(
+  fs: VirtualFileSystem,
+  path: string,
+  content: Uint8Array,
+): Promise<void> {
+  const file = await fs.open(`${path}.new`, 'w');
+  try {
+    await file.writev([content], 0);
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+  await fs.rename(`${path}.new`, path);
+  await fs.syncDirectory(dirname(path));
+}

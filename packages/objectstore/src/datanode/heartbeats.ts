@@ -1,10 +1,11 @@
 import type { Timer } from 'kontiki';
+import { RELEASE_LEVEL } from '../db/levels.js';
 import type { NodeRef } from '../model/blocks.js';
 import { messageOf } from '../model/errors.js';
 import type { Heartbeat, HeartbeatReply, ScmClient } from '../rpc/scm-api.js';
 import { backoffMs } from '../rpc/time.js';
 import type { Commands } from './commands.js';
-import { randomUuid } from './disks.js';
+import { randomUuid } from './disk-identity.js';
 import type { Environment } from './environment.js';
 import type { Pipelines } from './pipelines.js';
 import type { Store } from './store.js';
@@ -13,6 +14,7 @@ export interface HeartbeatsDependencies {
   readonly environment: Environment;
   readonly node: NodeRef;
   readonly scm: ScmClient;
+  readonly raisesReplicas: boolean;
   readonly store: Store;
   readonly pipelines: Pick<Pipelines, 'reports'>;
   readonly commands: Pick<Commands, 'execute' | 'syncs' | 'failedSyncs'>;
@@ -23,10 +25,20 @@ const GATHER_MS = 5;
 /** After this long, a heartbeat is abandoned for one with newer reports. */
 const REPLY_TIMEOUT_MS = 5000;
 const MAX_RETRY_PAUSE_MS = 1000;
+/** A deposed leader steps down before it has answered this many heartbeats in a row. */
+const MAX_STALE_REPLIES = 5;
 
 /** Reports to the SCM, and passes on its commands. */
 export class Heartbeats {
   isRegistered = false;
+  /** Until the SCM says that this node has the data that it should hold. */
+  isCatchingUp = true;
+  /** The SCM has answered with an earlier term for a while: it was restored from an old copy. */
+  get isScmOutdated(): boolean {
+    return this.#staleReplies > MAX_STALE_REPLIES;
+  }
+
+  #staleReplies = 0;
   readonly #deps: HeartbeatsDependencies;
   readonly #startId: string;
   #isFullReportDue = true;
@@ -103,6 +115,8 @@ export class Heartbeats {
     // A leader of an older term has taken reports that the current one needs.
     const isStale = reply.term < this.#term;
     this.#isFullReportDue = reply.needsFullReport || isStale;
+    this.#staleReplies = isStale ? this.#staleReplies + 1 : 0;
+    if (!this.#isFullReportDue && reply.isCatchingUp !== true) this.isCatchingUp = false;
     this.#term = Math.max(this.#term, reply.term);
     if (!isStale) for (const command of reply.commands) this.#deps.commands.execute(command);
     const isUrgent = this.#hasNews || (this.#isFullReportDue && !wasFull);
@@ -121,6 +135,8 @@ export class Heartbeats {
       .filter(({ row, disk }) => row.state === 'open' && (row.isCorrupt || disk?.freeBytes === 0));
     return {
       node,
+      level: RELEASE_LEVEL,
+      ...(this.#deps.raisesReplicas && { raisesReplicas: true }),
       startId: this.#startId,
       disks: store.disks.all.map((disk) => disk.report),
       pipelines: pipelines.reports,

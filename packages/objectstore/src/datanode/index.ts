@@ -4,6 +4,7 @@ import { Datanode, type DatanodeContext } from './datanode.js';
 import { type DatanodeSettings, DEFAULT_DATANODE_SETTINGS } from './settings.js';
 
 export type { DatanodeContext } from './datanode.js';
+export { readDiskIdentity } from './disk-identity.js';
 export { DATANODE_METRICS } from './metrics.js';
 export { type DatanodeSettings, DEFAULT_DATANODE_SETTINGS } from './settings.js';
 
@@ -25,7 +26,7 @@ function settingsOf(given: Partial<DatanodeSettings> | undefined): DatanodeSetti
 
 /** Starts a datanode. It does not wait for the SCM. */
 export async function startDatanode(context: DatanodeContext): Promise<DatanodeRole> {
-  if (context.disks.length === 0) {
+  if (context.disks.length === 0 && context.defaultDisk === undefined) {
     throw new StoreError('InvalidConfiguration', 'a datanode needs at least one data directory');
   }
   const settings = settingsOf(context.settings);

@@ -13,12 +13,16 @@ import type { Store } from './store.js';
 const PATROL_MS = 60_000;
 /** The pause before a container is tidied again after an error. */
 const RETRY_MS = 30_000;
+/** While containers change, the disks get a new mark at every so many checks. */
+const CHECKS_PER_MARK = 5;
 
 /** The background work of a datanode: disk checks, compaction and the scrubber. */
 export class Maintenance {
   readonly #environment: Environment;
   readonly #tasks: Tasks;
   readonly #throttle: Throttle;
+  /** For containers that must be verified at once. */
+  readonly #urgentThrottle: Throttle;
   readonly #untidy = new Set<Container>();
   /** The state in which each container was last swept. Deletions remove their own files. */
   readonly #swept = new WeakMap<Container, ContainerRow['state']>();
@@ -30,6 +34,10 @@ export class Maintenance {
     this.#environment = environment;
     this.#tasks = tasks;
     this.#throttle = new Throttle(environment.runtime, environment.settings.scrubBytesPerSecond);
+    this.#urgentThrottle = new Throttle(
+      environment.runtime,
+      environment.settings.syncBytesPerSecond,
+    );
   }
 
   start(store: Store, onDiskFull: () => void): void {
@@ -42,7 +50,15 @@ export class Maintenance {
       fullDisks = store.disks.all.filter(({ freeBytes }) => freeBytes === 0).length;
       if (fullDisks !== before) onDiskFull();
     });
-    this.#every(Math.min(PATROL_MS, settings.scrubIntervalMs), 'scrub', () => this.#scrub(store));
+    let markedCount = store.changeCount;
+    this.#every(CHECKS_PER_MARK * settings.diskCheckMs, 'mark the disks', async () => {
+      if (markedCount === store.changeCount) return;
+      markedCount = store.changeCount;
+      await store.disks.renewMarks();
+    });
+    const patrolMs = Math.min(PATROL_MS, settings.scrubIntervalMs);
+    const scrub = (): Promise<void> => this.#scrub(store);
+    this.#after(0, 'scrub', () => scrub().finally(() => this.#every(patrolMs, 'scrub', scrub)));
     this.#every(Math.min(PATROL_MS, settings.idleBlockMs), 'forget idle blocks', async () =>
       this.#forgetIdleBlocks(store),
     );
@@ -110,8 +126,12 @@ export class Maintenance {
 
   async #scrub(store: Store): Promise<void> {
     const { runtime, settings, files } = this.#environment;
-    const dueBeforeMs = runtime.clock.wallTimeMs() - settings.scrubIntervalMs;
-    const due = [...store.containers.values()].filter(({ row }) => row.scrubbedAtMs <= dueBeforeMs);
+    const nowMs = runtime.clock.wallTimeMs();
+    // A time far ahead comes from a clock that was wrong.
+    const due = [...store.containers.values()].filter(
+      ({ row: { scrubbedAtMs: atMs } }) =>
+        atMs === 0 || Math.abs(nowMs - atMs) >= settings.scrubIntervalMs,
+    );
     for (const container of due.sort((a, b) => a.row.scrubbedAtMs - b.row.scrubbedAtMs)) {
       if (!container.isReplica || container.row.isCorrupt === true) continue;
       // An open descriptor would hide that its file is gone.
@@ -123,11 +143,12 @@ export class Maintenance {
 
   async #verify(container: Container): Promise<void> {
     const environment = this.#environment;
+    const throttle = container.row.scrubbedAtMs === 0 ? this.#urgentThrottle : this.#throttle;
     for await (const page of container.blocks()) {
       for (const block of page) {
         try {
           for (const piece of piecesOf(block)) {
-            await this.#throttle.take(piece.length, environment.signal);
+            await throttle.take(piece.length, environment.signal);
             loanOf(await readPiece(environment, container, block, piece))?.release();
             environment.metrics.scrubbed.increment(piece.length);
           }

@@ -7,13 +7,15 @@ import {
   type StoredEntry,
   type TermIndex,
 } from 'kontiki';
-import type { Pipeline } from '../model/blocks.js';
+import type { NodeRef, Pipeline } from '../model/blocks.js';
 import { messageOf } from '../model/errors.js';
 import { decodeRequest } from '../proto/datanode-request.js';
 import { Command } from '../proto/datanode-types.js';
 import { groupOf } from '../rpc/datanode/pipeline-group.js';
 import type { PipelineReport } from '../rpc/scm-api.js';
 import { Applier } from './apply.js';
+import type { Container } from './container.js';
+import { codeOf } from './environment.js';
 import { Semaphore } from './limits.js';
 import { APPLIED, PIPELINES, type PipelineRow } from './rows.js';
 import { PipelineMachine, type PipelineMachineDependencies } from './state-machine.js';
@@ -26,7 +28,16 @@ interface Member {
   failure?: string;
   /** Its group is being created. */
   isNew: boolean;
+  /** All is sealed but the containers of a missing disk, for which the log is kept. */
+  isWaiting?: boolean;
+  /** As the leader: for each follower, a commit index that it has not been seen to have. */
+  marks?: Map<string, { readonly index: number; readonly atMs: number }> | undefined;
 }
+
+/** A follower lags when it has lacked a committed entry for this long. */
+const LAG_MS = 3000;
+/** A log that cannot be read is renamed, and is not removed. */
+const KEPT_LOG_SUFFIX = '.unreadable';
 
 /** This datanode's members of pipelines, from their creation to the sealing of their containers. */
 export class Pipelines {
@@ -50,8 +61,10 @@ export class Pipelines {
     for (const [id, row] of await index.read((reader) => reader.scan(PIPELINES).take(all))) {
       const member: Member = { row, order: new Semaphore(1), isNew: false };
       this.#members.set(id, member);
+      const [absent] = this.#absent(id);
       if (row.closingWith !== undefined) await this.#seal(member);
       else if ((await this.#logDirectory(id)) === undefined) member.failure = 'its log is gone';
+      else if (absent !== undefined) member.failure = `container ${absent.id} is missing here`;
     }
   }
 
@@ -76,8 +89,35 @@ export class Pipelines {
       const { id } = member.row;
       const failure = this.#failureOf(member);
       const isLeader = this.#divisionOf(id)?.isLeaderReady === true;
-      return { id, isLeader, ...(failure !== undefined && { failure }) };
+      const laggingIds = this.#laggingIn(member, isLeader);
+      return {
+        ...{ id, isLeader, ...(failure !== undefined && { failure }) },
+        ...(laggingIds.length > 0 && { laggingIds }),
+      };
     });
+  }
+
+  /** The other members of the pipelines that run. */
+  get partners(): NodeRef[] {
+    const running = [...this.#members.values()].filter(({ failure }) => failure === undefined);
+    const all = running
+      .flatMap(({ row }) => row.members)
+      .filter(({ id }) => id !== this.#deps.nodeId);
+    return [...new Map(all.map((node) => [node.id, node])).values()];
+  }
+
+  /** The paths of logs that belong to no pipeline, such as those that could not be read. */
+  async keptLogs(): Promise<string[]> {
+    const { fs } = this.#deps.environment;
+    const paths: string[] = [];
+    for (const root of this.#server.properties.get('raft.server.storage.dir')) {
+      const before = new Set(this.#members.keys());
+      for (const { name } of (await fs.exists(root)) ? await fs.list(root) : []) {
+        const isLog = /^[\da-f-]{36}$/.test(name) || name.endsWith(KEPT_LOG_SUFFIX);
+        if (isLog && !before.has(name) && !this.#members.has(name)) paths.push(`${root}/${name}`);
+      }
+    }
+    return paths;
   }
 
   /** Whether this member's log is intact, so that it may create the pipeline's containers. */
@@ -113,6 +153,7 @@ export class Pipelines {
     const member = this.#members.get(id);
     await member?.order.run(async () => {
       if (this.#members.get(id) !== member) return;
+      if (member.isWaiting === true && this.#absent(id).length > 0) return;
       const { index } = this.#deps.environment;
       member.failure ??= 'it is closing';
       member.machine?.stop();
@@ -151,28 +192,59 @@ export class Pipelines {
   #failureOf({ row, failure, machine }: Member): string | undefined {
     const known = failure ?? machine?.failure ?? this.#divisionOf(row.id)?.failure?.message;
     if (known !== undefined) return known;
-    const lost = this.#deps.store.unclosed(row.id).find((one) => one.row.state === 'sealed');
+    const lost = this.#deps.store
+      .unclosed(row.id)
+      .find((one) => one.row.state === 'sealed' || one.isAbsent);
     return lost && `container ${lost.id} cannot be written here`;
   }
 
-  /** Applies the rest of the log of a stopped group, seals its containers, and removes it. */
+  #laggingIn(member: Member, isLeader: boolean): string[] {
+    const division = isLeader ? this.#divisionOf(member.row.id) : undefined;
+    const marks = division && (member.marks ?? new Map());
+    member.marks = marks;
+    if (division === undefined || marks === undefined) return [];
+    const now = { index: division.commitIndex, atMs: this.#deps.environment.runtime.clock.nowMs() };
+    return division.followerIndices.flatMap(({ peerId, matchIndex }) => {
+      const mark = marks.get(peerId);
+      if (mark === undefined || matchIndex >= mark.index) marks.set(peerId, now);
+      else if (now.atMs - mark.atMs > LAG_MS) return [peerId];
+      return [];
+    });
+  }
+
+  /** The open containers of a pipeline whose disk is missing. */
+  #absent(id: string): Container[] {
+    return this.#deps.store.unclosed(id).filter((one) => one.row.state === 'open' && one.isAbsent);
+  }
+
+  /**
+   * Applies the rest of the log of a stopped group, seals its containers, and removes it. The log
+   * may be the only record of acknowledged blocks in a container whose disk is missing. It is then
+   * kept until that container is back, is replaced by a copy, or is written off.
+   */
   async #seal(member: Member): Promise<void> {
     const { environment, store, tasks, onNews } = this.#deps;
     const { index, fs } = environment;
     const { id, closingWith = [] } = member.row;
+    member.failure ??= 'it is closing';
     const directory = await this.#logDirectory(id);
     const logEnd = directory === undefined ? undefined : await this.#applyRest(id, directory);
     for (const containerId of logEnd === undefined ? [] : closingWith) {
-      store.ofPipeline(containerId, id);
+      if (!this.#isForeign(containerId, id)) store.ofPipeline(containerId, id);
     }
     for (const container of store.unclosed(id)) {
-      if (container.row.state !== 'open') continue;
+      if (container.row.state !== 'open' || container.isAbsent) continue;
       // Without the log's end, other files may be all that is left of acknowledged blocks.
       container.update({ state: 'sealed', logEnd, isUntidy: logEnd !== undefined });
     }
     await index.flush();
+    member.isWaiting = this.#absent(id).length > 0;
+    if (member.isWaiting) return onNews();
     if (directory !== undefined) {
-      await fs.removeTree(directory);
+      const isNeeded = logEnd === undefined && store.unclosed(id).some(({ row }) => !row.logEnd);
+      await (isNeeded
+        ? fs.rename(directory, directory + KEPT_LOG_SUFFIX)
+        : fs.removeTree(directory));
       await fs.syncDirectory(directory.slice(0, directory.lastIndexOf('/')));
     }
     index.write((tx) => {
@@ -201,22 +273,31 @@ export class Pipelines {
         throw new Error('entries are missing');
       }
     } catch (error) {
+      // This says nothing about the log, and the SCM repeats its command.
+      if (codeOf(error) === 'EMFILE' || codeOf(error) === 'ENFILE') throw error;
       logger.log('error', `the log of pipeline ${id} cannot be read: ${messageOf(error)}`);
       return undefined;
     }
     const applier = new Applier(this.#deps, id);
     await applier.recover(applied.index);
+    let isInOrder = true;
     for (const { term, index: at, logData } of entries) {
       const request = logData && decodeRequest(logData);
       if (request === undefined || request.command === Command.StreamInit) continue;
       // Only a close that is known to be committed proves that the replica is complete.
       if (request.command === Command.CloseContainer) continue;
+      if (this.#isForeign(request.containerId, id)) continue;
       await applier.verify(request);
-      applier.apply(request, { term, index: at });
+      if (this.#absent(id).some((one) => one.id === request.containerId)) isInOrder = false;
+      else applier.apply(request, { term, index: at }, isInOrder);
       await index.capacity();
     }
     const { term, index: end } = entries.at(-1) ?? applied;
     return { term, index: end };
+  }
+
+  #isForeign(containerId: number, pipelineId: string): boolean {
+    return this.#deps.store.containers.get(containerId)?.isForeignTo(pipelineId) === true;
   }
 
   async #logDirectory(id: string): Promise<string | undefined> {

@@ -15,6 +15,9 @@ export const INDEX_ID = table<string>('i');
 /** The last path of each disk, by its id. */
 export const DISKS = table<string>('d');
 
+/** The marks that each disk may bear, by its id; see `disk-marks.ts`. */
+export const MARKS = table<readonly string[]>('m');
+
 export interface PipelineRow extends Pipeline {
   /**
    * Set once the group has stopped for good, since uncommitted entries are applied from then on:
@@ -36,8 +39,12 @@ export interface ContainerRow {
   readonly state: ReplicaState | 'copying' | 'deleted';
   readonly diskId: string;
   readonly pipelineId?: string | undefined;
+  /** Of a copy: the pipeline of the original. */
+  readonly origin?: string | undefined;
   readonly usedBytes: number;
   readonly blockCount: number;
+  /** Absent in a container of the first release. */
+  readonly idSum?: number | undefined;
   readonly commitSequenceId: number;
   readonly deletionSequence: number;
   readonly logEnd?: TermIndex | undefined;
@@ -46,8 +53,20 @@ export interface ContainerRow {
   readonly isUntidy?: boolean | undefined;
   /** No record of a log entry that is not applied yet comes before this one. */
   readonly recoverFrom?: PackPosition | undefined;
+  /** 0 if it must be verified at once. */
   readonly scrubbedAtMs: number;
+  /**
+   * Present if the rows may not know all that the directory holds: the number of its last pack at
+   * that time. Those packs, and block files without a row, are set aside instead of being removed.
+   */
+  readonly preservedPacks?: number | undefined;
+  /** The missing disk whose replica this verified copy has replaced. */
+  readonly replacedDiskId?: string | undefined;
+  /** Its disk or directory is missing, and nothing waits for its return. */
+  readonly isWrittenOff?: boolean | undefined;
 }
+
+export const originOf = (row: ContainerRow): string | undefined => row.origin ?? row.pipelineId;
 
 export const CONTAINERS = table<ContainerRow>('c');
 

@@ -1,9 +1,12 @@
 import { numberKey, numberOfKey } from '../db/keys.js';
-import { messageOf } from '../model/errors.js';
+import { messageOf, StoreError } from '../model/errors.js';
 import { Container, type ContainerListener } from './container.js';
-import { type Disk, type DiskOwner, Disks } from './disks.js';
+import type { Disk } from './disk.js';
+import { isInStep } from './disk-marks.js';
+import { type DiskOwner, type DiskPaths, Disks } from './disks.js';
 import { codeOf, type Environment, makeDirectory } from './environment.js';
 import { CONTAINERS, type ContainerRow, PIPELINES } from './rows.js';
+import { isDoubtful, setAside, takeBack } from './set-aside.js';
 
 /** What a store tells its datanode. */
 export interface StoreEvents {
@@ -18,6 +21,10 @@ export class Store {
   readonly disks: Disks;
   /** The containers whose reports have changed. The heartbeat takes them out. */
   readonly changed = new Set<number>();
+  /** What was found among the containers and is none, by its path, with its last pack's number. */
+  readonly unexpected = new Map<string, number>();
+  /** Counts the changes of containers. */
+  changeCount = 0;
   readonly #environment: Environment;
   readonly #events: StoreEvents;
   readonly #listener: ContainerListener;
@@ -38,35 +45,35 @@ export class Store {
     };
   }
 
-  async open(paths: readonly string[]): Promise<void> {
-    const { index, fs } = this.#environment;
-    await this.disks.open(paths);
-    const directories = new Map<Disk, Set<string>>();
-    for (const disk of this.disks.all.filter(({ failure }) => failure === undefined)) {
-      try {
-        const entries = await fs.list(disk.containersDirectory);
-        directories.set(disk, new Set(entries.map(({ name }) => name)));
-      } catch (error) {
-        this.disks.fail(disk, error);
-      }
-    }
-    const all = Number.MAX_SAFE_INTEGER;
-    for (const [key, row] of await index.read((reader) => reader.scan(CONTAINERS).take(all))) {
-      const container = this.#add(numberOfKey(key), row);
-      const disk = this.disks.find(row.diskId);
-      if (disk !== undefined && directories.get(disk)?.has(`${container.id}`))
-        container.place(disk);
-      else this.#onUnavailable(container);
-      if (row.state === 'copying') container.update({ state: 'deleted', isUntidy: true });
+  async open(paths: DiskPaths): Promise<void> {
+    const { index } = this.#environment;
+    const rows = await index.read((reader) =>
+      reader.scan(CONTAINERS).take(Number.MAX_SAFE_INTEGER),
+    );
+    for (const [key, row] of rows) this.#add(numberOfKey(key), row);
+    await this.disks.open(paths, new Set(rows.map(([, { diskId }]) => diskId)));
+    const others = new Map<Disk, string[]>();
+    await this.#withEachDisk(async (disk) => void others.set(disk, await this.#placeOn(disk)));
+    await this.#withEachDisk((disk) => this.#examine(disk, others.get(disk) ?? []));
+    for (const container of this.containers.values()) {
+      if (container.disk === undefined) this.#onUnavailable(container);
+      if (container.row.state === 'copying') container.update({ state: 'deleted', isUntidy: true });
       if (container.row.isUntidy === true) this.#events.onUntidy(container);
-      // A copy has replaced this replica while its disk was away.
-      for (const [other, names] of container.isReplica ? directories : []) {
-        if (other === disk || !names.has(`${container.id}`) || row.state !== 'closed') continue;
-        await fs
-          .removeTree(`${other.containersDirectory}/${container.id}`)
-          .catch((error) => this.disks.fail(other, error));
-      }
     }
+    await this.disks.renewMarks();
+  }
+
+  /**
+   * Stops waiting for the containers that are missing from the disk at `path`, and returns their
+   * number. Their rows stay, so they are served again if the disk returns after all.
+   */
+  writeOff(path: string): number {
+    const absent = [...this.containers.values()].filter(
+      ({ isAbsent, row }) => isAbsent && this.disks.describe(row.diskId).path === path,
+    );
+    for (const container of absent) this.#writeOff(container);
+    this.disks.forgetUnnamed(path);
+    return absent.length;
   }
 
   /** The open and sealed containers, of one pipeline or of all. */
@@ -88,6 +95,10 @@ export class Store {
   ofPipeline(containerId: number, pipelineId: string): Container {
     const known = this.containers.get(containerId);
     if (known === undefined) return this.create(containerId, 'open', pipelineId);
+    if (known.isForeignTo(pipelineId)) {
+      const what = `this node has another container with the id ${containerId}`;
+      throw new StoreError('ContainerClosed', `${what}, from before a restore`);
+    }
     // Otherwise its row could be dropped, and the rest of the log would make a partial replica.
     if (known.row.pipelineId === undefined) known.update({ pipelineId });
     return known;
@@ -97,16 +108,20 @@ export class Store {
   create(id: number, state: 'open' | 'copying', pipelineId: string | undefined): Container {
     const { fs, index, runtime } = this.#environment;
     const disk = this.chooseDisk();
+    const directory = `${disk?.containersDirectory}/${id}`;
     const row: ContainerRow = {
       ...{ state, pipelineId, diskId: disk?.id ?? '', scrubbedAtMs: runtime.clock.wallTimeMs() },
-      ...{ usedBytes: 0, blockCount: 0, commitSequenceId: 0, deletionSequence: 0 },
+      ...{ usedBytes: 0, blockCount: 0, idSum: 0, commitSequenceId: 0, deletionSequence: 0 },
       ...{ logEnd: undefined, isCorrupt: undefined, isUntidy: undefined, recoverFrom: undefined },
+      ...{ origin: undefined, replacedDiskId: undefined, isWrittenOff: undefined },
+      preservedPacks: this.unexpected.get(directory),
     };
+    this.unexpected.delete(directory);
     const container = this.containers.get(id) ?? this.#add(id, row);
     container.update(row);
     this.#events.onNews();
     if (disk === undefined) {
-      this.#onUnavailable(container);
+      this.#writeOff(container);
       return container;
     }
     container.place(disk);
@@ -138,13 +153,16 @@ export class Store {
     await Promise.all([index.flush(), container.settled()]);
     const { disk, directory } = container;
     if (disk !== undefined) {
+      for (const name of await this.#namesIn(directory)) {
+        if (isDoubtful(container, name)) await setAside(this.#environment, container, name);
+      }
       await fs.removeTree(directory);
       files.forgetDirectory(directory);
       await fs.syncDirectory(disk.containersDirectory);
     }
     await container.clearRows('all');
     container.openBlocks.clear();
-    container.update({ usedBytes: 0, blockCount: 0 });
+    container.update({ usedBytes: 0, blockCount: 0, idSum: 0 });
   }
 
   /** Draws the consequences of a failed write or fsync. */
@@ -175,6 +193,72 @@ export class Store {
     await Promise.all([...syncs, ...this.#newDirectories]);
   }
 
+  async #withEachDisk(task: (disk: Disk) => Promise<void>): Promise<void> {
+    for (const disk of this.disks.working) {
+      await task(disk).catch((error) => {
+        if (error instanceof StoreError) throw error;
+        this.disks.fail(disk, error);
+      });
+    }
+  }
+
+  /** Finds the containers of a disk, and returns the names of whatever else is among them. */
+  async #placeOn(disk: Disk): Promise<string[]> {
+    const { fs, logger } = this.#environment;
+    const isTrusted = await isInStep(this.#environment, disk);
+    if (!isTrusted) {
+      const what = `the disk ${disk.path} and the block index are from different times`;
+      logger.log('warn', `${what}: its containers are verified, and no unknown file is removed`);
+      await takeBack(this.#environment, disk);
+    }
+    const others: string[] = [];
+    for (const { name } of await fs.list(disk.containersDirectory)) {
+      const container = this.containers.get(Number(name));
+      if (container?.row.diskId !== disk.id || name !== `${container.id}`) {
+        others.push(name);
+        continue;
+      }
+      container.place(disk);
+      if (container.row.isWrittenOff === true) container.update({ isWrittenOff: undefined });
+      if (isTrusted) continue;
+      await container.preserve();
+      container.update({ scrubbedAtMs: 0, isUntidy: true });
+    }
+    return others;
+  }
+
+  /** Removes the replicas that copies have replaced while the disk was away, and notes the rest. */
+  async #examine(disk: Disk, names: readonly string[]): Promise<void> {
+    const { fs } = this.#environment;
+    for (const name of names) {
+      const path = `${disk.containersDirectory}/${name}`;
+      const copy = this.containers.get(Number(name));
+      const { replacedDiskId, state, isCorrupt, scrubbedAtMs } = copy?.row ?? {};
+      const isIntact = copy?.isReplica && state === 'closed' && !isCorrupt && scrubbedAtMs !== 0;
+      if (isIntact === true && replacedDiskId === disk.id && name === `${copy?.id}`) {
+        await fs.removeTree(path);
+        continue;
+      }
+      const files = (await fs.stat(path)).isDirectory ? await this.#namesIn(path) : [name];
+      const packs = files.map((file) => Number(/^(\d+)\.pack$/.exec(file)?.[1] ?? 0));
+      // A crash can leave the empty folder of a container whose row was never flushed.
+      if (files.length > 0)
+        this.unexpected.set(
+          path,
+          packs.reduce((a, b) => Math.max(a, b)),
+        );
+    }
+  }
+
+  async #namesIn(directory: string): Promise<string[]> {
+    try {
+      return (await this.#environment.fs.list(directory)).map(({ name }) => name);
+    } catch (error) {
+      if (codeOf(error) === 'ENOENT') return [];
+      throw error;
+    }
+  }
+
   #add(id: number, row: ContainerRow): Container {
     const container = new Container(this.#environment, this.#listener, id, row);
     this.containers.set(id, container);
@@ -184,6 +268,7 @@ export class Store {
 
   #onChange(container: Container, before: ContainerRow): void {
     const { row } = container;
+    this.changeCount++;
     this.changed.add(container.id);
     if (row.isUntidy === true) this.#events.onUntidy(container);
     if (row.state === 'open' || row.state === 'sealed') this.#unclosed.add(container);
@@ -206,12 +291,23 @@ export class Store {
     this.#events.onNews();
   }
 
-  /** Its rows are kept, as its files may return. It misses writes from now on, so it is sealed. */
+  /**
+   * Its rows are kept, as its files may return. An open container stays open, because its pipeline's
+   * log may have entries for it that are not applied yet. Its last writes may not have reached the
+   * disk, so it is verified when it returns.
+   */
   #onUnavailable(container: Container): void {
-    const { state, diskId } = container.row;
+    const { state, diskId, scrubbedAtMs } = container.row;
     this.changed.add(container.id);
-    if (state === 'open') container.update({ state: 'sealed', logEnd: undefined });
-    if (state === 'deleted' || this.disks.find(diskId) === undefined) return;
+    if (!container.isAbsent) return;
+    if (state !== 'closed' && scrubbedAtMs !== 0) container.update({ scrubbedAtMs: 0 });
+    if (this.disks.find(diskId) === undefined) return;
     this.#environment.logger.log('error', `the directory of container ${container.id} is gone`);
+  }
+
+  #writeOff(container: Container): void {
+    const seal =
+      container.row.state === 'open' && ({ state: 'sealed', logEnd: undefined } as const);
+    container.update({ isWrittenOff: true, ...seal });
   }
 }

@@ -88,10 +88,10 @@ export class GroupLeader implements Leadership {
   /** Runs the service's `lead` beside the probes, until the leadership ends. */
   async run(lead: (leadership: Leadership) => Promise<void>): Promise<void> {
     this.signal.throwIfAborted();
-    await this.probes.probeBriefly(FIRST_PROBE_MS);
+    await this.probes.within(FIRST_PROBE_MS, this.probes.probeAll());
     this.signal.throwIfAborted();
-    const leading = lead(this);
     this.isReady = true;
+    const leading = lead(this);
     const watching = this.#watch();
     try {
       await Promise.race([leading, watching]);

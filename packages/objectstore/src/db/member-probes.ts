@@ -83,11 +83,11 @@ export class MemberProbes {
     );
   }
 
-  /** `probeAll`, but it waits for no member longer than `limitMs`. */
-  async probeBriefly(limitMs: number): Promise<void> {
+  /** Waits for a round of probes, but for no member longer than `limitMs`. */
+  async within(limitMs: number, round: Promise<void>): Promise<void> {
     const controller = new AbortController();
     const limit = sleep(this.#deps.runtime, limitMs, controller.signal);
-    await Promise.race([this.probeAll(), limit]).finally(() => controller.abort());
+    await Promise.race([round, limit]).finally(() => controller.abort());
   }
 
   /** The highest level that every member is known to have. */

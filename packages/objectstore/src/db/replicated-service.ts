@@ -30,6 +30,8 @@ import { storageOf } from './storage.js';
 /** What a node gives its OM and its SCM. */
 export type ServiceContext = RepairContext;
 
+/** A member that hangs is shown as it last was, so that the call ends in good time. */
+const FRESH_PROBE_MS = 500;
 const HEALTH_CHECK_MS = 1000;
 
 const parseCopy = parser<{ copyId: string }>(v.object({ copyId: v.string() }));
@@ -185,9 +187,17 @@ export class ReplicatedService<CommandApi, QueryApi> {
         return this.#repair.getDigest(args);
       case 'probeMember':
         return this.#describe();
+      case 'catchUp': {
+        await this.barrier();
+        const failure = this.#member.division?.failure;
+        if (failure !== undefined) throw failure;
+        return {};
+      }
       case 'getMembers': {
         const { probes } = this.#requireLeader();
-        if (parseMembers(args).isFresh === true) await probes.probeAfresh();
+        if (parseMembers(args).isFresh === true) {
+          await Promise.all([probes.within(FRESH_PROBE_MS, probes.probeAfresh()), this.barrier()]);
+        }
         const { members, groupId } = this.#member;
         const group = { groupId: groupId.uuid, leaderId: this.raft.id, members };
         return { ...group, states: probes.states } satisfies GroupMembers;

@@ -56,21 +56,64 @@ export async function checkCluster(
   );
 }
 
+/**
+ * A single node at a new address has either moved, or is a copy of one that still exists. A copy
+ * would be a second store with the same ids, so the former address is asked. With `join` the node
+ * claims that its cluster is elsewhere, and waits until it has heard from there.
+ */
+export async function checkMove(
+  context: BootstrapContext,
+  formerAddress: string | undefined,
+): Promise<void> {
+  const { self, join, runtime, logger, signal } = context;
+  const seeds = [...new Set([...seedsOf(context), ...(formerAddress ? [formerAddress] : [])])];
+  let reportedMs = Number.NEGATIVE_INFINITY;
+  for (let attempt = 0; ; attempt++) {
+    const { nodes, failures } = await askOthers(context, seeds);
+    const isGrown = ({ cluster }: NodeDescription): boolean =>
+      cluster?.id === self.cluster?.id &&
+      new Set([...(cluster?.om ?? []), ...(cluster?.scm ?? [])]).size > 1;
+    const member = nodes.find(isGrown);
+    if (member !== undefined)
+      throw copyError(`${member.address} is in a later state of its cluster`);
+    if (join.length === 0 || nodes.some(({ cluster }) => cluster !== undefined)) return;
+    if (runtime.clock.nowMs() - reportedMs > REPORT_EVERY_MS) {
+      reportedMs = runtime.clock.nowMs();
+      const what = 'this directory holds a whole store, and --join names another node';
+      logger.log('warn', `${what}; waiting to see whether this is a copy: ${failures.join('; ')}`);
+    }
+    await sleep(runtime, backoffMs(attempt), signal);
+  }
+}
+
+function copyError(evidence: string): StoreError {
+  return new StoreError(
+    'InvalidConfiguration',
+    `this directory is a copy of a node: ${evidence}. To add a node, start it with --join on an ` +
+      'empty directory and empty disks',
+  );
+}
+
 function seedsOf({ self, join }: BootstrapContext): string[] {
   return [...self.peers, ...join].filter((address) => address !== self.address);
 }
 
+/** Throws if another process has this node's id. */
 async function askOthers(
   context: BootstrapContext,
+  seeds = seedsOf(context),
 ): Promise<{ nodes: NodeDescription[]; failures: string[] }> {
-  const { connections, signal } = context;
+  const { self, connections, signal } = context;
   const options = { timeoutMs: DESCRIBE_TIMEOUT_MS, signal };
   const answers = await Promise.allSettled(
-    seedsOf(context).map((address) => describeNode(connections, address, options)),
+    seeds.map((address) => describeNode(connections, address, options)),
   );
   signal.throwIfAborted();
+  const nodes = answers.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
+  const twin = nodes.find(({ id, startId }) => id === self.id && startId !== self.startId);
+  if (twin !== undefined) throw copyError(`${twin.address} runs with the same id, ${self.id}`);
   return {
-    nodes: answers.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : [])),
+    nodes,
     failures: answers.flatMap((one) => (one.status === 'rejected' ? [messageOf(one.reason)] : [])),
   };
 }

@@ -5,8 +5,9 @@ import { join } from 'node:path';
 import type { ObjectStore } from '../client/object-store.js';
 import { StoreError } from '../model/errors.js';
 import type { NodeOptions } from './options.js';
+import { machinePlatform } from './platform.js';
 import { reservePorts } from './ports.js';
-import { type StoreNode, startNode } from './store-node.js';
+import { type StoreNode, startNodeOn } from './store-node.js';
 
 export interface ObjectStoreOptions
   extends Omit<NodeOptions, 'directory' | 'address' | 'port' | 'peers' | 'join' | 'roles'> {
@@ -67,7 +68,9 @@ export async function startObjectStore(options: ObjectStoreOptions = {}): Promis
       temporary.add(created);
     }
     const s3 = { port: 0, ...options.s3 };
-    node = await startNode({ ...options, directory, port: ports.port, s3 });
+    const all = { ...options, directory, port: ports.port, s3 };
+    // Tests start copies of one prepared directory side by side.
+    node = await startNodeOn(machinePlatform(), all, { mayBeCopy: true });
     return { ...accessTo(node), client: node.client, node, close, [Symbol.asyncDispose]: close };
   } catch (error) {
     await close();

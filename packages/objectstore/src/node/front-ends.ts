@@ -1,6 +1,7 @@
 /** The ports that users reach. The optional ones are loaded only if they are wanted. */
 import { type MetricRegistries, withPrefix } from 'kontiki';
 import type { RunningConsole } from 'kontiki-console';
+import { SharedClock } from '../client/shared-clock.js';
 import { formatAddress, parseAddress } from '../model/address.js';
 import { withDefaults } from '../rpc/options.js';
 import { DEFAULT_S3_SETTINGS, type S3Gateway, startS3Gateway } from '../s3/index.js';
@@ -41,6 +42,8 @@ export function localUrl(isSecure: boolean, host: string, port: number): string 
 async function startS3(environment: FrontEndEnvironment): Promise<NonNullable<FrontEnds['s3']>> {
   const { options, client, metrics, runtime, logger, resources } = environment;
   const { host = DEFAULT_HOST, port = DEFAULT_S3_PORT, tls, domains, accessLog } = options.s3 ?? {};
+  const clock = new SharedClock(client.om, runtime.clock, logger);
+  await clock.refresh();
   const gateway = await startS3Gateway({
     om: client.om,
     data: client.data,
@@ -52,7 +55,7 @@ async function startS3(environment: FrontEndEnvironment): Promise<NonNullable<Fr
     settings: withDefaults('s3', DEFAULT_S3_SETTINGS, options.s3?.settings),
     platform: environment.platform.s3,
     metrics,
-    runtime,
+    runtime: { ...runtime, clock },
     logger: withPrefix(logger, 's3'),
   });
   resources.add('S3 gateway', gateway);

@@ -1,16 +1,29 @@
+import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Logger, TlsOptions } from 'kontiki';
+import * as v from 'valibot';
 import { ClusterClient } from '../client/cluster-client.js';
 import { transferSettingsOf } from '../client/settings.js';
 import { unknownMethod } from '../db/executor.js';
-import { nodeAddressOf, parseAddress } from '../model/address.js';
+import { parseAddress } from '../model/address.js';
 import { messageOf, StoreError } from '../model/errors.js';
 import { Connections } from '../rpc/connections.js';
+import type { ControlRequest } from '../rpc/control-protocol.js';
 import { ControlServer } from '../rpc/control-server.js';
-import type { ClusterDescription, NodeDescription } from '../rpc/node-api.js';
+import type {
+  ClusterDescription,
+  NodeDescription,
+  NodeInspection,
+  RoleName,
+} from '../rpc/node-api.js';
+import { parser } from '../rpc/parse.js';
 import type { DatanodeRole, Role, ServiceRole } from '../rpc/role.js';
+import { backoffMs, sleep } from '../rpc/time.js';
 import type { StoreRuntime } from '../rpc/transport.js';
-import { checkCluster, findCluster } from './bootstrap.js';
+import { Auditor } from './auditor.js';
+import { checkCluster, checkMove, findCluster } from './bootstrap.js';
+import { inspect, membersOf } from './inspection.js';
+import { ensureMembership, MustRejoin } from './membership.js';
 import type { NodeDirectory, NodeRecord } from './node-file.js';
 import type { NodeOptions } from './options.js';
 import type { Addresses } from './own-address.js';
@@ -18,7 +31,7 @@ import type { Platform } from './platform.js';
 import { type RaftRoleName, raftPropertiesFor } from './raft-properties.js';
 import type { Resources } from './resources.js';
 import { type RoleEnvironment, startDatanodeRole, startOmRole, startScmRole } from './roles.js';
-import { isMemberNeeded, takePlace, untilAvailable } from './set-up.js';
+import { isMemberNeeded, raiseReplicas } from './set-up.js';
 
 export interface NodeCoreDependencies {
   readonly options: NodeOptions;
@@ -29,10 +42,14 @@ export interface NodeCoreDependencies {
   readonly runtime: StoreRuntime;
   readonly logger: Logger;
   readonly signal: AbortSignal;
+  /** Copies of its directory may run beside it, as separate stores. */
+  readonly mayBeCopy: boolean;
   onFailure(error: Error): void;
 }
 
 const SERVICES = ['scm', 'om'] as const;
+
+const parseDisk = parser<{ path: string }>(v.object({ path: v.pipe(v.string(), v.minLength(1)) }));
 
 /** A node without its front ends: its control port, its cluster, and its three Raft roles. */
 export class NodeCore {
@@ -40,7 +57,9 @@ export class NodeCore {
   readonly #deps: NodeCoreDependencies;
   readonly #control: ControlServer;
   readonly #connections: Connections;
+  readonly #startId: string;
   #record: NodeRecord;
+  #auditor: Auditor | undefined;
   #client: ClusterClient | undefined;
 
   constructor(deps: NodeCoreDependencies, record: NodeRecord) {
@@ -57,15 +76,13 @@ export class NodeCore {
       clusterId: () => this.#record.cluster?.id,
       membersOf: (service) => (service === 'node' ? [] : (this.#record.cluster?.[service] ?? [])),
     });
-    this.#control.register('node', async ({ method }) => {
-      if (method !== 'describe') throw unknownMethod('node', method);
-      return this.#describe();
-    });
+    this.#startId = Buffer.from(runtime.random.bytes(12)).toString('base64url');
+    this.#control.register('node', (request) => this.#handle(request));
     const local = { address: record.address, dispatch: this.#control.dispatch.bind(this.#control) };
     this.#connections = new Connections({ tls, runtime, local });
   }
 
-  /** Resolves when the node is in its cluster and its roles run. */
+  /** Finds the cluster and starts the roles. Nothing in the cluster changes before `takePlace`. */
   async start(): Promise<RoleEnvironment> {
     const { options, addresses, directory, resources, runtime, logger, signal } = this.#deps;
     resources.add('control connections', this.#connections);
@@ -81,6 +98,9 @@ export class NodeCore {
       !cluster.founders.some((founder) => founder.id === id);
     const isMember = !isOptional || (await isMemberNeeded(setUp, address));
     await this.#save({ cluster, roles: isMember ? roles : ['datanode', 's3'] });
+
+    for (const role of this.#record.formerRoles ?? []) await directory.setAside(role);
+    if (this.#record.formerRoles?.length) await this.#save({ formerRoles: [] });
 
     const environment: RoleEnvironment = {
       options,
@@ -98,27 +118,62 @@ export class NodeCore {
       onFailure: this.#deps.onFailure,
     };
     await this.#startServices(environment);
-    if (!this.#record.isSetUp) await takePlace(setUp, this.#record, cluster);
-    const { replicas } = options;
-    if (replicas !== undefined) {
-      await untilAvailable(setUp, (call) => client.scm.call('setReplicas', { replicas }, call));
-    }
     if (this.#record.roles.includes('datanode')) {
       this.roles.datanode = resources.add('datanode', await startDatanodeRole(environment));
     }
+    return environment;
+  }
+
+  /**
+   * Makes the node a member of its groups and a datanode of the SCM. The datanode comes last, so
+   * that a node with another history than the cluster's stops before it executes any command.
+   */
+  async takePlace({ client, cluster }: RoleEnvironment): Promise<void> {
+    const { options, resources, runtime, logger, signal } = this.#deps;
+    const context = { client, runtime, logger, signal, connections: this.#connections };
+    const services = SERVICES.filter((name) => this.roles[name] !== undefined);
+    const formerRoles: RoleName[] = [];
+    for (const service of services) {
+      const standing = await ensureMembership(context, service, this.#record);
+      if (standing === 'removed') formerRoles.push(service);
+      if (standing === 'member') continue;
+      const next = standing === 'spare' ? 'which has enough others' : 'and joins it again';
+      logger.log(
+        'warn',
+        `this node is no longer a member of the ${service.toUpperCase()}, ${next}`,
+      );
+    }
+    if (formerRoles.length > 0) {
+      const startedRoles = this.#record.startedRoles.filter((role) => !formerRoles.includes(role));
+      await this.#save({ formerRoles, startedRoles, hasRejoined: true });
+      throw new MustRejoin();
+    }
+    await raiseReplicas(context, this.#record, cluster, options.replicas);
     const startedRoles = this.#record.roles.filter((role) => role !== 's3');
     await this.#save({ startedRoles, isSetUp: true });
-    return environment;
+    const { scm, datanode } = this.roles;
+    if (scm !== undefined) {
+      const isLeader = (): boolean =>
+        scm.raft.groupIds.some((id) => scm.raft.findDivision(id)?.isLeaderReady === true);
+      this.#auditor = resources.add('auditor', new Auditor({ client, runtime, logger, isLeader }));
+    }
+    datanode?.register();
+    for (let attempt = 0; datanode?.isRegistered === false; attempt++) {
+      await sleep(runtime, backoffMs(attempt), signal);
+    }
   }
 
   get running(): readonly (readonly [name: RaftRoleName, role: Role])[] {
     return Object.entries(this.roles) as [RaftRoleName, Role][];
   }
 
-  /** Rejects unless this node can reach the OM and, as a datanode, is known to the SCM. */
+  /** Rejects unless this node can reach the OM and, as a datanode, has the data that it should. */
   async checkReady(timeoutMs: number): Promise<void> {
     if (this.roles.datanode?.isRegistered === false) {
       throw new StoreError('Unavailable', 'the SCM does not answer the heartbeats of this node');
+    }
+    if (this.roles.datanode?.isCatchingUp === true) {
+      throw new StoreError('Unavailable', 'this node is still getting the data that it lacks');
     }
     await this.#client?.om.call('lookup', { volume: 's3v' }, { timeoutMs });
   }
@@ -133,12 +188,38 @@ export class NodeCore {
     for (const [, role] of this.running) role.updateTls(tls);
   }
 
+  async #handle({ method, args }: ControlRequest): Promise<unknown> {
+    const { directory, platform, runtime } = this.#deps;
+    const { id, address } = this.#record;
+    if (method === 'describe') return this.#describe();
+    if (method === 'inspect') {
+      const own = await inspect({
+        address,
+        directory: directory.path,
+        platform,
+        roles: this.roles,
+      });
+      const findings = [...own, ...(this.#auditor?.findings ?? [])];
+      return { id, wallTimeMs: runtime.clock.wallTimeMs(), findings } satisfies NodeInspection;
+    }
+    if (method !== 'writeOffDisk') throw unknownMethod('node', method);
+    const path = resolve(parseDisk(args).path);
+    const count = (await this.roles.datanode?.writeOffDisk(path)) ?? 0;
+    if (count > 0) return count;
+    const what = `${address} lacks no container of a disk at ${path}`;
+    throw new StoreError('InvalidArgument', `${what}. Give the path that \`status\` shows`);
+  }
+
   async #findCluster(): Promise<ClusterDescription> {
     const { addresses, runtime, logger, signal } = this.#deps;
     const [self, connections] = [this.#describe(), this.#connections];
     const context = { self, join: addresses.join, connections, runtime, logger, signal };
     const { cluster } = this.#record;
     if (cluster === undefined) return await findCluster(context);
+    const stored = this.#deps.directory.record;
+    if (stored !== undefined && stored.address !== self.address && stored.startedRoles.length > 0) {
+      await checkMove(context, this.#deps.mayBeCopy ? undefined : stored.address);
+    }
     await checkCluster(context, cluster);
     return cluster;
   }
@@ -173,7 +254,7 @@ export class NodeCore {
         this.#client?.[name].learn([this.#record.address]);
         resources.add(name, {
           close: () => {
-            this.#noteMembers(name, this.#localMembers(name));
+            this.#noteMembers(name, membersOf(this.roles[name], name));
             this.#control.unregister(name);
             return role.close();
           },
@@ -187,20 +268,13 @@ export class NodeCore {
 
   #describe(): NodeDescription {
     const { id, address, roles, cluster } = this.#record;
-    const self = { id, address, roles, peers: this.#deps.addresses.peers };
+    const self = { id, address, roles, peers: this.#deps.addresses.peers, startId: this.#startId };
     if (cluster === undefined) return self;
     const [om, scm] = (['om', 'scm'] as const).map((service) => {
-      const members = this.#localMembers(service);
+      const members = membersOf(this.roles[service], service);
       return members.length > 0 ? members : cluster[service];
     });
     return { ...self, cluster: { ...cluster, om: om ?? [], scm: scm ?? [] } };
-  }
-
-  /** The members as this node's own member knows them; empty if it has none. */
-  #localMembers(service: 'om' | 'scm'): string[] {
-    const raft = this.roles[service]?.raft;
-    const peers = raft?.groupIds.flatMap((id) => raft.findDivision(id)?.group.peers ?? []) ?? [];
-    return peers.map(({ address }) => nodeAddressOf(address, `${service}Raft`));
   }
 
   /** Stores the members, so that a restart finds the cluster although the founders are gone. */

@@ -1,9 +1,9 @@
 /** `node.json`: who this node is, and which cluster it belongs to. */
-import { dirname, join, resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import type { FileLock } from 'kontiki';
 import * as v from 'valibot';
 import { messageOf, StoreError } from '../model/errors.js';
-import type { StoreFileSystem } from '../rpc/file-system.js';
+import { createDirectory, type StoreFileSystem } from '../rpc/file-system.js';
 import { type ClusterDescription, ROLE_NAMES, type RoleName } from '../rpc/node-api.js';
 import type { Platform } from './platform.js';
 
@@ -19,7 +19,14 @@ export interface NodeRecord {
   readonly startedRoles: readonly RoleName[];
   /** The node has become a member of its groups, and has set the replica count. */
   readonly isSetUp: boolean;
+  /** The groups that have removed its member. Their folders are set aside at the next start. */
+  readonly formerRoles?: readonly RoleName[];
+  /** It has joined a group a second time, and so is no founder any more. */
+  readonly hasRejoined?: boolean;
 }
+
+/** The name of a folder that was set aside. */
+export const FORMER_MEMBER = /^(om|scm)\.former-\d+$/;
 
 const roles = v.array(v.picklist(ROLE_NAMES));
 const node = { id: v.pipe(v.string(), v.uuid()), address: v.string(), roles };
@@ -35,6 +42,8 @@ const SCHEMA = v.object({
   ),
   startedRoles: roles,
   isSetUp: v.boolean(),
+  formerRoles: v.optional(roles),
+  hasRejoined: v.optional(v.boolean()),
 });
 
 const REJOIN =
@@ -108,20 +117,20 @@ export class NodeDirectory {
     return written;
   }
 
+  /** Renames the folder of a role, so that the role starts empty. Nothing is deleted. */
+  async setAside(role: RoleName): Promise<void> {
+    const folder = join(this.path, role);
+    if (!(await this.#fs.exists(folder))) return;
+    let number = 1;
+    while (await this.#fs.exists(`${folder}.former-${number}`)) number++;
+    await this.#fs.rename(folder, `${folder}.former-${number}`);
+    await this.#fs.syncDirectory(this.path);
+  }
+
   async close(): Promise<void> {
     await Promise.allSettled([this.#writing]);
     await this.#lock.release();
   }
-}
-
-/** Durably, with its parents, and for this user only: it will hold secrets. */
-export async function createDirectory(fs: StoreFileSystem, path: string): Promise<void> {
-  const missing: string[] = [];
-  for (let next = path; !(await fs.exists(next)) && next !== dirname(next); next = dirname(next)) {
-    missing.push(next);
-  }
-  await fs.mkdir(path, { recursive: true, mode: 0o700 });
-  for (const made of missing) await fs.syncDirectory(dirname(made));
 }
 
 async function readRecord(fs: StoreFileSystem, directory: string): Promise<NodeRecord | undefined> {

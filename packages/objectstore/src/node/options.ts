@@ -72,7 +72,7 @@ export interface OzoneOptions {
 export interface NodeOptions {
   /** Holds the node's identity, metadata and Raft logs, and by default its blocks. */
   readonly directory: string;
-  /** A directory on each disk for blocks. */
+  /** A directory on each disk for blocks. One that holds containers is used even if it is left out. */
   readonly disks?: readonly string[] | undefined;
   /**
    * `host:port`, at which nodes and clients reach this node. It listens on this port and the next
@@ -92,7 +92,10 @@ export interface NodeOptions {
    * only while they have fewer than three members.
    */
   readonly roles?: readonly RoleName[] | undefined;
-  /** Sets the cluster's replica count. Default: 1, and 3 from the time it has three nodes. */
+  /**
+   * The replica count of a new cluster. It may raise that of an existing one, and never lowers it.
+   * Default: 1, and 3 from the time it has three nodes.
+   */
   readonly replicas?: number | undefined;
   /** Mutual TLS for the cluster's ports. Without it they listen on loopback only. */
   readonly tls?: TlsOptions | undefined;

@@ -10,7 +10,7 @@ import type { Resources } from './resources.js';
 import type { RoleEnvironment } from './roles.js';
 
 export const DEFAULT_OZONE_RPC_PORT = 9862;
-const DEFAULT_OZONE_GRPC_PORT = 8981;
+export const DEFAULT_OZONE_GRPC_PORT = 8981;
 
 /** Where a node listens for Apache Ozone's clients. */
 export interface OzoneAddress {

@@ -1,8 +1,9 @@
 import { lookup } from 'node:dns/promises';
+import { connect, createServer } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
 import { nodeRuntime } from 'kontiki';
 import type { EngineChoice } from '../db/storage.js';
-import { isLoopback } from '../model/address.js';
+import { type HostAndPort, isLoopback } from '../model/address.js';
 import { machineFileSystem, type StoreFileSystem } from '../rpc/file-system.js';
 import type { StoreRuntime } from '../rpc/transport.js';
 import type { S3Platform } from '../s3/index.js';
@@ -16,6 +17,10 @@ export interface Platform extends EngineChoice {
   readonly s3?: S3Platform;
   /** Whether a host name or an IP address leads to this machine. */
   isOwnHost(host: string): Promise<boolean>;
+  /** Rejects if nothing could listen there now. */
+  readonly tryPort?: (host: string, port: number) => Promise<void>;
+  /** Rejects if nothing accepts a connection there. */
+  readonly reachPort?: (address: HostAndPort, timeoutMs: number) => Promise<void>;
 }
 
 async function isOwnHost(host: string): Promise<boolean> {
@@ -26,7 +31,32 @@ async function isOwnHost(host: string): Promise<boolean> {
   return found.some(({ address }) => own.some((one) => one.address === address));
 }
 
+function tryPort(host: string, port: number): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const server = createServer((socket) => socket.destroy()).once('error', reject);
+    server.listen({ host, port, exclusive: true }, () => server.close(() => resolve()));
+  });
+}
+
+function reachPort({ host, port }: HostAndPort, timeoutMs: number): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const socket = connect({ host, port, timeout: timeoutMs }, () => {
+      resolve();
+      socket.end();
+    });
+    socket.on('timeout', () => socket.destroy(new Error(`no reply within ${timeoutMs} ms`)));
+    socket.on('error', reject).resume().unref();
+  });
+}
+
 export function machinePlatform(): Platform {
   const fileSystem = machineFileSystem();
-  return { runtime: nodeRuntime(), fileSystem, processId: process.pid, isOwnHost };
+  return {
+    runtime: nodeRuntime(),
+    fileSystem,
+    processId: process.pid,
+    isOwnHost,
+    tryPort,
+    reachPort,
+  };
 }

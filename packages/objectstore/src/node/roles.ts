@@ -8,13 +8,14 @@ import { DEFAULT_OM_SETTINGS, startOm } from '../om/index.js';
 import { omSettings } from '../om/settings.js';
 import type { Connections } from '../rpc/connections.js';
 import type { ControlHandler } from '../rpc/control-protocol.js';
+import { createDirectory } from '../rpc/file-system.js';
 import type { ClusterDescription } from '../rpc/node-api.js';
 import { withDefaults } from '../rpc/options.js';
 import type { DatanodeRole, ServiceRole } from '../rpc/role.js';
 import type { StoreRuntime } from '../rpc/transport.js';
 import { DEFAULT_SCM_SETTINGS, startScm } from '../scm/index.js';
 import { resolveSettings as scmSettings } from '../scm/settings.js';
-import { createDirectory, type NodeRecord } from './node-file.js';
+import type { NodeRecord } from './node-file.js';
 import type { NodeOptions } from './options.js';
 import type { Platform } from './platform.js';
 import { type RaftRoleName, raftPropertiesFor } from './raft-properties.js';
@@ -62,9 +63,13 @@ export async function startOmRole(environment: RoleEnvironment): Promise<Service
 export async function startDatanodeRole(environment: RoleEnvironment): Promise<DatanodeRole> {
   const { options, client, directory } = environment;
   const settings = withDefaults('datanode', DEFAULT_DATANODE_SETTINGS, options.datanode?.settings);
-  const disks = (options.disks ?? [join(directory, 'blocks')]).map((disk) => resolve(disk));
+  const disks = (options.disks ?? []).map((disk) => resolve(disk));
+  const defaultDisk = options.disks?.length === 0 ? undefined : join(directory, 'blocks');
+  const isFounder = environment.cluster.founders.some(({ id }) => id === environment.record.id);
+  const raisesReplicas = !isFounder && options.replicas === undefined;
   const context = await contextOf('datanode', environment);
-  return await startDatanode({ ...context, disks, scm: client.scm, settings });
+  const own = { disks, defaultDisk, raisesReplicas, registersLater: true };
+  return await startDatanode({ ...context, ...own, scm: client.scm, settings });
 }
 
 async function startService(
@@ -97,7 +102,7 @@ async function contextOf(
     bindHost,
     tls: options.tls,
     raft: raftPropertiesFor(role, options),
-    founders: founders.some(({ id }) => id === record.id) ? founders : [],
+    founders: !record.hasRejoined && founders.some(({ id }) => id === record.id) ? founders : [],
     connections,
     runtime,
     fileSystem,

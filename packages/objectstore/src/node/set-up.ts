@@ -19,7 +19,7 @@ export interface SetUpContext {
   readonly signal: AbortSignal;
 }
 
-const FULL_SIZE = 3;
+export const FULL_SIZE = 3;
 const REPORT_EVERY_MS = 10_000;
 
 /** Repeats a call for as long as the cluster is unavailable, and says so now and then. */
@@ -46,36 +46,31 @@ export async function isMemberNeeded(context: SetUpContext, address: string): Pr
 }
 
 /**
- * Joins the groups of the node's roles, and gives a cluster of three nodes three replicas. It runs
- * before the datanode starts, so that a new cluster never stores anything with fewer.
+ * Raises the replica count to that of the option, or at a founder's first start to that of the
+ * founding datanodes. No start lowers it. This comes before the datanode registers, so that a new
+ * cluster never stores anything with fewer.
  */
-export async function takePlace(
+export async function raiseReplicas(
   context: SetUpContext,
-  { id, address, roles }: NodeRecord,
+  { id, isSetUp }: NodeRecord,
   { founders }: ClusterDescription,
+  wanted: number | undefined,
 ): Promise<void> {
-  const { om, scm } = context.client;
-  const node = { id, address };
-  const isFounder = founders.some((founder) => founder.id === id);
-  let replicas = 1;
-  if (isFounder) {
-    const datanodes = founders.filter((founder) => founder.roles.includes('datanode')).length;
-    replicas = Math.min(FULL_SIZE, datanodes || FULL_SIZE);
+  const { scm } = context.client;
+  const isFounding = !isSetUp && founders.some((founder) => founder.id === id);
+  const datanodes = founders.filter((founder) => founder.roles.includes('datanode')).length;
+  const replicas = wanted ?? (isFounding ? Math.min(FULL_SIZE, datanodes || FULL_SIZE) : 1);
+  if (wanted === undefined && replicas === 1) return;
+  const status = await untilAvailable(context, (call) => scm.call('getStatus', {}, call));
+  if (replicas > status.replicas) {
+    // Without `ifLower`, the SCM refuses a count for which too few datanodes have registered.
+    const args = { replicas, ifLower: isFounding && replicas <= (datanodes || FULL_SIZE) };
+    await untilAvailable(context, (call) => scm.call('setReplicas', args, call));
+  } else if (wanted !== undefined && wanted < status.replicas) {
+    const what = `the cluster keeps ${status.replicas} replicas, and a start never lowers that`;
+    const next = `Remove --replicas, or run \`kontiki-objectstore replicas ${wanted}\``;
+    context.logger.log('warn', `${what}. ${next}`);
   }
-  if (roles.includes('om')) {
-    await untilAvailable(context, (call) => om.call('addMember', { node }, call));
-  }
-  if (roles.includes('scm')) {
-    await untilAvailable(context, (call) => scm.call('addMember', { node }, call));
-  }
-  if (!isFounder && roles.includes('datanode')) {
-    const { nodes } = await untilAvailable(context, (call) => scm.call('getStatus', {}, call));
-    const isNew = nodes.every((other) => other.address !== address);
-    if (isNew && nodes.length === FULL_SIZE - 1) replicas = FULL_SIZE;
-  }
-  if (replicas === 1) return;
-  const args = { replicas, ifLower: true };
-  await untilAvailable(context, (call) => scm.call('setReplicas', args, call));
 }
 
 export interface FirstKey extends Credentials {

@@ -12,15 +12,10 @@ import { transferSettingsOf } from '../client/settings.js';
 import { PORTS_PER_NODE, parseAddress } from '../model/address.js';
 import { StoreError } from '../model/errors.js';
 import type { RoleName } from '../rpc/node-api.js';
-import {
-  DEFAULT_HOST,
-  type FrontEnds,
-  localUrl,
-  startFrontEnds,
-  startWebConsole,
-} from './front-ends.js';
+import { DEFAULT_HOST, localUrl, startFrontEnds, startWebConsole } from './front-ends.js';
 import { recordFor } from './identity.js';
 import { checkListeners } from './listeners.js';
+import { MustRejoin } from './membership.js';
 import { NodeCore } from './node-core.js';
 import { NodeDirectory } from './node-file.js';
 import { checkNodeOptions, type HttpsOptions, type NodeOptions } from './options.js';
@@ -28,6 +23,7 @@ import { resolveAddresses } from './own-address.js';
 import { checkOzoneOptions, type OzoneAddress } from './ozone.js';
 import { applyOzoneProperties } from './ozone-properties.js';
 import { machinePlatform, type Platform } from './platform.js';
+import { checkDisksAreUnused, checkFrontEndPorts } from './preflight.js';
 import { Resources } from './resources.js';
 import { checkRoleOptions } from './roles.js';
 import { type FirstKey, firstKey, presetKey, untilAvailable, untilWritable } from './set-up.js';
@@ -73,7 +69,11 @@ export async function startNode(given: NodeOptions): Promise<StoreNode> {
 }
 
 /** `startNode` on the given clock, network and disks. */
-export async function startNodeOn(platform: Platform, given: NodeOptions): Promise<StoreNode> {
+export async function startNodeOn(
+  platform: Platform,
+  given: NodeOptions,
+  { mayBeCopy = false } = {},
+): Promise<StoreNode> {
   checkNodeOptions(given);
   const logger = given.logger ?? NULL_LOGGER;
   const options = applyOzoneProperties(given, logger);
@@ -81,18 +81,20 @@ export async function startNodeOn(platform: Platform, given: NodeOptions): Promi
   checkListeners(options);
   checkOzoneOptions(options);
   transferSettingsOf(options.transfer);
-  const life = new NodeLife(logger);
-  const abort = (): void => life.controller.abort(options.signal?.reason);
-  options.signal?.throwIfAborted();
-  options.signal?.addEventListener('abort', abort);
-  try {
-    return await start(platform, options, life);
-  } catch (error) {
-    // The failure to start is the one to report; those of closing are in the log.
-    await life.close().catch(() => undefined);
-    throw error;
-  } finally {
-    options.signal?.removeEventListener('abort', abort);
+  for (;;) {
+    const life = new NodeLife(logger);
+    const abort = (): void => life.controller.abort(options.signal?.reason);
+    options.signal?.throwIfAborted();
+    options.signal?.addEventListener('abort', abort);
+    try {
+      return await start(platform, options, life, mayBeCopy);
+    } catch (error) {
+      // The failure to start is the one to report; those of closing are in the log.
+      await life.close().catch(() => undefined);
+      if (!(error instanceof MustRejoin)) throw error;
+    } finally {
+      options.signal?.removeEventListener('abort', abort);
+    }
   }
 }
 
@@ -133,25 +135,47 @@ class NodeLife {
   }
 }
 
-async function start(platform: Platform, options: NodeOptions, life: NodeLife): Promise<StoreNode> {
-  const { resources, logger } = life;
-  const { signal } = life.controller;
-  const { runtime } = platform;
+/** Finds out who the node is, and refuses what would fail later. It changes nothing. */
+async function prepare(platform: Platform, options: NodeOptions, { resources }: NodeLife) {
   const directory = resources.add(
     'directory',
     await NodeDirectory.open(options.directory, platform),
   );
   const addresses = await resolveAddresses(options, directory.record?.address, platform);
+  const identity = recordFor(directory.record, addresses.address, options.roles, platform.runtime);
+  if (directory.record === undefined) await checkDisksAreUnused(platform, directory.path, options);
+  await checkFrontEndPorts(platform, options, { ...identity, bindHost: addresses.bindHost });
+  return { directory, addresses, identity };
+}
+
+async function start(
+  platform: Platform,
+  options: NodeOptions,
+  life: NodeLife,
+  mayBeCopy: boolean,
+): Promise<StoreNode> {
+  const { resources, logger } = life;
+  const { signal } = life.controller;
+  const { runtime } = platform;
+  const { directory, addresses, identity } = await prepare(platform, options, life);
   const onFailure = (error: Error): void => life.fail(error);
   const deps = { options, addresses, directory, resources, runtime, logger, signal, onFailure };
-  const identity = recordFor(directory.record, addresses.address, options.roles, runtime);
-  const core = new NodeCore({ ...deps, platform }, identity);
+  const core = new NodeCore({ ...deps, platform, mayBeCopy }, identity);
   const metrics = new MetricRegistries();
   const monitoringUrl = await monitor(options, addresses.address, life, core, metrics);
 
   const environment = await core.start();
   const { client, record, cluster } = environment;
   resources.add('leaderships', { close: () => handOver(core) });
+  const listen = async () => {
+    const frontEnds = await startFrontEnds({ ...environment, metrics, resources });
+    const web = await startWebConsole({ ...environment, metrics, resources }, frontEnds);
+    return { frontEnds, web };
+  };
+  // A joining node does all that can fail before the cluster counts on it.
+  const isJoining = !record.isSetUp && !cluster.founders.some(({ id }) => id === record.id);
+  const early = isJoining ? await listen() : undefined;
+  await core.takePlace(environment);
   const store = new ObjectStore(client, DEFAULT_USER, () => Promise.resolve());
   const setUp = { client, runtime, logger, signal };
   const accessKey = await (options.accessKey === undefined
@@ -160,8 +184,7 @@ async function start(platform: Platform, options: NodeOptions, life: NodeLife): 
   for (const bucket of options.buckets ?? []) {
     await untilAvailable(setUp, () => store.createBucket(bucket, { ifMissing: true, signal }));
   }
-  const frontEnds: FrontEnds = await startFrontEnds({ ...environment, metrics, resources });
-  const web = await startWebConsole({ ...environment, metrics, resources }, frontEnds);
+  const { frontEnds, web } = early ?? (await listen());
   await untilWritable(setUp);
   signal.throwIfAborted();
   life.isReady = true;

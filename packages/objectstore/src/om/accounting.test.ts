@@ -151,7 +151,7 @@ async function deleteEverything(world: World): Promise<void> {
   await world.om.database.flush();
   const records = world.om.database.records();
   const rows: string[] = [];
-  for (let page = await records.nextv(999); page.length > 0; page = await records.nextv(999)) {
+  for (let page = await records.next(999); page.length > 0; page = await records.next(999)) {
     rows.push(...page.map(([key]) => key).filter((key) => !key.startsWith('_')));
   }
   await records.close();

@@ -82,7 +82,8 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
     const { time } = leader;
     if (method === 'acceptClock') time.accept();
     const doubt = time.doubt();
-    return { timeMs: Math.floor(time.nowMs()), isShared: time.isShared, ...(doubt && { doubt }) };
+    const [timeMs, toleranceMs] = [Math.floor(time.nowMs()), settings.clockToleranceMs];
+    return { timeMs, toleranceMs, isShared: time.isShared, ...(doubt && { doubt }) };
   }
 
   try {

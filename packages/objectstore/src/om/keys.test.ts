@@ -137,7 +137,7 @@ test('small keys are written and read without a cursor, in small rows', async (t
   assert.equal(scan.mock.callCount(), 0);
   await om.database.flush();
   const records = om.database.records();
-  const rows = (await records.nextv(100)).filter(([key]) => /^[kb]\//.test(key));
+  const rows = (await records.next(100)).filter(([key]) => /^[kb]\//.test(key));
   await records.close();
   const bytes = rows
     .filter(([, row]) => !row.endsWith('"freed"'))

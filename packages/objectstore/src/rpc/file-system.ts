@@ -1,3 +1,4 @@
+import { dirname } from 'node:path';
 import { nodeFileSystem, type VirtualFileSystem } from 'kontiki';
 import { readDiskSpace } from 'kontiki/internal';
 
@@ -21,4 +22,18 @@ export interface StoreFileSystem extends VirtualFileSystem {
 /** The file system of this machine. */
 export function machineFileSystem(): StoreFileSystem {
   return Object.assign(nodeFileSystem(), { space: readDiskSpace });
+}
+
+/** Durably, with its parents, by default for this user only: it may hold secrets. */
+export async function createDirectory(
+  fs: StoreFileSystem,
+  path: string,
+  mode = 0o700,
+): Promise<void> {
+  const missing: string[] = [];
+  for (let next = path; !(await fs.exists(next)) && next !== dirname(next); next = dirname(next)) {
+    missing.push(next);
+  }
+  await fs.mkdir(path, { recursive: true, mode });
+  for (const made of missing) await fs.syncDirectory(dirname(made));
 }

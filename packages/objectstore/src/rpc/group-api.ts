@@ -23,7 +23,7 @@ export interface GroupMembers {
 
 /** The methods that the OM and the SCM both have, for their own Raft groups. */
 export interface GroupApi {
-  /** With `isFresh` the leader asks each member first, which may take two seconds. */
+  /** With `isFresh` the reply is linearizable, and the leader asks each member first. */
   getMembers(args: { isFresh?: boolean }): GroupMembers;
   /** Replaces the member at the same address, if there is one: that node lost its data. */
   addMember(args: { node: NodeRef }): Empty;

@@ -1,4 +1,5 @@
 import type { NodeRef } from '../model/blocks.js';
+import type { Finding } from '../model/findings.js';
 import type { Connections } from './connections.js';
 
 export type RoleName = 'om' | 'scm' | 'datanode' | 's3';
@@ -19,15 +20,56 @@ export interface NodeDescription extends NodeRef {
   /** The sorted `peers` that it was started with. */
   readonly peers: readonly string[];
   readonly cluster?: ClusterDescription;
+  /** Differs between two processes with one id. Absent in the first release. */
+  readonly startId?: string;
+}
+
+/** What a node finds wrong with itself. */
+export interface NodeInspection {
+  readonly id: string;
+  readonly wallTimeMs: number;
+  /** `peer` is the address of a node that this one cannot reach. */
+  readonly findings: readonly (Finding & { readonly peer?: string })[];
+}
+
+interface NodeCall {
+  readonly clusterId?: string;
+  readonly timeoutMs: number;
+  readonly signal?: AbortSignal | undefined;
+}
+
+function callNode(
+  connections: Pick<Connections, 'send'>,
+  address: string,
+  [method, args]: readonly [string, object],
+  { clusterId, timeoutMs, signal }: NodeCall,
+): Promise<unknown> {
+  const request = { clusterId, service: 'node', method, requestId: '-', args } as const;
+  return connections.send(address, request, timeoutMs, signal);
 }
 
 /** Asks one node, once. */
 export async function describeNode(
   connections: Pick<Connections, 'send'>,
   address: string,
-  options: { readonly timeoutMs: number; readonly signal?: AbortSignal | undefined },
+  options: NodeCall,
 ): Promise<NodeDescription> {
-  const request = { service: 'node', method: 'describe', requestId: '-', args: {} } as const;
-  const reply = await connections.send(address, request, options.timeoutMs, options.signal);
-  return reply as NodeDescription;
+  return (await callNode(connections, address, ['describe', {}], options)) as NodeDescription;
+}
+
+export async function inspectNode(
+  connections: Pick<Connections, 'send'>,
+  address: string,
+  options: NodeCall,
+): Promise<NodeInspection> {
+  return (await callNode(connections, address, ['inspect', {}], options)) as NodeInspection;
+}
+
+/** Returns the number of containers that the node no longer waits for. */
+export async function writeOffDisk(
+  connections: Pick<Connections, 'send'>,
+  { address, path }: { readonly address: string; readonly path: string },
+  options: NodeCall,
+): Promise<number> {
+  return (await callNode(connections, address, ['writeOffDisk', { path }], options)) as number;
 }

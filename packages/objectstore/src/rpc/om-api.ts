@@ -4,7 +4,7 @@
  *
  * Names are ordered by their UTF-8 bytes. Every `after` is exclusive, and need not exist.
  */
-import type { AllocatedBlock, BlockRef, Exclusions, Pipeline } from '../model/blocks.js';
+import type { AllocatedBlock, BlockId, BlockRef, Exclusions, Pipeline } from '../model/blocks.js';
 import type { ErrorRecord } from '../model/errors.js';
 import type {
   AccessKey,
@@ -349,6 +349,22 @@ export interface OmQueries {
     /** Of a used block. */
     length?: number;
   }>;
+  /** The ids of the containers in which a key or a part has a block. */
+  listUsedContainers(args: { after: number; limit: number }): Page<number>;
+  /**
+   * Examines up to `limit` versions of a bucket's keys, and returns those with blocks in the given
+   * containers, or in any, with these blocks. `next` is absent at the end.
+   */
+  listKeyBlocks(
+    args: BucketRef & {
+      containerIds?: readonly number[];
+      after?: { key: string; id: number };
+      limit: number;
+    },
+  ): {
+    items: readonly { key: string; versionId: string; blocks: readonly BlockId[] }[];
+    next?: { key: string; id: number };
+  };
   getStatistics(args: Empty): OmStatistics;
 }
 
@@ -379,7 +395,12 @@ export interface ClockDoubt {
 /** What the OM's leader answers without its log. */
 export interface OmClock {
   /** `isShared`: a majority of several voters has this time. */
-  getTime(args: Empty): { timeMs: number; isShared: boolean; doubt?: ClockDoubt };
+  getTime(args: Empty): {
+    timeMs: number;
+    toleranceMs: number;
+    isShared: boolean;
+    doubt?: ClockDoubt;
+  };
   /** Trusts the clock of a single voter after it has jumped. */
   acceptClock(args: Empty): ReturnType<OmClock['getTime']>;
 }

@@ -1,5 +1,6 @@
 import type { Logger, RaftProperties, RaftServer, TlsOptions } from 'kontiki';
 import type { NodeRef } from '../model/blocks.js';
+import type { Finding } from '../model/findings.js';
 import type { ControlHandler } from './control-protocol.js';
 import type { ReadSource } from './datanode/read-connections.js';
 import type { StoreFileSystem } from './file-system.js';
@@ -44,4 +45,13 @@ export interface DatanodeRole extends Role {
   readonly isRegistered: boolean;
   /** For clients in this process, which need not go through the read port. */
   readonly reads: ReadSource;
+  /** From its start until it has the data that it should hold. */
+  readonly isCatchingUp: boolean;
+  /** The other members of its pipelines. */
+  readonly partners: readonly NodeRef[];
+  /** Starts the heartbeats of a datanode that was started with `registersLater`. */
+  register(): void;
+  findings(): Promise<Finding[]>;
+  /** Stops waiting for the containers that are missing from a disk, and returns their number. */
+  writeOffDisk(path: string): Promise<number>;
 }

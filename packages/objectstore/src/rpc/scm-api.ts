@@ -16,11 +16,18 @@ export type ReplicaState = 'open' | 'sealed' | 'closed';
 
 export interface ReplicaReport {
   readonly containerId: number;
+  /**
+   * The pipeline on which the container was first written. Two containers with one id, as after a
+   * restore, differ in it. Absent in a copy that the first release made.
+   */
+  readonly origin?: string;
   readonly state: ReplicaState;
   /** A block is unreadable. The others are still served. */
   readonly isCorrupt?: boolean;
   readonly usedBytes: number;
   readonly blockCount: number;
+  /** A sum over the ids of its blocks, which tells apart two sets of one size. */
+  readonly idSum?: number;
   /** The index of the last applied block commit. */
   readonly commitSequenceId: number;
   /** The last applied deletion; see `deleteBlocks`. */
@@ -49,10 +56,16 @@ export interface PipelineReport {
   readonly isLeader: boolean;
   /** Why the pipeline must be closed: a failed log, a follower that cannot catch up, no leader. */
   readonly failure?: string;
+  /** Of the leader: the members that have lacked a committed entry for some seconds. */
+  readonly laggingIds?: readonly string[];
 }
 
 export interface Heartbeat {
   readonly node: NodeRef;
+  /** From 2 on, it verifies the other replicas before it deletes an excess one. Default: 1. */
+  readonly level?: number;
+  /** If it is the cluster's third datanode, the replica count becomes three. */
+  readonly raisesReplicas?: boolean;
   /** Changes with each start of the datanode. */
   readonly startId: string;
   readonly disks: readonly DiskReport[];
@@ -74,6 +87,15 @@ export interface Heartbeat {
   readonly bytesRead: number;
 }
 
+/** What a datanode must know of a container to merge its replica with others. */
+export interface ContainerHistory {
+  readonly origin?: string;
+  /** The SCM has every deletion after this one. Absent if it keeps only the pending ones. */
+  readonly keptAfter?: number;
+  /** It was closed by force, so that no replica is known to have every acknowledged block. */
+  readonly isForced?: boolean;
+}
+
 /** Every command is idempotent. The SCM repeats it until reports show its effect. */
 export type DatanodeCommand =
   /** Never sent once the pipeline has opened: a member that lost its log must not rejoin. */
@@ -83,17 +105,18 @@ export type DatanodeCommand =
   /**
    * Stops the group, applies the rest of its log, seals the replicas that are still open, and
    * removes the group. Those of `containerIds` that were never written here are created, empty, if
-   * the log is intact.
+   * the log is intact. The log stays, and the pipeline is reported, while a disk is missing that
+   * has open replicas of it.
    */
   | { kind: 'closePipeline'; pipelineId: string; containerIds: readonly number[] }
   /** Declares a sealed replica closed. */
   | { kind: 'finalizeContainer'; containerId: number }
   /**
-   * Makes the local replica, be it missing, sealed, stale or corrupt, equal to the closed one of
-   * the first source that answers. Good local blocks are kept, and any source may supply a block.
-   * The first source may be this node itself, to repair its corrupt blocks.
+   * Gives the local replica, be it missing, sealed, stale or corrupt, every block of the closed one
+   * of the first source that answers. Any source may supply a block, and local blocks are kept. The
+   * first source may be this node itself, to repair its corrupt blocks.
    */
-  | { kind: 'syncContainer'; containerId: number; sources: readonly NodeRef[] }
+  | ({ kind: 'syncContainer'; containerId: number; sources: readonly NodeRef[] } & ContainerHistory)
   /**
    * The deletions of a container are numbered from 1, and applied in order, also while it is open.
    * A deleted block is never stored again. `pipelineId` is present while the container is open.
@@ -104,7 +127,15 @@ export type DatanodeCommand =
       pipelineId?: string;
       deletions: readonly { sequence: number; localIds: readonly number[] }[];
     }
-  | { kind: 'deleteContainer'; containerId: number };
+  /**
+   * Without `keepers`, the container itself was deleted. With them, this replica is one too many:
+   * the node first reads its blocks from each of them, and deletes it when the command comes again.
+   */
+  | ({
+      kind: 'deleteContainer';
+      containerId: number;
+      keepers?: readonly NodeRef[];
+    } & ContainerHistory);
 
 export interface HeartbeatReply {
   /** The SCM leader's term. Commands of an older term than the highest seen are ignored. */
@@ -114,6 +145,8 @@ export interface HeartbeatReply {
   readonly commands: readonly DatanodeCommand[];
   /** The time until the next heartbeat. A datanode sends one sooner when something changed. */
   readonly intervalMs: number;
+  /** The node has yet to get data that it should hold, so no other node should stop. */
+  readonly isCatchingUp?: boolean;
 }
 
 export interface NodeStatus extends NodeRef {
@@ -161,6 +194,8 @@ export interface StorageStatus {
     totalBytes: number;
   }[];
   readonly pendingDeletions: number;
+  /** Containers that have yet to be compared with the keys, after a restart or a repair. */
+  readonly pendingAudits?: number;
   readonly findings: readonly { severity: 'error' | 'warning'; what: string; next: string }[];
 }
 
@@ -190,6 +225,16 @@ export interface ScmApi {
   };
   /** The number of replicas of every container, 1 to 3. With `ifLower`, it never lowers it. */
   setReplicas(args: { replicas: number; ifLower?: boolean }): Empty;
+  /** Why the node must not be stopped or wiped now; empty if it may. Without an id, any node. */
+  checkStop(args: { nodeId?: string }): { reasons: readonly string[] };
+  /** The containers that should be compared with the OM's blocks now. */
+  takeAudits(args: Empty): {
+    audits: readonly { containerId: number; auditId: number; isMissing: boolean }[];
+  };
+  /** `lostBlocks` are used by keys, and held by no running node. */
+  finishAudit(args: { containerId: number; auditId: number; lostBlocks: number }): Empty;
+  /** Those of up to 10,000 containers that the SCM has no record of, or has deleted. */
+  findUnknown(args: { containerIds: readonly number[] }): { containerIds: readonly number[] };
   /** Moves the node's data away. Refused if too few nodes would remain. */
   decommissionNode(args: { nodeId: string }): Empty;
   recommissionNode(args: { nodeId: string }): Empty;

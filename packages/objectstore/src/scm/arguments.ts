@@ -39,6 +39,8 @@ const disk = v.object({
 
 const replica = v.object({
   containerId,
+  origin: v.optional(text),
+  idSum: v.optional(count),
   state: v.picklist(['open', 'sealed', 'closed']),
   isCorrupt: flag,
   usedBytes: amount,
@@ -54,9 +56,19 @@ const replica = v.object({
 
 const heartbeat = v.object({
   node: v.object({ id: uuid, address }),
+  level: v.optional(count),
+  raisesReplicas: flag,
   startId: text,
   disks: list(disk, 1024),
-  pipelines: list(v.object({ id: uuid, isLeader: v.boolean(), failure: v.optional(text) }), 4096),
+  pipelines: list(
+    v.object({
+      id: uuid,
+      isLeader: v.boolean(),
+      failure: v.optional(text),
+      laggingIds: v.optional(list(uuid, MAX_REPLICAS)),
+    }),
+    4096,
+  ),
   replicas: v.array(replica),
   isFullReport: v.boolean(),
   removedContainerIds: v.array(containerId),
@@ -87,6 +99,10 @@ export const PARSERS: { readonly [Name in keyof ScmApi]: (args: unknown) => Args
       v.object({ after: v.optional(count), limit: between(1, 10_000), onlyUnhealthy: flag }),
     ),
     setReplicas: parser(v.object({ replicas: between(1, MAX_REPLICAS), ifLower: flag })),
+    checkStop: parser(v.object({ nodeId: v.optional(uuid) })),
+    findUnknown: parser(v.object({ containerIds: list(count, 10_000) })),
+    takeAudits: parser(v.object({})),
+    finishAudit: parser(v.object({ containerId, auditId: count, lostBlocks: count })),
     decommissionNode: parser(byNode),
     recommissionNode: parser(byNode),
     removeNode: parser(byNode),

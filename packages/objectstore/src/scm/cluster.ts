@@ -1,19 +1,21 @@
 import type { Logger, Random } from 'kontiki';
 import { numberKey } from '../db/keys.js';
 import type { Table } from '../db/types.js';
-import type { ContainerStatus } from '../rpc/scm-api.js';
+import { StoreError } from '../model/errors.js';
+import type { Condition } from './repair.js';
 import {
   CLUSTER,
   type ClusterRow,
   CONTAINERS,
   type ContainerRow,
+  DELETED,
   NODES,
   type NodeRow,
   PIPELINES,
   type PipelineRow,
   type RowChange,
   type StoredRows,
-  TOMBSTONES,
+  type Tombstone,
 } from './rows.js';
 import type { ScmSettings } from './settings.js';
 import {
@@ -41,6 +43,16 @@ export interface ClusterOptions {
   count(event: ScmEvent, amount: number): void;
 }
 
+const NOBODY: readonly NodeState[] = [];
+
+type Counter = 'nextContainerId' | 'nextLocalId';
+
+/** The highest id, and the longest leap, of each counter. */
+const ID_SPACES = {
+  nextContainerId: { maxId: 2 ** 48, maxLeap: 2 ** 28 },
+  nextLocalId: { maxId: Number.MAX_SAFE_INTEGER, maxLeap: 2 ** 32 },
+} as const;
+
 /** The leader's state. Rows change through its methods, which record the changes for the log. */
 export class Cluster implements ClusterView {
   readonly options: ClusterOptions;
@@ -48,7 +60,11 @@ export class Cluster implements ClusterView {
   readonly nodes = new Map<string, NodeState>();
   readonly pipelines = new Map<string, PipelineState>();
   readonly containers = new Map<number, ContainerState>();
-  readonly tombstones: Set<number>;
+  readonly tombstones: Map<number, Tombstone>;
+  /** The containers that are under-replicated. */
+  readonly lacking = new Set<ContainerState>();
+  /** Those that need an audit, or are missing. */
+  readonly suspects = new Set<ContainerState>();
   /** The containers of each health, and the blocks in the deleted-block log. */
   readonly totals = { healthy: 0, underReplicated: 0, overReplicated: 0, missing: 0, pending: 0 };
   /** Containers that must be reviewed, since something about them changed. */
@@ -58,12 +74,17 @@ export class Cluster implements ClusterView {
   nowMs = 0;
   #row: ClusterRow;
   #changes: RowChange[] = [];
+  /** The counters that have yet to leap in this leadership. */
+  readonly #unleapt = new Set<Counter>();
+  #lastAuditId: number;
 
   constructor(rows: StoredRows, options: ClusterOptions) {
     this.options = options;
     this.settings = options.settings;
     this.#row = rows.cluster ?? { replicas: 1, nextContainerId: 1, nextLocalId: 1 };
-    this.tombstones = new Set(rows.tombstones);
+    if (rows.cluster !== undefined) this.#unleapt.add('nextContainerId').add('nextLocalId');
+    this.#lastAuditId = options.random.nextUint32();
+    this.tombstones = new Map(rows.tombstones.map((tombstone) => [tombstone.id, tombstone]));
     for (const row of rows.nodes) this.nodes.set(row.id, newNode(row, 0));
     for (const row of rows.pipelines) this.#addPipeline(row);
     for (const row of rows.containers) this.#addContainer(row);
@@ -104,6 +125,25 @@ export class Cluster implements ClusterView {
     this.write(CLUSTER, '', this.#row);
   }
 
+  /**
+   * Returns the first of `count` new ids. An SCM that was restored from a copy cannot know which ids
+   * were given out after the copy was made, and it cannot know that it was restored. So the first id
+   * of each leadership lies a random distance ahead, and two histories use different ids.
+   */
+  takeIds(counter: Counter, count: number): number {
+    const { maxId, maxLeap } = ID_SPACES[counter];
+    let first = this.#row[counter];
+    if (this.#unleapt.delete(counter)) {
+      const span = Math.min(maxLeap, Math.floor((maxId - first) / 1024));
+      first += span > 0 ? this.options.random.nextUint32() % span : 0;
+    }
+    if (first + count > maxId) {
+      throw new StoreError('LimitExceeded', 'the cluster has used all its ids');
+    }
+    this.update({ [counter]: first + count });
+    return first;
+  }
+
   createNode(row: NodeRow): NodeState {
     const node = newNode(row, this.nowMs);
     this.nodes.set(row.id, node);
@@ -140,8 +180,7 @@ export class Cluster implements ClusterView {
   }
 
   createContainer(pipeline: PipelineState): void {
-    const id = this.#row.nextContainerId;
-    this.update({ nextContainerId: id + 1 });
+    const id = this.takeIds('nextContainerId', 1);
     const container = this.#addContainer({
       id,
       state: 'open',
@@ -160,6 +199,7 @@ export class Cluster implements ClusterView {
     if (row.state === 'closed') this.pipelines.get(row.pipelineId)?.containerIds.delete(row.id);
     this.totals.pending += row.pendingBlocks - container.row.pendingBlocks;
     container.row = row;
+    this.#noteSuspicion(container);
     this.write(CONTAINERS, numberKey(row.id), row);
     this.changed.add(row.id);
   }
@@ -170,20 +210,48 @@ export class Cluster implements ClusterView {
     if (container?.row.state === 'open') this.updateContainer(container, { state: 'closing' });
   }
 
-  /** Its deletions must have been dropped. */
-  deleteContainer({ row, health }: ContainerState): void {
-    this.containers.delete(row.id);
-    this.tombstones.add(row.id);
-    this.totals[health]--;
-    this.write(CONTAINERS, numberKey(row.id), null);
-    this.write(TOMBSTONES, numberKey(row.id), row.id);
-    this.changed.add(row.id);
+  /** See `audits.ts`. */
+  requestAudit(containerId: number): void {
+    const container = this.containers.get(containerId);
+    if (container === undefined) return;
+    this.#forgetAudit(container);
+    if (container.row.needsAudit !== true) this.updateContainer(container, { needsAudit: true });
   }
 
-  setHealth(container: ContainerState, health: ContainerStatus['health']): void {
+  /** Its deletions must have been dropped. `commitSequenceId` is the last of any replica. */
+  deleteContainer(container: ContainerState, commitSequenceId: number): void {
+    const { id, pipelineId: origin } = container.row;
+    const tombstone = { id, origin, commitSequenceId };
+    this.containers.delete(id);
+    this.lacking.delete(container);
+    this.suspects.delete(container);
+    this.tombstones.set(id, tombstone);
+    this.totals[container.health]--;
+    this.write(CONTAINERS, numberKey(id), null);
+    this.write(DELETED, numberKey(id), tombstone);
+    this.changed.add(id);
+  }
+
+  setHealth(container: ContainerState, { health, holders, isCorrupt }: Condition): void {
+    if ((health === 'missing') !== (container.health === 'missing')) this.#forgetAudit(container);
     this.totals[container.health]--;
     this.totals[health]++;
     container.health = health;
+    container.holders = health === 'underReplicated' ? holders : NOBODY;
+    container.isCorrupt = isCorrupt;
+    if (health === 'underReplicated') this.lacking.add(container);
+    else this.lacking.delete(container);
+    this.#noteSuspicion(container);
+  }
+
+  #forgetAudit(container: ContainerState): void {
+    container.audit = undefined;
+    container.auditId = ++this.#lastAuditId;
+  }
+
+  #noteSuspicion(container: ContainerState): void {
+    if (container.row.needsAudit || container.health === 'missing') this.suspects.add(container);
+    else this.suspects.delete(container);
   }
 
   #addPipeline(row: PipelineRow): void {
@@ -201,8 +269,13 @@ export class Cluster implements ClusterView {
       row,
       sinceMs: this.nowMs,
       health: 'healthy',
+      holders: NOBODY,
+      isCorrupt: false,
       keepers: undefined,
+      auditId: this.#lastAuditId,
+      audit: undefined,
     };
+    this.#noteSuspicion(container);
     this.containers.set(row.id, container);
     this.totals.healthy++;
     this.totals.pending += row.pendingBlocks;

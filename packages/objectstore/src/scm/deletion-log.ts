@@ -1,7 +1,7 @@
-/** The deleted-block log: for each container, the numbered deletions that a replica may lack. */
+/** The deleted-block log: for each container, the numbered deletions of its blocks. */
 import type { BlockId } from '../model/blocks.js';
 import type { Cluster } from './cluster.js';
-import { type ContainerRow, DELETIONS, deletionKey } from './rows.js';
+import { type ContainerRow, DELETIONS, deletionKey, keptAfterOf } from './rows.js';
 import type { ContainerState } from './state.js';
 
 /** The deletions of one container that are sent or dropped at a time. */
@@ -28,7 +28,7 @@ export function logDeletions(cluster: Cluster, blocks: readonly BlockId[]): void
   }
 }
 
-/** Committed deletions after `applied`, up to about `maxBlocks`. Dropped ones are empty. */
+/** Committed deletions after `applied`, up to about `maxBlocks`. Those that are gone are empty. */
 export function readDeletions(
   cluster: Cluster,
   row: ContainerRow,
@@ -39,10 +39,8 @@ export function readDeletions(
   const last = Math.min(row.lastDeletion, applied + MAX_DELETIONS);
   let blocks = 0;
   for (let sequence = applied + 1; sequence <= last && blocks < maxBlocks; sequence++) {
-    const localIds =
-      sequence <= row.droppedDeletion
-        ? []
-        : cluster.options.readDeletion(deletionKey(row.id, sequence));
+    const stored = cluster.options.readDeletion(deletionKey(row.id, sequence));
+    const localIds = stored ?? (sequence <= row.droppedDeletion ? [] : undefined);
     if (localIds === undefined) break;
     deletions.push({ sequence, localIds });
     blocks += localIds.length;
@@ -50,21 +48,46 @@ export function readDeletions(
   return deletions;
 }
 
-/** Drops some of the deletions up to `last`. The container is then reviewed again. */
-export function dropDeletions(cluster: Cluster, container: ContainerState, last: number): void {
+/** Notes that some of the deletions up to `last` are done. The container is then reviewed again. */
+export function settleDeletions(cluster: Cluster, container: ContainerState, last: number): void {
   const { row } = container;
   if (last <= row.droppedDeletion) return;
   const upTo = { ...row, lastDeletion: last };
   const deletions = readDeletions(cluster, upTo, row.droppedDeletion, Number.POSITIVE_INFINITY);
   if (deletions.length === 0) return;
-  let blocks = 0;
-  for (const { sequence, localIds } of deletions) {
-    cluster.write(DELETIONS, deletionKey(row.id, sequence), null);
-    blocks += localIds.length;
-  }
+  const blocks = deletions.reduce((sum, { localIds }) => sum + localIds.length, 0);
   cluster.options.count('blocksDeleted', blocks);
   cluster.updateContainer(container, {
+    keptAfter: keptAfterOf(row),
     droppedDeletion: row.droppedDeletion + deletions.length,
     pendingBlocks: row.pendingBlocks - blocks,
   });
+}
+
+/** Removes some of the settled deletions of a container that is about to be deleted. */
+export function forgetDeletions(cluster: Cluster, container: ContainerState): void {
+  const { row } = container;
+  const keptAfter = Math.min(row.droppedDeletion, keptAfterOf(row) + MAX_DELETIONS);
+  if (keptAfter === keptAfterOf(row)) return;
+  for (let sequence = keptAfterOf(row) + 1; sequence <= keptAfter; sequence++) {
+    cluster.write(DELETIONS, deletionKey(row.id, sequence), null);
+  }
+  cluster.updateContainer(container, { keptAfter });
+}
+
+/**
+ * A replica is ahead of the log only if the SCM was restored from a copy. It would take new
+ * deletions for those that it has applied, so their numbers continue after its own.
+ */
+export function skipDeletions(cluster: Cluster, container: ContainerState, applied: number): void {
+  const { row } = container;
+  if (applied <= row.lastDeletion) return;
+  const pending = readDeletions(cluster, row, row.droppedDeletion, Number.POSITIVE_INFINITY);
+  const numbers = { lastDeletion: applied, droppedDeletion: applied, pendingBlocks: 0 };
+  cluster.updateContainer(container, { keptAfter: keptAfterOf(row), ...numbers });
+  const localIds = pending.flatMap((deletion) => deletion.localIds);
+  logDeletions(
+    cluster,
+    localIds.map((localId) => ({ containerId: row.id, localId })),
+  );
 }

@@ -1,7 +1,7 @@
 /** Decides when a container is closed, finalized and deleted, and when its log is dropped. Pure. */
 import type { ReplicaReport } from '../rpc/scm-api.js';
 import { canCatchUp, type Replica, rankOf, type Survey } from './replicas.js';
-import type { ContainerRow, ForcedClose } from './rows.js';
+import type { ContainerRow, ForcedClose, Tombstone } from './rows.js';
 import { isLive, majorityOf, membersOf, type NodeState } from './state.js';
 
 export function nextState(facts: Survey): ContainerRow['state'] {
@@ -104,19 +104,30 @@ function force(row: ContainerRow, { node, report }: Replica, isOnlyChoice = fals
   return { node, forced: { ...row.forced, commitSequenceIds: [commitSequenceId, ...earlier] } };
 }
 
-/** Whether a closed container has no block left, and can be deleted. */
-export function isEmpty({ view, row, all, good, awaited }: Survey): boolean {
-  const empty = good.filter(({ report }) => report.blockCount === 0 && rankOf(row, report) >= 0);
-  if (row.state !== 'closed' || empty.length === 0) return false;
-  if (awaited.length > 0 && empty.length < majorityOf(view.replicas)) return false;
-  const sequence = Math.max(...empty.map(({ report }) => report.deletionSequence));
-  return !all.some(
-    ({ report }) =>
-      report.state === 'closed' && report.blockCount > 0 && report.deletionSequence >= sequence,
-  );
+/**
+ * Whether a closed container has no block left, and can be deleted with its log of deletions. Every
+ * node must be running: one that is away may hold a block that was logged there and never committed,
+ * and needs the deletion that names it.
+ */
+export function isEmpty({ view, row, all, good, writing, syncing }: Survey): boolean {
+  if (row.state !== 'closed' || row.needsAudit || writing.length + syncing.length > 0) return false;
+  if (!good.some(({ report }) => rankOf(row, report) >= 0)) return false;
+  if (all.some(({ report }) => report.blockCount > 0 || report.state === 'open')) return false;
+  return [...view.nodes.values()].every(isLive);
 }
 
-/** The last deletion that no replica needs from the log any more. */
+/**
+ * Whether the deletion of a container covers a replica of it that turns up later. Each block up to
+ * the tombstone's sequence id was deleted by name. Later ones are from a history that the SCM does
+ * not know, so they are kept.
+ */
+export function isDeletable(tombstone: Tombstone | undefined, report: ReplicaReport): boolean {
+  if (tombstone === undefined) return false;
+  const { commitSequenceId = Number.POSITIVE_INFINITY } = tombstone;
+  return report.blockCount === 0 || report.commitSequenceId <= commitSequenceId;
+}
+
+/** The last deletion that is pending no more: every replica that counts has applied it. */
 export function lastDroppableDeletion(facts: Survey): number {
   const { view, row, all, good, writing, syncing, awaited } = facts;
   if (row.lastDeletion === row.droppedDeletion || syncing.length > 0) return row.droppedDeletion;

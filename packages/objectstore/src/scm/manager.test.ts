@@ -96,8 +96,10 @@ test('the most endangered container is copied first', () => {
   cluster.call((scm) => scm.heartbeat(second!.heartbeat()));
   for (const [id] of closed) third!.replicas.delete(id);
   const { commands } = cluster.call((scm) => scm.heartbeat(third!.heartbeat()));
+  const origin = cluster.scm.cluster.containers.get(endangered)!.row.pipelineId;
+  const history = { origin, keptAfter: 0, isForced: false };
   assert.deepEqual(commands, [
-    { kind: 'syncContainer', containerId: endangered, sources: [first!.ref] },
+    { kind: 'syncContainer', containerId: endangered, sources: [first!.ref], ...history },
   ]);
 });
 

@@ -1,6 +1,7 @@
 import { StoreError } from '../model/errors.js';
 import type { Heartbeat, HeartbeatReply, ScmApi, StorageStatus } from '../rpc/scm-api.js';
 import type { ArgsOf, Empty, ResultOf } from '../rpc/service.js';
+import { finishAudit, takeAudits } from './audits.js';
 import { Cluster, type ClusterOptions } from './cluster.js';
 import { logDeletions } from './deletion-log.js';
 import { NodeRegistry } from './node-registry.js';
@@ -8,7 +9,8 @@ import { maintainPipelines, openContainers, pipelineCommands } from './pipelines
 import { ReplicationManager } from './replication-manager.js';
 import { chooseWritable, locate, notWritable } from './routing.js';
 import type { StoredRows } from './rows.js';
-import { isInService, majorityOf } from './state.js';
+import { isCatchingUp, reasonsToKeep } from './safety.js';
+import { isAwaited, isInService, isLive, majorityOf, type NodeState } from './state.js';
 import { listContainers, statusOf } from './status.js';
 
 type Args<Name extends keyof ScmApi> = ArgsOf<ScmApi, Name>;
@@ -74,16 +76,12 @@ export class Manager implements ScmApi {
     const isStarting = !states.includes('open') && this.cluster.nowMs < 2 * settings.silentAfterMs;
     const isHurried = isStarting || states.includes('allocated');
     const intervalMs = isHurried ? hurriedMs : settings.heartbeatMs;
-    return { term, needsFullReport: false, commands, intervalMs };
+    const reply = { term, needsFullReport: false, commands, intervalMs };
+    return this.#hasCaughtUp(node) ? reply : { ...reply, isCatchingUp: true };
   }
 
   reserveBlockIds({ count }: Args<'reserveBlockIds'>): Result<'reserveBlockIds'> {
-    const firstLocalId = this.cluster.row.nextLocalId;
-    if (!Number.isSafeInteger(firstLocalId + count)) {
-      throw new StoreError('LimitExceeded', 'the cluster has used all its block ids');
-    }
-    this.cluster.update({ nextLocalId: firstLocalId + count });
-    return { firstLocalId };
+    return { firstLocalId: this.cluster.takeIds('nextLocalId', count) };
   }
 
   writableContainers({ exclude = {} }: Args<'writableContainers'>): Result<'writableContainers'> {
@@ -135,6 +133,38 @@ export class Manager implements ScmApi {
     return this.#maintain(REVIEWS_PER_CALL);
   }
 
+  checkStop({ nodeId }: Args<'checkStop'>): Result<'checkStop'> {
+    const { cluster } = this;
+    this.#advanceClock();
+    this.#maintain(REVIEWS_PER_TICK);
+    const nodes = [...cluster.nodes.values()];
+    const named = nodes.filter(({ row }) => (nodeId ?? row.id) === row.id);
+    // The replicas of a node that is away count for a while, and the totals do not say which.
+    const unsure = nodes.filter(
+      (node) =>
+        !isLive(node) && (node.liveness === 'silent' || isAwaited(node)) && node.row.id !== nodeId,
+    );
+    const reasons = [
+      ...(this.#replication.isSwept ? [] : ['the SCM has not reviewed all containers yet']),
+      ...unsure.map(({ row }) => `${row.address} has not reported lately`),
+      ...named.flatMap((node) => reasonsToKeep(cluster, node)),
+    ];
+    return { reasons: [...new Set(reasons)] };
+  }
+
+  takeAudits(): Result<'takeAudits'> {
+    return this.#replication.isSwept ? takeAudits(this.cluster) : { audits: [] };
+  }
+
+  finishAudit(result: Args<'finishAudit'>): Empty {
+    finishAudit(this.cluster, result);
+    return {};
+  }
+
+  findUnknown({ containerIds }: Args<'findUnknown'>): Result<'findUnknown'> {
+    return { containerIds: containerIds.filter((id) => !this.cluster.containers.has(id)) };
+  }
+
   decommissionNode({ nodeId }: Args<'decommissionNode'>): Empty {
     this.#registry.decommission(nodeId);
     return this.#maintain(REVIEWS_PER_CALL);
@@ -148,6 +178,14 @@ export class Manager implements ScmApi {
   removeNode({ nodeId }: Args<'removeNode'>): Empty {
     this.#registry.remove(nodeId);
     return this.#maintain(REVIEWS_PER_CALL);
+  }
+
+  #hasCaughtUp(node: NodeState): boolean {
+    node.hasCaughtUp ||= !isCatchingUp(this.cluster, node, this.#replication.isSwept);
+    if (node.hasCaughtUp && node.row.isReplacement === true) {
+      this.cluster.updateNode(node, { isReplacement: undefined });
+    }
+    return node.hasCaughtUp;
   }
 
   #maintain(reviews: number): Empty {

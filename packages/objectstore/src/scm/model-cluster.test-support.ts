@@ -67,7 +67,7 @@ export class ModelCluster {
       removed: all(rows.REMOVED),
       pipelines: all(rows.PIPELINES),
       containers: all(rows.CONTAINERS),
-      tombstones: all(rows.TOMBSTONES),
+      tombstones: all(rows.DELETED),
     };
     this.scm = new Manager(stored, {
       term: ++this.#term,
@@ -109,6 +109,7 @@ export class ModelCluster {
     for (let elapsedMs = 0; elapsedMs < durationMs; elapsedMs += STEP_MS) {
       this.#nowMs += STEP_MS;
       this.call((scm) => scm.tick());
+      for (const audit of this.call((scm) => scm.takeAudits()).audits) this.#audit(audit);
       for (const node of this.random.shuffle(this.nodes)) if (node.isUp) this.#stepNode(node);
       const pipelineIds = new Set(this.nodes.flatMap(({ groups }) => [...groups.keys()]));
       for (const id of pipelineIds) this.#replicate(id);
@@ -174,7 +175,22 @@ export class ModelCluster {
     const { underReplicated, overReplicated, missing } = containers;
     assert.deepEqual([underReplicated, overReplicated, repairs], [0, 0, []]);
     // A container whose every replica was wiped stays missing, with its deletions.
-    if (missing === 0) assert.deepEqual([pendingDeletions, this.loggedDeletions], [0, 0]);
+    if (missing === 0) assert.equal(pendingDeletions, 0);
+    const kept = [...this.scm.cluster.containers.values()].map(
+      ({ row }) => row.lastDeletion - rows.keptAfterOf(row),
+    );
+    assert.equal(
+      this.loggedDeletions,
+      kept.reduce((sum, count) => sum + count, 0),
+      'only existing containers have deletions',
+    );
+  }
+
+  #audit({ containerId, auditId }: { containerId: number; auditId: number }): void {
+    const isHeld = (localId: number): boolean =>
+      this.nodes.some((node) => node.isUp && node.replicas.get(containerId)?.blocks.has(localId));
+    const lost = [...this.blocks].filter(([localId, id]) => id === containerId && !isHeld(localId));
+    this.call((scm) => scm.finishAudit({ containerId, auditId, lostBlocks: lost.length }));
   }
 
   #stepNode(node: ModelDatanode): void {

@@ -73,6 +73,7 @@ export class ModelDatanode {
     const freeBytes = Math.max(0, capacityBytes - usedBytes);
     return {
       node: this.ref,
+      level: 2,
       startId: String(this.#starts),
       disks: [{ id: 'disk', path: '/disk', capacityBytes, usedBytes, freeBytes }],
       pipelines: [...this.groups].map(([id, { isLeader }]) => ({ id, isLeader })),
@@ -154,8 +155,13 @@ export class ModelDatanode {
       this.#failedSyncs = [...this.#failedSyncs, { containerId, message: 'no source' }];
       return;
     }
-    const blocks = new Map(localIds.map((id) => [id, true]));
-    this.replicas.set(containerId, { ...sync.wanted, blocks, pipelineId: undefined });
+    const own = this.replicas.get(containerId);
+    const kept = [...(own?.blocks ?? [])].filter(([, isIntact]) => isIntact);
+    const blocks = new Map([...kept, ...localIds.map((id) => [id, true] as const)]);
+    const sequences = [sync.wanted, ...(kept.length > 0 ? [own!] : [])];
+    const deletionSequence = Math.min(...sequences.map((one) => one.deletionSequence));
+    const merged = { blocks, deletionSequence, pipelineId: undefined };
+    this.replicas.set(containerId, { ...sync.wanted, ...merged });
   }
 
   #closePipeline(pipelineId: string, containerIds: readonly number[]): void {

@@ -1,8 +1,15 @@
 import { StoreError } from '../model/errors.js';
-import type { Heartbeat } from '../rpc/scm-api.js';
+import type { Heartbeat, ReplicaReport } from '../rpc/scm-api.js';
 import type { Cluster } from './cluster.js';
 import { REMOVED, type RemovedRow } from './rows.js';
-import { isFull, isInService, isLive, type Liveness, type NodeState } from './state.js';
+import {
+  isFull,
+  isInService,
+  isLive,
+  type Liveness,
+  MAX_REPLICAS,
+  type NodeState,
+} from './state.js';
 
 const MAX_RETRY_DOUBLINGS = 6;
 
@@ -24,7 +31,11 @@ export class NodeRegistry {
     const cluster = this.#cluster;
     if (this.#removed.get(heartbeat.node.id) === heartbeat.startId) return undefined;
     const node = this.#register(heartbeat);
-    if (node.startId !== heartbeat.startId) node.hasReported = false;
+    if (node.startId !== heartbeat.startId) {
+      node.hasReported = false;
+      node.hasCaughtUp = false;
+    }
+    node.level = heartbeat.level ?? 1;
     node.startId = heartbeat.startId;
     node.heardAtMs = cluster.nowMs;
     if (!isLive(node)) node.returnedAtMs = cluster.nowMs;
@@ -42,6 +53,7 @@ export class NodeRegistry {
     this.#receivePipelines(node, heartbeat);
     this.#receiveReplicas(node, heartbeat);
     this.#receiveSyncs(node, heartbeat);
+    if (node.row.startId !== heartbeat.startId) this.#noteStart(node, heartbeat.startId);
     this.#finishDecommissioning(node);
     return node;
   }
@@ -102,7 +114,7 @@ export class NodeRegistry {
     throw new StoreError('NoSuchNode', `no datanode has the id ${nodeId}. ${next}`);
   }
 
-  #register({ node: { id, address } }: Heartbeat): NodeState {
+  #register({ node: { id, address }, raisesReplicas }: Heartbeat): NodeState {
     const cluster = this.#cluster;
     const known = cluster.nodes.get(id);
     if (known?.row.address === address) return known;
@@ -120,10 +132,33 @@ export class NodeRegistry {
     if (this.#removed.delete(id)) cluster.write(REMOVED, id, null);
     if (known === undefined) {
       cluster.log('info', `the datanode ${address} has joined`);
-      return cluster.createNode({ id, address, service: 'inService', isDead: false });
+      const row = { id, address, service: 'inService', isDead: false } as const;
+      const node = cluster.createNode(previous ? { ...row, isReplacement: true } : row);
+      const isThird = previous === undefined && cluster.nodes.size === MAX_REPLICAS;
+      if (isThird && raisesReplicas === true) cluster.update({ replicas: MAX_REPLICAS });
+      return node;
     }
     cluster.updateNode(known, { address });
     return known;
+  }
+
+  /** The node may be an old copy of itself, whose unclosed containers lack their last blocks. */
+  #noteStart(node: NodeState, startId: string): void {
+    const cluster = this.#cluster;
+    for (const { containerId, state } of node.replicas.values()) {
+      if (state !== 'closed') cluster.requestAudit(containerId);
+    }
+    for (const { row, containerIds } of cluster.pipelines.values()) {
+      if (!row.members.some(({ id }) => id === node.row.id)) continue;
+      for (const containerId of containerIds) cluster.requestAudit(containerId);
+    }
+    cluster.updateNode(node, { startId });
+  }
+
+  #isForeign({ containerId, origin }: ReplicaReport): boolean {
+    const { containers, tombstones } = this.#cluster;
+    const own = containers.get(containerId)?.row.pipelineId ?? tombstones.get(containerId)?.origin;
+    return origin !== undefined && own !== undefined && origin !== own;
   }
 
   #setLiveness(node: NodeState, liveness: Liveness): void {
@@ -143,10 +178,14 @@ export class NodeRegistry {
   #receivePipelines(node: NodeState, { pipelines }: Heartbeat): void {
     const before = node.pipelines;
     node.pipelines = new Map(pipelines.map((report) => [report.id, report]));
-    for (const [id, { isLeader }] of before) {
+    for (const [id, { isLeader, failure, laggingIds }] of before) {
       const now = node.pipelines.get(id);
       if (now === undefined) this.#cluster.needsSweep = true;
-      if (now?.isLeader === isLeader) continue;
+      if (now?.failure !== failure || `${now?.laggingIds}` !== `${laggingIds}`) {
+        for (const { containerId, origin } of node.replicas.values()) {
+          if (origin === id) this.#cluster.changed.add(containerId);
+        }
+      } else if (now?.isLeader === isLeader) continue;
       for (const containerId of this.#cluster.pipelines.get(id)?.containerIds ?? []) {
         this.#cluster.changed.add(containerId);
       }
@@ -159,7 +198,9 @@ export class NodeRegistry {
     const gone = heartbeat.isFullReport
       ? [...node.replicas.keys()].filter((id) => !reported.has(id))
       : [];
+    if (heartbeat.isFullReport) node.foreign.clear();
     for (const id of [...gone, ...heartbeat.removedContainerIds]) {
+      if (node.foreign.delete(id)) continue;
       node.replicas.delete(id);
       cluster.closeContainer(id);
       cluster.changed.add(id);
@@ -167,7 +208,12 @@ export class NodeRegistry {
     for (const id of heartbeat.closeContainerIds) cluster.closeContainer(id);
     let highestId = 0;
     for (const report of heartbeat.replicas) {
-      node.replicas.set(report.containerId, report);
+      if (this.#isForeign(report)) {
+        node.replicas.delete(report.containerId);
+        node.foreign.add(report.containerId);
+      } else {
+        node.replicas.set(report.containerId, report);
+      }
       cluster.changed.add(report.containerId);
       highestId = Math.max(highestId, report.containerId);
     }

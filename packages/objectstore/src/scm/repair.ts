@@ -6,6 +6,7 @@ import {
   isInService,
   isLive,
   type Keepers,
+  leaderOf,
   membersOf,
   type NodeState,
 } from './state.js';
@@ -32,7 +33,7 @@ export function chooseTargets(facts: Survey): NodeState[] {
   const candidates = [...view.nodes.values()].filter((node) => {
     const local = node.replicas.get(row.id);
     if (!isLive(node) || !isInService(node) || holders.has(node)) return false;
-    if (local?.state === 'open') return false;
+    if (local?.state === 'open' || node.foreign.has(row.id)) return false;
     if ((node.syncFailures.get(row.id)?.retryAtMs ?? 0) > view.nowMs) return false;
     const reserve = local === undefined ? view.settings.minFreeBytes : 0;
     return node.freeBytes >= usedBytes - (local?.usedBytes ?? 0) + reserve;
@@ -83,6 +84,7 @@ export function chooseKeepers(facts: Survey): Keepers | undefined {
 /**
  * The nodes that should delete their replica now. Each keeper must have confirmed its own just now,
  * and long enough after it was chosen for any earlier command to delete it to have taken effect.
+ * Each of these nodes first reads the keepers' replicas, which a node of the first release does not.
  */
 export function chooseExcess({ view, live }: Survey, keepers: Keepers | undefined): NodeState[] {
   if (keepers === undefined) return [];
@@ -91,30 +93,48 @@ export function chooseExcess({ view, live }: Survey, keepers: Keepers | undefine
   if (keepers.nodeIds.some((id) => (view.nodes.get(id)?.heardAtMs ?? -1) < notBeforeMs)) return [];
   return live
     .filter(({ node, report }) => report.state !== 'open' && !keepers.nodeIds.includes(node.row.id))
-    .map(nodeOf);
+    .map(nodeOf)
+    .filter(({ level }) => level >= 2);
 }
 
-export function healthOf(facts: Survey): ContainerStatus['health'] {
-  const { view, row, all, good, writing, awaited } = facts;
+export interface Condition {
+  readonly health: ContainerStatus['health'];
+  /** The running nodes that have it intact, or are writing it and keep up. */
+  readonly holders: readonly NodeState[];
+  /** It has replicas, and each is corrupt. */
+  readonly isCorrupt: boolean;
+}
+
+export function conditionOf(facts: Survey): Condition {
+  const { view, row, all, good, awaited } = facts;
   const reachable = all.filter(({ node }) => isHealthy(node));
-  let holders: NodeState[];
+  const pipeline = view.pipelines.get(row.pipelineId);
+  const leader = pipeline && leaderOf(view, pipeline);
+  const laggingIds = leader?.pipelines.get(row.pipelineId)?.laggingIds ?? [];
+  const writing = facts.writing.filter(
+    (node) =>
+      node.replicas.get(row.id)?.isCorrupt !== true &&
+      node.pipelines.get(row.pipelineId)?.failure === undefined &&
+      !laggingIds.includes(node.row.id),
+  );
+  let counted: NodeState[];
   if (row.state === 'closed') {
     const sound = absent(facts).filter(
       ({ report }) => report.state === 'closed' && canCatchUp(row, report),
     );
-    holders = [...[...good, ...sound].map(nodeOf), ...writing, ...awaited];
+    counted = [...[...good, ...sound].map(nodeOf), ...writing, ...awaited];
   } else {
-    const pipeline = view.pipelines.get(row.pipelineId);
-    holders = (pipeline === undefined ? [] : membersOf(view, pipeline)).filter(
-      (node) =>
-        node.replicas.get(row.id)?.isCorrupt !== true &&
-        (!node.hasReported || writing.includes(node)),
-    );
+    const members = pipeline === undefined ? [] : membersOf(view, pipeline);
+    counted = members.filter((node) => !node.hasReported || writing.includes(node));
   }
-  const healthy = [...new Set(holders)].filter(isHealthy);
-  if (healthy.length === 0 && reachable.length === 0) return 'missing';
-  if (healthy.filter(isInService).length < view.replicas) return 'underReplicated';
-  return reachable.length > view.replicas ? 'overReplicated' : 'healthy';
+  const healthy = [...new Set(counted)].filter(isHealthy);
+  const holders = healthy.filter(isLive);
+  const isCorrupt =
+    healthy.length === 0 && all.length > 0 && all.every(({ report }) => report.isCorrupt === true);
+  let health: Condition['health'] = reachable.length > view.replicas ? 'overReplicated' : 'healthy';
+  if (healthy.filter(isInService).length < view.replicas) health = 'underReplicated';
+  if (healthy.length === 0 && reachable.length === 0) health = 'missing';
+  return { health, holders, isCorrupt };
 }
 
 /** Where to read, best first. Dead nodes are listed only if there is no other. */

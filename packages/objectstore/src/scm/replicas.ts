@@ -1,6 +1,6 @@
 /** Sorts the replicas of one container into the classes that decisions use. Pure. */
 import type { ReplicaReport } from '../rpc/scm-api.js';
-import type { ContainerRow } from './rows.js';
+import { type ContainerRow, keptAfterOf } from './rows.js';
 import {
   type ClusterView,
   type ContainerState,
@@ -54,7 +54,18 @@ export function rankOf(row: ContainerRow, { commitSequenceId }: ReplicaReport): 
 
 /** The log still has every deletion that the replica lacks. */
 export const canCatchUp = (row: ContainerRow, report: ReplicaReport): boolean =>
-  report.deletionSequence >= row.droppedDeletion;
+  report.deletionSequence >= keptAfterOf(row);
+
+/**
+ * Whether `a` has blocks that `b` lacks, although both are closed at the same point and have applied
+ * the same deletions. A replica keeps its own blocks when it is repaired, and the others then fetch
+ * them. Of two different sets of one size, either may go first: the other then has the union.
+ */
+function hasMore(a: ReplicaReport, b: ReplicaReport): boolean {
+  if (a.deletionSequence !== b.deletionSequence) return false;
+  const idOrder = a.idSum === undefined || b.idSum === undefined ? 0 : a.idSum - b.idSum;
+  return (a.blockCount - b.blockCount || a.usedBytes - b.usedBytes || idOrder) > 0;
+}
 
 export function survey(view: ClusterView, container: ContainerState): Survey {
   const { row } = container;
@@ -63,7 +74,8 @@ export function survey(view: ClusterView, container: ContainerState): Survey {
   const closed = live.filter(({ report }) => report.state === 'closed');
   const topRank = Math.max(...closed.map(({ report }) => rankOf(row, report)));
   const latest = closed.filter(({ report }) => rankOf(row, report) === topRank);
-  const best = preferring(latest, ({ report }) => canCatchUp(row, report));
+  const fullest = latest.filter((one) => !latest.some(({ report }) => hasMore(report, one.report)));
+  const best = preferring(fullest, ({ report }) => canCatchUp(row, report));
   const good = best.filter(({ report }) => report.isCorrupt !== true);
   const nodes = [...view.nodes.values()];
   const syncing = nodes.filter((node) => node.liveness !== 'dead' && node.syncs.has(row.id));
@@ -79,6 +91,7 @@ function writersOf(view: ClusterView, { row, sinceMs }: ContainerState): NodeSta
     if (node.liveness === 'dead' || !node.pipelines.has(row.pipelineId)) return false;
     const report = node.replicas.get(row.id);
     if (report !== undefined) return report.state === 'open';
+    if (node.pipelines.get(row.pipelineId)?.failure !== undefined) return false;
     if (row.state !== 'closed' || !isLive(node)) return true;
     return view.nowMs < Math.max(sinceMs, node.returnedAtMs) + view.settings.closeTimeoutMs;
   });

@@ -1,15 +1,23 @@
-import type { DatanodeCommand } from '../rpc/scm-api.js';
+import type { ContainerHistory, DatanodeCommand } from '../rpc/scm-api.js';
 import type { Cluster } from './cluster.js';
-import { dropDeletions, readDeletions } from './deletion-log.js';
+import { forgetDeletions, readDeletions, settleDeletions, skipDeletions } from './deletion-log.js';
 import {
   chooseFinalization,
   deletionBacklog,
+  isDeletable,
   isEmpty,
   lastDroppableDeletion,
   nextState,
 } from './lifecycle.js';
-import { chooseExcess, chooseKeepers, chooseSources, chooseTargets, healthOf } from './repair.js';
+import {
+  chooseExcess,
+  chooseKeepers,
+  chooseSources,
+  chooseTargets,
+  conditionOf,
+} from './repair.js';
 import { replicasOf, type Survey, survey } from './replicas.js';
+import { type ContainerRow, keptAfterOf } from './rows.js';
 import {
   type ContainerState,
   isLive,
@@ -52,6 +60,11 @@ export class ReplicationManager {
   /** The health of some containers is out of date. */
   get isBehind(): boolean {
     return this.#cluster.needsSweep || this.#sweep !== undefined || this.#cluster.changed.size > 0;
+  }
+
+  /** Every container was reviewed since a node or a setting last changed. */
+  get isSwept(): boolean {
+    return !this.#cluster.needsSweep && this.#sweep === undefined;
   }
 
   /** Schedules the reviews that are due by time. */
@@ -98,10 +111,9 @@ export class ReplicationManager {
       const command = wanted.get(node);
       const applied = backlog.get(node);
       if (command !== undefined) commands.push(command);
-      if (command?.kind === 'deleteContainer') {
-        // A write proves that this member still leads, before an excess replica is deleted.
-        if (facts !== undefined) cluster.update({});
-      } else if (facts !== undefined && applied !== undefined) {
+      // A write proves that this member still leads, before an excess replica is deleted.
+      if (command?.kind === 'deleteContainer' && facts !== undefined) cluster.update({});
+      if (facts !== undefined && applied !== undefined) {
         const { row } = facts;
         const deletions = readDeletions(cluster, row, applied, blocksLeft);
         if (deletions.length === 0) continue;
@@ -127,7 +139,7 @@ export class ReplicationManager {
         node.syncs.set(containerId, 0);
         this.#cluster.options.count('syncsStarted', 1);
         const sources = chooseSources(facts, node).map(refOf);
-        commands.push({ kind: 'syncContainer', containerId, sources });
+        commands.push({ kind: 'syncContainer', containerId, sources, ...historyOf(facts.row) });
       }
     }
     return commands;
@@ -173,13 +185,18 @@ export class ReplicationManager {
       cluster.updateContainer(container, { state });
       facts = survey(cluster, container);
     }
+    const applied = Math.max(0, ...facts.all.map(({ report }) => report.deletionSequence));
+    skipDeletions(cluster, container, applied);
+    if (facts.row !== container.row) facts = survey(cluster, container);
     const isUnused = isEmpty(facts);
     const last = isUnused ? container.row.lastDeletion : lastDroppableDeletion(facts);
-    dropDeletions(cluster, container, last);
-    if (container.row.droppedDeletion < last) {
+    settleDeletions(cluster, container, last);
+    if (isUnused) forgetDeletions(cluster, container);
+    if ((isUnused ? keptAfterOf(container.row) : container.row.droppedDeletion) < last) {
       this.#waiting.add(container.row.id);
     } else if (isUnused) {
-      cluster.deleteContainer(container);
+      const sequenceIds = facts.all.map(({ report }) => report.commitSequenceId);
+      cluster.deleteContainer(container, Math.max(...sequenceIds));
       return undefined;
     }
     return facts.row === container.row ? facts : survey(cluster, container);
@@ -189,9 +206,14 @@ export class ReplicationManager {
     const cluster = this.#cluster;
     const { id: containerId, pipelineId, state } = facts.row;
     const commands = new Map<NodeState, DatanodeCommand>();
-    const pipeline = state === 'closing' ? cluster.pipelines.get(pipelineId) : undefined;
+    // A pipeline that was restored from a copy may have it open again.
+    const mustClose = state === 'closing' || (state === 'closed' && facts.best.length === 0);
+    const pipeline = mustClose ? cluster.pipelines.get(pipelineId) : undefined;
     const leader = pipeline === undefined ? undefined : leaderOf(cluster, pipeline);
-    if (leader !== undefined) {
+    if (
+      leader !== undefined &&
+      (state === 'closing' || leader.replicas.get(containerId)?.state === 'open')
+    ) {
       commands.set(leader, { kind: 'closeContainer', containerId, pipelineId });
     }
     for (const { node, report } of facts.live) {
@@ -207,13 +229,21 @@ export class ReplicationManager {
       cluster.updateContainer(container, { forced: finalization.forced });
     }
     if (finalization !== undefined) {
+      cluster.requestAudit(containerId);
       commands.set(finalization.node, { kind: 'finalizeContainer', containerId });
     }
     container.keepers = finalization === undefined ? chooseKeepers(facts) : undefined;
     for (const node of chooseExcess(facts, container.keepers)) {
-      commands.set(node, { kind: 'deleteContainer', containerId });
+      const kept = facts.good.filter((one) => container.keepers?.nodeIds.includes(one.node.row.id));
+      const keepers = kept.map((one) => refOf(one.node));
+      commands.set(node, {
+        kind: 'deleteContainer',
+        containerId,
+        keepers,
+        ...historyOf(facts.row),
+      });
     }
-    cluster.setHealth(container, healthOf(facts));
+    cluster.setHealth(container, conditionOf(facts));
     if (container.keepers !== undefined || this.#dependsOnTime(facts)) {
       this.#waiting.add(containerId);
     }
@@ -233,13 +263,22 @@ export class ReplicationManager {
   /** Only a tombstone lets a replica be deleted: one that is merely unknown stays. */
   #needsOfUnlisted(containerId: number): Needs {
     const commands = new Map<NodeState, DatanodeCommand>();
-    if (this.#cluster.tombstones.has(containerId)) {
-      for (const { node } of replicasOf(this.#cluster, containerId)) {
-        commands.set(node, { kind: 'deleteContainer', containerId });
-      }
+    const tombstone = this.#cluster.tombstones.get(containerId);
+    const origin = tombstone?.origin === undefined ? {} : { origin: tombstone.origin };
+    for (const { node, report } of replicasOf(this.#cluster, containerId)) {
+      if (!isDeletable(tombstone, report)) continue;
+      commands.set(node, { kind: 'deleteContainer', containerId, ...origin });
     }
     return { facts: undefined, commands, backlog: new Map(), targets: [] };
   }
+}
+
+function historyOf(row: ContainerRow): ContainerHistory {
+  return {
+    origin: row.pipelineId,
+    keptAfter: keptAfterOf(row),
+    isForced: row.forced !== undefined,
+  };
 }
 
 const urgencyOf = ({ good }: Survey): number => Math.min(MAX_REPLICAS, good.length);

@@ -64,7 +64,7 @@ export function chooseWritable(view: ClusterView, exclude: Exclusions): Writable
 /** Why there is no container to write to. */
 export function notWritable(view: ClusterView): StoreError {
   if (isClusterFull(view)) {
-    const next = 'Delete objects, free disk space, or add a node';
+    const next = 'Delete objects, free disk space, or add nodes';
     return new StoreError('ClusterFull', `too few datanodes have free space. ${next}`);
   }
   const available = eligibleNodes(view).length;

@@ -21,6 +21,10 @@ export interface NodeRow extends NodeRef {
   readonly service: NodeStatus['service'];
   /** So that a new leader does not wait for its report. */
   readonly isDead: boolean;
+  /** Of its latest process, so that a restart is noticed by whichever member leads. */
+  readonly startId?: string;
+  /** It has taken the address of a node whose data is gone, and that loss is not made up for. */
+  readonly isReplacement?: boolean | undefined;
 }
 
 /** A node that was removed while it ran. It is ignored until it starts again. */
@@ -50,12 +54,29 @@ export interface ContainerRow {
   readonly pipelineId: string;
   /** The size of that pipeline. */
   readonly memberCount: number;
-  /** The log has the deletions after `droppedDeletion`, up to `lastDeletion`. */
+  /** The deletions after this one, up to `lastDeletion`, are pending. */
   readonly droppedDeletion: number;
+  /**
+   * The log keeps the deletions after this one for as long as the container exists, so that a
+   * replica that returns late is told exactly what to delete. Default: `droppedDeletion`.
+   */
+  readonly keptAfter?: number;
   readonly lastDeletion: number;
-  /** The number of blocks in them. */
+  /** The number of blocks in the pending ones. */
   readonly pendingBlocks: number;
   readonly forced?: ForcedClose;
+  /** See `audits.ts`. */
+  readonly needsAudit?: true | undefined;
+}
+
+export const keptAfterOf = (row: ContainerRow): number => row.keptAfter ?? row.droppedDeletion;
+
+/** A container that was deleted when its last block was. */
+export interface Tombstone {
+  readonly id: number;
+  /** Both are absent if the first release deleted it. */
+  readonly origin?: string;
+  readonly commitSequenceId?: number;
 }
 
 export const TERM = table<number>('term');
@@ -64,8 +85,9 @@ export const NODES = table<NodeRow>('node');
 export const REMOVED = table<RemovedRow>('removed');
 export const PIPELINES = table<PipelineRow>('pipeline');
 export const CONTAINERS = table<ContainerRow>('container');
-/** The ids of deleted containers. */
+/** The ids of the containers that the first release deleted. */
 export const TOMBSTONES = table<number>('tombstone');
+export const DELETED = table<Tombstone>('deleted');
 /** Local ids, by container and sequence number. They are read on demand. */
 export const DELETIONS = table<readonly number[]>('deletion');
 
@@ -113,7 +135,7 @@ export interface StoredRows {
   readonly removed: readonly RemovedRow[];
   readonly pipelines: readonly PipelineRow[];
   readonly containers: readonly ContainerRow[];
-  readonly tombstones: readonly number[];
+  readonly tombstones: readonly Tombstone[];
 }
 
 export async function loadRows(reader: Reader): Promise<StoredRows> {
@@ -125,6 +147,6 @@ export async function loadRows(reader: Reader): Promise<StoredRows> {
     removed: await all(REMOVED),
     pipelines: await all(PIPELINES),
     containers: await all(CONTAINERS),
-    tombstones: await all(TOMBSTONES),
+    tombstones: [...(await all(TOMBSTONES)).map((id) => ({ id })), ...(await all(DELETED))],
   };
 }

@@ -24,6 +24,12 @@ export interface NodeState {
   bytesRead: number;
   pipelines: ReadonlyMap<string, PipelineReport>;
   replicas: Map<number, ReplicaReport>;
+  /** The ids under which it holds other containers than the SCM's. Nothing touches those. */
+  readonly foreign: Set<number>;
+  /** See `Heartbeat.level`. */
+  level: number;
+  /** Since its start, it was seen to have the data that it should hold. */
+  hasCaughtUp: boolean;
   /** The bytes copied so far, by container. */
   syncs: Map<number, number>;
   readonly syncFailures: Map<number, { count: number; retryAtMs: number; message: string }>;
@@ -56,7 +62,14 @@ export interface ContainerState {
   /** When it entered its state, as far as this leader knows. */
   sinceMs: number;
   health: ContainerStatus['health'];
+  /** While it is under-replicated: the running nodes that have it intact. */
+  holders: readonly NodeState[];
+  /** It has replicas, and each is corrupt. */
+  isCorrupt: boolean;
   keepers: Keepers | undefined;
+  /** Changes with each reason for an audit. */
+  auditId: number;
+  audit: { readonly lostBlocks: number; readonly atMs: number } | undefined;
 }
 
 /** What decisions are made from. */
@@ -85,6 +98,9 @@ export function newNode(row: NodeRow, nowMs: number): NodeState {
     bytesRead: 0,
     pipelines: new Map(),
     replicas: new Map(),
+    foreign: new Set(),
+    level: 1,
+    hasCaughtUp: false,
     syncs: new Map(),
     syncFailures: new Map(),
     work: new Set(),

@@ -1,27 +1,12 @@
 /** Describes the cluster to its operator. Pure. */
 import type { ContainerStatus, NodeStatus, StorageStatus } from '../rpc/scm-api.js';
 import type { Cluster } from './cluster.js';
+import { findingsOf, pendingAudits } from './findings.js';
 import { openContainersOf } from './pipelines.js';
-import { eligibleNodes, isClusterFull } from './placement.js';
-import { healthOf } from './repair.js';
+import { conditionOf } from './repair.js';
 import { replicasOf, survey } from './replicas.js';
 import { describePipeline } from './routing.js';
-import {
-  type ClusterView,
-  isFull,
-  isHealthy,
-  isInService,
-  majorityOf,
-  type NodeState,
-  refOf,
-} from './state.js';
-
-type Finding = StorageStatus['findings'][number];
-
-const error = (what: string, next: string): Finding => ({ severity: 'error', what, next });
-const warning = (what: string, next: string): Finding => ({ severity: 'warning', what, next });
-const counted = (count: number, noun: string): string =>
-  `${count} ${noun}${count === 1 ? '' : 's'}`;
+import { type ClusterView, isHealthy, type NodeState, refOf } from './state.js';
 
 export function healthOfNode(node: NodeState): NodeStatus['health'] {
   if (node.liveness === 'dead') return 'dead';
@@ -43,10 +28,7 @@ export function statusOf(cluster: Cluster): StorageStatus {
   }));
   const { underReplicated, overReplicated, missing, pending } = cluster.totals;
   const open = pipelines.reduce((sum, { openContainers }) => sum + openContainers, 0);
-  const findings = [
-    ...clusterFindings(cluster),
-    ...nodes.flatMap((node) => nodeFindings(cluster, node)),
-  ];
+  const findings = findingsOf(cluster, nodes);
   return {
     replicas: cluster.replicas,
     nodes: nodes.map((node) => describeNode(cluster, node)),
@@ -61,6 +43,7 @@ export function statusOf(cluster: Cluster): StorageStatus {
       })),
     ),
     pendingDeletions: pending,
+    pendingAudits: pendingAudits(cluster),
     findings: findings.sort((a, b) => a.severity.localeCompare(b.severity, 'en')),
   };
 }
@@ -79,80 +62,6 @@ function describeNode(view: ClusterView, node: NodeState): NodeStatus {
   };
 }
 
-function clusterFindings(cluster: Cluster): Finding[] {
-  const { replicas, totals, nowMs, settings } = cluster;
-  const findings: Finding[] = [];
-  const available = eligibleNodes(cluster).length;
-  const registered = [...cluster.nodes.values()].filter(isInService).length;
-  if (isClusterFull(cluster)) {
-    const next = 'Delete objects, free disk space, or add a node';
-    findings.push(error('The cluster is full, and refuses uploads', next));
-  } else if (available < majorityOf(replicas) && nowMs > settings.silentAfterMs) {
-    const needed = counted(majorityOf(replicas), 'datanode');
-    const what = `Uploads need ${needed} with free space, and the cluster has ${available}`;
-    findings.push(error(what, 'Start the nodes that are down, or add a node'));
-  } else if (registered < replicas) {
-    const what = `The cluster has fewer datanodes (${registered}) than replicas (${replicas})`;
-    findings.push(warning(what, 'Add a node, or lower the replica count'));
-  }
-  if (totals.missing > 0) {
-    const what = `No running node has a replica of ${counted(totals.missing, 'container')}`;
-    const next =
-      'Start the nodes that are down. `kontiki-objectstore fsck` lists the affected blocks';
-    findings.push(error(what, next));
-  }
-  if (totals.underReplicated > 0) {
-    const what = `Replicas are lacking for ${counted(totals.underReplicated, 'container')}`;
-    const next =
-      available < replicas
-        ? 'Start the nodes that are down, free disk space, or add a node'
-        : 'Wait while they are copied';
-    findings.push(warning(what, next));
-  }
-  return findings;
-}
-
-function nodeFindings(cluster: Cluster, node: NodeState): Finding[] {
-  const { address, service } = node.row;
-  if (service === 'decommissioned') {
-    return [warning(`${address} is decommissioned`, 'Remove it from the cluster, and stop it')];
-  }
-  if (node.liveness !== 'responsive') {
-    const next = 'Start it. If it is lost for good, remove it from the cluster';
-    return [warning(`${address} sends no heartbeats`, next)];
-  }
-  if (!node.hasReported) return [warning(`${address} has not reported yet`, 'Wait a few seconds')];
-  const findings = node.disks.flatMap(({ path, failure }) =>
-    failure === undefined
-      ? []
-      : error(`The disk ${path} of ${address} failed: ${failure}`, 'Replace it, and restart'),
-  );
-  if (isFull(cluster, node)) {
-    findings.push(warning(`${address} is full`, 'Delete objects, free disk space, or add a node'));
-  }
-  if (service === 'decommissioning') {
-    const left = counted(
-      new Set([...node.replicas.keys(), ...node.syncs.keys()]).size,
-      'container',
-    );
-    findings.push(warning(`${address} is being decommissioned: ${left} left`, 'Keep it running'));
-  }
-  for (const [id, { count, message }] of node.syncFailures) {
-    if (count < 2 || cluster.containers.get(id)?.health !== 'underReplicated') continue;
-    const what = `${address} cannot copy container ${id}: ${message}`;
-    findings.push(warning(what, 'Check its disks and its network. The copy is retried'));
-    break;
-  }
-  const unknown = [...node.replicas.keys()].filter(
-    (id) => !cluster.containers.has(id) && !cluster.tombstones.has(id),
-  );
-  if (unknown.length > 0) {
-    const what = `${address} has ${counted(unknown.length, 'container')} unknown to the SCM`;
-    findings.push(warning(what, 'They are kept. Check whether the SCM lost its data'));
-  }
-  return findings;
-}
-
 export function listContainers(
   cluster: Cluster,
   args: { after?: number; limit: number; onlyUnhealthy?: boolean },
@@ -169,7 +78,7 @@ export function listContainers(
       state,
       ...(state === 'closed' ? {} : { pipelineId }),
       usedBytes: sizeOf(cluster, containerId),
-      health: healthOf(facts),
+      health: conditionOf(facts).health,
       pendingDeletions: pendingBlocks,
       replicas: facts.all.map(({ node, report }) => ({
         ...report,

@@ -1,22 +1,27 @@
 /** What the OM holds, for `fsck`, the console and metrics. */
 import * as v from 'valibot';
-import { numberKey, numberOfKey } from '../../db/keys.js';
+import { numberKey, numberOfKey, textOfKey } from '../../db/keys.js';
 import type { Reader } from '../../db/types.js';
 import type { BlockId } from '../../model/blocks.js';
 import type { OmQueries, OmStatistics } from '../../rpc/om-api.js';
 import { count } from '../../rpc/parse.js';
 import type { ResultOf } from '../../rpc/service.js';
 import { unspentBlocks } from '../state/allocations.js';
-import { STORE_ID, usageOf } from '../state/buckets.js';
+import { requireBucket, STORE_ID, usageOf } from '../state/buckets.js';
+import { blocksOf } from '../state/content.js';
 import { countersOf } from '../state/counters.js';
 import { MAX_BLOCK_PAGE_ITEMS, MAX_COUNTS } from '../state/limits.js';
+import { versionSource } from '../state/sources.js';
 import { BLOCKS, type BlockRow, ID_LENGTH, LEASES, pairKey } from '../state/tables.js';
+import { versionIdOf } from '../state/versions.js';
 import { fields, type SomeQueries } from './method-types.js';
-import { between } from './schemas.js';
+import { between, bucketRef, listOf } from './schemas.js';
 
 type ListedBlock = ResultOf<OmQueries, 'listBlocks'>['items'][number];
 
-export const accountingQueries: SomeQueries<'listBlocks' | 'getStatistics'> = {
+export const accountingQueries: SomeQueries<
+  'listBlocks' | 'listUsedContainers' | 'listKeyBlocks' | 'getStatistics'
+> = {
   listBlocks: {
     parse: fields({
       containerId: v.optional(count),
@@ -30,6 +35,46 @@ export const accountingQueries: SomeQueries<'listBlocks' | 'getStatistics'> = {
       const leased = await leasedBlocks(reader, containerId, after, limit + 1);
       const blocks = [...rows.map(([key, row]) => listedBlock(key, row)), ...leased].sort(compare);
       return { items: blocks.slice(0, limit), isTruncated: blocks.length > limit };
+    },
+  },
+  listUsedContainers: {
+    parse: fields({ after: count, limit: between(1, MAX_BLOCK_PAGE_ITEMS) }),
+    async run(reader, { after, limit }) {
+      const cursor = reader.scan(BLOCKS, { from: numberKey(after + 1) });
+      const items: number[] = [];
+      for (let entry = await cursor.next(); entry !== undefined; entry = await cursor.next()) {
+        const { containerId, state } = listedBlock(...entry);
+        if (state !== 'used') continue;
+        if (items.push(containerId) === limit) return { items, isTruncated: true };
+        cursor.seek(numberKey(containerId + 1));
+      }
+      return { items, isTruncated: false };
+    },
+  },
+  listKeyBlocks: {
+    parse: fields({
+      ...bucketRef,
+      containerIds: v.optional(listOf(count, MAX_BLOCK_PAGE_ITEMS)),
+      after: v.optional(v.object({ key: v.string(), id: count })),
+      limit: between(1, MAX_BLOCK_PAGE_ITEMS),
+    }),
+    async run(reader, args) {
+      const wanted = args.containerIds && new Set(args.containerIds);
+      const source = versionSource(reader, requireBucket(reader, args), '', args.after);
+      const items: ResultOf<OmQueries, 'listKeyBlocks'>['items'][number][] = [];
+      for (let [versions, blockCount] = [1, 0]; ; versions++) {
+        const entry = await source.next();
+        if (entry === undefined) return { items };
+        const [key, all] = [textOfKey(entry.name), blocksOf(reader, entry.row.data)];
+        const blocks = all
+          .filter(([containerId]) => wanted?.has(containerId) ?? true)
+          .map(([containerId, localId]) => ({ containerId, localId }));
+        if (blocks.length > 0) items.push({ key, versionId: versionIdOf(entry.row), blocks });
+        blockCount += all.length;
+        if (versions === args.limit || blockCount >= MAX_BLOCK_PAGE_ITEMS) {
+          return { items, next: { key, id: entry.row.id } };
+        }
+      }
     },
   },
   getStatistics: { parse: fields({}), run: statisticsOf },

@@ -1,0 +1,78 @@
+/** `disk.json`: which cluster, node and block index a disk belongs to. */
+import { dirname } from 'node:path';
+import { RaftGroupId, type Runtime, type VirtualFileSystem } from 'kontiki';
+import * as v from 'valibot';
+import { StoreError } from '../model/errors.js';
+import { decodeJson, encodeJson } from '../rpc/control-protocol.js';
+import { codeOf, replaceFile } from './environment.js';
+
+const FORMAT_VERSION = 1;
+const IDENTITY_FILE = 'disk.json';
+export const LOCK_FILE = 'in_use.lock';
+/** What a disk may hold before it is formatted. */
+const LEFTOVERS = new Set(['lost+found', `${IDENTITY_FILE}.new`, LOCK_FILE]);
+
+const VERSIONED = v.object({ version: v.number() });
+const IDENTITY = v.object({
+  id: v.string(),
+  clusterId: v.string(),
+  nodeId: v.string(),
+  indexId: v.string(),
+});
+
+export type DiskIdentity = v.InferOutput<typeof IDENTITY>;
+
+export function randomUuid(runtime: Runtime): string {
+  return RaftGroupId.of(runtime.random.bytes(16)).uuid;
+}
+
+/** Undefined if there is none. */
+export async function readDiskIdentity(
+  fs: VirtualFileSystem,
+  path: string,
+): Promise<DiskIdentity | undefined> {
+  const file = `${path}/${IDENTITY_FILE}`;
+  let json: unknown;
+  try {
+    json = decodeJson(await fs.readFile(file));
+  } catch (error) {
+    if (codeOf(error) === 'ENOENT') return undefined;
+    if (!(error instanceof SyntaxError)) throw error;
+  }
+  if (v.is(VERSIONED, json) && json.version !== FORMAT_VERSION) {
+    throw new StoreError(
+      'UnsupportedFormat',
+      `it has format version ${json.version}, and this release reads version ` +
+        `${FORMAT_VERSION}. Start the release that wrote it`,
+    );
+  }
+  if (!v.is(IDENTITY, json)) throw new Error(`${file} is corrupt. Restore it, or empty the disk`);
+  return json;
+}
+
+/** Throws if the disk is not this owner's. */
+export function checkOwner(found: DiskIdentity, owner: Omit<DiskIdentity, 'id'>): void {
+  const foreign = (whose: string): Error =>
+    new Error(`it belongs to ${whose}. Check the path, or empty the disk to reuse it`);
+  if (found.clusterId !== owner.clusterId) throw foreign(`the cluster ${found.clusterId}`);
+  if (found.nodeId !== owner.nodeId) throw foreign(`the node ${found.nodeId}`);
+  if (found.indexId !== owner.indexId) throw foreign('a block index that this node has lost');
+}
+
+export async function isEmptyDisk(fs: VirtualFileSystem, path: string): Promise<boolean> {
+  return (await fs.list(path)).every(({ name }) => LEFTOVERS.has(name));
+}
+
+/** Makes an existing, empty directory a disk. */
+export async function formatDisk(
+  fs: VirtualFileSystem,
+  path: string,
+  identity: DiskIdentity,
+): Promise<void> {
+  if (!(await isEmptyDisk(fs, path))) {
+    throw new Error(`it has no ${IDENTITY_FILE} and is not empty. Choose an empty directory`);
+  }
+  const content = encodeJson({ version: FORMAT_VERSION, ...identity });
+  await replaceFile(fs, `${path}/${IDENTITY_FILE}`, content);
+  await fs.syncDirectory(dirname(path));
+}

@@ -1,0 +1,47 @@
+/**
+ * Tells whether a disk and the block index belong to the same moment. If one of them was restored
+ * from a copy, the index may lack blocks that the disk has, or list blocks that it lacks.
+ *
+ * The disk bears a random mark in a file, and the index has the same mark. Both get a new one at
+ * each start and stop, and every few seconds of change. The index first lists the old and the new
+ * mark, then the disk gets the new one, and then the index drops the old one, so that a crash at
+ * any step leaves the disk's mark among those of the index.
+ */
+import type { Disk } from './disk.js';
+import { randomUuid } from './disk-identity.js';
+import { codeOf, type Environment, replaceFile } from './environment.js';
+import { MARKS } from './rows.js';
+
+type Dependencies = Pick<Environment, 'fs' | 'index' | 'runtime'>;
+
+/** The mark of a disk that is new, or that only the first release has used. */
+const NO_MARK = '';
+
+const pathOf = (disk: Disk): string => `${disk.path}/mark`;
+
+async function readMark({ fs }: Dependencies, disk: Disk): Promise<string> {
+  try {
+    return Buffer.from(await fs.readFile(pathOf(disk))).toString('latin1', 0, 64);
+  } catch (error) {
+    if (codeOf(error) === 'ENOENT') return NO_MARK;
+    throw error;
+  }
+}
+
+export async function isInStep(deps: Dependencies, disk: Disk): Promise<boolean> {
+  return (deps.index.get(MARKS, disk.id) ?? [NO_MARK]).includes(await readMark(deps, disk));
+}
+
+/** From then on the disk is in step, so the consequences of a mismatch must be in the index. */
+export async function renewMark(deps: Dependencies, disk: Disk): Promise<void> {
+  const { fs, index, runtime } = deps;
+  const marks = index.get(MARKS, disk.id) ?? [];
+  const present = await readMark(deps, disk);
+  // After a failed attempt, either of its two marks may be the durable one.
+  const unfinished = marks.length === 2 && marks.includes(present) ? marks : undefined;
+  const [old = present, next = randomUuid(runtime)] = unfinished ?? [];
+  index.write((tx) => tx.put(MARKS, disk.id, [old, next]));
+  await index.flush();
+  await replaceFile(fs, pathOf(disk), Buffer.from(next));
+  index.write((tx) => tx.put(MARKS, disk.id, [next]));
+}

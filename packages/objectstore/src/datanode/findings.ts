@@ -1,0 +1,56 @@
+/** What a datanode tells `status` about its disks, beyond its heartbeats. */
+import type { Finding } from '../model/findings.js';
+import { error, warning } from '../model/findings.js';
+import { counted } from '../model/text.js';
+import type { Environment } from './environment.js';
+import { hasSetAside, setAsideDirectoryOf } from './set-aside.js';
+import type { Store } from './store.js';
+
+const NAMED_PATHS = 3;
+
+export async function findingsOf(
+  environment: Environment,
+  store: Store,
+  { address, keptLogs }: { readonly address: string; readonly keptLogs: readonly string[] },
+): Promise<Finding[]> {
+  const findings = absentFindings(store, address);
+  const unverified = [...store.containers.values()].filter(
+    ({ isReplica, row }) => isReplica && row.scrubbedAtMs === 0 && row.isCorrupt !== true,
+  );
+  if (unverified.length > 0) {
+    const what = `${address} is verifying ${counted(unverified.length, 'container')}`;
+    const why = 'because a disk was away, or is from another time than the block index';
+    findings.push(warning(`${what}, ${why}`, 'Wait until that is done'));
+  }
+  const paths = [...keptLogs];
+  for (const path of store.unexpected.keys()) {
+    if (await environment.fs.exists(path)) paths.push(path);
+  }
+  for (const disk of store.disks.working) {
+    if (await hasSetAside(environment, disk)) paths.unshift(setAsideDirectoryOf(disk));
+  }
+  if (paths.length > 0) {
+    const more = paths.length > NAMED_PATHS ? ` and ${paths.length - NAMED_PATHS} more` : '';
+    const what = `${address} keeps data that its block index does not account for`;
+    const next =
+      'If its --dir is an old copy, put the current one back. Otherwise run ' +
+      '`kontiki-objectstore fsck`, and delete these paths if no key is lost';
+    findings.push(warning(`${what}: ${paths.slice(0, NAMED_PATHS).join(', ')}${more}`, next));
+  }
+  return findings;
+}
+
+function absentFindings(store: Store, address: string): Finding[] {
+  const counts = new Map<string, number>();
+  for (const { isAbsent, row } of store.containers.values()) {
+    if (isAbsent) counts.set(row.diskId, (counts.get(row.diskId) ?? 0) + 1);
+  }
+  return [...counts].map(([diskId, count]) => {
+    const { path, failure = 'their folders are gone' } = store.disks.describe(diskId);
+    const what = `${address} lacks ${counted(count, 'container')} of its disk ${path}`;
+    const next =
+      'Mount or restore the disk, and restart the node. If it is lost for good, run ' +
+      `\`kontiki-objectstore disk write-off ${address} ${path}\``;
+    return error(`${what}: ${failure.replace(/\. .*$/, '')}`, next);
+  });
+}

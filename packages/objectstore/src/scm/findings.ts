@@ -1,0 +1,132 @@
+/** The problems of datanodes and containers, each with a next step that works. Pure. */
+import { error, type Finding, warning } from '../model/findings.js';
+import { counted } from '../model/text.js';
+import { isMissed } from './audits.js';
+import type { Cluster } from './cluster.js';
+import { isDeletable } from './lifecycle.js';
+import { eligibleNodes, isClusterFull } from './placement.js';
+import { isFull, isInService, MAX_REPLICAS, majorityOf, type NodeState } from './state.js';
+
+const FIND_KEYS = '`kontiki-objectstore fsck` names the keys';
+
+export function findingsOf(cluster: Cluster, nodes: readonly NodeState[]): Finding[] {
+  return [
+    ...lossFindings(cluster),
+    ...capacityFindings(cluster),
+    ...nodes.flatMap((node) => nodeFindings(cluster, node)),
+  ];
+}
+
+/** The containers that wait for their first audit. */
+export function pendingAudits({ suspects }: Cluster): number {
+  return [...suspects].filter(({ audit, health }) => !audit && health !== 'missing').length;
+}
+
+function lossFindings(cluster: Cluster): Finding[] {
+  const findings: Finding[] = [];
+  const suspects = [...cluster.suspects];
+  const missing = suspects.filter(isMissed).length;
+  if (missing > 0) {
+    const what = `No running node has a replica of ${counted(missing, 'container')}`;
+    findings.push(error(what, `Start the nodes that are down, with their disks. ${FIND_KEYS}`));
+  }
+  const lostBlocks = suspects
+    .filter(({ health }) => health !== 'missing')
+    .reduce((sum, { audit }) => sum + (audit?.lostBlocks ?? 0), 0);
+  if (lostBlocks > 0) {
+    const what = `No running node has ${counted(lostBlocks, 'block')} of stored objects`;
+    const next = 'Start the nodes that are down, with their current directories and disks';
+    findings.push(error(what, `${next}. ${FIND_KEYS}: upload them again, or delete them`));
+  }
+  const corrupt = [...cluster.lacking].filter(({ isCorrupt }) => isCorrupt).length;
+  if (corrupt > 0) {
+    const what = `Every replica of ${counted(corrupt, 'container')} is corrupt, so objects may be lost`;
+    const end = 'This error ends when their blocks are repaired or freed';
+    findings.push(error(what, `${FIND_KEYS}: upload them again, or delete them. ${end}`));
+  }
+  const lacking = cluster.lacking.size - corrupt;
+  if (lacking > 0) {
+    const next =
+      eligibleNodes(cluster).length < cluster.replicas
+        ? 'Start the nodes that are down, free disk space, or add a node'
+        : 'Wait while they are copied';
+    findings.push(warning(`Replicas are lacking for ${counted(lacking, 'container')}`, next));
+  }
+  const unaudited = pendingAudits(cluster);
+  if (unaudited > 0) {
+    const what = `The keys are not yet compared with ${counted(unaudited, 'container')}`;
+    findings.push(warning(`${what}, after a restart or a repair`, 'Wait until that is done'));
+  }
+  return findings;
+}
+
+function capacityFindings(cluster: Cluster): Finding[] {
+  const { replicas, nowMs, settings } = cluster;
+  const available = eligibleNodes(cluster).length;
+  const registered = [...cluster.nodes.values()].filter(isInService).length;
+  const needed = majorityOf(replicas);
+  if (isClusterFull(cluster)) {
+    const more = needed - available > 1 ? `${needed - available} nodes` : 'a node';
+    const next = `Delete objects, free disk space, or add ${more}`;
+    return [error('The cluster is full, and refuses uploads', next)];
+  }
+  if (available < needed && nowMs > settings.silentAfterMs) {
+    const what = `Uploads need ${counted(needed, 'datanode')} with free space`;
+    const next = 'Start the nodes that are down, or add nodes';
+    return [error(`${what}, and the cluster has ${available}`, next)];
+  }
+  if (registered < replicas) {
+    const what = `The cluster has fewer datanodes (${registered}) than replicas (${replicas})`;
+    return [warning(what, 'Add a node, or lower the replica count')];
+  }
+  if (replicas === 1 && registered >= MAX_REPLICAS) {
+    const what = 'Each block has one replica, so objects are unreadable while any datanode is down';
+    return [warning(what, 'Run `kontiki-objectstore replicas 3`')];
+  }
+  return [];
+}
+
+function nodeFindings(cluster: Cluster, node: NodeState): Finding[] {
+  const { address, service } = node.row;
+  if (service === 'decommissioned') {
+    return [warning(`${address} is decommissioned`, 'Remove it from the cluster, and stop it')];
+  }
+  if (node.liveness !== 'responsive') {
+    const next = 'Start it. If it is lost for good, remove it from the cluster';
+    return [warning(`${address} sends no heartbeats`, next)];
+  }
+  if (!node.hasReported) return [warning(`${address} has not reported yet`, 'Wait a few seconds')];
+  const findings = node.disks.flatMap(({ path, failure }) => {
+    const next = 'Mount or repair it and restart the node, or put an empty disk at that path';
+    return failure ? error(`The disk ${path} of ${address} failed: ${failure}`, next) : [];
+  });
+  if (isFull(cluster, node) && findings.length < node.disks.length) {
+    findings.push(warning(`${address} is full`, 'Delete objects, or free or add disk space'));
+  }
+  if (service === 'decommissioning') {
+    const left = new Set([...node.replicas.keys(), ...node.syncs.keys()]).size;
+    const what = `${address} is being decommissioned: ${counted(left, 'container')} left`;
+    findings.push(warning(what, 'Keep it running'));
+  }
+  for (const [id, { count, message }] of node.syncFailures) {
+    const container = cluster.containers.get(id);
+    if (count < 2 || container?.health !== 'underReplicated' || container.isCorrupt) continue;
+    const what = `${address} cannot copy container ${id}: ${message}`;
+    findings.push(warning(what, 'Check its disks and its network. The copy is retried'));
+    break;
+  }
+  const unknown = [...node.replicas.values()].filter(
+    (report) =>
+      !cluster.containers.has(report.containerId) &&
+      !isDeletable(cluster.tombstones.get(report.containerId), report),
+  );
+  const strangers = unknown.length + node.foreign.size;
+  if (strangers > 0) {
+    const what = `${address} has ${counted(strangers, 'container')} unknown to the SCM`;
+    const next =
+      'They are kept: the SCM may be an old copy, and its current directories would know them. ' +
+      'To give them up, decommission and remove the node, and join it again on empty directories';
+    findings.push(warning(what, next));
+  }
+  return findings;
+}
