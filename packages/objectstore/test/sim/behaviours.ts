@@ -26,6 +26,7 @@ const LOGGED: readonly (readonly [name: string, line: RegExp])[] = [
   ['snapshot taken', /took a snapshot/],
   ['torn log record cut', /was not written completely/],
   ['broken Raft log skipped', /a Raft log is broken/],
+  ['disk and index from different times', /are from different times/],
   ['node stopped by itself', /the node stops/],
 ];
 

@@ -98,7 +98,7 @@ export class Recovery {
     if (unexcused !== undefined && !run.tolerance.isExceeded) {
       return `${unexcused} cannot be read, although no fault took its last copy`;
     }
-    const named = JSON.stringify(report.problems.filter(({ kind }) => kind === 'lost'));
+    const named = JSON.stringify(report.lostKeys);
     const unnamed = keys.find((key) => !named.includes(`"${key.slice(key.indexOf('/') + 1)}"`));
     if (unnamed !== undefined) return this.#unreported(`fsck does not name ${unnamed}`);
     if (!findings.some(({ severity }) => severity === 'error')) {

@@ -1,5 +1,6 @@
 /** Once the faults have ended, the operator does what `status` and the nodes' messages advise. */
 import type { ClusterStatus, NodeStatus } from '#src/index.js';
+import { followAdvice } from './advice.js';
 import { whileDown } from './faults/fault.js';
 import { prepareJoiner, wipe } from './operator.js';
 import type { Run } from './run.js';
@@ -31,6 +32,7 @@ export class Repairs {
     if (om === undefined || scm === undefined || storage === undefined) return;
     for (const node of storage.nodes) await this.#tend(node);
     if (!run.nodes.every(({ isReady }) => isReady)) return;
+    for (const finding of status?.findings ?? []) await followAdvice(run, finding);
     const ids = new Set(run.nodes.map(({ nodeId }) => nodeId));
     const gone = [...storage.nodes, ...om.members, ...scm.members].find(({ id }) => !ids.has(id));
     if (gone !== undefined) {
@@ -38,13 +40,13 @@ export class Repairs {
       this.#tell(`removes the node that was at ${gone.address}: ${error?.message ?? 'done'}`);
       if (error === undefined) return;
     }
-    const members = run.nodes.filter(({ isMember }) => isMember).length;
+    const lacksMember = run.nodes.length > 1 && Math.min(om.members.length, scm.members.length) < 3;
     if (
-      (run.nodes.length < storage.replicas || members === 2) &&
+      (run.nodes.length < storage.replicas || lacksMember) &&
       run.machines.length < MAX_MACHINES
     ) {
       const machine = prepareJoiner(run);
-      if (members === 2)
+      if (lacksMember)
         machine.flags = { ...machine.flags, roles: ['om', 'scm', 'datanode', 's3'] };
       this.#tell(`adds ${machine.host}`);
       machine.release();

@@ -11,7 +11,9 @@ import { durableRow } from './index-rows.js';
 
 const NAME = 'safe removals';
 /** A copy that a fault destroys this shortly before a decision may count in that decision. */
-const VERIFIED_FOR_MS = 4000;
+const VERIFIED_FOR_MS = 1000;
+/** How long a datanode relies on its verification of the replicas that stay. */
+const PROOF_VALID_MS = 60_000;
 
 /** Keeps the ledger: a block is needed from its commit until the OM asks for its deletion. */
 export function bookkeeping(run: Run): Observer {
@@ -50,7 +52,7 @@ export function deletions(run: Run): Observer {
 
 export function removals(run: Run): Observer {
   /**
-   * When each machine sent the heartbeat that was last answered with the deletion of a container.
+   * When each machine sent the heartbeat that was first answered with the deletion of a container.
    */
   const orderedAtMs = new Map<string, number>();
   /** The blocks that each machine's index has had since its process began. */
@@ -93,8 +95,10 @@ export function removals(run: Run): Observer {
       const sentMs = run.nowMs;
       const note = (result: unknown): void => {
         for (const command of (result as HeartbeatReply).commands) {
-          if (command.kind === 'deleteContainer')
-            orderedAtMs.set(`${from.host} ${command.containerId}`, sentMs);
+          if (command.kind !== 'deleteContainer') continue;
+          const name = `${from.host} ${command.containerId}`;
+          const isRepeated = sentMs - (orderedAtMs.get(name) ?? -PROOF_VALID_MS) < PROOF_VALID_MS;
+          if (!isRepeated) orderedAtMs.set(name, sentMs);
         }
       };
       // The datanode gets the failure.

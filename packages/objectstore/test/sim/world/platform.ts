@@ -63,5 +63,8 @@ export function platformOf(run: Run, machine: Machine, process: SimProcess): Pla
     processId: process.number,
     s3: s3PlatformOf(machine),
     isOwnHost: async (host) => host === machine.host,
+    async tryPort(host, port) {
+      if (run.world.network.find(`${host}:${port}`)) throw new Error('address already in use');
+    },
   };
 }

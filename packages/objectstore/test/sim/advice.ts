@@ -1,0 +1,64 @@
+/** Follows the advice of `status`, so that advice which does not work fails the recovery. */
+import type { Finding } from '#src/index.js';
+import type { Run } from './run.js';
+import { command } from './workload/client.js';
+import type { Machine } from './world/machine.js';
+
+interface Advice {
+  /** Matches the finding and its next step. */
+  readonly text: RegExp;
+  /** `machine` is the one that the finding begins with. Resolves to whether anything was done. */
+  follow(run: Run, machine: Machine | undefined, found: readonly string[]): Promise<boolean>;
+}
+
+/** Only a fault may have left a node with data that it cannot account for, or without its own. */
+const isExplained = (machine: Machine | undefined): machine is Machine =>
+  machine?.volumes.some(({ isHarmed }) => isHarmed) === true;
+
+function deletePaths(machine: Machine, paths: readonly string[]): void {
+  for (const [volume, path] of paths.map((given) => machine.locate(given))) {
+    if (volume.tree.find(path) !== undefined) volume.tree.remove(path);
+  }
+}
+
+const ADVICE: readonly Advice[] = [
+  {
+    text: /(?:another disk is at|folders are gone|it is missing).* disk write-off (\S+) ([^`]+)`/,
+    async follow(run, machine, [, address = '', path = '']) {
+      if (!isExplained(machine)) return false;
+      await command(run, ({ store }) => store.admin.writeOffDisk(address, path));
+      return true;
+    },
+  },
+  {
+    text: /its former membership: (\S+)/,
+    async follow(_run, machine, [, path = '']) {
+      if (machine !== undefined) deletePaths(machine, [path]);
+      return true;
+    },
+  },
+  {
+    text: /does not account for: (.*?)(?: and \d+ more)? If its/,
+    async follow(_run, machine, [, paths = '']) {
+      if (isExplained(machine)) deletePaths(machine, paths.split(', '));
+      return isExplained(machine);
+    },
+  },
+  {
+    text: /Run `kontiki-objectstore replicas 3`/,
+    async follow(run) {
+      if (!run.tolerance.hasSetReplicas) return false;
+      await command(run, ({ store }) => store.admin.setReplicas(3));
+      return true;
+    },
+  },
+];
+
+export async function followAdvice(run: Run, { what, next }: Finding): Promise<void> {
+  const machine = run.nodes.find(({ address }) => what.startsWith(`${address} `));
+  for (const { text, follow } of ADVICE) {
+    const found = text.exec(`${what} ${next}`);
+    if (found === null || !(await follow(run, machine, found))) continue;
+    run.note('fault', `the operator follows the advice for: ${what}`);
+  }
+}
