@@ -245,7 +245,10 @@ export class Pipelines {
       await (isNeeded
         ? fs.rename(directory, directory + KEPT_LOG_SUFFIX)
         : fs.removeTree(directory));
-      await fs.syncDirectory(directory.slice(0, directory.lastIndexOf('/')));
+    }
+    // An earlier attempt may have removed the directory, and ended before its fsync.
+    for (const root of this.#server.properties.get('raft.server.storage.dir')) {
+      if (await fs.exists(root)) await fs.syncDirectory(root);
     }
     index.write((tx) => {
       tx.delete(PIPELINES, id);
