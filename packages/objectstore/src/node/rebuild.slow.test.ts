@@ -94,23 +94,30 @@ test('a member that starts with a corrupt, missing or outdated database is rebui
   await cluster.stop(2);
   cpSync(database, `${database}-old`, { recursive: true });
   await cluster.start(2);
-  await fill(cluster);
-  await assertWhole(cluster, 2);
+  const store = await fill(cluster);
+  // A copy that is ahead of the log empties it, and an empty log does not say where it starts.
+  const assertRebuilt = async (): Promise<void> => {
+    await store.put('data', 'filler', '');
+    const files = () => readdirSync(join(database, '../raft'), { recursive: true }).join();
+    await eventually('a log segment', () => files().includes('log_'), WAIT_MS);
+    await assertWhole(cluster, 2);
+  };
+  await assertRebuilt();
 
   flipTables(database);
   const corrupt = filesOf(database);
   await cluster.start(2);
   assert.deepEqual(filesOf(`${database}.corrupt-1`), corrupt);
-  await assertWhole(cluster, 2);
+  await assertRebuilt();
 
   rmSync(database, { recursive: true });
   await cluster.start(2);
-  await assertWhole(cluster, 2);
+  await assertRebuilt();
 
   rmSync(database, { recursive: true });
   cpSync(`${database}-old`, database, { recursive: true });
   await cluster.start(2);
-  await assertWhole(cluster, 2);
+  await assertRebuilt();
 
   // One member is left, which is no majority, but has all that is needed.
   await cluster.stop(1);
