@@ -86,10 +86,10 @@ export const CAUSE_MUTANTS: readonly Mutant[] = [
     to: 'if (own.isEstablished && sender.isEstablished) return Refusal.NONE;',
   },
   {
-    title: 'take uncommitted entries for another history',
-    consequence: 'a healthy member stops after a change of leaders',
-    source: 'server/identity/history-check.ts',
-    from: 'findContradiction(committedOf(current), committedOf(other))',
-    to: 'findContradiction(rangesOf(current, Infinity), committedOf(other))',
+    title: 'let a follower read join a read index request that is in flight',
+    consequence: 'a stale read at a follower',
+    source: 'server/read/remote-read-indices.ts',
+    from: 'readBatch.waiting.push({ request, callback });',
+    to: '(readBatch.call?.reads ?? readBatch.waiting).push({ request, callback });',
   },
 ];

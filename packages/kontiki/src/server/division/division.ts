@@ -26,6 +26,7 @@ import {
 import type { RequestCheck } from '../../rpc/ratis/server/identity-check.js';
 import type { StateMachine } from '../../statemachine/types.js';
 import type { GroupStreams } from '../datastream/group-streams.js';
+import type { RemoteReadIndices } from '../read/remote-read-indices.js';
 import type { Membership } from '../replication/membership.js';
 import { logInfoOf, roleInfoOf } from '../shared/role-info.js';
 import { diagnosticsOf } from './diagnostics.js';
@@ -194,6 +195,15 @@ export class Division {
    */
   get inspection(): DivisionInspection | undefined {
     return this.#life.core?.parts;
+  }
+
+  /**
+   * Where follower reads get their read index, for the test kit's invariant checkers.
+   *
+   * @internal
+   */
+  get remoteReadIndices(): Pick<RemoteReadIndices, 'ask'> | undefined {
+    return this.#life.core?.reads.remote;
   }
 
   /**

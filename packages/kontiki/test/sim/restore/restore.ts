@@ -108,7 +108,7 @@ class RestoreRun {
 
   /** A state machine fetches from the leader, whose history the notification stood for. */
   #sources(): SimMember[] {
-    return this.#members.filter(({ division }) => division?.isLeaderReady === true);
+    return this.#members.filter(({ division }) => division?.isLeader === true);
   }
 
   /** Runs these members under writes, until all of them have applied everything. */

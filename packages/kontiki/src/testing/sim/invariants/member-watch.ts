@@ -119,7 +119,8 @@ export class MemberWatch {
     return this.#lookAtRole(life);
   }
 
-  #watchBeliefs({ groupId, stateMachine }: Division, life: DivisionInspection): void {
+  #watchBeliefs(division: Division, life: DivisionInspection): void {
+    const { groupId, stateMachine, remoteReadIndices } = division;
     const { id } = this.member;
     const disk = new DurableState(this.member.disk, life.storage.currentDirectory);
     this.#isSynced = !life.config.log.unsafeFlushEnabled;
@@ -130,6 +131,7 @@ export class MemberWatch {
       latestSnapshot: () => stateMachine.getLatestSnapshot(),
     });
     const reads = new ReadBeliefs(id, life, this.#group);
+    if (remoteReadIndices !== undefined) reads.watchFollowerReads(remoteReadIndices);
     this.#beliefs = { log, reads, retries: new RetryBeliefs(id, life, this.#agreed) };
     const currentTerm = () => life.engine.currentTerm;
     this.#sender = { id, groupId, disk, currentTerm, missingAt: (index) => log.missingAt(index) };

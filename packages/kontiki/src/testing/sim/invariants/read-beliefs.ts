@@ -2,6 +2,7 @@ import type { RaftEngine } from '../../../core/types.js';
 import type { RaftConfiguration } from '../../../protocol/configuration.js';
 import type { CallId } from '../../../protocol/ids.js';
 import type { DivisionInspection } from '../../../server/division/division-context.js';
+import type { RemoteReadIndices } from '../../../server/read/remote-read-indices.js';
 import { voterSets } from './leader-watch.js';
 import { InvariantViolation } from './violation.js';
 
@@ -67,12 +68,31 @@ export class ReadBeliefs {
     if (this.#violation !== undefined) throw this.#violation;
   }
 
+  /** The index that a follower gets for a read covers what was committed when the read arrived. */
+  watchFollowerReads(remote: Pick<RemoteReadIndices, 'ask'>): void {
+    const ask = remote.ask.bind(remote);
+    remote.ask = (request, callback) => {
+      const minIndex = this.#minIndex();
+      ask(request, (index, error) => {
+        const isChecked = this.#life.config.engine.readHeartbeatCheckEnabled;
+        if (isChecked && index !== undefined && index < minIndex) {
+          this.#fail(`gives a follower read the index ${index}, which has to see ${minIndex}`);
+        }
+        callback(index, error);
+      });
+    };
+  }
+
+  /** The index that a read which arrives now must see. */
+  #minIndex(): number {
+    const isOfCommit = this.#life.config.readIndexType === 'COMMIT_INDEX';
+    return isOfCommit ? this.#truth.committedIndex() : this.#truth.acknowledgedIndex();
+  }
+
   #watchReads(engine: RaftEngine): void {
     const readIndex = engine.readIndex.bind(engine);
-    const isOfCommit = this.#life.config.readIndexType === 'COMMIT_INDEX';
     engine.readIndex = (readId, atMs, baseIndex) => {
-      const truth = this.#truth;
-      const minIndex = isOfCommit ? truth.committedIndex() : truth.acknowledgedIndex();
+      const minIndex = this.#minIndex();
       this.#reads.set(readId, { order: this.#order++, atMs, minIndex });
       readIndex(readId, atMs, baseIndex);
     };
