@@ -91,6 +91,10 @@ spec:
             httpGet: { path: /livez, port: monitoring }
             periodSeconds: 10
             failureThreshold: 6
+          # A node is ready once it has got back its data, which holds up a rolling update and an
+          # eviction. Before you delete a pod or its volume by hand, pass the gate:
+          #   kubectl exec store-0 -- kontiki-objectstore safe-to-stop --wait=3600 \
+          #     --node=store-0.store:9854 --tls-ca=/tls/ca.crt --tls-cert=/tls/tls.crt --tls-key=/tls/tls.key
           readinessProbe:
             httpGet: { path: /readyz, port: monitoring }
             periodSeconds: 2

@@ -1,0 +1,177 @@
+/** What operators do by mistake. The simulator has these among its faults; here they meet real disks. */
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { cp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:net';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { eventually } from 'kontiki/testing';
+import type { ObjectStore } from '../client/object-store.js';
+import { inProcessCluster, untilHealthy, WAIT_MS } from './cluster.test-support.js';
+
+/** Writes small and large keys in turn, and returns a check that reads them back. */
+async function fill(store: ObjectStore, name: string, count = 2) {
+  const bodies = Array.from({ length: count }, (_, n) => randomBytes(n % 2 ? 300_000 : 1000));
+  await store.createBucket('data', { ifMissing: true });
+  for (const [n, body] of bodies.entries()) await store.put('data', `${name}${n}`, body);
+  return async (reader: ObjectStore) => {
+    for (const [n, body] of bodies.entries()) {
+      assert.ok(body.equals(await reader.getBytes('data', `${name}${n}`)), `${name}${n}`);
+    }
+  };
+}
+
+function untilFinding(store: ObjectStore, pattern: RegExp) {
+  let last: unknown;
+  return eventually(
+    () => `status finds ${pattern}: ${JSON.stringify(last)}`,
+    async () => {
+      const { findings } = await store.admin.status();
+      last = findings;
+      return findings.find(({ what }) => pattern.test(what));
+    },
+    WAIT_MS,
+  );
+}
+
+async function blockFilesIn(directory: string): Promise<string[]> {
+  const names = await readdir(directory, { recursive: true });
+  return names.filter((name) => name.endsWith('.block')).map((name) => join(directory, name));
+}
+
+async function replace(directory: string, copy: string): Promise<void> {
+  await rm(directory, { recursive: true });
+  await cp(copy, directory, { recursive: true });
+}
+
+test('a disk stays in use when a start leaves it out, and one that is missing is named', async () => {
+  await using cluster = await inProcessCluster(1);
+  const [first, second] = ['first', 'second'].map((name) => `${cluster.directoryOf(0)}-${name}`);
+  const check = await fill((await cluster.start(0, { disks: [first!] })).client, 'key');
+  for (const options of [{}, { disks: [second!] }]) {
+    await cluster.stop(0);
+    await check((await cluster.start(0, options)).client);
+  }
+  await cluster.stop(0);
+  await rename(first!, `${first}.away`);
+  const { client, address } = await cluster.start(0, { disks: [second!] });
+  const { severity, next } = await untilFinding(client, /lacks \d+ containers? of its disk .*-first/);
+  assert.equal(severity, 'error');
+  assert.ok(next.includes(`disk write-off ${address} ${first}`));
+  await assert.rejects(client.admin.writeOffDisk(address, second!), { reason: 'InvalidArgument' });
+  assert.ok((await client.admin.writeOffDisk(address, first!)) > 0);
+  const { lostKeys } = await client.admin.fsck();
+  assert.deepEqual(lostKeys.map(({ bucket, key }) => `${bucket}/${key}`), ['data/key0', 'data/key1']);
+  await cluster.stop(0);
+  await rename(`${first}.away`, first!);
+  await check((await cluster.start(0, { disks: [second!] })).client);
+});
+
+test('an old copy of the directory destroys nothing that the current one knows', async () => {
+  await using cluster = await inProcessCluster(1);
+  const directory = cluster.directoryOf(0);
+  const disks = [`${directory}-disk`];
+  const checks = [await fill((await cluster.start(0, { disks })).client, 'early')];
+  await cluster.stop(0);
+  await cp(directory, `${directory}-old`, { recursive: true });
+  checks.push(await fill((await cluster.start(0, { disks })).client, 'late', 8));
+  await cluster.stop(0);
+  await rename(directory, `${directory}-current`);
+  await assert.rejects(cluster.start(0, { disks }), /holds no node, but the disk .* belongs to/);
+
+  await replace(directory, `${directory}-old`);
+  // Its containers are closed and swept at once.
+  const scm = { settings: { heartbeatMs: 100, containerBytes: 1 } };
+  const datanode = { settings: { compactionDelayMs: 0 } };
+  const { client } = await cluster.start(0, { disks, scm, datanode });
+  await checks[0]!(client);
+  await untilFinding(client, /does not account for: .*set-aside/);
+  await cluster.stop(0);
+
+  await replace(directory, `${directory}-current`);
+  const current = await cluster.start(0, { disks });
+  for (const check of checks) await check(current.client);
+});
+
+test('a datanode that is an old copy of itself is an error, and fsck names its keys', async () => {
+  await using cluster = await inProcessCluster(1);
+  const directory = cluster.directoryOf(0);
+  await fill((await cluster.start(0)).client, 'early', 8);
+  await cluster.stop(0);
+  await cp(directory, `${directory}-old`, { recursive: true });
+  await fill((await cluster.start(0)).client, 'late');
+  await cluster.stop(0);
+  for (const name of ['datanode', 'blocks']) {
+    await replace(join(directory, name), join(`${directory}-old`, name));
+  }
+  const { client } = await cluster.start(0);
+  assert.equal((await untilFinding(client, /^No running node has/)).severity, 'error');
+  const { lostKeys } = await client.admin.fsck();
+  assert.deepEqual(lostKeys.map(({ key }) => key), ['late0', 'late1']);
+});
+
+test('neither a clone nor a failed join changes a single node, and a second does not vote', async () => {
+  await using cluster = await inProcessCluster(2);
+  const join = cluster.addresses.slice(0, 1);
+  const check = await fill((await cluster.start(0)).client, 'key');
+  await cluster.stop(0);
+  await cp(cluster.directoryOf(0), cluster.directoryOf(1), { recursive: true });
+  const { client } = await cluster.start(0);
+  for (const options of [{ join }, {}]) {
+    await assert.rejects(cluster.start(1, options), /is a copy of a node/);
+  }
+  await rm(cluster.directoryOf(1), { recursive: true });
+
+  const taken = createServer();
+  await new Promise<void>((resolve) => taken.listen(0, '127.0.0.1', resolve));
+  const { port } = taken.address() as { port: number };
+  await assert.rejects(cluster.start(1, { join, s3: { port } }), /--s3-port/).finally(() => taken.close());
+  assert.equal((await client.admin.status()).om?.members.length, 1);
+
+  await cluster.start(1, { join, roles: ['om', 'scm'] });
+  const { om } = await client.admin.status();
+  assert.deepEqual(om?.states?.map(({ isVoter }) => isVoter), [true, false]);
+  await cluster.stop(1);
+  await check(client);
+  await client.put('data', 'later', 'bytes');
+});
+
+test('the gate and `removeNode` refuse while another member is down', async () => {
+  await using cluster = await inProcessCluster(3);
+  const [first, second, third] = await cluster.form();
+  const { admin } = first!.client;
+  await fill(first!.client, 'key');
+  await eventually('any node may stop', async () => (await admin.checkStop()).isSafe, WAIT_MS);
+  await cluster.stop(2);
+  const { isSafe, reasons } = await admin.checkStop({ node: second!.address });
+  assert.equal(isSafe, false);
+  assert.ok(reasons.includes(`without ${second!.address}, the OM would be left with 1 of its 3 voters`));
+  await untilFinding(first!.client, new RegExp(`^${third!.address}, a member of .* does not answer`));
+  await assert.rejects(admin.removeNode(second!.address), {
+    reason: 'PreconditionFailed',
+    message: new RegExp(`${third!.address} does not serve`),
+  });
+
+  const { client } = await cluster.start(2, { replicas: 1 });
+  assert.equal((await client.admin.status()).storage?.replicas, 3);
+});
+
+test('lowering the replica count keeps every block, although each replica has rotted', async () => {
+  const scm = { settings: { heartbeatMs: 100, syncRetryMs: 200, trimDelayMs: 500, closeTimeoutMs: 3000, pipelinesPerNode: 1, containersPerPipeline: 1 } };
+  await using cluster = await inProcessCluster(3, { scm });
+  const [node] = await cluster.form();
+  const check = await fill(node!.client, 'key', 6);
+  await untilHealthy(node!.client, 3);
+  const filesOf = (n: number) => blockFilesIn(join(cluster.directoryOf(n), 'blocks'));
+  for (const n of [0, 1, 2]) {
+    const path = (await filesOf(n)).sort()[n]!;
+    const bytes = await readFile(path);
+    bytes[1000]! ^= 1;
+    await writeFile(path, bytes);
+  }
+  await node!.client.admin.setReplicas(1);
+  // A folder may be removed while it is listed.
+  const count = () => Promise.all([0, 1, 2].map(filesOf)).then((all) => all.flat().length, () => -1);
+  await eventually('one replica is left', async () => (await count()) === 3, WAIT_MS);
+  await check(node!.client);
+});
