@@ -69,6 +69,7 @@ export class MemberWatch {
   /** Called when the server sends a message. */
   sends(message: Departure): void {
     if (this.#life === undefined || this.#sender === undefined) return;
+    if (message.isRequest && message.path.endsWith('/readIndex')) this.#beliefs?.reads.asked();
     this.#brokenPromise ??= brokenPromise(this.#sender, message);
   }
 

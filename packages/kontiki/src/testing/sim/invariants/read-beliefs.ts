@@ -51,6 +51,8 @@ export class ReadBeliefs {
    */
   #before: RaftConfiguration;
   #order = 0;
+  /** The read index requests that this server has sent. */
+  #requests = 0;
   /** Thrown outside the server, which would otherwise treat it as its own failure. */
   #violation: InvariantViolation | undefined;
 
@@ -68,12 +70,22 @@ export class ReadBeliefs {
     if (this.#violation !== undefined) throw this.#violation;
   }
 
-  /** The index that a follower gets for a read covers what was committed when the read arrived. */
+  /** Called when this server sends a read index request. */
+  asked(): void {
+    this.#requests++;
+  }
+
+  /** A follower asks for the index after the read arrives, and it covers what was committed. */
   watchFollowerReads(remote: Pick<RemoteReadIndices, 'ask'>): void {
     const ask = remote.ask.bind(remote);
     remote.ask = (request, callback) => {
       const minIndex = this.#minIndex();
+      const requests = this.#requests;
       ask(request, (index, error) => {
+        const { leaderId } = this.#life.engine;
+        if (index !== undefined && leaderId !== this.#id && this.#requests === requests) {
+          this.#fail('gives a follower read an index that it requested before the read arrived');
+        }
         const isChecked = this.#life.config.engine.readHeartbeatCheckEnabled;
         if (isChecked && index !== undefined && index < minIndex) {
           this.#fail(`gives a follower read the index ${index}, which has to see ${minIndex}`);
