@@ -17,6 +17,84 @@ const ROWS: readonly Row[] = [
     'request.digest === digestOf(block.chunks)',
     'true',
   ],
+  [
+    'a replica is trimmed without reading those that stay',
+    'datanode/commands.ts',
+    'judge(this.#proofs.get(container), container, { keepers, nowMs })',
+    "'delete'",
+  ],
+  [
+    'the log goes although its disk is absent',
+    'datanode/pipelines.ts',
+    "this.#deps.store.unclosed(id).filter((one) => one.row.state === 'open' && one.isAbsent)",
+    '[]',
+  ],
+  [
+    'the leader trusts its own clock alone',
+    'om/leader/cluster-time.ts',
+    'this.#shared([wallMs, ...timesMs], size, monotonicMs)',
+    'this.#trust(wallMs, monotonicMs)',
+  ],
+  [
+    'a single node believes a clock that jumps',
+    'om/leader/cluster-time.ts',
+    'jumpMs >= -clockJumpMs && jumpMs <= aheadLimitMs',
+    'true',
+  ],
+  [
+    'a member is removed although no running majority remains',
+    'db/membership.ts',
+    'hasRunningMajority(next, (member) => probes.isHealthy(member))',
+    'true',
+  ],
+  [
+    'the third datanode does not raise the replica count',
+    'scm/node-registry.ts',
+    'isThird && raisesReplicas === true',
+    'false',
+  ],
+  [
+    'a replica of another origin counts',
+    'scm/node-registry.ts',
+    'origin !== undefined && own !== undefined && origin !== own',
+    'false',
+  ],
+  [
+    'a clone starts beside its original',
+    'node/bootstrap.ts',
+    'id === self.id && startId !== self.startId',
+    'false',
+  ],
+  [
+    'a start lowers the replica count',
+    'node/set-up.ts',
+    'replicas > status.replicas',
+    'replicas !== status.replicas',
+  ],
+  [
+    'a removed member does not join again',
+    'node/membership.ts',
+    'own === undefined && isSetUp && startedRoles.includes(service)',
+    'false',
+  ],
+  [
+    'an old index is trusted with a newer disk',
+    'datanode/store.ts',
+    'await isInStep(this.#environment, disk)',
+    'true',
+  ],
+  [
+    'status does not look at members, clocks and directories',
+    'client/status.ts',
+    'memberFindings({ om: omGroup, scm: scmGroup, storage, clock, replies })',
+    '[]',
+  ],
+  [
+    'fsck names no lost key',
+    'client/fsck.ts',
+    'lostKeys(cluster.om, lost, options.signal)',
+    '[]',
+  ],
 ];
 
 export function fixMutants(): Mutant[] {

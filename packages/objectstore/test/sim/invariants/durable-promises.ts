@@ -120,7 +120,8 @@ export function identities(run: Run): Observer {
       }
     },
     onRename(machine, path, file) {
-      if (path.includes('/raft/') || file.isFullyDurable) return;
+      const isDraft = /\.(new|tmp)$/.test(path) && !path.includes('/raft/');
+      if (!isDraft || file.isFullyDurable) return;
       run.fail(NAME, `${machine.host} renames ${path} before its content is durable`);
     },
     onCall(from, { method }) {

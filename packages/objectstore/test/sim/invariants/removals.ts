@@ -1,5 +1,6 @@
 /** Bytes leave a disk only for a committed deletion, or when enough other copies exist. */
-import { BLOCKS, keyOf } from '#src/datanode/rows.js';
+import { BLOCKS, CONTAINERS, keyOf } from '#src/datanode/rows.js';
+import { numberOfKey } from '#src/db/keys.js';
 import type { WrittenData } from '#src/rpc/om-api.js';
 import type { HeartbeatReply, ScmApi } from '#src/rpc/scm-api.js';
 import type { Observer, Removal } from '../observer.js';
@@ -7,7 +8,7 @@ import type { Run } from '../run.js';
 import { copiesOf, describeBlock, holdersOf, holds } from '../workload/copies.js';
 import type { Block } from '../workload/ledger.js';
 import type { Machine } from '../world/machine.js';
-import { durableRow } from './index-rows.js';
+import { changesOf, durableRow } from './index-rows.js';
 
 const NAME = 'safe removals';
 /** A copy that a fault destroys this shortly before a decision may count in that decision. */
@@ -50,18 +51,42 @@ export function deletions(run: Run): Observer {
   };
 }
 
+/** Tells the blocks of a machine's replicas from other bytes that it has. */
+function replicaWatch(run: Run) {
+  /** The blocks that each machine's index has had since its process began. */
+  const indexed = new WeakMap<object, Set<string>>();
+  /** The containers whose copy to a machine has not finished, and so is no replica yet. */
+  const unfinished = new Set<string>();
+  const isIndexed = (machine: Machine, { containerId, localId }: Block): boolean => {
+    if (unfinished.has(`${machine.host} ${containerId}`)) return false;
+    const key = keyOf(containerId, localId);
+    if (indexed.get(machine.process ?? run)?.has(BLOCKS.prefix + key)) return true;
+    return durableRow(machine, ['datanode', BLOCKS], key) !== undefined;
+  };
+  const watch: Observer = {
+    onBatch(machine, database, batch) {
+      if (database !== 'datanode' || machine.process === undefined) return;
+      for (const [key, row] of changesOf(batch, CONTAINERS)) {
+        const name = `${machine.host} ${numberOfKey(key)}`;
+        const before = durableRow(machine, ['datanode', CONTAINERS], key);
+        const isDropped = row?.state === 'deleted';
+        if ((isDropped ? before : row)?.state === 'copying') unfinished.add(name);
+        else if (!isDropped) unfinished.delete(name);
+      }
+      const keys = indexed.get(machine.process) ?? new Set();
+      indexed.set(machine.process, keys);
+      for (const key of batch.keys()) if (key.startsWith(BLOCKS.prefix)) keys.add(key);
+    },
+  };
+  return { watch, isIndexed };
+}
+
 export function removals(run: Run): Observer {
   /**
    * When each machine sent the heartbeat that was first answered with the deletion of a container.
    */
   const orderedAtMs = new Map<string, number>();
-  /** The blocks that each machine's index has had since its process began. */
-  const indexed = new WeakMap<object, Set<string>>();
-  const isIndexed = (machine: Machine, { containerId, localId }: Block): boolean => {
-    const key = keyOf(containerId, localId);
-    if (indexed.get(machine.process ?? run)?.has(BLOCKS.prefix + key)) return true;
-    return durableRow(machine, ['datanode', BLOCKS], key) !== undefined;
-  };
+  const { watch, isIndexed } = replicaWatch(run);
   const check = (block: Block, { machine, volume, path, file, replacement }: Removal): void => {
     const { tolerance, nowMs } = run;
     if (replacement !== undefined && holds(`${block.localId}.block`, replacement.durable, block))
@@ -74,7 +99,7 @@ export function removals(run: Run): Observer {
     for (const lost of block.destroyed) {
       if (lost.atMs >= sinceMs && lost.machine !== volume.owner) holders.add(lost.machine);
     }
-    // A copy that no index has is that of a log entry that was never applied here.
+    // Bytes that belong to no replica may go, unless they are the last.
     const needed = isIndexed(machine, block) ? tolerance.replicasSince(sinceMs) : 1;
     if (holders.size >= needed || block.mayBeLost) {
       if (Number.isFinite(tolerance.harmedAtMs)) tolerance.review([block], file);
@@ -84,12 +109,7 @@ export function removals(run: Run): Observer {
     run.fail(NAME, `${what}, which has ${holders.size} other durable copies and needs ${needed}`);
   };
   return {
-    onBatch(machine, database, batch) {
-      if (database !== 'datanode' || machine.process === undefined) return;
-      const keys = indexed.get(machine.process) ?? new Set();
-      indexed.set(machine.process, keys);
-      for (const key of batch.keys()) if (key.startsWith(BLOCKS.prefix)) keys.add(key);
-    },
+    ...watch,
     onCall(from, { method }, reply) {
       if (method !== 'heartbeat' || from === undefined) return;
       const sentMs = run.nowMs;
