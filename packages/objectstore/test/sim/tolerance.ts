@@ -19,6 +19,8 @@ export class Tolerance {
   hasLostContainers = false;
   /** When a fault last destroyed or corrupted anything. */
   harmedAtMs = Number.NEGATIVE_INFINITY;
+  /** When a bit last flipped in the blocks of each machine. */
+  readonly rottedAtMs = new Map<Machine, number>();
   /** The operator has chosen a replica count. */
   hasSetReplicas = false;
   readonly #run: Run;
@@ -117,6 +119,7 @@ export class Tolerance {
     const containers = volumes.flatMap((volume) => volume.containerNames);
     change();
     this.harmedAtMs = nowMs;
+    if (isSilent) this.rottedAtMs.set(machine, nowMs);
     for (const volume of volumes) volume.isHarmed = true;
     for (const block of held) {
       const isGone = machine.isRetired || copiesOf(block, volumes).length === 0;

@@ -54,19 +54,21 @@ export function trueStatus(run: Run): Observer {
   let problems = new Map<string, number>();
   /** The node ids that a ready process has had, and when it last did. */
   const aliveAtMs = new Map<string, number>();
+  const look = (): void => {
+    const all = [
+      ...run.nodes.flatMap((one) => [...machineProblems(run, one)]),
+      ...blockProblems(run),
+    ];
+    problems = new Map(all.map((text) => [text, problems.get(text) ?? run.nowMs]));
+    for (const { process, nodeId } of run.nodes) {
+      if (process !== undefined && nodeId !== undefined) aliveAtMs.set(nodeId, run.nowMs);
+    }
+  };
   return {
-    onTick() {
-      const all = [
-        ...run.nodes.flatMap((one) => [...machineProblems(run, one)]),
-        ...blockProblems(run),
-      ];
-      problems = new Map(all.map((text) => [text, problems.get(text) ?? run.nowMs]));
-      for (const { process, nodeId } of run.nodes) {
-        if (process !== undefined && nodeId !== undefined) aliveAtMs.set(nodeId, run.nowMs);
-      }
-    },
+    onTick: look,
     onStatus(status, sinceMs) {
       if (status.findings.length > 0) return;
+      look();
       run.reach('status without findings');
       const knownByMs = sinceMs - NOTICED_WITHIN_MS;
       const members = [...(status.om?.members ?? []), ...(status.scm?.members ?? [])];

@@ -77,6 +77,7 @@ export class Ledger {
     const known = this.#blocks.get(size);
     const body = this.#bodies.get(size);
     if (known !== undefined || body === undefined) return { blocks: known ?? [], isNew: false };
+    const rotted = [...this.#run.tolerance.rottedAtMs].filter(([, atMs]) => atMs >= body.startedMs);
     let end = 0;
     const blockOf = ({ containerId, localId, length }: BlockRef): Block => {
       end += length;
@@ -85,7 +86,7 @@ export class Ledger {
         isCommitted: false,
         mayBeLost: false,
         destroyed: [],
-        rottenOn: new Set<Machine>(),
+        rottenOn: new Set(rotted.map(([machine]) => machine)),
       };
       return { ...body, containerId, localId, bytes, ...state };
     };
