@@ -89,12 +89,7 @@ const ROWS: readonly Row[] = [
     'memberFindings({ om: omGroup, scm: scmGroup, storage, clock, replies })',
     '[]',
   ],
-  [
-    'fsck names no lost key',
-    'client/fsck.ts',
-    'lostKeys(cluster.om, lost, options.signal)',
-    '[]',
-  ],
+  ['fsck names no lost key', 'client/fsck.ts', 'lostKeys(cluster.om, lost, options.signal)', '[]'],
 ];
 
 export function fixMutants(): Mutant[] {

@@ -46,8 +46,7 @@ export class Repairs {
       run.machines.length < MAX_MACHINES
     ) {
       const machine = prepareJoiner(run);
-      if (lacksMember)
-        machine.flags = { ...machine.flags, roles: ['om', 'scm', 'datanode', 's3'] };
+      if (lacksMember) machine.flags = { ...machine.flags, roles: ['om', 'scm', 'datanode', 's3'] };
       this.#tell(`adds ${machine.host}`);
       machine.release();
     }
