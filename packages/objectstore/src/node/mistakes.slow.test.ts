@@ -55,13 +55,19 @@ test('a disk stays in use when a start leaves it out, and one that is missing is
   await cluster.stop(0);
   await rename(first!, `${first}.away`);
   const { client, address } = await cluster.start(0, { disks: [second!] });
-  const { severity, next } = await untilFinding(client, /lacks \d+ containers? of its disk .*-first/);
+  const { severity, next } = await untilFinding(
+    client,
+    /lacks \d+ containers? of its disk .*-first/,
+  );
   assert.equal(severity, 'error');
   assert.ok(next.includes(`disk write-off ${address} ${first}`));
   await assert.rejects(client.admin.writeOffDisk(address, second!), { reason: 'InvalidArgument' });
   assert.ok((await client.admin.writeOffDisk(address, first!)) > 0);
   const { lostKeys } = await client.admin.fsck();
-  assert.deepEqual(lostKeys.map(({ bucket, key }) => `${bucket}/${key}`), ['data/key0', 'data/key1']);
+  assert.deepEqual(
+    lostKeys.map(({ bucket, key }) => `${bucket}/${key}`),
+    ['data/key0', 'data/key1'],
+  );
   await cluster.stop(0);
   await rename(`${first}.away`, first!);
   await check((await cluster.start(0, { disks: [second!] })).client);
@@ -107,7 +113,10 @@ test('a datanode that is an old copy of itself is an error, and fsck names its k
   const { client } = await cluster.start(0);
   assert.equal((await untilFinding(client, /^No running node has/)).severity, 'error');
   const { lostKeys } = await client.admin.fsck();
-  assert.deepEqual(lostKeys.map(({ key }) => key), ['late0', 'late1']);
+  assert.deepEqual(
+    lostKeys.map(({ key }) => key),
+    ['late0', 'late1'],
+  );
 });
 
 test('neither a clone nor a failed join changes a single node, and a second does not vote', async () => {
@@ -125,12 +134,17 @@ test('neither a clone nor a failed join changes a single node, and a second does
   const taken = createServer();
   await new Promise<void>((resolve) => taken.listen(0, '127.0.0.1', resolve));
   const { port } = taken.address() as { port: number };
-  await assert.rejects(cluster.start(1, { join, s3: { port } }), /--s3-port/).finally(() => taken.close());
+  await assert
+    .rejects(cluster.start(1, { join, s3: { port } }), /--s3-port/)
+    .finally(() => taken.close());
   assert.equal((await client.admin.status()).om?.members.length, 1);
 
   await cluster.start(1, { join, roles: ['om', 'scm'] });
   const { om } = await client.admin.status();
-  assert.deepEqual(om?.states?.map(({ isVoter }) => isVoter), [true, false]);
+  assert.deepEqual(
+    om?.states?.map(({ isVoter }) => isVoter),
+    [true, false],
+  );
   await cluster.stop(1);
   await check(client);
   await client.put('data', 'later', 'bytes');
@@ -145,8 +159,13 @@ test('the gate and `removeNode` refuse while another member is down', async () =
   await cluster.stop(2);
   const { isSafe, reasons } = await admin.checkStop({ node: second!.address });
   assert.equal(isSafe, false);
-  assert.ok(reasons.includes(`without ${second!.address}, the OM would be left with 1 of its 3 voters`));
-  await untilFinding(first!.client, new RegExp(`^${third!.address}, a member of .* does not answer`));
+  assert.ok(
+    reasons.includes(`without ${second!.address}, the OM would be left with 1 of its 3 voters`),
+  );
+  await untilFinding(
+    first!.client,
+    new RegExp(`^${third!.address}, a member of .* does not answer`),
+  );
   await assert.rejects(admin.removeNode(second!.address), {
     reason: 'PreconditionFailed',
     message: new RegExp(`${third!.address} does not serve`),
@@ -157,7 +176,16 @@ test('the gate and `removeNode` refuse while another member is down', async () =
 });
 
 test('lowering the replica count keeps every block, although each replica has rotted', async () => {
-  const scm = { settings: { heartbeatMs: 100, syncRetryMs: 200, trimDelayMs: 500, closeTimeoutMs: 3000, pipelinesPerNode: 1, containersPerPipeline: 1 } };
+  const scm = {
+    settings: {
+      heartbeatMs: 100,
+      syncRetryMs: 200,
+      trimDelayMs: 500,
+      closeTimeoutMs: 3000,
+      pipelinesPerNode: 1,
+      containersPerPipeline: 1,
+    },
+  };
   await using cluster = await inProcessCluster(3, { scm });
   const [node] = await cluster.form();
   const check = await fill(node!.client, 'key', 6);
@@ -171,7 +199,11 @@ test('lowering the replica count keeps every block, although each replica has ro
   }
   await node!.client.admin.setReplicas(1);
   // A folder may be removed while it is listed.
-  const count = () => Promise.all([0, 1, 2].map(filesOf)).then((all) => all.flat().length, () => -1);
+  const count = () =>
+    Promise.all([0, 1, 2].map(filesOf)).then(
+      (all) => all.flat().length,
+      () => -1,
+    );
   await eventually('one replica is left', async () => (await count()) === 3, WAIT_MS);
   await check(node!.client);
 });
