@@ -133,8 +133,8 @@ function printFsck(report: FsckReport): void {
   printLine(`Problems: ${found.map(([kind, count]) => `${count} ${kind}`).join(', ')}.`);
   if (counts.lost > 0) {
     printLine(
-      `${counted(report.lostKeyCount, 'key')} cannot be read. Start the nodes that are down, with ` +
-        'their disks. If all run, upload these keys again, or delete them.',
+      `${counted(report.lostKeyCount, 'key')} cannot be read. Start the nodes that are down, ` +
+        'with their disks. If all run, upload these keys again, or delete them.',
     );
   }
   if (counts.underReplicated + counts.unreachable > 0) {

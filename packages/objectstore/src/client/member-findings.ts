@@ -61,14 +61,15 @@ function nodeFindings(observed: Observations, reply: NodeReply, down: Set<string
     if (groups.length === 0 && isReported === true) return [];
     const names = groups.map(([name]) => name).join(' and the ');
     const who = groups.length === 0 ? address : `${address}, a member of the ${names},`;
-    const next = `Start it. If it is lost for good, run \`kontiki-objectstore node remove ${address}\``;
+    const remove = `kontiki-objectstore node remove ${address}`;
+    const next = `Start it. If it is lost for good, run \`${remove}\``;
     return [warning(`${who} does not answer: ${reply.failure}`, next)];
   }
   const findings = (reply.findings ?? [])
     .filter(({ peer }) => peer === undefined || !down.has(peer))
     .map(({ severity, what, next }) => ({ severity, what, next }));
   if (reply.isOutdated === true) {
-    const what = `${address} runs an earlier release, so its disks, ports and clock are not checked`;
+    const what = `${address} runs an earlier release, which cannot check its disks and clock`;
     findings.push(warning(what, 'Upgrade it'));
   }
   for (const [name, { states }] of groups) {

@@ -122,7 +122,8 @@ async function ask(
     return { node, offsetMs: wallTimeMs - runtime.clock.nowMs(), findings };
   } catch (error) {
     if (isStoreError(error, 'NotSupported')) return { node, isOutdated: true };
-    return { node, failure: messageOf(error).replace(`cannot reach ${node.address}: `, '') };
+    const why = messageOf(error).replace('cannot reach ', '');
+    return { node, failure: why.replaceAll(`${node.address}: `, '') };
   }
 }
 

@@ -65,8 +65,9 @@ export class Applier {
   }
 
   /**
-   * Applies an entry, atomically with its position. With `isInOrder` false an earlier entry was left
-   * out, and the position stays before that one. Throws for an open container without its disk.
+   * Applies an entry, atomically with its position. With `isInOrder` false an earlier entry was
+   * left out, and the position stays before that one. Throws for an open container without its
+   * disk.
    */
   apply(request: DatanodeRequest, position: TermIndex, isInOrder = true): DatanodeResponse {
     const { environment, store } = this.#deps;

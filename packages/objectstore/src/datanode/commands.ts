@@ -127,7 +127,8 @@ export class Commands {
 
   /**
    * The deletion waits for the command to come again after the comparison. The SCM may have chosen
-   * other replicas to keep meanwhile, and two nodes must never delete on the strength of each other.
+   * other replicas to keep meanwhile, and two nodes must never delete on the strength of each
+   * other.
    */
   async #trim(command: CommandOf<'deleteContainer'>, keepers: readonly NodeRef[]): Promise<void> {
     const { store, environment, nodeId } = this.#deps;

@@ -292,9 +292,9 @@ export class Store {
   }
 
   /**
-   * Its rows are kept, as its files may return. An open container stays open, because its pipeline's
-   * log may have entries for it that are not applied yet. Its last writes may not have reached the
-   * disk, so it is verified when it returns.
+   * Its rows are kept, as its files may return. An open container stays open, because its
+   * pipeline's log may have entries for it that are not applied yet. Its last writes may not have
+   * reached the disk, so it is verified when it returns.
    */
   #onUnavailable(container: Container): void {
     const { state, diskId, scrubbedAtMs } = container.row;

@@ -17,7 +17,9 @@ export interface Leadership {
   /** The level of the entries that are logged now. */
   readonly level: number;
   readonly witnesses: Witnesses;
-  /** Stamps commands. A service replaces it before its first await; the default is the wall clock. */
+  /**
+   * Stamps commands. A service replaces it before its first await; the default is the wall clock.
+   */
   timeMs: () => number;
 }
 

@@ -154,8 +154,8 @@ export class Membership {
       .join(', ');
     throw new StoreError(
       'PreconditionFailed',
-      `without ${leaving.address} the ${name} would have no running majority, and the store would ` +
-        `stop, because ${down} does not serve. Start that node, or remove it first`,
+      `without ${leaving.address} the ${name} would have no running majority, and the store ` +
+        `would stop, because ${down} does not serve. Start that node, or remove it first`,
     );
   }
 }

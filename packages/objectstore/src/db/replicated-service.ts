@@ -280,7 +280,7 @@ export class ReplicatedService<CommandApi, QueryApi> {
 }
 
 function tooEarly(service: string, method: string): StoreError {
-  const what = `${method} needs the current release on every member of the ${service.toUpperCase()}`;
+  const what = `${method} needs the current release on all members of the ${service.toUpperCase()}`;
   const next = 'Upgrade the nodes that `kontiki-objectstore status` names';
   return new StoreError('NotSupported', `${what}. ${next}`);
 }

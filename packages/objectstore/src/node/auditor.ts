@@ -19,9 +19,10 @@ const POLL_MS = 250;
 const RECOUNT_MS = 10_000;
 
 /**
- * Compares the OM's blocks with the datanodes' wherever the SCM has doubts (`scm/audits.ts`), on the
- * node that leads the SCM. The first time that it leads, it also checks that the SCM knows every
- * container that a key uses, since only a restart can have made the SCM an old copy of itself.
+ * Compares the OM's blocks with the datanodes' wherever the SCM has doubts (`scm/audits.ts`), on
+ * the node that leads the SCM. The first time that it leads, it also checks that the SCM knows
+ * every container that a key uses, since only a restart can have made the SCM an old copy of
+ * itself.
  */
 export class Auditor {
   readonly #deps: AuditorDependencies;

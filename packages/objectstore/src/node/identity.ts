@@ -1,4 +1,4 @@
-import { RaftGroupId, type Runtime } from 'kontiki';
+import { OtherHistoryError, RaftGroupId, type Runtime } from 'kontiki';
 import { StoreError } from '../model/errors.js';
 import { ROLE_NAMES, type RoleName } from '../rpc/node-api.js';
 import type { NodeRecord } from './node-file.js';
@@ -50,4 +50,16 @@ export function recordFor(
   }
   const moved = { ...cluster, om: [address], scm: [address] };
   return { ...record, address, cluster: moved, isSetUp: false };
+}
+
+/** The library's next step for a member with another history does not apply to a node. */
+export function withStoreAdvice<Thrown>(error: Thrown): Thrown | StoreError {
+  if (!(error instanceof OtherHistoryError)) return error;
+  return new StoreError(
+    'WrongCluster',
+    'this node and its cluster have different histories: a majority was restored from older ' +
+      "copies, or this node was. Its data is unchanged, and may hold objects that the cluster's " +
+      'lacks. Keep its directory and disks, and join a new node in its place on empty ones',
+    { cause: error },
+  );
 }

@@ -26,8 +26,9 @@ const REPORT_EVERY_MS = 10_000;
 const SEEN_WITHIN_MS = 3000;
 
 /**
- * `member`: it is one, or has become one. `removed`: it was one, and the group needs it again, since
- * the node that took its address is gone or too few members are left. `spare`: it is not needed.
+ * `member`: it is one, or has become one. `removed`: it was one, and the group needs it again,
+ * since the node that took its address is gone or too few members are left. `spare`: it is not
+ * needed.
  */
 export async function ensureMembership(
   context: MembershipContext,

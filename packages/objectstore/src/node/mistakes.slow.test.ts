@@ -1,4 +1,7 @@
-/** What operators do by mistake. The simulator has these among its faults; here they meet real disks. */
+/**
+ * What operators do by mistake. The simulator has these among its faults; here they meet real
+ * disks.
+ */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { cp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
@@ -44,7 +47,7 @@ async function replace(directory: string, copy: string): Promise<void> {
   await cp(copy, directory, { recursive: true });
 }
 
-test('a disk stays in use when a start leaves it out, and one that is missing is named', async () => {
+test('a disk stays in use when a start leaves it out, and a missing one is named', async () => {
   await using cluster = await inProcessCluster(1);
   const [first, second] = ['first', 'second'].map((name) => `${cluster.directoryOf(0)}-${name}`);
   const check = await fill((await cluster.start(0, { disks: [first!] })).client, 'key');
@@ -119,7 +122,7 @@ test('a datanode that is an old copy of itself is an error, and fsck names its k
   );
 });
 
-test('neither a clone nor a failed join changes a single node, and a second does not vote', async () => {
+test('a clone or a failed join changes nothing, and a second node does not vote', async () => {
   await using cluster = await inProcessCluster(2);
   const join = cluster.addresses.slice(0, 1);
   const check = await fill((await cluster.start(0)).client, 'key');

@@ -72,7 +72,9 @@ export interface OzoneOptions {
 export interface NodeOptions {
   /** Holds the node's identity, metadata and Raft logs, and by default its blocks. */
   readonly directory: string;
-  /** A directory on each disk for blocks. One that holds containers is used even if it is left out. */
+  /**
+   * A directory on each disk for blocks. One that holds containers is used even if it is left out.
+   */
   readonly disks?: readonly string[] | undefined;
   /**
    * `host:port`, at which nodes and clients reach this node. It listens on this port and the next

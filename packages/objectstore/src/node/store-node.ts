@@ -13,7 +13,7 @@ import { PORTS_PER_NODE, parseAddress } from '../model/address.js';
 import { StoreError } from '../model/errors.js';
 import type { RoleName } from '../rpc/node-api.js';
 import { DEFAULT_HOST, localUrl, startFrontEnds, startWebConsole } from './front-ends.js';
-import { recordFor } from './identity.js';
+import { recordFor, withStoreAdvice } from './identity.js';
 import { checkListeners } from './listeners.js';
 import { MustRejoin } from './membership.js';
 import { NodeCore } from './node-core.js';
@@ -91,7 +91,7 @@ export async function startNodeOn(
     } catch (error) {
       // The failure to start is the one to report; those of closing are in the log.
       await life.close().catch(() => undefined);
-      if (!(error instanceof MustRejoin)) throw error;
+      if (!(error instanceof MustRejoin)) throw withStoreAdvice(error);
     } finally {
       options.signal?.removeEventListener('abort', abort);
     }
@@ -158,7 +158,7 @@ async function start(
   const { signal } = life.controller;
   const { runtime } = platform;
   const { directory, addresses, identity } = await prepare(platform, options, life);
-  const onFailure = (error: Error): void => life.fail(error);
+  const onFailure = (error: Error): void => life.fail(withStoreAdvice(error));
   const deps = { options, addresses, directory, resources, runtime, logger, signal, onFailure };
   const core = new NodeCore({ ...deps, platform, mayBeCopy }, identity);
   const metrics = new MetricRegistries();

@@ -77,13 +77,10 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
     await maintain(work, context, leadership);
   }
 
-  function tellTime(method: string): ResultOf<OmClock, 'getTime'> {
+  async function tellTime(method: string): Promise<ResultOf<OmClock, 'getTime'>> {
     if (leader === undefined || leader.signal.aborted) throw service.notLeader();
-    const { time } = leader;
-    if (method === 'acceptClock') time.accept();
-    const doubt = time.doubt();
-    const [timeMs, toleranceMs] = [Math.floor(time.nowMs()), settings.clockToleranceMs];
-    return { timeMs, toleranceMs, isShared: time.isShared, ...(doubt && { doubt }) };
+    if (method === 'acceptClock') leader.time.accept();
+    return describeTime(leader.time, settings);
   }
 
   try {
@@ -96,7 +93,7 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
     raft: service.raft,
     handle(request) {
       if (request.method === 'getTime' || request.method === 'acceptClock') {
-        return Promise.resolve(request.method).then(tellTime);
+        return tellTime(request.method);
       }
       if (request.method !== 'probeMember') counters.requests.increment();
       return Object.hasOwn(internalCommands, request.method)
@@ -128,4 +125,10 @@ async function maintain(work: Maintenance, context: OmContext, leadership: Leade
     repeat(work, context, intervalMs, purgeBlocks),
     repeat(work, context, Math.min(lifecycleIntervalMs, dayMs / 2), sweepLifecycle),
   ]);
+}
+
+function describeTime(time: ClusterTime, settings: OmSettings): ResultOf<OmClock, 'getTime'> {
+  const doubt = time.doubt();
+  const [timeMs, toleranceMs] = [Math.floor(time.nowMs()), settings.clockToleranceMs];
+  return { timeMs, toleranceMs, isShared: time.isShared, ...(doubt && { doubt }) };
 }

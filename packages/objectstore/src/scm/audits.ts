@@ -12,7 +12,9 @@ import { type Survey, survey } from './replicas.js';
 import { type ContainerState, isHealthy, leaderOf } from './state.js';
 
 const MAX_AUDITS_PER_CALL = 16;
-/** A container with lost blocks is audited again after this long: they or their keys may be gone. */
+/**
+ * A container with lost blocks is audited again after this long: they or their keys may be gone.
+ */
 const REPEAT_MS = 10_000;
 
 /** Whether its replicas have applied all that they will, so that a lacking block is lost. */

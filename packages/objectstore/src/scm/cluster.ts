@@ -126,9 +126,9 @@ export class Cluster implements ClusterView {
   }
 
   /**
-   * Returns the first of `count` new ids. An SCM that was restored from a copy cannot know which ids
-   * were given out after the copy was made, and it cannot know that it was restored. So the first id
-   * of each leadership lies a random distance ahead, and two histories use different ids.
+   * Returns the first of `count` new ids. An SCM that was restored from a copy cannot know which
+   * ids were given out after the copy was made, and it cannot know that it was restored. So the
+   * first id of each leadership lies a random distance ahead, and two histories use different ids.
    */
   takeIds(counter: Counter, count: number): number {
     const { maxId, maxLeap } = ID_SPACES[counter];

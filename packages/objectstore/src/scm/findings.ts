@@ -40,7 +40,8 @@ function lossFindings(cluster: Cluster): Finding[] {
   }
   const corrupt = [...cluster.lacking].filter(({ isCorrupt }) => isCorrupt).length;
   if (corrupt > 0) {
-    const what = `Every replica of ${counted(corrupt, 'container')} is corrupt, so objects may be lost`;
+    const which = counted(corrupt, 'container');
+    const what = `Every replica of ${which} is corrupt, so objects may be lost`;
     const end = 'This error ends when their blocks are repaired or freed';
     findings.push(error(what, `${FIND_KEYS}: upload them again, or delete them. ${end}`));
   }

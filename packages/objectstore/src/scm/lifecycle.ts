@@ -106,8 +106,8 @@ function force(row: ContainerRow, { node, report }: Replica, isOnlyChoice = fals
 
 /**
  * Whether a closed container has no block left, and can be deleted with its log of deletions. Every
- * node must be running: one that is away may hold a block that was logged there and never committed,
- * and needs the deletion that names it.
+ * node must be running: one that is away may hold a block that was logged there and never
+ * committed, and needs the deletion that names it.
  */
 export function isEmpty({ view, row, all, good, writing, syncing }: Survey): boolean {
   if (row.state !== 'closed' || row.needsAudit || writing.length + syncing.length > 0) return false;

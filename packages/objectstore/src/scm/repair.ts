@@ -84,7 +84,8 @@ export function chooseKeepers(facts: Survey): Keepers | undefined {
 /**
  * The nodes that should delete their replica now. Each keeper must have confirmed its own just now,
  * and long enough after it was chosen for any earlier command to delete it to have taken effect.
- * Each of these nodes first reads the keepers' replicas, which a node of the first release does not.
+ * Each of these nodes first reads the keepers' replicas, which a node of the first release does
+ * not.
  */
 export function chooseExcess({ view, live }: Survey, keepers: Keepers | undefined): NodeState[] {
   if (keepers === undefined) return [];

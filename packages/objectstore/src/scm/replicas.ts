@@ -57,9 +57,10 @@ export const canCatchUp = (row: ContainerRow, report: ReplicaReport): boolean =>
   report.deletionSequence >= keptAfterOf(row);
 
 /**
- * Whether `a` has blocks that `b` lacks, although both are closed at the same point and have applied
- * the same deletions. A replica keeps its own blocks when it is repaired, and the others then fetch
- * them. Of two different sets of one size, either may go first: the other then has the union.
+ * Whether `a` has blocks that `b` lacks, although both are closed at the same point and have
+ * applied the same deletions. A replica keeps its own blocks when it is repaired, and the others
+ * then fetch them. Of two different sets of one size, either may go first: the other then has the
+ * union.
  */
 function hasMore(a: ReplicaReport, b: ReplicaReport): boolean {
   if (a.deletionSequence !== b.deletionSequence) return false;
