@@ -108,8 +108,10 @@ export class Maintenance {
         // The records of truncated entries.
         const applied = environment.index.get(APPLIED, pipelineId ?? '')?.index ?? -1;
         const { staged } = container.packs;
-        for (const index of staged.keys()) {
-          if (index <= applied || state !== 'open') staged.delete(index);
+        for (const [index, { isRecovered, localId }] of staged) {
+          // An idle log never passes the index of an entry that a crash has kept out of it.
+          const isDeleted = isRecovered === true && container.find(localId) === 'deleted';
+          if (index <= applied || state !== 'open' || isDeleted) staged.delete(index);
         }
         if (!(await compact(environment, container)) || container.row.state !== state) return;
         container.update({ isUntidy: undefined });

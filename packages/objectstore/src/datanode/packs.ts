@@ -24,6 +24,8 @@ export interface StagedRecord extends TermIndex {
   readonly position: PackPosition;
   /** Set once it is written; unknown after a restart. */
   chunk: Chunk | undefined;
+  /** It is from an earlier run, which may have ended before it logged the entry. */
+  readonly isRecovered?: true;
 }
 
 export interface NewRecord {
@@ -72,6 +74,7 @@ function* recordsIn(bytes: Buffer, [pack, start]: PackPosition): Generator<Stage
         term: header.readUInt32BE(16),
         position: [pack, at],
         chunk: undefined,
+        isRecovered: true,
       };
     }
     at = end;
