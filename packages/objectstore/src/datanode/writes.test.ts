@@ -32,7 +32,8 @@ test('blocks of every size and path reach all members, and are read in ranges', 
   for (const node of cluster.nodes) {
     const commitSequenceId = blocks.at(-1)?.commitSequenceId;
     const totals = { usedBytes, blockCount: 12, commitSequenceId, deletionSequence: 0 };
-    deepEqual(node.replicas.get(1), { containerId: 1, state: 'open', ...totals });
+    const identity = { origin: pipeline.id, idSum: cluster.node(0).replicas.get(1)?.idSum };
+    deepEqual(node.replicas.get(1), { containerId: 1, state: 'open', ...identity, ...totals });
     const files = [5, 6, 8, 9, 10, 11, 12].map((id) => `${id}.block`);
     deepEqual(node.filesOf(1), ['1.pack', ...files].sort());
   }
