@@ -1,6 +1,7 @@
 /** Real datanodes in temporary directories, with an SCM that a test scripts. */
 import { randomUUID } from 'node:crypto';
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { equal, ok } from 'node:assert/strict';
+import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import {
@@ -170,6 +171,16 @@ export class TestNode {
   closePipeline({ id }: Pipeline, containerIds: readonly number[] = []): Promise<void> {
     const command = { kind: 'closePipeline', pipelineId: id, containerIds } as const;
     return this.command(command, () => this.pipeline(id) === undefined);
+  }
+
+  /** Closes a pipeline that keeps its log for a missing container, until the disk is written off. */
+  async closeAndWriteOff({ id }: Pipeline, containerIds: readonly number[], disk: string) {
+    const command = { kind: 'closePipeline', pipelineId: id, containerIds } as const;
+    const first = this.heartbeats.length;
+    await this.command(command, () => this.heartbeats.length > first + 10);
+    ok(this.pipeline(id) !== undefined && existsSync(`${this.directory}/raft/${id}`), 'no log');
+    equal(await this.role?.writeOffDisk(disk), 1);
+    await this.command(command, () => this.pipeline(id) === undefined);
   }
 
   deleteBlocks(containerId: number, localIds: number[], pipeline?: Pipeline): Promise<void> {

@@ -167,8 +167,8 @@ test('a container whose directory is gone is not created again', async () => {
   rmSync(node.containerDirectory(1), { recursive: true });
   await node.start();
   match(node.pipeline(pipeline.id)?.failure ?? '', /container 1/);
-  await rejects(cluster.write(pipeline, 1, KIB), { reason: 'ContainerClosed' });
-  await node.closePipeline(pipeline, [1]);
+  await rejects(cluster.write(pipeline, 1, KIB), { reason: 'Unavailable' });
+  await node.closeAndWriteOff(pipeline, [1], node.disks[0]!);
   equal(node.replicas.size, 0);
 });
 

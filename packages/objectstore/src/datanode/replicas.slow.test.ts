@@ -123,7 +123,9 @@ test('a sync builds a missing replica from two damaged ones, and updates a stale
   await sync(fresh, [a], isHealthy(fresh));
   equal(fresh.replicas.get(1)?.blockCount, 2);
   await sync(a, [fresh], isHealthy(a));
-  deepEqual(a.replicas.get(1), fresh.replicas.get(1));
+  // This copy was ordered as the first release does, without an origin.
+  const { origin: _, ...content } = a.replicas.get(1)!;
+  deepEqual(content, fresh.replicas.get(1));
   equal(a.filesOf(1).includes('3.block'), false);
 });
 
@@ -169,7 +171,8 @@ for (const code of ['ENOSPC', 'EIO']) {
     const write = rejects(cluster.write(pipeline, 1, KIB), { reason: 'Unavailable' });
     await until('the failure', () => node.pipeline(pipeline.id)?.failure);
     node.lossy.intercept = () => undefined;
-    await node.closePipeline(pipeline, [1]);
+    if (code === 'EIO') await node.closeAndWriteOff(pipeline, [1], node.disks[0]!);
+    else await node.closePipeline(pipeline, [1]);
     await write;
     equal(node.last?.disks[0]?.failure, code === 'EIO' ? code : undefined);
     equal(node.replicas.get(1)?.logEnd?.index, code === 'EIO' ? undefined : block.commitSequenceId);
@@ -197,7 +200,7 @@ test('containers are spread over the disks, and a wiped disk is replaced', async
   mkdirSync(wiped?.path ?? '');
   await until('a new disk', () => node.last?.disks[0]?.id !== wiped?.id);
   equal(node.last?.disks[0]?.failure, undefined);
-  await node.closePipeline(pipeline, [1, 2]);
+  await node.closeAndWriteOff(pipeline, [1, 2], wiped!.path);
   equal(node.replicas.size, 1);
 });
 
