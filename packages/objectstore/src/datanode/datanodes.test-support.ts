@@ -1,7 +1,16 @@
 /** Real datanodes in temporary directories, with an SCM that a test scripts. */
-import { randomUUID } from 'node:crypto';
+
 import { equal, ok } from 'node:assert/strict';
-import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { randomUUID } from 'node:crypto';
+import {
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import {
@@ -173,7 +182,7 @@ export class TestNode {
     return this.command(command, () => this.pipeline(id) === undefined);
   }
 
-  /** Closes a pipeline that keeps its log for a missing container, until the disk is written off. */
+  /** Closes a pipeline that keeps its log until a missing disk is written off. */
   async closeAndWriteOff({ id }: Pipeline, containerIds: readonly number[], disk: string) {
     const command = { kind: 'closePipeline', pipelineId: id, containerIds } as const;
     const first = this.heartbeats.length;
