@@ -194,7 +194,7 @@ export class HttpServer {
   }
 
   /**
-   * Handles what Node's HTTP parser has refused. The complete requests before it are carried out,
+   * Handles what Node's HTTP parser has refused. The complete requests before it are executed,
    * so they get their answers first: bytes beyond a Content-Length belong to the next request.
    */
   #refuse(cause: NodeJS.ErrnoException, socket: Duplex): void {
