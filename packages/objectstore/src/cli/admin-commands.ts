@@ -40,7 +40,7 @@ export function addAdminCommands(program: Command): void {
       );
   }
   const disks = program.command('disk').description('give up disks that are lost');
-  clientCommand(disks, 'write-off', 'stop waiting for a disk that is lost for good')
+  clientCommand(disks, 'write-off', 'stop waiting for a disk that is permanently lost')
     .argument('<node>', 'its address, or the start of its id')
     .argument('<path>', 'the path of the disk, as `status` shows it')
     .action((node: string, path: string, flags: ClientFlags) =>

@@ -125,7 +125,7 @@ function printFsck(report: FsckReport): void {
       `${pendingBlocks} more are being written or deleted.`,
   );
   if (report.isHealthy) {
-    const each = replicas === 1 ? 'its one replica' : `${replicas} good replicas`;
+    const each = replicas === 1 ? 'its one replica' : `${replicas} intact replicas`;
     printLine(`Every block has ${each}, and no space has leaked.`);
     return;
   }
@@ -138,6 +138,6 @@ function printFsck(report: FsckReport): void {
     );
   }
   if (counts.underReplicated + counts.unreachable > 0) {
-    printLine('Start the nodes that are down. Replicas are repaired while a good one exists.');
+    printLine('Start the nodes that are down. Replicas are repaired while an intact one exists.');
   }
 }

@@ -107,7 +107,7 @@ export class ClusterAdmin {
   }
 
   /**
-   * Stops waiting for a disk of a running node that is lost for good, and returns the number of
+   * Stops waiting for a disk of a running node that is permanently lost, and returns the number of
    * containers that it held. Those that were open are closed from their other replicas.
    */
   async writeOffDisk(node: string, path: string): Promise<number> {

@@ -16,7 +16,7 @@ export interface FsckOptions {
 
 export interface FsckProblem {
   /**
-   * `lost`: a block of a key has no good replica on a running node. `underReplicated`: it has too
+   * `lost`: a block of a key has no intact replica on a running node. `underReplicated`: it has too
    * few. `corrupt`: one replica of it is bad. `leaked`: a node holds a block that nothing accounts
    * for. `unreachable`: a replica could not be examined.
    */
@@ -159,14 +159,14 @@ async function examine(
     if (state !== 'used' || after.get(localId)?.state !== 'used') continue;
     found.blocks++;
     found.bytes += length;
-    let good = 0;
+    let intact = 0;
     for (const [node, blocks] of replicas) {
       const stored = blocks.get(localId);
       if (stored?.corruption !== undefined) add('corrupt', stored.corruption, { localId, node });
-      else if (stored !== undefined && stored.length >= length) good++;
+      else if (stored !== undefined && stored.length >= length) intact++;
     }
-    const detail = `${good} of ${wanted} replicas are good`;
-    if (good < wanted) add(good === 0 ? 'lost' : 'underReplicated', detail, { localId });
+    const detail = `${intact} of ${wanted} replicas are intact`;
+    if (intact < wanted) add(intact === 0 ? 'lost' : 'underReplicated', detail, { localId });
   }
   const pending = new Set<number>();
   for (const [node, blocks] of replicas) {

@@ -62,7 +62,7 @@ function nodeFindings(observed: Observations, reply: NodeReply, down: Set<string
     const names = groups.map(([name]) => name).join(' and the ');
     const who = groups.length === 0 ? address : `${address}, a member of the ${names},`;
     const remove = `kontiki-objectstore node remove ${address}`;
-    const next = `Start it. If it is lost for good, run \`${remove}\``;
+    const next = `Start it. If it is permanently lost, run \`${remove}\``;
     return [warning(`${who} does not answer: ${reply.failure}`, next)];
   }
   const findings = (reply.findings ?? [])

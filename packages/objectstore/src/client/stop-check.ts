@@ -1,6 +1,4 @@
-/**
- * The gate of a rolling restart: whether the store can do without a node, for a while or for good.
- */
+/** The gate of a rolling restart: whether a node may be stopped or wiped now. */
 import type { NodeRef } from '../model/blocks.js';
 import { isStoreError } from '../model/errors.js';
 import type { GroupMembers } from '../rpc/group-api.js';

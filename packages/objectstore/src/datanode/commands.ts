@@ -4,15 +4,19 @@ import type { NodeRef } from '../model/blocks.js';
 import { messageOf, StoreError } from '../model/errors.js';
 import type { DatanodeCommand, Heartbeat } from '../rpc/scm-api.js';
 import { sleep } from '../rpc/time.js';
-import type { Container } from './container.js';
-import { ContainerSync, type SyncDependencies, type SyncOrder } from './container-sync.js';
-import { deleteBlocks } from './deletion.js';
 import { Semaphore, type Tasks } from './limits.js';
-import type { Maintenance } from './maintenance.js';
-import type { Pipelines } from './pipelines.js';
-import { compareWithKeepers, judge, type Proof } from './trimming.js';
+import {
+  ContainerRepair,
+  type RepairDependencies,
+  type RepairOrder,
+} from './repair/container-repair.js';
+import type { Maintenance } from './repair/maintenance.js';
+import { compareWithKept, judge, type Proof } from './repair/trimming.js';
+import type { Container } from './storage/container.js';
+import { deleteBlocks } from './storage/deletion.js';
+import type { Pipelines } from './write/pipelines.js';
 
-export interface CommandsDependencies extends SyncDependencies {
+export interface CommandsDependencies extends RepairDependencies {
   readonly pipelines: Pipelines;
   readonly maintenance: Pick<Maintenance, 'resweep'>;
   readonly tasks: Tasks;
@@ -32,24 +36,24 @@ function subjectOf(command: DatanodeCommand): string {
 /** Executes the commands of the SCM in the background. */
 export class Commands {
   /** The heartbeat takes them out. */
-  readonly failedSyncs = new Map<number, string>();
+  readonly failedRepairs = new Map<number, string>();
   readonly #deps: CommandsDependencies;
   readonly #running = new Set<string>();
-  readonly #syncs = new Map<number, { sync: ContainerSync; controller: AbortController }>();
-  readonly #syncPermits: Semaphore;
+  readonly #repairs = new Map<number, { repair: ContainerRepair; controller: AbortController }>();
+  readonly #repairPermits: Semaphore;
   /** Excess replicas are compared one at a time, beside the copies that repair. */
   readonly #comparisons = new Semaphore(1);
   readonly #proofs = new WeakMap<Container, Proof>();
 
   constructor(dependencies: CommandsDependencies) {
     this.#deps = dependencies;
-    this.#syncPermits = new Semaphore(dependencies.environment.settings.maxSyncs);
+    this.#repairPermits = new Semaphore(dependencies.environment.settings.maxSyncs);
   }
 
-  get syncs(): Heartbeat['syncs'] {
-    return [...this.#syncs].map(([containerId, { sync }]) => ({
+  get repairs(): Heartbeat['syncs'] {
+    return [...this.#repairs].map(([containerId, { repair }]) => ({
       containerId,
-      copiedBytes: sync.copiedBytes,
+      copiedBytes: repair.copiedBytes,
     }));
   }
 
@@ -63,7 +67,7 @@ export class Commands {
   }
 
   stop(): void {
-    for (const { controller } of this.#syncs.values()) {
+    for (const { controller } of this.#repairs.values()) {
       controller.abort(this.#deps.environment.signal.reason);
     }
   }
@@ -88,13 +92,13 @@ export class Commands {
           container.update({ state: 'closed', logEnd: undefined, isUntidy: true });
         });
       case 'syncContainer':
-        return this.#sync(command);
+        return this.#repair(command);
       case 'deleteBlocks':
         return this.#deleteBlocks(command);
       case 'deleteContainer':
-        return command.keepers === undefined
+        return command.keptOn === undefined
           ? this.#deleteContainer(command)
-          : this.#trim(command, command.keepers);
+          : this.#trim(command, command.keptOn);
       default: {
         const { kind } = command satisfies never as DatanodeCommand;
         throw new StoreError('NotSupported', `the command ${kind} is unknown: upgrade this node`);
@@ -130,17 +134,17 @@ export class Commands {
    * other replicas to keep meanwhile, and two nodes must never delete on the strength of each
    * other.
    */
-  async #trim(command: CommandOf<'deleteContainer'>, keepers: readonly NodeRef[]): Promise<void> {
+  async #trim(command: CommandOf<'deleteContainer'>, keptOn: readonly NodeRef[]): Promise<void> {
     const { store, environment, nodeId } = this.#deps;
     const { runtime, signal } = environment;
     const container = store.containers.get(command.containerId);
     if (container?.isReplica !== true || container.row.state === 'open') return;
-    if (container.isForeignTo(command.origin) || this.#syncs.has(container.id)) return;
-    if (keepers.length === 0 || keepers.some(({ id }) => id === nodeId)) {
-      throw new StoreError('Internal', 'an excess replica needs keepers other than itself');
+    if (container.isForeignTo(command.origin) || this.#repairs.has(container.id)) return;
+    if (keptOn.length === 0 || keptOn.some(({ id }) => id === nodeId)) {
+      throw new StoreError('Internal', 'an excess replica needs other replicas that stay');
     }
     const nowMs = runtime.clock.nowMs();
-    const step = judge(this.#proofs.get(container), container, { keepers, nowMs });
+    const step = judge(this.#proofs.get(container), container, { keptOn, nowMs });
     if (step === 'wait') return;
     this.#proofs.delete(container);
     if (step === 'delete') {
@@ -149,8 +153,8 @@ export class Commands {
       return await this.#deleteContainer(command);
     }
     try {
-      if (step === 'merge') return await this.#sync({ ...command, sources: keepers });
-      const compare = () => compareWithKeepers(this.#deps, container, keepers);
+      if (step === 'merge') return await this.#repair({ ...command, sources: keptOn });
+      const compare = () => compareWithKept(this.#deps, container, keptOn);
       this.#proofs.set(container, await this.#comparisons.run(compare));
       this.#deps.onNews();
     } catch (error) {
@@ -160,7 +164,7 @@ export class Commands {
   }
 
   #deleteContainer({ containerId, origin }: CommandOf<'deleteContainer'>): Promise<void> {
-    this.#syncs.get(containerId)?.controller.abort(new StoreError('Closed', 'it was deleted'));
+    this.#repairs.get(containerId)?.controller.abort(new StoreError('Closed', 'it was deleted'));
     return this.#with(containerId, async (container) => {
       if (container.row.state === 'deleted' || container.isForeignTo(origin)) return;
       container.update({ state: 'deleted', isUntidy: true });
@@ -169,24 +173,24 @@ export class Commands {
     });
   }
 
-  async #sync(order: SyncOrder): Promise<void> {
+  async #repair(order: RepairOrder): Promise<void> {
     const { containerId } = order;
-    if (this.#syncs.has(containerId)) return;
+    if (this.#repairs.has(containerId)) return;
     const { environment, store, maintenance, onNews } = this.#deps;
     const controller = new AbortController();
     setMaxListeners(0, controller.signal);
-    const sync = new ContainerSync(this.#deps, order, controller.signal);
-    this.#syncs.set(containerId, { sync, controller });
+    const repair = new ContainerRepair(this.#deps, order, controller.signal);
+    this.#repairs.set(containerId, { repair, controller });
     try {
-      await this.#syncPermits.run(() => sync.run());
-      const text = `container ${containerId} is in sync, after copying ${sync.copiedBytes} bytes`;
+      await this.#repairPermits.run(() => repair.run());
+      const text = `container ${containerId} is in sync, after copying ${repair.copiedBytes} bytes`;
       environment.logger.log('info', text);
       onNews();
     } catch (error) {
-      this.failedSyncs.set(containerId, messageOf(error));
+      this.failedRepairs.set(containerId, messageOf(error));
       throw error;
     } finally {
-      this.#syncs.delete(containerId);
+      this.#repairs.delete(containerId);
       const container = store.containers.get(containerId);
       if (container !== undefined) {
         this.#proofs.delete(container);

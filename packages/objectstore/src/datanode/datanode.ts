@@ -23,24 +23,24 @@ import { raftPropertiesOf } from '../rpc/raft-settings.js';
 import type { DatanodeRole, RoleContext } from '../rpc/role.js';
 import type { ScmClient } from '../rpc/scm-api.js';
 import { transportOf } from '../rpc/transport.js';
-import { withRoutineRefusals } from './block-stream.js';
 import { Commands } from './commands.js';
-import type { DiskPaths } from './disks.js';
+import type { DiskPaths } from './disk/disks.js';
+import { OpenFiles } from './disk/open-files.js';
 import type { Environment } from './environment.js';
 import { findingsOf } from './findings.js';
 import { Heartbeats } from './heartbeats.js';
 import { Semaphore, Tasks, Throttle } from './limits.js';
-import { LocalReads } from './local-reads.js';
-import { Maintenance } from './maintenance.js';
 import { DATANODE_METRICS } from './metrics.js';
-import { OpenFiles } from './open-files.js';
-import { Pipelines } from './pipelines.js';
-import { ReadRequests } from './read-requests.js';
-import { type ReadServiceDependencies, ReadStream } from './read-service.js';
-import { INDEX_FORMAT } from './rows.js';
+import { LocalReads } from './read/local-reads.js';
+import { ReadRequests } from './read/read-requests.js';
+import { type ReadServiceDependencies, ReadStream } from './read/read-service.js';
+import { Maintenance } from './repair/maintenance.js';
 import { type DatanodeSettings, RAFT_DEFAULTS } from './settings.js';
-import type { LeaderMemory } from './state-machine.js';
-import { Store } from './store.js';
+import { INDEX_FORMAT } from './storage/rows.js';
+import { Store } from './storage/store.js';
+import { withRoutineRefusals } from './write/block-stream.js';
+import { Pipelines } from './write/pipelines.js';
+import type { LeaderMemory } from './write/state-machine.js';
 
 export interface DatanodeContext extends RoleContext, EngineChoice, DiskPaths {
   /** See `Heartbeat.raisesReplicas`. */

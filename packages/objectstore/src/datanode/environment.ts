@@ -2,8 +2,8 @@ import { dirname } from 'node:path';
 import type { Logger, MessagePool, Runtime, VirtualFileSystem } from 'kontiki';
 import type { Database } from '../db/database.js';
 import type { StoreFileSystem } from '../rpc/file-system.js';
+import type { OpenFiles } from './disk/open-files.js';
 import type { DatanodeMetrics } from './metrics.js';
-import type { OpenFiles } from './open-files.js';
 import type { DatanodeSettings } from './settings.js';
 
 /** What all parts of a datanode work with. */

@@ -2,9 +2,9 @@
 import type { Finding } from '../model/findings.js';
 import { error, warning } from '../model/findings.js';
 import { counted } from '../model/text.js';
+import { hasSetAside, setAsideDirectoryOf } from './disk/set-aside.js';
 import type { Environment } from './environment.js';
-import { hasSetAside, setAsideDirectoryOf } from './set-aside.js';
-import type { Store } from './store.js';
+import type { Store } from './storage/store.js';
 
 const NAMED_PATHS = 3;
 
@@ -49,7 +49,7 @@ function absentFindings(store: Store, address: string): Finding[] {
     const { path, failure = 'their folders are gone' } = store.disks.describe(diskId);
     const what = `${address} lacks ${counted(count, 'container')} of its disk ${path}`;
     const next =
-      'Mount or restore the disk, and restart the node. If it is lost for good, run ' +
+      'Mount or restore the disk, and restart the node. If it is permanently lost, run ' +
       `\`kontiki-objectstore disk write-off ${address} ${path}\``;
     return error(`${what}: ${failure.replace(/\. .*$/, '')}`, next);
   });

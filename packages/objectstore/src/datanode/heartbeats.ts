@@ -5,10 +5,10 @@ import { messageOf } from '../model/errors.js';
 import type { Heartbeat, HeartbeatReply, ScmClient } from '../rpc/scm-api.js';
 import { backoffMs } from '../rpc/time.js';
 import type { Commands } from './commands.js';
-import { randomUuid } from './disk-identity.js';
+import { randomUuid } from './disk/disk-identity.js';
 import type { Environment } from './environment.js';
-import type { Pipelines } from './pipelines.js';
-import type { Store } from './store.js';
+import type { Store } from './storage/store.js';
+import type { Pipelines } from './write/pipelines.js';
 
 export interface HeartbeatsDependencies {
   readonly environment: Environment;
@@ -17,7 +17,7 @@ export interface HeartbeatsDependencies {
   readonly raisesReplicas: boolean;
   readonly store: Store;
   readonly pipelines: Pick<Pipelines, 'reports'>;
-  readonly commands: Pick<Commands, 'execute' | 'syncs' | 'failedSyncs'>;
+  readonly commands: Pick<Commands, 'execute' | 'repairs' | 'failedRepairs'>;
 }
 
 /** Changes that come in a burst share a heartbeat. */
@@ -95,7 +95,8 @@ export class Heartbeats {
         signal: controller.signal,
       });
       signal.throwIfAborted();
-      for (const { containerId } of heartbeat.failedSyncs) commands.failedSyncs.delete(containerId);
+      for (const { containerId } of heartbeat.failedSyncs)
+        commands.failedRepairs.delete(containerId);
       this.#onReply(reply, heartbeat.isFullReport);
     } catch (error) {
       if (signal.aborted) return;
@@ -146,8 +147,8 @@ export class Heartbeats {
         (id) => reportOf(id) === undefined && store.containers.get(id)?.row.state !== 'copying',
       ),
       closeContainerIds: mustClose.map(({ id }) => id),
-      syncs: commands.syncs,
-      failedSyncs: [...commands.failedSyncs].map(([containerId, message]) => ({
+      syncs: commands.repairs,
+      failedSyncs: [...commands.failedRepairs].map(([containerId, message]) => ({
         containerId,
         message,
       })),

@@ -4,7 +4,7 @@ import { Datanode, type DatanodeContext } from './datanode.js';
 import { type DatanodeSettings, DEFAULT_DATANODE_SETTINGS } from './settings.js';
 
 export type { DatanodeContext } from './datanode.js';
-export { readDiskIdentity } from './disk-identity.js';
+export { readDiskIdentity } from './disk/disk-identity.js';
 export { DATANODE_METRICS } from './metrics.js';
 export { type DatanodeSettings, DEFAULT_DATANODE_SETTINGS } from './settings.js';
 

@@ -11,7 +11,11 @@ function bytesIn(node: TestNode, containerId: number): number {
   return node.filesOf(containerId).reduce((sum, name) => sum + sizeOf(name), 0);
 }
 
-function sync(node: TestNode, sources: readonly TestNode[], isDone: () => unknown): Promise<void> {
+function repair(
+  node: TestNode,
+  sources: readonly TestNode[],
+  isDone: () => unknown,
+): Promise<void> {
   const refs = sources.map(({ ref }) => ref);
   return node.command({ kind: 'syncContainer', containerId: 1, sources: refs }, isDone);
 }
@@ -73,7 +77,7 @@ test('deletions apply only in order, and only from the current SCM leader', asyn
   await cluster.assertStored(blocks);
 });
 
-test('a read finds flipped bits, and a sync copies only the bad bytes', async () => {
+test('a read finds flipped bits, and a repair copies only the bad bytes', async () => {
   await using cluster = await Datanodes.start(2);
   const [bad, good] = [cluster.node(0), cluster.node(1)];
   const blocks = await fill(cluster, cluster.nodes);
@@ -88,7 +92,7 @@ test('a read finds flipped bits, and a sync copies only the bad bytes', async ()
     listed.map(({ corruption }) => corruption !== undefined),
     [true, false, true, true],
   );
-  await sync(bad, [bad, good], isHealthy(bad));
+  await repair(bad, [bad, good], isHealthy(bad));
   await cluster.assertStored(blocks);
   equal(bad.metric('copied'), KIB + 2 * MIB);
 });
@@ -104,13 +108,13 @@ test('the scrubber finds a flipped bit, and asks to close the container', async 
   deepEqual(node.last?.closeContainerIds, [1]);
 });
 
-test('a sync builds a missing replica from two damaged ones, and updates a stale one', async () => {
+test('a repair builds a missing replica from two corrupt ones, and updates another', async () => {
   await using cluster = await Datanodes.start(3);
   const [a, b, fresh] = [cluster.node(0), cluster.node(1), cluster.node(2)];
   const blocks = await fill(cluster, [a, b]);
   a.flipBit(1, '3.block', 0);
   b.flipBit(1, '4.block', 0);
-  await sync(fresh, [a, b], isHealthy(fresh));
+  await repair(fresh, [a, b], isHealthy(fresh));
   await fresh.cutPower()();
   await fresh.start();
   await cluster.assertStored(blocks, [fresh]);
@@ -120,9 +124,9 @@ test('a sync builds a missing replica from two damaged ones, and updates a stale
   fresh.flipBit(1, '4.block', 0);
   await rejects(cluster.read(fresh, blocks[3] as BlockRef), { reason: 'Corrupt' });
   await until('the report', () => fresh.replicas.get(1)?.isCorrupt);
-  await sync(fresh, [a], isHealthy(fresh));
+  await repair(fresh, [a], isHealthy(fresh));
   equal(fresh.replicas.get(1)?.blockCount, 2);
-  await sync(a, [fresh], isHealthy(a));
+  await repair(a, [fresh], isHealthy(a));
   // This copy was ordered as the first release does, without an origin.
   const { origin: _, ...content } = a.replicas.get(1)!;
   deepEqual(content, fresh.replicas.get(1));
@@ -135,8 +139,8 @@ test('a block that no source has stays missing, and the replica corrupt', async 
   const [lost, ...others] = await fill(cluster, [source]);
   source.flipBit(1, '1.pack', 40);
   const failure = () => fresh.heartbeats.flatMap(({ failedSyncs }) => failedSyncs)[0];
-  await sync(fresh, [source], failure);
-  match(failure()?.message ?? '', /no source has a good copy of block 1 /);
+  await repair(fresh, [source], failure);
+  match(failure()?.message ?? '', /no source has an intact copy of block 1 /);
   equal(fresh.replicas.get(1)?.isCorrupt, true);
   await rejects(cluster.read(fresh, lost as BlockRef), { reason: 'Corrupt' });
   await cluster.assertStored(others, [fresh]);
@@ -223,10 +227,10 @@ test('a replica that is copied back right after its deletion stays', async () =>
   await using cluster = await Datanodes.start(2, { settings: { compactionDelayMs: 1000 } });
   const [source, node] = [cluster.node(0), cluster.node(1)];
   const blocks = await fill(cluster, [source]);
-  await sync(node, [source], isHealthy(node));
+  await repair(node, [source], isHealthy(node));
   await node.command({ kind: 'deleteContainer', containerId: 1 }, () => !node.replicas.has(1));
   await until('no directory', () => !existsSync(node.containerDirectory(1)));
-  await sync(node, [source], isHealthy(node));
+  await repair(node, [source], isHealthy(node));
   await node.deleteBlocks(1, [1, 2]);
   await until('compaction', () => node.metric('compactions') > 0);
   await cluster.assertStored(blocks.slice(2), [node]);

@@ -100,7 +100,7 @@ test('with one of three down, writes go to two members, and later to three', asy
   await objects.check(store);
 });
 
-test('the containers of a node that is lost for good are copied to a fourth', async () => {
+test('the containers of a node that is permanently lost are copied to a fourth', async () => {
   const scm = scmWith({ staleAfterMs: 6000, deadAfterMs: 6000 });
   await using cluster = await inProcessCluster(4, { scm, buckets: [BUCKET] });
   await cluster.form();

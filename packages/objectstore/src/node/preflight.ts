@@ -57,8 +57,8 @@ export async function checkDisksAreUnused(
     throw new StoreError(
       'InvalidConfiguration',
       `${directory} holds no node, but the disk ${disk} belongs to the node ${identity.nodeId}. ` +
-        "Mount or restore that node's directory. If it is lost for good and other nodes have the " +
-        'data, empty the disk to start as a new node',
+        "Mount or restore that node's directory. If it is permanently lost and other nodes " +
+        'have the data, empty the disk to start as a new node',
     );
   }
 }

@@ -105,7 +105,7 @@ export interface Written {
 
 export interface KeyToDelete {
   readonly key: string;
-  /** Removes this version for good. Without it, a versioned bucket gets a delete marker. */
+  /** Removes this version permanently. Without it, a versioned bucket gets a delete marker. */
   readonly versionId?: string;
   readonly ifMatch?: readonly string[];
   /** Allows a directory that is not empty. */

@@ -128,13 +128,13 @@ export type DatanodeCommand =
       deletions: readonly { sequence: number; localIds: readonly number[] }[];
     }
   /**
-   * Without `keepers`, the container itself was deleted. With them, this replica is one too many:
+   * Without `keptOn`, the container itself was deleted. With them, this replica is one too many:
    * the node first reads its blocks from each of them, and deletes it when the command comes again.
    */
   | ({
       kind: 'deleteContainer';
       containerId: number;
-      keepers?: readonly NodeRef[];
+      keptOn?: readonly NodeRef[];
     } & ContainerHistory);
 
 export interface HeartbeatReply {

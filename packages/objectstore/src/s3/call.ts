@@ -3,7 +3,7 @@ import type { DataAccess } from '../client/data-access.js';
 import { type AccessTarget, type Action, DENIAL_MESSAGES, decideAccess } from '../model/access.js';
 import { type AccessKey, type BucketInfo, type KeyInfo, S3_VOLUME } from '../model/namespace.js';
 import { type BucketRef, callerOf, type OmClient } from '../rpc/om-api.js';
-import type { ChunkVerifier } from './auth/claim.js';
+import type { ChunkVerifier } from './auth/credentials.js';
 import type { HashPool } from './body/hash-pool.js';
 import { S3Error } from './errors.js';
 import type { Exchange } from './http/exchange.js';

@@ -1,8 +1,8 @@
 import type { Logger } from 'kontiki';
 import { messageOf } from '../model/errors.js';
 import { S3_VOLUME } from '../model/namespace.js';
-import { type Claim, unknownAccessKey, verifyWith } from './auth/claim.js';
-import { readClaim } from './auth/index.js';
+import { type RequestCredentials, unknownAccessKey, verifyWith } from './auth/credentials.js';
+import { readCredentials } from './auth/index.js';
 import {
   authorize,
   type BucketCall,
@@ -72,12 +72,12 @@ export class Handler {
     const { exchange } = trace;
     let request = parseRequest(exchange.message, domains);
     trace.request = request;
-    let claim: Claim | undefined;
+    let credentials: RequestCredentials | undefined;
     let route: Route;
     try {
-      claim = request.method === 'OPTIONS' ? undefined : readClaim(request);
-      if (claim && claim.headers !== request.headers)
-        request = { ...request, headers: claim.headers };
+      credentials = request.method === 'OPTIONS' ? undefined : readCredentials(request);
+      if (credentials && credentials.headers !== request.headers)
+        request = { ...request, headers: credentials.headers };
       route = routeOf(request);
     } catch (error) {
       // Even a refusal needs the bucket's CORS headers, or a browser hides it from the page.
@@ -85,13 +85,14 @@ export class Handler {
     }
     trace.operation = route.name;
 
-    const found = await this.#lookUp(request, route, claim);
+    const found = await this.#lookUp(request, route, credentials);
     const { bucket, accessKey, key: object } = found;
     if (bucket?.cors) exchange.commonHeaders.push(...corsHeaders(bucket.cors, request));
-    if (claim !== undefined && accessKey === undefined) throw unknownAccessKey(claim.accessKeyId);
+    if (credentials !== undefined && accessKey === undefined)
+      throw unknownAccessKey(credentials.accessKeyId);
     const nowMs = services.runtime.clock.wallTimeMs();
     const verifier =
-      accessKey && verifyWith(accessKey.secret, (secret) => claim?.verify(secret, nowMs));
+      accessKey && verifyWith(accessKey.secret, (secret) => credentials?.verify(secret, nowMs));
     const call: Call = { services, exchange, request, accessKey, verifier, bucket, object };
     try {
       const reply = await run(route, call);
@@ -103,11 +104,11 @@ export class Handler {
   }
 
   /** The one read that tells the access key, the bucket and the object. */
-  #lookUp(request: S3Request, { needs }: Route, claim: Claim | undefined) {
+  #lookUp(request: S3Request, { needs }: Route, credentials: RequestCredentials | undefined) {
     const { bucket, key, query } = request;
     const args = compact({
       volume: S3_VOLUME,
-      accessKeyId: claim?.accessKeyId,
+      accessKeyId: credentials?.accessKeyId,
       bucket: bucket !== undefined && isBucketName(bucket) ? bucket : undefined,
       key: needs && key,
       versionId: needs && versionIdOf(query),

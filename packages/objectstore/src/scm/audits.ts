@@ -8,7 +8,7 @@
 import type { ScmApi } from '../rpc/scm-api.js';
 import type { ArgsOf, ResultOf } from '../rpc/service.js';
 import type { Cluster } from './cluster.js';
-import { type Survey, survey } from './replicas.js';
+import { type ContainerReplicas, classifyReplicas } from './replicas.js';
 import { type ContainerState, isHealthy, leaderOf } from './state.js';
 
 const MAX_AUDITS_PER_CALL = 16;
@@ -18,9 +18,9 @@ const MAX_AUDITS_PER_CALL = 16;
 const REPEAT_MS = 10_000;
 
 /** Whether its replicas have applied all that they will, so that a lacking block is lost. */
-function isSettled({ view, row, best, awaited }: Survey): boolean {
-  if (awaited.some(isHealthy)) return false;
-  if (row.state === 'closed') return best.length > 0;
+function isSettled({ view, row, latest, unreported }: ContainerReplicas): boolean {
+  if (unreported.some(isHealthy)) return false;
+  if (row.state === 'closed') return latest.length > 0;
   const pipeline = view.pipelines.get(row.pipelineId);
   return pipeline !== undefined && leaderOf(view, pipeline) !== undefined;
 }
@@ -31,7 +31,7 @@ export function takeAudits(cluster: Cluster): ResultOf<ScmApi, 'takeAudits'> {
     const { audit, health, row } = container;
     if (audit !== undefined && cluster.nowMs - audit.atMs < REPEAT_MS) continue;
     const isMissing = health === 'missing';
-    if (!isMissing && !isSettled(survey(cluster, container))) continue;
+    if (!isMissing && !isSettled(classifyReplicas(cluster, container))) continue;
     audits.push({ containerId: row.id, auditId: container.auditId, isMissing });
     if (audits.length >= MAX_AUDITS_PER_CALL) break;
   }

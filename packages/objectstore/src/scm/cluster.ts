@@ -271,7 +271,7 @@ export class Cluster implements ClusterView {
       health: 'healthy',
       holders: NOBODY,
       isCorrupt: false,
-      keepers: undefined,
+      toKeep: undefined,
       auditId: this.#lastAuditId,
       audit: undefined,
     };

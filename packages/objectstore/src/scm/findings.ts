@@ -93,7 +93,7 @@ function nodeFindings(cluster: Cluster, node: NodeState): Finding[] {
     return [warning(`${address} is decommissioned`, 'Remove it from the cluster, and stop it')];
   }
   if (node.liveness !== 'responsive') {
-    const next = 'Start it. If it is lost for good, remove it from the cluster';
+    const next = 'Start it. If it is permanently lost, remove it from the cluster';
     return [warning(`${address} sends no heartbeats`, next)];
   }
   if (!node.hasReported) return [warning(`${address} has not reported yet`, 'Wait a few seconds')];
@@ -105,11 +105,11 @@ function nodeFindings(cluster: Cluster, node: NodeState): Finding[] {
     findings.push(warning(`${address} is full`, 'Delete objects, or free or add disk space'));
   }
   if (service === 'decommissioning') {
-    const left = new Set([...node.replicas.keys(), ...node.syncs.keys()]).size;
+    const left = new Set([...node.replicas.keys(), ...node.replications.keys()]).size;
     const what = `${address} is being decommissioned: ${counted(left, 'container')} left`;
     findings.push(warning(what, 'Keep it running'));
   }
-  for (const [id, { count, message }] of node.syncFailures) {
+  for (const [id, { count, message }] of node.replicationFailures) {
     const container = cluster.containers.get(id);
     if (count < 2 || container?.health !== 'underReplicated' || container.isCorrupt) continue;
     const what = `${address} cannot copy container ${id}: ${message}`;

@@ -1,16 +1,17 @@
 /** Decides when a container is closed, finalized and deleted, and when its log is dropped. Pure. */
 import type { ReplicaReport } from '../rpc/scm-api.js';
-import { canCatchUp, type Replica, rankOf, type Survey } from './replicas.js';
+import { type ContainerReplicas, canCatchUp, type Replica, rankOf } from './replicas.js';
 import type { ContainerRow, ForcedClose, Tombstone } from './rows.js';
 import { isLive, majorityOf, membersOf, type NodeState } from './state.js';
 
-export function nextState(facts: Survey): ContainerRow['state'] {
-  const { row, all, view } = facts;
+export function nextState(replicaSet: ContainerReplicas): ContainerRow['state'] {
+  const { row, all, view } = replicaSet;
   if (row.state === 'closed' || all.some(({ report }) => report.state === 'closed')) {
     return 'closed';
   }
   // No replica is left. The container is missing, and must not keep its pipeline from closing.
-  if (row.state === 'closing') return all.length === 0 && isFinal(facts) ? 'closed' : 'closing';
+  if (row.state === 'closing')
+    return all.length === 0 && isFinal(replicaSet) ? 'closed' : 'closing';
   const mustClose = all.some(
     ({ report }) =>
       report.state !== 'open' ||
@@ -22,7 +23,7 @@ export function nextState(facts: Survey): ContainerRow['state'] {
 }
 
 /** No better replica can appear, unless a removed node returns. A dead node may still return. */
-function isFinal({ view, row }: Survey): boolean {
+function isFinal({ view, row }: ContainerReplicas): boolean {
   const pipeline = view.pipelines.get(row.pipelineId);
   const holders =
     row.state === 'closed' || pipeline === undefined
@@ -59,19 +60,19 @@ export interface Finalization {
 }
 
 /** The sealed replica to declare closed. */
-export function chooseFinalization(facts: Survey): Finalization | undefined {
-  const { row, live, best } = facts;
+export function chooseFinalization(replicaSet: ContainerReplicas): Finalization | undefined {
+  const { row, live, latest } = replicaSet;
   const sealed = live.filter(
-    ({ node, report }) => report.state === 'sealed' && !node.syncs.has(row.id),
+    ({ node, report }) => report.state === 'sealed' && !node.replications.has(row.id),
   );
-  const latest = latestOf(sealed);
-  if (latest === undefined) return undefined;
-  if (best[0] !== undefined) {
+  const latestSealed = latestOf(sealed);
+  if (latestSealed === undefined) return undefined;
+  if (latest[0] !== undefined) {
     // A replica that returns after a forced close may have blocks that the closed ones lack.
-    const rank = rankOf(row, best[0].report);
+    const rank = rankOf(row, latest[0].report);
     if (rank >= 0) return undefined;
-    const chosen = force(row, latest);
-    return chosen.forced !== undefined || isBetterChoice(row, latest.report, rank)
+    const chosen = force(row, latestSealed);
+    return chosen.forced !== undefined || isBetterChoice(row, latestSealed.report, rank)
       ? chosen
       : undefined;
   }
@@ -81,7 +82,7 @@ export function chooseFinalization(facts: Survey): Finalization | undefined {
   if (proven !== undefined && meetsEveryMajority) {
     return row.forced === undefined ? { node: proven.node } : force(row, proven, true);
   }
-  return isFinal(facts) ? force(row, latest, true) : undefined;
+  return isFinal(replicaSet) ? force(row, latestSealed, true) : undefined;
 }
 
 /** It was chosen after the replicas of this rank, and has not been finalized yet. */
@@ -90,7 +91,7 @@ function isBetterChoice(row: ContainerRow, report: ReplicaReport, rank: number):
   return own < 0 && own > rank;
 }
 
-/** Records a replica as the best so far, if it is later than the last one, or is all there is. */
+/** Records a replica as the choice so far, if it is later than the last one, or is all there is. */
 function force(row: ContainerRow, { node, report }: Replica, isOnlyChoice = false): Finalization {
   const { commitSequenceId, logEnd } = report;
   const earlier = row.forced?.commitSequenceIds ?? [];
@@ -109,9 +110,17 @@ function force(row: ContainerRow, { node, report }: Replica, isOnlyChoice = fals
  * node must be running: one that is away may hold a block that was logged there and never
  * committed, and needs the deletion that names it.
  */
-export function isEmpty({ view, row, all, good, writing, syncing }: Survey): boolean {
-  if (row.state !== 'closed' || row.needsAudit || writing.length + syncing.length > 0) return false;
-  if (!good.some(({ report }) => rankOf(row, report) >= 0)) return false;
+export function isEmpty({
+  view,
+  row,
+  all,
+  intact,
+  writing,
+  replicating,
+}: ContainerReplicas): boolean {
+  if (row.state !== 'closed' || row.needsAudit || writing.length + replicating.length > 0)
+    return false;
+  if (!intact.some(({ report }) => rankOf(row, report) >= 0)) return false;
   if (all.some(({ report }) => report.blockCount > 0 || report.state === 'open')) return false;
   return [...view.nodes.values()].every(isLive);
 }
@@ -128,21 +137,23 @@ export function isDeletable(tombstone: Tombstone | undefined, report: ReplicaRep
 }
 
 /** The last deletion that is pending no more: every replica that counts has applied it. */
-export function lastDroppableDeletion(facts: Survey): number {
-  const { view, row, all, good, writing, syncing, awaited } = facts;
-  if (row.lastDeletion === row.droppedDeletion || syncing.length > 0) return row.droppedDeletion;
+export function lastDroppableDeletion(replicaSet: ContainerReplicas): number {
+  const { view, row, all, intact, writing, replicating, unreported } = replicaSet;
+  if (row.lastDeletion === row.droppedDeletion || replicating.length > 0)
+    return row.droppedDeletion;
   const appliedBy = (nodeId: string): number =>
     view.nodes.get(nodeId)?.replicas.get(row.id)?.deletionSequence ?? 0;
   let holders: string[];
   if (row.state === 'closed') {
     // The replicas of dead nodes are written off only while enough others remain.
-    if (awaited.length > 0 || good.length < majorityOf(view.replicas)) return row.droppedDeletion;
+    if (unreported.length > 0 || intact.length < majorityOf(view.replicas))
+      return row.droppedDeletion;
     const current = all.filter(
       ({ node, report }) => node.liveness !== 'dead' && canCatchUp(row, report),
     );
     holders = [...current.map(({ node }) => node), ...writing].map((node) => node.row.id);
   } else {
-    // Any member may turn out to have the best replica.
+    // Any member may turn out to have the latest replica.
     holders = view.pipelines.get(row.pipelineId)?.row.members.map(({ id }) => id) ?? [];
   }
   if (holders.length === 0) return row.droppedDeletion;
@@ -150,15 +161,15 @@ export function lastDroppableDeletion(facts: Survey): number {
 }
 
 /** The nodes that lack deletions, each with the last one that it has. */
-export function deletionBacklog(facts: Survey): Map<NodeState, number> {
-  const { view, row, live, best, writing } = facts;
+export function deletionBacklog(replicaSet: ContainerReplicas): Map<NodeState, number> {
+  const { view, row, live, latest, writing } = replicaSet;
   const backlog = new Map<NodeState, number>();
-  // If every current replica is lost for good, the best one skips the dropped deletions.
+  // If every current replica is permanently lost, the latest one skips the dropped deletions.
   const maySkip = (replica: Replica): boolean =>
-    best.includes(replica) && [...view.nodes.values()].every(isLive);
+    latest.includes(replica) && [...view.nodes.values()].every(isLive);
   for (const replica of live) {
     const { node, report } = replica;
-    if (report.deletionSequence >= row.lastDeletion || node.syncs.has(row.id)) continue;
+    if (report.deletionSequence >= row.lastDeletion || node.replications.has(row.id)) continue;
     if (canCatchUp(row, report) || maySkip(replica)) backlog.set(node, report.deletionSequence);
   }
   if (row.state === 'open' && row.droppedDeletion === 0 && row.lastDeletion > 0) {

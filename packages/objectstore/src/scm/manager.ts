@@ -10,7 +10,7 @@ import { ReplicationManager } from './replication-manager.js';
 import { chooseWritable, locate, notWritable } from './routing.js';
 import type { StoredRows } from './rows.js';
 import { isCatchingUp, reasonsToKeep } from './safety.js';
-import { isAwaited, isInService, isLive, majorityOf, type NodeState } from './state.js';
+import { hasYetToReport, isInService, isLive, majorityOf, type NodeState } from './state.js';
 import { listContainers, statusOf } from './status.js';
 
 type Args<Name extends keyof ScmApi> = ArgsOf<ScmApi, Name>;
@@ -142,7 +142,9 @@ export class Manager implements ScmApi {
     // The replicas of a node that is away count for a while, and the totals do not say which.
     const unsure = nodes.filter(
       (node) =>
-        !isLive(node) && (node.liveness === 'silent' || isAwaited(node)) && node.row.id !== nodeId,
+        !isLive(node) &&
+        (node.liveness === 'silent' || hasYetToReport(node)) &&
+        node.row.id !== nodeId,
     );
     const reasons = [
       ...(this.#replication.isSwept ? [] : ['the SCM has not reviewed all containers yet']),

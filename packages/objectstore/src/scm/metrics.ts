@@ -18,7 +18,7 @@ export const SCM_METRICS = defineMetrics({
     deadNodes: gauge('Datanodes whose replicas are written off'),
     openPipelines: gauge('Open pipelines'),
     containers: gauge('Containers'),
-    underReplicatedContainers: gauge('Containers with too few good replicas'),
+    underReplicatedContainers: gauge('Containers with too few intact replicas'),
     overReplicatedContainers: gauge('Containers with too many replicas'),
     missingContainers: gauge('Containers with no replica on a running node'),
     pendingDeletions: gauge('Blocks in the deleted-block log'),

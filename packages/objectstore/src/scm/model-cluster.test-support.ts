@@ -197,7 +197,7 @@ export class ModelCluster {
     for (const containerId of [...node.syncs.keys()]) {
       if (this.random.chance(this.loss * 3)) continue;
       node.advanceSync(containerId, (id) => this.nodes.find(({ ref }) => ref.id === id));
-      assert.equal(this.lostBlock(), undefined, `a sync of ${containerId} lost a block`);
+      assert.equal(this.lostBlock(), undefined, `a repair of ${containerId} lost a block`);
     }
     if (this.#nowMs < node.nextHeartbeatMs || this.random.chance(this.loss)) return;
     const reply = this.call((scm) => scm.heartbeat(node.heartbeat()));

@@ -29,7 +29,7 @@ export interface Member {
   isLeader: boolean;
 }
 
-interface Sync {
+interface Repair {
   readonly sources: readonly NodeRef[];
   /** The source's state when the copy began. */
   wanted?: ModelReplica;
@@ -39,7 +39,7 @@ export class ModelDatanode {
   readonly ref: NodeRef;
   readonly groups = new Map<string, Member>();
   readonly replicas = new Map<number, ModelReplica>();
-  readonly syncs = new Map<number, Sync>();
+  readonly syncs = new Map<number, Repair>();
   isUp = true;
   capacityBytes = 1e9;
   nextHeartbeatMs = 0;
@@ -136,32 +136,32 @@ export class ModelDatanode {
     }
   }
 
-  /** A sync takes two steps, so that deletions and faults can come between. */
+  /** A repair takes two steps, so that deletions and faults can come between. */
   advanceSync(containerId: number, find: (id: string) => ModelDatanode | undefined): void {
-    const sync = this.syncs.get(containerId)!;
-    const sources = sync.sources.flatMap(({ id }) => {
+    const repair = this.syncs.get(containerId)!;
+    const sources = repair.sources.flatMap(({ id }) => {
       const node = find(id);
       return (node?.isUp === true && node.replicas.get(containerId)) || [];
     });
-    if (sync.wanted === undefined && sources[0]?.state === 'closed') {
-      sync.wanted = structuredClone(sources[0]);
+    if (repair.wanted === undefined && sources[0]?.state === 'closed') {
+      repair.wanted = structuredClone(sources[0]);
       return;
     }
     this.syncs.delete(containerId);
     const holders = [...sources, this.replicas.get(containerId)];
-    const localIds = [...(sync.wanted?.blocks.keys() ?? [])];
+    const localIds = [...(repair.wanted?.blocks.keys() ?? [])];
     const isAvailable = (id: number) => holders.some((one) => one?.blocks.get(id) === true);
-    if (sync.wanted === undefined || !localIds.every(isAvailable)) {
+    if (repair.wanted === undefined || !localIds.every(isAvailable)) {
       this.#failedSyncs = [...this.#failedSyncs, { containerId, message: 'no source' }];
       return;
     }
     const own = this.replicas.get(containerId);
     const kept = [...(own?.blocks ?? [])].filter(([, isIntact]) => isIntact);
     const blocks = new Map([...kept, ...localIds.map((id) => [id, true] as const)]);
-    const sequences = [sync.wanted, ...(kept.length > 0 ? [own!] : [])];
+    const sequences = [repair.wanted, ...(kept.length > 0 ? [own!] : [])];
     const deletionSequence = Math.min(...sequences.map((one) => one.deletionSequence));
     const merged = { blocks, deletionSequence, pipelineId: undefined };
-    this.replicas.set(containerId, { ...sync.wanted, ...merged });
+    this.replicas.set(containerId, { ...repair.wanted, ...merged });
   }
 
   #closePipeline(pipelineId: string, containerIds: readonly number[]): void {

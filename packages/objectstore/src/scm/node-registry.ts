@@ -52,7 +52,7 @@ export class NodeRegistry {
     node.hasReported = true;
     this.#receivePipelines(node, heartbeat);
     this.#receiveReplicas(node, heartbeat);
-    this.#receiveSyncs(node, heartbeat);
+    this.#receiveReplications(node, heartbeat);
     if (node.row.startId !== heartbeat.startId) this.#noteStart(node, heartbeat.startId);
     this.#finishDecommissioning(node);
     return node;
@@ -222,30 +222,33 @@ export class NodeRegistry {
       cluster.update({ nextContainerId: highestId + 1 });
   }
 
-  #receiveSyncs(node: NodeState, { syncs, failedSyncs }: Heartbeat): void {
+  #receiveReplications(node: NodeState, { syncs, failedSyncs }: Heartbeat): void {
     const cluster = this.#cluster;
-    const before = node.syncs;
-    node.syncs = new Map(syncs.map(({ containerId, copiedBytes }) => [containerId, copiedBytes]));
+    const before = node.replications;
+    node.replications = new Map(
+      syncs.map(({ containerId, copiedBytes }) => [containerId, copiedBytes]),
+    );
     for (const id of before.keys()) {
-      if (node.syncs.has(id)) continue;
+      if (node.replications.has(id)) continue;
       cluster.changed.add(id);
-      if (!failedSyncs.some(({ containerId }) => containerId === id)) node.syncFailures.delete(id);
+      if (!failedSyncs.some(({ containerId }) => containerId === id))
+        node.replicationFailures.delete(id);
     }
     for (const { containerId, message } of failedSyncs) {
-      const failures = node.syncFailures.get(containerId)?.count ?? 0;
+      const failures = node.replicationFailures.get(containerId)?.count ?? 0;
       const pauseMs = cluster.settings.syncRetryMs * 2 ** Math.min(failures, MAX_RETRY_DOUBLINGS);
       const retryAtMs = cluster.nowMs + pauseMs;
-      node.syncFailures.set(containerId, { count: failures + 1, retryAtMs, message });
+      node.replicationFailures.set(containerId, { count: failures + 1, retryAtMs, message });
       cluster.changed.add(containerId);
       cluster.options.count('syncsFailed', 1);
     }
   }
 
-  /** Its replicas are deleted as excess ones, each once the others are good. */
+  /** Its replicas are deleted as excess ones, each once the others are intact. */
   #finishDecommissioning(node: NodeState): void {
     const cluster = this.#cluster;
     if (node.row.service !== 'decommissioning') return;
-    if (node.pipelines.size > 0 || node.syncs.size > 0) return;
+    if (node.pipelines.size > 0 || node.replications.size > 0) return;
     for (const id of node.replicas.keys()) if (cluster.containers.has(id)) return;
     cluster.log('info', `the datanode ${node.row.address} is decommissioned, and can be removed`);
     cluster.updateNode(node, { service: 'decommissioned' });

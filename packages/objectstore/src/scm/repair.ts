@@ -1,45 +1,51 @@
 /** Decides where a closed container is copied to, and which of its replicas are deleted. Pure. */
 import type { ContainerStatus } from '../rpc/scm-api.js';
-import { canCatchUp, preferring, type Replica, type Survey, scatter } from './replicas.js';
+import {
+  type ContainerReplicas,
+  canCatchUp,
+  preferring,
+  type Replica,
+  scatter,
+} from './replicas.js';
 import {
   isHealthy,
   isInService,
   isLive,
-  type Keepers,
   leaderOf,
   membersOf,
   type NodeState,
+  type ReplicasToKeep,
 } from './state.js';
 
 const nodeOf = ({ node }: Replica): NodeState => node;
 
 /** Replicas on nodes that are away but not dead. They are not replaced yet. */
-function absent({ all }: Survey): Replica[] {
+function absent({ all }: ContainerReplicas): Replica[] {
   return all.filter(
     ({ node, report }) => !isLive(node) && node.liveness !== 'dead' && report.isCorrupt !== true,
   );
 }
 
 /** The nodes that should copy the container now. A bad replica is repaired where it is. */
-export function chooseTargets(facts: Survey): NodeState[] {
-  const { view, row, best, good, writing, syncing, awaited } = facts;
-  if (row.state !== 'closed' || best[0] === undefined) return [];
-  const settled = [...good.map(nodeOf), ...writing, ...syncing.filter(isHealthy)];
+export function chooseTargets(replicaSet: ContainerReplicas): NodeState[] {
+  const { view, row, latest, intact, writing, replicating, unreported } = replicaSet;
+  if (row.state !== 'closed' || latest[0] === undefined) return [];
+  const settled = [...intact.map(nodeOf), ...writing, ...replicating.filter(isHealthy)];
   const holders = new Set(settled.filter(isInService));
   const lacking = view.replicas - [...holders].filter(isLive).length;
   if (lacking <= 0) return [];
 
-  const { usedBytes } = best[0].report;
+  const { usedBytes } = latest[0].report;
   const candidates = [...view.nodes.values()].filter((node) => {
     const local = node.replicas.get(row.id);
     if (!isLive(node) || !isInService(node) || holders.has(node)) return false;
     if (local?.state === 'open' || node.foreign.has(row.id)) return false;
-    if ((node.syncFailures.get(row.id)?.retryAtMs ?? 0) > view.nowMs) return false;
+    if ((node.replicationFailures.get(row.id)?.retryAtMs ?? 0) > view.nowMs) return false;
     const reserve = local === undefined ? view.settings.minFreeBytes : 0;
     return node.freeBytes >= usedBytes - (local?.usedBytes ?? 0) + reserve;
   });
   const inPlace = candidates.filter((node) => node.replicas.has(row.id)).slice(0, lacking);
-  const expected = [...inPlace, ...absent(facts).map(nodeOf), ...awaited];
+  const expected = [...inPlace, ...absent(replicaSet).map(nodeOf), ...unreported];
   for (const node of expected) if (isInService(node)) holders.add(node);
   // Each node's chance is in proportion to its free space.
   const cost = (node: NodeState): number => -Math.log(scatter(row.id, node)) / node.freeBytes;
@@ -51,49 +57,56 @@ export function chooseTargets(facts: Survey): NodeState[] {
 }
 
 /**
- * The target becomes equal to the first source that answers, so all must have the best content.
+ * The target becomes equal to the first source that answers, so all must have the latest content.
  * Only a target that is its own first source may take single blocks from any replica.
  */
-export function chooseSources({ row, live, best, good }: Survey, target: NodeState): NodeState[] {
+export function chooseSources(
+  { row, live, latest, intact }: ContainerReplicas,
+  target: NodeState,
+): NodeState[] {
   const others = (replicas: readonly Replica[]): NodeState[] =>
     replicas
       .map(nodeOf)
       .filter((node) => node !== target)
       .sort((a, b) => scatter(row.id, a) - scatter(row.id, b));
-  const sources = [...others(good), ...others(best)];
-  const isOwnSource = best.some(({ node }) => node === target);
+  const sources = [...others(intact), ...others(latest)];
+  const isOwnSource = latest.some(({ node }) => node === target);
   return [...new Set(isOwnSource ? [target, ...sources, ...others(live)] : sources)];
 }
 
 /** The replicas that stay, if the container has more than it needs. */
-export function chooseKeepers(facts: Survey): Keepers | undefined {
-  const { view, row, container, live, good, syncing } = facts;
-  if (row.state !== 'closed' || live.length <= view.replicas || syncing.length > 0) {
+export function chooseReplicasToKeep(replicaSet: ContainerReplicas): ReplicasToKeep | undefined {
+  const { view, row, container, live, intact, replicating } = replicaSet;
+  if (row.state !== 'closed' || live.length <= view.replicas || replicating.length > 0) {
     return undefined;
   }
-  const nodes = good.map(nodeOf).filter(isInService);
+  const nodes = intact.map(nodeOf).filter(isInService);
   if (nodes.length < view.replicas) return undefined;
-  const { keepers } = container;
-  const stillGood = (id: string): boolean =>
-    nodes.some((node) => node.row.id === id && node.returnedAtMs <= (keepers?.sinceMs ?? 0));
-  if (keepers?.nodeIds.length === view.replicas && keepers.nodeIds.every(stillGood)) return keepers;
-  const roomiest = nodes.sort((a, b) => b.freeBytes - a.freeBytes).slice(0, view.replicas);
-  return { nodeIds: roomiest.map((node) => node.row.id), sinceMs: view.nowMs };
+  const { toKeep } = container;
+  const isStillIntact = (id: string): boolean =>
+    nodes.some((node) => node.row.id === id && node.returnedAtMs <= (toKeep?.sinceMs ?? 0));
+  if (toKeep?.nodeIds.length === view.replicas && toKeep.nodeIds.every(isStillIntact))
+    return toKeep;
+  const mostFree = nodes.sort((a, b) => b.freeBytes - a.freeBytes).slice(0, view.replicas);
+  return { nodeIds: mostFree.map((node) => node.row.id), sinceMs: view.nowMs };
 }
 
 /**
- * The nodes that should delete their replica now. Each keeper must have confirmed its own just now,
- * and long enough after it was chosen for any earlier command to delete it to have taken effect.
- * Each of these nodes first reads the keepers' replicas, which a node of the first release does
- * not.
+ * The nodes that should delete their replica now. Each node whose replica stays must have confirmed
+ * it just now, and long enough after it was chosen for any earlier command to delete it to have
+ * taken effect. A node that deletes first reads the replicas that stay, which a node of the first
+ * release does not.
  */
-export function chooseExcess({ view, live }: Survey, keepers: Keepers | undefined): NodeState[] {
-  if (keepers === undefined) return [];
+export function chooseExcess(
+  { view, live }: ContainerReplicas,
+  toKeep: ReplicasToKeep | undefined,
+): NodeState[] {
+  if (toKeep === undefined) return [];
   const { trimDelayMs, heartbeatMs } = view.settings;
-  const notBeforeMs = Math.max(keepers.sinceMs + trimDelayMs, view.nowMs - 2 * heartbeatMs);
-  if (keepers.nodeIds.some((id) => (view.nodes.get(id)?.heardAtMs ?? -1) < notBeforeMs)) return [];
+  const notBeforeMs = Math.max(toKeep.sinceMs + trimDelayMs, view.nowMs - 2 * heartbeatMs);
+  if (toKeep.nodeIds.some((id) => (view.nodes.get(id)?.heardAtMs ?? -1) < notBeforeMs)) return [];
   return live
-    .filter(({ node, report }) => report.state !== 'open' && !keepers.nodeIds.includes(node.row.id))
+    .filter(({ node, report }) => report.state !== 'open' && !toKeep.nodeIds.includes(node.row.id))
     .map(nodeOf)
     .filter(({ level }) => level >= 2);
 }
@@ -106,13 +119,13 @@ export interface Condition {
   readonly isCorrupt: boolean;
 }
 
-export function conditionOf(facts: Survey): Condition {
-  const { view, row, all, good, awaited } = facts;
+export function conditionOf(replicaSet: ContainerReplicas): Condition {
+  const { view, row, all, intact, unreported } = replicaSet;
   const reachable = all.filter(({ node }) => isHealthy(node));
   const pipeline = view.pipelines.get(row.pipelineId);
   const leader = pipeline && leaderOf(view, pipeline);
   const laggingIds = leader?.pipelines.get(row.pipelineId)?.laggingIds ?? [];
-  const writing = facts.writing.filter(
+  const writing = replicaSet.writing.filter(
     (node) =>
       node.replicas.get(row.id)?.isCorrupt !== true &&
       node.pipelines.get(row.pipelineId)?.failure === undefined &&
@@ -120,10 +133,10 @@ export function conditionOf(facts: Survey): Condition {
   );
   let counted: NodeState[];
   if (row.state === 'closed') {
-    const sound = absent(facts).filter(
+    const sound = absent(replicaSet).filter(
       ({ report }) => report.state === 'closed' && canCatchUp(row, report),
     );
-    counted = [...[...good, ...sound].map(nodeOf), ...writing, ...awaited];
+    counted = [...[...intact, ...sound].map(nodeOf), ...writing, ...unreported];
   } else {
     const members = pipeline === undefined ? [] : membersOf(view, pipeline);
     counted = members.filter((node) => !node.hasReported || writing.includes(node));
@@ -138,7 +151,7 @@ export function conditionOf(facts: Survey): Condition {
   return { health, holders, isCorrupt };
 }
 
-/** Where to read, best first. Dead nodes are listed only if there is no other. */
+/** Where to read, in order of preference. Dead nodes are listed only if there is no other. */
 export function rankForReading(replicas: readonly Replica[]): NodeState[] {
   const penalty = ({ node, report }: Replica): number =>
     (isLive(node) ? 0 : 8) +

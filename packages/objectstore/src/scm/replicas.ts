@@ -4,7 +4,7 @@ import { type ContainerRow, keptAfterOf } from './rows.js';
 import {
   type ClusterView,
   type ContainerState,
-  isAwaited,
+  hasYetToReport,
   isLive,
   membersOf,
   type NodeState,
@@ -15,7 +15,7 @@ export interface Replica {
   readonly report: ReplicaReport;
 }
 
-export interface Survey {
+export interface ContainerReplicas {
   readonly view: ClusterView;
   readonly container: Readonly<ContainerState>;
   readonly row: ContainerRow;
@@ -23,14 +23,14 @@ export interface Survey {
   readonly all: readonly Replica[];
   readonly live: readonly Replica[];
   /** The live, closed replicas with the latest content. They may be corrupt. */
-  readonly best: readonly Replica[];
+  readonly latest: readonly Replica[];
   /** Those of them that are not corrupt. */
-  readonly good: readonly Replica[];
+  readonly intact: readonly Replica[];
   /** Members of its pipeline that have it open, or will get it from the log. */
   readonly writing: readonly NodeState[];
   /** Nodes that are copying it. */
-  readonly syncing: readonly NodeState[];
-  readonly awaited: readonly NodeState[];
+  readonly replicating: readonly NodeState[];
+  readonly unreported: readonly NodeState[];
 }
 
 export function replicasOf(view: ClusterView, containerId: number): Replica[] {
@@ -68,21 +68,25 @@ function hasMore(a: ReplicaReport, b: ReplicaReport): boolean {
   return (a.blockCount - b.blockCount || a.usedBytes - b.usedBytes || idOrder) > 0;
 }
 
-export function survey(view: ClusterView, container: ContainerState): Survey {
+export function classifyReplicas(view: ClusterView, container: ContainerState): ContainerReplicas {
   const { row } = container;
   const all = replicasOf(view, row.id);
   const live = all.filter(({ node }) => isLive(node));
   const closed = live.filter(({ report }) => report.state === 'closed');
   const topRank = Math.max(...closed.map(({ report }) => rankOf(row, report)));
-  const latest = closed.filter(({ report }) => rankOf(row, report) === topRank);
-  const fullest = latest.filter((one) => !latest.some(({ report }) => hasMore(report, one.report)));
-  const best = preferring(fullest, ({ report }) => canCatchUp(row, report));
-  const good = best.filter(({ report }) => report.isCorrupt !== true);
+  const topRanked = closed.filter(({ report }) => rankOf(row, report) === topRank);
+  const fullest = topRanked.filter(
+    (one) => !topRanked.some(({ report }) => hasMore(report, one.report)),
+  );
+  const latest = preferring(fullest, ({ report }) => canCatchUp(row, report));
+  const intact = latest.filter(({ report }) => report.isCorrupt !== true);
   const nodes = [...view.nodes.values()];
-  const syncing = nodes.filter((node) => node.liveness !== 'dead' && node.syncs.has(row.id));
-  const awaited = nodes.filter(isAwaited);
+  const replicating = nodes.filter(
+    (node) => node.liveness !== 'dead' && node.replications.has(row.id),
+  );
+  const unreported = nodes.filter(hasYetToReport);
   const writing = writersOf(view, container);
-  return { view, container, row, all, live, best, good, writing, syncing, awaited };
+  return { view, container, row, all, live, latest, intact, writing, replicating, unreported };
 }
 
 function writersOf(view: ClusterView, { row, sinceMs }: ContainerState): NodeState[] {

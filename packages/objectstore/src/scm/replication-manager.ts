@@ -11,12 +11,12 @@ import {
 } from './lifecycle.js';
 import {
   chooseExcess,
-  chooseKeepers,
+  chooseReplicasToKeep,
   chooseSources,
   chooseTargets,
   conditionOf,
 } from './repair.js';
-import { replicasOf, type Survey, survey } from './replicas.js';
+import { type ContainerReplicas, classifyReplicas, replicasOf } from './replicas.js';
 import { type ContainerRow, keptAfterOf } from './rows.js';
 import {
   type ContainerState,
@@ -35,7 +35,7 @@ const MAX_CHANGES = 5000;
 
 /** What a container needs from the datanodes. */
 interface Needs {
-  readonly facts: Survey | undefined;
+  readonly replicaSet: ContainerReplicas | undefined;
   readonly commands: ReadonlyMap<NodeState, DatanodeCommand>;
   readonly backlog: ReadonlyMap<NodeState, number>;
   readonly targets: readonly NodeState[];
@@ -102,19 +102,19 @@ export class ReplicationManager {
 
   commandsFor(node: NodeState): DatanodeCommand[] {
     const cluster = this.#cluster;
-    const commands = this.#syncsFor(node);
+    const commands = this.#replicationsFor(node);
     let blocksLeft = MAX_DELETED_BLOCKS;
     for (const containerId of firstOf(node.work, MAX_CONTAINERS)) {
       if (blocksLeft <= 0) break;
       node.work.delete(containerId);
-      const { facts, commands: wanted, backlog } = this.#review(containerId);
+      const { replicaSet, commands: wanted, backlog } = this.#review(containerId);
       const command = wanted.get(node);
       const applied = backlog.get(node);
       if (command !== undefined) commands.push(command);
       // A write proves that this member still leads, before an excess replica is deleted.
-      if (command?.kind === 'deleteContainer' && facts !== undefined) cluster.update({});
-      if (facts !== undefined && applied !== undefined) {
-        const { row } = facts;
+      if (command?.kind === 'deleteContainer' && replicaSet !== undefined) cluster.update({});
+      if (replicaSet !== undefined && applied !== undefined) {
+        const { row } = replicaSet;
         const deletions = readDeletions(cluster, row, applied, blocksLeft);
         if (deletions.length === 0) continue;
         for (const { localIds } of deletions) blocksLeft -= localIds.length + 1;
@@ -125,89 +125,97 @@ export class ReplicationManager {
     return commands;
   }
 
-  #syncsFor(node: NodeState): DatanodeCommand[] {
+  #replicationsFor(node: NodeState): DatanodeCommand[] {
     const commands: DatanodeCommand[] = [];
     let reviews = 0;
     for (const [urgency, queue] of node.repairs.entries()) {
       for (const containerId of firstOf(queue, MAX_CONTAINERS)) {
-        if (reviews++ >= MAX_CONTAINERS || !this.#maySync(node, urgency)) return commands;
+        if (reviews++ >= MAX_CONTAINERS || !this.#mayReplicate(node, urgency)) return commands;
         queue.delete(containerId);
-        const { facts, targets } = this.#review(containerId);
-        if (facts === undefined || !targets.includes(node)) continue;
-        if (urgencyOf(facts) > urgency) continue;
+        const { replicaSet, targets } = this.#review(containerId);
+        if (replicaSet === undefined || !targets.includes(node)) continue;
+        if (urgencyOf(replicaSet) > urgency) continue;
         queue.delete(containerId);
-        node.syncs.set(containerId, 0);
+        node.replications.set(containerId, 0);
         this.#cluster.options.count('syncsStarted', 1);
-        const sources = chooseSources(facts, node).map(refOf);
-        commands.push({ kind: 'syncContainer', containerId, sources, ...historyOf(facts.row) });
+        const sources = chooseSources(replicaSet, node).map(refOf);
+        commands.push({
+          kind: 'syncContainer',
+          containerId,
+          sources,
+          ...historyOf(replicaSet.row),
+        });
       }
     }
     return commands;
   }
 
   /** Leaves the cluster's last slots to nodes with more endangered containers. */
-  #maySync(node: NodeState, urgency: number): boolean {
+  #mayReplicate(node: NodeState, urgency: number): boolean {
     const { syncsPerNode, syncsInAll } = this.#cluster.settings;
     let taken = 0;
     for (const other of this.#cluster.nodes.values()) {
       if (!isLive(other)) continue;
       const queues = other === node ? [] : other.repairs.slice(0, urgency);
       const moreUrgent = queues.reduce((sum, queue) => sum + queue.size, 0);
-      taken += Math.max(other.syncs.size, Math.min(syncsPerNode, other.syncs.size + moreUrgent));
+      taken += Math.max(
+        other.replications.size,
+        Math.min(syncsPerNode, other.replications.size + moreUrgent),
+      );
     }
-    return node.syncs.size < syncsPerNode && taken < syncsInAll;
+    return node.replications.size < syncsPerNode && taken < syncsInAll;
   }
 
   #review(containerId: number): Needs {
     const cluster = this.#cluster;
     cluster.changed.delete(containerId);
     const container = cluster.containers.get(containerId);
-    const facts = container === undefined ? undefined : this.#advance(container);
+    const replicaSet = container === undefined ? undefined : this.#advance(container);
     const needs =
-      container === undefined || facts === undefined
+      container === undefined || replicaSet === undefined
         ? this.#needsOfUnlisted(containerId)
-        : this.#needsOf(container, facts);
+        : this.#needsOf(container, replicaSet);
     for (const node of [...needs.commands.keys(), ...needs.backlog.keys()]) {
       node.work.add(containerId);
     }
-    if (facts !== undefined) {
-      for (const node of needs.targets) node.repairs[urgencyOf(facts)]?.add(containerId);
+    if (replicaSet !== undefined) {
+      for (const node of needs.targets) node.repairs[urgencyOf(replicaSet)]?.add(containerId);
     }
     return needs;
   }
 
   /** Makes the changes that are due in the container's row. Undefined if it was deleted. */
-  #advance(container: ContainerState): Survey | undefined {
+  #advance(container: ContainerState): ContainerReplicas | undefined {
     const cluster = this.#cluster;
-    let facts = survey(cluster, container);
-    const state = nextState(facts);
+    let replicaSet = classifyReplicas(cluster, container);
+    const state = nextState(replicaSet);
     if (state !== container.row.state) {
       cluster.updateContainer(container, { state });
-      facts = survey(cluster, container);
+      replicaSet = classifyReplicas(cluster, container);
     }
-    const applied = Math.max(0, ...facts.all.map(({ report }) => report.deletionSequence));
+    const applied = Math.max(0, ...replicaSet.all.map(({ report }) => report.deletionSequence));
     skipDeletions(cluster, container, applied);
-    if (facts.row !== container.row) facts = survey(cluster, container);
-    const isUnused = isEmpty(facts);
-    const last = isUnused ? container.row.lastDeletion : lastDroppableDeletion(facts);
+    if (replicaSet.row !== container.row) replicaSet = classifyReplicas(cluster, container);
+    const isUnused = isEmpty(replicaSet);
+    const last = isUnused ? container.row.lastDeletion : lastDroppableDeletion(replicaSet);
     settleDeletions(cluster, container, last);
     if (isUnused) forgetDeletions(cluster, container);
     if ((isUnused ? keptAfterOf(container.row) : container.row.droppedDeletion) < last) {
       this.#waiting.add(container.row.id);
     } else if (isUnused) {
-      const sequenceIds = facts.all.map(({ report }) => report.commitSequenceId);
+      const sequenceIds = replicaSet.all.map(({ report }) => report.commitSequenceId);
       cluster.deleteContainer(container, Math.max(...sequenceIds));
       return undefined;
     }
-    return facts.row === container.row ? facts : survey(cluster, container);
+    return replicaSet.row === container.row ? replicaSet : classifyReplicas(cluster, container);
   }
 
-  #needsOf(container: ContainerState, facts: Survey): Needs {
+  #needsOf(container: ContainerState, replicaSet: ContainerReplicas): Needs {
     const cluster = this.#cluster;
-    const { id: containerId, pipelineId, state } = facts.row;
+    const { id: containerId, pipelineId, state } = replicaSet.row;
     const commands = new Map<NodeState, DatanodeCommand>();
     // A pipeline that was restored from a copy may have it open again.
-    const mustClose = state === 'closing' || (state === 'closed' && facts.best.length === 0);
+    const mustClose = state === 'closing' || (state === 'closed' && replicaSet.latest.length === 0);
     const pipeline = mustClose ? cluster.pipelines.get(pipelineId) : undefined;
     const leader = pipeline === undefined ? undefined : leaderOf(cluster, pipeline);
     if (
@@ -216,12 +224,12 @@ export class ReplicationManager {
     ) {
       commands.set(leader, { kind: 'closeContainer', containerId, pipelineId });
     }
-    for (const { node, report } of facts.live) {
+    for (const { node, report } of replicaSet.live) {
       // The node lost the pipeline's log, so nothing else will seal this replica.
       if (report.state !== 'open' || node.pipelines.has(pipelineId)) continue;
       commands.set(node, { kind: 'closePipeline', pipelineId, containerIds: [] });
     }
-    const finalization = chooseFinalization(facts);
+    const finalization = chooseFinalization(replicaSet);
     if (finalization?.forced !== undefined) {
       const { address } = finalization.node.row;
       const what = `container ${containerId} lost too many replicas before it was closed`;
@@ -232,31 +240,33 @@ export class ReplicationManager {
       cluster.requestAudit(containerId);
       commands.set(finalization.node, { kind: 'finalizeContainer', containerId });
     }
-    container.keepers = finalization === undefined ? chooseKeepers(facts) : undefined;
-    for (const node of chooseExcess(facts, container.keepers)) {
-      const kept = facts.good.filter((one) => container.keepers?.nodeIds.includes(one.node.row.id));
-      const keepers = kept.map((one) => refOf(one.node));
+    container.toKeep = finalization === undefined ? chooseReplicasToKeep(replicaSet) : undefined;
+    for (const node of chooseExcess(replicaSet, container.toKeep)) {
+      const kept = replicaSet.intact.filter((one) =>
+        container.toKeep?.nodeIds.includes(one.node.row.id),
+      );
+      const keptOn = kept.map((one) => refOf(one.node));
       commands.set(node, {
         kind: 'deleteContainer',
         containerId,
-        keepers,
-        ...historyOf(facts.row),
+        keptOn,
+        ...historyOf(replicaSet.row),
       });
     }
-    cluster.setHealth(container, conditionOf(facts));
-    if (container.keepers !== undefined || this.#dependsOnTime(facts)) {
+    cluster.setHealth(container, conditionOf(replicaSet));
+    if (container.toKeep !== undefined || this.#dependsOnTime(replicaSet)) {
       this.#waiting.add(containerId);
     }
-    const targets = finalization === undefined ? chooseTargets(facts) : [];
-    return { facts, commands, backlog: deletionBacklog(facts), targets };
+    const targets = finalization === undefined ? chooseTargets(replicaSet) : [];
+    return { replicaSet, commands, backlog: deletionBacklog(replicaSet), targets };
   }
 
-  #dependsOnTime({ row, writing }: Survey): boolean {
+  #dependsOnTime({ row, writing }: ContainerReplicas): boolean {
     if (row.state !== 'closed') return row.state === 'closing';
     if (writing.some(isLive)) return true;
     const { nodes, nowMs } = this.#cluster;
     return [...nodes.values()].some(
-      (node) => (node.syncFailures.get(row.id)?.retryAtMs ?? 0) > nowMs,
+      (node) => (node.replicationFailures.get(row.id)?.retryAtMs ?? 0) > nowMs,
     );
   }
 
@@ -269,7 +279,7 @@ export class ReplicationManager {
       if (!isDeletable(tombstone, report)) continue;
       commands.set(node, { kind: 'deleteContainer', containerId, ...origin });
     }
-    return { facts: undefined, commands, backlog: new Map(), targets: [] };
+    return { replicaSet: undefined, commands, backlog: new Map(), targets: [] };
   }
 }
 
@@ -281,7 +291,7 @@ function historyOf(row: ContainerRow): ContainerHistory {
   };
 }
 
-const urgencyOf = ({ good }: Survey): number => Math.min(MAX_REPLICAS, good.length);
+const urgencyOf = ({ intact }: ContainerReplicas): number => Math.min(MAX_REPLICAS, intact.length);
 
 function firstOf(ids: ReadonlySet<number>, limit: number): number[] {
   const first: number[] = [];

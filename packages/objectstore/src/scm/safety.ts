@@ -3,7 +3,7 @@ import { counted } from '../model/text.js';
 import { isMissed } from './audits.js';
 import type { Cluster } from './cluster.js';
 import { eligibleNodes } from './placement.js';
-import { isAwaited, isFull, isInService, majorityOf, type NodeState } from './state.js';
+import { hasYetToReport, isFull, isInService, majorityOf, type NodeState } from './state.js';
 
 /**
  * Whether a node lacks data that it should hold. In a cluster with more nodes than replicas, that
@@ -16,7 +16,10 @@ export function isCatchingUp(cluster: Cluster, node: NodeState, isReviewed: bool
   const takesNoData = !isInService(node) || (isFull(cluster, node) && hasItsDisks);
   if (takesNoData && !isReplacement) return false;
   const nodes = [...cluster.nodes.values()];
-  if (!isReviewed || nodes.some((other) => isAwaited(other) && other.liveness === 'responsive')) {
+  if (
+    !isReviewed ||
+    nodes.some((other) => hasYetToReport(other) && other.liveness === 'responsive')
+  ) {
     return true;
   }
   const needsAll = isReplacement || nodes.filter(isInService).length <= cluster.replicas;
@@ -29,7 +32,7 @@ export function isCatchingUp(cluster: Cluster, node: NodeState, isReviewed: bool
   return false;
 }
 
-/** Why the data could not do without a node now, for a while or for good. */
+/** Why the data could not do without a node now, temporarily or permanently. */
 export function reasonsToKeep(cluster: Cluster, node: NodeState): string[] {
   const { address } = node.row;
   const { replicas } = cluster;

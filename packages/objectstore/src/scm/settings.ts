@@ -30,7 +30,7 @@ export interface ScmSettings {
   readonly syncsInAll: number;
   /** The pause after a failed copy. It doubles with each failure, up to 64 times. */
   readonly syncRetryMs: number;
-  /** How long the remaining replicas must have been good before an excess one is deleted. */
+  /** How long the remaining replicas must have been intact before an excess one is deleted. */
   readonly trimDelayMs: number;
   /** How often the members compare their state. Give all members the same value. */
   readonly digestIntervalMs?: number;

@@ -31,11 +31,11 @@ export interface NodeState {
   /** Since its start, it was seen to have the data that it should hold. */
   hasCaughtUp: boolean;
   /** The bytes copied so far, by container. */
-  syncs: Map<number, number>;
-  readonly syncFailures: Map<number, { count: number; retryAtMs: number; message: string }>;
+  replications: Map<number, number>;
+  readonly replicationFailures: Map<number, { count: number; retryAtMs: number; message: string }>;
   /** Containers that may have a command for this node. */
   readonly work: Set<number>;
-  /** Containers that it may have to copy, by their number of good replicas. */
+  /** Containers that it may have to copy, by their number of intact replicas. */
   readonly repairs: readonly Set<number>[];
 }
 
@@ -51,8 +51,8 @@ export interface PipelineState {
   drainingIds: readonly number[];
 }
 
-/** The replicas that stay when the others are deleted, and since when they have been good. */
-export interface Keepers {
+/** The replicas that stay when the others are deleted, and since when they have been intact. */
+export interface ReplicasToKeep {
   readonly nodeIds: readonly string[];
   readonly sinceMs: number;
 }
@@ -66,7 +66,7 @@ export interface ContainerState {
   holders: readonly NodeState[];
   /** It has replicas, and each is corrupt. */
   isCorrupt: boolean;
-  keepers: Keepers | undefined;
+  toKeep: ReplicasToKeep | undefined;
   /** Changes with each reason for an audit. */
   auditId: number;
   audit: { readonly lostBlocks: number; readonly atMs: number } | undefined;
@@ -101,8 +101,8 @@ export function newNode(row: NodeRow, nowMs: number): NodeState {
     foreign: new Set(),
     level: 1,
     hasCaughtUp: false,
-    syncs: new Map(),
-    syncFailures: new Map(),
+    replications: new Map(),
+    replicationFailures: new Map(),
     work: new Set(),
     repairs: Array.from({ length: MAX_REPLICAS + 1 }, () => new Set()),
   };
@@ -121,7 +121,7 @@ export const isHealthy = (node: NodeState): boolean =>
   node.liveness === 'responsive' || node.liveness === 'silent';
 
 /** It may hold replicas that this leader does not know of, and is not written off. */
-export const isAwaited = (node: NodeState): boolean =>
+export const hasYetToReport = (node: NodeState): boolean =>
   !node.hasReported && node.liveness !== 'dead';
 
 export const isInService = (node: NodeState): boolean => node.row.service === 'inService';
@@ -135,10 +135,10 @@ export function membersOf(view: ClusterView, pipeline: PipelineState): NodeState
 }
 
 export function leaderOf(view: ClusterView, pipeline: PipelineState): NodeState | undefined {
-  const claimants = membersOf(view, pipeline).filter(
+  const leaders = membersOf(view, pipeline).filter(
     (node) => isLive(node) && node.pipelines.get(pipeline.row.id)?.isLeader === true,
   );
-  return claimants.sort((a, b) => b.heardAtMs - a.heardAtMs)[0];
+  return leaders.sort((a, b) => b.heardAtMs - a.heardAtMs)[0];
 }
 
 /** As far as is known, enough members run to commit a write. */

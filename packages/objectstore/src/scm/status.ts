@@ -4,7 +4,7 @@ import type { Cluster } from './cluster.js';
 import { findingsOf, pendingAudits } from './findings.js';
 import { openContainersOf } from './pipelines.js';
 import { conditionOf } from './repair.js';
-import { replicasOf, survey } from './replicas.js';
+import { classifyReplicas, replicasOf } from './replicas.js';
 import { describePipeline } from './routing.js';
 import { type ClusterView, isHealthy, type NodeState, refOf } from './state.js';
 
@@ -35,7 +35,7 @@ export function statusOf(cluster: Cluster): StorageStatus {
     pipelines,
     containers: { total: cluster.containers.size, open, underReplicated, overReplicated, missing },
     repairs: nodes.filter(isHealthy).flatMap((node) =>
-      [...node.syncs].map(([containerId, copiedBytes]) => ({
+      [...node.replications].map(([containerId, copiedBytes]) => ({
         containerId,
         nodeId: node.row.id,
         copiedBytes,
@@ -72,15 +72,15 @@ export function listContainers(
     if (args.onlyUnhealthy === true && container.health === 'healthy') continue;
     if (items.length === args.limit) return { items, isTruncated: true };
     const { state, pipelineId, pendingBlocks } = container.row;
-    const facts = survey(cluster, container);
+    const replicaSet = classifyReplicas(cluster, container);
     items.push({
       containerId,
       state,
       ...(state === 'closed' ? {} : { pipelineId }),
       usedBytes: sizeOf(cluster, containerId),
-      health: conditionOf(facts).health,
+      health: conditionOf(replicaSet).health,
       pendingDeletions: pendingBlocks,
-      replicas: facts.all.map(({ node, report }) => ({
+      replicas: replicaSet.all.map(({ node, report }) => ({
         ...report,
         node: refOf(node),
         isAlive: healthOfNode(node) === 'healthy',

@@ -133,7 +133,7 @@ export class ChaosRun {
     await this.#workload.stop();
     onEvent('the faults and the load have ended');
     const { blocks, containers } = await untilRepaired(this.#bed, this.#waiting);
-    onEvent(`fsck: ${blocks} blocks in ${containers} containers have three good replicas`);
+    onEvent(`fsck: ${blocks} blocks in ${containers} containers have three intact replicas`);
     const keys = await readEverything(this.#bed, this.#history);
     onEvent(`${keys.length} objects were read back`);
     await Promise.all(keys.map((key) => this.#bed.store.delete(BUCKET, key)));

@@ -47,10 +47,10 @@ export function untilReplicated(bed: TestBed, waiting: Waiting): Promise<void> {
   return until('three replicas', waiting, () => complaintOfStatus(bed));
 }
 
-/** Waits until every block, and every write from now on, has three good replicas. */
+/** Waits until every block, and every write from now on, has three intact replicas. */
 export async function untilRepaired(bed: TestBed, waiting: Waiting): Promise<FsckReport> {
   let report: FsckReport | undefined;
-  await until('three good replicas', waiting, async () => {
+  await until('three intact replicas', waiting, async () => {
     const complaint = await complaintOfStatus(bed);
     if (complaint !== undefined) return complaint;
     report = await bed.store.admin.fsck();

@@ -7,25 +7,25 @@ type Row = readonly [title: string, source: string, from: string, to: string];
 const ROWS: readonly Row[] = [
   [
     'a datanode serves bytes that fail their checksums',
-    'datanode/open-block.ts',
+    'datanode/storage/open-block.ts',
     'count === data.length && matchesChunk(chunk, data)',
     'count === data.length',
   ],
   [
     'a read accepts another block with the same id',
-    'datanode/read-requests.ts',
+    'datanode/read/read-requests.ts',
     'request.digest === digestOf(block.chunks)',
     'true',
   ],
   [
     'a replica is trimmed without reading those that stay',
     'datanode/commands.ts',
-    'judge(this.#proofs.get(container), container, { keepers, nowMs })',
+    'judge(this.#proofs.get(container), container, { keptOn, nowMs })',
     "'delete'",
   ],
   [
     'the log goes although its disk is absent',
-    'datanode/pipelines.ts',
+    'datanode/write/pipelines.ts',
     "this.#deps.store.unclosed(id).filter((one) => one.row.state === 'open' && one.isAbsent)",
     '[]',
   ],
@@ -79,7 +79,7 @@ const ROWS: readonly Row[] = [
   ],
   [
     'an old index is trusted with a newer disk',
-    'datanode/store.ts',
+    'datanode/storage/store.ts',
     'await isInStep(this.#environment, disk)',
     'true',
   ],

@@ -6,7 +6,7 @@ const SYNCS = /^(sync|datasync|syncDirectory|syncLater|syncFiles|flush|writeThro
 const DELETIONS =
   /^(unlink|removeTree|removeFile|removeBlockFiles|purge|deleteContainer|dropDeletions)$/;
 /** The decisions of the SCM that do nothing but permit a deletion. */
-const PERMITS = /^(chooseKeepers|chooseExcess|isEmpty|lastDroppableDeletion)$/;
+const PERMITS = /^(chooseReplicasToKeep|chooseExcess|isEmpty|lastDroppableDeletion)$/;
 
 function calleeOf(node: ts.Node): string {
   if (!ts.isCallExpression(node)) return '';

@@ -8,15 +8,15 @@ import type { OmSettings } from '../settings.js';
 type Container = Omit<AllocatedBlock, 'localId'>;
 
 /**
- * Allocates blocks from a stock of ids and a recent list of writable containers, so that few calls
- * wait for the SCM. An id that is never logged is never written, and needs no cleaning up.
+ * Allocates blocks from a reserved range of ids and a recent list of writable containers, so that
+ * few calls wait for the SCM. An id that is never logged is never written, and needs no cleanup.
  */
 export class BlockAllocator implements BlockSupply {
   readonly #scm: ScmClient;
   readonly #clock: Runtime['clock'];
   readonly #settings: OmSettings;
-  #stock = { next: 0, end: 0 };
-  #restocking: Promise<void> | undefined;
+  #reserved = { next: 0, end: 0 };
+  #reserving: Promise<void> | undefined;
   #cache: { containers: readonly Container[]; expiresMs: number } | undefined;
   #refreshing: Promise<readonly Container[]> | undefined;
   #turn = 0;
@@ -46,22 +46,22 @@ export class BlockAllocator implements BlockSupply {
 
   /** Returns the first of `count` consecutive ids. */
   async #takeIds(count: number): Promise<number> {
-    while (this.#stock.end - this.#stock.next < count) {
-      this.#restocking ??= this.#restock(Math.max(count, this.#settings.blockIdStock)).finally(
+    while (this.#reserved.end - this.#reserved.next < count) {
+      this.#reserving ??= this.#reserve(Math.max(count, this.#settings.blockIdStock)).finally(
         () => {
-          this.#restocking = undefined;
+          this.#reserving = undefined;
         },
       );
-      await this.#restocking;
+      await this.#reserving;
     }
-    this.#stock.next += count;
-    return this.#stock.next - count;
+    this.#reserved.next += count;
+    return this.#reserved.next - count;
   }
 
-  async #restock(count: number): Promise<void> {
+  async #reserve(count: number): Promise<void> {
     const timeoutMs = this.#settings.scmTimeoutMs;
     const { firstLocalId } = await this.#scm.call('reserveBlockIds', { count }, { timeoutMs });
-    this.#stock = { next: firstLocalId, end: firstLocalId + count };
+    this.#reserved = { next: firstLocalId, end: firstLocalId + count };
   }
 
   async #containers(exclude: Exclusions = {}): Promise<readonly Container[]> {

@@ -146,7 +146,7 @@ export function discardData(tx: Transaction, { openId, leaseId, blocks }: Writte
   if (openId !== undefined) closeOpenKey(tx, openId);
   if (leaseId === undefined) return;
   for (const block of blocks) {
-    if (spend(tx, leaseId, block)) {
+    if (useLeased(tx, leaseId, block)) {
       freeBlocks(tx, [[block.containerId, block.localId]], NEVER_COMMITTED);
     }
   }
@@ -190,7 +190,8 @@ function claimBlocks(tx: Transaction, data: WrittenData, level: number): StoredB
     const { containerId, localId, length, commitSequenceId, digest } = block;
     if (length === 0) continue;
     const key = pairKey(containerId, localId);
-    const isHeld = leaseId === undefined ? isHeldBy(tx, openId, key) : spend(tx, leaseId, block);
+    const isHeld =
+      leaseId === undefined ? isHeldBy(tx, openId, key) : useLeased(tx, leaseId, block);
     if (!isHeld) {
       if (leaseId !== undefined && !tx.get(LEASES, numberKey(leaseId))) throw expired();
       throw new StoreError(
@@ -207,7 +208,7 @@ function claimBlocks(tx: Transaction, data: WrittenData, level: number): StoredB
 }
 
 /** Takes a block out of a lease. False if the lease does not hold it. */
-function spend(tx: Transaction, leaseId: number, { containerId, localId }: BlockId): boolean {
+function useLeased(tx: Transaction, leaseId: number, { containerId, localId }: BlockId): boolean {
   const lease = tx.get(LEASES, numberKey(leaseId));
   if (lease?.containerId !== containerId) return false;
   const offset = localId - lease.firstLocalId;

@@ -100,7 +100,7 @@ export function detach(tx: Transaction, slot: Slot, row: KeyRow): void {
   addUsage(tx, slot.bucket, { bytes: -bytes, keys: -keys }, slot.parents);
 }
 
-/** Removes what is in a slot for good. */
+/** Removes what is in a slot permanently. */
 export function destroy(tx: Transaction, slot: Slot, row: KeyRow, timeMs: number): void {
   detach(tx, slot, row);
   if (row.kind === 'directory') addGarbage(tx, row.id, 'directory');

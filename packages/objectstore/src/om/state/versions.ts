@@ -70,7 +70,7 @@ export function addVersion(tx: Transaction, slot: Slot, version: NewVersion, tim
   return row;
 }
 
-/** Removes a version or a delete marker for good. The next one may become current. */
+/** Removes a version or a delete marker permanently. The next one may become current. */
 export async function removeVersion(tx: Transaction, slot: Slot, row: KeyRow, timeMs: number) {
   destroyVersion(tx, slot, row, timeMs);
   const { bucket, key, rowKey, row: current } = slot;

@@ -230,7 +230,7 @@ export class PipelineWriter {
         : this.#unavailable(error.causeMessage, error);
     }
     if (this.#stall !== undefined) return this.#stall;
-    // Any other failure has ended the client's ordered stream for good.
+    // Any other failure has ended the client's ordered stream permanently.
     this.#options.onBroken(undefined);
     return this.#unavailable(messageOf(error), error);
   }

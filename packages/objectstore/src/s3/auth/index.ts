@@ -1,9 +1,9 @@
 import { invalidArgument, notImplemented } from '../errors.js';
 import { isHeaderName, isHeaderValue, toHeaderBytes } from '../http/encoding.js';
 import type { S3Request } from '../http/request.js';
-import type { Claim } from './claim.js';
-import { headerClaimV2, queryClaimV2 } from './sigv2.js';
-import { ALGORITHM, headerClaimV4, queryClaimV4 } from './sigv4.js';
+import type { RequestCredentials } from './credentials.js';
+import { headerCredentialsV2, queryCredentialsV2 } from './sigv2.js';
+import { ALGORITHM, headerCredentialsV4, queryCredentialsV4 } from './sigv4.js';
 
 /** The checksums of no bytes. The SDK for JavaScript puts one into every presigned upload. */
 const EMPTY_CHECKSUMS = new Set([
@@ -30,7 +30,7 @@ export function isUrlParameter(name: string): boolean {
 }
 
 /** Reads the credentials of a request, without checking them. Undefined if it has none. */
-export function readClaim(request: S3Request): Claim | undefined {
+export function readCredentials(request: S3Request): RequestCredentials | undefined {
   const { query } = request;
   const authorization = request.headers.get('authorization') ?? '';
   const isV4Url =
@@ -43,12 +43,15 @@ export function readClaim(request: S3Request): Claim | undefined {
     const headers = withQueryHeaders(request);
     // Version 4 fixes the type only as a signed header, so the uploader's own type wins.
     const type = request.headers.get('content-type');
-    return queryClaimV4(request, type === undefined ? headers : headers.set('content-type', type));
+    return queryCredentialsV4(
+      request,
+      type === undefined ? headers : headers.set('content-type', type),
+    );
   }
-  if (isV2Url) return queryClaimV2(request, withQueryHeaders(request));
+  if (isV2Url) return queryCredentialsV2(request, withQueryHeaders(request));
   if (authorization === '') return undefined;
-  if (authorization.startsWith(`${ALGORITHM} `)) return headerClaimV4(request, authorization);
-  if (authorization.startsWith('AWS ')) return headerClaimV2(request, authorization);
+  if (authorization.startsWith(`${ALGORITHM} `)) return headerCredentialsV4(request, authorization);
+  if (authorization.startsWith('AWS ')) return headerCredentialsV2(request, authorization);
   if (authorization.startsWith('AWS4-ECDSA')) throw notImplemented('Signature Version 4A');
   throw invalidArgument('Authorization', `Unsupported authorization type. Use ${ALGORITHM}.`);
 }

@@ -1,13 +1,13 @@
 /** The signature and the policy of a form upload. Field names are in lower case. */
 import { invalidArgument, S3Error } from '../errors.js';
 import { parseIsoDate } from '../http/encoding.js';
-import { isSameSignature, signatureMismatch } from './claim.js';
+import { isSameSignature, signatureMismatch } from './credentials.js';
 import { signV2 } from './sigv2.js';
 import { ALGORITHM, CREDENTIAL_FORM, parseCredential, signV4 } from './sigv4.js';
 
 type Fields = ReadonlyMap<string, string>;
 
-export interface FormClaim {
+export interface FormCredentials {
   readonly accessKeyId: string;
   /** In base64. */
   readonly policy: string;
@@ -27,7 +27,7 @@ type Condition =
 const CREDENTIAL_FIELDS = ['policy', 'signature', 'x-amz-signature', 'awsaccesskeyid'];
 
 /** Undefined if the form has no credentials. */
-export function readFormClaim(fields: Fields): FormClaim | undefined {
+export function readFormCredentials(fields: Fields): FormCredentials | undefined {
   const isV4 = fields.has('x-amz-credential') || fields.has('x-amz-signature');
   if (!isV4 && !CREDENTIAL_FIELDS.some((name) => fields.has(name))) return undefined;
   const required = (name: string): string => {

@@ -3,13 +3,13 @@ import { invalidArgument, S3Error } from '../errors.js';
 import { parseHttpDate, toHeaderBytes } from '../http/encoding.js';
 import type { Headers, S3Request } from '../http/request.js';
 import {
-  type Claim,
   checkExpiry,
   checkSkew,
   isSameSignature,
   missingDate,
+  type RequestCredentials,
   signatureMismatch,
-} from './claim.js';
+} from './credentials.js';
 
 /** The parameters that a signature covers, besides `response-*`. */
 const SIGNED_PARAMETERS = new Set(
@@ -23,7 +23,7 @@ export function signV2(secret: string, text: string | Buffer): string {
   return createHmac('sha1', secret).update(text).digest('base64');
 }
 
-export function headerClaimV2(request: S3Request, authorization: string): Claim {
+export function headerCredentialsV2(request: S3Request, authorization: string): RequestCredentials {
   const [, accessKeyId, signature] = /^AWS ([^:]+):(.+)$/.exec(authorization) ?? [];
   if (accessKeyId === undefined || signature === undefined) {
     throw invalidArgument('Authorization', 'The header must be AWS ACCESS-KEY:SIGNATURE.');
@@ -42,7 +42,7 @@ export function headerClaimV2(request: S3Request, authorization: string): Claim 
   };
 }
 
-export function queryClaimV2(request: S3Request, headers: Headers): Claim {
+export function queryCredentialsV2(request: S3Request, headers: Headers): RequestCredentials {
   const { query } = request;
   const expires = query.get('Expires') ?? '';
   // A `+` of the base64 text that the client did not encode has become a space.

@@ -4,14 +4,14 @@ import { parseHttpDate, uriDecode, uriEncode } from '../http/encoding.js';
 import type { Headers, S3Request } from '../http/request.js';
 import {
   type ChunkVerifier,
-  type Claim,
   checkExpiry,
   checkSkew,
   isSameSignature,
   MAX_SKEW_MS,
   missingDate,
+  type RequestCredentials,
   signatureMismatch,
-} from './claim.js';
+} from './credentials.js';
 
 export const ALGORITHM = 'AWS4-HMAC-SHA256';
 const EMPTY_SHA256 = 'e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855';
@@ -67,7 +67,7 @@ function parseTime(time: string): number | undefined {
   return timeMs;
 }
 
-export function headerClaimV4(request: S3Request, authorization: string): Claim {
+export function headerCredentialsV4(request: S3Request, authorization: string): RequestCredentials {
   const malformed = (problem: string): S3Error =>
     new S3Error('AuthorizationHeaderMalformed', `The Authorization header is wrong: ${problem}.`);
   const { headers } = request;
@@ -104,7 +104,7 @@ export function headerClaimV4(request: S3Request, authorization: string): Claim 
   };
 }
 
-export function queryClaimV4(request: S3Request, headers: Headers): Claim {
+export function queryCredentialsV4(request: S3Request, headers: Headers): RequestCredentials {
   const malformed = (problem: string): S3Error =>
     new S3Error('AuthorizationQueryParametersError', `The presigned URL is wrong: ${problem}.`);
   const required = (name: string): string => {

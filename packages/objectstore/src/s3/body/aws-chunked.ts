@@ -1,5 +1,5 @@
 import { createHash, type Hash, hash } from 'node:crypto';
-import type { ChunkVerifier } from '../auth/claim.js';
+import type { ChunkVerifier } from '../auth/credentials.js';
 import { S3Error } from '../errors.js';
 
 const MAX_LINE_BYTES = 1024;

@@ -1,5 +1,5 @@
 import type { ChecksumAlgorithm } from '../../model/namespace.js';
-import type { ChunkVerifier } from '../auth/claim.js';
+import type { ChunkVerifier } from '../auth/credentials.js';
 import { notImplemented, S3Error } from '../errors.js';
 import { countOf, type Headers } from '../http/request.js';
 import { AwsChunkedDecoder, badTrailer } from './aws-chunked.js';

@@ -1,7 +1,7 @@
 /** Uploads from an HTML form. */
 import { type KeyAttributes, S3_VOLUME } from '../../model/namespace.js';
-import { unknownAccessKey, verifyWith } from '../auth/claim.js';
-import { checkPolicy, readFormClaim, type SizeRange } from '../auth/post-policy.js';
+import { unknownAccessKey, verifyWith } from '../auth/credentials.js';
+import { checkPolicy, readFormCredentials, type SizeRange } from '../auth/post-policy.js';
 import { Form, fieldsTooLarge } from '../body/form.js';
 import { type BodySource, RequestPayload } from '../body/payload.js';
 import { authorize, type BucketCall } from '../call.js';
@@ -65,16 +65,16 @@ function withFileName({ fields, fileName }: Form, maxBytes: number): Fields {
 
 /** Only the form's own credentials count: a signature in the headers does not cover its fields. */
 async function authenticate(call: BucketCall, fields: Fields): Promise<SizeRange> {
-  const claim = readFormClaim(fields);
+  const credentials = readFormCredentials(fields);
   call.accessKey = undefined;
-  if (claim === undefined) return { min: 0, max: 0 };
+  if (credentials === undefined) return { min: 0, max: 0 };
   const { om, runtime } = call.services;
-  const { accessKeyId } = claim;
+  const { accessKeyId } = credentials;
   const { accessKey } = await om.call('lookup', { volume: S3_VOLUME, accessKeyId });
   if (accessKey === undefined) throw unknownAccessKey(accessKeyId);
-  verifyWith(accessKey.secret, claim.verify);
+  verifyWith(accessKey.secret, credentials.verify);
   call.accessKey = accessKey;
-  return checkPolicy(claim.policy, fields, runtime.clock.wallTimeMs());
+  return checkPolicy(credentials.policy, fields, runtime.clock.wallTimeMs());
 }
 
 async function tagsOfForm(fields: Fields): Promise<Pick<KeyAttributes, 'tags'>> {

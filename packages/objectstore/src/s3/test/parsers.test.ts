@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
 import { nodeRuntime } from 'kontiki';
-import { readClaim } from '../auth/index.js';
+import { readCredentials } from '../auth/index.js';
 import { checkPolicy } from '../auth/post-policy.js';
 import { AwsChunkedDecoder } from '../body/aws-chunked.js';
 import { Form } from '../body/form.js';
@@ -200,10 +200,10 @@ describe('request heads', () => {
     const property = fc.asyncProperty(fc.oneof(byUrl, byHeader), async (message) => {
       const isVerified = await attempt(() => {
         const request = parseRequest({ method: 'PUT', ...message }, ['localhost']);
-        const claim = readClaim(request);
+        const credentials = readCredentials(request);
         routeOf(request);
-        claim?.verify('secret', Date.UTC(2024, 0, 1));
-        return claim !== undefined;
+        credentials?.verify('secret', Date.UTC(2024, 0, 1));
+        return credentials !== undefined;
       });
       assert.notEqual(isVerified, true);
     });

@@ -89,7 +89,7 @@ function decommission(context: FaultContext): Promise<void> {
   });
 }
 
-/** A machine dies for good. The operator may remove it at once, or only much later. */
+/** A machine dies permanently. The operator may remove it at once, or only much later. */
 function lose({ run, machine, tell }: FaultContext): Promise<void> {
   return mishandling([machine], async () => {
     if (!run.tolerance.permits(machine)) return;

@@ -1,6 +1,6 @@
 /** Whatever a node promises to another is durable when the promise leaves. */
 import { SimInode } from 'kontiki/internal/simulator';
-import { CONTAINERS, PIPELINES } from '#src/datanode/rows.js';
+import { CONTAINERS, PIPELINES } from '#src/datanode/storage/rows.js';
 import { numberKey, numberOfKey } from '#src/db/keys.js';
 import type { AllocatedBlock } from '#src/model/blocks.js';
 import type { Heartbeat, ReplicaReport } from '#src/rpc/scm-api.js';

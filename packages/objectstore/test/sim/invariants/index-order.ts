@@ -3,7 +3,7 @@
  * row becomes durable after the bytes that it names, and a file goes after the rows that name it.
  */
 import { SimInode } from 'kontiki/internal/simulator';
-import { RECORD_HEADER_BYTES } from '#src/datanode/packs.js';
+import { RECORD_HEADER_BYTES } from '#src/datanode/storage/packs.js';
 import {
   APPLIED,
   BLOCKS,
@@ -14,7 +14,7 @@ import {
   PACKS,
   PIPELINES,
   TOMBSTONE,
-} from '#src/datanode/rows.js';
+} from '#src/datanode/storage/rows.js';
 import type { Batch } from '#src/db/engine/types.js';
 import { APPLIED as SERVICE_APPLIED } from '#src/db/executor.js';
 import { numberKey, numberOfKey } from '#src/db/keys.js';

@@ -1,5 +1,5 @@
 /** Bytes leave a disk only for a committed deletion, or when enough other copies exist. */
-import { BLOCKS, CONTAINERS, keyOf } from '#src/datanode/rows.js';
+import { BLOCKS, CONTAINERS, keyOf } from '#src/datanode/storage/rows.js';
 import { numberOfKey } from '#src/db/keys.js';
 import type { WrittenData } from '#src/rpc/om-api.js';
 import type { HeartbeatReply, ScmApi } from '#src/rpc/scm-api.js';

@@ -43,7 +43,7 @@ export function describeVersions(store: TestStore): void {
       });
     });
 
-    it('S3-55: adds delete markers, and removes versions for good', async () => {
+    it('S3-55: adds delete markers, and removes versions permanently', async () => {
       const b = await versioned();
       const [first, second] = [await put(`${b}/k`, '1'), await put(`${b}/k`, '2')];
       const { 'x-amz-version-id': marker, 'x-amz-delete-marker': isMarker } = await remove(

@@ -1,11 +1,11 @@
 /** The tables of the block index. */
 import type { TermIndex } from 'kontiki';
-import { numberKey } from '../db/keys.js';
-import { table } from '../db/types.js';
-import type { Pipeline } from '../model/blocks.js';
-import { type ChecksumType, type Chunk, lengthOf } from '../model/checksums.js';
-import type { BlockData } from '../proto/datanode-types.js';
-import type { ReplicaState } from '../rpc/scm-api.js';
+import { numberKey } from '../../db/keys.js';
+import { table } from '../../db/types.js';
+import type { Pipeline } from '../../model/blocks.js';
+import { type ChecksumType, type Chunk, lengthOf } from '../../model/checksums.js';
+import type { BlockData } from '../../proto/datanode-types.js';
+import type { ReplicaState } from '../../rpc/scm-api.js';
 
 export const INDEX_FORMAT = { name: 'datanode', version: 1 } as const;
 
@@ -20,7 +20,7 @@ export const MARKS = table<readonly string[]>('m');
 
 export interface PipelineRow extends Pipeline {
   /**
-   * Set once the group has stopped for good, since uncommitted entries are applied from then on:
+   * Set once the group has stopped permanently, since uncommitted entries are applied from then on:
    * the containers to create if they were never written.
    */
   readonly closingWith?: readonly number[];

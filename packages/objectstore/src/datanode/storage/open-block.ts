@@ -1,15 +1,15 @@
-import { SMALL_BLOCK_BYTES } from '../model/blocks.js';
+import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import {
   ChecksumType,
   type Chunk,
   matchesChunk,
   RunningChecksums,
   sameChunk,
-} from '../model/checksums.js';
-import { StoreError } from '../model/errors.js';
-import { asBuffer } from '../proto/wire.js';
-import { codeOf, type Environment, removeFile } from './environment.js';
-import { Semaphore } from './limits.js';
+} from '../../model/checksums.js';
+import { StoreError } from '../../model/errors.js';
+import { asBuffer } from '../../proto/wire.js';
+import { codeOf, type Environment, removeFile } from '../environment.js';
+import { Semaphore } from '../limits.js';
 
 /** What a block uses of its container. */
 export interface BlockOwner {

@@ -1,9 +1,9 @@
 import { loanOf } from 'kontiki';
-import { type Chunk, sameChunk, sliceChunk } from '../model/checksums.js';
-import { StoreError } from '../model/errors.js';
-import { nameOf } from '../rpc/datanode/reads.js';
+import { type Chunk, sameChunk, sliceChunk } from '../../model/checksums.js';
+import { StoreError } from '../../model/errors.js';
+import { nameOf } from '../../rpc/datanode/reads.js';
+import type { Environment } from '../environment.js';
 import type { Container } from './container.js';
-import type { Environment } from './environment.js';
 import { readChunkAt } from './open-block.js';
 import { RECORD_HEADER_BYTES } from './packs.js';
 import { type Block, createBlock } from './rows.js';

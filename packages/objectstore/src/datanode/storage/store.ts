@@ -1,12 +1,12 @@
-import { numberKey, numberOfKey } from '../db/keys.js';
-import { messageOf, StoreError } from '../model/errors.js';
+import { numberKey, numberOfKey } from '../../db/keys.js';
+import { messageOf, StoreError } from '../../model/errors.js';
+import type { Disk } from '../disk/disk.js';
+import { isInStep } from '../disk/disk-marks.js';
+import { type DiskOwner, type DiskPaths, Disks } from '../disk/disks.js';
+import { isDoubtful, setAside, takeBack } from '../disk/set-aside.js';
+import { codeOf, type Environment, makeDirectory } from '../environment.js';
 import { Container, type ContainerListener } from './container.js';
-import type { Disk } from './disk.js';
-import { isInStep } from './disk-marks.js';
-import { type DiskOwner, type DiskPaths, Disks } from './disks.js';
-import { codeOf, type Environment, makeDirectory } from './environment.js';
 import { CONTAINERS, type ContainerRow, PIPELINES } from './rows.js';
-import { isDoubtful, setAside, takeBack } from './set-aside.js';
 
 /** What a store tells its datanode. */
 export interface StoreEvents {

@@ -13,16 +13,21 @@ import {
   type TermIndex,
   type TransactionContext,
 } from 'kontiki';
-import type { NodeRef, Pipeline } from '../model/blocks.js';
-import { messageOf } from '../model/errors.js';
-import { decodeRequest, encodeRequest, splitFrame } from '../proto/datanode-request.js';
-import { encodeResponse } from '../proto/datanode-response.js';
-import { Command, createRequest, type DatanodeRequest, Result } from '../proto/datanode-types.js';
+import type { NodeRef, Pipeline } from '../../model/blocks.js';
+import { messageOf } from '../../model/errors.js';
+import { decodeRequest, encodeRequest, splitFrame } from '../../proto/datanode-request.js';
+import { encodeResponse } from '../../proto/datanode-response.js';
+import {
+  Command,
+  createRequest,
+  type DatanodeRequest,
+  Result,
+} from '../../proto/datanode-types.js';
+import { APPLIED } from '../storage/rows.js';
 import { admit, checkWrite, refusal, unknownChunks, writableContainer } from './admission.js';
 import { Applier, type ApplierDependencies } from './apply.js';
 import { openBlockStream, parseStreamHeader } from './block-stream.js';
 import { COMMIT_MARKER, EntryData, type EntryDataDependencies } from './entry-data.js';
-import { APPLIED } from './rows.js';
 
 /** What the pipelines of one datanode hold as leaders. */
 export interface LeaderMemory {

@@ -1,6 +1,8 @@
 import { resolve } from 'node:path';
-import { messageOf } from '../model/errors.js';
-import { createDirectory } from '../rpc/file-system.js';
+import { messageOf } from '../../model/errors.js';
+import { createDirectory } from '../../rpc/file-system.js';
+import { codeOf, type Environment } from '../environment.js';
+import { DISKS, INDEX_ID } from '../storage/rows.js';
 import { Disk } from './disk.js';
 import {
   checkOwner,
@@ -12,8 +14,6 @@ import {
   readDiskIdentity,
 } from './disk-identity.js';
 import { renewMark } from './disk-marks.js';
-import { codeOf, type Environment } from './environment.js';
-import { DISKS, INDEX_ID } from './rows.js';
 
 export interface DiskOwner {
   readonly clusterId: string;

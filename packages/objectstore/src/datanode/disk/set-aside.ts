@@ -2,9 +2,10 @@
  * The folder `set-aside` of a disk takes the files that a container no longer accounts for, if the
  * block index may be wrong about them. Only an operator deletes from it.
  */
-import type { Container } from './container.js';
+
+import { codeOf, type Environment, makeDirectory } from '../environment.js';
+import type { Container } from '../storage/container.js';
 import type { Disk } from './disk.js';
-import { codeOf, type Environment, makeDirectory } from './environment.js';
 
 export const setAsideDirectoryOf = (disk: Disk): string => `${disk.path}/set-aside`;
 

@@ -3,21 +3,21 @@
  * whose bits have rotted unread reports nothing. So this node has every block of the replicas that
  * stay read and verified, and compares their lists with its own.
  */
-import type { NodeRef } from '../model/blocks.js';
-import { chunksAgree, lengthOf } from '../model/checksums.js';
-import { StoreError } from '../model/errors.js';
-import type { BlockData } from '../proto/datanode-types.js';
-import { listPage } from '../rpc/datanode/reads.js';
-import type { Container } from './container.js';
-import type { SyncDependencies } from './container-sync.js';
+import type { NodeRef } from '../../model/blocks.js';
+import { chunksAgree, lengthOf } from '../../model/checksums.js';
+import { StoreError } from '../../model/errors.js';
+import type { BlockData } from '../../proto/datanode-types.js';
+import { listPage } from '../../rpc/datanode/reads.js';
+import type { Container } from '../storage/container.js';
+import type { RepairDependencies } from './container-repair.js';
 
 /** The result of one comparison. */
 export interface Proof {
-  readonly keeperIds: string;
+  readonly holderIds: string;
   readonly atMs: number;
-  /** The local blocks that a keeper lacks. A deletion that is on its way here may explain them. */
+  /** The local blocks that a kept replica lacks. A deletion in flight may explain them. */
   readonly uncovered: readonly number[];
-  /** The last deletion that a keeper has applied. */
+  /** The last deletion that a kept replica has applied. */
   readonly deletionSequence: number;
 }
 
@@ -25,27 +25,27 @@ const PAGE_BLOCKS = 256;
 /** A proof that waited longer for its command is made again. */
 const PROOF_VALID_MS = 60_000;
 
-const idsOf = (keepers: readonly NodeRef[]): string => `${keepers.map(({ id }) => id).sort()}`;
+const idsOf = (keptOn: readonly NodeRef[]): string => `${keptOn.map(({ id }) => id).sort()}`;
 
-/** Rejects if a keeper is corrupt, which that keeper then reports to the SCM. */
-export async function compareWithKeepers(
-  deps: SyncDependencies,
+/** Rejects if a kept replica is corrupt, which its node then reports to the SCM. */
+export async function compareWithKept(
+  deps: RepairDependencies,
   container: Container,
-  keepers: readonly NodeRef[],
+  keptOn: readonly NodeRef[],
 ): Promise<Proof> {
   const { connections, throttle, environment } = deps;
   const { signal, runtime } = environment;
   const uncovered = new Set<number>();
   let deletionSequence = 0;
-  for (const keeper of keepers) {
+  for (const holder of keptOn) {
     for (let localId = 0; Number.isFinite(localId); ) {
       const options = { limit: PAGE_BLOCKS, verify: true, signal };
       const from = { containerId: container.id, localId };
-      const page = await listPage(connections, keeper, from, options);
+      const page = await listPage(connections, holder, from, options);
       const corruption = page.blocks.find((block) => block.corruption)?.corruption;
       if (!page.isClosed || corruption !== undefined) {
         const why = corruption ?? 'it is not closed';
-        throw new StoreError('Unavailable', `the replica at ${keeper.address} is no copy: ${why}`);
+        throw new StoreError('Unavailable', `the replica at ${holder.address} is no copy: ${why}`);
       }
       const to = page.blocks.at(-1)?.localId ?? Number.POSITIVE_INFINITY;
       for (const id of await lackedBy(page.blocks, container, localId, to)) uncovered.add(id);
@@ -55,16 +55,16 @@ export async function compareWithKeepers(
     }
   }
   const atMs = runtime.clock.nowMs();
-  return { keeperIds: idsOf(keepers), atMs, uncovered: [...uncovered], deletionSequence };
+  return { holderIds: idsOf(keptOn), atMs, uncovered: [...uncovered], deletionSequence };
 }
 
-/** What to do with an excess replica now. `merge`: it has blocks that the keepers need first. */
+/** What to do with an excess replica now. `merge`: it has blocks that the others need first. */
 export function judge(
   proof: Proof | undefined,
   container: Container,
-  { keepers, nowMs }: { readonly keepers: readonly NodeRef[]; readonly nowMs: number },
+  { keptOn, nowMs }: { readonly keptOn: readonly NodeRef[]; readonly nowMs: number },
 ): 'compare' | 'wait' | 'merge' | 'delete' {
-  if (proof?.keeperIds !== idsOf(keepers) || nowMs - proof.atMs > PROOF_VALID_MS) return 'compare';
+  if (proof?.holderIds !== idsOf(keptOn) || nowMs - proof.atMs > PROOF_VALID_MS) return 'compare';
   if (proof.uncovered.every((id) => typeof container.find(id) !== 'object')) return 'delete';
   return container.row.deletionSequence < proof.deletionSequence ? 'wait' : 'merge';
 }

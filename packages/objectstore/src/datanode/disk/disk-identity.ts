@@ -2,9 +2,9 @@
 import { dirname } from 'node:path';
 import { RaftGroupId, type Runtime, type VirtualFileSystem } from 'kontiki';
 import * as v from 'valibot';
-import { StoreError } from '../model/errors.js';
-import { decodeJson, encodeJson } from '../rpc/control-protocol.js';
-import { codeOf, replaceFile } from './environment.js';
+import { StoreError } from '../../model/errors.js';
+import { decodeJson, encodeJson } from '../../rpc/control-protocol.js';
+import { codeOf, replaceFile } from '../environment.js';
 
 const FORMAT_VERSION = 1;
 const IDENTITY_FILE = 'disk.json';

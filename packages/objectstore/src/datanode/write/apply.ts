@@ -1,19 +1,19 @@
 import type { TermIndex } from 'kontiki';
-import type { Transaction } from '../db/types.js';
-import { StoreError } from '../model/errors.js';
+import type { Transaction } from '../../db/types.js';
+import { StoreError } from '../../model/errors.js';
 import {
   Command,
   type DatanodeRequest,
   type DatanodeResponse,
   Result,
-} from '../proto/datanode-types.js';
-import { nameOf } from '../rpc/datanode/reads.js';
-import { hasChunks } from './block-reader.js';
-import type { Container } from './container.js';
-import type { Environment } from './environment.js';
-import type { Tasks } from './limits.js';
-import { APPLIED, createBlock } from './rows.js';
-import type { Store } from './store.js';
+} from '../../proto/datanode-types.js';
+import { nameOf } from '../../rpc/datanode/reads.js';
+import type { Environment } from '../environment.js';
+import type { Tasks } from '../limits.js';
+import { hasChunks } from '../storage/block-reader.js';
+import type { Container } from '../storage/container.js';
+import { APPLIED, createBlock } from '../storage/rows.js';
+import type { Store } from '../storage/store.js';
 
 export interface ApplierDependencies {
   readonly environment: Environment;

@@ -9,8 +9,8 @@
  */
 import { crc32c } from '@node-rs/crc32';
 import type { TermIndex } from 'kontiki';
-import type { Chunk } from '../model/checksums.js';
-import { codeOf, type Environment } from './environment.js';
+import type { Chunk } from '../../model/checksums.js';
+import { codeOf, type Environment } from '../environment.js';
 import type { PackPosition } from './rows.js';
 
 export const RECORD_HEADER_BYTES = 32;

@@ -7,17 +7,17 @@ import {
   type StoredEntry,
   type TermIndex,
 } from 'kontiki';
-import type { NodeRef, Pipeline } from '../model/blocks.js';
-import { messageOf } from '../model/errors.js';
-import { decodeRequest } from '../proto/datanode-request.js';
-import { Command } from '../proto/datanode-types.js';
-import { groupOf } from '../rpc/datanode/pipeline-group.js';
-import type { PipelineReport } from '../rpc/scm-api.js';
+import type { NodeRef, Pipeline } from '../../model/blocks.js';
+import { messageOf } from '../../model/errors.js';
+import { decodeRequest } from '../../proto/datanode-request.js';
+import { Command } from '../../proto/datanode-types.js';
+import { groupOf } from '../../rpc/datanode/pipeline-group.js';
+import type { PipelineReport } from '../../rpc/scm-api.js';
+import { codeOf } from '../environment.js';
+import { Semaphore } from '../limits.js';
+import type { Container } from '../storage/container.js';
+import { APPLIED, PIPELINES, type PipelineRow } from '../storage/rows.js';
 import { Applier } from './apply.js';
-import type { Container } from './container.js';
-import { codeOf } from './environment.js';
-import { Semaphore } from './limits.js';
-import { APPLIED, PIPELINES, type PipelineRow } from './rows.js';
 import { PipelineMachine, type PipelineMachineDependencies } from './state-machine.js';
 
 interface Member {

@@ -1,16 +1,16 @@
 import { type LogEntry, NoSpaceError } from 'kontiki';
-import type { NodeRef } from '../model/blocks.js';
-import { ChecksumType, type Chunk, matchesChunk } from '../model/checksums.js';
-import { messageOf, StoreError } from '../model/errors.js';
-import { Command, createRequest, type DatanodeRequest } from '../proto/datanode-types.js';
-import type { ReadConnections } from '../rpc/datanode/read-connections.js';
-import { nameOf } from '../rpc/datanode/reads.js';
-import { backoffMs, sleep } from '../rpc/time.js';
-import { readLogged } from './block-reader.js';
-import type { Container } from './container.js';
-import type { Environment } from './environment.js';
-import type { Semaphore } from './limits.js';
-import type { Store } from './store.js';
+import type { NodeRef } from '../../model/blocks.js';
+import { ChecksumType, type Chunk, matchesChunk } from '../../model/checksums.js';
+import { messageOf, StoreError } from '../../model/errors.js';
+import { Command, createRequest, type DatanodeRequest } from '../../proto/datanode-types.js';
+import type { ReadConnections } from '../../rpc/datanode/read-connections.js';
+import { nameOf } from '../../rpc/datanode/reads.js';
+import { backoffMs, sleep } from '../../rpc/time.js';
+import type { Environment } from '../environment.js';
+import type { Semaphore } from '../limits.js';
+import { readLogged } from '../storage/block-reader.js';
+import type { Container } from '../storage/container.js';
+import type { Store } from '../storage/store.js';
 
 /**
  * The state machine data of a PutBlock. With it, the log waits for `EntryData.write`, so that no

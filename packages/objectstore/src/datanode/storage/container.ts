@@ -1,10 +1,10 @@
-import { numberKey, numberOfKey } from '../db/keys.js';
-import type { Table, Transaction } from '../db/types.js';
-import type { Chunk } from '../model/checksums.js';
-import type { ReplicaReport } from '../rpc/scm-api.js';
-import type { Disk } from './disk.js';
-import type { Environment } from './environment.js';
-import { Semaphore } from './limits.js';
+import { numberKey, numberOfKey } from '../../db/keys.js';
+import type { Table, Transaction } from '../../db/types.js';
+import type { Chunk } from '../../model/checksums.js';
+import type { ReplicaReport } from '../../rpc/scm-api.js';
+import type { Disk } from '../disk/disk.js';
+import type { Environment } from '../environment.js';
+import { Semaphore } from '../limits.js';
 import { OpenBlock } from './open-block.js';
 import { Packs, RECORD_HEADER_BYTES } from './packs.js';
 import {

@@ -1,7 +1,7 @@
 import { loanOf } from 'kontiki';
-import { MAX_BLOCK_BYTES, SMALL_BLOCK_BYTES } from '../model/blocks.js';
-import { type Chunk, chunkOf, digestOf } from '../model/checksums.js';
-import { isStoreError, messageOf, type Reason, StoreError } from '../model/errors.js';
+import { MAX_BLOCK_BYTES, SMALL_BLOCK_BYTES } from '../../model/blocks.js';
+import { type Chunk, chunkOf, digestOf } from '../../model/checksums.js';
+import { isStoreError, messageOf, type Reason, StoreError } from '../../model/errors.js';
 import {
   type BlockData,
   Command,
@@ -10,13 +10,19 @@ import {
   type DatanodeResponse,
   MAX_CHUNK_BYTES,
   Result,
-} from '../proto/datanode-types.js';
-import { nameOf } from '../rpc/datanode/reads.js';
-import { findCommitted, PIECE_BYTES, piecesOf, readLogged, readPiece } from './block-reader.js';
-import type { Container } from './container.js';
-import type { Environment } from './environment.js';
-import type { Block } from './rows.js';
-import type { Store } from './store.js';
+} from '../../proto/datanode-types.js';
+import { nameOf } from '../../rpc/datanode/reads.js';
+import type { Environment } from '../environment.js';
+import {
+  findCommitted,
+  PIECE_BYTES,
+  piecesOf,
+  readLogged,
+  readPiece,
+} from '../storage/block-reader.js';
+import type { Container } from '../storage/container.js';
+import type { Block } from '../storage/rows.js';
+import type { Store } from '../storage/store.js';
 
 /** The limits of a page of ListBlock: its blocks, their checksums, and what it verifies. */
 const MAX_PAGE_BLOCKS = 1000;

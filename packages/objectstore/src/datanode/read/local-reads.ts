@@ -1,10 +1,10 @@
 import type { Runtime } from 'kontiki';
-import { StoreError } from '../model/errors.js';
-import type { DatanodeRequest, DatanodeResponse } from '../proto/datanode-types.js';
-import { type ReadSource, refusalOf } from '../rpc/datanode/read-connections.js';
-import { Watchdog } from '../rpc/datanode/watchdog.js';
-import { unlessAborted } from '../rpc/time.js';
-import type { Environment } from './environment.js';
+import { StoreError } from '../../model/errors.js';
+import type { DatanodeRequest, DatanodeResponse } from '../../proto/datanode-types.js';
+import { type ReadSource, refusalOf } from '../../rpc/datanode/read-connections.js';
+import { Watchdog } from '../../rpc/datanode/watchdog.js';
+import { unlessAborted } from '../../rpc/time.js';
+import type { Environment } from '../environment.js';
 import { failureOf } from './read-requests.js';
 import type { ReadServiceDependencies } from './read-service.js';
 

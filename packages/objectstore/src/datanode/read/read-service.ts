@@ -1,11 +1,15 @@
 import { type Loan, loanOf, type ServerStream, StatusCode, type StreamListener } from 'kontiki';
-import { SMALL_BLOCK_BYTES } from '../model/blocks.js';
-import { messageOf } from '../model/errors.js';
-import { decodeRequest } from '../proto/datanode-request.js';
-import { encodeResponse } from '../proto/datanode-response.js';
-import { Command, type DatanodeRequest, type DatanodeResponse } from '../proto/datanode-types.js';
-import type { Semaphore } from './limits.js';
-import type { DatanodeMetrics } from './metrics.js';
+import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
+import { messageOf } from '../../model/errors.js';
+import { decodeRequest } from '../../proto/datanode-request.js';
+import { encodeResponse } from '../../proto/datanode-response.js';
+import {
+  Command,
+  type DatanodeRequest,
+  type DatanodeResponse,
+} from '../../proto/datanode-types.js';
+import type { Semaphore } from '../limits.js';
+import type { DatanodeMetrics } from '../metrics.js';
 import { failureOf, type ReadRequests } from './read-requests.js';
 
 export interface ReadServiceDependencies {

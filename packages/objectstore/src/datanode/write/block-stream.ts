@@ -1,14 +1,14 @@
 import type { DataStreamSink, Logger } from 'kontiki';
-import { MAX_BLOCK_BYTES } from '../model/blocks.js';
-import type { RunningChecksums } from '../model/checksums.js';
-import { decodeRequest, splitFrame } from '../proto/datanode-request.js';
-import { Command, commandName, type DatanodeRequest } from '../proto/datanode-types.js';
-import { nameOf } from '../rpc/datanode/reads.js';
+import { MAX_BLOCK_BYTES } from '../../model/blocks.js';
+import type { RunningChecksums } from '../../model/checksums.js';
+import { decodeRequest, splitFrame } from '../../proto/datanode-request.js';
+import { Command, commandName, type DatanodeRequest } from '../../proto/datanode-types.js';
+import { nameOf } from '../../rpc/datanode/reads.js';
+import type { Environment } from '../environment.js';
+import type { Container } from '../storage/container.js';
+import type { OpenBlock } from '../storage/open-block.js';
+import type { Store } from '../storage/store.js';
 import { checkIds, notOpen, refusal, writableContainer } from './admission.js';
-import type { Container } from './container.js';
-import type { Environment } from './environment.js';
-import type { OpenBlock } from './open-block.js';
-import type { Store } from './store.js';
 
 /** Ozone's client ends a stream with a copy of its last PutBlock, which is cut off again. */
 const MAX_TRAILER_BYTES = 1024 * 1024 + 4;

@@ -7,10 +7,11 @@
  * mark, then the disk gets the new one, and then the index drops the old one, so that a crash at
  * any step leaves the disk's mark among those of the index.
  */
+
+import { codeOf, type Environment, replaceFile } from '../environment.js';
+import { MARKS } from '../storage/rows.js';
 import type { Disk } from './disk.js';
 import { randomUuid } from './disk-identity.js';
-import { codeOf, type Environment, replaceFile } from './environment.js';
-import { MARKS } from './rows.js';
 
 type Dependencies = Pick<Environment, 'fs' | 'index' | 'runtime'>;
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodeRuntime } from 'kontiki';
-import { StoreError } from '../model/errors.js';
-import { Command, createRequest } from '../proto/datanode-types.js';
+import { StoreError } from '../../model/errors.js';
+import { Command, createRequest } from '../../proto/datanode-types.js';
 import { LocalReads } from './local-reads.js';
 import type { ReadServiceDependencies } from './read-service.js';
 

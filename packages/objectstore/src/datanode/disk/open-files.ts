@@ -1,5 +1,5 @@
 import type { Logger, VirtualFile, VirtualFileSystem } from 'kontiki';
-import { messageOf } from '../model/errors.js';
+import { messageOf } from '../../model/errors.js';
 
 /** Whether a file must exist, is created if it does not, or must not exist. */
 export type OpenMode = 'existing' | 'create' | 'new';

@@ -1,13 +1,13 @@
 import type { Timer } from 'kontiki';
 import { loanOf } from 'kontiki';
-import { isStoreError, messageOf } from '../model/errors.js';
-import { piecesOf, readPiece } from './block-reader.js';
-import type { Container } from './container.js';
-import { compact, sweep } from './deletion.js';
-import { codeOf, type Environment } from './environment.js';
-import { type Tasks, Throttle } from './limits.js';
-import { APPLIED, type ContainerRow } from './rows.js';
-import type { Store } from './store.js';
+import { isStoreError, messageOf } from '../../model/errors.js';
+import { codeOf, type Environment } from '../environment.js';
+import { type Tasks, Throttle } from '../limits.js';
+import { piecesOf, readPiece } from '../storage/block-reader.js';
+import type { Container } from '../storage/container.js';
+import { compact, sweep } from '../storage/deletion.js';
+import { APPLIED, type ContainerRow } from '../storage/rows.js';
+import type { Store } from '../storage/store.js';
 
 /** The longest pause between two looks for containers to scrub and blocks to forget. */
 const PATROL_MS = 60_000;

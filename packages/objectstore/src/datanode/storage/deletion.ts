@@ -1,11 +1,11 @@
 /** Deleting blocks, and reclaiming their space. Callers hold `Container.exclusive`. */
-import { isStoreError } from '../model/errors.js';
+import { isStoreError } from '../../model/errors.js';
+import { isDoubtful, setAside } from '../disk/set-aside.js';
+import { type Environment, removeFile } from '../environment.js';
+import { allFinished } from '../limits.js';
 import { readPiece } from './block-reader.js';
 import type { Container } from './container.js';
-import { type Environment, removeFile } from './environment.js';
-import { allFinished } from './limits.js';
 import { type Block, keyOf, PACKS, type PackRow } from './rows.js';
-import { isDoubtful, setAside } from './set-aside.js';
 
 /** A pack is compacted when at most this part of it is live. */
 const LIVE_RATIO = 0.5;

@@ -1,6 +1,6 @@
 /** What a pipeline's leader checks before it logs a write. */
 import { StateMachineException } from 'kontiki';
-import { MAX_BLOCK_BYTES, SMALL_BLOCK_BYTES } from '../model/blocks.js';
+import { MAX_BLOCK_BYTES, SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import {
   ChecksumType,
   type Chunk,
@@ -9,17 +9,17 @@ import {
   lengthOf,
   matchesChunk,
   sameChunk,
-} from '../model/checksums.js';
+} from '../../model/checksums.js';
 import {
   CONTAINER_NOT_OPEN_CLASS,
   Command,
   commandName,
   type DatanodeRequest,
   MAX_CHUNK_BYTES,
-} from '../proto/datanode-types.js';
-import { nameOf } from '../rpc/datanode/reads.js';
-import type { Container } from './container.js';
-import type { Store } from './store.js';
+} from '../../proto/datanode-types.js';
+import { nameOf } from '../../rpc/datanode/reads.js';
+import type { Container } from '../storage/container.js';
+import type { Store } from '../storage/store.js';
 
 /** Smaller ranges would let the checksums of a block outgrow a message. */
 const MIN_BYTES_PER_CHECKSUM = 1024;

@@ -1,20 +1,25 @@
-import { type NodeRef, SMALL_BLOCK_BYTES } from '../model/blocks.js';
-import { type Chunk, chunksAgree, lengthOf, matchesChunk } from '../model/checksums.js';
-import { isStoreError, messageOf, StoreError } from '../model/errors.js';
-import { type BlockData, type BlockPage, Command, createRequest } from '../proto/datanode-types.js';
-import type { ReadConnections } from '../rpc/datanode/read-connections.js';
-import { listPage, nameOf } from '../rpc/datanode/reads.js';
-import type { ContainerHistory } from '../rpc/scm-api.js';
-import { hasChunks, piecesOf, tryPiece } from './block-reader.js';
-import type { Container } from './container.js';
-import { removeBlockFiles } from './deletion.js';
-import { type Environment, makeDirectory, removeFile } from './environment.js';
-import { allFinished, Semaphore, type Throttle } from './limits.js';
-import { type Block, createBlock, type PackPosition } from './rows.js';
-import { setAside } from './set-aside.js';
-import type { Store } from './store.js';
+import { type NodeRef, SMALL_BLOCK_BYTES } from '../../model/blocks.js';
+import { type Chunk, chunksAgree, lengthOf, matchesChunk } from '../../model/checksums.js';
+import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
+import {
+  type BlockData,
+  type BlockPage,
+  Command,
+  createRequest,
+} from '../../proto/datanode-types.js';
+import type { ReadConnections } from '../../rpc/datanode/read-connections.js';
+import { listPage, nameOf } from '../../rpc/datanode/reads.js';
+import type { ContainerHistory } from '../../rpc/scm-api.js';
+import { setAside } from '../disk/set-aside.js';
+import { type Environment, makeDirectory, removeFile } from '../environment.js';
+import { allFinished, Semaphore, type Throttle } from '../limits.js';
+import { hasChunks, piecesOf, tryPiece } from '../storage/block-reader.js';
+import type { Container } from '../storage/container.js';
+import { removeBlockFiles } from '../storage/deletion.js';
+import { type Block, createBlock, type PackPosition } from '../storage/rows.js';
+import type { Store } from '../storage/store.js';
 
-export interface SyncDependencies {
+export interface RepairDependencies {
   readonly environment: Environment;
   readonly store: Store;
   readonly connections: ReadConnections;
@@ -26,7 +31,7 @@ const PAGE_BLOCKS = 512;
 /** Blocks in flight, each with at most one piece in memory. */
 const PARALLEL_BLOCKS = 8;
 
-export type SyncOrder = {
+export type RepairOrder = {
   readonly containerId: number;
   readonly sources: readonly NodeRef[];
 } & ContainerHistory;
@@ -37,18 +42,18 @@ export type SyncOrder = {
  * may have been closed by force, or restored from an old copy. The replica instead goes back to the
  * earlier of the two deletion sequences, and the SCM sends it the deletions after that again.
  */
-export class ContainerSync {
+export class ContainerRepair {
   copiedBytes = 0;
-  readonly #deps: SyncDependencies;
+  readonly #deps: RepairDependencies;
   readonly #id: number;
   readonly #history: ContainerHistory;
   readonly #signal: AbortSignal;
   /** A source that cannot be reached moves to the end. */
   readonly #sources: NodeRef[];
-  /** The blocks of which no source has a good copy. */
+  /** The blocks of which no source has an intact copy. */
   readonly #lost: number[] = [];
 
-  constructor(deps: SyncDependencies, order: SyncOrder, signal: AbortSignal) {
+  constructor(deps: RepairDependencies, order: RepairOrder, signal: AbortSignal) {
     this.#deps = deps;
     this.#id = order.containerId;
     this.#history = order;
@@ -77,7 +82,7 @@ export class ContainerSync {
     if (this.#lost.length === 0) return;
     const name = nameOf({ containerId: this.#id, localId: this.#lost[0] ?? 0 });
     const more = this.#lost.length > 1 ? ` and ${this.#lost.length - 1} more` : '';
-    throw new StoreError('Corrupt', `no source has a good copy of ${name}${more}`);
+    throw new StoreError('Corrupt', `no source has an intact copy of ${name}${more}`);
   }
 
   async #chooseSource(): Promise<[NodeRef, BlockPage]> {
@@ -161,14 +166,14 @@ export class ContainerSync {
         return found === undefined ? !isAhead : found !== 'deleted';
       });
       let hasFailed = false;
-      const syncOne = async (block: BlockData): Promise<void> => {
+      const repairOne = async (block: BlockData): Promise<void> => {
         if (hasFailed) return;
-        await this.#syncBlock(container, source, block).catch((error) => {
+        await this.#repairBlock(container, source, block).catch((error) => {
           hasFailed = true;
           throw error;
         });
       };
-      await allFinished(wanted.map((block) => permits.run(() => syncOne(block))));
+      await allFinished(wanted.map((block) => permits.run(() => repairOne(block))));
       await index.capacity();
       from = to + 1;
     }
@@ -225,7 +230,7 @@ export class ContainerSync {
     }
   }
 
-  async #syncBlock(container: Container, source: NodeRef, wanted: BlockData): Promise<void> {
+  async #repairBlock(container: Container, source: NodeRef, wanted: BlockData): Promise<void> {
     const { environment } = this.#deps;
     const { localId, commitSequenceId, chunks } = wanted;
     const found = container.find(localId);
@@ -242,12 +247,12 @@ export class ContainerSync {
       await container.preserve();
       await setAside(environment, container, `${localId}.block`);
     }
-    let isGood = agrees && local.length === lengthOf(chunks);
-    for (const piece of isGood ? piecesOf(wanted) : []) {
-      isGood &&= (await readLocal(piece)) !== undefined;
+    let isIntact = agrees && local.length === lengthOf(chunks);
+    for (const piece of isIntact ? piecesOf(wanted) : []) {
+      isIntact &&= (await readLocal(piece)) !== undefined;
     }
     let record = local?.record;
-    if (!isGood) {
+    if (!isIntact) {
       try {
         const read = async (piece: Chunk) => (await readLocal(piece)) ?? this.#fetch(wanted, piece);
         record = await this.#write(container, wanted, read);
@@ -261,7 +266,7 @@ export class ContainerSync {
         if (!agrees) record = undefined;
       }
     }
-    if (isGood && local?.commitSequenceId === commitSequenceId) return;
+    if (isIntact && local?.commitSequenceId === commitSequenceId) return;
     const block = createBlock(localId, commitSequenceId, chunks, record);
     environment.index.write((tx) => container.replace(tx, localId, [found, block]));
   }
@@ -306,7 +311,7 @@ export class ContainerSync {
   /** Throws `Corrupt` only if every source has answered, and none has these bytes. */
   async #fetch({ localId }: BlockData, piece: Chunk): Promise<Uint8Array> {
     const { connections, environment, nodeId } = this.#deps;
-    let failure = new StoreError('Corrupt', 'no source has a good copy');
+    let failure = new StoreError('Corrupt', 'no source has an intact copy');
     for (const source of this.#sources.filter(({ id }) => id !== nodeId)) {
       const request = createRequest(Command.ReadChunk, this.#id, localId);
       request.chunk = piece;

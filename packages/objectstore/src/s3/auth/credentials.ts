@@ -13,7 +13,7 @@ export interface ChunkVerifier {
 }
 
 /** Who a request says that it comes from. */
-export interface Claim {
+export interface RequestCredentials {
   readonly accessKeyId: string;
   /** The headers of the request, with those that a presigned URL carries in its query. */
   readonly headers: Headers;
