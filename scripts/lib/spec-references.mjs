@@ -42,7 +42,7 @@ function targetsOf(reference, pages) {
       const parts = /^\d[\d.]*-\d[\d.]*$/.test(word) ? word.split('-') : [word];
       for (const anchor of parts.map((part) => part.replace(/[.:]$/, ''))) {
         if (RULE.test(anchor)) {
-          page = 'consensus';
+          page = anchor.startsWith('O-') ? 'objectstore' : 'consensus';
           targets.push([page, anchor]);
         } else if (SECTION.test(anchor) || anchor.includes(' ')) {
           targets.push([page ?? (/^[AB]\d/.test(anchor) ? 'consensus' : undefined), anchor]);

@@ -5,8 +5,9 @@ import { createConsoleLogger, NULL_LOGGER, withPrefix } from 'kontiki';
 import { eventually } from 'kontiki/testing';
 import { ObjectStore } from '../client/object-store.js';
 import type { NodeOptions } from './options.js';
+import { machinePlatform } from './platform.js';
 import { type PortRange, reservePorts } from './ports.js';
-import { type StoreNode, startNode } from './store-node.js';
+import { type StoreNode, startNodeOn } from './store-node.js';
 
 export const WAIT_MS = 90_000;
 
@@ -29,12 +30,21 @@ export async function inProcessCluster(slots: number, common: Partial<NodeOption
   const directoryOf = (index: number) => join(folder, `n${index}`);
   const controller = new AbortController();
   const starts: Promise<unknown>[] = [];
+  /** How far the wall clock of each node is ahead. It may change while the node runs. */
+  const clockOffsetsMs = addresses.map(() => 0);
+  const platformOf = (index: number) => {
+    const platform = machinePlatform();
+    const { clock } = platform.runtime;
+    const wallTimeMs = () => clock.wallTimeMs() + clockOffsetsMs[index]!;
+    const own = Object.assign(Object.create(clock), { wallTimeMs });
+    return { ...platform, runtime: { ...platform.runtime, clock: own } };
+  };
 
   const start = (index: number, options: Partial<NodeOptions> = {}) => {
     const logger = level ? withPrefix(createConsoleLogger({ level }), `n${index}`) : NULL_LOGGER;
     const own = { directory: directoryOf(index), address: addresses[index], s3: { port: 0 } };
     const all = { ...QUICK, ...own, logger, signal: controller.signal, ...common, ...options };
-    const started = startNode(all).then((node) => {
+    const started = startNodeOn(platformOf(index), all).then((node) => {
       nodes[index] = node;
       return node;
     });
@@ -48,6 +58,7 @@ export async function inProcessCluster(slots: number, common: Partial<NodeOption
   return {
     addresses,
     nodes,
+    clockOffsetsMs,
     directoryOf,
     start,
     stop,

@@ -3,49 +3,13 @@
  * disks.
  */
 import assert from 'node:assert/strict';
-import { randomBytes } from 'node:crypto';
-import { cp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { cp, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { eventually } from 'kontiki/testing';
-import type { ObjectStore } from '../client/object-store.js';
 import { inProcessCluster, untilHealthy, WAIT_MS } from './cluster.test-support.js';
-
-/** Writes small and large keys in turn, and returns a check that reads them back. */
-async function fill(store: ObjectStore, name: string, count = 2) {
-  const bodies = Array.from({ length: count }, (_, n) => randomBytes(n % 2 ? 300_000 : 1000));
-  await store.createBucket('data', { ifMissing: true });
-  for (const [n, body] of bodies.entries()) await store.put('data', `${name}${n}`, body);
-  return async (reader: ObjectStore) => {
-    for (const [n, body] of bodies.entries()) {
-      assert.ok(body.equals(await reader.getBytes('data', `${name}${n}`)), `${name}${n}`);
-    }
-  };
-}
-
-function untilFinding(store: ObjectStore, pattern: RegExp) {
-  let last: unknown;
-  return eventually(
-    () => `status finds ${pattern}: ${JSON.stringify(last)}`,
-    async () => {
-      const { findings } = await store.admin.status();
-      last = findings;
-      return findings.find(({ what }) => pattern.test(what));
-    },
-    WAIT_MS,
-  );
-}
-
-async function blockFilesIn(directory: string): Promise<string[]> {
-  const names = await readdir(directory, { recursive: true });
-  return names.filter((name) => name.endsWith('.block')).map((name) => join(directory, name));
-}
-
-async function replace(directory: string, copy: string): Promise<void> {
-  await rm(directory, { recursive: true });
-  await cp(copy, directory, { recursive: true });
-}
+import { blockFilesIn, fill, replace, untilFinding } from './mistakes.test-support.js';
 
 test('a disk stays in use when a start leaves it out, and a missing one is named', async () => {
   await using cluster = await inProcessCluster(1);

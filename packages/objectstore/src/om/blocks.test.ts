@@ -141,3 +141,13 @@ test('extending, copying and deleting a key of many blocks are small writes', as
   await om.maintain();
   assert.equal(om.scm.deleted.length, 3001);
 });
+
+test('a block id that the SCM gives out a second time is refused', async () => {
+  await using om = await stillOm({ blockIdStock: 1 });
+  om.scm.containers = om.scm.containers.slice(0, 1);
+  const bucket = await newBucket(om);
+  await bucket.put('first');
+  om.scm.nextId = 1;
+  await assert.rejects(bucket.put('second'), { reason: 'Internal', message: /the rule O-15\./ });
+  assert.deepEqual(await bucket.keys(), ['first']);
+});

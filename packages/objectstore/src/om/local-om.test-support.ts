@@ -32,14 +32,14 @@ export class FakeScm {
   readonly calls: string[] = [];
   /** While it is set, every call fails with it. */
   failure: StoreError | undefined;
-  #nextId = 1;
+  nextId = 1;
 
   readonly call = (async (method: string, args: unknown) => {
     this.calls.push(method);
     if (this.failure !== undefined) throw this.failure;
     if (method === 'reserveBlockIds') {
-      const firstLocalId = this.#nextId;
-      this.#nextId += (args as { count: number }).count;
+      const firstLocalId = this.nextId;
+      this.nextId += (args as { count: number }).count;
       return { firstLocalId };
     }
     if (method === 'deleteBlocks') {

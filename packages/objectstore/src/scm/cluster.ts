@@ -2,6 +2,7 @@ import type { Logger, Random } from 'kontiki';
 import { numberKey } from '../db/keys.js';
 import type { Table } from '../db/types.js';
 import { StoreError } from '../model/errors.js';
+import { assertRule } from '../model/rules.js';
 import type { Condition } from './repair.js';
 import {
   CLUSTER,
@@ -9,6 +10,7 @@ import {
   CONTAINERS,
   type ContainerRow,
   DELETED,
+  keptAfterOf,
   NODES,
   type NodeRow,
   PIPELINES,
@@ -21,6 +23,7 @@ import type { ScmSettings } from './settings.js';
 import {
   type ClusterView,
   type ContainerState,
+  isLive,
   type NodeState,
   newNode,
   type PipelineState,
@@ -52,6 +55,22 @@ const ID_SPACES = {
   nextContainerId: { maxId: 2 ** 48, maxLeap: 2 ** 28 },
   nextLocalId: { maxId: Number.MAX_SAFE_INTEGER, maxLeap: 2 ** 32 },
 } as const;
+
+const STATE_ORDER = { open: 0, closing: 1, closed: 2 } as const;
+
+function assertSuccessor(before: ContainerRow, row: ContainerRow): void {
+  const isForward = STATE_ORDER[row.state] >= STATE_ORDER[before.state];
+  assertRule(isForward, 'O-1', `container ${row.id} would be ${row.state} again`);
+  assertRule(row.pipelineId === before.pipelineId, 'O-1', `container ${row.id} changes its origin`);
+  const [keptAfter, keptBefore] = [keptAfterOf(row), keptAfterOf(before)];
+  const isKept = keptAfter === keptBefore || (keptAfter > keptBefore && row.state === 'closed');
+  const isOrdered = keptAfter <= row.droppedDeletion && row.droppedDeletion <= row.lastDeletion;
+  assertRule(
+    isKept && isOrdered && row.lastDeletion >= before.lastDeletion,
+    'O-9',
+    `container ${row.id} would lose some of its deletions`,
+  );
+}
 
 /** The leader's state. Rows change through its methods, which record the changes for the log. */
 export class Cluster implements ClusterView {
@@ -181,6 +200,8 @@ export class Cluster implements ClusterView {
 
   createContainer(pipeline: PipelineState): void {
     const id = this.takeIds('nextContainerId', 1);
+    const isNew = !this.containers.has(id) && !this.tombstones.has(id);
+    assertRule(isNew, 'O-17', `the container id ${id} would be used twice`);
     const container = this.#addContainer({
       id,
       state: 'open',
@@ -195,6 +216,7 @@ export class Cluster implements ClusterView {
 
   updateContainer(container: ContainerState, fields: Partial<ContainerRow>): void {
     const row = { ...container.row, ...fields };
+    assertSuccessor(container.row, row);
     if (row.state !== container.row.state) container.sinceMs = this.nowMs;
     if (row.state === 'closed') this.pipelines.get(row.pipelineId)?.containerIds.delete(row.id);
     this.totals.pending += row.pendingBlocks - container.row.pendingBlocks;
@@ -220,7 +242,14 @@ export class Cluster implements ClusterView {
 
   /** Its deletions must have been dropped. `commitSequenceId` is the last of any replica. */
   deleteContainer(container: ContainerState, commitSequenceId: number): void {
-    const { id, pipelineId: origin } = container.row;
+    const { id, pipelineId: origin, state } = container.row;
+    const isEmptyOn = (node: NodeState): boolean =>
+      isLive(node) && (node.replicas.get(id)?.blockCount ?? 0) === 0;
+    assertRule(
+      state === 'closed' && [...this.nodes.values()].every(isEmptyOn),
+      'O-11',
+      `container ${id} would be deleted while it may have blocks`,
+    );
     const tombstone = { id, origin, commitSequenceId };
     this.containers.delete(id);
     this.lacking.delete(container);

@@ -1,3 +1,4 @@
+import { assertRule } from '../model/rules.js';
 import type { ContainerHistory, DatanodeCommand } from '../rpc/scm-api.js';
 import type { Cluster } from './cluster.js';
 import { forgetDeletions, readDeletions, settleDeletions, skipDeletions } from './deletion-log.js';
@@ -244,6 +245,11 @@ export class ReplicationManager {
     for (const node of chooseExcess(replicaSet, container.toKeep)) {
       const kept = replicaSet.intact.filter((one) =>
         container.toKeep?.nodeIds.includes(one.node.row.id),
+      );
+      assertRule(
+        kept.length >= cluster.replicas && kept.every((one) => one.node !== node),
+        'O-10',
+        `too few intact replicas of container ${containerId} would remain`,
       );
       const keptOn = kept.map((one) => refOf(one.node));
       commands.set(node, {

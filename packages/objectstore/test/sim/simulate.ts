@@ -1,4 +1,5 @@
 import { loadDataStreams, REAL_WORLD } from 'kontiki/internal/simulator';
+import { VIOLATIONS } from '#src/model/rules.js';
 import { loadSaxes } from '#src/s3/xml/parse.js';
 import { behaviours } from './behaviours.js';
 import { FaultRunner } from './faults/runner.js';
@@ -100,6 +101,8 @@ export async function simulate(scenario: Scenario): Promise<SimulationResult> {
     'unhandledRejection',
   ) as NodeJS.UnhandledRejectionListener[];
   process.removeAllListeners('unhandledRejection').on('unhandledRejection', onCrash);
+  const onViolation = (error: unknown): void => run.fail('assertions', `${(error as Error).stack}`);
+  VIOLATIONS.subscribe(onViolation);
   let isOver = false;
   REAL_WORLD.enter();
   try {
@@ -114,6 +117,7 @@ export async function simulate(scenario: Scenario): Promise<SimulationResult> {
     onCrash(error);
   } finally {
     REAL_WORLD.leave();
+    VIOLATIONS.unsubscribe(onViolation);
     process.off('unhandledRejection', onCrash);
     for (const listener of listeners) process.on('unhandledRejection', listener);
   }

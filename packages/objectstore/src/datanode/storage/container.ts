@@ -1,6 +1,7 @@
 import { numberKey, numberOfKey } from '../../db/keys.js';
 import type { Table, Transaction } from '../../db/types.js';
 import type { Chunk } from '../../model/checksums.js';
+import { assertRule } from '../../model/rules.js';
 import type { ReplicaReport } from '../../rpc/scm-api.js';
 import type { Disk } from '../disk/disk.js';
 import type { Environment } from '../environment.js';
@@ -37,6 +38,15 @@ function hashOf(localId: number): number {
   const mixed = Math.imul((localId >>> 0) ^ Math.floor(localId / 2 ** 32), 0x9e3779b1);
   return Math.imul(mixed ^ (mixed >>> 15), 0x85ebca6b) >>> 0;
 }
+
+/** The states that may follow each state. A replica that has stopped being open never is again. */
+const SUCCESSORS: Record<ContainerRow['state'], readonly ContainerRow['state'][]> = {
+  open: ['sealed', 'closed', 'deleted'],
+  sealed: ['closed', 'copying', 'deleted'],
+  closed: ['copying', 'deleted'],
+  copying: ['closed', 'deleted'],
+  deleted: ['copying'],
+};
 
 /** One replica of a container: its rows in the index, and the writes in flight. */
 export class Container {
@@ -175,6 +185,7 @@ export class Container {
   update(change: Partial<ContainerRow>, tx?: Transaction): void {
     const before = this.#row;
     const row = { ...before, ...change };
+    if (row.state !== before.state || 'origin' in change) this.#assertSuccessor(row);
     const key = numberKey(this.id);
     if (tx === undefined) this.#environment.index.write((own) => own.put(CONTAINERS, key, row));
     else tx.put(CONTAINERS, key, row);
@@ -232,6 +243,17 @@ export class Container {
         await index.capacity();
       }
     }
+  }
+
+  #assertSuccessor({ state, origin }: ContainerRow): void {
+    const { state: before } = this.#row;
+    const name = `the ${before} replica of container ${this.id}`;
+    const isAllowed = state === before || SUCCESSORS[before].includes(state);
+    assertRule(isAllowed, 'O-2', `${name} would become ${state}`);
+    // A copy starts from an empty directory.
+    assertRule(state !== 'copying' || !this.isReplica, 'O-7', `${name} would be overwritten`);
+    const isSame = !this.isReplica || !this.isForeignTo(origin);
+    assertRule(isSame, 'O-18', `${name} would change its origin`);
   }
 
   #countRecord(tx: Transaction, { localId, length, record }: Block, sign: 1 | -1): void {

@@ -1,5 +1,7 @@
 /** Deleting blocks, and reclaiming their space. Callers hold `Container.exclusive`. */
+
 import { isStoreError } from '../../model/errors.js';
+import { assertRule } from '../../model/rules.js';
 import { isDoubtful, setAside } from '../disk/set-aside.js';
 import { type Environment, removeFile } from '../environment.js';
 import { allFinished } from '../limits.js';
@@ -54,6 +56,9 @@ export async function removeBlockFiles(
   await environment.index.flush();
   for (const localId of localIds) {
     environment.signal.throwIfAborted();
+    const found = container.find(localId);
+    const isUnused = typeof found !== 'object' || found.record !== undefined;
+    assertRule(isUnused, 'O-8', `the file of block ${container.id}/${localId} is still in use`);
     const open = container.openBlocks.get(localId);
     container.openBlocks.delete(localId);
     await (open?.remove() ?? removeFile(environment, container.blockPath(localId)));
@@ -110,6 +115,8 @@ export async function compact(environment: Environment, container: Container): P
     // This fsyncs the new pack, and then the index.
     await index.flush();
     if (container.disk === undefined) break;
+    const isUnused = index.get(PACKS, key) === undefined;
+    assertRule(isUnused, 'O-8', `pack ${pack} of container ${container.id} is still in use`);
     if (isDoubtful(container, `${pack}.pack`))
       await setAside(environment, container, `${pack}.pack`);
     else await removeFile(environment, packs.pathOf(pack));

@@ -1,5 +1,6 @@
 import { numberKey, numberOfKey } from '../../db/keys.js';
 import { messageOf, StoreError } from '../../model/errors.js';
+import { assertRule } from '../../model/rules.js';
 import type { Disk } from '../disk/disk.js';
 import { isInStep } from '../disk/disk-marks.js';
 import { type DiskOwner, type DiskPaths, Disks } from '../disk/disks.js';
@@ -151,6 +152,9 @@ export class Store {
   async clear(container: Container): Promise<void> {
     const { fs, files, index } = this.#environment;
     await Promise.all([index.flush(), container.settled()]);
+    const { state } = container.row;
+    const violation = `the files of the ${state} container ${container.id} would be removed`;
+    assertRule(state === 'deleted' || state === 'copying', 'O-8', violation);
     const { disk, directory } = container;
     if (disk !== undefined) {
       for (const name of await this.#namesIn(directory)) {

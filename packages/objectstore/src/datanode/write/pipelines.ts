@@ -9,6 +9,7 @@ import {
 } from 'kontiki';
 import type { NodeRef, Pipeline } from '../../model/blocks.js';
 import { messageOf } from '../../model/errors.js';
+import { assertRule } from '../../model/rules.js';
 import { decodeRequest } from '../../proto/datanode-request.js';
 import { Command } from '../../proto/datanode-types.js';
 import { groupOf } from '../../rpc/datanode/pipeline-group.js';
@@ -240,6 +241,8 @@ export class Pipelines {
     await index.flush();
     member.isWaiting = this.#absent(id).length > 0;
     if (member.isWaiting) return onNews();
+    const isSealed = store.unclosed(id).every(({ row }) => row.state === 'sealed');
+    assertRule(isSealed, 'O-12', `the log of pipeline ${id} would go before its open containers`);
     if (directory !== undefined) {
       const isNeeded = logEnd === undefined && store.unclosed(id).some(({ row }) => !row.logEnd);
       await (isNeeded

@@ -1,8 +1,10 @@
 /** Open keys and leases: they hold blocks from their allocation until a commit, or their expiry. */
+
 import { numberKey, numberOfKey } from '../../db/keys.js';
 import type { Transaction } from '../../db/types.js';
 import type { BlockId } from '../../model/blocks.js';
 import { StoreError } from '../../model/errors.js';
+import { assertRule } from '../../model/rules.js';
 import type { WrittenData } from '../../rpc/om-api.js';
 import { freeBlocks, NEVER_COMMITTED, storeContent } from './content.js';
 import { addCount, admit, nextId } from './counters.js';
@@ -64,7 +66,11 @@ export function extendOpenKey(
     throw new StoreError('LimitExceeded', `${what}: split the data over several keys`);
   }
   const ids = added.map(({ containerId, localId }): StoredBlockId => [containerId, localId]);
-  for (const id of ids) tx.put(BLOCKS, pairKey(...id), { openId });
+  for (const id of ids) {
+    const key = pairKey(...id);
+    assertRule(tx.get(BLOCKS, key) === undefined, 'O-15', 'a block id would get a second holder');
+    tx.put(BLOCKS, key, { openId });
+  }
   let { allocations } = open;
   if (ids.length > 0) tx.put(ALLOCATIONS, pairKey(openId, allocations++), ids);
   const expiresMs = Math.max(open.expiresMs, timeMs + open.validMs);

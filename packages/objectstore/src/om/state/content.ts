@@ -3,10 +3,12 @@
  * the key's own row. More form a list, which copies share, so that copying or deleting a key is a
  * small write whatever its size.
  */
+
 import { numberKey } from '../../db/keys.js';
 import type { Reader, Transaction } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
 import type { PartInfo } from '../../model/namespace.js';
+import { assertRule } from '../../model/rules.js';
 import { addCount, nextId } from './counters.js';
 import {
   BLOCKS,
@@ -64,6 +66,8 @@ export function partsOf(reader: Reader, content?: Content): readonly PartInfo[] 
 export function dissolveContent(tx: Transaction, content: Content | undefined): StoredBlock[] {
   const blocks = blocksOf(tx, content);
   if (typeof content !== 'number') return blocks;
+  const isShared = listOf(tx, content).references > 1;
+  assertRule(!isShared, 'O-16', `the block list ${content} would be dissolved while it is shared`);
   tx.delete(LISTS, numberKey(content));
   for (let page = 0; page * BLOCKS_PER_ROW < blocks.length; page++) {
     tx.delete(LIST_PAGES, pairKey(content, page));
@@ -116,12 +120,14 @@ export function addGarbage(tx: Transaction, id: number, kind: GarbageRow['kind']
 function addReferences(tx: Transaction, content: Content, delta: number): number {
   if (typeof content === 'number') {
     const { references, blocks } = listOf(tx, content);
+    assertRule(references > 0, 'O-16', `the block list ${content} is used after its release`);
     tx.put(LISTS, numberKey(content), { references: references + delta, blocks });
     return references + delta;
   }
   const key = pairKey(content[0], content[1]);
   const row = tx.get(BLOCKS, key);
   if (typeof row !== 'object' || 'openId' in row) return missing('reference count');
+  assertRule(row[1] > 0, 'O-16', 'a block is used after its release');
   tx.put(BLOCKS, key, [row[0], row[1] + delta]);
   return row[1] + delta;
 }

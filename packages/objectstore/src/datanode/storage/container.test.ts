@@ -1,0 +1,33 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { localService } from '../../db/local-service.test-support.js';
+import type { Disk } from '../disk/disk.js';
+import type { Environment } from '../environment.js';
+import { Container } from './container.js';
+import { removeBlockFiles } from './deletion.js';
+import { createBlock } from './rows.js';
+
+test('a replica refuses a change that breaks a rule', async () => {
+  await using local = await localService({
+    name: 'om',
+    formatVersion: 1,
+    commands: {},
+    queries: {},
+  });
+  const environment = {
+    index: local.database,
+    signal: new AbortController().signal,
+  } as Environment;
+  const container = new Container(environment, { changed() {}, syncLater() {} }, 1, {
+    ...{ state: 'closed', diskId: 'disk', pipelineId: 'first', scrubbedAtMs: 0 },
+    ...{ usedBytes: 0, blockCount: 0, commitSequenceId: 0, deletionSequence: 0 },
+  });
+  container.place({ usedBytes: 0, containersDirectory: '/nowhere' } as Disk);
+  local.database.write((tx) => container.replace(tx, 7, [undefined, createBlock(7, 1, [])]));
+  const { row } = container;
+  assert.throws(() => container.update({ state: 'open' }), /the rule O-2\./);
+  assert.throws(() => container.update({ state: 'copying' }), /the rule O-7\./);
+  assert.throws(() => container.update({ origin: 'second' }), /the rule O-18\./);
+  await assert.rejects(removeBlockFiles(environment, container, [7]), /the rule O-8\./);
+  assert.equal(container.row, row);
+});
