@@ -37,7 +37,8 @@ export function addStatusCommands(program: Command): void {
     .action((flags: ClientFlags & { readonly quick?: boolean }) =>
       withStore(flags, async (store, signal) => {
         const report = await store.admin.fsck({ verify: !flags.quick, signal });
-        (flags.json ? printJson : printFsck)(report);
+        if (flags.json) printJson(report);
+        else printFsck(report, flags.quick === true);
         if (!report.isHealthy) process.exitCode = ExitCode.FAILURE;
       }),
     );
@@ -110,7 +111,7 @@ function printStatus({ clusterId, om, scm, storage, findings }: ClusterStatus): 
   if (findings.length === 0) printLine('No problems found.');
 }
 
-function printFsck(report: FsckReport): void {
+function printFsck(report: FsckReport, isQuick: boolean): void {
   const { containers, blocks, bytes, replicas, pendingBlocks, counts, problems } = report;
   for (const { kind, containerId, localId, node, detail } of problems) {
     const block = localId === undefined ? '' : `, block ${localId}`;
@@ -125,8 +126,10 @@ function printFsck(report: FsckReport): void {
       `${pendingBlocks} more are being written or deleted.`,
   );
   if (report.isHealthy) {
-    const each = replicas === 1 ? 'its one replica' : `${replicas} intact replicas`;
+    const each =
+      replicas === 1 ? 'its one replica' : `${replicas} ${isQuick ? '' : 'intact '}replicas`;
     printLine(`Every block has ${each}, and no space has leaked.`);
+    if (isQuick) printLine('No block was read. Without --quick their checksums are verified.');
     return;
   }
   const found = Object.entries(counts).filter(([, count]) => count > 0);
@@ -137,6 +140,7 @@ function printFsck(report: FsckReport): void {
         'with their disks. If all run, upload these keys again, or delete them.',
     );
   }
+  if (isQuick && counts.corrupt > 0) printLine('Run `fsck` without --quick to find the keys.');
   if (counts.underReplicated + counts.unreachable > 0) {
     printLine('Start the nodes that are down. Replicas are repaired while an intact one exists.');
   }

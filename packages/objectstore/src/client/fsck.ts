@@ -144,7 +144,10 @@ async function examine(
   const before = await accountedBlocks(cluster, containerId);
   const replicas = new Map<string, Map<number, StoredBlock>>();
   const holders = (await containerStatus(cluster, containerId))?.replicas ?? [];
-  for (const { node } of holders.filter(({ isAlive }) => isAlive)) {
+  for (const { node, isCorrupt } of holders.filter(({ isAlive }) => isAlive)) {
+    if (isCorrupt === true && options.verify === false) {
+      add('corrupt', 'its node has found a block that it cannot read', { node: node.address });
+    }
     try {
       replicas.set(node.address, await storedBlocks(cluster, node, containerId, options));
     } catch (error) {

@@ -41,7 +41,9 @@ export async function checkStop(
       }
       const running = (peer: string): boolean =>
         others.some((one) => one.node.address === peer && one.failure === undefined);
-      const blocked = reply.findings?.filter(({ peer }) => peer !== undefined && running(peer));
+      const blocked = reply.findings?.filter(
+        ({ peer, blocksStop }) => blocksStop === true || (peer !== undefined && running(peer)),
+      );
       reasons.push(...(blocked ?? []).map(({ what }) => what));
     }
   }

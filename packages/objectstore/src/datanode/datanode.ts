@@ -34,6 +34,7 @@ import { DATANODE_METRICS } from './metrics.js';
 import { LocalReads } from './read/local-reads.js';
 import { ReadRequests } from './read/read-requests.js';
 import { type ReadServiceDependencies, ReadStream } from './read/read-service.js';
+import { Inventory } from './repair/inventory.js';
 import { Maintenance } from './repair/maintenance.js';
 import { type DatanodeSettings, RAFT_DEFAULTS } from './settings.js';
 import { INDEX_FORMAT } from './storage/rows.js';
@@ -67,6 +68,7 @@ export class Datanode implements DatanodeRole {
   readonly #tasks: Tasks;
   readonly #store: Store;
   readonly #maintenance: Maintenance;
+  readonly #inventory: Inventory;
   readonly #connections: ReadConnections;
   readonly #pipelines: Pipelines;
   readonly #commands: Commands;
@@ -112,6 +114,7 @@ export class Datanode implements DatanodeRole {
     this.#tasks = tasks;
     this.#store = store;
     this.#maintenance = maintenance;
+    this.#inventory = new Inventory(environment, store, tasks);
     this.#connections = connections;
     this.#pipelines = pipelines;
     this.#commands = commands;
@@ -189,6 +192,7 @@ export class Datanode implements DatanodeRole {
     const { address } = this.#context.node;
     const keptLogs = await this.#pipelines.keptLogs();
     const findings = await findingsOf(this.#environment, this.#store, { address, keptLogs });
+    findings.push(...(await this.#inventory.findings(address)));
     if (!this.#heartbeats.isScmOutdated) return findings;
     const what = `${address} ignores the SCM, which is at an earlier term than it has been`;
     const next = 'If the SCM was restored from a copy on purpose, restart that datanode';
@@ -220,7 +224,7 @@ export class Datanode implements DatanodeRole {
     await this.raft.start();
     this.#opensGroupsLater = false;
     if (opensGroupsLater) await this.#pipelines.recoverEach();
-    this.#maintenance.start(this.#store, () => this.#heartbeats.hurry());
+    this.#maintenance.start(this.#store, this.#inventory, () => this.#heartbeats.hurry());
     this.#isOpen = true;
     if (this.#context.registersLater !== true) this.register();
   }

@@ -1,5 +1,5 @@
 /** What a datanode tells `status` about its disks, beyond its heartbeats. */
-import type { Finding } from '../model/findings.js';
+import type { Finding, NodeFinding } from '../model/findings.js';
 import { error, warning } from '../model/findings.js';
 import { counted } from '../model/text.js';
 import { hasSetAside, setAsideDirectoryOf } from './disk/set-aside.js';
@@ -12,15 +12,15 @@ export async function findingsOf(
   environment: Environment,
   store: Store,
   { address, keptLogs }: { readonly address: string; readonly keptLogs: readonly string[] },
-): Promise<Finding[]> {
-  const findings = absentFindings(store, address);
+): Promise<NodeFinding[]> {
+  const findings: NodeFinding[] = absentFindings(store, address);
   const unverified = [...store.containers.values()].filter(
     ({ isReplica, row }) => isReplica && row.scrubbedAtMs === 0 && row.isCorrupt !== true,
   );
   if (unverified.length > 0) {
     const what = `${address} is verifying ${counted(unverified.length, 'container')}`;
     const why = 'because a disk was away, or is from another time than the block index';
-    findings.push(warning(`${what}, ${why}`, 'Wait until that is done'));
+    findings.push({ ...warning(`${what}, ${why}`, 'Wait until that is done'), blocksStop: true });
   }
   const paths = [...keptLogs];
   for (const path of store.unexpected.keys()) {

@@ -5,6 +5,14 @@ export interface Finding {
   readonly next: string;
 }
 
+/** A problem that a node finds with itself. */
+export interface NodeFinding extends Finding {
+  /** The address of a node that this one cannot reach. */
+  readonly peer?: string;
+  /** The SCM counts replicas of this node that may be lost, so no other node should stop. */
+  readonly blocksStop?: true;
+}
+
 export const error = (what: string, next: string): Finding => ({ severity: 'error', what, next });
 
 export function warning(what: string, next: string): Finding {

@@ -3,7 +3,8 @@
  * disks.
  */
 import assert from 'node:assert/strict';
-import { cp, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { statSync } from 'node:fs';
+import { cp, readFile, rename, rm, truncate, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -173,4 +174,24 @@ test('lowering the replica count keeps every block, although each replica has ro
     );
   await eventually('one replica is left', async () => (await count()) === 3, WAIT_MS);
   await check(node!.client);
+});
+
+test('block files that were deleted or truncated are found without a read', async () => {
+  await using cluster = await inProcessCluster(3);
+  const [{ client }] = await cluster.form();
+  const check = await fill(client, 'key', 8);
+  await untilHealthy(client, 3);
+  const filesOf = (n: number) => blockFilesIn(join(cluster.directoryOf(n), 'blocks'));
+  await cluster.stop(1);
+  for (const path of await filesOf(1)) await rm(path);
+  await cluster.start(1);
+  for (const path of await filesOf(2)) await truncate(path, 1000);
+  const isRepaired = async () => {
+    await client.admin.status();
+    const paths = (await Promise.all([1, 2].map(filesOf))).flat();
+    const sizes = paths.map((path) => statSync(path, { throwIfNoEntry: false })?.size ?? 0);
+    return sizes.filter((size) => size >= 300_000).length === 8;
+  };
+  await eventually('the files are back', isRepaired, WAIT_MS);
+  await check(client);
 });

@@ -1,5 +1,5 @@
 import type { NodeRef } from '../model/blocks.js';
-import type { Finding } from '../model/findings.js';
+import type { NodeFinding } from '../model/findings.js';
 import type { Connections } from './connections.js';
 
 export type RoleName = 'om' | 'scm' | 'datanode' | 's3';
@@ -28,8 +28,7 @@ export interface NodeDescription extends NodeRef {
 export interface NodeInspection {
   readonly id: string;
   readonly wallTimeMs: number;
-  /** `peer` is the address of a node that this one cannot reach. */
-  readonly findings: readonly (Finding & { readonly peer?: string })[];
+  readonly findings: readonly NodeFinding[];
 }
 
 interface NodeCall {

@@ -8,6 +8,7 @@ import type { Container } from '../storage/container.js';
 import { compact, sweep } from '../storage/deletion.js';
 import { APPLIED, type ContainerRow } from '../storage/rows.js';
 import type { Store } from '../storage/store.js';
+import type { Inventory } from './inventory.js';
 
 /** The longest pause between two looks for containers to scrub and blocks to forget. */
 const PATROL_MS = 60_000;
@@ -40,7 +41,7 @@ export class Maintenance {
     );
   }
 
-  start(store: Store, onDiskFull: () => void): void {
+  start(store: Store, inventory: Pick<Inventory, 'patrol'>, onDiskFull: () => void): void {
     const { settings } = this.#environment;
     this.#store = store;
     let fullDisks = 0;
@@ -62,6 +63,8 @@ export class Maintenance {
     this.#every(Math.min(PATROL_MS, settings.idleBlockMs), 'forget idle blocks', async () =>
       this.#forgetIdleBlocks(store),
     );
+    inventory.patrol();
+    this.#every(PATROL_MS, 'check the files', async () => inventory.patrol());
     this.#scheduleTidying();
   }
 
