@@ -6,8 +6,9 @@ import assert from 'node:assert/strict';
 import { statSync } from 'node:fs';
 import { cp, readFile, rename, rm, truncate, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually } from 'kontiki/testing';
 import { inProcessCluster, untilHealthy, WAIT_MS } from './cluster.test-support.js';
 import { blockFilesIn, fill, replace, untilFinding } from './mistakes.test-support.js';
@@ -194,4 +195,40 @@ test('block files that were deleted or truncated are found without a read', asyn
   };
   await eventually('the files are back', isRepaired, WAIT_MS);
   await check(client);
+});
+
+test('a pack that is replaced by a copy takes later writes, and a moved directory none', async () => {
+  await using cluster = await inProcessCluster(1, { datanode: { settings: { diskCheckMs: 20 } } });
+  const [directory, node] = [cluster.directoryOf(0), await cluster.start(0)];
+  const checks = [await fill(node.client, 'early', 16)];
+  const swap = async (path: string) => {
+    await cp(path, `${directory}-copy`, { recursive: true });
+    await rename(path, `${directory}-${basename(path)}`);
+    await rename(`${directory}-copy`, path);
+  };
+  await swap(join(directory, 'blocks'));
+  await sleep(1000);
+  checks.push(await fill(node.client, 'late', 16));
+  await cluster.stop(0);
+  const restarted = await cluster.start(0);
+  for (const check of checks) await check(restarted.client);
+  await swap(directory);
+  assert.match(`${await restarted.stopped}`, /was removed or replaced while the node ran/);
+});
+
+test('disks that two nodes have swapped are to be given back, not emptied', async () => {
+  await using cluster = await inProcessCluster(3);
+  const [{ client }] = await cluster.form();
+  await fill(client, 'key');
+  const diskOf = (n: number) => join(cluster.directoryOf(n), 'blocks');
+  await Promise.all([1, 2].map(cluster.stop));
+  await Promise.all(
+    [1, 2].map((n) => cluster.start(n, { disks: [diskOf(3 - n), `${diskOf(3 - n)}/`] })),
+  );
+  const owned = new RegExp(`failed: it belongs to the node ${cluster.addresses[2]}$`);
+  assert.match((await untilFinding(client, owned)).next, /^Give it back to that node/);
+  assert.equal(
+    (await client.admin.status()).storage?.nodes.filter(({ disks }) => disks.length > 2).length,
+    0,
+  );
 });

@@ -1,4 +1,5 @@
 import { lookup } from 'node:dns/promises';
+import { stat } from 'node:fs/promises';
 import { connect, createServer } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
 import { nodeRuntime } from 'kontiki';
@@ -17,6 +18,8 @@ export interface Platform extends EngineChoice {
   readonly s3?: S3Platform;
   /** Whether a host name or an IP address leads to this machine. */
   isOwnHost(host: string): Promise<boolean>;
+  /** What tells a directory from a copy of it at the same path. */
+  readonly identityOf?: (path: string) => Promise<string>;
   /** Rejects if nothing could listen there now. */
   readonly tryPort?: (host: string, port: number) => Promise<void>;
   /** Rejects if nothing accepts a connection there. */
@@ -29,6 +32,11 @@ async function isOwnHost(host: string): Promise<boolean> {
   // A peer whose name does not resolve yet is not this machine.
   const found = await lookup(host, { all: true }).catch(() => []);
   return found.some(({ address }) => own.some((one) => one.address === address));
+}
+
+async function identityOf(path: string): Promise<string> {
+  const { dev, ino } = await stat(path, { bigint: true });
+  return `${dev}:${ino}`;
 }
 
 function tryPort(host: string, port: number): Promise<void> {
@@ -56,6 +64,7 @@ export function machinePlatform(): Platform {
     fileSystem,
     processId: process.pid,
     isOwnHost,
+    identityOf,
     tryPort,
     reachPort,
   };

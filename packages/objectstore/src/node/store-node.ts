@@ -12,6 +12,7 @@ import { transferSettingsOf } from '../client/settings.js';
 import { PORTS_PER_NODE, parseAddress } from '../model/address.js';
 import { StoreError } from '../model/errors.js';
 import type { RoleName } from '../rpc/node-api.js';
+import { watchDirectory } from './directory-watch.js';
 import { DEFAULT_HOST, localUrl, startFrontEnds, startWebConsole } from './front-ends.js';
 import { recordFor, withStoreAdvice } from './identity.js';
 import { checkListeners } from './listeners.js';
@@ -160,6 +161,7 @@ async function start(
   const { directory, addresses, identity } = await prepare(platform, options, life);
   const onFailure = (error: Error): void => life.fail(withStoreAdvice(error));
   const deps = { options, addresses, directory, resources, runtime, logger, signal, onFailure };
+  resources.add('directory watch', await watchDirectory(platform, directory.path, onFailure));
   const core = new NodeCore({ ...deps, platform, mayBeCopy }, identity);
   const metrics = new MetricRegistries();
   const monitoringUrl = await monitor(options, addresses.address, life, core, metrics);

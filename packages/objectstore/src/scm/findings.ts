@@ -1,6 +1,7 @@
 /** The problems of datanodes and containers, each with a next step that works. Pure. */
 import { error, type Finding, warning } from '../model/findings.js';
 import { counted } from '../model/text.js';
+import type { DiskReport } from '../rpc/scm-api.js';
 import { isMissed } from './audits.js';
 import type { Cluster } from './cluster.js';
 import { isDeletable } from './lifecycle.js';
@@ -67,6 +68,12 @@ function capacityFindings(cluster: Cluster): Finding[] {
   const registered = [...cluster.nodes.values()].filter(isInService).length;
   const needed = majorityOf(replicas);
   if (isClusterFull(cluster)) {
+    const hasNoDisk = ({ disks }: NodeState): boolean =>
+      disks.length > 0 && disks.every(({ failure }) => failure !== undefined);
+    if ([...cluster.nodes.values()].some(hasNoDisk)) {
+      const what = 'Too few datanodes have a working disk with free space, so uploads are refused';
+      return [error(what, 'Deal with the disks that have failed')];
+    }
     const more = needed - available > 1 ? `${needed - available} nodes` : 'a node';
     const next = `Delete objects, free disk space, or add ${more}`;
     return [error('The cluster is full, and refuses uploads', next)];
@@ -87,6 +94,15 @@ function capacityFindings(cluster: Cluster): Finding[] {
   return [];
 }
 
+/** A failure may end in a next step of its own, and may name another node by its id. */
+function diskFindings(cluster: Cluster, address: string, { path, failure }: DiskReport): Finding[] {
+  if (!failure) return [];
+  const usual = 'Mount or repair it and restart the node, or put an empty disk at that path';
+  const [, why = failure, next = usual] = /^(.*?)\. ([A-Z].*)$/s.exec(failure) ?? [];
+  const named = why.replace(/(?<=the node )\S+$/, (id) => cluster.nodes.get(id)?.row.address ?? id);
+  return [error(`The disk ${path} of ${address} failed: ${named}`, next)];
+}
+
 function nodeFindings(cluster: Cluster, node: NodeState): Finding[] {
   const { address, service } = node.row;
   if (service === 'decommissioned') {
@@ -97,10 +113,7 @@ function nodeFindings(cluster: Cluster, node: NodeState): Finding[] {
     return [warning(`${address} sends no heartbeats`, next)];
   }
   if (!node.hasReported) return [warning(`${address} has not reported yet`, 'Wait a few seconds')];
-  const findings = node.disks.flatMap(({ path, failure }) => {
-    const next = 'Mount or repair it and restart the node, or put an empty disk at that path';
-    return failure ? error(`The disk ${path} of ${address} failed: ${failure}`, next) : [];
-  });
+  const findings = node.disks.flatMap((disk) => diskFindings(cluster, address, disk));
   if (isFull(cluster, node) && findings.length < node.disks.length) {
     findings.push(warning(`${address} is full`, 'Delete objects, or free or add disk space'));
   }

@@ -46,17 +46,30 @@ export async function readDiskIdentity(
         `${FORMAT_VERSION}. Start the release that wrote it`,
     );
   }
-  if (!v.is(IDENTITY, json)) throw new Error(`${file} is corrupt. Restore it, or empty the disk`);
-  return json;
+  if (v.is(IDENTITY, json)) return json;
+  const next =
+    'Restore that file, or empty the disk if `kontiki-objectstore fsck` finds no lost key';
+  throw new Error(`${file} is corrupt. ${next}`);
 }
 
 /** Throws if the disk is not this owner's. */
 export function checkOwner(found: DiskIdentity, owner: Omit<DiskIdentity, 'id'>): void {
-  const foreign = (whose: string): Error =>
-    new Error(`it belongs to ${whose}. Check the path, or empty the disk to reuse it`);
-  if (found.clusterId !== owner.clusterId) throw foreign(`the cluster ${found.clusterId}`);
-  if (found.nodeId !== owner.nodeId) throw foreign(`the node ${found.nodeId}`);
-  if (found.indexId !== owner.indexId) throw foreign('a block index that this node has lost');
+  const foreign = (whose: string, next: string): Error =>
+    new Error(`it belongs to ${whose}. ${next}`);
+  const unless = 'It may have the only copy of some objects, so empty it only if';
+  if (found.clusterId !== owner.clusterId) {
+    const next = `Check the path. ${unless} that cluster is given up`;
+    throw foreign(`the cluster ${found.clusterId}`, next);
+  }
+  const isSafe = '`kontiki-objectstore fsck` finds no lost key';
+  if (found.nodeId !== owner.nodeId) {
+    const next = `Give it back to that node, and restart both. ${unless} that node is gone and`;
+    throw foreign(`the node ${found.nodeId}`, `${next} ${isSafe}`);
+  }
+  if (found.indexId !== owner.indexId) {
+    const next = `Restore the directory of this node. ${unless} ${isSafe}`;
+    throw foreign('a block index that this node has lost', next);
+  }
 }
 
 export async function isEmptyDisk(fs: VirtualFileSystem, path: string): Promise<boolean> {

@@ -63,7 +63,7 @@ export class Disks {
     const fallback = paths.defaultDisk === undefined ? [] : [resolve(paths.defaultDisk)];
     const usesDefault = used.length === 0 || used.some(([, path]) => fallback.includes(path));
     const named = paths.disks.length === 0 && usesDefault ? fallback : paths.disks;
-    for (const path of named.map((given) => resolve(given))) {
+    for (const path of new Set(named.map((given) => resolve(given)))) {
       const formerId = known.findLast(([, formerPath]) => formerPath === path)?.[0];
       try {
         this.all.push(await this.#open(path, formerId !== undefined));
@@ -199,7 +199,11 @@ export class Disks {
     const identity = (await readDiskIdentity(fs, path)) ?? (await this.#format(path, wasUsed));
     checkOwner(identity, this.#owner);
     const twin = this.find(identity.id);
-    if (twin !== undefined) throw new Error(`it is the same disk as ${twin.path}, or a copy of it`);
+    if (twin !== undefined) {
+      const next =
+        'Remove one of the two --disk flags, keep the current disk, and restart the node';
+      throw new Error(`it is the same disk as ${twin.path}, or a copy of it. ${next}`);
+    }
     const disk = new Disk(identity.id, path, settings);
     disk.lock = await fs.tryLock(`${path}/${LOCK_FILE}`, '');
     if (disk.lock === undefined) {

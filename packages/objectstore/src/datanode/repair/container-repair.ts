@@ -268,7 +268,8 @@ export class ContainerRepair {
     }
     if (isIntact && local?.commitSequenceId === commitSequenceId) return;
     const block = createBlock(localId, commitSequenceId, chunks, record);
-    environment.index.write((tx) => container.replace(tx, localId, [found, block]));
+    const change = this.#lost.includes(localId) ? { isCorrupt: true } : undefined;
+    environment.index.write((tx) => container.replace(tx, localId, [found, block], change));
   }
 
   /** Stores a block in a pack, or replaces its file. */

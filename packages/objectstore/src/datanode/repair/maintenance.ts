@@ -47,6 +47,7 @@ export class Maintenance {
     let fullDisks = 0;
     this.#every(settings.diskCheckMs, 'check the disks', async () => {
       await store.disks.check();
+      await this.#reopenFiles(store);
       const before = fullDisks;
       fullDisks = store.disks.all.filter(({ freeBytes }) => freeBytes === 0).length;
       if (fullDisks !== before) onDiskFull();
@@ -164,6 +165,17 @@ export class Maintenance {
         }
       }
     }
+  }
+
+  /** A write to an open file succeeds even if the file was removed or replaced since. */
+  async #reopenFiles(store: Store): Promise<void> {
+    for (const container of store.unclosed().filter(({ isReplica }) => isReplica)) {
+      const isLost = await container.packs.hasLostActive().catch((error) => {
+        store.onWriteError(container, error);
+      });
+      if (isLost === true) container.markCorrupt('a pack was removed or replaced while in use');
+    }
+    for (const { path } of store.disks.working) this.#environment.files.forgetDirectory(path);
   }
 
   #forgetIdleBlocks(store: Store): void {

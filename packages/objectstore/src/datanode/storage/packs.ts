@@ -89,7 +89,8 @@ export class Packs {
   readonly #owner: PackOwner;
   readonly #queue: Queued[] = [];
   #writing: Promise<void> | undefined;
-  #active: { readonly pack: number; sizeBytes: number } | undefined;
+  /** `sizeBytes` includes the write in flight, and `writtenBytes` does not. */
+  #active: { readonly pack: number; sizeBytes: number; writtenBytes: number } | undefined;
   #lastPack: number | undefined;
 
   constructor(environment: Environment, owner: PackOwner) {
@@ -123,6 +124,22 @@ export class Packs {
   /** Resolves when no append is pending. */
   async settled(): Promise<void> {
     await this.#writing;
+  }
+
+  /**
+   * Whether the pack that takes the appends was removed, or replaced by an earlier copy of itself,
+   * while it was open. The appends to it then end.
+   */
+  async hasLostActive(): Promise<boolean> {
+    const active = this.#active;
+    const writtenBytes = active?.writtenBytes ?? 0;
+    if (active === undefined || writtenBytes === 0) return false;
+    const found = await this.#environment.fs.stat(this.pathOf(active.pack)).catch((error) => {
+      if (codeOf(error) !== 'ENOENT') throw error;
+    });
+    if (this.#active !== active || (found?.sizeBytes ?? 0) >= writtenBytes) return false;
+    this.#active = undefined;
+    return true;
   }
 
   /** Ends the appends to a pack, unless a log entry that is not applied yet has a record in it. */
@@ -185,7 +202,7 @@ export class Packs {
     const startMs = runtime.clock.nowMs();
     if (this.#active === undefined || this.#active.sizeBytes >= settings.packBytes) {
       this.#lastPack = lastPack + 1;
-      this.#active = { pack: this.#lastPack, sizeBytes: 0 };
+      this.#active = { pack: this.#lastPack, sizeBytes: 0, writtenBytes: 0 };
     }
     const active = this.#active;
     const start = active.sizeBytes;
@@ -207,6 +224,7 @@ export class Packs {
       await file.writev(buffers, start);
       if (syncsNow) await file.datasync();
     });
+    active.writtenBytes = active.sizeBytes;
     if (start === 0) await fs.syncDirectory(this.#owner.directory);
     if (!syncsNow) this.#owner.syncLater(path);
     metrics.packWrites.record(runtime.clock.nowMs() - startMs);
