@@ -225,6 +225,7 @@ export interface RaftLogConfig {
   readonly stateMachineDataReadTimeoutMs: number;
   readonly stateMachineDataCachingEnabled: boolean;
   readonly asyncFlushEnabled: boolean;
+  readonly endMarkerEnabled?: boolean;
   readonly unsafeFlushEnabled: boolean;
 }
 

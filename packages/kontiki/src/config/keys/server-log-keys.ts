@@ -74,6 +74,11 @@ const LOG_KEYS = defineKeys('server log', {
     'Counts entries as flushed before they are on disk: a crash can lose them.',
     { range: 'true | false; not together with raft.server.log.async-flush.enabled' },
   ),
+  'kontiki.server.log.end-marker.enabled': bool(
+    'false',
+    'Names the last segment in a file, and refuses to start if that segment was deleted or ' +
+      'emptied. Leave it off if Ratis or an earlier release also opens the directory.',
+  ),
   'raft.server.log.async-flush.enabled': bool(
     'false',
     'Flushes concurrently with writing further entries.',

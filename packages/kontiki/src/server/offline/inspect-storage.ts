@@ -8,6 +8,7 @@ import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
 import { SimpleSnapshotStorage } from '../../statemachine/simple-snapshot-storage.js';
 import { parseSnapshotDirectoryName } from '../../statemachine/snapshot-directory.js';
 import { StorageUnavailableError } from '../../storage/errors.js';
+import { EndMarker } from '../../storage/log/end-marker.js';
 import { loadSegments } from '../../storage/log/load-segments.js';
 import { LogMeter } from '../../storage/log/log-meter.js';
 import { parseSegmentName } from '../../storage/log/segment-format.js';
@@ -193,6 +194,7 @@ class Inspection {
         await new RetryCacheFiles({ storage: current, fs, logger }).checkVersions();
       }
       return loadSegments({
+        endMarker: new EndMarker(fs, this.#current, true),
         directory: this.#current,
         config: { corruptionPolicy: 'EXCEPTION' },
         snapshotIndex: snapshotIndex ?? -1,

@@ -20,7 +20,7 @@ export interface StoredLog {
 /**
  * Reads the log in the directory of a group that no server has open, from the index `from` on
  * (default: all of it), committed or not. It changes nothing. Rejects with StorageCorruptedError,
- * or with the file system's error.
+ * or with the file system's error. Corruption in a segment that ends before `from` is not noticed.
  */
 export async function readStoredLog(
   groupDirectory: string,
@@ -36,7 +36,7 @@ export async function readStoredLog(
     const body = kind === EntryKind.STATE_MACHINE ? stateMachineBodyOf(entry) : undefined;
     entries.push({ term, index, logData: body && new Uint8Array(body.logData) });
   };
-  const { corruption } = await scanSegments(fileSystem, groupDirectory, onEntry);
+  const { corruption } = await scanSegments(fileSystem, groupDirectory, onEntry, from);
   if (corruption !== undefined) throw corruption;
   return { entries, last };
 }

@@ -215,6 +215,7 @@ function logConfig(properties: RaftProperties): RaftLogConfig {
     stateMachineDataCachingEnabled: properties.get(
       'raft.server.log.statemachine.data.caching.enabled',
     ),
+    endMarkerEnabled: properties.get('kontiki.server.log.end-marker.enabled'),
     asyncFlushEnabled: properties.get('raft.server.log.async-flush.enabled'),
     unsafeFlushEnabled: properties.get('raft.server.log.unsafe-flush.enabled'),
   };

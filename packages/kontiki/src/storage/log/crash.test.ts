@@ -12,6 +12,7 @@ const SMALL_SEGMENTS: Partial<RaftLogConfig> = {
   segmentSizeMaxBytes: 3000,
   preallocatedSizeBytes: 1500,
   purgeGap: 1,
+  endMarkerEnabled: true,
   segmentCacheNumMax: 1,
   segmentCacheSizeMaxBytes: 4000,
 };
@@ -100,6 +101,7 @@ test('a power failure loses no acknowledged entry, or the log is rejected', asyn
       log = await TestLog.open('/s', { fs, config: SMALL_SEGMENTS });
     } catch (error) {
       assert.ok(error instanceof StorageCorruptedError, `seed ${seed}: ${error}`);
+      assert.doesNotMatch(error.message, /deleted or emptied/, `seed ${seed}`);
       refused++;
       continue;
     }

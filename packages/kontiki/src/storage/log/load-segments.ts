@@ -6,6 +6,7 @@ import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
 import { StorageCorruptedError } from '../errors.js';
 import { joinPath } from '../paths.js';
 import type { RaftLogConfig } from '../types.js';
+import type { EndMarker } from './end-marker.js';
 import { FileWindow } from './file-window.js';
 import type { LogMeter } from './log-meter.js';
 import { Segment } from './segment.js';
@@ -22,6 +23,7 @@ import {
 export interface LoadOptions {
   readonly directory: string;
   readonly config: Pick<RaftLogConfig, 'corruptionPolicy'>;
+  readonly endMarker: EndMarker;
   readonly snapshotIndex: number;
   readonly fs: VirtualFileSystem;
   readonly logger: Logger;
@@ -108,7 +110,9 @@ class SegmentLoader {
   async #listNames(): Promise<SegmentName[]> {
     const { fs, directory, logger } = this.#options;
     const names: SegmentName[] = [];
-    for (const { name, isDirectory } of await fs.list(directory)) {
+    const listed = await fs.list(directory);
+    await this.#options.endMarker.load(listed.map(({ name }) => name));
+    for (const { name, isDirectory } of listed) {
       if (name === SYNC_FAILURE_MARKER) {
         this.#hasSyncFailed = true;
         this.#marker = await readSyncFailureMarker(fs, directory);
@@ -229,6 +233,7 @@ class SegmentLoader {
     if (end.corruption === undefined && !end.isTorn) return this.#delete(name);
     const aside = `damaged-${nowText}-${name}`;
     logger.log('warn', `${joinPath(directory, name)} is set aside as ${aside}`);
+    await this.#unmark(name);
     await fs.rename(joinPath(directory, name), joinPath(directory, aside));
     this.#directoryChanged = true;
   }
@@ -267,7 +272,12 @@ class SegmentLoader {
     this.#directoryChanged = true;
   }
 
+  #unmark(name: string): Promise<void> {
+    return this.#options.endMarker.beforeRemoving(parseSegmentName(name)?.startIndex ?? -1);
+  }
+
   async #delete(name: string): Promise<void> {
+    await this.#unmark(name);
     await this.#options.fs.unlink(joinPath(this.#options.directory, name));
     this.#directoryChanged = true;
   }

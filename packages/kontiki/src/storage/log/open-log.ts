@@ -12,6 +12,7 @@ import type {
   RaftStorage,
 } from '../types.js';
 import { DataSync } from './data-sync.js';
+import { EndMarker } from './end-marker.js';
 import { EntryReader } from './entry-reader.js';
 import { loadSegments } from './load-segments.js';
 import { LogMeter } from './log-meter.js';
@@ -70,7 +71,9 @@ async function open(options: OpenLogOptions): Promise<OpenedLog> {
   checkConfig(config);
   const directory = storage.currentDirectory;
   const meter = new LogMeter(runtime.clock, options.metrics);
+  const endMarker = new EndMarker(fs, directory, config.endMarkerEnabled === true);
   const loaded = await loadSegments({
+    endMarker,
     directory,
     config,
     snapshotIndex,
@@ -80,9 +83,13 @@ async function open(options: OpenLogOptions): Promise<OpenedLog> {
     meter,
   });
   const { list } = loaded;
-  const files = new SegmentWriter(fs, runtime.timers, directory, config);
+  const files = new SegmentWriter(fs, runtime.timers, directory, config, endMarker);
   if (list.open !== undefined) await files.resume(list.open, loaded);
   else if (loaded.hasSyncFailed) await files.removeSyncFailureMarker();
+  if (list.last !== undefined && endMarker.isDue(list.last.startIndex)) {
+    await fs.syncDirectory(directory);
+    await endMarker.mark(list.last.startIndex);
+  }
   const data = new DataSync(dataStore, config, runtime, logger, meter);
   const flushIndex = Math.max(list.lastIndex, snapshotIndex);
   const cache = new SegmentCache(config.segmentCacheNumMax, config.segmentCacheSizeMaxBytes);

@@ -2,6 +2,7 @@ import type { LogEntry } from '../../proto/wire/types.js';
 import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
 import type { StorageCorruptedError } from '../errors.js';
 import { joinPath } from '../paths.js';
+import { findLostEnd } from './end-marker.js';
 import { FileWindow } from './file-window.js';
 import { parseSegmentName } from './segment-format.js';
 import { SegmentScanner } from './segment-reader.js';
@@ -20,12 +21,13 @@ export interface SegmentsScan {
 /**
  * Reads all segments in a group's directory without changing anything, even where a server would
  * repair crash leftovers. An entry's bytes are valid only during `onEntry`. Rejects with the file
- * system's error.
+ * system's error. Closed segments that end before `from` are not read, except for the last one.
  */
 export async function scanSegments(
   fs: VirtualFileSystem,
   groupDirectory: string,
   onEntry?: (entry: LogEntry) => void,
+  from = 0,
 ): Promise<SegmentsScan> {
   const directory = joinPath(groupDirectory, 'current');
   const listed = await fs.list(directory);
@@ -36,7 +38,9 @@ export async function scanSegments(
     .filter((name) => name !== undefined)
     .sort((a, b) => a.startIndex - b.startIndex);
   let entries = 0;
-  for (const name of names) {
+  const isNeeded = (_: unknown, n: number): boolean =>
+    (names[n + 1]?.startIndex ?? from + 1) > from;
+  for (const name of names.filter(isNeeded)) {
     const path = joinPath(directory, name.name);
     const file = await fs.open(path, 'r');
     try {
@@ -55,5 +59,6 @@ export async function scanSegments(
       await file.close();
     }
   }
-  return { entries, corruption: undefined };
+  const all = listed.map(({ name }) => name);
+  return { entries, corruption: await findLostEnd(fs, directory, all) };
 }

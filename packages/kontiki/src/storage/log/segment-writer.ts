@@ -6,6 +6,7 @@ import { isOutOfSpace } from '../errors.js';
 import { joinPath } from '../paths.js';
 import { retryWithBackoff } from '../retry-with-backoff.js';
 import type { RaftLogConfig } from '../types.js';
+import type { EndMarker } from './end-marker.js';
 import type { LoadedSegments } from './load-segments.js';
 import type { Segment } from './segment.js';
 import { closedName, HEADER_BYTES, openName, SEGMENT_HEADER } from './segment-format.js';
@@ -33,6 +34,9 @@ export class SegmentWriter {
   readonly #directory: string;
   readonly #segmentSizeMaxBytes: number;
   readonly #preallocatedSizeBytes: number;
+  readonly #endMarker: EndMarker;
+  /** The start of a new segment that the marker is yet to name. */
+  #unmarked: number | undefined;
   #file: VirtualFile | undefined;
   #fileName = '';
   #position = 0;
@@ -45,7 +49,14 @@ export class SegmentWriter {
   /** Segments still to be removed, lowest start index first. */
   readonly #purged: Segment[] = [];
 
-  constructor(fs: VirtualFileSystem, timers: Timers, directory: string, config: RaftLogConfig) {
+  constructor(
+    fs: VirtualFileSystem,
+    timers: Timers,
+    directory: string,
+    config: RaftLogConfig,
+    endMarker: EndMarker,
+  ) {
+    this.#endMarker = endMarker;
     this.#fs = fs;
     this.#timers = timers;
     this.#directory = directory;
@@ -68,6 +79,7 @@ export class SegmentWriter {
     const file = await this.#fs.open(this.#path(name), 'wx+');
     this.#file = file;
     this.#fileName = name;
+    this.#unmarked = this.#endMarker.isDue(startIndex) ? startIndex : undefined;
     this.#position = 0;
     this.#fileBytes = 0;
     this.#durableBytes = 0;
@@ -151,6 +163,10 @@ export class SegmentWriter {
     const position = this.#position;
     await this.#openFile().datasync();
     this.#synced(position);
+    const unmarked = this.#unmarked;
+    if (unmarked === undefined || position === 0) return;
+    this.#unmarked = undefined;
+    await this.#endMarker.mark(unmarked);
   }
 
   /**
@@ -287,6 +303,7 @@ export class SegmentWriter {
   /** Each removal is durable before the next: a crash must leave no gap. */
   async #remove(segments: readonly Segment[]): Promise<void> {
     for (const segment of segments) {
+      await this.#endMarker.beforeRemoving(segment.startIndex);
       try {
         await this.#fs.unlink(this.#path(segment.diskName));
       } catch (error) {
