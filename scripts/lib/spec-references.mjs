@@ -17,7 +17,7 @@ export function anchorsOf(text) {
     const heading = /^(?:#+ |\*\*)((?:Appendix |Part )[A-Z]|[AB]?\d+(?:\.\d+)*)\.? /.exec(line);
     if (heading !== null) section = heading[1];
     const item = /^(?:\| (\d+) \||(\d+)\. )/.exec(line);
-    const rule = /^[-|] ([A-Z]-\d+|[AB]\d+) /.exec(line);
+    const rule = /^[-|] (?:\*\*)?([A-Z]-\d+|[AB]\d+)(?:\*\*)? /.exec(line);
     if (heading !== null) anchors.add(section);
     if (item !== null) anchors.add(`${section}.${item[1] ?? item[2]}`);
     if (rule !== null) anchors.add(rule[1]);

@@ -6,6 +6,7 @@
  */
 export type { Credentials } from './client/access-keys.js';
 export { type AccessKeyInfo, type AccessKeyOptions, ClusterAdmin } from './client/admin.js';
+export type { DiskBackupReport } from './client/backup.js';
 export type { ByteSource } from './client/data-access.js';
 export type { FsckOptions, FsckProblem, FsckReport } from './client/fsck.js';
 export type { LostKey } from './client/lost-keys.js';
@@ -23,8 +24,9 @@ export type {
   VersionOptions,
 } from './client/object-options.js';
 export { type Download, type ListEntry, ObjectStore } from './client/object-store.js';
+export type { RepairOptions, RepairPlan, RepairReport } from './client/repair.js';
 export type { TransferSettings } from './client/settings.js';
-export type { ClusterStatus, Finding } from './client/status.js';
+export type { ClusterStatus, Finding, NodeSummary } from './client/status.js';
 export type { StopCheck } from './client/stop-check.js';
 export type { DatanodeSettings } from './datanode/index.js';
 export type { BlockId, BlockRef, NodeRef, Pipeline } from './model/blocks.js';

@@ -63,3 +63,29 @@ export class ProgressBar {
     this.#drawnMs = 0;
   }
 }
+
+const LOGGED_EVERY_MS = 10_000;
+
+/** The progress of long work, on standard error: one line on a terminal, elsewhere a few. */
+export class ProgressLine implements Disposable {
+  #shownMs = performance.now();
+  #isDrawn = false;
+
+  show(text: string): void {
+    const { isTTY } = process.stderr;
+    if (performance.now() - this.#shownMs < (isTTY ? REDRAW_MS : LOGGED_EVERY_MS)) return;
+    this.#shownMs = performance.now();
+    this.#isDrawn = isTTY;
+    process.stderr.write(isTTY ? `\r\x1b[K${printable(text)}` : `${printable(text)}\n`);
+  }
+
+  /** Erases the line, so that other output can follow. */
+  end(): void {
+    if (this.#isDrawn) process.stderr.write('\r\x1b[K');
+    this.#isDrawn = false;
+  }
+
+  [Symbol.dispose](): void {
+    this.end();
+  }
+}

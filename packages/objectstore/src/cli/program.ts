@@ -5,9 +5,13 @@ import { CliError, ExitCode, lineOf } from 'kontiki/cli';
 import { isStoreError } from '../model/errors.js';
 import { addAdminCommands } from './admin-commands.js';
 import { refuseEmptyValues } from './arguments.js';
+import { addBackupCommand } from './backup-command.js';
 import { addDemoCommand } from './demo-command.js';
+import { addFreezeCommands } from './freeze-commands.js';
+import { addFsckCommand } from './fsck-command.js';
 import { addKeyCommands } from './key-commands.js';
 import { addObjectCommands } from './object-commands.js';
+import { addRestoreCommands } from './restore-commands.js';
 import { addStartCommand } from './start-command.js';
 import { addStatusCommands } from './status-commands.js';
 
@@ -25,6 +29,10 @@ function createProgram(): Command {
   addDemoCommand(program);
   addObjectCommands(program);
   addStatusCommands(program);
+  addFsckCommand(program);
+  addFreezeCommands(program);
+  addBackupCommand(program);
+  addRestoreCommands(program);
   addKeyCommands(program);
   addAdminCommands(program);
   return program;

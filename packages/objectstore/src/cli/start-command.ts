@@ -29,6 +29,7 @@ export function addStartCommand(program: Command): void {
     .option('--join <addresses>', 'join the running cluster of any of these nodes', list)
     .option('--address <host:port>', "this node's address (default: 127.0.0.1:9854)")
     .option('--port <port>', "the first of the node's six cluster ports", integer(1, 65_529))
+    .option('--moved <old=new,...>', 'the old and new addresses of nodes that have moved', list)
     .option('--bind <host>', "the interface for the cluster ports (default: the address's host)")
     .option('--roles <roles>', 'some of om, scm, datanode and s3 (default: all)', list)
     .option(

@@ -25,6 +25,7 @@ export interface StartFlags extends TlsFiles {
   readonly join?: readonly string[];
   readonly address?: string;
   readonly port?: number;
+  readonly moved?: readonly string[];
   readonly bind?: string;
   readonly roles?: readonly string[];
   readonly replicas?: number;
@@ -68,6 +69,7 @@ export function nodeOptionsOf(
     bindHost: flags.bind,
     peers: flags.peers,
     join: flags.join,
+    moved: flags.moved && Object.fromEntries(flags.moved.map(moveOf)),
     roles: flags.roles?.map(roleOf),
     replicas: flags.replicas,
     tls: tlsOf(flags),
@@ -141,6 +143,12 @@ function readConfiguration(files: readonly string[], logger: Logger): [string, s
 function settingValue(text: string): unknown {
   if (/^(true|false)$/i.test(text)) return text.toLowerCase() === 'true';
   return /^\d+(\.\d+)?(e\d+)?$/.test(text) ? Number(text) : text;
+}
+
+function moveOf(text: string): [string, string] {
+  const [from, to, more] = text.split('=');
+  if (from && to && more === undefined) return [from, to];
+  throw badArgument(`--moved: write OLD=NEW, such as host1:9854=host4:9854, and not ${text}`);
 }
 
 function roleOf(name: string): RoleName {

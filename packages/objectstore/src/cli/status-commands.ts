@@ -1,11 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { ExitCode } from 'kontiki/cli';
-import type { FsckReport } from '../client/fsck.js';
 import type { ObjectStore } from '../client/object-store.js';
 import type { ClusterStatus } from '../client/status.js';
-import { S3_VOLUME } from '../model/namespace.js';
-import { counted } from '../model/text.js';
 import type { GroupMembers } from '../rpc/group-api.js';
 import { integer } from './arguments.js';
 import { type ClientFlags, clientCommand, withStore } from './client-command.js';
@@ -31,16 +28,6 @@ export function addStatusCommands(program: Command): void {
     .option('--wait <seconds>', 'wait this long for it to become safe', integer(0, 7 * 86_400))
     .action((node: string | undefined, flags: GateFlags) =>
       withStore(flags, (store, signal) => safeToStop(store, node, flags, signal)),
-    );
-  clientCommand(program, 'fsck', 'check every replica of every block; exits with 1 on a problem')
-    .option('--quick', 'compare the indexes only, without reading the bytes')
-    .action((flags: ClientFlags & { readonly quick?: boolean }) =>
-      withStore(flags, async (store, signal) => {
-        const report = await store.admin.fsck({ verify: !flags.quick, signal });
-        if (flags.json) printJson(report);
-        else printFsck(report, flags.quick === true);
-        if (!report.isHealthy) process.exitCode = ExitCode.FAILURE;
-      }),
     );
 }
 
@@ -76,7 +63,18 @@ function memberText(group: GroupMembers | undefined, id: string): string {
   return (isVoter ? 'member' : 'listener') + (health === 'healthy' ? '' : `, ${health}`);
 }
 
-function printStatus({ clusterId, om, scm, storage, findings }: ClusterStatus): void {
+/** The lag in log entries of the OM or the SCM, the clock, and the release. */
+function healthCells({ om, scm, nodes }: ClusterStatus, id: string): string[] {
+  const lags = [om, scm].flatMap((group) => group?.states?.find((one) => one.id === id)?.lag ?? []);
+  const node = nodes?.find((one) => one.id === id);
+  const seconds = Math.round((node?.clockOffsetMs ?? Number.NaN) / 100) / 10;
+  const clock = Number.isNaN(seconds) ? '-' : `${seconds < 0 ? '' : '+'}${seconds.toFixed(1)} s`;
+  const release = node === undefined ? '-' : (node.release ?? 'earlier');
+  return [lags.length === 0 ? '-' : `${Math.max(...lags)}`, clock, release];
+}
+
+function printStatus(status: ClusterStatus): void {
+  const { clusterId, om, scm, storage, backupMs, findings } = status;
   printLine(`Cluster ${clusterId}`);
   if (om !== undefined) {
     printLine(`${om.buckets} buckets, ${om.keys} keys, ${sizeText(om.usedBytes)}`);
@@ -89,6 +87,9 @@ function printStatus({ clusterId, om, scm, storage, findings }: ClusterStatus): 
         `${repairs.length} being copied)`,
     );
   }
+  printLine(
+    `Last backup on the disks: ${backupMs ? new Date(backupMs).toISOString() : 'none yet'}`,
+  );
   const all = [...(om?.members ?? []), ...(scm?.members ?? []), ...(storage?.nodes ?? [])];
   const rows = [...new Map(all.map(({ id, address }) => [id, address]))].map(([id, address]) => {
     const node = storage?.nodes.find((one) => one.id === id);
@@ -99,49 +100,16 @@ function printStatus({ clusterId, om, scm, storage, findings }: ClusterStatus): 
     const service = node?.service === 'inService' ? '' : `, ${node?.service}`;
     const datanode = node === undefined ? '-' : node.health + service;
     const groups = [memberText(om, id), memberText(scm, id)];
-    return [address, id.slice(0, 8), ...groups, datanode, sum('usedBytes'), sum('freeBytes')];
+    const space = [sum('usedBytes'), sum('freeBytes')];
+    return [address, id.slice(0, 8), ...groups, datanode, ...space, ...healthCells(status, id)];
   });
   printLine();
-  printTable([['NODE', 'ID', 'OM', 'SCM', 'DATANODE', 'USED', 'FREE'], ...rows.sort()]);
+  const titles = ['NODE', 'ID', 'OM', 'SCM', 'DATANODE', 'USED', 'FREE', 'LAG', 'CLOCK', 'RELEASE'];
+  printTable([titles, ...rows.sort()]);
   printLine();
   for (const { severity, what, next } of findings) {
     printLine(`${severity}: ${what}`);
     printLine(`  next: ${next}`);
   }
   if (findings.length === 0) printLine('No problems found.');
-}
-
-function printFsck(report: FsckReport, isQuick: boolean): void {
-  const { containers, blocks, bytes, replicas, pendingBlocks, counts, problems } = report;
-  for (const { kind, containerId, localId, node, detail } of problems) {
-    const block = localId === undefined ? '' : `, block ${localId}`;
-    printLine(`${kind}: container ${containerId}${block}${node ? ` on ${node}` : ''}: ${detail}`);
-  }
-  for (const { volume, bucket, key, versionId } of report.lostKeys) {
-    const version = versionId === 'null' ? '' : ` (version ${versionId})`;
-    printLine(`lost key: ${volume === S3_VOLUME ? '' : `/${volume}/`}${bucket}/${key}${version}`);
-  }
-  printLine(
-    `Checked ${blocks} blocks (${sizeText(bytes)}) in ${containers} containers; ` +
-      `${pendingBlocks} more are being written or deleted.`,
-  );
-  if (report.isHealthy) {
-    const each =
-      replicas === 1 ? 'its one replica' : `${replicas} ${isQuick ? '' : 'intact '}replicas`;
-    printLine(`Every block has ${each}, and no space has leaked.`);
-    if (isQuick) printLine('No block was read. Without --quick their checksums are verified.');
-    return;
-  }
-  const found = Object.entries(counts).filter(([, count]) => count > 0);
-  printLine(`Problems: ${found.map(([kind, count]) => `${count} ${kind}`).join(', ')}.`);
-  if (counts.lost > 0) {
-    printLine(
-      `${counted(report.lostKeyCount, 'key')} cannot be read. Start the nodes that are down, ` +
-        'with their disks. If all run, upload these keys again, or delete them.',
-    );
-  }
-  if (isQuick && counts.corrupt > 0) printLine('Run `fsck` without --quick to find the keys.');
-  if (counts.underReplicated + counts.unreachable > 0) {
-    printLine('Start the nodes that are down. Replicas are repaired while an intact one exists.');
-  }
 }

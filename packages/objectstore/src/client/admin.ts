@@ -1,3 +1,4 @@
+import * as v from 'valibot';
 import type { NodeRef } from '../model/blocks.js';
 import { cleanCredential } from '../model/credentials.js';
 import { isStoreError, StoreError } from '../model/errors.js';
@@ -6,12 +7,14 @@ import { describeDoubt } from '../rpc/clock-doubt.js';
 import type { GroupApi } from '../rpc/group-api.js';
 import type { LeaderClient } from '../rpc/leader-client.js';
 import { writeOffDisk } from '../rpc/node-api.js';
-import { checkOptions, flag, signal, text, texts } from '../rpc/options.js';
+import { callback, checkOptions, flag, signal, text, texts } from '../rpc/options.js';
 import { generateCredentials } from './access-keys.js';
+import { backUpToDisks, type DiskBackupReport, metadataBackup } from './backup.js';
 import type { ClusterClient } from './cluster-client.js';
 import { type FsckOptions, type FsckReport, fsck } from './fsck.js';
 import { ABORTABLE, type Abortable } from './object-options.js';
 import { allPages, PAGE_SIZE } from './pages.js';
+import { type RepairOptions, type RepairReport, repair } from './repair.js';
 import { type ClusterStatus, readStatus } from './status.js';
 import { checkStop, type StopCheck } from './stop-check.js';
 
@@ -28,6 +31,8 @@ export interface AccessKeyOptions {
 }
 
 export type AccessKeyInfo = Omit<AccessKey, 'secret'>;
+
+const FSCK_OPTIONS = { verify: flag, onProgress: callback, signal };
 
 /** Operates a cluster. A node is named by its address, or by its id or the start of it. */
 export class ClusterAdmin {
@@ -46,8 +51,46 @@ export class ClusterAdmin {
 
   /** Checks that every block of every key has its replicas, and that no space has leaked. */
   async fsck(options: FsckOptions = {}): Promise<FsckReport> {
-    checkOptions('fsck', options, { verify: flag, signal });
+    checkOptions('fsck', options, FSCK_OPTIONS);
     return await fsck(this.#cluster, options);
+  }
+
+  /**
+   * Examines the store as `fsck` does. If `confirm` agrees, it then frees the space that no key
+   * needs, and deletes the keys that are lost. It is refused while a node or a disk is away.
+   */
+  async repair(options: RepairOptions): Promise<RepairReport> {
+    checkOptions('repair', options, { ...FSCK_OPTIONS, confirm: v.function() });
+    return await repair(this.#cluster, options);
+  }
+
+  /**
+   * The bytes of a backup of the OM and the SCM, for `kontiki-objectstore restore --from`. It has
+   * the secrets of the access keys. Do not pause for more than 30 seconds between two reads.
+   */
+  backup(options: Abortable = {}): AsyncGenerator<Uint8Array, void> {
+    checkOptions('backup', options, ABORTABLE);
+    return metadataBackup(this.#cluster, options.signal);
+  }
+
+  /** Makes now the backup that the store keeps on its own disks. */
+  async backUpToDisks(options: Abortable = {}): Promise<DiskBackupReport> {
+    checkOptions('backUpToDisks', options, ABORTABLE);
+    return await backUpToDisks(this.#cluster, options.signal);
+  }
+
+  /**
+   * Stops lifecycle rules and the freeing of space in the whole store. Clients can still delete and
+   * overwrite keys, but the bytes stay, so that the restore of a backup finds them.
+   */
+  async freeze(): Promise<void> {
+    await this.#cluster.om.call('setFrozen', { isFrozen: true });
+    await this.#cluster.scm.call('setFrozen', { isFrozen: true });
+  }
+
+  async unfreeze(): Promise<void> {
+    await this.#cluster.scm.call('setFrozen', { isFrozen: false });
+    await this.#cluster.om.call('setFrozen', { isFrozen: false });
   }
 
   async createAccessKey(options: AccessKeyOptions): Promise<Omit<AccessKey, 'createdMs'>> {

@@ -1,5 +1,5 @@
 /** Compares the blocks that the OM accounts for with those that the datanodes hold. */
-import type { NodeRef } from '../model/blocks.js';
+import type { BlockId, NodeRef } from '../model/blocks.js';
 import { isStoreError, messageOf, StoreError } from '../model/errors.js';
 import type { StoredBlock } from '../rpc/block-client.js';
 import type { OmQueries } from '../rpc/om-api.js';
@@ -11,6 +11,8 @@ import { itemsOf, PAGE_SIZE } from './pages.js';
 export interface FsckOptions {
   /** Reads every replica of every block, and verifies its checksums. Default: true. */
   readonly verify?: boolean | undefined;
+  /** Is called after each container, with the number of those that the SCM knows. */
+  readonly onProgress?: ((checked: number, total: number) => void) | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -55,40 +57,103 @@ interface Examination {
   bytes: number;
   pendingBlocks: number;
   readonly problems: FsckProblem[];
+  /** The lengths of the leaked blocks, by local id. */
+  readonly lengths: Map<number, number>;
+}
+
+interface Scope extends FsckOptions {
+  /** The nodes that hold each container that the SCM does not know. */
+  readonly unknown?: ReadonlyMap<number, readonly NodeRef[]>;
 }
 
 const MAX_PROBLEMS = 1000;
 const MAX_LOST_KEYS = 100_000;
+const MAX_LEAKED_BLOCKS = 1_000_000;
 /** A verified page is read whole within one call. */
 const VERIFIED_PAGE = 256;
 
-/** The cluster may be in use. Memory grows with the blocks of one container, and the lost ones. */
+/** The cluster may be in use. Memory grows with the blocks of one container, and the bad ones. */
 export async function fsck(cluster: Cluster, options: FsckOptions): Promise<FsckReport> {
-  const { replicas } = await cluster.scm.call('getStatus', {}, { signal: options.signal });
+  const { report, lost } = await examineStore(cluster, options);
+  const keys = { lostKeyCount: 0, lostKeys: [] as LostKey[] };
+  for await (const [key] of lost.size === 0 ? [] : lostKeys(cluster.om, lost, options.signal)) {
+    if (keys.lostKeyCount++ < MAX_LOST_KEYS) keys.lostKeys.push(key);
+  }
+  return { ...report, ...keys };
+}
+
+export interface StoreExamination {
+  readonly report: Omit<FsckReport, 'lostKeyCount' | 'lostKeys'>;
+  /** The local ids of the lost blocks, by container. */
+  readonly lost: ReadonlyMap<number, ReadonlySet<number>>;
+  /** The first million, and their size in one replica. */
+  readonly leaked: readonly BlockId[];
+  readonly leakedBytes: number;
+}
+
+export async function examineStore(
+  cluster: Cluster,
+  options: FsckOptions,
+): Promise<StoreExamination> {
+  const { signal, onProgress } = options;
+  const { replicas, containers } = await cluster.scm.call('getStatus', {}, { signal });
+  const unknown = await unknownContainers(cluster, signal);
   const counts = { lost: 0, underReplicated: 0, corrupt: 0, leaked: 0, unreachable: 0 };
   const totals = { containers: 0, blocks: 0, bytes: 0, pendingBlocks: 0 };
   const problems: FsckProblem[] = [];
   const lost = new Map<number, Set<number>>();
-  for (let id = await nextContainer(cluster, 0); id !== undefined; ) {
-    const found = await examineTwice(cluster, id, replicas, options);
+  const leaked: BlockId[] = [];
+  let leakedBytes = 0;
+  for await (const containerId of allContainers(cluster, unknown.keys())) {
+    const found = await examineTwice(cluster, containerId, replicas, { ...options, unknown });
     for (const { kind } of found.problems) counts[kind]++;
     problems.push(...found.problems.slice(0, MAX_PROBLEMS - problems.length));
-    const lostIds = found.problems.flatMap(({ kind, localId = 0 }) =>
-      kind === 'lost' ? localId : [],
-    );
-    if (lostIds.length > 0) lost.set(id, new Set(lostIds));
+    const idsOf = (wanted: FsckProblem['kind']): Set<number> =>
+      new Set(found.problems.flatMap(({ kind, localId = 0 }) => (kind === wanted ? localId : [])));
+    if (idsOf('lost').size > 0) lost.set(containerId, idsOf('lost'));
+    for (const localId of leaked.length < MAX_LEAKED_BLOCKS ? idsOf('leaked') : []) {
+      leaked.push({ containerId, localId });
+      leakedBytes += found.lengths.get(localId) ?? 0;
+    }
     totals.containers++;
     totals.blocks += found.blocks;
     totals.bytes += found.bytes;
     totals.pendingBlocks += found.pendingBlocks;
-    id = await nextContainer(cluster, id);
-  }
-  const keys = { lostKeyCount: 0, lostKeys: [] as LostKey[] };
-  for await (const key of lost.size === 0 ? [] : lostKeys(cluster.om, lost, options.signal)) {
-    if (keys.lostKeyCount++ < MAX_LOST_KEYS) keys.lostKeys.push(key);
+    onProgress?.(totals.containers, Math.max(totals.containers, containers.total + unknown.size));
   }
   const [schema, isHealthy] = ['kontiki.objectstore.fsck/1' as const, problems.length === 0];
-  return { schema, isHealthy, replicas, ...totals, counts, problems, ...keys };
+  const report = { schema, isHealthy, replicas, ...totals, counts, problems };
+  return { report, lost, leaked, leakedBytes };
+}
+
+/** The containers that the SCM has no record of, with the running nodes that hold them. */
+export async function unknownContainers(
+  { scm }: Cluster,
+  signal: AbortSignal | undefined,
+): Promise<Map<number, NodeRef[]>> {
+  const unknown = new Map<number, NodeRef[]>();
+  const { nodes } = await scm.call('getStatus', {}, { signal });
+  try {
+    for (const { id: nodeId } of nodes.filter(({ health }) => health === 'healthy')) {
+      const { node, containerIds } = await scm.call('listUnknown', { nodeId }, { signal });
+      for (const id of containerIds) unknown.set(id, [...(unknown.get(id) ?? []), node]);
+    }
+  } catch (error) {
+    // The first release cannot list them, and `status` names the nodes that run it.
+    if (!isStoreError(error, 'NotSupported')) throw error;
+  }
+  return unknown;
+}
+
+/** Those that the SCM or the OM knows, and then the `others`. */
+async function* allContainers(cluster: Cluster, others: Iterable<number>): AsyncGenerator<number> {
+  const left = new Set(others);
+  for (let id = await nextContainer(cluster, 0); id !== undefined; ) {
+    left.delete(id);
+    yield id;
+    id = await nextContainer(cluster, id);
+  }
+  yield* left;
 }
 
 /** The blocks of keys that are in the index of no running replica of a container. */
@@ -135,16 +200,19 @@ async function examine(
   cluster: Cluster,
   containerId: number,
   wanted: number,
-  options: FsckOptions,
+  options: Scope,
 ): Promise<Examination> {
-  const found: Examination = { blocks: 0, bytes: 0, pendingBlocks: 0, problems: [] };
+  const totals = { blocks: 0, bytes: 0, pendingBlocks: 0 };
+  const found: Examination = { ...totals, problems: [], lengths: new Map() };
   const add = (kind: FsckProblem['kind'], detail: string, more: object = {}): void => {
     found.problems.push({ kind, containerId, ...more, detail });
   };
   const before = await accountedBlocks(cluster, containerId);
   const replicas = new Map<string, Map<number, StoredBlock>>();
-  const holders = (await containerStatus(cluster, containerId))?.replicas ?? [];
-  for (const { node, isCorrupt } of holders.filter(({ isAlive }) => isAlive)) {
+  const holders: readonly { node: NodeRef; isCorrupt?: boolean }[] | undefined =
+    (await containerStatus(cluster, containerId))?.replicas.filter(({ isAlive }) => isAlive) ??
+    options.unknown?.get(containerId)?.map((node) => ({ node }));
+  for (const { node, isCorrupt } of holders ?? []) {
     if (isCorrupt === true && options.verify === false) {
       add('corrupt', 'its node has found a block that it cannot read', { node: node.address });
     }
@@ -175,8 +243,10 @@ async function examine(
   for (const [node, blocks] of replicas) {
     for (const { localId, length } of blocks.values()) {
       const state = (after.get(localId) ?? before.get(localId))?.state;
-      if (state === undefined && !isDeleting) add('leaked', `${length} bytes`, { localId, node });
-      else if (state !== 'used') pending.add(localId);
+      if (state === undefined && !isDeleting) {
+        add('leaked', `${length} bytes`, { localId, node });
+        found.lengths.set(localId, length);
+      } else if (state !== 'used') pending.add(localId);
     }
   }
   found.pendingBlocks = pending.size;

@@ -17,12 +17,15 @@ export interface LostKey {
 /** With more containers than this, the OM sends the blocks of every key. */
 const MAX_FILTERED_CONTAINERS = 10_000;
 
-/** Reads the metadata of every key in the store. `lost` has the local ids by container. */
+/**
+ * Reads the metadata of every key in the store, and yields each lost one with a block that it
+ * lacks. `lost` has the local ids by container.
+ */
 export async function* lostKeys(
   om: OmClient,
   lost: ReadonlyMap<number, ReadonlySet<number>>,
   signal: AbortSignal | undefined,
-): AsyncGenerator<LostKey> {
+): AsyncGenerator<readonly [LostKey, BlockId]> {
   const isLost = ({ containerId, localId }: BlockId) => lost.get(containerId)?.has(localId);
   const filter = lost.size <= MAX_FILTERED_CONTAINERS && { containerIds: [...lost.keys()] };
   for await (const ref of allBuckets(om, signal)) {
@@ -31,7 +34,8 @@ export async function* lostKeys(
         const args = { ...ref, ...filter, ...position, limit: PAGE_SIZE };
         const { items, next } = await om.call('listKeyBlocks', args, { signal });
         for (const { key, versionId, blocks } of items) {
-          if (blocks.some(isLost)) yield { ...ref, key, versionId };
+          const block = blocks.find(isLost);
+          if (block !== undefined) yield [{ ...ref, key, versionId }, block];
         }
         if (next === undefined) break;
         position = { after: next };

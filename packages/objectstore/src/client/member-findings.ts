@@ -20,6 +20,9 @@ export interface NodeReply {
   readonly isOutdated?: boolean;
   readonly offsetMs?: number;
   readonly findings?: NodeInspection['findings'];
+  readonly unaccounted?: readonly string[];
+  readonly release?: string;
+  readonly backupMs?: number;
 }
 
 export interface Observations {

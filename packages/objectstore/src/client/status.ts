@@ -19,8 +19,19 @@ export interface ClusterStatus {
   readonly om?: GroupMembers & OmStatistics;
   readonly scm?: GroupMembers;
   readonly storage?: StorageStatus;
+  /** What each node that answers says of itself. */
+  readonly nodes?: readonly NodeSummary[];
+  /** When the latest backup of the metadata on the disks of a running node was made. */
+  readonly backupMs?: number;
   /** All of them, errors first. Empty if all is well. */
   readonly findings: readonly Finding[];
+}
+
+export interface NodeSummary extends NodeRef {
+  /** Absent if it runs the first release. */
+  readonly release?: string;
+  /** How far its clock is ahead of the OM's time. */
+  readonly clockOffsetMs?: number;
 }
 
 export type StatusSource = Pick<
@@ -32,6 +43,14 @@ const STATUS_TIMEOUT_MS = 6000;
 const INSPECT_TIMEOUT_MS = 3000;
 /** The audits after a restart usually take less, and are then not worth a warning. */
 const AUDIT_WAIT_MS = 2000;
+
+const FROZEN: Finding = {
+  severity: 'warning',
+  what: 'Deletion and expiry are frozen, so no space is freed',
+  next:
+    'After a restore, `kontiki-objectstore fsck` names the lost keys and the leaked blocks. When ' +
+    'the incident is over, run `kontiki-objectstore unfreeze`',
+};
 
 export async function readStatus(
   cluster: StatusSource,
@@ -72,15 +91,28 @@ export async function examineCluster(
     ...(blocks.status === 'rejected' ? [silent('SCM', blocks.reason)] : []),
     ...memberFindings({ om: omGroup, scm: scmGroup, storage, clock, replies }),
     ...(storage?.findings ?? []),
+    ...(statistics?.isFrozen || storage?.isFrozen ? [FROZEN] : []),
   ];
   const status: ClusterStatus = {
     schema: 'kontiki.objectstore.status/1',
     clusterId,
     ...(omGroup && statistics && { om: { ...omGroup, ...statistics } }),
     ...(scmGroup && storage && { scm: scmGroup, storage }),
+    ...summaryOf(replies, clock),
     findings: findings.sort((a, b) => a.severity.localeCompare(b.severity)),
   };
   return { status, replies };
+}
+
+function summaryOf(replies: readonly NodeReply[], clock: Clock | undefined) {
+  const answered = replies.filter(({ failure }) => failure === undefined);
+  const nodes = answered.map(({ node, release, offsetMs }): NodeSummary => {
+    const isKnown = offsetMs !== undefined && clock !== undefined;
+    const offset = isKnown && { clockOffsetMs: Math.round(offsetMs - clock.offsetMs) };
+    return { ...node, ...(release && { release }), ...offset };
+  });
+  const times = answered.flatMap(({ backupMs }) => backupMs ?? []);
+  return { nodes, ...(times.length > 0 && { backupMs: Math.max(...times) }) };
 }
 
 async function readStorage(
@@ -117,9 +149,9 @@ async function ask(
 ): Promise<NodeReply> {
   try {
     const options = { clusterId, timeoutMs: INSPECT_TIMEOUT_MS, signal };
-    const { id, wallTimeMs, findings } = await inspectNode(connections, node.address, options);
+    const { id, wallTimeMs, ...rest } = await inspectNode(connections, node.address, options);
     if (id !== node.id) return { node, failure: `another node, ${id}, answers at its address` };
-    return { node, offsetMs: wallTimeMs - runtime.clock.nowMs(), findings };
+    return { node, offsetMs: wallTimeMs - runtime.clock.nowMs(), ...rest };
   } catch (error) {
     if (isStoreError(error, 'NotSupported')) return { node, isOutdated: true };
     const why = messageOf(error).replace('cannot reach ', '');

@@ -24,10 +24,11 @@ import type { DatanodeRole, RoleContext } from '../rpc/role.js';
 import type { ScmClient } from '../rpc/scm-api.js';
 import { transportOf } from '../rpc/transport.js';
 import { Commands } from './commands.js';
+import { DiskBackups } from './disk/disk-backups.js';
 import type { DiskPaths } from './disk/disks.js';
 import { OpenFiles } from './disk/open-files.js';
 import type { Environment } from './environment.js';
-import { findingsOf } from './findings.js';
+import { findingsOf, unaccountedIn } from './findings.js';
 import { Heartbeats } from './heartbeats.js';
 import { Semaphore, Tasks, Throttle } from './limits.js';
 import { DATANODE_METRICS } from './metrics.js';
@@ -44,6 +45,8 @@ import { Pipelines } from './write/pipelines.js';
 import type { LeaderMemory } from './write/state-machine.js';
 
 export interface DatanodeContext extends RoleContext, EngineChoice, DiskPaths {
+  /** The clusters that this one succeeds. Their disks are its own. */
+  readonly formerClusterIds?: readonly string[] | undefined;
   /** See `Heartbeat.raisesReplicas`. */
   readonly raisesReplicas?: boolean | undefined;
   /** No heartbeat is sent, and so no command is executed, before `register` is called. */
@@ -62,6 +65,7 @@ const INBOUND_MEMORY_BYTES = 128 * 1024 * 1024;
 export class Datanode implements DatanodeRole {
   readonly raft: RaftServer;
   readonly reads: LocalReads;
+  readonly backups: DiskBackups;
   readonly #context: DatanodeContext;
   readonly #environment: Environment;
   readonly #closer = new AbortController();
@@ -100,7 +104,7 @@ export class Datanode implements DatanodeRole {
     const maintenance = new Maintenance(environment, tasks);
     const store = new Store(
       environment,
-      { clusterId, nodeId: node.id },
+      { clusterId, nodeId: node.id, formerClusterIds: context.formerClusterIds ?? [] },
       { onNews, onUntidy: (container) => maintenance.tidy(container) },
     );
     const connections = new ReadConnections({ tls, runtime, timeoutMs: PEER_TIMEOUT_MS });
@@ -114,6 +118,7 @@ export class Datanode implements DatanodeRole {
     this.#tasks = tasks;
     this.#store = store;
     this.#maintenance = maintenance;
+    this.backups = new DiskBackups({ environment, disks: store.disks, tasks, clusterId });
     this.#inventory = new Inventory(environment, store, tasks);
     this.#connections = connections;
     this.#pipelines = pipelines;
@@ -190,13 +195,22 @@ export class Datanode implements DatanodeRole {
 
   async findings(): Promise<Finding[]> {
     const { address } = this.#context.node;
-    const keptLogs = await this.#pipelines.keptLogs();
-    const findings = await findingsOf(this.#environment, this.#store, { address, keptLogs });
+    const findings = findingsOf(this.#store, address, await this.unaccounted());
     findings.push(...(await this.#inventory.findings(address)));
+    findings.push(...this.backups.findings(address));
     if (!this.#heartbeats.isScmOutdated) return findings;
     const what = `${address} ignores the SCM, which is at an earlier term than it has been`;
     const next = 'If the SCM was restored from a copy on purpose, restart that datanode';
     return [errorFinding(what, next), ...findings];
+  }
+
+  async unaccounted(): Promise<string[]> {
+    const onDisks = await unaccountedIn(this.#environment, this.#store);
+    return [...onDisks, ...(await this.#pipelines.keptLogs())];
+  }
+
+  async removeUnaccounted(path: string): Promise<void> {
+    if ((await this.unaccounted()).includes(path)) await this.#store.removeUnaccounted(path);
   }
 
   async writeOffDisk(path: string): Promise<number> {

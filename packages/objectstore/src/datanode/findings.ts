@@ -1,5 +1,5 @@
 /** What a datanode tells `status` about its disks, beyond its heartbeats. */
-import type { Finding, NodeFinding } from '../model/findings.js';
+import type { NodeFinding } from '../model/findings.js';
 import { error, warning } from '../model/findings.js';
 import { counted } from '../model/text.js';
 import { hasSetAside, setAsideDirectoryOf } from './disk/set-aside.js';
@@ -8,11 +8,20 @@ import type { Store } from './storage/store.js';
 
 const NAMED_PATHS = 3;
 
-export async function findingsOf(
-  environment: Environment,
-  store: Store,
-  { address, keptLogs }: { readonly address: string; readonly keptLogs: readonly string[] },
-): Promise<NodeFinding[]> {
+/** The folders of unknown containers, and those that hold files which were set aside. */
+export async function unaccountedIn(environment: Environment, store: Store): Promise<string[]> {
+  const paths: string[] = [];
+  for (const disk of store.disks.working) {
+    if (await hasSetAside(environment, disk)) paths.push(setAsideDirectoryOf(disk));
+  }
+  for (const path of [...store.unexpected.keys()]) {
+    if (await environment.fs.exists(path)) paths.push(path);
+  }
+  return paths;
+}
+
+/** `paths` are those that the node does not account for. */
+export function findingsOf(store: Store, address: string, paths: readonly string[]): NodeFinding[] {
   const findings: NodeFinding[] = absentFindings(store, address);
   const unverified = [...store.containers.values()].filter(
     ({ isReplica, row }) => isReplica && row.scrubbedAtMs === 0 && row.isCorrupt !== true,
@@ -22,25 +31,18 @@ export async function findingsOf(
     const why = 'because a disk was away, or is from another time than the block index';
     findings.push({ ...warning(`${what}, ${why}`, 'Wait until that is done'), blocksStop: true });
   }
-  const paths = [...keptLogs];
-  for (const path of store.unexpected.keys()) {
-    if (await environment.fs.exists(path)) paths.push(path);
-  }
-  for (const disk of store.disks.working) {
-    if (await hasSetAside(environment, disk)) paths.unshift(setAsideDirectoryOf(disk));
-  }
   if (paths.length > 0) {
     const more = paths.length > NAMED_PATHS ? ` and ${paths.length - NAMED_PATHS} more` : '';
     const what = `${address} keeps data that its block index does not account for`;
     const next =
       'If its --dir is an old copy, put the current one back. Otherwise run ' +
-      '`kontiki-objectstore fsck`, and delete these paths if no key is lost';
+      '`kontiki-objectstore fsck --repair`, which lists what it would delete';
     findings.push(warning(`${what}: ${paths.slice(0, NAMED_PATHS).join(', ')}${more}`, next));
   }
   return findings;
 }
 
-function absentFindings(store: Store, address: string): Finding[] {
+function absentFindings(store: Store, address: string): NodeFinding[] {
   const counts = new Map<string, number>();
   for (const { isAbsent, row } of store.containers.values()) {
     if (isAbsent) counts.set(row.diskId, (counts.get(row.diskId) ?? 0) + 1);
@@ -51,6 +53,6 @@ function absentFindings(store: Store, address: string): Finding[] {
     const next =
       'Mount or restore the disk, and restart the node. If it is permanently lost, run ' +
       `\`kontiki-objectstore disk write-off ${address} ${path}\``;
-    return error(`${what}: ${failure.replace(/\. .*$/, '')}`, next);
+    return { ...error(`${what}: ${failure.replace(/\. .*$/, '')}`, next), blocksRepair: true };
   });
 }

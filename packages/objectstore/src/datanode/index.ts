@@ -32,3 +32,6 @@ export async function startDatanode(context: DatanodeContext): Promise<DatanodeR
   const settings = settingsOf(context.settings);
   return Datanode.start(context, settings, context.fileSystem);
 }
+export { listBackups } from './disk/backup-names.js';
+export { reconcileIndex } from './storage/index-restore.js';
+export { INDEX_FORMAT } from './storage/rows.js';

@@ -46,6 +46,8 @@ interface Observation {
   mark: { readonly index: number; readonly atMs: number };
   /** It had every entry that was committed when the last probe was sent. */
   hasLog: boolean;
+  /** Those of these entries that it had not applied. */
+  lag?: number;
 }
 
 const PROBE_TIMEOUT_MS = 2000;
@@ -118,6 +120,7 @@ export class MemberProbes {
       ...member,
       isVoter: voters.includes(member),
       ...this.#healthOf(member),
+      ...this.#lagOf(member),
       ...(this.#observations.get(member.id)?.level === 1 && { isOutdated: true }),
     }));
   }
@@ -135,6 +138,13 @@ export class MemberProbes {
   #others(): NodeRef[] {
     const { voters, listeners } = this.#deps.roster();
     return [...voters, ...listeners].filter(({ id }) => id !== this.#deps.nodeId);
+  }
+
+  #lagOf({ id }: NodeRef): Pick<MemberState, 'lag'> {
+    const { division, nodeId, own } = this.#deps;
+    if (id === nodeId) return { lag: Math.max(0, division.commitIndex - own().appliedIndex) };
+    const { failure, lag } = this.#observations.get(id) ?? {};
+    return failure === undefined && lag !== undefined ? { lag } : {};
   }
 
   #healthOf(member: NodeRef): Pick<MemberState, 'health' | 'detail'> {
@@ -209,6 +219,7 @@ export class MemberProbes {
     };
     observation.hasLog = (matchIndex ?? -1) >= sent.index;
     const reached = probe?.appliedIndex ?? matchIndex ?? -1;
+    observation.lag = Math.max(0, sent.index - reached);
     if (reached >= observation.mark.index) observation.mark = this.#newMark();
   }
 }

@@ -51,6 +51,11 @@ const ALONE: Readonly<Record<string, string>> = {
   'raft.server.rpc.first-election.timeout.max': '2ms',
 };
 
+export function groupIdOf(name: 'om' | 'scm', clusterId: string): RaftGroupId {
+  const digest = createHash('sha256').update(`${name}/${clusterId}`).digest();
+  return RaftGroupId.of(digest.subarray(0, 16));
+}
+
 /** This node's member of the Raft group of the OM or the SCM, called in process. */
 export class RaftMember {
   readonly server: RaftServer;
@@ -72,8 +77,7 @@ export class RaftMember {
     const { node, clusterId, directory, tls, runtime, fileSystem, logger } = context;
     this.#name = name;
     this.#clientId = ClientId.of(runtime.random.bytes(16));
-    const digest = createHash('sha256').update(`${name}/${clusterId}`).digest();
-    this.groupId = RaftGroupId.of(digest.subarray(0, 16));
+    this.groupId = groupIdOf(name, clusterId);
     const defaults = founders.length === 1 ? { ...DEFAULTS, ...ALONE } : DEFAULTS;
     const properties = raftPropertiesOf(context, `${name}Raft`, defaults);
     if (properties.getRaw('raft.server.storage.dir') === undefined) {

@@ -20,6 +20,7 @@ import {
 } from './executor.js';
 import { GroupLeader, type Leadership } from './group-leader.js';
 import { levelOf, RELEASE_LEVEL } from './levels.js';
+import { noteLogCreated, refuseWithoutLog } from './lost-log.js';
 import type { Probe } from './member-probes.js';
 import { MemberRepair, type RepairContext } from './member-repair.js';
 import { RaftMember } from './raft-member.js';
@@ -105,7 +106,12 @@ export class ReplicatedService<CommandApi, QueryApi> {
   }
 
   async start(): Promise<void> {
+    const { fileSystem, directory } = this.#context;
+    const roots = this.raft.properties.get('raft.server.storage.dir');
+    const logs = roots.map((root) => `${root}/${this.#member.groupId.uuid}`);
+    await refuseWithoutLog(fileSystem, directory, logs);
     await this.raft.start();
+    await noteLogCreated(fileSystem, directory);
     this.#repair.digests.start();
     this.#checkHealth();
   }

@@ -11,6 +11,8 @@ export interface NodeFinding extends Finding {
   readonly peer?: string;
   /** The SCM counts replicas of this node that may be lost, so no other node should stop. */
   readonly blocksStop?: true;
+  /** Blocks that look lost may still come back, so no key should be dismissed. */
+  readonly blocksRepair?: true;
 }
 
 export const error = (what: string, next: string): Finding => ({ severity: 'error', what, next });

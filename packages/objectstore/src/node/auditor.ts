@@ -40,8 +40,8 @@ export class Auditor {
     if (count === 0 || !this.#deps.isLeader()) return [];
     const what = `Keys use ${counted(count, 'container')} that the SCM does not know`;
     const next =
-      'The SCM is older than the OM: start it from its current directories. Otherwise copy the ' +
-      'keys that `kontiki-objectstore fsck` names out of the store, and upload them again';
+      'The SCM is older than the OM: start it from its current directories. Otherwise run ' +
+      '`kontiki-objectstore fsck --repair`, which makes them known to it';
     return [error(what, next)];
   }
 

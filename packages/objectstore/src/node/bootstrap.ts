@@ -3,8 +3,14 @@ import { createHash } from 'node:crypto';
 import { type Logger, RaftGroupId, type Runtime } from 'kontiki';
 import { messageOf, StoreError } from '../model/errors.js';
 import type { Connections } from '../rpc/connections.js';
-import { type ClusterDescription, describeNode, type NodeDescription } from '../rpc/node-api.js';
+import {
+  type ClusterDescription,
+  describeNode,
+  lineageOf,
+  type NodeDescription,
+} from '../rpc/node-api.js';
 import { backoffMs, sleep } from '../rpc/time.js';
+import { isSameStore } from './recovery/succession.js';
 
 export interface BootstrapContext {
   readonly self: NodeDescription;
@@ -27,8 +33,12 @@ export async function findCluster(context: BootstrapContext): Promise<ClusterDes
   let reportedMs = Number.NEGATIVE_INFINITY;
   for (let attempt = 0; ; attempt++) {
     const { nodes, failures } = await askOthers(context);
-    const existing = nodes.find(({ cluster }) => cluster !== undefined)?.cluster;
+    const [existing] = nodes
+      .flatMap(({ cluster, succession }) => (succession === undefined && cluster) || [])
+      .sort((a, b) => lineageOf(b).length - lineageOf(a).length);
     if (existing !== undefined) return existing;
+    const restored = nodes.filter(({ succession }) => succession !== undefined);
+    failures.push(...restored.map(({ address }) => `${address} is being restored`));
     if (join.length === 0 && failures.length === 0) return formCluster(self, nodes);
     if (runtime.clock.nowMs() - reportedMs > REPORT_EVERY_MS) {
       reportedMs = runtime.clock.nowMs();
@@ -48,7 +58,7 @@ export async function checkCluster(
   if (seedsOf(context).every((address) => known.includes(address))) return;
   const members = (await askOthers(context)).nodes.filter((node) => node.cluster !== undefined);
   const [other] = members;
-  if (other === undefined || members.some((node) => node.cluster?.id === cluster.id)) return;
+  if (other === undefined || members.some((node) => isSameStore(node.cluster, cluster))) return;
   throw new StoreError(
     'WrongCluster',
     `this node belongs to the cluster ${cluster.id}, and ${other.address} to another. ` +
@@ -84,6 +94,11 @@ export async function checkMove(
     }
     await sleep(runtime, backoffMs(attempt), signal);
   }
+}
+
+/** Refuses to move a node that still runs at its former address. */
+export async function checkVacated(context: BootstrapContext, address: string): Promise<void> {
+  await askOthers(context, [address]);
 }
 
 function copyError(evidence: string): StoreError {

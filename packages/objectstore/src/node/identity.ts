@@ -1,10 +1,12 @@
-import { OtherHistoryError, RaftGroupId, type Runtime } from 'kontiki';
+import { OtherHistoryError, RaftGroupId, type Runtime, StorageCorruptedError } from 'kontiki';
 import { StoreError } from '../model/errors.js';
-import { ROLE_NAMES, type RoleName } from '../rpc/node-api.js';
+import { ROLE_NAMES } from '../rpc/node-api.js';
 import type { NodeRecord } from './node-file.js';
+import type { NodeOptions } from './options.js';
+import { pendingMoves } from './recovery/moves.js';
 
 /** A random UUID, of version 4. */
-function newNodeId({ random }: Runtime): string {
+export function newId({ random }: Runtime): string {
   const bytes = random.bytes(16);
   bytes[6] = 0x40 | ((bytes[6] ?? 0) & 0x0f);
   bytes[8] = 0x80 | ((bytes[8] ?? 0) & 0x3f);
@@ -15,13 +17,13 @@ function newNodeId({ random }: Runtime): string {
 export function recordFor(
   stored: NodeRecord | undefined,
   address: string,
-  given: readonly RoleName[] | undefined,
+  { roles: given, moved }: Pick<NodeOptions, 'roles' | 'moved'>,
   runtime: Runtime,
 ): NodeRecord {
   const roles = ROLE_NAMES.filter((role) => (given ?? stored?.roles ?? ROLE_NAMES).includes(role));
   if (stored?.cluster === undefined) {
     return {
-      id: stored?.id ?? newNodeId(runtime),
+      id: stored?.id ?? newId(runtime),
       address,
       roles,
       startedRoles: [],
@@ -37,23 +39,37 @@ export function recordFor(
     );
   }
   const hasNewRole = roles.some((role) => !stored.roles.includes(role));
-  const record = { ...stored, roles, isSetUp: stored.isSetUp && !hasNewRole };
+  const moves = pendingMoves(stored, moved);
+  const isSetUp = stored.isSetUp && !hasNewRole;
+  const record = { ...stored, roles, isSetUp, ...(moves && { moves }) };
+  const movedTo = moves?.[stored.address];
+  if (movedTo !== undefined && movedTo !== address) {
+    const what = `--moved gives this node the address ${movedTo}, and it is started at ${address}`;
+    throw new StoreError('InvalidConfiguration', `${what}. Give it --address ${movedTo}`);
+  }
   if (address === stored.address) return record;
-  if (stored.startedRoles.length === 0) return { ...record, address };
+  const isKnown = stored.startedRoles.length > 0 || stored.succession !== undefined;
+  if (!isKnown || movedTo !== undefined) return { ...record, address };
   const { cluster } = stored;
   if ([...cluster.om, ...cluster.scm].some((member) => member !== stored.address)) {
     throw new StoreError(
       'InvalidConfiguration',
-      `the cluster knows this node as ${stored.address}, not ${address}. Start it there, or join ` +
-        'a new node at the new address and remove this one. Only a single node can move',
+      `the cluster knows this node as ${stored.address}, not ${address}. Start it there. If it ` +
+        `has moved, and will never run there again, give --moved ${stored.address}=${address}`,
     );
   }
-  const moved = { ...cluster, om: [address], scm: [address] };
-  return { ...record, address, cluster: moved, isSetUp: false };
+  const alone = { ...cluster, om: [address], scm: [address] };
+  return { ...record, address, cluster: alone, isSetUp: false };
 }
 
-/** The library's next step for a member with another history does not apply to a node. */
+/** The library's next steps for another history and for a corrupt log do not apply to a node. */
 export function withStoreAdvice<Thrown>(error: Thrown): Thrown | StoreError {
+  if (error instanceof StorageCorruptedError) {
+    const next =
+      'Nothing was changed. If the cluster has other nodes, start this one on an empty directory ' +
+      'and empty disks. Otherwise run `kontiki-objectstore recover`';
+    return new StoreError('Corrupt', `${error.message}. ${next}`, { cause: error });
+  }
   if (!(error instanceof OtherHistoryError)) return error;
   return new StoreError(
     'WrongCluster',

@@ -3,6 +3,7 @@ import { addressOf, nodeAddressOf, type PortName, parseAddress } from '../model/
 import { messageOf } from '../model/errors.js';
 import { error, type Finding, warning } from '../model/findings.js';
 import { sizeText } from '../model/text.js';
+import type { StoreFileSystem } from '../rpc/file-system.js';
 import type { DatanodeRole, Role } from '../rpc/role.js';
 import { FORMER_MEMBER } from './node-file.js';
 import type { Platform } from './platform.js';
@@ -34,6 +35,12 @@ export function membersOf(role: Role | undefined, service: 'om' | 'scm'): string
   return peers.map(({ address }) => nodeAddressOf(address, `${service}Raft`));
 }
 
+/** The folders of roles that were set aside. */
+export async function formerFolders(fs: StoreFileSystem, directory: string): Promise<string[]> {
+  const names = (await fs.list(directory)).map(({ name }) => name);
+  return names.filter((name) => FORMER_MEMBER.test(name)).map((name) => `${directory}/${name}`);
+}
+
 async function directoryFindings({ address, directory, platform }: Inspected): Promise<Finding[]> {
   const { fileSystem } = platform;
   const findings: Finding[] = [];
@@ -45,10 +52,11 @@ async function directoryFindings({ address, directory, platform }: Inspected): P
       const next = `Free space on the file system of ${directory}: the node stops when it is full`;
       findings.push((availableBytes < 8 * MIB ? error : warning)(what, next));
     }
-    for (const { name } of await fileSystem.list(directory)) {
-      if (!FORMER_MEMBER.test(name)) continue;
-      const what = `${address} keeps the metadata of its former membership: ${directory}/${name}`;
-      findings.push(warning(what, 'Delete that folder if no bucket or key is missing'));
+    for (const path of await formerFolders(fileSystem, directory)) {
+      const what = `${address} keeps the metadata of its former membership: ${path}`;
+      findings.push(
+        warning(what, 'If no bucket or key is missing, delete that folder or run `fsck --repair`'),
+      );
     }
   } catch (cause) {
     const what = `${address} cannot read its directory ${directory}: ${messageOf(cause)}`;

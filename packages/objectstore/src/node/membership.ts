@@ -14,10 +14,10 @@ export interface MembershipContext extends SetUpContext {
   readonly connections: Pick<Connections, 'send'>;
 }
 
-/** The group has removed this node's member, whose log therefore cannot be continued. */
+/** A group has removed this node's member or was replaced, so its log cannot be continued. */
 export class MustRejoin extends StoreError {
-  constructor() {
-    super('Unavailable', 'this node joins its groups again');
+  constructor(message = 'this node joins its groups again') {
+    super('Unavailable', message);
   }
 }
 
@@ -33,7 +33,7 @@ const SEEN_WITHIN_MS = 3000;
 export async function ensureMembership(
   context: MembershipContext,
   service: ServiceName,
-  { id, address, isSetUp, startedRoles }: NodeRecord,
+  { id, address, isSetUp, startedRoles, moves = {} }: NodeRecord,
 ): Promise<'member' | 'removed' | 'spare'> {
   const group: LeaderClient<GroupApi> = context.client[service];
   const node = { id, address };
@@ -45,6 +45,13 @@ export async function ensureMembership(
     const { members } = found;
     const isNeeded = members.length < FULL_SIZE || members.some((one) => one.address === address);
     return isNeeded ? 'removed' : 'spare';
+  }
+  if (own !== undefined && own.address !== address && isSetUp && moves[own.address] !== address) {
+    throw new StoreError(
+      'InvalidConfiguration',
+      `this node has moved to ${own.address}, so this directory is an old copy of it. To add a ` +
+        `node, start it on an empty one. To move it here, give --moved ${own.address}=${address}`,
+    );
   }
   if (own?.address !== address) {
     await untilAvailable(context, (call) => group.call('addMember', { node }, call));

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { statSync } from 'node:fs';
-import { cp, readFile, rename, rm, truncate, writeFile } from 'node:fs/promises';
+import { cp, readdir, readFile, rename, rm, truncate, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { basename, join } from 'node:path';
 import { test } from 'node:test';
@@ -197,7 +197,7 @@ test('block files that were deleted or truncated are found without a read', asyn
   await check(client);
 });
 
-test('a pack that is replaced by a copy takes later writes, and a moved directory none', async () => {
+test('the copy that replaces a pack takes later writes, and a moved directory none', async () => {
   await using cluster = await inProcessCluster(1, { datanode: { settings: { diskCheckMs: 20 } } });
   const [directory, node] = [cluster.directoryOf(0), await cluster.start(0)];
   const checks = [await fill(node.client, 'early', 16)];
@@ -231,4 +231,23 @@ test('disks that two nodes have swapped are to be given back, not emptied', asyn
     (await client.admin.status()).storage?.nodes.filter(({ disks }) => disks.length > 2).length,
     0,
   );
+});
+
+test('a deleted Raft log is refused, and a deleted disk.json is written again', async () => {
+  await using cluster = await inProcessCluster(1);
+  const check = await fill((await cluster.start(0)).client, 'key');
+  await cluster.stop(0);
+  const pathOf = (name: string) => join(cluster.directoryOf(0), name);
+  const names = await readdir(pathOf('om/raft'), { recursive: true });
+  const segment = `om/raft/${names.find((name) => name.includes('log_inprogress'))}`;
+  for (const [name, message] of [
+    [segment, /was deleted or emptied.*kontiki-objectstore recover/],
+    ['scm/raft', /the Raft log .* is missing/],
+  ] as const) {
+    await rename(pathOf(name), pathOf('away'));
+    await assert.rejects(cluster.start(0), { reason: 'Corrupt', message });
+    await rename(pathOf('away'), pathOf(name));
+  }
+  await rm(pathOf('blocks/disk.json'));
+  await check((await cluster.start(0)).client);
 });

@@ -1,34 +1,33 @@
-import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Logger, TlsOptions } from 'kontiki';
-import * as v from 'valibot';
 import { ClusterClient } from '../client/cluster-client.js';
 import { transferSettingsOf } from '../client/settings.js';
-import { unknownMethod } from '../db/executor.js';
 import { parseAddress } from '../model/address.js';
 import { messageOf, StoreError } from '../model/errors.js';
+import { DEFAULT_OM_SETTINGS } from '../om/index.js';
 import { Connections } from '../rpc/connections.js';
-import type { ControlRequest } from '../rpc/control-protocol.js';
 import { ControlServer } from '../rpc/control-server.js';
-import type {
-  ClusterDescription,
-  NodeDescription,
-  NodeInspection,
-  RoleName,
-} from '../rpc/node-api.js';
-import { parser } from '../rpc/parse.js';
+import type { ClusterDescription, NodeDescription, RoleName } from '../rpc/node-api.js';
 import type { DatanodeRole, Role, ServiceRole } from '../rpc/role.js';
 import { backoffMs, sleep } from '../rpc/time.js';
 import type { StoreRuntime } from '../rpc/transport.js';
 import { Auditor } from './auditor.js';
-import { checkCluster, checkMove, findCluster } from './bootstrap.js';
-import { inspect, membersOf } from './inspection.js';
+import { checkCluster, checkMove, checkVacated, findCluster } from './bootstrap.js';
+import { membersOf } from './inspection.js';
 import { ensureMembership, MustRejoin } from './membership.js';
 import type { NodeDirectory, NodeRecord } from './node-file.js';
+import { NodeService } from './node-service.js';
 import type { NodeOptions } from './options.js';
 import type { Addresses } from './own-address.js';
 import type { Platform } from './platform.js';
 import { type RaftRoleName, raftPropertiesFor } from './raft-properties.js';
+import { BackupRounds } from './recovery/backup-rounds.js';
+import { hasOldMembers } from './recovery/moves.js';
+import {
+  type SuccessionContext,
+  settleSuccession,
+  watchSuccession,
+} from './recovery/succession.js';
 import type { Resources } from './resources.js';
 import { type RoleEnvironment, startDatanodeRole, startOmRole, startScmRole } from './roles.js';
 import { isMemberNeeded, raiseReplicas } from './set-up.js';
@@ -48,8 +47,6 @@ export interface NodeCoreDependencies {
 }
 
 const SERVICES = ['scm', 'om'] as const;
-
-const parseDisk = parser<{ path: string }>(v.object({ path: v.pipe(v.string(), v.minLength(1)) }));
 
 /** A node without its front ends: its control port, its cluster, and its three Raft roles. */
 export class NodeCore {
@@ -77,7 +74,14 @@ export class NodeCore {
       membersOf: (service) => (service === 'node' ? [] : (this.#record.cluster?.[service] ?? [])),
     });
     this.#startId = Buffer.from(runtime.random.bytes(12)).toString('base64url');
-    this.#control.register('node', (request) => this.#handle(request));
+    const service = new NodeService({
+      ...{ directory: deps.directory.path, platform: deps.platform, roles: this.roles },
+      client: () => this.#client,
+      signal: deps.signal,
+      describe: () => this.#describe(),
+      findings: () => this.#auditor?.findings ?? [],
+    });
+    this.#control.register('node', (request) => service.handle(request));
     const local = { address: record.address, dispatch: this.#control.dispatch.bind(this.#control) };
     this.#connections = new Connections({ tls, runtime, local });
   }
@@ -89,6 +93,7 @@ export class NodeCore {
     await resources.add('control port', this.#control).listen();
     if (directory.record === undefined) await this.#save({});
     const cluster = await this.#findCluster();
+    resources.add('succession', watchSuccession(this.#succession(), this.#deps.onFailure));
     const client = resources.add('client', this.#createClient(cluster));
     const setUp = { client, runtime, logger, signal };
     const { id, address, roles } = this.#record;
@@ -129,7 +134,7 @@ export class NodeCore {
    * that a node with another history than the cluster's stops before it executes any command.
    */
   async takePlace({ client, cluster }: RoleEnvironment): Promise<void> {
-    const { options, resources, runtime, logger, signal } = this.#deps;
+    const { options, runtime, logger, signal } = this.#deps;
     const context = { client, runtime, logger, signal, connections: this.#connections };
     const services = SERVICES.filter((name) => this.roles[name] !== undefined);
     const formerRoles: RoleName[] = [];
@@ -151,12 +156,8 @@ export class NodeCore {
     await raiseReplicas(context, this.#record, cluster, options.replicas);
     const startedRoles = this.#record.roles.filter((role) => role !== 's3');
     await this.#save({ startedRoles, isSetUp: true });
-    const { scm, datanode } = this.roles;
-    if (scm !== undefined) {
-      const isLeader = (): boolean =>
-        scm.raft.groupIds.some((id) => scm.raft.findDivision(id)?.isLeaderReady === true);
-      this.#auditor = resources.add('auditor', new Auditor({ client, runtime, logger, isLeader }));
-    }
+    this.#startBackgroundWork(client);
+    const { datanode } = this.roles;
     datanode?.register();
     for (let attempt = 0; datanode?.isRegistered === false; attempt++) {
       await sleep(runtime, backoffMs(attempt), signal);
@@ -188,40 +189,55 @@ export class NodeCore {
     for (const [, role] of this.running) role.updateTls(tls);
   }
 
-  async #handle({ method, args }: ControlRequest): Promise<unknown> {
-    const { directory, platform, runtime } = this.#deps;
-    const { id, address } = this.#record;
-    if (method === 'describe') return this.#describe();
-    if (method === 'inspect') {
-      const own = await inspect({
-        address,
-        directory: directory.path,
-        platform,
-        roles: this.roles,
-      });
-      const findings = [...own, ...(this.#auditor?.findings ?? [])];
-      return { id, wallTimeMs: runtime.clock.wallTimeMs(), findings } satisfies NodeInspection;
-    }
-    if (method !== 'writeOffDisk') throw unknownMethod('node', method);
-    const path = resolve(parseDisk(args).path);
-    const count = (await this.roles.datanode?.writeOffDisk(path)) ?? 0;
-    if (count > 0) return count;
-    const what = `${address} lacks no container of a disk at ${path}`;
-    throw new StoreError('InvalidArgument', `${what}. Give the path that \`status\` shows`);
-  }
-
   async #findCluster(): Promise<ClusterDescription> {
-    const { addresses, runtime, logger, signal } = this.#deps;
+    const { options, platform, addresses, runtime, logger, signal } = this.#deps;
     const [self, connections] = [this.#describe(), this.#connections];
     const context = { self, join: addresses.join, connections, runtime, logger, signal };
     const { cluster } = this.#record;
     if (cluster === undefined) return await findCluster(context);
     const stored = this.#deps.directory.record;
-    if (stored !== undefined && stored.address !== self.address && stored.startedRoles.length > 0) {
-      await checkMove(context, this.#deps.mayBeCopy ? undefined : stored.address);
+    if (stored !== undefined && stored.address !== self.address) {
+      if (this.#record.moves?.[stored.address] !== undefined) {
+        // The node's own connections would follow the move.
+        const direct = new Connections({ tls: options.tls, runtime: platform.runtime });
+        const check = checkVacated({ ...context, connections: direct }, stored.address);
+        await check.finally(() => direct.close());
+      } else if (stored.startedRoles.length > 0) {
+        await checkMove(context, this.#deps.mayBeCopy ? undefined : stored.address);
+      }
     }
     await checkCluster(context, cluster);
-    return cluster;
+    await settleSuccession({ ...this.#succession(), signal });
+    return this.#record.cluster ?? cluster;
+  }
+
+  #succession(): Omit<SuccessionContext, 'signal'> {
+    const { addresses, runtime, logger } = this.#deps;
+    return {
+      ...{ connections: this.#connections, runtime, logger },
+      seeds: [...addresses.peers, ...addresses.join],
+      record: () => this.#record,
+      save: (changes) => this.#save(changes),
+    };
+  }
+
+  /** The work that only the leader of the OM or the SCM does, with the help of the other roles. */
+  #startBackgroundWork(client: ClusterClient): void {
+    const { options, resources, runtime, logger } = this.#deps;
+    const { om, scm, datanode } = this.roles;
+    const leads = ({ raft }: ServiceRole): boolean =>
+      raft.groupIds.some((id) => raft.findDivision(id)?.isLeaderReady === true);
+    const shared = { client, runtime, logger };
+    if (scm !== undefined) {
+      const auditor = new Auditor({ ...shared, isLeader: () => leads(scm) });
+      this.#auditor = resources.add('auditor', auditor);
+    }
+    const intervalMs =
+      options.om?.settings?.backupIntervalMs ?? DEFAULT_OM_SETTINGS.backupIntervalMs;
+    if (om === undefined || !intervalMs) return;
+    const latestMs = async () => await datanode?.backups.latestMs();
+    const rounds = { ...shared, intervalMs, latestMs, isLeader: () => leads(om) };
+    resources.add('backups', new BackupRounds(rounds));
   }
 
   #createClient(cluster: ClusterDescription): ClusterClient {
@@ -267,8 +283,9 @@ export class NodeCore {
   }
 
   #describe(): NodeDescription {
-    const { id, address, roles, cluster } = this.#record;
-    const self = { id, address, roles, peers: this.#deps.addresses.peers, startId: this.#startId };
+    const { id, address, roles, cluster, succession } = this.#record;
+    const { peers } = this.#deps.addresses;
+    const self = { id, address, roles, peers, startId: this.#startId, succession };
     if (cluster === undefined) return self;
     const [om, scm] = (['om', 'scm'] as const).map((service) => {
       const members = membersOf(this.roles[service], service);
@@ -281,7 +298,9 @@ export class NodeCore {
   #noteMembers(service: 'om' | 'scm', members: readonly string[]): void {
     const { cluster } = this.#record;
     if (cluster === undefined || members.length === 0) return;
-    this.#save({ cluster: { ...cluster, [service]: members.toSorted() } }).catch((error) => {
+    const changes = { cluster: { ...cluster, [service]: members.toSorted() } };
+    const hasMoved = this.#record.moves && !hasOldMembers({ ...this.#record, ...changes });
+    this.#save({ ...changes, ...(hasMoved && { moves: undefined }) }).catch((error) => {
       this.#deps.logger.log('warn', `the list of members was not stored: ${messageOf(error)}`);
     });
   }

@@ -2,9 +2,17 @@
 import { join, resolve } from 'node:path';
 import type { FileLock } from 'kontiki';
 import * as v from 'valibot';
-import { messageOf, StoreError } from '../model/errors.js';
+import { isStoreError, messageOf, StoreError } from '../model/errors.js';
 import { createDirectory, type StoreFileSystem } from '../rpc/file-system.js';
-import { type ClusterDescription, ROLE_NAMES, type RoleName } from '../rpc/node-api.js';
+import {
+  CLUSTER_SCHEMA,
+  type ClusterDescription,
+  NODE_SCHEMA,
+  ROLE_NAMES,
+  ROLES_SCHEMA,
+  type RoleName,
+  type Succession,
+} from '../rpc/node-api.js';
 import type { Platform } from './platform.js';
 
 const FORMAT_VERSION = 1;
@@ -23,32 +31,34 @@ export interface NodeRecord {
   readonly formerRoles?: readonly RoleName[];
   /** It has joined a group a second time, and so is no founder any more. */
   readonly hasRejoined?: boolean;
+  /** The roles whose restored folders have yet to take the place of the present ones. */
+  readonly stagedRoles?: readonly RoleName[] | undefined;
+  readonly succession?: Succession | undefined;
+  /** New addresses by old ones, until the OM and the SCM know their members by the new. */
+  readonly moves?: Readonly<Record<string, string>> | undefined;
 }
 
 /** The name of a folder that was set aside. */
-export const FORMER_MEMBER = /^(om|scm)\.former-\d+$/;
+export const FORMER_MEMBER = /^(om|scm|datanode)\.former-\d+$/;
 
-const roles = v.array(v.picklist(ROLE_NAMES));
-const node = { id: v.pipe(v.string(), v.uuid()), address: v.string(), roles };
+const roles = ROLES_SCHEMA;
 const SCHEMA = v.object({
-  ...node,
-  cluster: v.optional(
-    v.object({
-      id: v.pipe(v.string(), v.uuid()),
-      founders: v.array(v.object(node)),
-      om: v.array(v.string()),
-      scm: v.array(v.string()),
-    }),
-  ),
+  ...NODE_SCHEMA.entries,
+  cluster: v.optional(CLUSTER_SCHEMA),
   startedRoles: roles,
   isSetUp: v.boolean(),
   formerRoles: v.optional(roles),
   hasRejoined: v.optional(v.boolean()),
+  stagedRoles: v.optional(roles),
+  succession: v.optional(
+    v.object({ addresses: v.array(v.string()), rank: v.optional(v.number()) }),
+  ),
+  moves: v.optional(v.record(v.string(), v.string())),
 });
 
 const REJOIN =
   'If the cluster has other nodes, move the whole directory away and start again with --join: ' +
-  'the node then gets its data back from them';
+  'the node then gets its data back from them. Otherwise run `kontiki-objectstore restore`';
 
 /** A node's directory, locked against other processes. */
 export class NodeDirectory {
@@ -64,9 +74,11 @@ export class NodeDirectory {
     this.#lock = lock;
   }
 
+  /** With `mayBeBroken`, lost folders are no error, and an unreadable record counts as none. */
   static async open(
     given: string,
     { fileSystem: fs, processId }: Pick<Platform, 'fileSystem' | 'processId'>,
+    { mayBeBroken = false } = {},
   ): Promise<NodeDirectory> {
     const path = resolve(given);
     let lock: FileLock | undefined;
@@ -83,7 +95,11 @@ export class NodeDirectory {
     }
     const directory = new NodeDirectory(fs, path, lock);
     try {
-      directory.#record = await readRecord(fs, path);
+      directory.#record = await readRecord(fs, path, mayBeBroken).catch((error) => {
+        if (mayBeBroken && isStoreError(error, 'Corrupt')) return undefined;
+        throw error;
+      });
+      await directory.#finishSwap();
     } catch (error) {
       await lock.release();
       throw error;
@@ -127,13 +143,48 @@ export class NodeDirectory {
     await this.#fs.syncDirectory(this.path);
   }
 
+  /** Where a restore builds the folder of a role. */
+  stagedFolderOf(role: RoleName): string {
+    return join(this.path, `${role}.staged`);
+  }
+
+  /** Removes what an unfinished restore has built. */
+  async discardStaged(): Promise<void> {
+    if (this.#record?.stagedRoles !== undefined) return;
+    for (const role of ROLE_NAMES) await this.#fs.removeTree(this.stagedFolderOf(role));
+  }
+
+  /**
+   * Stores a record with `stagedRoles`, and puts their folders in place. A later `open` can too.
+   */
+  async swap(record: NodeRecord): Promise<void> {
+    await this.save(record);
+    await this.#finishSwap();
+  }
+
+  async #finishSwap(): Promise<void> {
+    const record = this.#record;
+    if (record?.stagedRoles === undefined) return;
+    for (const role of record.stagedRoles) {
+      if (!(await this.#fs.exists(this.stagedFolderOf(role)))) continue;
+      await this.setAside(role);
+      await this.#fs.rename(this.stagedFolderOf(role), join(this.path, role));
+    }
+    await this.#fs.syncDirectory(this.path);
+    await this.save({ ...record, startedRoles: record.stagedRoles, stagedRoles: undefined });
+  }
+
   async close(): Promise<void> {
     await Promise.allSettled([this.#writing]);
     await this.#lock.release();
   }
 }
 
-async function readRecord(fs: StoreFileSystem, directory: string): Promise<NodeRecord | undefined> {
+async function readRecord(
+  fs: StoreFileSystem,
+  directory: string,
+  mayBeBroken: boolean,
+): Promise<NodeRecord | undefined> {
   const path = join(directory, FILE_NAME);
   const exists = await Promise.all(ROLE_NAMES.map((role) => fs.exists(join(directory, role))));
   const present = ROLE_NAMES.filter((_, index) => exists[index]);
@@ -145,7 +196,7 @@ async function readRecord(fs: StoreFileSystem, directory: string): Promise<NodeR
   }
   const record = parseRecord(path, Buffer.from(await fs.readFile(path)).toString());
   const lost = record.startedRoles.filter((role) => !present.includes(role));
-  if (lost.length === 0) return record;
+  if (lost.length === 0 || mayBeBroken) return record;
   // A member that forgot its votes and acknowledgements could make the cluster lose writes.
   const what = `${directory} has lost its folder ${lost.join(', ')}`;
   throw new StoreError('Corrupt', `${what}. Mount or restore it. ${REJOIN}`);

@@ -89,6 +89,8 @@ export interface NodeOptions {
   readonly peers?: readonly string[] | undefined;
   /** The addresses of any nodes of a running cluster. */
   readonly join?: readonly string[] | undefined;
+  /** The new addresses of nodes that have moved, by their old ones. This node may be among them. */
+  readonly moved?: Readonly<Record<string, string>> | undefined;
   /**
    * Default: the stored ones; at the first start all four, but a joining node is an OM and an SCM
    * only while they have fewer than three members.
@@ -141,6 +143,7 @@ const NODE_OPTIONS: Readonly<Record<keyof NodeOptions, v.GenericSchema>> = {
   bindHost: text,
   peers: texts,
   join: texts,
+  moved: v.optional(v.record(v.string(), v.string())),
   roles: v.optional(v.pipe(v.array(v.picklist(ROLE_NAMES)), v.minLength(1))),
   replicas: v.optional(v.picklist([1, 2, 3])),
   tls: anyObject,

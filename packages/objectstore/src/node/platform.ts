@@ -1,4 +1,5 @@
 import { lookup } from 'node:dns/promises';
+import { existsSync, readFileSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { connect, createServer } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
@@ -14,6 +15,8 @@ export interface Platform extends EngineChoice {
   readonly runtime: StoreRuntime;
   readonly fileSystem: StoreFileSystem;
   readonly processId: number;
+  /** The version of the installed package. */
+  readonly release?: string;
   /** Default: Node's HTTP server and worker threads. */
   readonly s3?: S3Platform;
   /** Whether a host name or an IP address leads to this machine. */
@@ -57,12 +60,20 @@ function reachPort({ host, port }: HostAndPort, timeoutMs: number): Promise<void
   });
 }
 
+/** An application that bundles this package has no manifest of it. */
+function releaseOf(): string {
+  const manifest = new URL('../../package.json', import.meta.url);
+  if (!existsSync(manifest)) return 'unknown';
+  return (JSON.parse(readFileSync(manifest, 'utf8')) as { version: string }).version;
+}
+
 export function machinePlatform(): Platform {
   const fileSystem = machineFileSystem();
   return {
     runtime: nodeRuntime(),
     fileSystem,
     processId: process.pid,
+    release: releaseOf(),
     isOwnHost,
     identityOf,
     tryPort,

@@ -57,8 +57,9 @@ export async function checkDisksAreUnused(
     throw new StoreError(
       'InvalidConfiguration',
       `${directory} holds no node, but the disk ${disk} belongs to the node ${identity.nodeId}. ` +
-        "Mount or restore that node's directory. If it is permanently lost and other nodes " +
-        'have the data, empty the disk to start as a new node',
+        "Mount that node's directory. If it is permanently lost and the store still runs, empty " +
+        'the disk to start as a new node. If all directories are lost, run ' +
+        '`kontiki-objectstore restore`',
     );
   }
 }

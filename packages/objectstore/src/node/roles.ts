@@ -68,7 +68,8 @@ export async function startDatanodeRole(environment: RoleEnvironment): Promise<D
   const isFounder = environment.cluster.founders.some(({ id }) => id === environment.record.id);
   const raisesReplicas = !isFounder && options.replicas === undefined;
   const context = await contextOf('datanode', environment);
-  const own = { disks, defaultDisk, raisesReplicas, registersLater: true };
+  const formerClusterIds = environment.cluster.formerIds;
+  const own = { disks, defaultDisk, raisesReplicas, formerClusterIds, registersLater: true };
   return await startDatanode({ ...context, ...own, scm: client.scm, settings });
 }
 

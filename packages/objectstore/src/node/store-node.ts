@@ -25,6 +25,7 @@ import { checkOzoneOptions, type OzoneAddress } from './ozone.js';
 import { applyOzoneProperties } from './ozone-properties.js';
 import { machinePlatform, type Platform } from './platform.js';
 import { checkDisksAreUnused, checkFrontEndPorts } from './preflight.js';
+import { followingMoves } from './recovery/moves.js';
 import { Resources } from './resources.js';
 import { checkRoleOptions } from './roles.js';
 import { type FirstKey, firstKey, presetKey, untilAvailable, untilWritable } from './set-up.js';
@@ -92,7 +93,7 @@ export async function startNodeOn(
     } catch (error) {
       // The failure to start is the one to report; those of closing are in the log.
       await life.close().catch(() => undefined);
-      if (!(error instanceof MustRejoin)) throw withStoreAdvice(error);
+      if (!((life.failure ?? error) instanceof MustRejoin)) throw withStoreAdvice(error);
     } finally {
       options.signal?.removeEventListener('abort', abort);
     }
@@ -119,11 +120,16 @@ class NodeLife {
     setMaxListeners(0, this.controller.signal);
   }
 
+  get failure(): Error | undefined {
+    return this.#failure;
+  }
+
   /** A start that is in progress sees the abort, and closes the node itself. */
   fail(error: Error): void {
     if (this.#failure !== undefined || this.#closing !== undefined) return;
     this.#failure = error;
-    this.logger.log('error', `the node stops: ${error.message}`, { error });
+    const startsAgain = error instanceof MustRejoin && !this.isReady;
+    if (!startsAgain) this.logger.log('error', `the node stops: ${error.message}`, { error });
     this.controller.abort(error);
     if (this.isReady) this.close().catch(() => undefined);
   }
@@ -143,10 +149,14 @@ async function prepare(platform: Platform, options: NodeOptions, { resources }: 
     await NodeDirectory.open(options.directory, platform),
   );
   const addresses = await resolveAddresses(options, directory.record?.address, platform);
-  const identity = recordFor(directory.record, addresses.address, options.roles, platform.runtime);
+  const identity = recordFor(directory.record, addresses.address, options, platform.runtime);
   if (directory.record === undefined) await checkDisksAreUnused(platform, directory.path, options);
   await checkFrontEndPorts(platform, options, { ...identity, bindHost: addresses.bindHost });
-  return { directory, addresses, identity };
+  // The directory has the moves once they are stored, and loses them when they are complete.
+  const stored = directory.record;
+  const moves = () => (directory.record === stored ? identity : directory.record)?.moves;
+  const runtime = identity.moves ? followingMoves(platform.runtime, moves) : platform.runtime;
+  return { directory, addresses, identity, runtime };
 }
 
 async function start(
@@ -157,8 +167,7 @@ async function start(
 ): Promise<StoreNode> {
   const { resources, logger } = life;
   const { signal } = life.controller;
-  const { runtime } = platform;
-  const { directory, addresses, identity } = await prepare(platform, options, life);
+  const { directory, addresses, identity, runtime } = await prepare(platform, options, life);
   const onFailure = (error: Error): void => life.fail(withStoreAdvice(error));
   const deps = { options, addresses, directory, resources, runtime, logger, signal, onFailure };
   resources.add('directory watch', await watchDirectory(platform, directory.path, onFailure));
@@ -187,7 +196,8 @@ async function start(
     await untilAvailable(setUp, () => store.createBucket(bucket, { ifMissing: true, signal }));
   }
   const { frontEnds, web } = early ?? (await listen());
-  await untilWritable(setUp);
+  // The one node that is left of a larger store serves reads while it waits for others.
+  if (cluster.formerIds === undefined || cluster.om.length > 1) await untilWritable(setUp);
   signal.throwIfAborted();
   life.isReady = true;
   return {

@@ -14,6 +14,7 @@ import { keyCommands, keyQueries } from './methods/keys.js';
 import { listingQueries } from './methods/listing.js';
 import { multipartCommands, multipartQueries } from './methods/multipart.js';
 import { completionCommand } from './methods/multipart-completion.js';
+import { recoveryCommands } from './methods/recovery.js';
 import { volumeCommands, volumeQueries } from './methods/volumes.js';
 import { type OmSettings, omSettings } from './settings.js';
 import { FORMAT_VERSION } from './state/tables.js';
@@ -43,6 +44,7 @@ export function omDefinition(
       ...multipartCommands,
       completeMultipartUpload: completionCommand(settings),
       ...accessKeyCommands,
+      ...recoveryCommands,
       ...internalCommands,
     },
     queries: {

@@ -27,6 +27,7 @@ import { TRUSTED_TIME } from './state/tables.js';
 
 export { type OmDefinitionOptions, omDefinition } from './definition.js';
 export { OM_METRICS } from './metrics.js';
+export { prepareRestoredOm } from './restored.js';
 export { DEFAULT_OM_SETTINGS, type OmSettings } from './settings.js';
 
 export interface OmContext extends ServiceContext {

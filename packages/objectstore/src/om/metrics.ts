@@ -33,7 +33,8 @@ export function observeOm(
   read: () => OmStatistics | undefined,
 ): OmCounters {
   for (const [name, { kind }] of Object.entries(OM_METRICS.metrics)) {
-    if (kind === 'gauge') registry.gauge(name, () => read()?.[name as keyof OmStatistics]);
+    if (kind === 'gauge')
+      registry.gauge(name, () => read()?.[name as Exclude<keyof OmStatistics, 'isFrozen'>]);
   }
   return registry.instruments(OM_METRICS);
 }

@@ -32,6 +32,8 @@ export interface OmSettings {
   readonly scmTimeoutMs: number;
   /** How often the members compare their state. Give all members the same value. */
   readonly digestIntervalMs?: number;
+  /** How often the metadata is backed up to the disks of the datanodes; 0 turns that off. */
+  readonly backupIntervalMs?: number;
 }
 
 export const DEFAULT_OM_SETTINGS: OmSettings = {
@@ -50,9 +52,15 @@ export const DEFAULT_OM_SETTINGS: OmSettings = {
   containerCacheMs: 1000,
   scmTimeoutMs: 5000,
   digestIntervalMs: 60 * 60_000,
+  backupIntervalMs: 15 * 60_000,
 };
 
-const MAY_BE_ZERO = new Set(['deletionGraceMs', 'minPartBytes', 'containerCacheMs']);
+const MAY_BE_ZERO = new Set([
+  'deletionGraceMs',
+  'minPartBytes',
+  'containerCacheMs',
+  'backupIntervalMs',
+]);
 
 /** Fills in the defaults. Fails with `InvalidConfiguration`. */
 export function omSettings(given: Partial<OmSettings> = {}): OmSettings {

@@ -6,6 +6,8 @@ export interface MemberState extends NodeRef {
   /** False for a listener, which receives the log and does not vote. */
   readonly isVoter: boolean;
   readonly health: 'healthy' | 'behind' | 'failed' | 'unreachable';
+  /** The committed entries that it had yet to apply when it was last asked. */
+  readonly lag?: number;
   /** Why it is not healthy. */
   readonly detail?: string;
   /** It runs an earlier release, which keeps the group from using the current commands. */

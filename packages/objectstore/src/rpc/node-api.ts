@@ -1,3 +1,4 @@
+import * as v from 'valibot';
 import type { NodeRef } from '../model/blocks.js';
 import type { NodeFinding } from '../model/findings.js';
 import type { Connections } from './connections.js';
@@ -12,7 +13,36 @@ export interface ClusterDescription {
   /** The last known addresses of the members. */
   readonly om: readonly string[];
   readonly scm: readonly string[];
+  /** The clusters that this one was restored or recovered from, the latest first. */
+  readonly formerIds?: readonly string[];
 }
+
+const uuid = v.pipe(v.string(), v.uuid());
+export const ROLES_SCHEMA = v.array(v.picklist(ROLE_NAMES));
+export const NODE_SCHEMA = v.object({ id: uuid, address: v.string(), roles: ROLES_SCHEMA });
+export const CLUSTER_SCHEMA = v.object({
+  id: uuid,
+  founders: v.array(NODE_SCHEMA),
+  om: v.array(v.string()),
+  scm: v.array(v.string()),
+  formerIds: v.optional(v.array(uuid)),
+});
+
+/** The id of a cluster, and those of the clusters that it succeeds. */
+export function lineageOf({ id, formerIds = [] }: ClusterDescription): string[] {
+  return [id, ...formerIds];
+}
+
+/** The state of a node between its restore and its first start. */
+export interface Succession {
+  /** Where the members of the former cluster were. */
+  readonly addresses: readonly string[];
+  /** How recent its metadata is. Absent if it waits for another node's. */
+  readonly rank?: number;
+}
+
+/** A backup has the OM and the SCM, or the block index of one datanode. */
+export type BackupKind = 'metadata' | 'index';
 
 /** What a node says of itself, also before it belongs to a cluster. */
 export interface NodeDescription extends NodeRef {
@@ -22,6 +52,8 @@ export interface NodeDescription extends NodeRef {
   readonly cluster?: ClusterDescription;
   /** Differs between two processes with one id. Absent in the first release. */
   readonly startId?: string;
+  /** Present until it is settled that `cluster` is the one that runs. */
+  readonly succession?: Succession | undefined;
 }
 
 /** What a node finds wrong with itself. */
@@ -29,6 +61,12 @@ export interface NodeInspection {
   readonly id: string;
   readonly wallTimeMs: number;
   readonly findings: readonly NodeFinding[];
+  /** The first 1,000 files and folders that it keeps and does not account for. */
+  readonly unaccounted?: readonly string[];
+  /** When the latest backup of the OM and the SCM on its disks was made. */
+  readonly backupMs?: number;
+  /** The version of its package. */
+  readonly release?: string;
 }
 
 interface NodeCall {
@@ -71,4 +109,22 @@ export async function writeOffDisk(
   options: NodeCall,
 ): Promise<number> {
   return (await callNode(connections, address, ['writeOffDisk', { path }], options)) as number;
+}
+
+/** Removes one of the paths in `NodeInspection.unaccounted`, if it still is one. */
+export async function removeUnaccounted(
+  connections: Pick<Connections, 'send'>,
+  { address, path }: { readonly address: string; readonly path: string },
+  options: NodeCall,
+): Promise<void> {
+  await callNode(connections, address, ['removeUnaccounted', { path }], options);
+}
+
+/** Resolves when the datanode has the backup on its disks. */
+export async function storeBackup(
+  connections: Pick<Connections, 'send'>,
+  { address, kind }: { readonly address: string; readonly kind: BackupKind },
+  options: NodeCall,
+): Promise<void> {
+  await callNode(connections, address, ['storeBackup', { kind }], options);
 }

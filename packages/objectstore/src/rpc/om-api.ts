@@ -23,6 +23,7 @@ import type {
   Quota,
   VolumeInfo,
 } from '../model/namespace.js';
+import type { OmRecovery } from './recovery-api.js';
 import type { Empty, ServiceClient } from './service.js';
 
 /** The access key that a call was authorized with. Once it is revoked: `NoSuchAccessKey`. */
@@ -139,7 +140,7 @@ export interface Listing<Item> extends Page<Item> {
   readonly prefixes: readonly string[];
 }
 
-export interface OmCommands {
+export interface OmCommands extends OmRecovery {
   createVolume(args: { volume: string; owner: string; metadata?: Pairs; quota?: Quota }): Empty;
   deleteVolume(args: { volume: string }): Empty;
   /** `BucketExists` has the `owner` in its details. */
@@ -378,6 +379,8 @@ export interface OmStatistics {
   readonly multipartUploads: number;
   /** Freed blocks, and deleted directories whose contents are not yet freed. */
   readonly pendingDeletions: number;
+  /** No lifecycle rule is applied and no space is freed until `unfreeze`. */
+  readonly isFrozen?: boolean;
 }
 
 /** Why the OM holds back deletion by time. */

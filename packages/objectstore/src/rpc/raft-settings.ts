@@ -13,6 +13,7 @@ const COMMON: Readonly<Record<string, string>> = {
   'raft.server.close.threshold': '3650d',
   'raft.server.log.append-entries.compose.enabled': 'false',
   'raft.server.log.appender.install.snapshot.enabled': 'false',
+  'kontiki.server.log.end-marker.enabled': 'true',
   'raft.server.log.log-metadata.enabled': 'false',
   'raft.server.log.segment.cache.num.max': '2',
   'raft.server.snapshot.auto.trigger.enabled': 'true',

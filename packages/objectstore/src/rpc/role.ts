@@ -4,6 +4,7 @@ import type { Finding } from '../model/findings.js';
 import type { ControlHandler } from './control-protocol.js';
 import type { ReadSource } from './datanode/read-connections.js';
 import type { StoreFileSystem } from './file-system.js';
+import type { ClusterDescription } from './node-api.js';
 import type { StoreRuntime } from './transport.js';
 
 /** What a node gives each of its roles. */
@@ -40,7 +41,22 @@ export interface ServiceRole extends Role {
   readonly handle: ControlHandler;
 }
 
+/** Keeps backups on the disks of a datanode. */
+export interface BackupKeeper {
+  storeMetadata(bytes: AsyncIterable<Uint8Array>): Promise<void>;
+  storeIndex(header: {
+    readonly createdMs: number;
+    readonly cluster: ClusterDescription;
+    readonly node: ClusterDescription['founders'][number];
+  }): Promise<void>;
+  /** When the latest backup of the metadata was made. */
+  latestMs(): Promise<number | undefined>;
+  /** The paths of the backups from before a restore. */
+  former(): Promise<string[]>;
+}
+
 export interface DatanodeRole extends Role {
+  readonly backups: BackupKeeper;
   /** True while the SCM answers its heartbeats. */
   readonly isRegistered: boolean;
   /** For clients in this process, which need not go through the read port. */
@@ -52,6 +68,10 @@ export interface DatanodeRole extends Role {
   /** Starts the heartbeats of a datanode that was started with `registersLater`. */
   register(): void;
   findings(): Promise<Finding[]>;
+  /** The files and folders that it keeps, and that its block index does not account for. */
+  unaccounted(): Promise<string[]>;
+  /** Removes one of those. */
+  removeUnaccounted(path: string): Promise<void>;
   /** Stops waiting for the containers that are missing from a disk, and returns their number. */
   writeOffDisk(path: string): Promise<number>;
 }

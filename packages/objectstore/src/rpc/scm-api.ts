@@ -4,6 +4,7 @@
  */
 import type { TermIndex } from 'kontiki';
 import type { BlockId, ContainerLocation, Exclusions, NodeRef, Pipeline } from '../model/blocks.js';
+import type { ScmRecovery } from './recovery-api.js';
 import type { Empty, ServiceClient } from './service.js';
 
 /**
@@ -194,12 +195,14 @@ export interface StorageStatus {
     totalBytes: number;
   }[];
   readonly pendingDeletions: number;
+  /** No block or replica is deleted until `unfreeze`. */
+  readonly isFrozen?: boolean;
   /** Containers that have yet to be compared with the keys, after a restart or a repair. */
   readonly pendingAudits?: number;
   readonly findings: readonly { severity: 'error' | 'warning'; what: string; next: string }[];
 }
 
-export interface ScmApi {
+export interface ScmApi extends ScmRecovery {
   heartbeat(args: Heartbeat): HeartbeatReply;
 
   /** Reserves `count` consecutive local ids. */

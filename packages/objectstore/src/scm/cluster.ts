@@ -17,6 +17,7 @@ import {
   type PipelineRow,
   type RowChange,
   type StoredRows,
+  TOMBSTONES,
   type Tombstone,
 } from './rows.js';
 import type { ScmSettings } from './settings.js';
@@ -212,6 +213,15 @@ export class Cluster implements ClusterView {
       pendingBlocks: 0,
     });
     this.updateContainer(container, {});
+  }
+
+  /** For a container that only datanodes know. A tombstone with its id is from another history. */
+  adoptContainer(row: ContainerRow): void {
+    if (this.tombstones.delete(row.id)) {
+      this.write(DELETED, numberKey(row.id), null);
+      this.write(TOMBSTONES, numberKey(row.id), null);
+    }
+    this.updateContainer(this.#addContainer(row), {});
   }
 
   updateContainer(container: ContainerState, fields: Partial<ContainerRow>): void {

@@ -139,7 +139,9 @@ function nodeFindings(cluster: Cluster, node: NodeState): Finding[] {
     const what = `${address} has ${counted(strangers, 'container')} unknown to the SCM`;
     const next =
       'They are kept: the SCM may be an old copy, and its current directories would know them. ' +
-      'To give them up, decommission and remove the node, and join it again on empty directories';
+      (node.foreign.size > 0
+        ? 'To give them up, decommission and remove the node, and join it again on empty ones'
+        : 'Otherwise `kontiki-objectstore fsck --repair` keeps what keys use, and frees the rest');
     findings.push(warning(what, next));
   }
   return findings;

@@ -15,6 +15,8 @@ import { SCM_GAUGES, SCM_METRICS } from './metrics.js';
 import { DELETIONS, loadRows, SCM_DEFINITION, type ScmLog, type Update } from './rows.js';
 import { resolveSettings, type ScmSettings } from './settings.js';
 
+export { prepareRestoredScm } from './restored.js';
+export { SCM_DEFINITION } from './rows.js';
 export { DEFAULT_SCM_SETTINGS, type ScmSettings } from './settings.js';
 
 export type ScmContext = ServiceContext & { readonly settings?: Partial<ScmSettings> | undefined };

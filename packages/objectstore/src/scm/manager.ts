@@ -1,6 +1,7 @@
 import { StoreError } from '../model/errors.js';
 import type { Heartbeat, HeartbeatReply, ScmApi, StorageStatus } from '../rpc/scm-api.js';
 import type { ArgsOf, Empty, ResultOf } from '../rpc/service.js';
+import { adopt, listUnknown } from './adoption.js';
 import { finishAudit, takeAudits } from './audits.js';
 import { Cluster, type ClusterOptions } from './cluster.js';
 import { logDeletions } from './deletion-log.js';
@@ -165,6 +166,20 @@ export class Manager implements ScmApi {
 
   findUnknown({ containerIds }: Args<'findUnknown'>): Result<'findUnknown'> {
     return { containerIds: containerIds.filter((id) => !this.cluster.containers.has(id)) };
+  }
+
+  setFrozen({ isFrozen }: Args<'setFrozen'>): Empty {
+    this.cluster.update({ isFrozen: isFrozen || undefined });
+    this.cluster.needsSweep = true;
+    return {};
+  }
+
+  listUnknown({ nodeId }: Args<'listUnknown'>): Result<'listUnknown'> {
+    return listUnknown(this.cluster, nodeId);
+  }
+
+  adoptContainers({ containerIds }: Args<'adoptContainers'>): Result<'adoptContainers'> {
+    return { containerIds: containerIds.filter((id) => adopt(this.cluster, id)) };
   }
 
   decommissionNode({ nodeId }: Args<'decommissionNode'>): Empty {

@@ -172,10 +172,11 @@ export class ReplicationManager {
     cluster.changed.delete(containerId);
     const container = cluster.containers.get(containerId);
     const replicaSet = container === undefined ? undefined : this.#advance(container);
-    const needs =
+    const wanted =
       container === undefined || replicaSet === undefined
         ? this.#needsOfUnlisted(containerId)
         : this.#needsOf(container, replicaSet);
+    const needs = cluster.row.isFrozen ? withoutDeletions(wanted) : wanted;
     for (const node of [...needs.commands.keys(), ...needs.backlog.keys()]) {
       node.work.add(containerId);
     }
@@ -287,6 +288,12 @@ export class ReplicationManager {
     }
     return { replicaSet: undefined, commands, backlog: new Map(), targets: [] };
   }
+}
+
+/** A frozen store deletes nothing (spec: O-28). */
+function withoutDeletions(needs: Needs): Needs {
+  const commands = [...needs.commands].filter(([, { kind }]) => kind !== 'deleteContainer');
+  return { ...needs, commands: new Map(commands), backlog: new Map() };
 }
 
 function historyOf(row: ContainerRow): ContainerHistory {

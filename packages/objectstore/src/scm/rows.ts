@@ -15,6 +15,8 @@ export interface ClusterRow {
   readonly replicas: number;
   readonly nextContainerId: number;
   readonly nextLocalId: number;
+  /** No datanode is told to delete anything. */
+  readonly isFrozen?: true | undefined;
 }
 
 export interface NodeRow extends NodeRef {

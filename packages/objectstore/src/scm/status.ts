@@ -43,6 +43,7 @@ export function statusOf(cluster: Cluster): StorageStatus {
       })),
     ),
     pendingDeletions: pending,
+    ...(cluster.row.isFrozen && { isFrozen: true }),
     pendingAudits: pendingAudits(cluster),
     findings: findings.sort((a, b) => a.severity.localeCompare(b.severity, 'en')),
   };

@@ -49,15 +49,19 @@ export async function readDiskIdentity(
   if (v.is(IDENTITY, json)) return json;
   const next =
     'Restore that file, or empty the disk if `kontiki-objectstore fsck` finds no lost key';
-  throw new Error(`${file} is corrupt. ${next}`);
+  throw new StoreError('Corrupt', `${file} is corrupt. ${next}`);
 }
 
 /** Throws if the disk is not this owner's. */
-export function checkOwner(found: DiskIdentity, owner: Omit<DiskIdentity, 'id'>): void {
+export function checkOwner(
+  found: DiskIdentity,
+  owner: Omit<DiskIdentity, 'id'>,
+  formerClusterIds: readonly string[],
+): void {
   const foreign = (whose: string, next: string): Error =>
     new Error(`it belongs to ${whose}. ${next}`);
   const unless = 'It may have the only copy of some objects, so empty it only if';
-  if (found.clusterId !== owner.clusterId) {
+  if (found.clusterId !== owner.clusterId && !formerClusterIds.includes(found.clusterId)) {
     const next = `Check the path. ${unless} that cluster is given up`;
     throw foreign(`the cluster ${found.clusterId}`, next);
   }
@@ -83,9 +87,14 @@ export async function formatDisk(
   identity: DiskIdentity,
 ): Promise<void> {
   if (!(await isEmptyDisk(fs, path))) {
-    throw new Error(`it has no ${IDENTITY_FILE} and is not empty. Choose an empty directory`);
+    const next = 'If it was a disk of the store, restore that file. Otherwise name an empty one';
+    throw new Error(`it has no ${IDENTITY_FILE} and is not empty. ${next}`);
   }
-  const content = encodeJson({ version: FORMAT_VERSION, ...identity });
-  await replaceFile(fs, `${path}/${IDENTITY_FILE}`, content);
+  await writeDiskIdentity(fs, path, identity);
   await fs.syncDirectory(dirname(path));
+}
+
+export function writeDiskIdentity(fs: VirtualFileSystem, path: string, identity: DiskIdentity) {
+  const content = encodeJson({ version: FORMAT_VERSION, ...identity });
+  return replaceFile(fs, `${path}/${IDENTITY_FILE}`, content);
 }

@@ -18,9 +18,9 @@ type Dependencies = Pick<Environment, 'fs' | 'index' | 'runtime'>;
 /** The mark of a disk that is new, or that only the first release has used. */
 const NO_MARK = '';
 
-const pathOf = (disk: Disk): string => `${disk.path}/mark`;
+const pathOf = (disk: Pick<Disk, 'path'>): string => `${disk.path}/mark`;
 
-async function readMark({ fs }: Dependencies, disk: Disk): Promise<string> {
+async function readMark({ fs }: Dependencies, disk: Pick<Disk, 'path'>): Promise<string> {
   try {
     return Buffer.from(await fs.readFile(pathOf(disk))).toString('latin1', 0, 64);
   } catch (error) {
@@ -31,6 +31,14 @@ async function readMark({ fs }: Dependencies, disk: Disk): Promise<string> {
 
 export async function isInStep(deps: Dependencies, disk: Disk): Promise<boolean> {
   return (deps.index.get(MARKS, disk.id) ?? [NO_MARK]).includes(await readMark(deps, disk));
+}
+
+/** The disk whose mark in the index is the one at `path`. */
+export async function diskIdByMark(deps: Dependencies, path: string): Promise<string | undefined> {
+  const mark = await readMark(deps, { path });
+  if (mark === NO_MARK) return undefined;
+  const all = await deps.index.read((reader) => reader.scan(MARKS).take(Number.MAX_SAFE_INTEGER));
+  return all.find(([, marks]) => marks.includes(mark))?.[0];
 }
 
 /** From then on the disk is in step, so the consequences of a mismatch must be in the index. */

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { messageOf } from '../../model/errors.js';
+import { isStoreError, messageOf } from '../../model/errors.js';
 import { createDirectory } from '../../rpc/file-system.js';
 import { codeOf, type Environment } from '../environment.js';
 import { DISKS, INDEX_ID } from '../storage/rows.js';
@@ -12,12 +12,14 @@ import {
   LOCK_FILE,
   randomUuid,
   readDiskIdentity,
+  writeDiskIdentity,
 } from './disk-identity.js';
-import { renewMark } from './disk-marks.js';
+import { diskIdByMark, renewMark } from './disk-marks.js';
 
 export interface DiskOwner {
   readonly clusterId: string;
   readonly nodeId: string;
+  readonly formerClusterIds: readonly string[];
 }
 
 /** Where a node looks for its disks. */
@@ -33,6 +35,7 @@ export class Disks {
   readonly all: Disk[] = [];
   readonly #environment: Environment;
   readonly #owner: Omit<DiskIdentity, 'id'>;
+  readonly #formerClusterIds: readonly string[];
   readonly #onChange: (disk: Disk) => void;
   /** Why each disk that holds containers and is not named could not be opened, by its id. */
   readonly #unnamedFailures = new Map<string, string>();
@@ -43,7 +46,8 @@ export class Disks {
     const indexId = index.get(INDEX_ID, '') ?? randomUuid(runtime);
     index.write((tx) => tx.put(INDEX_ID, '', indexId));
     this.#environment = environment;
-    this.#owner = { ...owner, indexId };
+    this.#owner = { clusterId: owner.clusterId, nodeId: owner.nodeId, indexId };
+    this.#formerClusterIds = owner.formerClusterIds;
     this.#onChange = onChange;
   }
 
@@ -124,7 +128,7 @@ export class Disks {
       }
       try {
         const identity = await readDiskIdentity(fs, disk.path);
-        if (identity !== undefined) checkOwner(identity, this.#owner);
+        if (identity !== undefined) checkOwner(identity, this.#owner, this.#formerClusterIds);
         if (identity?.id !== disk.id) {
           throw new Error('it was removed, wiped or swapped. Put it back and restart the node');
         }
@@ -178,11 +182,11 @@ export class Disks {
   }
 
   async #openUnnamed(id: string, paths: readonly string[]): Promise<void> {
-    const { fs, logger } = this.#environment;
+    const { logger } = this.#environment;
     for (const path of paths) {
       if (this.all.some((disk) => disk.path === path)) continue;
       try {
-        if ((await readDiskIdentity(fs, path))?.id !== id) continue;
+        if ((await this.#identify(path))?.id !== id) continue;
         const disk = await this.#open(path, true);
         disk.isNamed = false;
         this.all.push(disk);
@@ -196,8 +200,8 @@ export class Disks {
 
   async #open(path: string, wasUsed: boolean): Promise<Disk> {
     const { fs, index, settings } = this.#environment;
-    const identity = (await readDiskIdentity(fs, path)) ?? (await this.#format(path, wasUsed));
-    checkOwner(identity, this.#owner);
+    const identity = (await this.#identify(path)) ?? (await this.#format(path, wasUsed));
+    checkOwner(identity, this.#owner, this.#formerClusterIds);
     const twin = this.find(identity.id);
     if (twin !== undefined) {
       const next =
@@ -221,6 +225,22 @@ export class Disks {
     }
     index.write((tx) => tx.put(DISKS, disk.id, path));
     return disk;
+  }
+
+  /** A lost or corrupt `disk.json` is written again if the disk's mark proves which disk it is. */
+  async #identify(path: string): Promise<DiskIdentity | undefined> {
+    const { fs, logger } = this.#environment;
+    const [read] = await Promise.allSettled([readDiskIdentity(fs, path)]);
+    const isLost = read.status === 'fulfilled' ? !read.value : isStoreError(read.reason, 'Corrupt');
+    const id = isLost ? await diskIdByMark(this.#environment, path) : undefined;
+    if (id === undefined) {
+      if (read.status === 'rejected') throw read.reason;
+      return read.value;
+    }
+    const identity = { id, ...this.#owner };
+    await writeDiskIdentity(fs, path, identity);
+    logger.log('warn', `the file disk.json of ${path} was lost or corrupt, and is written again`);
+    return identity;
   }
 
   async #format(path: string, wasUsed: boolean): Promise<DiskIdentity> {

@@ -34,9 +34,20 @@ const PAGE_ROWS = 256;
 const LOCAL_ID_AT = numberKey(0).length;
 
 /** Ids are consecutive, so their plain sums would often be equal. */
-function hashOf(localId: number): number {
+export function hashOf(localId: number): number {
   const mixed = Math.imul((localId >>> 0) ^ Math.floor(localId / 2 ** 32), 0x9e3779b1);
   return Math.imul(mixed ^ (mixed >>> 15), 0x85ebca6b) >>> 0;
+}
+
+/** Adds the record of a block to the live bytes of its pack, or takes it away. */
+export function countRecord(tx: Transaction, containerId: number, block: Block, sign: 1 | -1) {
+  const { localId, length, record } = block;
+  if (record === undefined) return;
+  const key = keyOf(containerId, record[0]);
+  const [liveBytes, min, max] = tx.get(PACKS, key) ?? [0, localId, localId];
+  const left = liveBytes + sign * (RECORD_HEADER_BYTES + length);
+  if (left <= 0) tx.delete(PACKS, key);
+  else tx.put(PACKS, key, [left, Math.min(min, localId), Math.max(max, localId)]);
 }
 
 /** The states that may follow each state. A replica that has stopped being open never is again. */
@@ -216,12 +227,12 @@ export class Container {
     if (typeof before === 'object') {
       usedBytes -= before.length;
       blockCount--;
-      this.#countRecord(tx, before, -1);
+      countRecord(tx, this.id, before, -1);
     }
     if (typeof after === 'object') {
       usedBytes += after.length;
       blockCount++;
-      this.#countRecord(tx, after, 1);
+      countRecord(tx, this.id, after, 1);
     }
     const added = blockCount - this.#row.blockCount;
     const sum = this.#row.idSum;
@@ -254,15 +265,6 @@ export class Container {
     assertRule(state !== 'copying' || !this.isReplica, 'O-7', `${name} would be overwritten`);
     const isSame = !this.isReplica || !this.isForeignTo(origin);
     assertRule(isSame, 'O-18', `${name} would change its origin`);
-  }
-
-  #countRecord(tx: Transaction, { localId, length, record }: Block, sign: 1 | -1): void {
-    if (record === undefined) return;
-    const key = keyOf(this.id, record[0]);
-    const [liveBytes, min, max] = tx.get(PACKS, key) ?? [0, localId, localId];
-    const left = liveBytes + sign * (RECORD_HEADER_BYTES + length);
-    if (left <= 0) tx.delete(PACKS, key);
-    else tx.put(PACKS, key, [left, Math.min(min, localId), Math.max(max, localId)]);
   }
 
   async *#pages<Row>(

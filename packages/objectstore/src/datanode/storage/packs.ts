@@ -62,7 +62,7 @@ function headerOf({ localId, data, entry }: NewRecord): Buffer {
 }
 
 /** The intact records of a pack from an offset on. It ends at the first broken header. */
-function* recordsIn(bytes: Buffer, [pack, start]: PackPosition): Generator<StagedRecord> {
+export function* recordsIn(bytes: Buffer, [pack, start]: PackPosition): Generator<StagedRecord> {
   for (let at = start; at + RECORD_HEADER_BYTES <= bytes.length; ) {
     const header = bytes.subarray(at, at + RECORD_HEADER_BYTES);
     if (crc32c(header.subarray(0, HEADER_CRC_AT)) !== header.readUInt32BE(HEADER_CRC_AT)) return;

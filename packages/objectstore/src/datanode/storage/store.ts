@@ -34,6 +34,8 @@ export class Store {
   /** What must be durable before the next flush of the index. */
   #unsynced = new Map<string, Container>();
   readonly #newDirectories = new Set<Promise<unknown>>();
+  /** Settles when the folders that are being removed no longer have a container's name. */
+  #renames: Promise<unknown> | undefined;
   #grownBytes = 0;
 
   constructor(environment: Environment, owner: DiskOwner, events: StoreEvents) {
@@ -126,7 +128,8 @@ export class Store {
       return container;
     }
     container.place(disk);
-    const made = makeDirectory(fs, container.directory);
+    const make = (): Promise<void> => makeDirectory(fs, directory);
+    const made = this.#renames === undefined ? make() : this.#renames.then(make);
     const settled = made.catch((error) => this.onWriteError(container, error));
     this.#newDirectories.add(settled);
     void settled.then(() => this.#newDirectories.delete(settled));
@@ -167,6 +170,25 @@ export class Store {
     await container.clearRows('all');
     container.openBlocks.clear();
     container.update({ usedBytes: 0, blockCount: 0, idSum: 0 });
+  }
+
+  /**
+   * Removes what an operator has given up. The folder of an unknown container is first renamed,
+   * and the folder of a new replica is made only after that, since it could be the same.
+   */
+  async removeUnaccounted(path: string): Promise<void> {
+    const { fs } = this.#environment;
+    if (!this.unexpected.has(path)) {
+      const isInUse = [...this.containers.values()].some(({ directory }) => directory === path);
+      if (!isInUse) await fs.removeTree(path);
+      return;
+    }
+    const doomed = `${path}.removed`;
+    const renamed = fs.removeTree(doomed).then(() => fs.rename(path, doomed));
+    this.#renames = Promise.allSettled([this.#renames, renamed]);
+    await renamed;
+    this.unexpected.delete(path);
+    await fs.removeTree(doomed);
   }
 
   /** Draws the consequences of a failed write or fsync. */

@@ -7,12 +7,12 @@ import { type DueVersion, expirationOfVersion, isDue } from '../methods/internal
 import { type Named, type VersionPosition, versionSource } from '../state/sources.js';
 import { BUCKETS, type Bucket, type KeyRow, UPLOADS } from '../state/tables.js';
 import type { UploadName } from '../state/uploads.js';
-import type { Maintenance } from './maintenance.js';
+import { isFrozen, type Maintenance } from './maintenance.js';
 
 const BUCKETS_PER_PAGE = 100;
 
 export async function sweepLifecycle(work: Maintenance): Promise<void> {
-  for (let from = ''; !work.signal.aborted; ) {
+  for (let from = ''; !work.signal.aborted && !isFrozen(work); ) {
     const page = await work.read((reader) => reader.scan(BUCKETS, { from }).take(BUCKETS_PER_PAGE));
     for (const [rowKey, bucket] of page) {
       from = `${rowKey}\0`;

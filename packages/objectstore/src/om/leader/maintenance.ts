@@ -12,7 +12,7 @@ import type { OmCounters } from '../metrics.js';
 import type { OmSettings } from '../settings.js';
 import { NEVER_COMMITTED } from '../state/content.js';
 import { countersOf } from '../state/counters.js';
-import { DEADLINES, FREED, TRUSTED_TIME } from '../state/tables.js';
+import { DEADLINES, FREED, FROZEN, TRUSTED_TIME } from '../state/tables.js';
 
 export interface Maintenance {
   /** Reads this member's database, which has only committed changes. */
@@ -65,6 +65,10 @@ function mayReclaim({ doubt, settings }: Maintenance): boolean {
   return ageMs >= Math.max(settings.deletionGraceMs, settings.openKeyMs);
 }
 
+export function isFrozen(work: Maintenance): boolean {
+  return work.read((reader) => reader.get(FROZEN, '')) === true;
+}
+
 /** Keeps the time in the log within a third of what counts as a jump. */
 export async function noteTime(work: Maintenance): Promise<void> {
   const timeMs = work.now();
@@ -109,7 +113,7 @@ async function purgeRange(work: Maintenance, range: { from: string; to?: string 
   const { om, scm, settings, counters, signal } = work;
   const limit = Math.min(settings.maintenanceStepRows, MAX_BLOCKS_PER_PURGE);
   let { from } = range;
-  while (!signal.aborted && work.read(countersOf).freedBlocks > 0) {
+  while (!signal.aborted && work.read(countersOf).freedBlocks > 0 && !isFrozen(work)) {
     const rowKeys: string[] = [];
     const blocks: { containerId: number; localId: number }[] = [];
     await work.read(async (reader) => {

@@ -12,7 +12,7 @@ import { blocksOf } from '../state/content.js';
 import { countersOf } from '../state/counters.js';
 import { MAX_BLOCK_PAGE_ITEMS, MAX_COUNTS } from '../state/limits.js';
 import { versionSource } from '../state/sources.js';
-import { BLOCKS, type BlockRow, ID_LENGTH, LEASES, pairKey } from '../state/tables.js';
+import { BLOCKS, type BlockRow, FROZEN, ID_LENGTH, LEASES, pairKey } from '../state/tables.js';
 import { versionIdOf } from '../state/versions.js';
 import { fields, type SomeQueries } from './method-types.js';
 import { between, bucketRef, listOf } from './schemas.js';
@@ -94,6 +94,7 @@ export function statisticsOf(reader: Pick<Reader, 'get'>): OmStatistics {
     leases,
     multipartUploads,
     pendingDeletions,
+    ...(reader.get(FROZEN, '') && { isFrozen: true }),
   };
 }
 

@@ -21,6 +21,7 @@ import {
   BLOCKS,
   type Bucket,
   FREED,
+  FROZEN,
   type KeyRow,
   pairKey,
   TRUSTED_TIME,
@@ -99,6 +100,7 @@ export const internalCommands: Commands<InternalCommands> = {
       const bucket = requireBucket(tx, args);
       const clock = { timeMs, dayMs: args.dayMs };
       const expired = { versions: 0, uploads: 0 };
+      if (tx.get(FROZEN, '') === true) return expired;
       for (const version of args.versions) {
         if (await expireVersion(tx, bucket, version, clock)) expired.versions++;
       }

@@ -171,6 +171,9 @@ export const DEADLINES = table<'openKey' | 'lease' | 'receipt'>('due');
 /** A recent time that the OM trusted, under the empty key. */
 export const TRUSTED_TIME = table<number>('time', { isCached: true });
 
+/** Present, under the empty key, while deletion and expiry are frozen. */
+export const FROZEN = table<true>('frozen', { isCached: true });
+
 /** The width of a number in a row key. */
 export const ID_LENGTH = numberKey(0).length;
 

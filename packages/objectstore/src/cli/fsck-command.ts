@@ -1,0 +1,105 @@
+import type { Command } from 'commander';
+import { badArgument, ExitCode } from 'kontiki/cli';
+import type { FsckOptions, FsckReport } from '../client/fsck.js';
+import type { LostKey } from '../client/lost-keys.js';
+import type { ObjectStore } from '../client/object-store.js';
+import type { RepairPlan } from '../client/repair.js';
+import { S3_VOLUME } from '../model/namespace.js';
+import { counted } from '../model/text.js';
+import { type ClientFlags, clientCommand, withStore } from './client-command.js';
+import { ProgressLine, printJson, printLine, sizeText } from './output.js';
+
+interface FsckFlags extends ClientFlags {
+  readonly quick?: boolean;
+  readonly repair?: boolean;
+  readonly yes?: boolean;
+}
+
+export function addFsckCommand(program: Command): void {
+  clientCommand(program, 'fsck', 'check every replica of every block; exits with 1 on a problem')
+    .option('--quick', 'compare the indexes only, without reading the bytes')
+    .option('--repair', 'list the leaked space and the lost keys that --yes would delete')
+    .option('--yes', 'with --repair, delete them')
+    .action((flags: FsckFlags) => {
+      if (flags.yes && !flags.repair) throw badArgument('--yes confirms --repair: give both');
+      return withStore(flags, async (store, signal) => {
+        using progress = new ProgressLine();
+        const onProgress = (checked: number, total: number): void => {
+          progress.show(`Checked ${checked} of ${total} containers`);
+          if (checked === total) progress.end();
+        };
+        const options = { verify: !flags.quick, onProgress, signal };
+        await (flags.repair ? repair : check)(store, options, flags);
+      });
+    });
+}
+
+async function check({ admin }: ObjectStore, options: FsckOptions, flags: FsckFlags) {
+  const report = await admin.fsck(options);
+  if (flags.json) printJson(report);
+  else printFsck(report, flags.quick === true);
+  if (!report.isHealthy) process.exitCode = ExitCode.FAILURE;
+}
+
+const isEmpty = ({ leakedBlocks, lostKeys, paths }: RepairPlan): boolean =>
+  leakedBlocks + lostKeys.length + paths.length === 0;
+
+async function repair({ admin }: ObjectStore, options: FsckOptions, flags: FsckFlags) {
+  const confirm = (plan: RepairPlan): boolean => {
+    if (!flags.json) printPlan(plan);
+    return flags.yes === true;
+  };
+  const report = await admin.repair({ ...options, confirm });
+  if (!report.isDone && !isEmpty(report)) process.exitCode = ExitCode.FAILURE;
+  if (flags.json) printJson(report);
+  else if (report.isDone) printLine('Repaired. Blocks are freed in the background.');
+  else printLine('Nothing was changed. To repair the store, repeat the command with --yes.');
+}
+
+function printPlan(plan: RepairPlan): void {
+  const { lostKeys, paths, leakedBlocks, leakedBytes } = plan;
+  for (const key of lostKeys) printLine(`lost key: ${nameOf(key)}`);
+  for (const { node, path } of paths) printLine(`not accounted for on ${node}: ${path}`);
+  const blocks = `${counted(leakedBlocks, 'block')} that no key names (${sizeText(leakedBytes)})`;
+  const keys = counted(lostKeys.length, 'lost key');
+  const all = `${keys}, ${counted(paths.length, 'path')} and ${blocks}`;
+  printLine(isEmpty(plan) ? 'There is nothing to delete.' : `A repair permanently deletes ${all}.`);
+}
+
+function nameOf({ volume, bucket, key, versionId }: LostKey): string {
+  const version = versionId === 'null' ? '' : ` (version ${versionId})`;
+  return `${volume === S3_VOLUME ? '' : `/${volume}/`}${bucket}/${key}${version}`;
+}
+
+function printFsck(report: FsckReport, isQuick: boolean): void {
+  const { containers, blocks, bytes, replicas, pendingBlocks, counts, problems } = report;
+  for (const { kind, containerId, localId, node, detail } of problems) {
+    const block = localId === undefined ? '' : `, block ${localId}`;
+    printLine(`${kind}: container ${containerId}${block}${node ? ` on ${node}` : ''}: ${detail}`);
+  }
+  for (const key of report.lostKeys) printLine(`lost key: ${nameOf(key)}`);
+  printLine(
+    `Checked ${blocks} blocks (${sizeText(bytes)}) in ${containers} containers; ` +
+      `${pendingBlocks} more are being written or deleted.`,
+  );
+  if (report.isHealthy) {
+    const each =
+      replicas === 1 ? 'its one replica' : `${replicas} ${isQuick ? '' : 'intact '}replicas`;
+    printLine(`Every block has ${each}, and no space has leaked.`);
+    if (isQuick) printLine('No block was read. Without --quick their checksums are verified.');
+    return;
+  }
+  const found = Object.entries(counts).filter(([, count]) => count > 0);
+  printLine(`Problems: ${found.map(([kind, count]) => `${count} ${kind}`).join(', ')}.`);
+  if (counts.lost > 0) {
+    printLine(
+      `${counted(report.lostKeyCount, 'key')} cannot be read. Start the nodes that are down, ` +
+        'with their disks. If all run, upload these keys again, or run `fsck --repair`.',
+    );
+  }
+  if (counts.leaked > 0) printLine('`fsck --repair` frees the blocks that no key names.');
+  if (isQuick && counts.corrupt > 0) printLine('Run `fsck` without --quick to find the keys.');
+  if (counts.underReplicated + counts.unreachable > 0) {
+    printLine('Start the nodes that are down. Replicas are repaired while an intact one exists.');
+  }
+}

@@ -1,0 +1,112 @@
+/** `fsck --repair`: frees what no key needs, and deletes the keys that can never be read again. */
+import type { BlockId, NodeRef } from '../model/blocks.js';
+import { StoreError } from '../model/errors.js';
+import { removeUnaccounted } from '../rpc/node-api.js';
+import type { ClusterClient } from './cluster-client.js';
+import { examineStore, type FsckOptions, unknownContainers } from './fsck.js';
+import { type LostKey, lostKeys } from './lost-keys.js';
+import { examineCluster, type StatusSource } from './status.js';
+
+export interface RepairOptions extends FsckOptions {
+  /** Is awaited before anything is deleted. Nothing is unless it gives true. */
+  confirm(plan: RepairPlan): boolean | Promise<boolean>;
+}
+
+/** What a repair destroys. */
+export interface RepairPlan {
+  /** Blocks that no key names, and their size in one replica. */
+  readonly leakedBlocks: number;
+  readonly leakedBytes: number;
+  /** The first 100,000 versions that cannot be read. A further repair finds the others. */
+  readonly lostKeys: readonly LostKey[];
+  /** Files and folders that their node does not account for. */
+  readonly paths: readonly { readonly node: string; readonly path: string }[];
+}
+
+export interface RepairReport extends RepairPlan {
+  readonly schema: 'kontiki.objectstore.repair/1';
+  /** False if the plan was not confirmed, so that nothing has changed. */
+  readonly isDone: boolean;
+}
+
+type Cluster = StatusSource & Pick<ClusterClient, 'blocks'>;
+
+const MAX_LOST_KEYS = 100_000;
+const IDS_PER_CALL = 1000;
+const REMOVAL_TIMEOUT_MS = 600_000;
+
+/** Each step is idempotent, so a repair that was interrupted is simply run again. */
+export async function repair(cluster: Cluster, options: RepairOptions): Promise<RepairReport> {
+  const { signal } = options;
+  const paths = await checkAllPresent(cluster, signal);
+  const { report, lost, leaked, leakedBytes } = await examineStore(cluster, options);
+  const unreachable = report.counts.unreachable > 0 && 'a replica could not be examined';
+  if (unreachable) throw refusal(unreachable);
+  const keys: (readonly [LostKey, BlockId])[] = [];
+  for await (const found of lost.size === 0 ? [] : lostKeys(cluster.om, lost, signal)) {
+    if (keys.push(found) >= MAX_LOST_KEYS) break;
+  }
+  const plan: RepairPlan = {
+    ...{ leakedBlocks: leaked.length, leakedBytes, lostKeys: keys.map(([key]) => key) },
+    paths: paths.map(([{ address }, path]) => ({ node: address, path })),
+  };
+  const schema = 'kontiki.objectstore.repair/1';
+  if (!(await options.confirm(plan))) return { schema, ...plan, isDone: false };
+
+  await checkAllPresent(cluster, signal, 'andNotFrozen');
+  const unknownIds = [...(await unknownContainers(cluster, signal)).keys()];
+  for (const containerIds of batchesOf(unknownIds)) {
+    await cluster.scm.call('adoptContainers', { containerIds }, { signal });
+  }
+  for (const [key, block] of keys)
+    await cluster.om.call('dismissKey', { ...key, block }, { signal });
+  for (const blocks of batchesOf(leaked))
+    await cluster.scm.call('deleteBlocks', { blocks }, { signal });
+  const call = { clusterId: cluster.clusterId, timeoutMs: REMOVAL_TIMEOUT_MS, signal };
+  for (const [{ address }, path] of paths) {
+    await removeUnaccounted(cluster.connections, { address, path }, call);
+  }
+  return { schema, ...plan, isDone: true };
+}
+
+function* batchesOf<Item>(items: readonly Item[]): Generator<Item[]> {
+  for (let at = 0; at < items.length; at += IDS_PER_CALL) yield items.slice(at, at + IDS_PER_CALL);
+}
+
+/**
+ * A block counts as lost only if no node and no disk is away that could bring it back. Returns the
+ * paths that the nodes do not account for.
+ */
+async function checkAllPresent(
+  cluster: Cluster,
+  signal: AbortSignal | undefined,
+  more?: 'andNotFrozen',
+): Promise<(readonly [NodeRef, string])[]> {
+  const { status, replies } = await examineCluster(cluster, signal);
+  const { om, storage } = status;
+  if (om === undefined || storage === undefined) throw refusal(`${status.findings[0]?.what}`);
+  if (more !== undefined && (om.isFrozen || storage.isFrozen)) {
+    const next = 'Run `kontiki-objectstore unfreeze` first. Nothing was deleted';
+    throw new StoreError('PreconditionFailed', `deletion is frozen. ${next}`);
+  }
+  for (const { address, health, disks } of storage.nodes) {
+    if (health !== 'healthy') throw refusal(`${address} does not report to the SCM`);
+    const failed = disks.find(({ failure }) => failure !== undefined);
+    if (failed !== undefined) throw refusal(`the disk ${failed.path} of ${address} has failed`);
+  }
+  return replies.flatMap(({ node, failure, isOutdated, findings = [], unaccounted = [] }) => {
+    if (failure !== undefined) throw refusal(`${node.address} does not answer`);
+    if (isOutdated === true) throw refusal(`${node.address} runs an earlier release`);
+    const absence = findings.find(({ blocksRepair }) => blocksRepair);
+    if (absence !== undefined) throw refusal(absence.what);
+    return unaccounted.map((path) => [node, path] as const);
+  });
+}
+
+function refusal(why: string): StoreError {
+  return new StoreError(
+    'PreconditionFailed',
+    `a repair must see every node and disk, and ${why}. Bring it back, or give it up with ` +
+      '`node remove` or `disk write-off`. Nothing was deleted',
+  );
+}

@@ -1,0 +1,41 @@
+/** The backups in the folder `backups` of a disk. A node numbers them across all its disks. */
+import type { VirtualFileSystem } from 'kontiki';
+import type { BackupKind } from '../../rpc/node-api.js';
+import { codeOf } from '../environment.js';
+
+export interface StoredBackup {
+  readonly path: string;
+  readonly number: number;
+  readonly kind: BackupKind;
+  /** The start of the id of its cluster. */
+  readonly cluster: string;
+}
+
+const NAME = /^(\d+)-(metadata|index)-([\da-f]{8})\.backup$/;
+
+export const backupFolderOf = (disk: string): string => `${disk}/backups`;
+
+export function backupNameOf(number: number, kind: BackupKind, clusterId: string): string {
+  return `${`${number}`.padStart(6, '0')}-${kind}-${clusterId.slice(0, 8)}.backup`;
+}
+
+/** The newest first. */
+export async function listBackups(
+  fs: VirtualFileSystem,
+  disks: readonly string[],
+): Promise<StoredBackup[]> {
+  const found: StoredBackup[] = [];
+  for (const folder of disks.map(backupFolderOf)) {
+    const entries = await fs.list(folder).catch((error) => {
+      if (codeOf(error) !== 'ENOENT') throw error;
+      return [];
+    });
+    for (const { name } of entries) {
+      const [, number, kind, cluster] = NAME.exec(name) ?? [];
+      if (cluster === undefined) continue;
+      const path = `${folder}/${name}`;
+      found.push({ path, number: Number(number), kind: kind as BackupKind, cluster });
+    }
+  }
+  return found.sort((a, b) => b.number - a.number);
+}

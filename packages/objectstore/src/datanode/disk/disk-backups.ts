@@ -1,0 +1,178 @@
+import {
+  type BackupHeader,
+  type BackupPage,
+  BackupReader,
+  encodeBackup,
+  verifyBackup,
+} from '../../db/backup-file.js';
+import { messageOf, StoreError } from '../../model/errors.js';
+import { type Finding, warning } from '../../model/findings.js';
+import type { BackupKind } from '../../rpc/node-api.js';
+import type { BackupKeeper } from '../../rpc/role.js';
+import { codeOf, type Environment, removeFile } from '../environment.js';
+import { Semaphore, type Tasks } from '../limits.js';
+import { backupFolderOf, backupNameOf, listBackups, type StoredBackup } from './backup-names.js';
+import type { Disk } from './disk.js';
+import { readDiskIdentity } from './disk-identity.js';
+import type { Disks } from './disks.js';
+
+/** Of each kind a node keeps the latest few backups, each on a few of its disks. */
+const KEPT_BACKUPS = 3;
+const MAX_DISKS = 2;
+const PAGE_ROWS = 4096;
+const COPY_BYTES = 1024 * 1024;
+
+export interface DiskBackupsDependencies {
+  readonly environment: Environment;
+  readonly disks: Disks;
+  readonly tasks: Tasks;
+  readonly clusterId: string;
+}
+
+/** Keeps backups of the metadata beside the blocks, so that the disks alone can restore a store. */
+export class DiskBackups implements BackupKeeper {
+  readonly #deps: DiskBackupsDependencies;
+  readonly #order = new Semaphore(1);
+  readonly #failures = new Map<BackupKind, string>();
+
+  constructor(dependencies: DiskBackupsDependencies) {
+    this.#deps = dependencies;
+  }
+
+  storeMetadata(bytes: AsyncIterable<Uint8Array>): Promise<void> {
+    return this.#inTurn('metadata', bytes);
+  }
+
+  storeIndex(header: Omit<BackupHeader, 'databases'>): Promise<void> {
+    return this.#inTurn(
+      'index',
+      encodeBackup({ ...header, databases: ['datanode'] }, this.#rows()),
+    );
+  }
+
+  async latestMs(): Promise<number | undefined> {
+    const [latest] = (await this.#list()).filter((one) => this.#isOwn(one, 'metadata'));
+    if (latest === undefined) return undefined;
+    await using reader = await BackupReader.open(this.#deps.environment.fs, latest.path);
+    return (await reader.header()).createdMs;
+  }
+
+  /** The backups from before a restore. They stay until an operator gives them up. */
+  async former(): Promise<string[]> {
+    const all = await this.#list();
+    return all.filter((one) => !this.#isOwn(one, one.kind)).map(({ path }) => path);
+  }
+
+  findings(address: string): Finding[] {
+    const next = 'Free space on its disks or repair them, and run `kontiki-objectstore backup`';
+    return [...this.#failures].map(([kind, why]) =>
+      warning(`${address} could not store the last backup of its ${kind}: ${why}`, next),
+    );
+  }
+
+  #list(): Promise<StoredBackup[]> {
+    const { environment, disks } = this.#deps;
+    const paths = disks.working.map(({ path }) => path);
+    return listBackups(environment.fs, paths);
+  }
+
+  #isOwn({ kind, cluster }: StoredBackup, wanted: BackupKind): boolean {
+    return kind === wanted && this.#deps.clusterId.startsWith(cluster);
+  }
+
+  async *#rows(): AsyncGenerator<BackupPage, void> {
+    const { index } = this.#deps.environment;
+    await index.flush();
+    const records = index.records();
+    try {
+      for (let rows = await records.next(PAGE_ROWS); rows.length > 0; ) {
+        yield { database: 'datanode', rows };
+        rows = await records.next(PAGE_ROWS);
+      }
+    } finally {
+      await records.close();
+    }
+  }
+
+  #inTurn(kind: BackupKind, bytes: AsyncIterable<Uint8Array>): Promise<void> {
+    const stored = this.#order
+      .run(() => this.#store(kind, bytes))
+      .then(
+        () => void this.#failures.delete(kind),
+        (cause) => {
+          // A leader that changes during the copy is no problem of this node.
+          const isOwn = codeOf(cause) !== 'KONTIKI_STORE_UNAVAILABLE';
+          if (isOwn) this.#failures.set(kind, messageOf(cause));
+          throw new StoreError('Unavailable', messageOf(cause), { cause });
+        },
+      );
+    // The caller gets the error.
+    this.#deps.tasks.add('store a backup', Promise.allSettled([stored]));
+    return stored;
+  }
+
+  /** Earlier backups are removed only when the new one is durable and verified (spec: O-30). */
+  async #store(kind: BackupKind, bytes: AsyncIterable<Uint8Array>): Promise<void> {
+    const { environment, disks, clusterId } = this.#deps;
+    const earlier = await this.#list();
+    const name = backupNameOf((earlier[0]?.number ?? 0) + 1, kind, clusterId);
+    const [first, ...others] = disks.working
+      .sort((a, b) => b.freeBytes - a.freeBytes)
+      .slice(0, MAX_DISKS);
+    if (first === undefined) throw new Error('no disk works');
+    const path = await this.#write(first, name, bytes);
+    const own = earlier.filter((one) => this.#isOwn(one, kind));
+    const kept = [...new Set(own.map(({ number }) => number))].slice(0, KEPT_BACKUPS - 1);
+    for (const old of own.filter(({ number }) => !kept.includes(number))) {
+      await removeFile(environment, old.path);
+    }
+    for (const disk of others.filter(({ freeBytes }) => freeBytes > 0)) {
+      await this.#write(disk, name, this.#contentOf(path));
+    }
+  }
+
+  async #write(disk: Disk, name: string, bytes: AsyncIterable<Uint8Array>): Promise<string> {
+    const { environment } = this.#deps;
+    const { fs, signal } = environment;
+    if ((await readDiskIdentity(fs, disk.path))?.id !== disk.id) {
+      throw new Error(`${disk.path} is not mounted`);
+    }
+    const folder = backupFolderOf(disk.path);
+    // The metadata has the secrets of the access keys.
+    if (!(await fs.exists(folder))) await fs.mkdir(folder, { recursive: false, mode: 0o700 });
+    await fs.syncDirectory(disk.path);
+    const [unfinished, path] = [`${folder}/unfinished`, `${folder}/${name}`];
+    const file = await fs.open(unfinished, 'w');
+    try {
+      let position = 0;
+      for await (const part of bytes) {
+        signal.throwIfAborted();
+        disk.consume(part.length);
+        if (disk.isExhausted) throw new Error(`${disk.path} is full`);
+        await file.writev([part], position);
+        position += part.length;
+      }
+      await file.datasync();
+      await verifyBackup(fs, unfinished);
+      await fs.rename(unfinished, path);
+      await fs.syncDirectory(folder);
+      return path;
+    } finally {
+      await file.close();
+      await removeFile(environment, unfinished);
+    }
+  }
+
+  async *#contentOf(path: string): AsyncGenerator<Uint8Array, void> {
+    const file = await this.#deps.environment.fs.open(path, 'r');
+    try {
+      const buffer = Buffer.allocUnsafe(COPY_BYTES);
+      for (let position = 0, count = -1; count !== 0; position += count) {
+        count = await file.read(buffer, position);
+        if (count > 0) yield buffer.subarray(0, count);
+      }
+    } finally {
+      await file.close();
+    }
+  }
+}

@@ -1,0 +1,162 @@
+/**
+ * Brings the backup of a block index in line with the disks as they are now. It changes no file on
+ * them. Since the backup, compaction may have moved small blocks to other packs, a container may
+ * have moved to another disk, and blocks and containers may have been deleted. Blocks that were
+ * written since have no row, and the datanode sets their files aside (spec: O-13).
+ */
+import type { VirtualFileSystem } from 'kontiki';
+import type { Database } from '../../db/database.js';
+import { numberKey, numberOfKey } from '../../db/keys.js';
+import type { Table } from '../../db/types.js';
+import { matchesChunk } from '../../model/checksums.js';
+import { readDiskIdentity } from '../disk/disk-identity.js';
+import { countRecord, hashOf } from './container.js';
+import { RECORD_HEADER_BYTES, recordsIn } from './packs.js';
+import {
+  APPLIED,
+  BLOCKS,
+  type Block,
+  CONTAINERS,
+  type ContainerRow,
+  DISKS,
+  fromBlockRow,
+  INDEX_ID,
+  keyOf,
+  MARKS,
+  PACKS,
+  type PackPosition,
+  PIPELINES,
+  TOMBSTONE,
+  toBlockRow,
+} from './rows.js';
+
+export interface IndexRestore {
+  readonly index: Database;
+  readonly fs: VirtualFileSystem;
+  /** Where disks may be, besides the paths that the index knows. */
+  readonly disks: readonly string[];
+  onProgress(done: number, total: number): void;
+}
+
+/** No disk bears it, so every container is verified and no unknown file is removed. */
+const UNKNOWN_MARK = 'restored';
+
+const allOf = <Row>(index: Database, rows: Table<Row>, prefix = '') =>
+  index.read((reader) => reader.scan(rows, { prefix }).take(Number.MAX_SAFE_INTEGER));
+
+/** Returns the last paths of the disks that had containers and were not found. */
+export async function reconcileIndex(restore: IndexRestore): Promise<string[]> {
+  const { index, fs } = restore;
+  const disks = await findDisks(restore);
+  const known = new Map(await allOf(index, DISKS));
+  // The logs of the pipelines were lost with the directory.
+  for (const rows of [PIPELINES, APPLIED] as Table<unknown>[]) await clear(index, rows);
+  index.write((tx) => {
+    for (const id of [...known.keys(), ...disks.keys()]) tx.put(MARKS, id, [UNKNOWN_MARK]);
+    for (const [id, path] of disks) tx.put(DISKS, id, path);
+  });
+  const missing = new Set<string>();
+  const containers = await allOf(index, CONTAINERS);
+  for (const [done, [key, stored]] of containers.entries()) {
+    restore.onProgress(done, containers.length);
+    const id = numberOfKey(key);
+    const state = stored.state === 'open' ? 'sealed' : stored.state;
+    const row: ContainerRow = { ...stored, state, logEnd: undefined, recoverFrom: undefined };
+    const isReplica = state === 'sealed' || state === 'closed';
+    let home: string | undefined;
+    for (const diskId of isReplica ? [row.diskId, ...disks.keys()] : []) {
+      const isHere =
+        disks.has(diskId) && (await fs.exists(`${disks.get(diskId)}/containers/${id}`));
+      if (isHere) home ??= diskId;
+    }
+    if (home !== undefined) {
+      await reconcile(restore, id, { ...row, diskId: home }, `${disks.get(home)}/containers/${id}`);
+    } else if (isReplica && !disks.has(row.diskId)) {
+      if (row.isWrittenOff !== true) missing.add(known.get(row.diskId) ?? row.diskId);
+      index.write((tx) => tx.put(CONTAINERS, key, row));
+    } else {
+      for (const rows of [BLOCKS, PACKS] as Table<unknown>[]) await clear(index, rows, key);
+      index.write((tx) => tx.delete(CONTAINERS, key));
+    }
+    await index.capacity();
+  }
+  return [...missing];
+}
+
+/** The paths of this index's disks, by their ids. */
+async function findDisks({ index, fs, disks }: IndexRestore): Promise<Map<string, string>> {
+  const found = new Map<string, string>();
+  const former = (await allOf(index, DISKS)).map(([, path]) => path);
+  for (const path of new Set([...disks, ...former])) {
+    const identity = await readDiskIdentity(fs, path);
+    if (identity === undefined || identity.indexId !== index.get(INDEX_ID, '')) continue;
+    if (!found.has(identity.id)) found.set(identity.id, path);
+  }
+  return found;
+}
+
+async function clear(index: Database, rows: Table<unknown>, prefix = ''): Promise<void> {
+  const entries = await allOf(index, rows, prefix);
+  index.write((tx) => {
+    for (const [key] of entries) tx.delete(rows, key);
+  });
+}
+
+async function reconcile(
+  { index, fs }: IndexRestore,
+  id: number,
+  row: ContainerRow,
+  directory: string,
+): Promise<void> {
+  const prefix = numberKey(id);
+  const blocks = new Map<number, Block>();
+  for (const [key, stored] of await allOf(index, BLOCKS, prefix)) {
+    const localId = numberOfKey(key, prefix.length);
+    if (stored !== TOMBSTONE) blocks.set(localId, fromBlockRow(localId, stored));
+  }
+  const names = new Set((await fs.list(directory)).map(({ name }) => name));
+  const records = await findRecords(fs, directory, names, blocks);
+  await clear(index, PACKS, prefix);
+  const totals = { usedBytes: 0, blockCount: 0, idSum: 0 };
+  index.write((tx) => {
+    for (const [localId, old] of blocks) {
+      const hasFile = old.length === 0 || names.has(`${localId}.block`);
+      // A record that is not found in a pack which still exists has rotted, and is repaired.
+      const rotten = names.has(`${old.record?.[0]}.pack`) && !hasFile ? old.record : undefined;
+      const block = { ...old, record: records.get(localId) ?? rotten };
+      if (block.record === undefined && !hasFile) {
+        tx.delete(BLOCKS, keyOf(id, localId));
+        continue;
+      }
+      tx.put(BLOCKS, keyOf(id, localId), toBlockRow(block));
+      countRecord(tx, id, block, 1);
+      totals.usedBytes += block.length;
+      totals.blockCount++;
+      totals.idSum = (totals.idSum + hashOf(localId)) >>> 0;
+    }
+    const idSum = row.idSum === undefined ? undefined : totals.idSum;
+    tx.put(CONTAINERS, prefix, { ...row, ...totals, idSum });
+  });
+}
+
+/** The records that have exactly the bytes which the rows describe, by local id. */
+async function findRecords(
+  fs: VirtualFileSystem,
+  directory: string,
+  names: ReadonlySet<string>,
+  blocks: ReadonlyMap<number, Block>,
+): Promise<Map<number, PackPosition>> {
+  const found = new Map<number, PackPosition>();
+  for (const name of [...names].filter((one) => /^\d+\.pack$/.test(one))) {
+    const content = await fs.readFile(`${directory}/${name}`);
+    const bytes = Buffer.from(content.buffer, content.byteOffset, content.length);
+    for (const { localId, position } of recordsIn(bytes, [Number.parseInt(name, 10), 0])) {
+      const [chunk, more] = blocks.get(localId)?.chunks ?? [];
+      if (chunk === undefined || more !== undefined) continue;
+      const start = position[1] + RECORD_HEADER_BYTES;
+      const data = bytes.subarray(start, start + chunk.length);
+      if (matchesChunk(chunk, data)) found.set(localId, position);
+    }
+  }
+  return found;
+}

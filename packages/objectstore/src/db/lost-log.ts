@@ -1,0 +1,37 @@
+/**
+ * A member creates its Raft directory before its database. A database without one has therefore
+ * lost it, and the member would forget its votes and the entries that it has acknowledged. Only a
+ * restore makes a database first, and leaves a file that says so.
+ */
+import type { VirtualFileSystem } from 'kontiki';
+import { StoreError } from '../model/errors.js';
+
+const AWAITS_LOG = 'awaits-log';
+
+/** `directory` is that of the role, and `logs` are the places where its Raft directory may be. */
+export async function refuseWithoutLog(
+  fs: VirtualFileSystem,
+  directory: string,
+  logs: readonly string[],
+): Promise<void> {
+  if (!(await fs.exists(`${directory}/db`)) || (await fs.exists(`${directory}/${AWAITS_LOG}`)))
+    return;
+  for (const log of logs) {
+    if ((await fs.exists(`${log}/current`)) && (await fs.list(`${log}/current`)).length > 0) return;
+  }
+  throw new StoreError(
+    'Corrupt',
+    `the Raft log ${logs.join(' or ')} is missing. Put it back. If the cluster has other nodes, ` +
+      'you can instead start this one on an empty directory and empty disks. Otherwise run ' +
+      '`kontiki-objectstore recover`, which goes on without the last second of changes',
+  );
+}
+
+export async function noteLogAwaited(fs: VirtualFileSystem, directory: string): Promise<void> {
+  await (await fs.open(`${directory}/${AWAITS_LOG}`, 'w')).close();
+  await fs.syncDirectory(directory);
+}
+
+export async function noteLogCreated(fs: VirtualFileSystem, directory: string): Promise<void> {
+  if (await fs.exists(`${directory}/${AWAITS_LOG}`)) await fs.unlink(`${directory}/${AWAITS_LOG}`);
+}

@@ -1,0 +1,111 @@
+import { resolve } from 'node:path';
+import * as v from 'valibot';
+import { metadataBackup } from '../client/backup.js';
+import type { StatusSource } from '../client/status.js';
+import { unknownMethod } from '../db/executor.js';
+import { StoreError } from '../model/errors.js';
+import type { Finding } from '../model/findings.js';
+import type { ControlRequest } from '../rpc/control-protocol.js';
+import type { BackupKind, NodeDescription, NodeInspection } from '../rpc/node-api.js';
+import { parser } from '../rpc/parse.js';
+import { formerFolders, type Inspected, inspect } from './inspection.js';
+import type { Platform } from './platform.js';
+
+export interface NodeServiceDependencies extends Pick<Inspected, 'directory' | 'roles'> {
+  readonly platform: Platform;
+  readonly signal: AbortSignal;
+  /** Undefined until the node has found its cluster. */
+  client(): StatusSource | undefined;
+  describe(): NodeDescription;
+  /** Those of the node's background work. */
+  findings(): readonly Finding[];
+}
+
+const MAX_UNACCOUNTED = 1000;
+
+const parsePath = parser<{ path: string }>(v.object({ path: v.pipe(v.string(), v.minLength(1)) }));
+
+const parseKind = parser<{ kind: BackupKind }>(
+  v.object({ kind: v.picklist(['metadata', 'index']) }),
+);
+
+/** Answers the calls to a node itself; see `rpc/node-api.ts`. */
+export class NodeService {
+  readonly #deps: NodeServiceDependencies;
+
+  constructor(dependencies: NodeServiceDependencies) {
+    this.#deps = dependencies;
+  }
+
+  async handle({ method, args }: ControlRequest): Promise<unknown> {
+    switch (method) {
+      case 'describe':
+        return this.#deps.describe();
+      case 'inspect':
+        return await this.#inspect();
+      case 'writeOffDisk':
+        return await this.#writeOffDisk(resolve(parsePath(args).path));
+      case 'removeUnaccounted':
+        return await this.#removeUnaccounted(parsePath(args).path);
+      case 'storeBackup':
+        return await this.#storeBackup(parseKind(args).kind);
+      default:
+        throw unknownMethod('node', method);
+    }
+  }
+
+  async #inspect(): Promise<NodeInspection> {
+    const { directory, platform, roles } = this.#deps;
+    const { id, address } = this.#deps.describe();
+    const findings = await inspect({ address, directory, platform, roles });
+    // A directory or a disk that cannot be read is among the findings.
+    const former = await this.#formerPaths().catch(() => []);
+    const backupMs = await roles.datanode?.backups.latestMs().catch(() => undefined);
+    const paths = [...former, ...((await roles.datanode?.unaccounted()) ?? [])];
+    return {
+      id,
+      wallTimeMs: platform.runtime.clock.wallTimeMs(),
+      findings: [...findings, ...this.#deps.findings()],
+      unaccounted: paths.slice(0, MAX_UNACCOUNTED),
+      ...(backupMs !== undefined && { backupMs }),
+      ...(platform.release && { release: platform.release }),
+    };
+  }
+
+  /** What the node keeps of its former memberships and clusters. */
+  async #formerPaths(): Promise<string[]> {
+    const { directory, platform, roles } = this.#deps;
+    const backups = (await roles.datanode?.backups.former()) ?? [];
+    return [...(await formerFolders(platform.fileSystem, directory)), ...backups];
+  }
+
+  async #storeBackup(kind: BackupKind): Promise<object> {
+    const { platform, roles, signal } = this.#deps;
+    const { cluster, id, address, roles: own } = this.#deps.describe();
+    const [client, backups] = [this.#deps.client(), roles.datanode?.backups];
+    if (client === undefined || backups === undefined || cluster === undefined) {
+      throw new StoreError('Unavailable', `no datanode runs on ${address}`);
+    }
+    const createdMs = platform.runtime.clock.wallTimeMs();
+    await (kind === 'metadata'
+      ? backups.storeMetadata(metadataBackup(client, signal))
+      : backups.storeIndex({ createdMs, cluster, node: { id, address, roles: own } }));
+    return {};
+  }
+
+  async #writeOffDisk(path: string): Promise<number> {
+    const count = (await this.#deps.roles.datanode?.writeOffDisk(path)) ?? 0;
+    if (count > 0) return count;
+    const what = `${this.#deps.describe().address} lacks no container of a disk at ${path}`;
+    throw new StoreError('InvalidArgument', `${what}. Give the path that \`status\` shows`);
+  }
+
+  async #removeUnaccounted(path: string): Promise<object> {
+    const { platform, roles } = this.#deps;
+    const isFormer = (await this.#formerPaths()).includes(path);
+    await (isFormer
+      ? platform.fileSystem.removeTree(path)
+      : roles.datanode?.removeUnaccounted(path));
+    return {};
+  }
+}

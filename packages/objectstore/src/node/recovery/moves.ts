@@ -1,0 +1,70 @@
+/**
+ * Lets nodes start at new addresses. The members of the OM and the SCM are changed through their
+ * logs, which needs a leader, and so connections between nodes that the logs know by their old
+ * addresses. Until the logs have the new ones, each connection to an old address goes to the new.
+ */
+import type { RpcTransport } from 'kontiki';
+import { formatAddress, PORTS_PER_NODE, parseAddress } from '../../model/address.js';
+import { StoreError } from '../../model/errors.js';
+import { type StoreRuntime, transportOf } from '../../rpc/transport.js';
+import type { NodeRecord } from '../node-file.js';
+
+/** New addresses by old ones. */
+export type Moves = Readonly<Record<string, string>>;
+
+const canonical = (text: string): string => formatAddress(parseAddress(text.trim()));
+
+function overlap(a: string, b: string): boolean {
+  const [one, other] = [parseAddress(a), parseAddress(b)];
+  return one.host === other.host && Math.abs(one.port - other.port) < PORTS_PER_NODE;
+}
+
+/** The moves that are not complete. Those that the node has seen through have no effect. */
+export function pendingMoves(stored: NodeRecord | undefined, given: Moves = {}): Moves | undefined {
+  const all = Object.entries(given).map(([from, to]) => [canonical(from), canonical(to)] as const);
+  for (const [n, [, to]] of all.entries()) {
+    const clash = all.find(
+      ([from, other], m) => overlap(from, to) || (m < n && overlap(other, to)),
+    );
+    if (clash === undefined) continue;
+    throw new StoreError(
+      'InvalidConfiguration',
+      `the new address ${to} shares ports with ${clash.join('=')} in --moved. Give each node ` +
+        'ports that no node had; to exchange addresses, move twice',
+    );
+  }
+  const known = [stored?.address, ...(stored?.cluster?.om ?? []), ...(stored?.cluster?.scm ?? [])];
+  const pending = all.filter(([from]) => known.includes(from));
+  return pending.length === 0
+    ? stored?.moves
+    : { ...stored?.moves, ...Object.fromEntries(pending) };
+}
+
+/** Whether a group still knows a member by an old address. */
+export function hasOldMembers({ cluster, moves = {} }: NodeRecord): boolean {
+  return [...(cluster?.om ?? []), ...(cluster?.scm ?? [])].some((one) => Object.hasOwn(moves, one));
+}
+
+/** A runtime whose connections follow the moves that are pending when each is made. */
+export function followingMoves(
+  runtime: StoreRuntime,
+  moves: () => Moves | undefined,
+): StoreRuntime {
+  const base = transportOf(runtime);
+  const translate = (target: string): string => {
+    const { host, port } = parseAddress(target);
+    for (const [from, to] of Object.entries(moves() ?? {})) {
+      const [old, next] = [parseAddress(from), parseAddress(to)];
+      const offset = port - old.port;
+      if (host !== old.host || offset < 0 || offset >= PORTS_PER_NODE) continue;
+      return formatAddress({ host: next.host, port: next.port + offset });
+    }
+    return target;
+  };
+  const transport: RpcTransport = {
+    ...{ usesNodeTls: base.usesNodeTls === true, dataStreams: base.dataStreams },
+    createChannel: (target, options) => base.createChannel(translate(target), options),
+    createServer: (options) => base.createServer(options),
+  };
+  return { ...runtime, transport };
+}

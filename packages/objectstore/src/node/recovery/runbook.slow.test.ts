@@ -1,0 +1,166 @@
+/** The procedures of `docs/objectstore/runbook.md`. */
+import assert from 'node:assert/strict';
+import { readdir, rm, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { eventually } from 'kontiki/testing';
+import { untilHealthy, WAIT_MS } from '../cluster.test-support.js';
+import { command, runbook } from './runbook.test-support.js';
+
+type Runbook = Awaited<ReturnType<typeof runbook>>;
+
+const wipe = (path: string) => rm(path, { recursive: true });
+
+function forget({ objects }: Runbook, prefix: string): void {
+  for (const key of objects.keys()) if (key.startsWith(prefix)) objects.delete(key);
+}
+
+const untilFreed = (book: Runbook) =>
+  book.withStore(0, async ({ admin }) => {
+    const isFreed = async () => {
+      const { om, storage } = await admin.status();
+      return om?.pendingDeletions === 0 && storage?.pendingDeletions === 0;
+    };
+    await eventually('the space is freed', isFreed, WAIT_MS);
+  });
+
+test('a single node that has lost its directory comes back from its disk', async () => {
+  await using book = await runbook(1);
+  const [node] = book.nodes;
+  await book.startAll([]);
+  await book.fill(0, 'gone', 24);
+  await book.fill(0, 'kept', 4);
+  assert.match(await book.on(0, 0, 'backup'), new RegExp(`on the disks of ${node!.address}`));
+  // Their deletion compacts the packs, which moves the blocks that stay.
+  const packsOf = async () =>
+    (await readdir(book.diskOf(0), { recursive: true })).filter((name) => name.endsWith('.pack'));
+  const packs = await packsOf();
+  await book.withStore(0, async (store) => {
+    for (let n = 0; n < 24; n++) await store.delete('data', `gone${n}`);
+  });
+  const isCompacted = async () => !(await packsOf()).some((name) => packs.includes(name));
+  await eventually('compaction', isCompacted, WAIT_MS);
+  await book.fill(0, 'late', 4);
+  await node!.kill();
+  await wipe(node!.directory);
+  await assert.rejects(node!.start(), /kontiki-objectstore restore/);
+
+  assert.match(await book.offline(0, 1, 'restore'), /1 bucket and 28 keys.*Nothing was changed/s);
+  assert.deepEqual(await readdir(node!.directory), ['in_use.lock']);
+  await book.offline(0, 0, 'restore', '--yes');
+  await node!.start();
+  const report = JSON.parse(await book.on(0, 1, 'fsck', '--json'));
+  assert.equal(report.lostKeyCount, 24);
+  assert.match(await book.on(0, 1, 'fsck', '--repair', '--yes'), /frozen.*Nothing was deleted/);
+  await book.on(0, 0, 'unfreeze');
+  const isSetAside = async () => /set-aside/.test(await book.on(0, 1, 'fsck', '--repair'));
+  await eventually('the late blocks are set aside', isSetAside, WAIT_MS);
+  assert.match(await book.on(0, 0, 'fsck', '--repair', '--yes'), /lost key: data\/gone0\n/);
+  forget(book, 'gone');
+  forget(book, 'late');
+  await book.fill(0, 'new', 4);
+  await book.verify(0);
+  await book.untilNoProblem(0, 1);
+});
+
+test('three nodes that have lost their directories come back as one store', async () => {
+  await using book = await runbook(3, ['--set', 'om.backupIntervalMs=2000']);
+  await book.startAll();
+  await book.fill(0, 'key', 8);
+  const filledMs = Date.now();
+  await book.withStore(0, async (store) => {
+    await untilHealthy(store, 3);
+    const isBackedUp = async () => ((await store.admin.status()).backupMs ?? 0) > filledMs;
+    await eventually('a backup is made by itself', isBackedUp, WAIT_MS);
+  });
+  await book.on(0, 0, 'backup');
+  await Promise.all(book.nodes.map((node) => node.kill()));
+  for (const { directory } of book.nodes) await wipe(directory);
+  await Promise.all([0, 1, 2].map((n) => book.offline(n, 0, 'restore', '--yes')));
+  const ready = await book.startAll();
+  assert.equal(new Set(ready.map(({ clusterId }) => clusterId)).size, 1);
+  await book.verify(1);
+  await book.on(0, 0, 'unfreeze');
+  await book.on(0, 0, 'fsck', '--repair', '--yes');
+  await book.fill(2, 'new', 4);
+  await book.untilNoProblem(0, 3);
+  await book.nodes[0]!.kill();
+  await book.verify(1);
+});
+
+test('a freeze and a backup undo a deletion', async () => {
+  await using book = await runbook(1);
+  const [node] = book.nodes;
+  const file = join(book.folder, 'store.backup');
+  await book.startAll([]);
+  await book.fill(0, 'key', 4);
+  await book.on(0, 0, 'backup', file);
+  assert.equal((await stat(file)).mode & 0o777, 0o600);
+  assert.match(await book.on(0, 2, 'backup', file), /exists: name a new file/);
+  await book.on(0, 0, 'freeze');
+  await book.withStore(0, async (store) => {
+    for (const key of book.objects.keys()) await store.delete('data', key);
+  });
+  await book.fill(0, 'late', 4);
+  assert.match(await book.on(0, 0, 'status'), /Deletion and expiry are frozen/);
+  const elsewhere = ['--dir', join(book.folder, 'other'), '--address', '127.0.0.1:1'];
+  const refusal = await command(1, 'restore', '--from', file, '--yes', ...elsewhere);
+  assert.match(refusal, /the cluster is running/);
+  await node!.stop();
+  await book.offline(0, 0, 'restore', '--from', file, '--yes');
+  await node!.start();
+  forget(book, 'late');
+  await book.verify(0);
+  await book.on(0, 0, 'unfreeze');
+  // The small ones had ids of a lease that the backup knows, and are freed when that expires.
+  assert.match(await book.on(0, 0, 'fsck', '--repair', '--yes'), /[1-9] blocks? that no key names/);
+  await untilFreed(book);
+  await book.untilNoProblem(0, 1);
+  await book.verify(0);
+});
+
+test('one surviving member revives the store, and the former ones join it', async () => {
+  await using book = await runbook(3);
+  const [survivor, ...others] = book.nodes;
+  await book.startAll();
+  await book.fill(0, 'key', 8);
+  await book.withStore(0, (store) => untilHealthy(store, 3));
+  await Promise.all(book.nodes.map((node) => node.kill()));
+  assert.match(await book.offline(0, 0, 'recover', '--yes'), /1 bucket and 8 keys/);
+  const { clusterId } = await survivor!.start(book.peers());
+  await book.verify(0);
+  assert.match(await book.on(0, 1, 'fsck', '--repair'), /must see every node and disk/);
+  for (const ready of await Promise.all(others.map((node) => node.start(book.peers())))) {
+    assert.equal(ready['clusterId'], clusterId);
+  }
+  await book.on(0, 0, 'unfreeze');
+  assert.match(await book.on(0, 0, 'fsck', '--repair', '--yes'), /node2.om\.former-1/);
+  await book.fill(1, 'new', 4);
+  await book.untilNoProblem(0, 3);
+  await survivor!.kill();
+  await book.verify(2);
+});
+
+test('one node moves to a new address, and then the whole cluster', async () => {
+  await using book = await runbook(3);
+  await book.startAll();
+  await book.fill(0, 'key', 4);
+  const move = async (n: number) => {
+    const { address } = book.nodes[n]!;
+    await book.nodes[n]!.stop();
+    return `${address}=${(await book.place(n)).address}`;
+  };
+  const one = await move(2);
+  await assert.rejects(book.nodes[2]!.start(), new RegExp(`give --moved ${one}`));
+  await book.nodes[2]!.start(['--moved', one]);
+  await book.fill(2, 'second', 4);
+  await book.untilNoProblem(0, 3);
+
+  const all = (await Promise.all([0, 1, 2].map(move))).join();
+  await book.startAll([...book.peers(), '--moved', all]);
+  await book.fill(1, 'third', 4);
+  await book.untilNoProblem(0, 3);
+  await Promise.all(book.nodes.map((node) => node.stop()));
+  await Promise.all([1, 2].map((n) => book.nodes[n]!.start(book.peers())));
+  await book.verify(1);
+});

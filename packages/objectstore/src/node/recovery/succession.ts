@@ -1,0 +1,169 @@
+/**
+ * A restored or recovered cluster has a new id, and lists the ids of those that it succeeds. The
+ * two share no Raft group and refuse each other's calls, so their histories never mix (spec: O-31).
+ * A node of the former cluster that sees the successor sets its OM and SCM aside, and joins it with
+ * its blocks.
+ *
+ * An operator may restore several nodes of one store. Each is a *candidate* until its first start
+ * has seen no better one, and the others follow the one with the latest metadata.
+ */
+import type { Logger, Runtime } from 'kontiki';
+import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
+import type { Connections } from '../../rpc/connections.js';
+import {
+  type ClusterDescription,
+  describeNode,
+  lineageOf,
+  type NodeDescription,
+} from '../../rpc/node-api.js';
+import { backoffMs, sleep } from '../../rpc/time.js';
+import { MustRejoin } from '../membership.js';
+import type { NodeRecord } from '../node-file.js';
+
+interface Caller {
+  readonly connections: Pick<Connections, 'send'>;
+  readonly signal: AbortSignal;
+}
+
+export interface SuccessionContext extends Caller {
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  /** Those of `--peers` and `--join`. */
+  readonly seeds: readonly string[];
+  record(): NodeRecord;
+  save(changes: Partial<NodeRecord>): Promise<void>;
+}
+
+type Other = NodeDescription & { readonly cluster: ClusterDescription };
+
+const TIMEOUT_MS = 2000;
+const WATCH_MS = 5000;
+const REPORT_EVERY_MS = 10_000;
+
+/** Refuses while the OM of a former cluster has a leader, and so still takes writes. */
+export async function checkFormerIsDown(
+  { connections, signal }: Caller,
+  addresses: readonly string[],
+  formerIds: readonly string[],
+): Promise<void> {
+  const leads = async (address: string): Promise<boolean> => {
+    const { cluster } = await describeNode(connections, address, { timeoutMs: TIMEOUT_MS, signal });
+    if (cluster === undefined || !formerIds.includes(cluster.id)) return false;
+    const call = { service: 'om', method: 'getMembers', args: { isFresh: true } } as const;
+    await connections.send(address, { ...call, requestId: '-' }, TIMEOUT_MS, signal);
+    return true;
+  };
+  const replies = await Promise.allSettled(addresses.map(leads));
+  signal.throwIfAborted();
+  const at = replies.findIndex((reply) => reply.status === 'fulfilled' && reply.value);
+  if (at < 0) return;
+  throw new StoreError(
+    'PreconditionFailed',
+    `the cluster is running, and ${addresses[at]} leads its OM. To go back to an earlier state, ` +
+      'stop all its nodes first. If only this node has lost data, empty its directory and disks, ' +
+      'and start it with --join',
+  );
+}
+
+/** Before the roles start: decides which cluster this node belongs to. */
+export async function settleSuccession(context: SuccessionContext): Promise<void> {
+  const { runtime, logger, signal } = context;
+  let reportedMs = Number.NEGATIVE_INFINITY;
+  for (let attempt = 0; ; attempt++) {
+    const record = context.record();
+    const others = await askOthers(context);
+    const successor = successorOf(record, others);
+    if (successor !== undefined) return await follow(context, successor);
+    const { succession, cluster } = record;
+    if (succession === undefined || cluster === undefined) return;
+    const { addresses, rank } = succession;
+    const rivals = others.filter((other) => other.succession?.rank !== undefined);
+    if (rank !== undefined && rivals.some((rival) => isBetter(rival, rank, record.id))) {
+      await context.save({ succession: { addresses } });
+    } else if (rank !== undefined && rivals.length === 0) {
+      await checkFormerIsDown(context, addresses, cluster.formerIds ?? []);
+      return await context.save({ succession: undefined });
+    } else if (runtime.clock.nowMs() - reportedMs > REPORT_EVERY_MS && attempt > 8) {
+      reportedMs = runtime.clock.nowMs();
+      const next = 'Start it. If it has a new address, name that with --join';
+      logger.log('warn', `waiting for the node whose OM and SCM were restored. ${next}`);
+    }
+    await sleep(runtime, backoffMs(attempt), signal);
+  }
+}
+
+/** Calls `onFailure` when the cluster of this running node has been succeeded by another. */
+export function watchSuccession(
+  context: Omit<SuccessionContext, 'signal'>,
+  onFailure: (error: Error) => void,
+): { close(): Promise<void> } {
+  const closer = new AbortController();
+  const { signal } = closer;
+  const watch = async (): Promise<never> => {
+    for (;;) {
+      await sleep(context.runtime, WATCH_MS, signal);
+      const successor = successorOf(context.record(), await askOthers({ ...context, signal }));
+      if (successor === undefined) continue;
+      const next = 'Start this node again, and it joins that cluster with its blocks';
+      throw new MustRejoin(`the store was restored or recovered on ${successor.address}. ${next}`);
+    }
+  };
+  const watching = watch().catch((error) => {
+    if (signal.aborted) return;
+    onFailure(isStoreError(error) ? error : new StoreError('Internal', messageOf(error)));
+  });
+  return {
+    async close() {
+      closer.abort();
+      await watching;
+    },
+  };
+}
+
+/** The nodes that answer, and belong to this store in any of its clusters. */
+async function askOthers(context: SuccessionContext): Promise<Other[]> {
+  const { connections, seeds, signal } = context;
+  const { id, address, cluster, succession } = context.record();
+  if (cluster === undefined) return [];
+  const all = [...cluster.om, ...cluster.scm, ...(succession?.addresses ?? []), ...seeds];
+  const replies = await Promise.allSettled(
+    [...new Set(all)]
+      .filter((other) => other !== address)
+      .map((other) => describeNode(connections, other, { timeoutMs: TIMEOUT_MS, signal })),
+  );
+  signal.throwIfAborted();
+  return replies
+    .flatMap((reply) => (reply.status === 'fulfilled' ? [reply.value] : []))
+    .filter((other): other is Other => other.id !== id && isSameStore(other.cluster, cluster));
+}
+
+export function isSameStore(a: ClusterDescription | undefined, b: ClusterDescription): boolean {
+  return a !== undefined && lineageOf(a).some((id) => lineageOf(b).includes(id));
+}
+
+/**
+ * A node that has run follows only a descendant of its cluster. One that was restored and has not
+ * run follows any restored cluster that is not among its own ancestors.
+ */
+function successorOf({ cluster, succession }: NodeRecord, others: readonly Other[]) {
+  if (cluster === undefined) return undefined;
+  return others.find(({ cluster: { id, formerIds = [] }, succession: unsettled }) => {
+    if (unsettled !== undefined || formerIds.length === 0) return false;
+    return succession ? !lineageOf(cluster).includes(id) : formerIds.includes(cluster.id);
+  });
+}
+
+function isBetter(rival: Other, rank: number, id: string): boolean {
+  const own = rival.succession?.rank ?? -1;
+  return own > rank || (own === rank && rival.id < id);
+}
+
+async function follow(context: SuccessionContext, { address, cluster }: Other): Promise<void> {
+  const { roles, startedRoles } = context.record();
+  const formerRoles = roles.filter((role) => role === 'om' || role === 'scm');
+  context.logger.log('warn', `the store was restored or recovered on ${address}: joining it`);
+  await context.save({
+    ...{ cluster, formerRoles, succession: undefined, hasRejoined: true, isSetUp: false },
+    startedRoles: startedRoles.filter((role) => role === 'datanode'),
+  });
+}

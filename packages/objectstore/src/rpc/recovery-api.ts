@@ -1,0 +1,28 @@
+/** The methods of the OM and the SCM that an operator needs during and after an incident. */
+import type { BlockId, NodeRef } from '../model/blocks.js';
+import type { Empty } from './service.js';
+
+export interface OmRecovery {
+  /** While it is frozen, the OM applies no lifecycle rule and hands no block to the SCM. */
+  setFrozen(args: { isFrozen: boolean }): Empty;
+  /** Deletes a version only if it still has this block, so that a new upload is never hit. */
+  dismissKey(args: {
+    volume: string;
+    bucket: string;
+    key: string;
+    versionId: string;
+    block: BlockId;
+  }): { isDeleted: boolean };
+}
+
+export interface ScmRecovery {
+  /** While it is frozen, the SCM tells no datanode to delete a block or a replica. */
+  setFrozen(args: { isFrozen: boolean }): Empty;
+  /** The containers of a datanode that the SCM has no record of. */
+  listUnknown(args: { nodeId: string }): { node: NodeRef; containerIds: readonly number[] };
+  /**
+   * Makes a record for each of up to 1,000 such containers, after which it is repaired and its
+   * blocks can be deleted. One whose replicas differ in their origin is left out.
+   */
+  adoptContainers(args: { containerIds: readonly number[] }): { containerIds: readonly number[] };
+}
