@@ -48,7 +48,8 @@ spec:
     metadata:
       labels: { app: objectstore }
     spec:
-      terminationGracePeriodSeconds: 60
+      # Five minutes for the gate, and one for the stop.
+      terminationGracePeriodSeconds: 360
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000
@@ -91,10 +92,19 @@ spec:
             httpGet: { path: /livez, port: monitoring }
             periodSeconds: 10
             failureThreshold: 6
+          # The gate delays a stop for up to five minutes, and cannot prevent it. Before you delete a
+          # volume, run the same command with kubectl exec and see that it succeeds.
+          lifecycle:
+            preStop:
+              exec:
+                command:
+                  - sh
+                  - -c
+                  - >-
+                    kontiki-objectstore safe-to-stop $POD.store:9854 --wait=300 --node=$POD.store:9854
+                    --tls-ca=/tls/ca.crt --tls-cert=/tls/tls.crt --tls-key=/tls/tls.key
           # A node is ready once it has got back its data, which holds up a rolling update and an
-          # eviction. Before you delete a pod or its volume by hand, pass the gate:
-          #   kubectl exec store-0 -- kontiki-objectstore safe-to-stop --wait=3600 \
-          #     --node=store-0.store:9854 --tls-ca=/tls/ca.crt --tls-cert=/tls/tls.crt --tls-key=/tls/tls.key
+          # eviction.
           readinessProbe:
             httpGet: { path: /readyz, port: monitoring }
             periodSeconds: 2
