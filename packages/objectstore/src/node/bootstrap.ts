@@ -43,7 +43,9 @@ export async function findCluster(context: BootstrapContext): Promise<ClusterDes
     if (runtime.clock.nowMs() - reportedMs > REPORT_EVERY_MS) {
       reportedMs = runtime.clock.nowMs();
       const why = failures.join('; ') || `${join.join(', ')} has not formed one yet`;
-      logger.log('warn', `waiting for ${join.length > 0 ? 'the cluster' : 'all peers'}: ${why}`);
+      // Nodes that are started together wait for each other at first.
+      const level = attempt === 0 && join.length === 0 ? 'info' : 'warn';
+      logger.log(level, `waiting for ${join.length > 0 ? 'the cluster' : 'all peers'}: ${why}`);
     }
     await sleep(runtime, backoffMs(attempt), signal);
   }

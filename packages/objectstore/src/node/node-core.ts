@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Logger, TlsOptions } from 'kontiki';
+import type { Logger, MetricRegistries, TlsOptions } from 'kontiki';
 import { ClusterClient } from '../client/cluster-client.js';
 import { transferSettingsOf } from '../client/settings.js';
 import { parseAddress } from '../model/address.js';
@@ -13,6 +13,7 @@ import { backoffMs, sleep } from '../rpc/time.js';
 import type { StoreRuntime } from '../rpc/transport.js';
 import { Auditor } from './auditor.js';
 import { checkCluster, checkMove, checkVacated, findCluster } from './bootstrap.js';
+import { observeCluster } from './cluster-metrics.js';
 import { membersOf } from './inspection.js';
 import { ensureMembership, MustRejoin } from './membership.js';
 import type { NodeDirectory, NodeRecord } from './node-file.js';
@@ -47,6 +48,9 @@ export interface NodeCoreDependencies {
 }
 
 const SERVICES = ['scm', 'om'] as const;
+
+const leads = ({ raft }: ServiceRole): boolean =>
+  raft.groupIds.some((id) => raft.findDivision(id)?.isLeaderReady === true);
 
 /** A node without its front ends: its control port, its cluster, and its three Raft roles. */
 export class NodeCore {
@@ -179,6 +183,12 @@ export class NodeCore {
     await this.#client?.om.call('lookup', { volume: 's3v' }, { timeoutMs });
   }
 
+  observeCluster(metrics: MetricRegistries): void {
+    const { runtime, logger, signal } = this.#deps;
+    const leader = () => (this.roles.om && leads(this.roles.om) ? this.#client : undefined);
+    observeCluster({ metrics, nodeId: this.#record.id, runtime, logger, signal, leader });
+  }
+
   updateTls(tls: TlsOptions): void {
     if (this.#deps.options.tls === undefined || !tls.mutual) {
       throw new StoreError('InvalidArgument', 'mutual TLS cannot be turned on or off at run time');
@@ -225,8 +235,6 @@ export class NodeCore {
   #startBackgroundWork(client: ClusterClient): void {
     const { options, resources, runtime, logger } = this.#deps;
     const { om, scm, datanode } = this.roles;
-    const leads = ({ raft }: ServiceRole): boolean =>
-      raft.groupIds.some((id) => raft.findDivision(id)?.isLeaderReady === true);
     const shared = { client, runtime, logger };
     if (scm !== undefined) {
       const auditor = new Auditor({ ...shared, isLeader: () => leads(scm) });

@@ -1,6 +1,5 @@
 import { setMaxListeners } from 'node:events';
 import {
-  type Logger,
   MetricRegistries,
   type MetricRegistry,
   NULL_LOGGER,
@@ -19,6 +18,8 @@ import { checkListeners } from './listeners.js';
 import { MustRejoin } from './membership.js';
 import { NodeCore } from './node-core.js';
 import { NodeDirectory } from './node-file.js';
+import { NodeLog } from './node-log.js';
+import { namesOf } from './node-names.js';
 import { checkNodeOptions, type HttpsOptions, type NodeOptions } from './options.js';
 import { resolveAddresses } from './own-address.js';
 import { checkOzoneOptions, type OzoneAddress } from './ozone.js';
@@ -84,7 +85,7 @@ export async function startNodeOn(
   checkOzoneOptions(options);
   transferSettingsOf(options.transfer);
   for (;;) {
-    const life = new NodeLife(logger);
+    const life = new NodeLife(new NodeLog(logger, platform.runtime));
     const abort = (): void => life.controller.abort(options.signal?.reason);
     options.signal?.throwIfAborted();
     options.signal?.addEventListener('abort', abort);
@@ -104,14 +105,14 @@ export async function startNodeOn(
 class NodeLife {
   readonly controller = new AbortController();
   readonly resources: Resources;
-  readonly logger: Logger;
+  readonly logger: NodeLog;
   readonly stopped: Promise<Error | undefined>;
   isReady = false;
   #stop: (failure: Error | undefined) => void = () => undefined;
   #failure: Error | undefined;
   #closing: Promise<void> | undefined;
 
-  constructor(logger: Logger) {
+  constructor(logger: NodeLog) {
     this.logger = logger;
     this.resources = new Resources(logger);
     this.stopped = new Promise((resolve) => {
@@ -136,6 +137,7 @@ class NodeLife {
 
   close(): Promise<void> {
     this.isReady = false;
+    this.logger.close();
     this.controller.abort(new StoreError('Closed', 'the node is closed'));
     this.#closing ??= this.resources.close().finally(() => this.#stop(this.#failure));
     return this.#closing;
@@ -172,6 +174,7 @@ async function start(
   const deps = { options, addresses, directory, resources, runtime, logger, signal, onFailure };
   resources.add('directory watch', await watchDirectory(platform, directory.path, onFailure));
   const core = new NodeCore({ ...deps, platform, mayBeCopy }, identity);
+  logger.names = namesOf(identity, core.roles);
   const metrics = new MetricRegistries();
   const monitoringUrl = await monitor(options, addresses.address, life, core, metrics);
 
@@ -242,6 +245,7 @@ async function monitor(
   const { host = DEFAULT_HOST, port = parseAddress(address).port + PORTS_PER_NODE } =
     options.monitoring;
   const { startMonitoring } = await import('./monitoring.js');
+  core.observeCluster(metrics);
   const registries = (): (readonly [string, MetricRegistry[]])[] => [
     ['gateway', metrics.list()],
     ...core.running.map(([name, { raft }], index) => {

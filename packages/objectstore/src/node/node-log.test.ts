@@ -1,0 +1,86 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Runtime } from 'kontiki';
+import { NodeLog } from './node-log.js';
+
+const [SELF, PEER] = [
+  'cf0f4a10-4b24-4a4a-bc92-03ec2c6ea935',
+  '543dd004-43d0-423f-abb6-b8e05da2d364',
+];
+
+function setUp() {
+  const lines: string[] = [];
+  const groups = new Set(['group-A', 'group-B']);
+  const timers = new Set<() => void>();
+  const clock = { ms: 0, nowMs: () => clock.ms };
+  const schedule = (_ms: number, run: () => void) => {
+    timers.add(run);
+    return { cancel: () => timers.delete(run) };
+  };
+  const output = {
+    isEnabled: (level: string) => level === 'warn' || level === 'error',
+    log: (_level: string, message: string) => void lines.push(message),
+  };
+  const log = new NodeLog(output, { clock, timers: { schedule } } as unknown as Runtime);
+  const addresses = { [SELF]: 'a:1', [PEER]: 'b:1' };
+  log.names = { addressOf: (id) => addresses[id], hasGroup: (name) => groups.has(name) };
+  const raft = (level: 'info' | 'warn', group: string, text: string) =>
+    log.log(level, `datanode: ${SELF}: ${SELF}@group-${group}: ${text}`);
+  const fail = (group: string) => raft('warn', group, `no answer from ${PEER}: refused`);
+  const wait = () => {
+    for (const run of [...timers]) if (timers.delete(run)) run();
+    return lines.splice(0);
+  };
+  return { log, clock, groups, raft, fail, wait };
+}
+
+const SILENT = ['b:1 has not answered for 10 s: refused'];
+
+test('a line names nodes by their addresses, and leaves paths and unknown ids alone', () => {
+  const { log, raft, wait } = setUp();
+  const other = PEER.replace('5', '6');
+  raft('warn', 'A', `${PEER}@group-A and ${other} wrote /data/${PEER}/log`);
+  log.log('error', `om: ${SELF}: ${SELF}@group-C: ${PEER} is refused`);
+  assert.deepEqual(wait(), [
+    `datanode: group-A: b:1 and ${other} wrote /data/${PEER}/log`,
+    'om: b:1 is refused',
+  ]);
+});
+
+test('a peer that fails in several groups is named once for each outage', () => {
+  const { raft, fail, wait } = setUp();
+  for (const _ of [1, 2]) {
+    fail('A');
+    fail('B');
+    raft('info', 'A', `${PEER} answers again`);
+    assert.deepEqual(wait(), SILENT);
+    fail('B');
+    assert.deepEqual(wait(), []);
+    raft('info', 'B', `${PEER} answers again`);
+  }
+});
+
+test('a failure is not reported if it ends, or this node follows, leaves or stops', () => {
+  const { log, groups, raft, fail, wait } = setUp();
+  const ends = [
+    () => raft('info', 'A', `${PEER} answers again`),
+    () => raft('info', 'A', `follows ${PEER}, the leader of term 2`),
+    () => groups.delete('group-A'),
+    () => log.close(),
+  ];
+  for (const end of ends) {
+    groups.add('group-A');
+    fail('A');
+    end();
+    assert.deepEqual(wait(), []);
+  }
+});
+
+test('a long pause is logged once for all roles, and a short one is no warning', () => {
+  const { log, clock, wait } = setUp();
+  for (const pauseMs of [400, 3000]) {
+    clock.ms += 5000;
+    for (const role of ['om', 'scm']) log.log('warn', `${role}: ${SELF}: ${pauseMs}`, { pauseMs });
+  }
+  assert.deepEqual(wait(), ['3000']);
+});

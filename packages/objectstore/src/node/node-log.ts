@@ -1,0 +1,126 @@
+/**
+ * Turns what the roles log into lines for an operator. Raft names members by their ids, and warns
+ * in each group of each failed call, which happens at every start and stop of a healthy cluster.
+ */
+import type { Logger, LogLevel, Runtime, Timer } from 'kontiki';
+
+type Fields = Readonly<Record<string, unknown>> | undefined;
+
+export interface NodeNames {
+  addressOf(nodeId: string): string | undefined;
+  /** Whether this node is still a member of the group, as in `group-0630EEEF9AF8`. */
+  hasGroup(name: string): boolean;
+}
+
+/** A peer that fails for less than this is only starting, stopping or electing. */
+const SILENCE_MS = 10_000;
+/** A shorter pause of the process costs no leadership. */
+const LONG_PAUSE_MS = 1000;
+
+const UUID = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}/.source;
+const RAFT_LINE = new RegExp(`^(om|scm|datanode): ${UUID}: (?:${UUID}@(group-\\w+): )?(.*)$`, 's');
+/** An id that is part of a path stays. */
+const MEMBER = new RegExp(`(?<![\\w/.-])(${UUID})(?:@group-\\w+)?(?![\\w/-])`, 'g');
+const FAILED_CALL = new RegExp(`^no answer from (${UUID}): (.*)$`, 's');
+const ANSWER = new RegExp(`^(${UUID}) answers again$`);
+
+interface Silence {
+  /** The latest failure in each group. */
+  readonly groups: Map<string, string>;
+  readonly timer: Timer;
+}
+
+export class NodeLog implements Logger {
+  /** Is set once the node knows who it is. */
+  names: NodeNames | undefined;
+  readonly #output: Logger;
+  readonly #runtime: Runtime;
+  readonly #silences = new Map<string, Silence>();
+  #pauseLoggedMs = Number.NEGATIVE_INFINITY;
+  #isClosed = false;
+
+  constructor(output: Logger, runtime: Runtime) {
+    this.#output = output;
+    this.#runtime = runtime;
+  }
+
+  /** The end of a peer's silence is logged at `info`. */
+  isEnabled(level: LogLevel): boolean {
+    return level === 'info' || level === 'warn' || this.#output.isEnabled(level);
+  }
+
+  log(level: LogLevel, message: string, fields?: Fields): void {
+    const [, role, group, text = ''] = RAFT_LINE.exec(message) ?? [];
+    const pauseMs = fields?.['pauseMs'];
+    if (role === undefined) this.#write(level, message, fields);
+    else if (typeof pauseMs === 'number') this.#pause(text, pauseMs);
+    else {
+      const isPassing = group !== undefined && this.#track(group, text);
+      const where = role === 'datanode' && group ? `${role}: ${group}` : role;
+      this.#write(isPassing && level === 'warn' ? 'info' : level, `${where}: ${text}`, fields);
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const { timer } of this.#silences.values()) timer.cancel();
+    this.#silences.clear();
+  }
+
+  /** Each role measures the same pause. */
+  #pause(text: string, pauseMs: number): void {
+    const nowMs = this.#runtime.clock.nowMs();
+    if (nowMs - pauseMs < this.#pauseLoggedMs) return;
+    this.#pauseLoggedMs = nowMs;
+    this.#write(pauseMs < LONG_PAUSE_MS ? 'info' : 'warn', text);
+  }
+
+  /** Follows which peers fail in which groups. Returns whether the line is of such a failure. */
+  #track(group: string, text: string): boolean {
+    const [, failed, reason = ''] = FAILED_CALL.exec(text) ?? [];
+    if (failed !== undefined && !this.#isClosed) this.#silenceOf(failed).groups.set(group, reason);
+    const [, answered] = ANSWER.exec(text) ?? [];
+    for (const [peerId, silence] of this.#silences) {
+      // A follower calls nobody, so it would never see the peer answer.
+      if (peerId !== answered && !text.startsWith('follows ')) continue;
+      silence.groups.delete(group);
+      if (this.#failuresOf(silence).length === 0) this.#forget(peerId);
+    }
+    return failed !== undefined;
+  }
+
+  #silenceOf(peerId: string): Silence {
+    const known = this.#silences.get(peerId);
+    if (known !== undefined && this.#failuresOf(known).length > 0) return known;
+    this.#forget(peerId);
+    const report = (): void => {
+      const [reason] = this.#failuresOf(silence);
+      if (reason === undefined) this.#forget(peerId);
+      else this.#write('warn', `${peerId} has not answered for ${SILENCE_MS / 1000} s: ${reason}`);
+    };
+    const silence = {
+      groups: new Map(),
+      timer: this.#runtime.timers.schedule(SILENCE_MS, report, true),
+    };
+    this.#silences.set(peerId, silence);
+    return silence;
+  }
+
+  #failuresOf({ groups }: Silence): string[] {
+    return [...groups].flatMap(([name, reason]) => (this.names?.hasGroup(name) ? [reason] : []));
+  }
+
+  #forget(peerId: string): void {
+    this.#silences.get(peerId)?.timer.cancel();
+    this.#silences.delete(peerId);
+  }
+
+  #write(level: LogLevel, message: string, fields?: Fields): void {
+    if (!this.#output.isEnabled(level)) return;
+    const named = message.replace(
+      MEMBER,
+      (whole, id: string) => this.names?.addressOf(id) ?? whole,
+    );
+    this.#output.log(level, named, fields);
+  }
+}
