@@ -18,6 +18,8 @@ export interface RestorePlan {
   readonly endsByKill: boolean;
   /** The members that keep their disks campaign alone before they meet the others. */
   readonly campaignsAlone: boolean;
+  /** The restored members elect a leader, which meets the others before it commits anything. */
+  readonly meetsUncommitted: boolean;
   readonly networkDelayUs: number;
   readonly lostPerMille: number;
 }
@@ -37,25 +39,30 @@ export function drawRestorePlan(seed: number): RestorePlan {
   const majority = (servers + 1) / 2;
   const ms = () => pick([0, 100, 400, 1_500]);
   const kills = () => pick([0, 0, 1, 3]);
+  // A term that both histories have used gives the fork away at once. In these runs the restored
+  // members skip all terms of the others, so that only the committed entries can show it.
+  const skipsTerms = random.chance(40);
+  const anyCount = pick([majority, majority, majority, majority, servers - 1, 1, servers]);
   return {
     servers,
-    restored: pick([majority, majority, majority, majority, servers - 1, 1, servers]),
+    restored: skipsTerms ? majority : anyCount,
     options: {
       'raft.server.rpc.timeout.min': 150,
       'raft.server.rpc.timeout.max': 300,
       'raft.server.leaderelection.leader.step-down.wait-time': 600,
       'raft.server.log.preallocated.size': '0',
-      'raft.server.leaderelection.pre-vote': random.chance(40),
+      'raft.server.leaderelection.pre-vote': !skipsTerms && random.chance(50),
       'raft.server.log.log-metadata.enabled': random.chance(50),
       'raft.server.log.appender.buffer.element-limit': pick([1, 3, 0]),
-      ...(random.chance(50) && SHORT_LOG),
+      ...(random.chance(skipsTerms ? 25 : 60) && SHORT_LOG),
     },
     fetchesSnapshots: random.chance(30),
     writeMs: [ms(), ms(), ms()],
     leaderKills: [kills(), kills(), kills()],
-    aloneMs: [0, pick([0, 3_000]), pick([0, 0, 1_000, 6_000])],
+    aloneMs: skipsTerms ? [0, 0, 6_000] : [0, pick([0, 3_000]), pick([0, 0, 1_000, 6_000])],
     endsByKill: random.chance(35),
     campaignsAlone: random.chance(40),
+    meetsUncommitted: random.chance(skipsTerms ? 40 : 15),
     networkDelayUs: pick([100, 1_000, 10_000]),
     lostPerMille: pick([0, 2, 20]),
   };

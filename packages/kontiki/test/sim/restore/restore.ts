@@ -79,7 +79,7 @@ class RestoreRun {
   }
 
   async run(): Promise<void> {
-    const { restored: count, servers, campaignsAlone, endsByKill } = this.#plan;
+    const { restored: count, servers, campaignsAlone, endsByKill, meetsUncommitted } = this.#plan;
     const all = this.#members;
     const others = this.#random.shuffle(all);
     const restored = others.splice(0, count);
@@ -100,7 +100,8 @@ class RestoreRun {
       await this.#sleep(3_000);
       await this.#stop(others);
     }
-    if (isMajority && this.#random.chance(80)) await this.#phase(restored, 2);
+    if (isMajority && meetsUncommitted) await this.#meetUncommitted(restored, others);
+    else if (isMajority && this.#random.chance(80)) await this.#phase(restored, 2);
     for (const member of all) member.start();
     await this.#disturb();
     await this.#judge();
@@ -113,9 +114,7 @@ class RestoreRun {
 
   /** Runs these members under writes, until all of them have applied everything. */
   async #phase(members: readonly SimMember[], phase: 0 | 1 | 2): Promise<void> {
-    members[0]?.start();
-    await this.#sleep(this.#plan.aloneMs[phase]);
-    for (const member of members) member.start();
+    await this.#startAfterOne(members, phase);
     for (let kills = this.#plan.leaderKills[phase]; ; kills--) {
       await this.#until('the members agree', () => this.#isAtRest(members));
       if (kills === 0) break;
@@ -127,6 +126,25 @@ class RestoreRun {
     await this.#write(this.#plan.writeMs[phase]);
     await this.#sleep(200);
     await this.#until('the members agree', () => this.#isAtRest(members));
+  }
+
+  /** A new leader of the restored members loses its followers at once, and meets the others. */
+  async #meetUncommitted(
+    restored: readonly SimMember[],
+    others: readonly SimMember[],
+  ): Promise<void> {
+    const leads = ({ division }: SimMember): boolean => division?.isLeader === true;
+    await this.#startAfterOne(restored, 2);
+    await this.#until('a restored member leads', () => restored.some(leads));
+    for (const member of restored) if (!leads(member)) this.#kill(member);
+    for (const member of others) member.start();
+    await this.#write(1_500);
+  }
+
+  async #startAfterOne(members: readonly SimMember[], phase: 0 | 1 | 2): Promise<void> {
+    members[0]?.start();
+    await this.#sleep(this.#plan.aloneMs[phase]);
+    for (const member of members) member.start();
   }
 
   async #disturb(): Promise<void> {
