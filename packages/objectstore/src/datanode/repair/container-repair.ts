@@ -156,6 +156,7 @@ export class ContainerRepair {
     const isAhead = !canReplay && state === 'closed' && own > first.deletionSequence;
     const deletedUpTo = !canReplay && own < first.deletionSequence ? first.commitSequenceId : -1;
     if (canReplay && earlier < own) container.update({ deletionSequence: earlier });
+    const { failedFsyncs } = container;
     const permits = new Semaphore(PARALLEL_BLOCKS);
     for (let page = first, from = 0; ; page = await this.#list(source, from)) {
       const to = page.blocks.at(-1)?.localId ?? Number.POSITIVE_INFINITY;
@@ -177,7 +178,12 @@ export class ContainerRepair {
       await index.capacity();
       from = to + 1;
     }
+    // This fsyncs the copied blocks. After a failed fsync they can still be read from the page
+    // cache, so nothing later would show that a power failure loses them.
     await index.flush();
+    if (container.failedFsyncs !== failedFsyncs) {
+      throw new StoreError('Unavailable', 'an fsync of the copied blocks has failed');
+    }
     this.#signal.throwIfAborted();
     container.update({
       state: 'closed',

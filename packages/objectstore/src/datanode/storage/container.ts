@@ -70,6 +70,8 @@ export class Container {
   readonly proposed = new Map<number, Chunk>();
   /** Leader: its close is logged and not applied. */
   isClosing = false;
+  /** Counts the fsyncs of `syncLater` that have failed. */
+  failedFsyncs = 0;
   readonly #environment: Environment;
   readonly #listener: ContainerListener;
   readonly #maintenance = new Semaphore(1);

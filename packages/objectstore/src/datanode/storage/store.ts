@@ -212,6 +212,7 @@ export class Store {
       } catch (error) {
         // It was deleted meanwhile.
         if (codeOf(error) === 'ENOENT') return;
+        container.failedFsyncs++;
         container.markCorrupt(`cannot fsync ${path}: ${messageOf(error)}`);
         this.onWriteError(container, error);
       }
