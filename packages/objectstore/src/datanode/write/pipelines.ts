@@ -164,8 +164,8 @@ export class Pipelines {
         await this.#server.removeGroup(division.groupId, keepLog);
       }
       member.row = { ...member.row, closingWith: containerIds };
+      // The index keeps its order, so this is durable no later than anything that sealing applies.
       index.write((tx) => tx.put(PIPELINES, id, member.row));
-      await index.flush();
       await this.#seal(member);
     });
   }
