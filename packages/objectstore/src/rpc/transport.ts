@@ -12,6 +12,8 @@ export interface StoreRuntime extends Runtime {
   readonly transport?: RpcTransport;
   /** Shows the simulator each attempt of a control call, also of one that stays in the process. */
   readonly observeCall?: (request: ControlRequest, reply: Promise<unknown>) => void;
+  /** Draws the distances by which the SCM's ids leap, so that the simulator can repeat them. */
+  readonly idRandom?: Pick<Runtime['random'], 'nextUint32'>;
 }
 
 /** The transport of the object store's own ports and connections. */

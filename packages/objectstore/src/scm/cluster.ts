@@ -41,6 +41,8 @@ export type ScmEvent =
 export interface ClusterOptions {
   readonly settings: ScmSettings;
   readonly random: Random;
+  /** Draws the leaps of ids instead of `random`. */
+  readonly idRandom?: Pick<Random, 'nextUint32'> | undefined;
   readonly logger: Logger;
   /** A row of `DELETIONS`, if it is committed. */
   readDeletion(key: string): readonly number[] | undefined;
@@ -155,7 +157,8 @@ export class Cluster implements ClusterView {
     let first = this.#row[counter];
     if (this.#unleapt.delete(counter)) {
       const span = Math.min(maxLeap, Math.floor((maxId - first) / 1024));
-      first += span > 0 ? this.options.random.nextUint32() % span : 0;
+      const { random, idRandom = random } = this.options;
+      first += span > 0 ? idRandom.nextUint32() % span : 0;
     }
     if (first + count > maxId) {
       throw new StoreError('LimitExceeded', 'the cluster has used all its ids');

@@ -131,6 +131,7 @@ class Scm implements ServiceRole {
       term,
       settings: this.#settings,
       random: runtime.random,
+      idRandom: runtime.idRandom,
       logger,
       nowMs: () => runtime.clock.nowMs(),
       readDeletion: (key) => this.#service.database.get(DELETIONS, key),

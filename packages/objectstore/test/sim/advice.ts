@@ -1,5 +1,6 @@
 /** Follows the advice of `status`, so that advice which does not work fails the recovery. */
 import type { Finding } from '#src/index.js';
+import { writeOff } from './operator.js';
 import type { Run } from './run.js';
 import { command } from './workload/client.js';
 import type { Machine } from './world/machine.js';
@@ -12,36 +13,31 @@ interface Advice {
 }
 
 /** Only a fault may have left a node with data that it cannot account for, or without its own. */
-const isExplained = (machine: Machine | undefined): machine is Machine =>
-  machine?.volumes.some(({ isHarmed }) => isHarmed) === true;
-
-function deletePaths(machine: Machine, paths: readonly string[]): void {
-  for (const [volume, path] of paths.map((given) => machine.locate(given))) {
-    if (volume.tree.find(path) !== undefined) volume.tree.remove(path);
-  }
-}
+const isExplained = (machine: Machine): boolean => machine.volumes.some(({ isHarmed }) => isHarmed);
 
 const ADVICE: readonly Advice[] = [
   {
     text: /(?:another disk is at|folders are gone|it is missing).* disk write-off (\S+) ([^`]+)`/,
     async follow(run, machine, [, address = '', path = '']) {
-      if (!isExplained(machine)) return false;
-      await command(run, ({ store }) => store.admin.writeOffDisk(address, path));
+      if (machine === undefined || !isExplained(machine)) return false;
+      await writeOff(run, address, path);
       return true;
     },
   },
   {
     text: /its former membership: (\S+)/,
     async follow(_run, machine, [, path = '']) {
-      if (machine !== undefined) deletePaths(machine, [path]);
+      machine?.delete(path);
       return true;
     },
   },
   {
     text: /does not account for: (.*?)(?: and \d+ more)? If its/,
     async follow(_run, machine, [, paths = '']) {
-      if (isExplained(machine)) deletePaths(machine, paths.split(', '));
-      return isExplained(machine);
+      // The folder of a container that was deleted while its disk was away is kept (O-13).
+      if (machine === undefined || !(machine.hasLackedDisk || isExplained(machine))) return false;
+      for (const path of paths.split(', ')) machine.delete(path);
+      return true;
     },
   },
   {

@@ -27,6 +27,8 @@ const LOGGED: readonly (readonly [name: string, line: RegExp])[] = [
   ['torn log record cut', /was not written completely/],
   ['broken Raft log skipped', /a Raft log is broken/],
   ['disk and index from different times', /are from different times/],
+  ['database rebuilt', /the database was rebuilt/],
+  ['member joined again', /and joins it again/],
   ['node stopped by itself', /the node stops/],
 ];
 
@@ -45,6 +47,11 @@ const CALLED: readonly (readonly [name: string, method: string])[] = [
 /** Those that the invariants and the recovery count themselves. */
 const OTHERS = [
   'status without findings',
+  'safe to stop',
+  'removal refused',
+  'disk written off',
+  'replica of another origin',
+  'snapshot of a pipeline taken',
   'tolerance exceeded',
   'loss reported',
   'damaged node wiped',

@@ -4,11 +4,11 @@ import { availableParallelism } from 'node:os';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { messageOf } from '#src/model/errors.js';
 import { readCorpus, readScenario } from './corpus.js';
-import type { TimelineEntry } from './run.js';
 import { drawScenario, type Scenario } from './scenario.js';
 import type { Order } from './seed-process.js';
 import { shrink } from './shrink.js';
 import { simulate } from './simulate.js';
+import { describeTimeline, describeVerdict } from './timeline.js';
 import { Totals } from './totals.js';
 import { runAll } from './workers.js';
 
@@ -26,7 +26,6 @@ interface Options {
 }
 
 const ONE_RUN = ['seed', 'scenario'];
-const seconds = (ms: number): string => (ms / 1000).toFixed(3);
 const print = (text: string): void => void process.stdout.write(`${text}\n`);
 
 function number(flags: string, description: string, least: number): Option {
@@ -58,20 +57,13 @@ async function replay(given: Scenario, options: Options): Promise<boolean> {
     scenario = await shrink(scenario, result.violation.invariant);
     result = await simulate(scenario);
   }
-  const isShown = ({ kind }: TimelineEntry) => options.log || /fault|node|error/.test(kind);
-  for (const { atMs, kind, text } of result.timeline.filter(isShown)) {
-    print(`${seconds(atMs).padStart(8)} ${kind.padEnd(6)} ${text}`);
-  }
+  print(describeTimeline(result, options.log));
   print(JSON.stringify(scenario));
   if (options.save !== undefined)
     writeFileSync(options.save, `${JSON.stringify(scenario, undefined, 2)}\n`);
   const { violation, events, hash } = result;
   print(`${events} events, hash ${hash.toString(16)}`);
-  print(
-    violation
-      ? `failed at ${seconds(violation.atMs)} s: ${violation.invariant}: ${violation.message}`
-      : 'passed',
-  );
+  print(describeVerdict(result));
   return violation === undefined;
 }
 

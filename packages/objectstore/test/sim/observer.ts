@@ -36,6 +36,12 @@ export interface Observer {
   onRemoval?(removal: Removal): void;
   /** A file is about to get another name. */
   onRename?(machine: Machine, path: string, file: SimInode): void;
+  onRenamed?(machine: Machine, from: string, to: string): void;
+  /** A file is about to be opened in a way that creates it if it is missing. */
+  onCreate?(machine: Machine, path: string): void;
+  onDirectorySync?(machine: Machine, path: string): void;
+  /** An old copy has replaced some volumes of a machine. */
+  onRestore?(machine: Machine): void;
   onLog?(machine: Machine, level: LogLevel, message: string, error: unknown): void;
   onReady?(machine: Machine): void;
   /** A node has refused to start, or has stopped by itself. */
@@ -44,6 +50,10 @@ export interface Observer {
   onClientError?(error: unknown): void;
   /** `status` has answered a call that began at `sinceMs`. */
   onStatus?(status: ClusterStatus, sinceMs: number): void;
+  /** `safe-to-stop` has said yes to a call that began at `sinceMs`. */
+  onSafeToStop?(machine: Machine, sinceMs: number): void;
+  /** A node has written off containers, for a call that began at `sinceMs`. */
+  onWrittenOff?(sinceMs: number): void;
   /** A few times in each second. */
   onTick?(): void;
   /** After the recovery, with the real clock available again. */

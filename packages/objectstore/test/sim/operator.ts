@@ -16,6 +16,27 @@ export async function readStatus(run: Run): Promise<ClusterStatus | undefined> {
   return status;
 }
 
+/** Runs `safe-to-stop` for a node, and shows a yes to the invariants. */
+export async function askGate(run: Run, machine: Machine): Promise<void> {
+  const [sinceMs, node] = [run.nowMs, machine.node?.id];
+  if (node === undefined) return;
+  const { result } = await command(run, ({ store }) => store.admin.checkStop({ node }));
+  if (result?.isSafe) run.emit((observer) => observer.onSafeToStop?.(machine, sinceMs));
+}
+
+export async function setReplicas(run: Run, replicas: number): Promise<void> {
+  run.note('fault', `the operator sets the replica count to ${replicas}`);
+  const confirm = run.tolerance.setsReplicas(replicas);
+  const { error } = await command(run, ({ store }) => store.admin.setReplicas(replicas));
+  if (error === undefined) confirm();
+}
+
+export async function writeOff(run: Run, address: string, path: string): Promise<void> {
+  const sinceMs = run.nowMs;
+  const { result = 0 } = await command(run, ({ store }) => store.admin.writeOffDisk(address, path));
+  if (result > 0) run.emit((observer) => observer.onWrittenOff?.(sinceMs));
+}
+
 export function joinFlags(run: Run, machine: Machine): Partial<NodeOptions> {
   const join = run.nodes.filter((other) => other !== machine).map(({ address }) => address);
   return { ...machine.flags, peers: undefined, join };
@@ -38,6 +59,7 @@ export function wipe(run: Run, machine: Machine): void {
   });
   tolerance.repaired(machine);
   machine.isDoomed = false;
+  machine.wasRemoved = false;
   machine.failures = 0;
   if (machine.flags.peers === undefined || run.isHealing) machine.flags = joinFlags(run, machine);
 }

@@ -3,13 +3,14 @@
  * redundancy returns, and deleting everything frees all space.
  */
 import type { ClusterStatus } from '#src/index.js';
-import { readStatus } from './operator.js';
+import { askGate, readStatus } from './operator.js';
 import { Repairs } from './repairs.js';
 import type { Run } from './run.js';
+import { pick } from './scenario.js';
 import { emptyBuckets, listAll } from './workload/buckets.js';
 import { type Client, command } from './workload/client.js';
 import { copiesOf, describeBlock, holdersOf } from './workload/copies.js';
-import { storeEndpoint } from './workload/endpoints.js';
+import { split, storeEndpoint } from './workload/endpoints.js';
 import { FAILED } from './workload/history.js';
 
 const STEP_MS = 1000;
@@ -36,6 +37,7 @@ export class Recovery {
     const run = this.#run;
     if (!(await this.#until('recovery', () => this.#unreadKey()))) return;
     if (run.tolerance.isExceeded) return;
+    await askGate(run, pick(run.random, run.nodes));
     if (!(await this.#until('redundancy', (status) => this.#lackOfRedundancy(status)))) return;
     run.note('fault', 'the operator deletes everything');
     run.history.isOver = true;
@@ -99,7 +101,7 @@ export class Recovery {
       return `${unexcused} cannot be read, although no fault took its last copy`;
     }
     const named = JSON.stringify(report.lostKeys);
-    const unnamed = keys.find((key) => !named.includes(`"${key.slice(key.indexOf('/') + 1)}"`));
+    const unnamed = keys.find((key) => !named.includes(`"${split(key)[1]}"`));
     if (unnamed !== undefined) return this.#unreported(`fsck does not name ${unnamed}`);
     if (!findings.some(({ severity }) => severity === 'error')) {
       return this.#unreported(`status shows no error for ${keys[0]}`);
@@ -131,6 +133,8 @@ export class Recovery {
       if (size < (storage?.replicas ?? 1)) return `${describeBlock(block)} has ${size} copies`;
     }
     if (hasLostContainers) return undefined;
+    const excess = storage?.containers.overReplicated ?? 0;
+    if (excess > 0) return `${excess} containers have too many replicas`;
     if (findings[0] !== undefined) return `status finds: ${findings[0].what}`;
     return report.isHealthy ? undefined : `fsck finds: ${JSON.stringify(report.problems[0])}`;
   }

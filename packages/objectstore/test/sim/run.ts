@@ -21,6 +21,8 @@ export interface TimelineEntry {
 }
 
 const POLL_MS = 50;
+/** The other invariants rely on O-17: they take an id to mean one container or block. */
+const WITH_REPEATED_IDS = /^(right bytes|safe commands|one history|determinism|simulator)$/;
 
 /** The state of one simulation, which its faults, operations and invariants share. */
 export class Run {
@@ -41,6 +43,8 @@ export class Run {
   violation: Violation | undefined;
   /** The faults have ended, and the cluster must recover. */
   isHealing = false;
+  /** The SCM's ids no longer leap, so a restore makes it use them again. */
+  repeatsIds = false;
 
   constructor(scenario: Scenario) {
     this.scenario = scenario;
@@ -70,6 +74,7 @@ export class Run {
 
   /** Ends the run. Only the first violation counts. */
   fail(invariant: string, message: string): void {
+    if (this.repeatsIds && !WITH_REPEATED_IDS.test(invariant)) return;
     this.violation ??= { invariant, message, atMs: this.nowMs };
   }
 

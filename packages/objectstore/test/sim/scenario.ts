@@ -22,6 +22,12 @@ export interface Scenario {
   readonly containerBlocks: number;
   readonly pipelinesPerNode: number;
   readonly scrubIntervalMs: number;
+  /** How often the members of the OM and the SCM read their whole databases. */
+  readonly digestIntervalMs: number;
+  /** The file system can write and fsync in one call. */
+  readonly writesThrough: boolean;
+  /** How many of the objects are too large for a pack. */
+  readonly largePercent: number;
   /** The longest fsync. */
   readonly syncUs: number;
   /** A careless operator destroys a node's metadata although the cluster cannot spare it. */
@@ -84,10 +90,13 @@ export function drawScenario(seed: number): Scenario {
     founders,
     joiners,
     disks: pick(random, [0, 1, 1, 2]),
-    syncWrites: random.chance(85),
+    syncWrites: random.chance(75),
     containerBlocks: pick(random, [4, 10, 30]),
     pipelinesPerNode: pick(random, [1, 1, 2]),
     scrubIntervalMs: pick(random, [4000, 600_000]),
+    digestIntervalMs: pick(random, [3000, 600_000]),
+    writesThrough: random.chance(70),
+    largePercent: pick(random, [2, 2, 2, 20]),
     syncUs: pick(random, [500, 5000, 30_000]),
     isCareless: random.chance(20),
     clients: 2,

@@ -5,6 +5,7 @@ import type { Scenario } from './scenario.js';
 export const ACCESS_KEY = { id: 'SIMULATED', secret: 'simulated-secret' };
 /** The length of a day in lifecycle rules. */
 export const DAY_MS = 3000;
+export const TRIM_DELAY_MS = 800;
 export const CALL_TIMEOUT_MS = 4000;
 
 /** Above the largest block that goes into a pack, so that full blocks get files of their own. */
@@ -39,7 +40,8 @@ const PIPELINE_RAFT = {
 };
 
 export function nodeSettings(scenario: Scenario): Partial<NodeOptions> {
-  const { syncWrites, containerBlocks, pipelinesPerNode, scrubIntervalMs } = scenario;
+  const { syncWrites, containerBlocks, pipelinesPerNode, scrubIntervalMs, digestIntervalMs } =
+    scenario;
   const om = {
     openKeyMs: 4000,
     leaseMs: 4000,
@@ -52,6 +54,7 @@ export function nodeSettings(scenario: Scenario): Partial<NodeOptions> {
     blockIdStock: 300,
     containerCacheMs: 300,
     scmTimeoutMs: 2000,
+    digestIntervalMs,
   };
   const scm = {
     heartbeatMs: 500,
@@ -65,7 +68,8 @@ export function nodeSettings(scenario: Scenario): Partial<NodeOptions> {
     minFreeBytes: 1_000_000,
     closeTimeoutMs: 1500,
     syncRetryMs: 200,
-    trimDelayMs: 800,
+    trimDelayMs: TRIM_DELAY_MS,
+    digestIntervalMs,
   };
   const datanode = {
     syncWrites,

@@ -4,10 +4,10 @@ import { loadSaxes } from '#src/s3/xml/parse.js';
 import { behaviours } from './behaviours.js';
 import { FaultRunner } from './faults/runner.js';
 import { INVARIANTS } from './invariants/index.js';
-import { prepareJoiner, readStatus } from './operator.js';
+import { askGate, prepareJoiner, readStatus } from './operator.js';
 import { Recovery } from './recovery.js';
 import { Run, type TimelineEntry, type Violation } from './run.js';
-import type { Scenario } from './scenario.js';
+import { pick, type Scenario } from './scenario.js';
 import { createBuckets } from './workload/buckets.js';
 import { command } from './workload/client.js';
 import { runUser } from './workload/users.js';
@@ -59,6 +59,7 @@ async function tick(run: Run): Promise<never> {
 async function watchStatus(run: Run): Promise<void> {
   while (!run.isHealing) {
     await readStatus(run);
+    if (run.random.chance(30)) await askGate(run, pick(run.random, run.nodes));
     await run.sleep(STATUS_EVERY_MS);
   }
 }

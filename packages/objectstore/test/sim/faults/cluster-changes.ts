@@ -1,7 +1,7 @@
 /** An operator adds and removes nodes, and changes the replica count. */
 import { PORT_OFFSETS } from '#src/model/address.js';
 import { CONTROL_LIMITS } from '#src/rpc/transport.js';
-import { prepareJoiner, readStatus, removeNode, retire } from '../operator.js';
+import { prepareJoiner, readStatus, removeNode, retire, setReplicas } from '../operator.js';
 import type { Run } from '../run.js';
 import { pick } from '../scenario.js';
 import { command } from '../workload/client.js';
@@ -110,18 +110,15 @@ function removeByMistake(context: FaultContext): Promise<void> {
       if (!run.tolerance.permits(machine)) return;
       tell(`${machine.host} is removed while it is down, and will return`);
       run.tolerance.damage(machine);
-      await removeNode(run, id);
+      machine.wasRemoved = (await removeNode(run, id)) === 'removed' && run.nodes.length === 3;
       await run.during(random.below(3000));
     }),
   );
 }
 
-async function setReplicas({ run, random, tell }: FaultContext): Promise<void> {
-  const replicas = pick(random, [1, 1, 2, 3]);
-  tell(`the replica count is set to ${replicas}`);
-  const confirm = run.tolerance.setsReplicas(replicas);
-  const { error } = await command(run, ({ store }) => store.admin.setReplicas(replicas));
-  if (error === undefined) confirm();
+function changeReplicas({ run, random, tell }: FaultContext): Promise<void> {
+  tell('the replica count changes');
+  return setReplicas(run, pick(random, [1, 1, 2, 3]));
 }
 
 export const CLUSTER_CHANGES: readonly Fault[] = [
@@ -129,6 +126,6 @@ export const CLUSTER_CHANGES: readonly Fault[] = [
   { name: 'failed join', weight: 5, run: failToJoin },
   { name: 'decommission', weight: 10, run: decommission },
   { name: 'lost machine', weight: 5, run: lose },
-  { name: 'removal of a node that returns', weight: 4, run: removeByMistake },
-  { name: 'replica count', weight: 8, run: setReplicas },
+  { name: 'removal of a node that returns', weight: 6, run: removeByMistake },
+  { name: 'replica count', weight: 8, run: changeReplicas },
 ];

@@ -2,8 +2,7 @@
 import type { NodeOptions } from '#src/index.js';
 import { wipe } from '../operator.js';
 import { pick } from '../scenario.js';
-import { DISK_PATHS, HOME, type Machine } from '../world/machine.js';
-import type { Volume } from '../world/volume.js';
+import { DISK_PATHS, HOME } from '../world/machine.js';
 import { remount } from './disk-faults.js';
 import { anyEnd, type Fault, type FaultContext, mishandling, whileDown } from './fault.js';
 
@@ -18,58 +17,12 @@ function wipeNode({ run, random, machine, durationMs, tell }: FaultContext): Pro
   );
 }
 
-/** Copies the volumes now. The result puts the copy back, on a machine that is down. */
-function backUp({ run }: FaultContext, machine: Machine, volumes: readonly Volume[]): () => void {
-  const images = volumes.map((volume) => [volume, volume.image()] as const);
-  return () => {
-    run.tolerance.damage(machine);
-    run.tolerance.harm(machine, volumes, () => {
-      for (const [volume, image] of images) volume.restore(image);
-    });
-    machine.mayLeak = true;
-  };
-}
-
-/** A member that has forgotten what it promised is harmless only while the others are healthy. */
-async function restoreOne(context: FaultContext): Promise<void> {
-  const { run, random, machine, durationMs, tell } = context;
-  if (!machine.isReady || machine.isMishandled) return;
-  const isWhole = random.chance(70);
-  const restore = backUp(context, machine, isWhole ? machine.volumes : [machine.home]);
-  await run.during(durationMs);
-  if (!(await context.alone()) || !run.tolerance.canSpare(machine)) return;
-  await mishandling([machine], async () => {
-    tell(`${isWhole ? '' : 'the directory of '}${machine.host} is restored from an old copy`);
-    await whileDown([machine], anyEnd(random), () => run.sleep(500).then(restore));
-    await run.sleep(3000);
-  });
-}
-
-/** Any nodes at any time, from copies of one moment. That can undo what was acknowledged. */
-async function restoreMany(context: FaultContext): Promise<void> {
-  const { run, random, durationMs, tell } = context;
-  const machines = random.shuffle(run.nodes).slice(0, 1 + random.below(run.nodes.length + 1));
-  if (!run.scenario.isCareless || machines.some((one) => one.isMishandled)) return;
-  const restores = machines.map((machine) => backUp(context, machine, machine.volumes));
-  await run.during(durationMs / 2);
-  await mishandling(machines, async () => {
-    const others = run.nodes.filter((one) => !machines.includes(one) && !one.isMishandled);
-    const absent = others.filter(() => random.chance(50));
-    for (const machine of absent) machine.hold();
-    await whileDown([...machines, ...absent], anyEnd(random), () => {
-      tell(`${machines.map(({ host }) => host)} are restored from old copies`);
-      run.tolerance.rollBack();
-      for (const restore of restores) restore();
-    });
-    await run.during(4000);
-    for (const machine of absent) machine.release();
-  });
-}
-
 /** The copy of a running node starts at another address, with `--join`. */
 async function cloneNode(context: FaultContext): Promise<void> {
   const { run, machine, tell } = context;
-  if (!(await context.alone()) || !machine.isReady) return;
+  if (!machine.isReady || machine.isMishandled) return;
+  // Nobody wipes the original meanwhile, which would make the clone a node that has moved.
+  machine.isMishandled = true;
   const clone = run.addMachine();
   clone.isClone = true;
   clone.flags = { ...machine.flags, peers: undefined, join: [machine.address] };
@@ -78,6 +31,7 @@ async function cloneNode(context: FaultContext): Promise<void> {
   clone.release();
   await run.until(() => clone.failures > 0, 3000);
   clone.retire();
+  machine.isMishandled = false;
 }
 
 /** The node starts once on an empty mount point, and then with its real directory again. */
@@ -110,6 +64,7 @@ function swapDisks({ run, random, machine, durationMs, tell }: FaultContext): Pr
     await whileDown(machines, anyEnd(random), () => {
       machine.mounts.set(here, foreign);
       other.mounts.set(there, own);
+      for (const one of machines) one.hasLackedDisk = true;
     });
     await run.during(durationMs);
     await whileDown(machines, anyEnd(random), () => {
@@ -119,17 +74,14 @@ function swapDisks({ run, random, machine, durationMs, tell }: FaultContext): Pr
 }
 
 const OTHER_FLAGS: readonly Partial<NodeOptions>[] = [
-  { replicas: 1 },
-  { replicas: 1 },
   { disks: [DISK_PATHS[1]] },
   { disks: [`${HOME}/blocks`] },
   { roles: ['om', 'scm', 's3'] },
   { roles: ['datanode'] },
 ];
 
-function startWithOtherFlags(context: FaultContext): Promise<void> {
+function startWithFlags(context: FaultContext, flags: Partial<NodeOptions>): Promise<void> {
   const { run, random, machine, durationMs, tell } = context;
-  const flags = pick(random, OTHER_FLAGS);
   return mishandling([machine], async () => {
     // At the first start, the flags are the operator's choice and no mistake.
     if (!machine.isReady) return;
@@ -145,12 +97,42 @@ function startWithOtherFlags(context: FaultContext): Promise<void> {
   });
 }
 
+function deleteFolder({ run, random, machine, tell }: FaultContext): Promise<void> {
+  const path = `${HOME}/${pick(random, ['om/db', 'scm/db', 'datanode/index', 'datanode/index'])}`;
+  return mishandling([machine], async () => {
+    if (!machine.isReady || !run.tolerance.permits(machine)) return;
+    tell(`${path} of ${machine.host} is deleted`);
+    run.tolerance.damage(machine);
+    await whileDown([machine], anyEnd(random), () => machine.delete(path));
+  });
+}
+
+/** The operator makes a folder, whose own name no fsync covers, and names it as a further disk. */
+function addDisk({ random, machine, tell }: FaultContext): Promise<void> {
+  const path = `${HOME}/more/blocks`;
+  return mishandling([machine], async () => {
+    if (!machine.isReady || machine.blockPaths.includes(path)) return;
+    tell(`${machine.host} gets the disk ${path}`);
+    await whileDown([machine], anyEnd(random), () => {
+      const [{ tree }, inner] = machine.locate(path);
+      tree.makeFolder(inner, true);
+      tree.sync(tree.folder(''));
+      machine.flags = { ...machine.flags, disks: [...machine.blockPaths, path] };
+    });
+  });
+}
+
 export const DATA_MISTAKES: readonly Fault[] = [
   { name: 'wipe', weight: 8, run: wipeNode },
-  { name: 'restore of one node', weight: 5, run: restoreOne },
-  { name: 'restore of several nodes', weight: 12, run: restoreMany },
-  { name: 'clone', weight: 3, run: cloneNode },
+  { name: 'clone', weight: 6, run: cloneNode },
   { name: 'directory mounted late', weight: 4, run: mountLate },
   { name: 'swapped disks', weight: 4, run: swapDisks },
-  { name: 'other flags', weight: 7, run: startWithOtherFlags },
+  { name: 'deleted folder', weight: 5, run: deleteFolder },
+  { name: 'added disk', weight: 3, run: addDisk },
+  {
+    name: 'other flags',
+    weight: 5,
+    run: (one) => startWithFlags(one, pick(one.random, OTHER_FLAGS)),
+  },
+  { name: 'lower count at a start', weight: 4, run: (one) => startWithFlags(one, { replicas: 1 }) },
 ];

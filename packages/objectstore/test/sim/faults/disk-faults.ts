@@ -1,17 +1,23 @@
 /** Disks that are full, slow, failing, absent or corrupt. */
 import type { DiskFaults } from 'kontiki/internal/simulator';
+import { writeOff } from '../operator.js';
 import type { Run } from '../run.js';
 import { pick } from '../scenario.js';
 import type { Machine } from '../world/machine.js';
 import { VOLUME_BYTES, type Volume } from '../world/volume.js';
 import { anyEnd, type Fault, type FaultContext, mishandling, whileDown } from './fault.js';
 
+const METADATA = [/\/(db|index)\//, /\/log_/, /\.json$|raft-meta/];
 const GROWING = new Set(['write', 'allocate', 'create', 'mkdir']);
 
 const anyVolume = ({ random, machine }: FaultContext): Volume =>
   random.chance(30) ? machine.home : pick(random, machine.blockVolumes);
 
-async function failing(context: FaultContext, volume: Volume, fault: DiskFaults): Promise<void> {
+export async function failing(
+  context: FaultContext,
+  volume: Volume,
+  fault: DiskFaults,
+): Promise<void> {
   volume.faults.add(fault);
   await context.run.during(context.durationMs);
   volume.faults.delete(fault);
@@ -30,9 +36,27 @@ async function fill(context: FaultContext): Promise<void> {
 }
 
 /**
- * The errors spare the fsyncs of the metadata. After one of those has failed, Linux shows bytes
- * that it will never write, and a restarted process cannot tell.
+ * After a failed fsync, Linux shows bytes that it will never write, and a restarted process cannot
+ * tell. So this fault ends with a reboot, and until then nothing restarts the node.
  */
+function failMetadataSync(context: FaultContext): Promise<void> {
+  const { run, random, machine, tell } = context;
+  const kind = pick(random, [/\/db\//, /\/index\//, /m\/raft\//, /datanode\/raft\//]);
+  if (!run.scenario.syncWrites) return Promise.resolve();
+  let left = 1 + random.below(10);
+  const fault: DiskFaults = ({ operation, path }) =>
+    operation === 'sync' && kind.test(path) && --left === 0 ? 'EIO' : undefined;
+  return mishandling([machine], async () => {
+    tell(`one fsync of ${kind} fails on ${machine.host}, which is then rebooted`);
+    await whileDown(
+      [machine],
+      () => failing(context, machine.home, fault),
+      () => machine.losePower(),
+    );
+  });
+}
+
+/** The errors spare the fsyncs of the metadata, which have the fault above. */
 function failOperations(context: FaultContext): Promise<void> {
   const { random, tell } = context;
   const volume = anyVolume(context);
@@ -65,6 +89,7 @@ function startWithoutDisk(context: FaultContext): Promise<void> {
     await whileDown(machines, anyEnd(random), () => {
       for (const one of machines) {
         one.mounts.delete(path);
+        one.hasLackedDisk = true;
         if (!hasMountPoint) one.root.tree.remove(path);
       }
     });
@@ -81,15 +106,37 @@ function replaceDisk({ run, random, machine, tell }: FaultContext): Promise<void
   const volume = random.pick(machine.blockVolumes.filter((one) => machine.disks.includes(one)));
   if (volume === undefined) return Promise.resolve();
   const replace = (): void => run.tolerance.harm(machine, [volume], () => volume.wipe());
-  return mishandling([machine], () => {
+  return mishandling([machine], async () => {
     tell(`${volume.name} is replaced`);
-    return whileDown([machine], anyEnd(random), replace);
+    await whileDown([machine], anyEnd(random), replace);
+    const path = machine.blockPaths.find((one) => machine.locate(one)[0] === volume);
+    if (path === undefined || random.chance(50)) return;
+    await run.until(() => machine.isReady || run.isHealing, 2000);
+    await writeOff(run, machine.address, path);
   });
 }
 
-async function rotBlock({ run, random, machine, tell }: FaultContext): Promise<void> {
-  for (let count = 1 + random.below(4); count > 0; count--) {
-    const owner = random.chance(70) ? machine : pick(random, run.nodes);
+/** A disk dies, and is replaced by an empty one while the node runs. */
+function replaceDiskInUse({ run, random, machine, tell }: FaultContext): Promise<void> {
+  const volume = random.pick(machine.blockVolumes.filter((one) => machine.disks.includes(one)));
+  if (volume === undefined) return Promise.resolve();
+  let isNoticed = false;
+  const fault: DiskFaults = ({ path }) => {
+    isNoticed ||= path === '/disk.json';
+    return 'EIO';
+  };
+  return mishandling([machine], async () => {
+    tell(`${volume.name} dies, and is replaced while ${machine.host} runs`);
+    volume.faults.add(fault);
+    await run.until(() => isNoticed, 2000);
+    await run.during(500);
+    if (isNoticed) run.tolerance.harm(machine, [volume], () => volume.wipe());
+    volume.faults.delete(fault);
+  });
+}
+
+export function flipBits({ run, random, tell }: FaultContext, owner: Machine, count: number): void {
+  for (let left = count; left > 0; left--) {
     const volume = pick(random, owner.blockVolumes);
     const [path, file] =
       random.pick(volume.blockFiles.filter(([, one]) => one.sizeBytes > 0)) ?? [];
@@ -100,8 +147,15 @@ async function rotBlock({ run, random, machine, tell }: FaultContext): Promise<v
   }
 }
 
-async function rotMetadata({ run, random, machine, tell }: FaultContext): Promise<void> {
-  const kind = pick(random, [/\/(db|index)\//, /\/log_/, /\.json$|raft-meta/]);
+async function rotBlocks(context: FaultContext): Promise<void> {
+  const { run, random, machine } = context;
+  for (let count = 1 + random.below(4); count > 0; count--) {
+    flipBits(context, random.chance(70) ? machine : pick(random, run.nodes), 1);
+  }
+}
+
+async function rotMetadata(context: FaultContext, kind: RegExp, restartPercent: number) {
+  const { run, random, machine, tell } = context;
   const files = [...machine.home.tree.files()].filter(
     ([path, { sizeBytes }]) => kind.test(path) && sizeBytes > 0,
   );
@@ -111,7 +165,7 @@ async function rotMetadata({ run, random, machine, tell }: FaultContext): Promis
   tell(`a bit flips at ${position} of ${machine.home.name}${path}`);
   run.tolerance.damage(machine);
   file.rot(position, random.below(8));
-  if (random.chance(60)) await whileDown([machine], anyEnd(random), () => undefined);
+  if (random.chance(restartPercent)) await whileDown([machine], anyEnd(random), () => undefined);
 }
 
 export const DISK_FAULTS: readonly Fault[] = [
@@ -131,6 +185,17 @@ export const DISK_FAULTS: readonly Fault[] = [
   },
   { name: 'absent disk', weight: 8, run: startWithoutDisk },
   { name: 'replaced disk', weight: 5, run: replaceDisk },
-  { name: 'flipped bit in a block', weight: 10, run: rotBlock },
-  { name: 'flipped bit in metadata', weight: 5, run: rotMetadata },
+  { name: 'flipped bit in a block', weight: 10, run: rotBlocks },
+  {
+    name: 'flipped bit in metadata',
+    weight: 5,
+    run: (one) => rotMetadata(one, pick(one.random, METADATA), 60),
+  },
+  {
+    name: 'flipped bit in a database in use',
+    weight: 5,
+    run: (one) => rotMetadata(one, /\/db\/rows/, 0),
+  },
+  { name: 'disk replaced in use', weight: 4, run: replaceDiskInUse },
+  { name: 'failed fsync of metadata', weight: 8, run: failMetadataSync },
 ];

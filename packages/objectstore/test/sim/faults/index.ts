@@ -1,9 +1,11 @@
 import { CLUSTER_CHANGES } from './cluster-changes.js';
+import { COINCIDENCES } from './coincidences.js';
 import { DATA_MISTAKES } from './data-mistakes.js';
 import { DISK_FAULTS } from './disk-faults.js';
 import type { Fault } from './fault.js';
 import { NETWORK_FAULTS } from './network-faults.js';
 import { PROCESS_FAULTS } from './process-faults.js';
+import { RESTORES } from './restores.js';
 
 export { START_FAULTS } from './process-faults.js';
 
@@ -12,5 +14,7 @@ export const FAULTS: readonly Fault[] = [
   ...NETWORK_FAULTS,
   ...DISK_FAULTS,
   ...DATA_MISTAKES,
+  ...RESTORES,
   ...CLUSTER_CHANGES,
+  ...COINCIDENCES,
 ];

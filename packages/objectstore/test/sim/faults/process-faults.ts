@@ -1,7 +1,7 @@
 /** Nodes that die, stop or stand still, and clocks that jump. */
-import type { DiskUse } from 'kontiki/internal/simulator';
 import type { Machine } from '../world/machine.js';
 import { anyEnd, type Fault, type FaultContext, whileDown } from './fault.js';
+import { atStep } from './steps.js';
 
 const DAY_MS = 86_400_000;
 
@@ -16,23 +16,6 @@ const STEPS: readonly RegExp[] = [
   /^write .*\.(pack|block)/,
   /^sync .*index/,
 ];
-
-/** Resolves to whether the machine has come to a step of this kind, right after the step. */
-function atStep({ run, random }: FaultContext, machine: Machine, kind: RegExp, among: number) {
-  let left = 1 + random.below(among);
-  return new Promise<boolean>((resolve) => {
-    const settle = (isReached: boolean): void => {
-      for (const volume of machine.volumes) volume.watchers.delete(watch);
-      resolve(isReached);
-    };
-    const watch = ({ operation, path }: DiskUse): void => {
-      if (kind.test(`${operation} ${path}`) && --left === 0)
-        void run.sleep(0).then(() => settle(true));
-    };
-    for (const volume of machine.volumes) volume.watchers.add(watch);
-    void run.during(4000).then(() => settle(false));
-  });
-}
 
 function crash(context: FaultContext, machines: readonly Machine[], what: string): Promise<void> {
   const { run, random, durationMs, tell } = context;

@@ -90,7 +90,9 @@ export function heartbeats(run: Run): Observer {
       const lacking = ['disk.json', 'containers'].find(
         (name) => !volume.isDurable(`${path}/${name}`),
       );
-      if (lacking !== undefined && !volume.isHarmed) fail(`the disk ${disk.path}`, `no ${lacking}`);
+      const isStillThere = machine.diskIdAt(disk.path) === disk.id;
+      if (lacking !== undefined && (isStillThere || !volume.isHarmed))
+        fail(`the disk ${disk.path}`, `no ${lacking}`);
     }
   };
   return {
@@ -101,6 +103,21 @@ export function heartbeats(run: Run): Observer {
     },
     onCall(from, { method, args }) {
       if (method === 'heartbeat' && from !== undefined) check(from, args as Heartbeat);
+    },
+  };
+}
+
+/** A node confirms a write-off only after it has handed that to its database. */
+export function writeOffs(run: Run): Observer {
+  let storedAtMs = -1;
+  return {
+    onBatch(_machine, database, batch) {
+      const rows = database === 'datanode' ? changesOf(batch, CONTAINERS) : [];
+      if (rows.some(([, row]) => row?.isWrittenOff)) storedAtMs = run.nowMs;
+    },
+    onWrittenOff(sinceMs) {
+      run.reach('disk written off');
+      if (storedAtMs < sinceMs) run.fail(NAME, 'a write-off is confirmed before it is stored');
     },
   };
 }

@@ -68,6 +68,30 @@ function* batchProblems(machine: Machine, batch: Batch): Generator<string> {
   }
 }
 
+/** A copy counts as a replica only if its fsyncs have succeeded, also on a disk that fails. */
+function* copyProblems(run: Run, machine: Machine, batch: Batch): Generator<string> {
+  for (const [key, row] of changesOf(batch, CONTAINERS)) {
+    if (row?.state !== 'closed' || row.isCorrupt) continue;
+    if (durableRow(machine, ['datanode', CONTAINERS], key)?.state !== 'copying') continue;
+    const [volume, path] = findDisk(machine, row.diskId) ?? [];
+    for (const { containerId: id, localId } of run.ledger.needed) {
+      if (volume === undefined || id !== numberOfKey(key)) continue;
+      const block = durableRow(machine, ['datanode', BLOCKS], keyOf(id, localId), batch);
+      if (!block || hasDurably(volume, `${path}/containers/${id}`, fromBlockRow(localId, block)))
+        continue;
+      yield `closes its copy of container ${id}, whose block ${localId} is not durable`;
+    }
+  }
+}
+
+/** O-13: without the log, a record that has no row may still be an acknowledged block. */
+function isOfLostLog({ machine, path }: Removal): boolean {
+  const [, , id, , kind] = BLOCK_FILE.exec(path) ?? [];
+  if (kind !== 'pack') return false;
+  const row = durableRow(machine, ['datanode', CONTAINERS], numberKey(Number(id)));
+  return row?.state === 'sealed' && row.logEnd === undefined;
+}
+
 function isNamedByRow({ machine, volume, path, keptBytes, replacement }: Removal): boolean {
   const [, root, id, number, kind] = BLOCK_FILE.exec(path) ?? [];
   if (id === undefined || replacement !== undefined) return false;
@@ -124,7 +148,10 @@ export function indexOrder(run: Run): Observer {
   return {
     onBatch(machine, database, batch) {
       if (database !== 'datanode' || machine.isDoomed) return;
-      for (const problem of batchProblems(machine, batch))
+      for (const problem of [
+        ...batchProblems(machine, batch),
+        ...copyProblems(run, machine, batch),
+      ])
         run.fail(NAME, `${machine.host} ${problem}`);
     },
     onRemoval(removal) {
@@ -133,6 +160,7 @@ export function indexOrder(run: Run): Observer {
       const problem =
         purgeProblem(removal) ??
         (open && `removes ${path} while container ${open} is durably open`) ??
+        (isOfLostLog(removal) ? `removes ${path} of a replica whose log is lost` : undefined) ??
         (isNamedByRow(removal) ? `removes ${path}, which a durable row names` : undefined);
       if (problem !== undefined) run.fail(NAME, `${machine.host} ${problem}`);
     },

@@ -31,7 +31,6 @@ export function changesOf<Row>(batch: Batch, { prefix }: Table<Row>): [string, R
 
 /** Where the machine has mounted the disk with this id. */
 export function findDisk(machine: Machine, id: string): [Volume, string] | undefined {
-  const paths = [...machine.blockPaths, ...(machine.mistakenFlags.disks ?? [])];
-  const path = paths.find((one) => machine.textOf(`${one}/disk.json`)?.includes(`"id":"${id}"`));
+  const path = machine.diskPaths.find((one) => machine.diskIdAt(one) === id);
   return path === undefined ? undefined : machine.locate(path);
 }

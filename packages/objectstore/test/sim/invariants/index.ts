@@ -1,10 +1,13 @@
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
-import { acknowledgedBlocks, heartbeats, identities } from './durable-promises.js';
+import { commands } from './commands.js';
+import { acknowledgedBlocks, heartbeats, identities, writeOffs } from './durable-promises.js';
+import { databases, diskMarks, renames, rowsBeforeFiles } from './file-order.js';
 import { indexOrder } from './index-order.js';
 import { linearizability } from './linearizability.js';
 import { nodes } from './nodes.js';
 import { bookkeeping, deletions, removals } from './removals.js';
+import { stopGate } from './stop-gate.js';
 import { trueStatus } from './true-status.js';
 
 /** Those that watch a run. What must hold once the faults have ended is in `recovery.ts`. */
@@ -13,10 +16,17 @@ export const INVARIANTS: readonly ((run: Run) => Observer)[] = [
   acknowledgedBlocks,
   heartbeats,
   identities,
+  writeOffs,
   indexOrder,
+  renames,
+  rowsBeforeFiles,
+  diskMarks,
+  databases,
+  commands,
   deletions,
   removals,
   trueStatus,
+  stopGate,
   nodes,
   linearizability,
 ];

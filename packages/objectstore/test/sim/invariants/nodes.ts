@@ -3,6 +3,7 @@ import { isProgrammingError } from 'kontiki/internal/simulator';
 import { messageOf } from '#src/model/errors.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
+import { HOME } from '../world/machine.js';
 
 export function nodes(run: Run): Observer {
   const checkError = (who: string, error: unknown): void => {
@@ -13,6 +14,10 @@ export function nodes(run: Run): Observer {
       // Metadata without a checksum can make an assertion fail, which is what it is there for.
       if (!machine.isDoomed && !run.tolerance.isRolledBack)
         checkError(`${machine.host}: ${message}`, error);
+      const isUntouched = machine.starts === 1 && !machine.volumes.some((one) => one.isHarmed);
+      if (isUntouched && /is corrupt, and is reported/.test(message) && !run.tolerance.isExceeded) {
+        run.fail('safe removals', `no fault has touched ${machine.host}, and ${message}`);
+      }
     },
     onClientError: (error) => checkError('a client', error),
     onFailure(machine, error) {
@@ -23,6 +28,12 @@ export function nodes(run: Run): Observer {
       run.fail('availability', `${machine.host} has failed without a cause: ${messageOf(error)}`);
     },
     onReady(machine) {
+      // O-20: the group has gone on without it, so its votes and its log count for nothing.
+      const isVoter = machine.wasRemoved && machine.isMember && run.nodes.length === 3;
+      if (isVoter && !machine.has(`${HOME}/om.former-1`)) {
+        run.fail('one history', `${machine.host} was removed, and continues its old log`);
+      }
+      machine.wasRemoved = false;
       const twin = run.machines.find((one) => one !== machine && one.node?.id === machine.node?.id);
       if (twin === undefined) return;
       run.fail('one history', `${machine.host} and ${twin.host} are both ready as the same node`);

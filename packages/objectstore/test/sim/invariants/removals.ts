@@ -52,20 +52,27 @@ export function deletions(run: Run): Observer {
 }
 
 /** Tells the blocks of a machine's replicas from other bytes that it has. */
-function replicaWatch(run: Run) {
-  /** The blocks that each machine's index has had since its process began. */
-  const indexed = new WeakMap<object, Set<string>>();
+function replicaWatch() {
+  /** The blocks that each machine's index has had, also before it was restored. */
+  const indexed = new Map<Machine, Set<string>>();
   /** The containers whose copy to a machine has not finished, and so is no replica yet. */
   const unfinished = new Set<string>();
   const isIndexed = (machine: Machine, { containerId, localId }: Block): boolean => {
     if (unfinished.has(`${machine.host} ${containerId}`)) return false;
     const key = keyOf(containerId, localId);
-    if (indexed.get(machine.process ?? run)?.has(BLOCKS.prefix + key)) return true;
+    if (indexed.get(machine)?.has(BLOCKS.prefix + key)) return true;
     return durableRow(machine, ['datanode', BLOCKS], key) !== undefined;
   };
   const watch: Observer = {
+    onRestore(machine) {
+      // A copy of the index from the last seconds lists the disk's mark, and so passes for current.
+      const files = [...machine.home.tree.files()].filter(([path]) => path.includes('/index/'));
+      const index = files.map(([, file]) => Buffer.from(file.content).toString()).join();
+      const marks = machine.blockPaths.map((path) => machine.textOf(`${path}/mark`) ?? '');
+      if (marks.some((mark) => index.includes(mark))) indexed.delete(machine);
+    },
     onBatch(machine, database, batch) {
-      if (database !== 'datanode' || machine.process === undefined) return;
+      if (database !== 'datanode') return;
       for (const [key, row] of changesOf(batch, CONTAINERS)) {
         const name = `${machine.host} ${numberOfKey(key)}`;
         const before = durableRow(machine, ['datanode', CONTAINERS], key);
@@ -73,8 +80,8 @@ function replicaWatch(run: Run) {
         if ((isDropped ? before : row)?.state === 'copying') unfinished.add(name);
         else if (!isDropped) unfinished.delete(name);
       }
-      const keys = indexed.get(machine.process) ?? new Set();
-      indexed.set(machine.process, keys);
+      const keys = indexed.get(machine) ?? new Set();
+      indexed.set(machine, keys);
       for (const key of batch.keys()) if (key.startsWith(BLOCKS.prefix)) keys.add(key);
     },
   };
@@ -86,7 +93,7 @@ export function removals(run: Run): Observer {
    * When each machine sent the heartbeat that was first answered with the deletion of a container.
    */
   const orderedAtMs = new Map<string, number>();
-  const { watch, isIndexed } = replicaWatch(run);
+  const { watch, isIndexed } = replicaWatch();
   const check = (block: Block, { machine, volume, path, file, replacement }: Removal): void => {
     const { tolerance, nowMs } = run;
     if (replacement !== undefined && holds(`${block.localId}.block`, replacement.durable, block))

@@ -38,12 +38,9 @@ function* blockProblems(run: Run): Generator<string> {
 }
 
 /** What contradicts a status without findings at once. */
-function* contradictions(run: Run, { storage }: ClusterStatus, sinceMs: number): Generator<string> {
+function* contradictions(run: Run, { storage }: ClusterStatus): Generator<string> {
   const { tolerance } = run;
   if (storage === undefined || tolerance.isRolledBack) return;
-  if (storage.replicas < tolerance.replicasSince(sinceMs)) {
-    yield `the replica count has fallen to ${storage.replicas} by itself`;
-  }
   if (!tolerance.hasSetReplicas && storage.nodes.length >= 3 && storage.replicas < 3) {
     yield `${storage.nodes.length} datanodes keep ${storage.replicas} replicas`;
   }
@@ -67,6 +64,10 @@ export function trueStatus(run: Run): Observer {
   return {
     onTick: look,
     onStatus(status, sinceMs) {
+      const { replicas = Number.POSITIVE_INFINITY } = status.storage ?? {};
+      if (replicas < run.tolerance.replicasSince(sinceMs)) {
+        run.fail('redundancy', `the replica count has fallen to ${replicas} by itself`);
+      }
       if (status.findings.length > 0) return;
       look();
       run.reach('status without findings');
@@ -76,7 +77,7 @@ export function trueStatus(run: Run): Observer {
       const [problem] = [
         ...[...problems].filter(([, fromMs]) => fromMs < knownByMs).map(([text]) => text),
         ...gone.map(({ address }) => `the member at ${address} is gone`),
-        ...contradictions(run, status, sinceMs),
+        ...contradictions(run, status),
       ];
       if (problem !== undefined) run.fail(NAME, `status finds no problem, although ${problem}`);
     },

@@ -6,7 +6,8 @@ import type { Endpoint } from './endpoints.js';
 export const FLAT = 'flat';
 /** A bucket of directories. */
 export const TREE = 'tree';
-export const BUCKETS = [FLAT, TREE];
+export const VERSIONED = 'versioned';
+export const BUCKETS = [FLAT, TREE, VERSIONED];
 /** The keys that expire after one day of the simulation. */
 export const BRIEF = 'brief/';
 
@@ -29,6 +30,9 @@ const RULES: readonly LifecycleRule[] = [
 export async function createBuckets({ store, cluster }: Client): Promise<void> {
   await store.createBucket(FLAT, { ifMissing: true });
   await store.createBucket(TREE, { ifMissing: true, layout: 'directories' });
+  await store.createBucket(VERSIONED, { ifMissing: true });
+  const versioned = { bucket: VERSIONED, set: { versioning: 'enabled' } } as const;
+  await cluster.om.call('updateBucket', { volume: S3_VOLUME, ...versioned });
   const set = { lifecycle: RULES };
   await cluster.om.call('updateBucket', { volume: S3_VOLUME, bucket: FLAT, set });
 }
@@ -37,12 +41,16 @@ export async function listAll(endpoint: Endpoint): Promise<string[]> {
   return (await Promise.all(BUCKETS.map((bucket) => endpoint.list(bucket)))).flat();
 }
 
-/** Deletes every key and multipart upload. */
+/** Deletes every key, version and multipart upload. */
 export async function emptyBuckets({ cluster: { om } }: Client): Promise<void> {
   for (const bucket of BUCKETS) {
     const ref = { volume: S3_VOLUME, bucket };
-    const { items } = await om.call('listKeys', { ...ref, limit: 1000 });
-    const keys = items.map(({ key }) => ({ key }));
+    const isVersioned = bucket === VERSIONED;
+    const { items } = await om.call(isVersioned ? 'listVersions' : 'listKeys', {
+      ...ref,
+      limit: 1000,
+    });
+    const keys = items.map(({ key, versionId }) => (isVersioned ? { key, versionId } : { key }));
     if (keys.length > 0) await om.call('deleteKeys', { ...ref, keys });
     const uploads = await om.call('listMultipartUploads', { ...ref, limit: 1000 });
     for (const { key, uploadId } of uploads.items) {

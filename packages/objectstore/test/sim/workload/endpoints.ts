@@ -7,12 +7,14 @@ import { type HttpResponse, sendHttp } from '../world/gateway.js';
 import type { Machine } from '../world/machine.js';
 import type { Client } from './client.js';
 
-/** A name is `BUCKET/KEY`. */
+/** A name is `BUCKET/KEY`. To get or delete a version, it ends with `?versionId=ID`. */
 export interface Endpoint {
   readonly name: string;
   get(name: string): Promise<Buffer | undefined>;
   /** Resolves to false if the key must be absent, and is not. */
   put(name: string, bytes: Buffer, mustBeAbsent?: boolean): Promise<boolean>;
+  /** Resolves to the id of the new version. */
+  putVersion(name: string, bytes: Buffer): Promise<string>;
   putParts(name: string, parts: readonly Buffer[]): Promise<void>;
   delete(name: string): Promise<void>;
   /** The names of a bucket's objects. */
@@ -21,15 +23,17 @@ export interface Endpoint {
 
 export function split(name: string): [bucket: string, key: string] {
   const slash = name.indexOf('/');
-  return [name.slice(0, slash), name.slice(slash + 1)];
+  return [name.slice(0, slash), name.slice(slash + 1).replace(/\?.*/, '')];
 }
+
+const versionOf = (name: string) => ({ versionId: name.split('?versionId=')[1] });
 
 export function storeEndpoint({ store, process }: Client): Endpoint {
   return {
     name: process.host,
     get: (name) =>
-      store.getBytes(...split(name)).catch((error) => {
-        if (isStoreError(error, 'NoSuchKey')) return undefined;
+      store.getBytes(...split(name), versionOf(name)).catch((error) => {
+        if (isStoreError(error, 'NoSuchKey', 'NoSuchVersion')) return undefined;
         throw error;
       }),
     async put(name, bytes, mustBeAbsent) {
@@ -41,12 +45,13 @@ export function storeEndpoint({ store, process }: Client): Endpoint {
         throw error;
       }
     },
+    putVersion: async (name, bytes) => (await store.put(...split(name), bytes)).versionId,
     async putParts(name, parts) {
       const upload = await store.createMultipartUpload(...split(name));
       await Promise.all(parts.map((part, n) => upload.putPart(n + 1, part)));
       await upload.complete();
     },
-    delete: async (name) => void (await store.delete(...split(name))),
+    delete: async (name) => void (await store.delete(...split(name), versionOf(name))),
     async list(bucket) {
       const names: string[] = [];
       for await (const { key } of store.list(bucket)) names.push(`${bucket}/${key}`);
@@ -74,7 +79,8 @@ export class S3Endpoint implements Endpoint {
   }
 
   async get(name: string): Promise<Buffer | undefined> {
-    const { status, body } = await this.#send('GET', name, { expected: 'NoSuchKey' });
+    const expected = name.includes('?versionId=') ? 'NoSuchVersion' : 'NoSuchKey';
+    const { status, body } = await this.#send('GET', name, { expected });
     return status === 404 ? undefined : body;
   }
 
@@ -82,6 +88,10 @@ export class S3Endpoint implements Endpoint {
     const headers = mustBeAbsent ? { 'if-none-match': '*' } : {};
     const options = { body, headers, expected: 'PreconditionFailed' };
     return (await this.#send('PUT', name, options)).status === 200;
+  }
+
+  async putVersion(name: string, body: Buffer): Promise<string> {
+    return `${(await this.#send('PUT', name, { body })).headers.get('x-amz-version-id')}`;
   }
 
   async putParts(name: string, parts: readonly Buffer[]): Promise<void> {

@@ -12,6 +12,8 @@ export class History {
   readonly written = new Map<string, Set<Value>>();
   /** The keys that a lifecycle rule deletes, and the time from which it may. */
   readonly expiresAtMs = new Map<string, number>();
+  /** The acknowledged writes to the bucket with versioning. */
+  readonly versions: { key: string; name: string; startedMs: number; endedMs: number }[] = [];
   answered = 0;
   /** The operator has begun to delete everything. */
   isOver = false;
@@ -55,7 +57,9 @@ export class History {
       const bytes = await read();
       if (bytes === undefined) return undefined;
       const { value } = identify(bytes);
-      if (!this.#valuesOf(key).has(value)) {
+      // A restored OM gives out the ids of versions again that it has forgotten.
+      const [name = key] = this.#run.tolerance.isRolledBack ? key.split('?') : [];
+      if (!this.#valuesOf(name).has(value)) {
         this.#run.fail(
           'right bytes',
           `${client} read ${value} from ${key}, which nobody wrote there`,

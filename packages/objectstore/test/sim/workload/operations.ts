@@ -6,6 +6,7 @@ import { DAY_MS } from '../settings.js';
 import { BRIEF, FLAT, TREE } from './buckets.js';
 import type { Client } from './client.js';
 import { type Endpoint, type S3Endpoint, split } from './endpoints.js';
+import { VERSION_OPERATIONS } from './versions.js';
 
 export interface OperationContext {
   readonly run: Run;
@@ -27,8 +28,8 @@ const LARGE_BYTES = 257 * 1024;
 /** The keys that are written once, so that at any time it is known what they must hold. */
 const ONCE = '/once/';
 
-const drawSize = (random: SeededRandom): number =>
-  random.chance(4) ? LARGE_BYTES + random.below(8000) : random.below(1500);
+const drawSize = (run: Run, random: SeededRandom): number =>
+  random.chance(run.scenario.largePercent) ? LARGE_BYTES + random.below(8000) : random.below(1500);
 
 const contendedKey = (random: SeededRandom): string => `${FLAT}/hot/${random.below(4)}`;
 
@@ -42,7 +43,7 @@ function storedKey({ run, random }: OperationContext, bucket = ''): [string, Val
 }
 
 function put({ run, random, endpoint }: OperationContext, key: string): Promise<unknown> {
-  const { value, bytes } = run.ledger.newContent([drawSize(random)]);
+  const { value, bytes } = run.ledger.newContent([drawSize(run, random)]);
   return run.history.call(endpoint.name, [{ kind: 'put', key, value }], async () => {
     await endpoint.put(key, bytes);
     return undefined;
@@ -79,7 +80,7 @@ function getRange(context: OperationContext): Promise<unknown> {
 }
 
 function putIfAbsent({ run, random, endpoint }: OperationContext): Promise<unknown> {
-  const { value, bytes } = run.ledger.newContent([drawSize(random)]);
+  const { value, bytes } = run.ledger.newContent([drawSize(run, random)]);
   const input = {
     kind: 'compareAndSet',
     key: contendedKey(random),
@@ -91,7 +92,7 @@ function putIfAbsent({ run, random, endpoint }: OperationContext): Promise<unkno
 
 function putParts(context: OperationContext): Promise<unknown> {
   const { run, random, endpoint } = context;
-  const { value, parts } = run.ledger.newContent([drawSize(random), drawSize(random)]);
+  const { value, parts } = run.ledger.newContent([drawSize(run, random), drawSize(run, random)]);
   const key = random.chance(50) ? newKey(context) : contendedKey(random);
   return run.history.call(endpoint.name, [{ kind: 'put', key, value }], async () => {
     await endpoint.putParts(key, parts);
@@ -102,7 +103,7 @@ function putParts(context: OperationContext): Promise<unknown> {
 /** The caller gives up while its bytes are on their way. */
 function abortPut(context: OperationContext): Promise<unknown> {
   const { run, random, client } = context;
-  const { value, bytes } = run.ledger.newContent([drawSize(random)]);
+  const { value, bytes } = run.ledger.newContent([drawSize(run, random)]);
   const key = newKey(context);
   const controller = new AbortController();
   client.process.timers.schedule(1 + random.below(15), () => controller.abort());
@@ -171,4 +172,5 @@ export const OPERATIONS: readonly Operation[] = [
   { name: 'rename', weight: 3, run: rename },
   { name: 'list', weight: 3, run: list },
   { name: 'put an expiring key', weight: 3, run: putExpiring },
+  ...VERSION_OPERATIONS,
 ];

@@ -29,11 +29,12 @@ export function mountAll(run: Run, machine: Machine, process: SimProcess): Store
       shortens(volume, path, sizeBytes);
       return truncate(sizeBytes);
     };
-    return file;
+    return run.scenario.writesThrough ? file : Object.assign(file, { writeThrough: undefined });
   };
   return {
     open: (given, flags) =>
       at(given, (fs, path, volume) => {
+        if (!flags.startsWith('r')) run.emit((observer) => observer.onCreate?.(machine, given));
         if (!path.includes('/containers/')) return fs.open(path, flags);
         if (flags.startsWith('w') && !flags.includes('x')) shortens(volume, path, 0);
         return fs.open(path, flags).then((file) => watched(file, volume, path));
@@ -49,7 +50,8 @@ export function mountAll(run: Run, machine: Machine, process: SimProcess): Store
           run.emit((observer) => observer.onRename?.(machine, from, file));
           shortens(volume, targetPath, 0, file);
         }
-        return fs.rename(path, targetPath);
+        const tell = () => run.emit((observer) => observer.onRenamed?.(machine, from, to));
+        return fs.rename(path, targetPath).then(tell);
       }),
     space: (given) =>
       at(given, async (fs, path, volume) => {
@@ -66,7 +68,10 @@ export function mountAll(run: Run, machine: Machine, process: SimProcess): Store
     exists: (given) => at(given, (fs, path) => fs.exists(path)),
     stat: (given) => at(given, (fs, path) => fs.stat(path)),
     isWritable: (given) => at(given, (fs, path) => fs.isWritable(path)),
-    syncDirectory: (given) => at(given, (fs, path) => fs.syncDirectory(path)),
+    syncDirectory(given) {
+      run.emit((observer) => observer.onDirectorySync?.(machine, given));
+      return at(given, (fs, path) => fs.syncDirectory(path));
+    },
     tryLock: (given, content) => at(given, (fs, path) => fs.tryLock(path, content)),
   };
 }

@@ -49,6 +49,12 @@ export class Machine {
   isDoomed = false;
   /** Its index may not know all its containers. */
   mayLeak = false;
+  /** The OM and the SCM have removed its members while it was down. */
+  wasRemoved = false;
+  /** It has started without one of its disks. */
+  hasLackedDisk = false;
+  /** How often its process was started. */
+  starts = 0;
   isClone = false;
   isRetired = false;
   readonly #run: Run;
@@ -75,6 +81,11 @@ export class Machine {
     return this.flags.disks ?? [`${HOME}/blocks`];
   }
 
+  /** Those, and the ones that a mistake names. */
+  get diskPaths(): string[] {
+    return [...this.blockPaths, ...(this.mistakenFlags.disks ?? [])];
+  }
+
   get blockVolumes(): Volume[] {
     return this.blockPaths.map((path) => this.locate(path)[0]);
   }
@@ -95,6 +106,23 @@ export class Machine {
   /** The id in its `node.json`. */
   get nodeId(): string | undefined {
     return this.node?.id ?? /"id": *"([^"]+)"/.exec(this.textOf(`${HOME}/node.json`) ?? '')?.[1];
+  }
+
+  diskIdAt(path: string): string | undefined {
+    return /"id":"([^"]+)"/.exec(this.textOf(`${path}/disk.json`) ?? '')?.[1];
+  }
+
+  has(given: string): boolean {
+    const [volume, path] = this.locate(given);
+    return volume.tree.find(path) !== undefined;
+  }
+
+  /** Removes a file or a folder that may not exist, as an operator does. */
+  delete(given: string): void {
+    const [volume, path] = this.locate(given);
+    if (!this.has(given)) return;
+    volume.tree.remove(path);
+    volume.tree.sync(volume.tree.folder(posix.dirname(path)));
   }
 
   textOf(given: string): string | undefined {
@@ -180,6 +208,7 @@ export class Machine {
     const process = run.world.startProcess(this.host);
     if (this.keepsWrongClock) process.wallShiftMs = this.wallShiftMs;
     this.process = process;
+    this.starts++;
     for (const volume of this.volumes) volume.hasFailed = false;
     const options: NodeOptions = {
       ...nodeSettings(run.scenario),

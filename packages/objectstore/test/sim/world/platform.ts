@@ -18,6 +18,7 @@ export function runtimeOf(run: Run, process: SimProcess, machine?: Machine): Sto
   const transport = run.world.network.transport(process, machine && loggerOf(run, machine));
   return {
     ...{ clock, timers, random, transport },
+    idRandom: { nextUint32: () => (run.repeatsIds ? 0 : random.nextUint32()) },
     observeCall: (request, reply) => run.observeCall(machine, request, reply),
   };
 }

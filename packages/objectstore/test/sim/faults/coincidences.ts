@@ -1,0 +1,122 @@
+/** Faults that matter only together, or at one moment, which chance alone would hardly find. */
+import type { DiskFaults } from 'kontiki/internal/simulator';
+import { isStoreError } from '#src/model/errors.js';
+import { setReplicas } from '../operator.js';
+import { pick } from '../scenario.js';
+import { command } from '../workload/client.js';
+import { HOME } from '../world/machine.js';
+import { failing, flipBits } from './disk-faults.js';
+import { anyEnd, type Fault, type FaultContext, mishandling, whileDown } from './fault.js';
+import { atStep } from './steps.js';
+
+const nothing = (): void => undefined;
+
+/** The next start finds bytes in the page cache that no fsync has covered. */
+async function killAfterWrite(context: FaultContext): Promise<void> {
+  const { run, random, machine, tell } = context;
+  const kind = pick(random, [/^write .*\.block$/, /^write .*\.pack$/]);
+  if (!(await atStep(context, machine, kind, 2))) return;
+  await run.sleep(random.between(0, 3 * (run.scenario.syncUs / 1000) + 10));
+  tell(`${machine.host} is killed just after a step ${kind}`);
+  await whileDown([machine], (one) => one.kill(), nothing);
+}
+
+/** A member is away until it needs a copy of the leader's database, and dies as it installs that. */
+async function crashInCopy(context: FaultContext): Promise<void> {
+  const { run, random, machine, tell } = context;
+  if (run.nodes.length < 3) return;
+  tell(`${machine.host} is down for long, and dies as it installs a database`);
+  await whileDown([machine], anyEnd(random), () => run.during(2500));
+  const step = pick(random, [/^rename .*\/db$/, /^rename .*\/db\.incoming$/]);
+  if (!(await atStep(context, machine, step, 1))) return;
+  const isPower = random.chance(30);
+  await whileDown([machine], (one) => (isPower ? one.losePower() : one.kill()), nothing);
+}
+
+const fsyncsOf =
+  (kind: RegExp): DiskFaults =>
+  ({ operation, path }) =>
+    operation === 'sync' && kind.test(path) ? 'EIO' : undefined;
+
+/** The fsyncs of one container begin to fail when it is looked at for compaction. */
+async function failCompaction(context: FaultContext): Promise<void> {
+  const { machine, tell } = context;
+  const { path } = (await atStep(context, machine, /^stat .*\.pack$/, 8)) ?? {};
+  const volume = machine.volumes.find(({ tree }) => path && tree.find(path));
+  if (path === undefined || volume === undefined) return;
+  const folder = path.slice(0, path.lastIndexOf('/'));
+  tell(`the fsyncs in ${volume.name}${folder} fail`);
+  await failing(context, volume, fsyncsOf(new RegExp(`^${folder}/`)));
+}
+
+/** A node gets its containers back on a new disk, whose fsyncs fail for one of the copies. */
+async function failCopy(context: FaultContext): Promise<void> {
+  const { run, random, machine, tell } = context;
+  const volume = random.pick(machine.blockVolumes.filter((one) => machine.disks.includes(one)));
+  const name = random.pick(volume?.containerNames ?? []);
+  if (volume === undefined || name === undefined) return;
+  await mishandling([machine], async () => {
+    tell(`${volume.name} is replaced, and the fsyncs of container ${name} fail there`);
+    await whileDown([machine], anyEnd(random), () =>
+      run.tolerance.harm(machine, [volume], () => volume.wipe()),
+    );
+    const fault = fsyncsOf(new RegExp(`/containers/${name}/`));
+    await failing({ ...context, durationMs: 3000 }, volume, fault);
+  });
+}
+
+/** One node loses its pipelines' logs while another is down, so its replicas stay sealed (O-6). */
+function loseLogs({ run, random, machine, tell }: FaultContext): Promise<void> {
+  const others = random.shuffle(run.nodes.filter((other) => other !== machine)).slice(0, 1);
+  return mishandling([machine, ...others], async () => {
+    if (!machine.isReady || !run.tolerance.canSpare(machine)) return;
+    tell(`${machine.host} loses the logs of its pipelines while ${others[0]?.host} is down`);
+    run.tolerance.damage(machine);
+    await whileDown(others, anyEnd(random), async () => {
+      await whileDown([machine], anyEnd(random), () => machine.delete(`${HOME}/datanode/raft`));
+      await run.during(6000);
+    });
+  });
+}
+
+/** The replicas that are to stay have rotted unread when the operator lowers the count (O-10). */
+async function trimAfterRot(context: FaultContext): Promise<void> {
+  const { run, random } = context;
+  if (run.nodes.length < 3) return;
+  for (const machine of random.shuffle(run.nodes).slice(1)) flipBits(context, machine, 2);
+  await run.during(1200);
+  if (!run.isHealing) await setReplicas(run, pick(random, [1, 2]));
+}
+
+/** One of three members is down, and the operator tries to remove another (O-23). */
+async function removeBesideDown(context: FaultContext): Promise<void> {
+  const { run, random, machine, tell } = context;
+  const members = () => run.nodes.filter(({ isMember }) => isMember);
+  if (members().length !== 3 || !(await context.alone()) || members().length !== 3) return;
+  const nodeId = random.pick(members().filter((other) => other !== machine))?.node?.id;
+  if (nodeId === undefined || !machine.isMember) return;
+  tell(`${machine.host} is down, and the operator tries to remove another member`);
+  await whileDown([machine], anyEnd(random), async () => {
+    await run.sleep(random.below(2000));
+    for (const group of ['om', 'scm'] as const) {
+      const { error } = await command(run, ({ cluster }) =>
+        group === 'om'
+          ? cluster.om.call('checkRemoval', { nodeId })
+          : cluster.scm.call('checkRemoval', { nodeId }),
+      );
+      if (isStoreError(error, 'PreconditionFailed')) run.reach('removal refused');
+      if (error !== undefined) continue;
+      run.fail('availability', `the ${group} permits a removal that leaves no running majority`);
+    }
+  });
+}
+
+export const COINCIDENCES: readonly Fault[] = [
+  { name: 'kill after a write', weight: 12, run: killAfterWrite },
+  { name: 'crash in a database copy', weight: 7, run: crashInCopy },
+  { name: 'failed fsync in a compaction', weight: 8, run: failCompaction },
+  { name: 'failed fsync in a copy', weight: 6, run: failCopy },
+  { name: 'lost logs beside a node that is down', weight: 6, run: loseLogs },
+  { name: 'lower replica count after flipped bits', weight: 6, run: trimAfterRot },
+  { name: 'removal beside a member that is down', weight: 4, run: removeBesideDown },
+];

@@ -1,0 +1,59 @@
+/** The SCM commands nothing that its rules forbid, whether or not the datanode would obey. */
+import { CONTAINERS, originOf } from '#src/datanode/storage/rows.js';
+import { numberKey } from '#src/db/keys.js';
+import type { DatanodeCommand, Heartbeat, HeartbeatReply } from '#src/rpc/scm-api.js';
+import { CONTAINERS as SCM_CONTAINERS } from '#src/scm/rows.js';
+import type { Observer } from '../observer.js';
+import type { Run } from '../run.js';
+import { TRIM_DELAY_MS } from '../settings.js';
+import type { Machine } from '../world/machine.js';
+import { durableRow } from './index-rows.js';
+
+export function commands(run: Run): Observer {
+  /** When each node first reported each container as closed. */
+  const closedAtMs = new Map<string, number>();
+
+  /** O-18. A heartbeat that has the replica tells the SCM of its origin. */
+  const isForeign = (machine: Machine, containerId: number): boolean => {
+    const key = numberKey(containerId);
+    const replica = durableRow(machine, ['datanode', CONTAINERS], key);
+    const origin = replica?.state === 'closed' ? originOf(replica) : undefined;
+    if (origin === undefined) return false;
+    const rows = run.nodes.flatMap((one) => durableRow(one, ['scm', SCM_CONTAINERS], key) ?? []);
+    return rows.length > 0 && rows.every(({ pipelineId }) => pipelineId !== origin);
+  };
+
+  const problemOf = (machine: Machine, command: DatanodeCommand): string | undefined => {
+    if (!('containerId' in command)) return undefined;
+    const { containerId } = command;
+    if (run.repeatsIds && command.kind !== 'closeContainer' && isForeign(machine, containerId)) {
+      return 'its replica has another origin';
+    }
+    // O-10: an earlier command to delete one of those must have had the time to take effect.
+    const fresh = (command.kind === 'deleteContainer' ? (command.keptOn ?? []) : []).find(
+      ({ id }) => run.nowMs - (closedAtMs.get(`${id} ${containerId}`) ?? run.nowMs) < TRIM_DELAY_MS,
+    );
+    return fresh && `the replica that stays at ${fresh.address} has only just been reported`;
+  };
+
+  return {
+    onCall(from, { method, args }, reply) {
+      if (method !== 'heartbeat' || from === undefined) return;
+      const { node, replicas } = args as Heartbeat;
+      for (const { containerId, state } of replicas) {
+        const name = `${node.id} ${containerId}`;
+        if (state === 'closed' && !closedAtMs.has(name)) closedAtMs.set(name, run.nowMs);
+        if (run.repeatsIds && isForeign(from, containerId)) run.reach('replica of another origin');
+      }
+      const check = (result: unknown): void => {
+        for (const command of (result as HeartbeatReply).commands) {
+          const problem = problemOf(from, command);
+          if (problem === undefined) continue;
+          run.fail('safe commands', `${from.host} gets ${JSON.stringify(command)}, and ${problem}`);
+        }
+      };
+      // The datanode gets the failure.
+      reply.then(check, () => undefined);
+    },
+  };
+}

@@ -1,0 +1,149 @@
+/**
+ * The small files and the folders of a node change in an order that survives a power failure at any
+ * step. `index-order.ts` has the same for blocks and logs.
+ */
+import { posix } from 'node:path';
+import { SimInode } from 'kontiki/internal/simulator';
+import { APPLIED, CONTAINERS, INDEX_ID, MARKS, PIPELINES } from '#src/datanode/storage/rows.js';
+import { numberKey } from '#src/db/keys.js';
+import type { Observer } from '../observer.js';
+import type { Run } from '../run.js';
+import { HOME, type Machine } from '../world/machine.js';
+import { changesOf, durableRow } from './index-rows.js';
+
+const NAME = 'order of writes';
+/** Far above the time for a series of renames into one folder. */
+const FSYNC_WITHIN_MS = 50;
+
+/** The library orders its own files, and the name of a copied block is fsynced with the index. */
+const isStoreFile = (path: string): boolean => !/\/raft\/|\.block\.new$/.test(path);
+
+/** A node fsyncs the folder into which it has renamed a file, before it creates another there. */
+export function renames(run: Run): Observer {
+  /** For each process, the last target in each folder whose fsync has not begun. */
+  const unsynced = new WeakMap<object, Map<string, string>>();
+  const check = (machine: Machine, folder: string): void => {
+    const path = unsynced.get(machine.process ?? run)?.get(folder);
+    if (path === undefined || machine.locate(folder)[0].hasFailed) return;
+    run.fail(NAME, `${machine.host} has renamed a file to ${path}, and does not fsync its folder`);
+  };
+  return {
+    onRenamed(machine, from, to) {
+      const { process } = machine;
+      if (process === undefined || !isStoreFile(from)) return;
+      const folder = posix.dirname(to);
+      const targets = unsynced.get(process) ?? new Map<string, string>();
+      unsynced.set(process, targets.set(folder, to));
+      // The second timer gives a process that was paused meanwhile its time.
+      const later = (action: () => void) => process.timers.schedule(FSYNC_WITHIN_MS, action);
+      later(() => later(() => targets.get(folder) === to && check(machine, folder)));
+    },
+    onDirectorySync: ({ process }, path) => unsynced.get(process ?? run)?.delete(path),
+    onCreate: (machine, path) => check(machine, posix.dirname(path)),
+  };
+}
+
+/** Nothing is put on a disk for a container, a pipeline or an index that a crash could forget. */
+export function rowsBeforeFiles(run: Run): Observer {
+  const fail = ({ host }: Machine, path: string, what: string): void =>
+    run.fail(NAME, `${host} writes ${path} before its index durably has ${what}`);
+  return {
+    onCreate(machine, path) {
+      if (!machine.databases.has('datanode')) return;
+      const [, containerId] = /\/containers\/(\d+)\/[^/]+$/.exec(path) ?? [];
+      const [, pipelineId] = /\/datanode\/raft\/([^/]+)\/current\//.exec(path) ?? [];
+      if (containerId !== undefined && machine.has(posix.dirname(path))) {
+        const row = durableRow(machine, ['datanode', CONTAINERS], numberKey(Number(containerId)));
+        if (row === undefined) fail(machine, path, 'that container');
+      } else if (pipelineId && !durableRow(machine, ['datanode', PIPELINES], pipelineId)) {
+        fail(machine, path, 'that pipeline');
+      } else if (path.endsWith('/disk.json.new')) {
+        if (!durableRow(machine, ['datanode', INDEX_ID], '')) fail(machine, path, 'an id');
+      }
+    },
+    onLog(machine, _level, message) {
+      const [, group = '', index] = /group-(\w+).*took a snapshot at (\d+)/.exec(message) ?? [];
+      if (index === undefined) return;
+      const [volume, path] = machine.locate(`${HOME}/datanode/raft`);
+      const names = volume.tree.find(path) ? [...volume.tree.folder(path).entries.keys()] : [];
+      const id = names.find((name) => name.endsWith(group.toLowerCase()));
+      if (id === undefined) return;
+      run.reach('snapshot of a pipeline taken');
+      if ((durableRow(machine, ['datanode', APPLIED], id)?.index ?? -1) >= Number(index)) return;
+      run.fail(NAME, `${machine.host} has a snapshot of ${id} at ${index} that is not durable`);
+    },
+  };
+}
+
+/** Whatever mark a crash leaves on a disk, the index lists it. Each start makes a new one (O-13). */
+export function diskMarks(run: Run): Observer {
+  /** The marks that disks bore when their nodes became ready. */
+  const earlier = new Set<string>();
+  const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
+  return {
+    onRename(machine, path, file) {
+      if (!path.endsWith('/mark.new')) return;
+      const id = machine.diskIdAt(posix.dirname(path)) ?? '';
+      if (durableRow(machine, ['datanode', MARKS], id)?.includes(textOf(file.content))) return;
+      run.fail(NAME, `${machine.host} renames ${path} before its index durably lists that mark`);
+    },
+    onBatch(machine, database, batch) {
+      for (const [id, marks] of database === 'datanode' ? changesOf(batch, MARKS) : []) {
+        const disk = machine.diskPaths.find((path) => machine.diskIdAt(path) === id);
+        if (disk === undefined || marks?.length !== 1) continue;
+        const [volume, path] = machine.locate(`${disk}/mark`);
+        const file = volume.tree.findDurable(path);
+        if (file instanceof SimInode && textOf(file.durable) === marks[0]) continue;
+        run.fail(
+          NAME,
+          `${machine.host} drops the old mark of ${disk} before the new one is durable`,
+        );
+      }
+    },
+    onReady(machine) {
+      if (machine.isMishandled || !machine.node?.roles.includes('datanode')) return;
+      for (const disk of machine.blockPaths) {
+        if (machine.locate(disk)[0].isHarmed || machine.home.isHarmed) continue;
+        const mark = machine.textOf(`${disk}/mark`);
+        if (mark !== undefined && !earlier.has(mark)) earlier.add(mark);
+        else run.fail(NAME, `${machine.host} has started, and ${disk} has no new mark`);
+      }
+    },
+  };
+}
+
+/** A database is never replaced by an empty one, nor dropped before its replacement is durable. */
+export function databases(run: Run): Observer {
+  const indexIds = new Map<string, string>();
+  /** The machines whose present process has marked a database as corrupt, with the mark's path. */
+  const marks = new WeakMap<object, string>();
+  return {
+    onBatch(machine, database, batch) {
+      for (const [, id] of database === 'datanode' ? changesOf(batch, INDEX_ID) : []) {
+        const { nodeId = '' } = machine;
+        if ((indexIds.get(nodeId) ?? id) === id) continue;
+        run.fail('one history', `${machine.host} has begun a second block index as the same node`);
+      }
+    },
+    onReady(machine) {
+      const id = durableRow(machine, ['datanode', INDEX_ID], '');
+      if (id !== undefined) indexIds.set(machine.nodeId ?? '', id);
+    },
+    onRemoval({ machine, volume, path }) {
+      const [, directory] = /^(.*\/db)\.replaced\//.exec(path) ?? [];
+      if (directory === undefined || volume.isDurable(directory)) return;
+      run.fail(NAME, `${machine.host} removes ${path} before ${directory} is durable`);
+    },
+    onCreate({ process }, path) {
+      if (path.endsWith('/db/CORRUPT')) marks.set(process ?? run, path);
+    },
+    onLog(machine, _level, message) {
+      const mark = marks.get(machine.process ?? run);
+      if (mark === undefined || !message.includes('is being rebuilt')) return;
+      marks.delete(machine.process ?? run);
+      const [volume, path] = machine.locate(mark);
+      if (!volume.isDurable(path))
+        run.fail(NAME, `${machine.host} relies on ${mark} before its fsync`);
+    },
+  };
+}
