@@ -89,6 +89,25 @@ const ROWS: readonly Row[] = [
     'memberFindings({ om: omGroup, scm: scmGroup, storage, clock, replies })',
     '[]',
   ],
+  [
+    'a tombstone covers blocks that were committed after it',
+    'scm/lifecycle.ts',
+    'report.commitSequenceId <= commitSequenceId',
+    'true',
+  ],
+  [
+    'a start gives the disks no new mark',
+    'datanode/storage/store.ts',
+    'this.disks.renewMarks()',
+    'Promise.resolve()',
+  ],
+  [
+    'a disk gets its new mark before the index lists it',
+    'datanode/disk/disk-marks.ts',
+    '[old, next]',
+    '[old]',
+  ],
+  ['safe-to-stop ignores the containers', 'scm/safety.ts', 'endangered > 0', 'false'],
   ['fsck names no lost key', 'client/fsck.ts', 'lostKeys(cluster.om, lost, options.signal)', '[]'],
 ];
 

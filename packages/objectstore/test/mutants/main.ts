@@ -1,15 +1,20 @@
 /** The command `npm run mutants -- --store`. */
 import { Command, InvalidArgumentError } from 'commander';
 import { messageOf } from '#src/model/errors.js';
+import { drawScenario } from '../sim/scenario.js';
+import { describeTimeline, describeVerdict } from '../sim/timeline.js';
+import { type Exception, exceptionsAmong } from './exceptions.js';
 import { fixMutants } from './fixes.js';
 import { mechanicalMutants } from './mechanical.js';
 import type { Mutant } from './mutant.js';
-import { loadProgram } from './program.js';
+import { mayShow } from './occasions.js';
+import { loadProgram, passes } from './program.js';
 
 interface Options {
   readonly seeds: number;
   readonly from: number;
   readonly list?: true;
+  readonly shrink?: true;
 }
 
 const print = (text: string): void => void process.stdout.write(`${text}\n`);
@@ -24,27 +29,41 @@ const command = new Command('npm run mutants -- --store')
   .argument('[text...]', 'runs only the mutants whose titles contain one of these')
   .option('--seeds <count>', 'how many seeds a mutant may survive', wholeNumber, 200)
   .option('--from <seed>', 'the first seed', wholeNumber, 1)
+  .option('--shrink', 'prints the shortest timeline found for each mutant')
   .option('--list', 'prints the titles');
 
 /**
  * Each seed first runs without a mutant. That shows which mutants it reaches, and a seed that fails
  * even so counts for none.
  */
-async function search(mutants: readonly Mutant[], { seeds, from }: Options): Promise<boolean> {
+async function search(
+  mutants: readonly Mutant[],
+  { seeds, from, shrink }: Options,
+): Promise<boolean> {
   Error.stackTraceLimit = 0;
-  const { runSeed } = await loadProgram(mutants);
+  const { runSeed, shrinkScenario } = await loadProgram(mutants);
   /** How many seeds each remaining mutant has survived. */
   const alive = new Map(mutants.map((_, number) => [number, 0]));
   for (let seed = from; seed < from + seeds && alive.size > 0; seed++) {
+    const scenario = drawScenario(seed);
+    const candidates = [...alive].filter(([number]) =>
+      mayShow(mutants[number] as Mutant, scenario),
+    );
+    if (candidates.length === 0) continue;
     const control = await runSeed(seed);
-    if (control.violation !== undefined) print(`seed ${seed} fails without a mutant`);
-    for (const [number, survived] of control.violation === undefined ? alive : []) {
+    if (control.violation !== undefined)
+      print(`seed ${seed} fails without a mutant: ${control.violation.message}`);
+    for (const [number, survived] of control.violation === undefined ? candidates : []) {
       if (!control.reached.has(number)) continue;
       const { violation } = await runSeed(seed, number);
       alive.set(number, survived + 1);
       if (violation === undefined) continue;
       alive.delete(number);
-      print(`found by seed ${seed} (${violation.invariant}): ${mutants[number]?.title}`);
+      print(`found by seed ${seed}: ${mutants[number]?.title}`);
+      print(`  ${violation.invariant}: ${violation.message.split('\n')[0]}`);
+      if (!shrink) continue;
+      const { result } = await shrinkScenario(scenario, number);
+      print(`${describeTimeline(result)}\n${describeVerdict(result)}`);
     }
   }
   for (const [number, survived] of alive) {
@@ -52,20 +71,38 @@ async function search(mutants: readonly Mutant[], { seeds, from }: Options): Pro
       `${survived === 0 ? 'never reached' : `survived ${survived}`}: ${mutants[number]?.title}`,
     );
   }
-  print(`${mutants.length - alive.size} of ${mutants.length} found`);
+  print(`${mutants.length - alive.size} of ${mutants.length} found by the simulator`);
   return alive.size === 0;
+}
+
+/** The test that an exception names must pass without its mutant, and fail with it. */
+async function checkException(mutant: Mutant, { reason, test }: Exception): Promise<boolean> {
+  const isFound = test !== undefined && (await passes(test)) && !(await passes(test, mutant));
+  const verdict = test ? `${isFound ? 'found' : 'NOT FOUND'} by ${test[0]}` : 'changes nothing';
+  print(`${verdict}: ${mutant.title}\n  ${reason}`);
+  return isFound || test === undefined;
 }
 
 async function main(): Promise<boolean> {
   const options = command.parse().opts<Options>();
   const { args } = command;
-  const mutants = [...mechanicalMutants(), ...fixMutants()].filter(
+  const all = [...mechanicalMutants(), ...fixMutants()];
+  const exceptions = exceptionsAmong(all);
+  const mutants = all.filter(
     ({ title }) => args.length === 0 || args.some((text) => title.includes(text)),
   );
   if (mutants.length === 0) throw new Error('no mutant has such a title; --list prints them');
-  if (options.list !== true) return await search(mutants, options);
-  for (const { title } of mutants) print(title);
-  return true;
+  if (options.list) {
+    for (const { title } of mutants) print(title);
+    return true;
+  }
+  const simulated = mutants.filter((mutant) => !exceptions.has(mutant));
+  let isComplete = simulated.length === 0 || (await search(simulated, options));
+  for (const mutant of mutants) {
+    const exception = exceptions.get(mutant);
+    if (exception !== undefined && !(await checkException(mutant, exception))) isComplete = false;
+  }
+  return isComplete;
 }
 
 try {

@@ -4,9 +4,9 @@ import { type Mutant, readSource, simulatedSources } from './mutant.js';
 
 const SYNCS = /^(sync|datasync|syncDirectory|syncLater|syncFiles|flush|writeThrough)$/;
 const DELETIONS =
-  /^(unlink|removeTree|removeFile|removeBlockFiles|purge|deleteContainer|dropDeletions)$/;
+  /^(unlink|removeTree|removeFile|removeBlockFiles|purge|deleteContainer|forgetDeletions)$/;
 /** The decisions of the SCM that do nothing but permit a deletion. */
-const PERMITS = /^(chooseReplicasToKeep|chooseExcess|isEmpty|lastDroppableDeletion)$/;
+const PERMITS = /^(chooseReplicasToKeep|chooseExcess|isEmpty)$/;
 
 function calleeOf(node: ts.Node): string {
   if (!ts.isCallExpression(node)) return '';
@@ -19,8 +19,11 @@ function* descendants(node: ts.Node): Generator<ts.Node> {
   for (const child of node.getChildren()) yield* descendants(child);
 }
 
+/** To clean up its own temporary file is no deletion. */
 const deletes = (node: ts.Node): boolean =>
-  [...descendants(node)].some((one) => DELETIONS.test(calleeOf(one)));
+  [...descendants(node)].some(
+    (one) => DELETIONS.test(calleeOf(one)) && !one.getText().endsWith('.new`)'),
+  );
 
 function leaves(statement: ts.Statement): boolean {
   const last = ts.isBlock(statement) ? statement.statements.at(-1) : statement;
@@ -53,7 +56,8 @@ function* mutantsOf(source: string): Generator<Mutant> {
     const [start, end] = [node.getStart(), node.getEnd()];
     const { line } = file.getLineAndCharacterOfPosition(start);
     const text = node.getText().replace(/\s+/g, ' ').slice(0, 70);
-    return { title: `${kind} ${source}:${line + 1} ${text}`, source, start, end, replacement };
+    const title = `${kind} ${source}:${line + 1} ${functionOf(node)}: ${text}`;
+    return { title, source, start, end, replacement };
   };
   for (const node of descendants(file)) {
     const callee = calleeOf(node);

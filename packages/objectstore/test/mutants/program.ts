@@ -1,17 +1,20 @@
+import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { build, type Plugin } from 'esbuild';
+import type { NamedTest } from './exceptions.js';
 import { type Mutant, readSource, SOURCES } from './mutant.js';
 
 const HOME = fileURLToPath(new URL('..', SOURCES));
 const SWITCHES = JSON.stringify(join(HOME, 'test/mutants/switches.ts'));
+const TEST_TIMEOUT_MS = 120_000;
 
 /** Wraps the expression of each mutant in its switch. Expressions may lie within each other. */
 function withSwitches(source: string, mutants: readonly Mutant[]): string {
   const insertions = mutants.flatMap(({ start, end, replacement, ...mutant }, number) => {
     if (mutant.source !== source) return [];
-    const [before, after] = /^(true|false)$/.test(replacement)
+    const [before, after] = /^(true|false)$| !== /.test(replacement)
       ? [`$mutants.guard(${number}, `, `, ${replacement})`]
       : [`($mutants.isActive(${number}) ? ${replacement} : `, ')'];
     return [
@@ -45,25 +48,49 @@ function mutating(mutants: readonly Mutant[]): Plugin {
   };
 }
 
-/** Builds and loads a copy of the simulator and the store with these mutants, all switched off. */
-export async function loadProgram(mutants: readonly Mutant[]): Promise<typeof import('./runs.js')> {
+/** Builds a program with these mutants, which exists while `use` runs. */
+async function withProgram<Result>(
+  code: string,
+  mutants: readonly Mutant[],
+  use: (file: string) => Result,
+): Promise<Awaited<Result>> {
   // Below the package, so that the program finds the package's dependencies.
   const cache = join(HOME, 'node_modules/.cache');
   mkdirSync(cache, { recursive: true });
   const folder = mkdtempSync(join(cache, 'mutants-'));
-  const outfile = join(folder, 'runs.mjs');
+  const outfile = join(folder, 'program.mjs');
   try {
     await build({
-      ...{ entryPoints: [join(HOME, 'test/mutants/runs.ts')], outfile, bundle: true },
+      ...{ stdin: { contents: code, resolveDir: HOME }, outfile, bundle: true },
       ...{ format: 'esm', platform: 'node', target: 'es2022', packages: 'external' },
       tsconfigRaw: {},
       plugins: [mutating(mutants)],
     });
-    const program = await import(pathToFileURL(outfile).href);
-    // The first run loads what the store imports lazily, which needs the folder.
-    await program.runSeed(0);
-    return program;
+    return await use(outfile);
   } finally {
     rmSync(folder, { recursive: true });
   }
+}
+
+/** Builds and loads a copy of the simulator and the store with these mutants, all switched off. */
+export function loadProgram(mutants: readonly Mutant[]): Promise<typeof import('./runs.js')> {
+  return withProgram("export * from './test/mutants/runs.ts';", mutants, async (file) => {
+    const program = await import(pathToFileURL(file).href);
+    // The first run loads what the store imports lazily, which needs the folder.
+    await program.runSeed(0);
+    return program;
+  });
+}
+
+/** Whether the tests of a file below `src/` whose titles contain `title` pass. */
+export function passes([source, title]: NamedTest, mutant?: Mutant): Promise<boolean> {
+  const code = `import { switches } from ${SWITCHES};
+    import ${JSON.stringify(`./src/${source}`)};
+    switches.active = 0;`;
+  return withProgram(code, mutant === undefined ? [] : [mutant], (file) => {
+    const options = { stdio: 'ignore', timeout: TEST_TIMEOUT_MS } as const;
+    return (
+      spawnSync(process.execPath, [`--test-name-pattern=${title}`, file], options).status === 0
+    );
+  });
 }

@@ -1,6 +1,7 @@
 /** The entry point of the program with the mutants. */
 import type { Violation } from '../sim/run.js';
-import { drawScenario } from '../sim/scenario.js';
+import { drawScenario, type Scenario } from '../sim/scenario.js';
+import { shrink } from '../sim/shrink.js';
 import { simulate } from '../sim/simulate.js';
 import { switches } from './switches.js';
 
@@ -8,6 +9,13 @@ export interface Outcome {
   readonly violation: Violation | undefined;
   /** The mutants that make a difference in this run. */
   readonly reached: ReadonlySet<number>;
+}
+
+/** The simplest scenario found in which the mutant violates the same invariant as in this one. */
+export async function shrinkScenario(given: Scenario, mutant: number) {
+  switches.active = mutant;
+  const scenario = await shrink(given, (await simulate(given)).violation?.invariant ?? '');
+  return { scenario, result: await simulate(scenario) };
 }
 
 export async function runSeed(seed: number, mutant?: number): Promise<Outcome> {

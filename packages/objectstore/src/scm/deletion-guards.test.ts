@@ -1,0 +1,63 @@
+/** The guards whose absence the simulator does not show; `test/mutants/exceptions.ts` says why. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { ReplicaReport } from '../rpc/scm-api.js';
+import { isDeletable, isEmpty } from './lifecycle.js';
+import { chooseReplicasToKeep } from './repair.js';
+import { type ContainerReplicas, classifyReplicas } from './replicas.js';
+import type { ContainerRow } from './rows.js';
+import { DEFAULT_SCM_SETTINGS } from './settings.js';
+import { newNode } from './state.js';
+
+const EMPTY: ReplicaReport = {
+  ...{ containerId: 1, state: 'closed', commitSequenceId: 10 },
+  ...{ usedBytes: 0, blockCount: 0, deletionSequence: 0 },
+};
+
+/** A closed container that should have two replicas, with one node for each report. */
+function replicasWith(
+  reports: readonly (Partial<ReplicaReport> & { isReplicating?: true })[],
+  change: Partial<ContainerRow> = {},
+): ContainerReplicas {
+  const nodes = reports.map(({ isReplicating, ...report }, n) => {
+    const row = { id: `${n}`, address: `n${n}:1`, service: 'inService', isDead: false } as const;
+    const node = { ...newNode(row, 0), hasReported: true };
+    node.replicas.set(1, { ...EMPTY, ...report });
+    if (isReplicating) node.replications.set(1, 0);
+    return [row.id, node] as const;
+  });
+  const row: ContainerRow = {
+    ...{ id: 1, state: 'closed', pipelineId: 'p', memberCount: 2 },
+    ...{ droppedDeletion: 0, lastDeletion: 0, pendingBlocks: 0, ...change },
+  };
+  const view = { settings: DEFAULT_SCM_SETTINGS, nowMs: 0, replicas: 2, nodes: new Map(nodes) };
+  return classifyReplicas(
+    { ...view, pipelines: new Map(), containers: new Map() },
+    {
+      ...{ row, sinceMs: 0, health: 'healthy', holders: [], isCorrupt: false },
+      ...{ toKeep: undefined, auditId: 0, audit: undefined },
+    },
+  );
+}
+
+test('an empty container stays while its replicas may not show all its blocks (O-11)', () => {
+  assert.equal(isEmpty(replicasWith([{}, {}])), true);
+  assert.equal(isEmpty(replicasWith([{}, {}], { needsAudit: true })), false);
+  assert.equal(isEmpty(replicasWith([{}, { isReplicating: true }])), false);
+  assert.equal(isEmpty(replicasWith([{}, {}], { forced: { commitSequenceIds: [10] } })), false);
+  assert.equal(isEmpty(replicasWith([{ isCorrupt: true }])), false);
+});
+
+test('no replicas are chosen to stay during a repair, or if too few are intact (O-10)', () => {
+  const corrupt = { isCorrupt: true };
+  assert.deepEqual(chooseReplicasToKeep(replicasWith([{}, corrupt, {}]))?.nodeIds, ['0', '2']);
+  assert.equal(chooseReplicasToKeep(replicasWith([{}, {}, { isReplicating: true }])), undefined);
+  assert.equal(chooseReplicasToKeep(replicasWith([{}, corrupt, corrupt])), undefined);
+});
+
+test('a tombstone covers no replica with blocks that were committed after it (O-11)', () => {
+  const tombstone = { id: 1, commitSequenceId: 10 };
+  assert.equal(isDeletable(tombstone, { ...EMPTY, blockCount: 1 }), true);
+  assert.equal(isDeletable(tombstone, { ...EMPTY, commitSequenceId: 11 }), true);
+  assert.equal(isDeletable(tombstone, { ...EMPTY, blockCount: 1, commitSequenceId: 11 }), false);
+});

@@ -1,0 +1,115 @@
+/** The mutants that the simulator cannot find, each with the reason. */
+import type { Mutant } from './mutant.js';
+
+/** A file below `src/`, and a part of a test's title. */
+export type NamedTest = readonly [source: string, title: string];
+
+export interface Exception {
+  /** How the mutant's title begins, without its line number. */
+  readonly mutant: string;
+  readonly reason: string;
+  /** Finds it instead. Only a mutant that changes nothing that can be observed has none. */
+  readonly test?: NamedTest;
+}
+
+const EXCEPTIONS: readonly Exception[] = [
+  {
+    mutant: 'sync db/database.ts capacity:',
+    reason: 'No run has 65,536 changes pending.',
+    test: ['db/flushes.test.ts', 'a writer that is too far ahead'],
+  },
+  {
+    mutant: 'sync db/database.ts discardBelow:',
+    reason: 'It bounds the memory of a batch. The rows are unused, so a crash may bring them back.',
+    test: ['db/flushes.test.ts', 'discarded rows'],
+  },
+  {
+    mutant: 'sync db/database.ts close:',
+    reason: 'Without it a stop is a crash, which the store survives by replaying its logs.',
+    test: ['db/flushes.test.ts', 'a close stores'],
+  },
+  {
+    mutant: 'sync db/database.ts #commit:',
+    reason: 'It bounds memory and replay. Whatever relies on a change flushes it first.',
+    test: ['db/flushes.test.ts', 'without being asked'],
+  },
+  {
+    mutant: 'sync db/database.ts #check:',
+    reason: 'A database that this release creates has its format before it has its name.',
+    test: ['db/flushes.test.ts', 'a database without rows'],
+  },
+  {
+    mutant: 'sync db/copy.ts start:',
+    reason: 'Without it the copy is of a moment up to a second earlier, and the log has the rest.',
+    test: ['db/flushes.test.ts', 'a copy has'],
+  },
+  {
+    mutant: 'sync db/copy.ts installCopy:',
+    reason: 'A node opens the database next, and that fsyncs the same folder.',
+    test: ['db/flushes.test.ts', 'an installed copy'],
+  },
+  {
+    mutant: 'guard db/database.ts openRows: exists',
+    reason: 'It only saves the removal of a folder that does not exist.',
+  },
+  {
+    mutant: 'guard datanode/storage/deletion.ts removeBlockFiles:',
+    reason: 'It only saves a flush when there is no file to remove.',
+  },
+  {
+    mutant: 'guard datanode/write/pipelines.ts #seal: container.row.state',
+    reason: 'It only saves tasks: each checks the state again, and `purge` checks the pipeline.',
+  },
+  {
+    mutant: 'guard datanode/storage/deletion.ts compact: (index.get',
+    reason: 'It only saves work: to compact a pack that is mostly live is safe.',
+    test: ['datanode/guards.test.ts', 'mostly live'],
+  },
+  {
+    mutant: 'sync datanode/write/entry-data.ts #store:',
+    reason: "Only Ozone's clients write chunks without checksums.",
+    test: ['datanode/guards.test.ts', 'without a checksum'],
+  },
+  {
+    mutant: 'guard datanode/commands.ts #deleteContainer:',
+    reason: 'It is a second defence: the SCM sends no command for a replica of another origin.',
+    test: ['datanode/guards.test.ts', 'another origin'],
+  },
+  {
+    mutant: 'guard scm/lifecycle.ts isEmpty: row.state',
+    reason: 'The other guards imply it, unless a restore has hidden blocks from every replica.',
+    test: ['scm/deletion-guards.test.ts', 'an empty container stays'],
+  },
+  {
+    mutant: 'guard scm/lifecycle.ts isEmpty: !intact',
+    reason: 'It needs a forced close whose replicas are emptied before a later one returns.',
+    test: ['scm/deletion-guards.test.ts', 'an empty container stays'],
+  },
+  {
+    mutant: 'guard scm/repair.ts chooseReplicasToKeep: row.state',
+    reason: 'It only delays a deletion that the check of the replicas that stay makes safe.',
+    test: ['scm/deletion-guards.test.ts', 'no replicas are chosen'],
+  },
+  {
+    mutant: 'guard scm/repair.ts chooseReplicasToKeep: nodes.length',
+    reason: 'Too small a choice is made anew each time, so its delay never ends.',
+    test: ['scm/deletion-guards.test.ts', 'no replicas are chosen'],
+  },
+  {
+    mutant: 'rule a tombstone covers',
+    reason: 'It needs a restored SCM that deletes a container while a later replica is away.',
+    test: ['scm/deletion-guards.test.ts', 'a tombstone covers'],
+  },
+];
+
+/** Throws for an exception that does not name exactly one of all mutants. */
+export function exceptionsAmong(mutants: readonly Mutant[]): Map<Mutant, Exception> {
+  return new Map(
+    EXCEPTIONS.map((exception) => {
+      const isNamed = ({ title }: Mutant) => title.replace(/:\d+/, '').startsWith(exception.mutant);
+      const [mutant, ...others] = mutants.filter(isNamed);
+      if (mutant !== undefined && others.length === 0) return [mutant, exception];
+      throw new Error(`exceptions.ts must name exactly one mutant with: ${exception.mutant}`);
+    }),
+  );
+}
