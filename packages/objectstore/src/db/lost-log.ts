@@ -1,23 +1,27 @@
 /**
- * A member creates its Raft directory before its database. A database without one has therefore
- * lost it, and the member would forget its votes and the entries that it has acknowledged. Only a
- * restore makes a database first, and leaves a file that says so.
+ * A database without its Raft directory has lost it, and the member would forget its votes and the
+ * entries that it has acknowledged. Only a first start and a restore make a database before that
+ * directory is durable, and they leave a file that says so.
  */
 import type { VirtualFileSystem } from 'kontiki';
 import { StoreError } from '../model/errors.js';
+import { createDirectory, type StoreFileSystem } from '../rpc/file-system.js';
 
 const AWAITS_LOG = 'awaits-log';
 
 /** `directory` is that of the role, and `logs` are the places where its Raft directory may be. */
 export async function refuseWithoutLog(
-  fs: VirtualFileSystem,
+  fs: StoreFileSystem,
   directory: string,
   logs: readonly string[],
 ): Promise<void> {
-  if (!(await fs.exists(`${directory}/db`)) || (await fs.exists(`${directory}/${AWAITS_LOG}`)))
-    return;
+  if (await fs.exists(`${directory}/${AWAITS_LOG}`)) return;
   for (const log of logs) {
     if ((await fs.exists(`${log}/current`)) && (await fs.list(`${log}/current`)).length > 0) return;
+  }
+  if (!(await fs.exists(`${directory}/db`))) {
+    await createDirectory(fs, directory);
+    return await noteLogAwaited(fs, directory);
   }
   throw new StoreError(
     'Corrupt',
@@ -32,6 +36,15 @@ export async function noteLogAwaited(fs: VirtualFileSystem, directory: string): 
   await fs.syncDirectory(directory);
 }
 
-export async function noteLogCreated(fs: VirtualFileSystem, directory: string): Promise<void> {
-  if (await fs.exists(`${directory}/${AWAITS_LOG}`)) await fs.unlink(`${directory}/${AWAITS_LOG}`);
+/** The library leaves the name of a new log's first file unsynced until the member votes. */
+export async function noteLogCreated(
+  fs: VirtualFileSystem,
+  directory: string,
+  logs: readonly string[],
+): Promise<void> {
+  if (!(await fs.exists(`${directory}/${AWAITS_LOG}`))) return;
+  for (const log of logs) {
+    if (await fs.exists(`${log}/current`)) await fs.syncDirectory(`${log}/current`);
+  }
+  await fs.unlink(`${directory}/${AWAITS_LOG}`);
 }

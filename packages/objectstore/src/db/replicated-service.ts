@@ -111,7 +111,7 @@ export class ReplicatedService<CommandApi, QueryApi> {
     const logs = roots.map((root) => `${root}/${this.#member.groupId.uuid}`);
     await refuseWithoutLog(fileSystem, directory, logs);
     await this.raft.start();
-    await noteLogCreated(fileSystem, directory);
+    await noteLogCreated(fileSystem, directory, logs);
     this.#repair.digests.start();
     this.#checkHealth();
   }
