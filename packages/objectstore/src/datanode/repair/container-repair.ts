@@ -191,6 +191,7 @@ export class ContainerRepair {
       deletionSequence: canReplay ? earlier : Math.max(own, first.deletionSequence),
       logEnd: undefined,
       isCorrupt: this.#lost.length > 0 ? true : undefined,
+      isUnsynced: undefined,
       isUntidy: true,
       scrubbedAtMs: runtime.clock.wallTimeMs(),
     });
@@ -253,7 +254,8 @@ export class ContainerRepair {
       await container.preserve();
       await setAside(environment, container, `${localId}.block`);
     }
-    let isIntact = agrees && local.length === lengthOf(chunks);
+    // After a failed fsync, a block that can be read is written again as well.
+    let isIntact = agrees && local.length === lengthOf(chunks) && !container.row.isUnsynced;
     for (const piece of isIntact ? piecesOf(wanted) : []) {
       isIntact &&= (await readLocal(piece)) !== undefined;
     }

@@ -114,7 +114,8 @@ export async function compact(environment: Environment, container: Container): P
     if (index.get(PACKS, key) !== undefined) continue;
     // This fsyncs the new pack, and then the index.
     await index.flush();
-    if (container.disk === undefined) break;
+    // After a failed fsync, the old pack may have the only durable copies until the repair.
+    if (container.disk === undefined || container.row.isUnsynced === true) break;
     const isUnused = index.get(PACKS, key) === undefined;
     assertRule(isUnused, 'O-8', `pack ${pack} of container ${container.id} is still in use`);
     if (isDoubtful(container, `${pack}.pack`))

@@ -49,6 +49,8 @@ export interface ContainerRow {
   readonly deletionSequence: number;
   readonly logEnd?: TermIndex | undefined;
   readonly isCorrupt?: boolean | undefined;
+  /** An fsync has failed, so bytes that can be read may not be on the disk. */
+  readonly isUnsynced?: boolean | undefined;
   /** It may have files, records or tombstones that nothing needs. */
   readonly isUntidy?: boolean | undefined;
   /** No record of a log entry that is not applied yet comes before this one. */

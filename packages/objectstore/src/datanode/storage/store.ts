@@ -117,7 +117,7 @@ export class Store {
       ...{ usedBytes: 0, blockCount: 0, idSum: 0, commitSequenceId: 0, deletionSequence: 0 },
       ...{ logEnd: undefined, isCorrupt: undefined, isUntidy: undefined, recoverFrom: undefined },
       ...{ origin: undefined, replacedDiskId: undefined, isWrittenOff: undefined },
-      preservedPacks: this.unexpected.get(directory),
+      ...{ isUnsynced: undefined, preservedPacks: this.unexpected.get(directory) },
     };
     this.unexpected.delete(directory);
     const container = this.containers.get(id) ?? this.#add(id, row);
@@ -213,6 +213,7 @@ export class Store {
         // It was deleted meanwhile.
         if (codeOf(error) === 'ENOENT') return;
         container.failedFsyncs++;
+        if (container.isReplica) container.update({ isUnsynced: true });
         container.markCorrupt(`cannot fsync ${path}: ${messageOf(error)}`);
         this.onWriteError(container, error);
       }
