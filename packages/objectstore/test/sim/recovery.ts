@@ -9,7 +9,7 @@ import type { Run } from './run.js';
 import { pick } from './scenario.js';
 import { emptyBuckets, listAll } from './workload/buckets.js';
 import { type Client, command } from './workload/client.js';
-import { copiesOf, describeBlock, holdersOf } from './workload/copies.js';
+import { copiesOf, describeBlock, holdersDespiteHeader, holdersOf } from './workload/copies.js';
 import { split, storeEndpoint } from './workload/endpoints.js';
 import { FAILED } from './workload/history.js';
 
@@ -129,7 +129,8 @@ export class Recovery {
     );
     for (const block of run.ledger.needed) {
       if (!block.isCommitted || lost.has(block.containerId)) continue;
-      const { size } = holdersOf(copiesOf(block, run.volumes));
+      const holders = holdersOf(copiesOf(block, run.volumes));
+      const { size } = new Set([...holders, ...holdersDespiteHeader(block)]);
       if (size < (storage?.replicas ?? 1)) return `${describeBlock(block)} has ${size} copies`;
     }
     if (hasLostContainers) return undefined;

@@ -66,7 +66,8 @@ export function heartbeats(run: Run): Observer {
     if (!PROGRESS.includes(row.state)) return undefined;
     const isBehind =
       PROGRESS.indexOf(row.state) < PROGRESS.indexOf(report.state) ||
-      row.deletionSequence < report.deletionSequence ||
+      (row.deletionSequence < report.deletionSequence &&
+        !knownTo(machine).has(`${report.containerId} at ${report.deletionSequence}`)) ||
       (row.state === 'open' && row.commitSequenceId < report.commitSequenceId);
     if (isBehind) return `the row ${JSON.stringify(row)}`;
     const [volume, path] = findDisk(machine, row.diskId) ?? [];
@@ -98,7 +99,13 @@ export function heartbeats(run: Run): Observer {
   return {
     onBatch(machine, database, batch) {
       if (database !== 'datanode') return;
-      for (const [key] of changesOf(batch, CONTAINERS)) knownTo(machine).add(`${numberOfKey(key)}`);
+      for (const [key, row] of changesOf(batch, CONTAINERS)) {
+        const id = numberOfKey(key);
+        knownTo(machine).add(`${id}`);
+        // A repair takes the deletion sequence back (O-7), maybe after a report was collected.
+        const before = durableRow(machine, ['datanode', CONTAINERS], key)?.deletionSequence ?? 0;
+        if (row && row.deletionSequence < before) knownTo(machine).add(`${id} at ${before}`);
+      }
       for (const [key] of changesOf(batch, PIPELINES)) knownTo(machine).add(key);
     },
     onCall(from, { method, args }) {

@@ -30,6 +30,18 @@ export function holds(name: string, content: Uint8Array, { localId, bytes }: Blo
   return false;
 }
 
+/**
+ * The machines on which a flipped bit has hit only the header of the block's record. Their indexes
+ * know where the bytes are, so they serve the block and have nothing to repair.
+ */
+export function holdersDespiteHeader({ rottenOn, containerId, bytes }: Block): Machine[] {
+  const hasBytes = ([path, file]: readonly [string, SimInode]): boolean =>
+    path.includes(`/containers/${containerId}/`) && bufferOf(file.content).includes(bytes);
+  return [...rottenOn].filter(
+    ({ isRetired, volumes }) => !isRetired && volumes.some((one) => one.blockFiles.some(hasBytes)),
+  );
+}
+
 /** The intact copies. */
 export function copiesOf(block: Block, volumes: readonly Volume[]): Copy[] {
   const copies: Copy[] = [];
