@@ -20,7 +20,8 @@ export interface StoredLog {
 /**
  * Reads the log in the directory of a group that no server has open, from the index `from` on
  * (default: all of it), committed or not. It changes nothing. Rejects with StorageCorruptedError,
- * or with the file system's error. Corruption in a segment that ends before `from` is not noticed.
+ * or with the file system's error. Corruption in a segment that ends before `from` may go
+ * unnoticed.
  */
 export async function readStoredLog(
   groupDirectory: string,
@@ -36,7 +37,10 @@ export async function readStoredLog(
     const body = kind === EntryKind.STATE_MACHINE ? stateMachineBodyOf(entry) : undefined;
     entries.push({ term, index, logData: body && new Uint8Array(body.logData) });
   };
-  const { corruption } = await scanSegments(fileSystem, groupDirectory, onEntry, from);
+  const scan = (start: number) => scanSegments(fileSystem, groupDirectory, onEntry, start);
+  let { corruption } = await scan(from);
+  // The last segment may have no entry yet, and then the one before it has the last entry.
+  if (corruption === undefined && last === undefined && from > 0) ({ corruption } = await scan(0));
   if (corruption !== undefined) throw corruption;
   return { entries, last };
 }
