@@ -111,7 +111,7 @@ export class DiskBackups implements BackupKeeper {
     return stored;
   }
 
-  /** Earlier backups are removed only when the new one is durable and verified (spec: O-30). */
+  /** A disk keeps its earlier backups until the new one is durable and verified on it (spec: O-30). */
   async #store(kind: BackupKind, bytes: AsyncIterable<Uint8Array>): Promise<void> {
     const { environment, disks, clusterId } = this.#deps;
     const earlier = await this.#list();
@@ -120,14 +120,19 @@ export class DiskBackups implements BackupKeeper {
       .sort((a, b) => b.freeBytes - a.freeBytes)
       .slice(0, MAX_DISKS);
     if (first === undefined) throw new Error('no disk works');
-    const path = await this.#write(first, name, bytes);
     const own = earlier.filter((one) => this.#isOwn(one, kind));
     const kept = [...new Set(own.map(({ number }) => number))].slice(0, KEPT_BACKUPS - 1);
-    for (const old of own.filter(({ number }) => !kept.includes(number))) {
-      await removeFile(environment, old.path);
-    }
+    const outdated = own.filter(({ number }) => !kept.includes(number));
+    const prune = async (disk: Disk): Promise<void> => {
+      for (const { path } of outdated) {
+        if (path.startsWith(`${backupFolderOf(disk.path)}/`)) await removeFile(environment, path);
+      }
+    };
+    const path = await this.#write(first, name, bytes);
+    await prune(first);
     for (const disk of others.filter(({ freeBytes }) => freeBytes > 0)) {
       await this.#write(disk, name, this.#contentOf(path));
+      await prune(disk);
     }
   }
 
