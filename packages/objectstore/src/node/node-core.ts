@@ -97,7 +97,8 @@ export class NodeCore {
     await resources.add('control port', this.#control).listen();
     if (directory.record === undefined) await this.#save({});
     const cluster = await this.#findCluster();
-    resources.add('succession', watchSuccession(this.#succession(), this.#deps.onFailure));
+    const watched = { ...this.#succession(), learnMembers: () => this.#learnMembers() };
+    resources.add('succession', watchSuccession(watched, this.#deps.onFailure));
     const client = resources.add('client', this.#createClient(cluster));
     const setUp = { client, runtime, logger, signal };
     const { id, address, roles } = this.#record;
@@ -300,6 +301,15 @@ export class NodeCore {
       return members.length > 0 ? members : cluster[service];
     });
     return { ...self, cluster: { ...cluster, om: om ?? [], scm: scm ?? [] } };
+  }
+
+  /** The client of a node that leads is never redirected, and so hears of no new member. */
+  #learnMembers(): void {
+    for (const name of SERVICES) {
+      const members = membersOf(this.roles[name], name);
+      if (members.length > (this.#record.cluster?.[name].length ?? 0))
+        this.#noteMembers(name, members);
+    }
   }
 
   /** Stores the members, so that a restart finds the cluster although the founders are gone. */

@@ -92,9 +92,12 @@ export async function settleSuccession(context: SuccessionContext): Promise<void
   }
 }
 
-/** Calls `onFailure` when the cluster of this running node has been succeeded by another. */
+/**
+ * Calls `onFailure` when the cluster of this running node has been succeeded by another.
+ * `learnMembers` brings the record up to date, which may be from before the others joined.
+ */
 export function watchSuccession(
-  context: Omit<SuccessionContext, 'signal'>,
+  context: Omit<SuccessionContext, 'signal'> & { learnMembers(): void },
   onFailure: (error: Error) => void,
 ): { close(): Promise<void> } {
   const closer = new AbortController();
@@ -102,6 +105,7 @@ export function watchSuccession(
   const watch = async (): Promise<never> => {
     for (;;) {
       await sleep(context.runtime, WATCH_MS, signal);
+      context.learnMembers();
       const successor = successorOf(context.record(), await askOthers({ ...context, signal }));
       if (successor === undefined) continue;
       const next = 'Start this node again, and it joins that cluster with its blocks';
