@@ -1,6 +1,6 @@
 /** Follows the advice of `status`, so that advice which does not work fails the recovery. */
 import type { Finding } from '#src/index.js';
-import { writeOff } from './operator.js';
+import { repair, unfreeze, writeOff } from './operator.js';
 import type { Run } from './run.js';
 import { command } from './workload/client.js';
 import type { Machine } from './world/machine.js';
@@ -9,7 +9,11 @@ interface Advice {
   /** Matches the finding and its next step. */
   readonly text: RegExp;
   /** `machine` is the one that the finding begins with. Resolves to whether anything was done. */
-  follow(run: Run, machine: Machine | undefined, found: readonly string[]): Promise<boolean>;
+  follow(
+    run: Run,
+    machine: Machine | undefined,
+    found: readonly string[],
+  ): Promise<boolean | 'repair'>;
 }
 
 /** Only a fault may have left a node with data that it cannot account for, or without its own. */
@@ -26,20 +30,28 @@ const ADVICE: readonly Advice[] = [
   },
   {
     text: /its former membership: (\S+)/,
-    async follow(_run, machine, [, path = '']) {
+    async follow(run, machine, [, path = '']) {
+      if (run.tolerance.wasRestored) return 'repair';
       machine?.delete(path);
       return true;
     },
   },
   {
-    text: /does not account for: (.*?)(?: and \d+ more)? If its/,
-    async follow(_run, machine, [, paths = '']) {
+    text: /does not account for: .*fsck --repair/,
+    async follow(_run, machine) {
       // The folder of a container that was deleted while its disk was away is kept (O-13).
       if (machine === undefined || !(machine.hasLackedDisk || isExplained(machine))) return false;
-      for (const path of paths.split(', ')) machine.delete(path);
-      return true;
+      return 'repair';
     },
   },
+  {
+    text: /unknown to the SCM .*fsck --repair|No running node has /,
+    async follow(run) {
+      if (!run.tolerance.wasRestored) return false;
+      return 'repair';
+    },
+  },
+  { text: /run `kontiki-objectstore unfreeze`/, follow: unfreeze },
   {
     text: /Run `kontiki-objectstore replicas 3`/,
     async follow(run) {
@@ -50,11 +62,18 @@ const ADVICE: readonly Advice[] = [
   },
 ];
 
-export async function followAdvice(run: Run, { what, next }: Finding): Promise<void> {
-  const machine = run.nodes.find(({ address }) => what.startsWith(`${address} `));
-  for (const { text, follow } of ADVICE) {
-    const found = text.exec(`${what} ${next}`);
-    if (found === null || !(await follow(run, machine, found))) continue;
-    run.note('fault', `the operator follows the advice for: ${what}`);
+/** One repair deals with all the findings that advise it. */
+export async function followAdvice(run: Run, findings: readonly Finding[]): Promise<void> {
+  let needsRepair = false;
+  for (const { what, next } of findings) {
+    const machine = run.nodes.find(({ address }) => what.startsWith(`${address} `));
+    for (const { text, follow } of ADVICE) {
+      const found = text.exec(`${what} ${next}`);
+      const outcome = found !== null && (await follow(run, machine, found));
+      if (outcome === false) continue;
+      needsRepair ||= outcome === 'repair';
+      run.note('fault', `the operator follows the advice for: ${what}`);
+    }
   }
+  if (needsRepair) await repair(run);
 }

@@ -56,6 +56,14 @@ const OTHERS = [
   'loss reported',
   'damaged node wiped',
   'all space freed',
+  'leaked block freed',
+  'lost key dismissed',
+  'unaccounted path removed',
+  'old backup removed',
+  'restore interrupted',
+  'store restored',
+  'store recovered',
+  'former majority returned',
 ];
 
 export const REACHABLE: readonly string[] = [

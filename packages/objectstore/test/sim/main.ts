@@ -4,7 +4,8 @@ import { availableParallelism } from 'node:os';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { messageOf } from '#src/model/errors.js';
 import { readCorpus, readScenario } from './corpus.js';
-import { drawScenario, type Scenario } from './scenario.js';
+import { FAULTS } from './faults/index.js';
+import { drawScenario, type Scenario, withFault } from './scenario.js';
 import type { Order } from './seed-process.js';
 import { shrink } from './shrink.js';
 import { simulate } from './simulate.js';
@@ -20,6 +21,7 @@ interface Options {
   readonly corpus?: true;
   readonly seed?: number;
   readonly scenario?: string;
+  readonly fault?: string;
   readonly shrink?: true;
   readonly save?: string;
   readonly log?: true;
@@ -46,6 +48,11 @@ const command = new Command('npm run sim -- --store')
   .addOption(new Option('--corpus', 'runs the scenarios that have found a bug').conflicts(ONE_RUN))
   .addOption(number('--seed <number>', 'runs one seed, and prints its timeline', 0))
   .addOption(new Option('--scenario <file>', 'the same for a saved scenario').conflicts('seed'))
+  .addOption(
+    new Option('--fault <name>', 'begins the faults of every seed with this one')
+      .choices(FAULTS.map(({ name }) => name))
+      .conflicts(['corpus', 'scenario']),
+  )
   .option('--shrink', 'looks for the smallest scenario that fails in the same way')
   .option('--save <file>', 'writes the scenario, after shrinking it')
   .option('--log', 'adds every request and log line to the timeline');
@@ -67,7 +74,11 @@ async function replay(given: Scenario, options: Options): Promise<boolean> {
   return violation === undefined;
 }
 
-function* seedsOf({ seeds, from, minutes }: Options): Generator<number> {
+function scenarioOf(seed: number, fault: string | undefined): Scenario {
+  return fault === undefined ? drawScenario(seed) : withFault(drawScenario(seed), fault);
+}
+
+function* seedsOf({ seeds, from, minutes, fault }: Options): Generator<Order> {
   const first = from ?? (minutes === undefined ? 1 : 1_000_000 + (Date.now() % 1_000_000_000));
   const endMs = performance.now() + (minutes ?? 0) * 60_000;
   print(`seeds from ${first}`);
@@ -76,7 +87,7 @@ function* seedsOf({ seeds, from, minutes }: Options): Generator<number> {
     minutes === undefined ? seed < first + seeds : performance.now() < endMs;
     seed++
   ) {
-    yield seed;
+    yield fault === undefined ? seed : scenarioOf(seed, fault);
   }
 }
 
@@ -84,7 +95,8 @@ async function campaign(options: Options): Promise<boolean> {
   const corpus = options.corpus ? readCorpus() : undefined;
   const nameOf = (order: Order): string => {
     if (typeof order === 'number') return `--seed ${order}`;
-    const [name] = [...(corpus ?? [])].find(([, scenario]) => scenario === order) ?? [];
+    if (corpus === undefined) return `--seed ${order.seed} --fault '${options.fault}'`;
+    const [name] = [...corpus].find(([, scenario]) => scenario === order) ?? [];
     return `--scenario packages/objectstore/test/sim/testdata/${name}`;
   };
   const totals = new Totals();
@@ -101,7 +113,7 @@ async function campaign(options: Options): Promise<boolean> {
 function main(): Promise<boolean> {
   const options = command.parse().opts<Options>();
   if (options.scenario !== undefined) return replay(readScenario(options.scenario), options);
-  if (options.seed !== undefined) return replay(drawScenario(options.seed), options);
+  if (options.seed !== undefined) return replay(scenarioOf(options.seed, options.fault), options);
   if (options.shrink || options.save !== undefined || options.log) {
     throw new Error('--shrink, --save and --log need --seed or --scenario');
   }

@@ -29,8 +29,8 @@ export interface Observer {
   onCall?(from: Machine | undefined, request: ControlRequest, reply: Promise<unknown>): void;
   /** A client is about to commit a block that the datanodes have acknowledged. */
   onAcknowledged?(block: Block): void;
-  /** The OM asks the SCM to delete a block that was needed until now. */
-  onDeletion?(block: Block): void;
+  /** The OM, or with no machine a repair, asks the SCM to delete a block that was still needed. */
+  onDeletion?(block: Block, from: Machine | undefined): void;
   /** A batch is handed to a database's engine. From now on it may survive a power failure. */
   onBatch?(machine: Machine, database: DatabaseName, batch: Batch): void;
   onRemoval?(removal: Removal): void;

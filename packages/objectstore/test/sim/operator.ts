@@ -2,7 +2,9 @@
 import type { ClusterStatus, NodeOptions } from '#src/index.js';
 import { isStoreError } from '#src/model/errors.js';
 import type { Run } from './run.js';
+import { VERSIONED } from './workload/buckets.js';
 import { command } from './workload/client.js';
+import { storeEndpoint } from './workload/endpoints.js';
 import type { Machine } from './world/machine.js';
 
 /** Runs `status`, and shows the answer to the invariants. */
@@ -35,6 +37,44 @@ export async function writeOff(run: Run, address: string, path: string): Promise
   const sinceMs = run.nowMs;
   const { result = 0 } = await command(run, ({ store }) => store.admin.writeOffDisk(address, path));
   if (result > 0) run.emit((observer) => observer.onWrittenOff?.(sinceMs));
+}
+
+export function noteFrozen(run: Run): void {
+  run.frozen ??= { sinceMs: run.nowMs, values: new Set(run.history.certainValues().values()) };
+}
+
+/** Resolves to whether the store has confirmed it. */
+export async function unfreeze(run: Run): Promise<boolean> {
+  run.frozen = undefined;
+  return (await command(run, ({ store }) => store.admin.unfreeze())).error === undefined;
+}
+
+/** Runs `fsck --repair`, and confirms its plan. That must name no object that can be read (O-29). */
+export async function repair(run: Run): Promise<void> {
+  const { result, error } = await command(run, (client) =>
+    client.store.admin.repair({
+      async confirm({ lostKeys }) {
+        for (const { bucket, key, versionId } of lostKeys) {
+          const name = `${bucket}/${key}${bucket === VERSIONED ? `?versionId=${versionId}` : ''}`;
+          run.history.mayDismiss(name);
+          // The others may have been written again since.
+          if (run.history.written.get(name)?.size !== 1 || name.includes('/hot/')) continue;
+          const read = await run.history.get('operator', name, () =>
+            storeEndpoint(client).get(name),
+          );
+          if (typeof read === 'string')
+            run.fail('safe repairs', `${name} is readable, and called lost`);
+        }
+        return true;
+      },
+    }),
+  );
+  const { leakedBlocks = 0, lostKeys = [], paths = [] } = result ?? {};
+  const done = `${leakedBlocks} blocks, ${lostKeys.length} keys and ${paths.length} paths are gone`;
+  run.note('fault', `the operator runs fsck --repair: ${error?.message ?? done}`);
+  if (leakedBlocks > 0) run.reach('leaked block freed');
+  if (lostKeys.length > 0) run.reach('lost key dismissed');
+  if (paths.length > 0) run.reach('unaccounted path removed');
 }
 
 export function joinFlags(run: Run, machine: Machine): Partial<NodeOptions> {

@@ -3,7 +3,7 @@
  * redundancy returns, and deleting everything frees all space.
  */
 import type { ClusterStatus } from '#src/index.js';
-import { askGate, readStatus } from './operator.js';
+import { askGate, readStatus, repair } from './operator.js';
 import { Repairs } from './repairs.js';
 import type { Run } from './run.js';
 import { pick } from './scenario.js';
@@ -133,6 +133,8 @@ export class Recovery {
       const { size } = new Set([...holders, ...holdersDespiteHeader(block)]);
       if (size < (storage?.replicas ?? 1)) return `${describeBlock(block)} has ${size} copies`;
     }
+    const needsRepair = report.counts.leaked + report.counts.lost > 0 && run.tolerance.wasRestored;
+    if (needsRepair) await repair(run);
     if (hasLostContainers) return undefined;
     const excess = storage?.containers.overReplicated ?? 0;
     if (excess > 0) return `${excess} containers have too many replicas`;

@@ -32,7 +32,7 @@ export class Repairs {
     if (om === undefined || scm === undefined || storage === undefined) return;
     for (const node of storage.nodes) await this.#tend(node);
     if (!run.nodes.every(({ isReady }) => isReady)) return;
-    for (const finding of status?.findings ?? []) await followAdvice(run, finding);
+    await followAdvice(run, status?.findings ?? []);
     const ids = new Set(run.nodes.map(({ nodeId }) => nodeId));
     const gone = [...storage.nodes, ...om.members, ...scm.members].find(({ id }) => !ids.has(id));
     if (gone !== undefined) {

@@ -40,6 +40,10 @@ export class Run {
   readonly timeline: TimelineEntry[] = [];
   /** Undefined until the first node is ready. */
   clusterId: string | undefined;
+  /** During a restore: the clusters of which one will succeed the present one. */
+  readonly successorIds = new Set<string>();
+  /** Since when the store is certain to be frozen, and the values that keys had then. */
+  frozen: { readonly sinceMs: number; readonly values: ReadonlySet<string> } | undefined;
   violation: Violation | undefined;
   /** The faults have ended, and the cluster must recover. */
   isHealing = false;
@@ -97,7 +101,9 @@ export class Run {
 
   /** Passes on the calls within this cluster, and not those of one that a mistake has formed. */
   observeCall(from: Machine | undefined, request: ControlRequest, reply: Promise<unknown>): void {
-    if (this.clusterId !== undefined && request.clusterId !== this.clusterId) return;
+    const { clusterId = '' } = request;
+    const isOwn = clusterId === this.clusterId || this.successorIds.has(clusterId);
+    if (this.clusterId !== undefined && !isOwn) return;
     this.emit((observer) => observer.onCall?.(from, request, reply));
   }
 

@@ -24,6 +24,8 @@ export interface Scenario {
   readonly scrubIntervalMs: number;
   /** How often the members of the OM and the SCM read their whole databases. */
   readonly digestIntervalMs: number;
+  /** How often the store backs up its metadata to its disks. Default: never. */
+  readonly backupIntervalMs?: number;
   /** The file system can write and fsync in one call. */
   readonly writesThrough: boolean;
   /** How many of the objects are too large for a pack. */
@@ -78,6 +80,14 @@ function plan(
   })).sort((a, b) => a.atMs - b.atMs);
 }
 
+/** The scenario of a seed, with this fault before all its others. */
+export function withFault(scenario: Scenario, name: string): Scenario {
+  const atMs = (scenario.faults[0]?.atMs ?? 0) + 1000;
+  const later = scenario.faults.map((fault) => ({ ...fault, atMs: fault.atMs + 1001 }));
+  const faults = [{ name, atMs, seed: scenario.seed }, ...later];
+  return { ...scenario, faults, durationMs: scenario.durationMs + 1001 };
+}
+
 /** A run has only some kinds of fault and operation, so that each gets runs that it dominates. */
 export function drawScenario(seed: number): Scenario {
   const random = new SeededRandom(mix(seed, 0x5703e));
@@ -104,5 +114,6 @@ export function drawScenario(seed: number): Scenario {
     durationMs,
     startFaults: plan(random, START_FAULTS, random.chance(25) ? 1 + random.below(2) : 0, 100),
     faults: plan(random, kinds, 2 + random.below(7), durationMs),
+    ...(random.chance(20) && { backupIntervalMs: 3000 }),
   };
 }

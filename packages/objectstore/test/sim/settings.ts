@@ -54,6 +54,7 @@ export function nodeSettings(scenario: Scenario): Partial<NodeOptions> {
     blockIdStock: 300,
     containerCacheMs: 300,
     scmTimeoutMs: 2000,
+    backupIntervalMs: scenario.backupIntervalMs ?? 0,
     digestIntervalMs,
   };
   const scm = {

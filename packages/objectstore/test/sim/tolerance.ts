@@ -15,6 +15,8 @@ export class Tolerance {
   isExceeded = false;
   /** When a restore last may have undone committed changes. */
   rolledBackAtMs: number | undefined;
+  /** `restore` or `recover` has run, so the store may have lost keys and leaked blocks. */
+  wasRestored = false;
   /** A container may have lost its last replica, which `status` reports for ever. */
   hasLostContainers = false;
   /** When a fault last destroyed or corrupted anything. */
@@ -110,6 +112,14 @@ export class Tolerance {
   rollBack(): void {
     this.exceed();
     this.rolledBackAtMs = this.#run.nowMs;
+  }
+
+  /** `restore` or `recover` may undo the writes since then, and nothing else. */
+  undoSince(sinceMs: number): void {
+    this.wasRestored = true;
+    this.harmedAtMs = this.#run.nowMs;
+    this.#run.history.undoSince(sinceMs);
+    this.#run.ledger.undoSince(sinceMs);
   }
 
   /** Applies a change that may destroy copies on these volumes, and notes what it excuses. */

@@ -1,4 +1,5 @@
 /** An operator's mistakes with the disks, the directory and the flags of a node. */
+import { posix } from 'node:path';
 import type { NodeOptions } from '#src/index.js';
 import { wipe } from '../operator.js';
 import { pick } from '../scenario.js';
@@ -107,6 +108,47 @@ function deleteFolder({ run, random, machine, tell }: FaultContext): Promise<voi
   });
 }
 
+/** A member that went on without its log, or the end of it, would forget what it has promised. */
+function deleteLog({ run, random, machine, tell }: FaultContext): Promise<void> {
+  const folder = `/${pick(random, ['om', 'scm'])}/raft`;
+  const lastSegment = (): string | undefined => {
+    const paths = [...machine.home.tree.files()].map(([path]) => path);
+    const mark = paths.find((path) => path.startsWith(folder) && path.includes('/last-segment.'));
+    const [, directory, start] = /^(.*)\/last-segment\.(\d+)$/.exec(mark ?? '') ?? [];
+    const segments = paths.filter((path) => path.startsWith(`${directory}/log_`));
+    const startOf = (path: string) => Number(/log_(?:inprogress_)?(\d+)/.exec(path)?.[1]);
+    const [last, later] = segments.filter((path) => startOf(path) >= Number(start));
+    return later === undefined ? last : undefined;
+  };
+  return mishandling([machine], async () => {
+    if (!machine.node?.roles.includes('om') || !run.tolerance.canSpare(machine)) return;
+    run.tolerance.damage(machine);
+    await whileDown([machine], anyEnd(random), () => {
+      const path = HOME + ((random.chance(60) && lastSegment()) || folder);
+      tell(`${path} of ${machine.host} is deleted`);
+      machine.delete(path);
+    });
+    await run.until(() => machine.failures > 0 || machine.isReady || run.isHealing, 3000);
+    const hasRejoined = machine.has(`${HOME}/om.former-1`) || machine.has(`${HOME}/scm.former-1`);
+    if (machine.isReady && !hasRejoined) {
+      run.fail('one history', `${machine.host} runs although it has lost a part of its log`);
+    }
+  });
+}
+
+/** A file of blocks is deleted under a running node. */
+async function deleteBlockFile({ run, random, machine, tell }: FaultContext): Promise<void> {
+  const volume = pick(random, machine.blockVolumes);
+  const [path, file] = random.pick(volume.blockFiles.filter(([, one]) => one.sizeBytes > 0)) ?? [];
+  if (path === undefined || file === undefined) return;
+  tell(`${volume.name}${path} is deleted`);
+  const remove = (): void => {
+    volume.tree.remove(path);
+    volume.tree.sync(volume.tree.folder(posix.dirname(path)));
+  };
+  run.tolerance.harm(machine, [volume], remove, true);
+}
+
 /** The operator makes a folder, whose own name no fsync covers, and names it as a further disk. */
 function addDisk({ random, machine, tell }: FaultContext): Promise<void> {
   const path = `${HOME}/more/blocks`;
@@ -128,6 +170,8 @@ export const DATA_MISTAKES: readonly Fault[] = [
   { name: 'directory mounted late', weight: 4, run: mountLate },
   { name: 'swapped disks', weight: 4, run: swapDisks },
   { name: 'deleted folder', weight: 5, run: deleteFolder },
+  { name: 'deleted log', weight: 4, run: deleteLog },
+  { name: 'deleted file of blocks', weight: 6, run: deleteBlockFile },
   { name: 'added disk', weight: 3, run: addDisk },
   {
     name: 'other flags',

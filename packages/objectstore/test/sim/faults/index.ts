@@ -1,8 +1,10 @@
 import { CLUSTER_CHANGES } from './cluster-changes.js';
 import { COINCIDENCES } from './coincidences.js';
 import { DATA_MISTAKES } from './data-mistakes.js';
+import { DISASTERS } from './disasters.js';
 import { DISK_FAULTS } from './disk-faults.js';
 import type { Fault } from './fault.js';
+import { INCIDENTS } from './incidents.js';
 import { NETWORK_FAULTS } from './network-faults.js';
 import { PROCESS_FAULTS } from './process-faults.js';
 import { RESTORES } from './restores.js';
@@ -17,4 +19,6 @@ export const FAULTS: readonly Fault[] = [
   ...RESTORES,
   ...CLUSTER_CHANGES,
   ...COINCIDENCES,
+  ...INCIDENTS,
+  ...DISASTERS,
 ];

@@ -15,8 +15,12 @@ const NAME = 'order of writes';
 /** Far above the time for a series of renames into one folder. */
 const FSYNC_WITHIN_MS = 50;
 
-/** The library orders its own files, and the name of a copied block is fsynced with the index. */
-const isStoreFile = (path: string): boolean => !/\/raft\/|\.block\.new$/.test(path);
+/**
+ * The library orders its own files, and the name of a copied block is fsynced with the index. A
+ * folder that a repair renames is about to be removed.
+ */
+const isStoreFile = (path: string): boolean =>
+  !/\/raft\/|\.block\.new$|\/containers\/\d+$/.test(path);
 
 /** A node fsyncs the folder into which it has renamed a file, before it creates another there. */
 export function renames(run: Run): Observer {

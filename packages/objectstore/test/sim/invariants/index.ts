@@ -3,6 +3,7 @@ import type { Run } from '../run.js';
 import { commands } from './commands.js';
 import { acknowledgedBlocks, heartbeats, identities, writeOffs } from './durable-promises.js';
 import { databases, diskMarks, renames, rowsBeforeFiles } from './file-order.js';
+import { backups, freezes, repairs } from './incidents.js';
 import { indexOrder } from './index-order.js';
 import { linearizability } from './linearizability.js';
 import { nodes } from './nodes.js';
@@ -25,6 +26,9 @@ export const INVARIANTS: readonly ((run: Run) => Observer)[] = [
   commands,
   deletions,
   removals,
+  freezes,
+  repairs,
+  backups,
   trueStatus,
   stopGate,
   nodes,

@@ -16,8 +16,10 @@ export function linearizability(run: Run): Observer {
   return {
     atEnd() {
       if (run.tolerance.isRolledBack) return;
-      const { recorder, expiresAtMs } = run.history;
-      const history = recorder.history.filter(({ input }) => !expiresAtMs.has(input.key));
+      const { recorder, expiresAtMs, undone } = run.history;
+      const history = recorder.history.filter(
+        ({ input }) => !expiresAtMs.has(input.key) && !undone.has(input.key),
+      );
       const verdict = checkLinearizability(MODEL, history);
       if (verdict.result === 'violation')
         run.fail('linearizability', describeVerdict(MODEL, verdict));

@@ -25,6 +25,8 @@ export function nodes(run: Run): Observer {
       if (isDoomed || isClone || run.tolerance.isExceeded) return;
       checkError(machine.host, error);
       if (isMishandled || volumes.some(({ hasFailed }) => hasFailed)) return;
+      // A node that replaces a member is refused while another is down (O-23), and starts again.
+      if (/would have no running majority/.test(messageOf(error))) return;
       run.fail('availability', `${machine.host} has failed without a cause: ${messageOf(error)}`);
     },
     onReady(machine) {

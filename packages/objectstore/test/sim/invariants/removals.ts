@@ -23,14 +23,19 @@ export function bookkeeping(run: Run): Observer {
       if (from?.isClone) return;
       if (service === 'scm' && method === 'deleteBlocks') {
         const { blocks } = args as Parameters<ScmApi['deleteBlocks']>[0];
-        for (const block of run.ledger.deleting(blocks)) run.emit((one) => one.onDeletion?.(block));
+        for (const block of run.ledger.deleting(blocks)) {
+          run.emit((one) => one.onDeletion?.(block, from));
+        }
       }
       if (method !== 'commitKey' && method !== 'commitPart') return;
       const { blocks, isNew } = run.ledger.committing((args as { data: WrittenData }).data);
       for (const block of isNew ? blocks : []) run.emit((one) => one.onAcknowledged?.(block));
       if (isNew && Number.isFinite(run.tolerance.harmedAtMs)) run.tolerance.review(blocks);
       const confirm = (): void => {
-        for (const block of blocks) block.isCommitted = true;
+        for (const block of blocks) {
+          block.isCommitted = true;
+          block.committedMs ??= run.nowMs;
+        }
       };
       // The caller gets the failure.
       reply.then(confirm, () => undefined);

@@ -14,6 +14,8 @@ export class History {
   readonly expiresAtMs = new Map<string, number>();
   /** The acknowledged writes to the bucket with versioning. */
   readonly versions: { key: string; name: string; startedMs: number; endedMs: number }[] = [];
+  /** The keys of which a restore, a recovery or a repair may have undone a write. */
+  readonly undone = new Set<string>();
   answered = 0;
   /** The operator has begun to delete everything. */
   isOver = false;
@@ -57,7 +59,7 @@ export class History {
       const bytes = await read();
       if (bytes === undefined) return undefined;
       const { value } = identify(bytes);
-      // A restored OM gives out the ids of versions again that it has forgotten.
+      // An OM that was put back from an old copy gives out the ids of versions again.
       const [name = key] = this.#run.tolerance.isRolledBack ? key.split('?') : [];
       if (!this.#valuesOf(name).has(value)) {
         this.#run.fail(
@@ -67,6 +69,23 @@ export class History {
       }
       return value;
     });
+  }
+
+  /** The writes that had not been answered by then may be undone. */
+  undoSince(sinceMs: number): void {
+    for (const operation of this.recorder.history) {
+      const isKept = operation.outcome === 'ok' && operation.returnedMs < sinceMs;
+      if (!isKept && operation.input.kind !== 'get') this.undone.add(operation.input.key);
+    }
+    // Such a version may be the current one again, or its delete marker may be gone.
+    for (const { key, name } of this.versions) if (this.undone.has(name)) this.undone.add(key);
+    const kept = this.versions.filter(({ name }) => !this.undone.has(name));
+    this.versions.splice(0, Infinity, ...kept);
+  }
+
+  /** From now on, a repair may delete this key at any time. */
+  mayDismiss(key: string): void {
+    for (const name of [key, key.split('?')[0] ?? key]) this.undone.add(name);
   }
 
   /**
@@ -87,7 +106,7 @@ export class History {
     const certain = new Map<string, Value>();
     for (const [key, { value }] of last) {
       const mayHaveExpired = this.#run.nowMs >= (this.expiresAtMs.get(key) ?? Infinity);
-      if (value !== undefined && !mayHaveExpired) certain.set(key, value);
+      if (value !== undefined && !mayHaveExpired && !this.undone.has(key)) certain.set(key, value);
     }
     return certain;
   }

@@ -20,6 +20,7 @@ export interface Block extends BlockId {
   readonly startedMs: number;
   /** The OM has confirmed that a key or a part uses it. */
   isCommitted: boolean;
+  committedMs?: number;
   /** A fault has left it no reliable copy. */
   mayBeLost: boolean;
   /** The machines on which a fault has corrupted its copy. */
@@ -103,6 +104,18 @@ export class Ledger {
     const deleted = this.needed.filter((block) => ids.has(idOf(block)));
     this.needed = this.needed.filter((block) => !deleted.includes(block));
     return deleted;
+  }
+
+  /** The metadata goes back to that time: later blocks are unknown, and deleted ones are missed. */
+  undoSince(sinceMs: number): void {
+    this.needed = this.needed.filter(({ committedMs = Infinity }) => committedMs < sinceMs);
+    for (const block of [...this.#blocks.values()].flat()) {
+      if (!this.needed.includes(block)) block.mayBeLost = true;
+    }
+  }
+
+  find(id: BlockId): Block | undefined {
+    return this.needed.find((block) => idOf(block) === idOf(id));
   }
 
   mayBeLost(value: Value): boolean {

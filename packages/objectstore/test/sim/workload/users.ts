@@ -20,6 +20,11 @@ export async function runUser(run: Run, number: number): Promise<void> {
   let inFlight = new Set<object>();
   while (!run.isHealing && operations.length > 0) {
     await run.sleep(random.chance(25) ? 1 : random.below(LONGEST_PAUSE_MS));
+    if (client !== undefined && client.cluster.clusterId !== run.clusterId) {
+      // The store was restored, and its applications are restarted.
+      client.kill();
+      [client, inFlight] = [undefined, new Set()];
+    }
     client ??= await connect(run, `c${number}`);
     if (client === undefined || inFlight.size >= MAX_IN_FLIGHT || run.isHealing) continue;
     const operation = pickByWeight(random, operations);

@@ -2,7 +2,8 @@ import { posix } from 'node:path';
 import { SimInode, type SimProcess } from 'kontiki/internal/simulator';
 import type { StoredRows } from '#src/db/engine/types.js';
 import type { NodeOptions, StoreNode } from '#src/index.js';
-import { messageOf } from '#src/model/errors.js';
+import { isStoreError, messageOf } from '#src/model/errors.js';
+import type { Platform } from '#src/node/platform.js';
 import { startNodeOn } from '#src/node/store-node.js';
 import type { DatabaseName } from '../observer.js';
 import type { Run } from '../run.js';
@@ -20,7 +21,7 @@ const RESTART_MS = 700;
 /** A machine with one node, across all runs of its process. A supervisor restarts that. */
 export class Machine {
   readonly host: string;
-  readonly address: string;
+  address: string;
   /** Holds the mount points, and whatever is written below one while nothing is mounted there. */
   readonly root: Volume;
   /** Holds the node's directory. */
@@ -55,6 +56,8 @@ export class Machine {
   hasLackedDisk = false;
   /** How often its process was started. */
   starts = 0;
+  /** Its process is a command, and no node. */
+  runsCommand = false;
   isClone = false;
   isRetired = false;
   readonly #run: Run;
@@ -183,6 +186,25 @@ export class Machine {
     if (this.process === process) this.kill();
   }
 
+  /** Runs a command on a machine that is held down. Undefined if its process is ended first. */
+  async command<Result>(
+    use: (platform: Platform) => Promise<Result>,
+  ): Promise<{ result?: Result; error?: Error } | undefined> {
+    const run = this.#run;
+    const process = run.world.startProcess(this.host);
+    let outcome: { result?: Result; error?: Error } | undefined;
+    const refuse = (error: unknown): void => {
+      if (!isStoreError(error)) throw error;
+      outcome = { error };
+    };
+    [this.process, this.runsCommand] = [process, true];
+    run.spawn(use(platformOf(run, this, process)).then((result) => (outcome = { result }), refuse));
+    await run.until(() => outcome !== undefined || this.process !== process, Infinity);
+    this.runsCommand = false;
+    this.kill();
+    return outcome;
+  }
+
   retire(): void {
     this.hold();
     this.kill();
@@ -233,6 +255,10 @@ export class Machine {
     const run = this.#run;
     this.node = node;
     run.clusterId ??= node.clusterId;
+    if (run.successorIds.has(node.clusterId)) {
+      run.clusterId = node.clusterId;
+      run.successorIds.clear();
+    }
     if (node.clusterId === run.clusterId) this.isMember = node.roles.includes('om');
     run.note('node', `${this.host} is ready as ${node.id.slice(0, 8)} (${node.roles})`);
     run.emit((observer) => observer.onReady?.(this));

@@ -1,0 +1,168 @@
+/**
+ * `restore` and `recover`. They may undo the writes after a known moment. All invariants go on
+ * holding for everything else (O-30), and the nodes must end up in one new cluster (O-31).
+ */
+import { type RestoreRequest, restoreNode } from '#src/node/recovery/restore.js';
+import { noteFrozen, retire } from '../operator.js';
+import type { Run } from '../run.js';
+import { pick } from '../scenario.js';
+import { command } from '../workload/client.js';
+import { HOME, type Machine } from '../world/machine.js';
+import { anyEnd, type Fault, type FaultContext, mishandling, whileDown } from './fault.js';
+import { atStep } from './steps.js';
+
+const READY_WITHIN_MS = 40_000;
+/** A member of a healthy cluster has every entry that was committed this long ago. */
+const REPLICATED_WITHIN_MS = 1000;
+
+/** Runs the command until it has finished. It may be killed once, and the power may fail after it. */
+async function runCommand(
+  context: FaultContext,
+  machine: Machine,
+  source: RestoreRequest['source'],
+): Promise<void> {
+  const { run, random, tell } = context;
+  const request: RestoreRequest = {
+    ...{ source, directory: HOME, disks: machine.flags.disks, address: machine.address },
+    ...{ signal: new AbortController().signal, onProgress: () => undefined, confirm: () => true },
+  };
+  const start = () => machine.command((platform) => restoreNode(platform, request));
+  const first = start();
+  const { process } = machine;
+  if (random.chance(30)) {
+    const step = atStep(context, machine, pick(random, [/./, /^rename /]), pick(random, [12, 150]));
+    void step.then((use) => {
+      if (use === undefined || machine.process !== process) return;
+      tell(`the command on ${machine.host} is interrupted at ${use.operation} ${use.path}`);
+      run.reach('restore interrupted');
+      if (random.chance(70)) machine.losePower();
+      else machine.kill();
+    });
+  }
+  const { error } = (await first) ?? (await start()) ?? {};
+  if (error !== undefined) run.fail('recovery', `the command on ${machine.host}: ${error.message}`);
+  if (random.chance(50)) machine.losePower();
+  const { cluster, succession } = JSON.parse(machine.textOf(`${HOME}/node.json`) ?? '{}');
+  if (succession?.rank !== undefined) run.successorIds.add(cluster.id);
+}
+
+/** Checks that each of the machines becomes ready, and never as a node of another cluster. */
+async function untilUnited(run: Run, machines: readonly Machine[], formerId: unknown) {
+  const isUnited = (): boolean =>
+    machines.every(({ host, node }) => {
+      if (node === undefined) return false;
+      if (node.clusterId === run.clusterId && node.clusterId !== formerId) return true;
+      run.fail('one history', `${host} is ready in a second cluster, ${node.clusterId}`);
+      return false;
+    });
+  if (await run.until(isUnited, READY_WITHIN_MS)) return;
+  const { host } = machines.find(({ isReady }) => !isReady) ?? {};
+  run.fail('recovery', `${host} has not joined the new cluster`);
+}
+
+/** Starts machines that are held, one after the other. One may die in its start. */
+async function startEach(context: FaultContext, machines: readonly Machine[]): Promise<void> {
+  const { run, random, tell } = context;
+  const starts = machines.map(async (machine) => {
+    await run.sleep(pick(random, [0, 0, 300, 3000]));
+    machine.release();
+    if (!random.chance(15) || !(await atStep(context, machine, /./, 200))) return;
+    tell(`${machine.host} dies as it starts`);
+    await whileDown([machine], anyEnd(random), () => undefined);
+  });
+  await Promise.all(starts);
+}
+
+async function stopAll({ random }: FaultContext, machines: readonly Machine[]): Promise<void> {
+  for (const machine of machines) machine.hold();
+  await Promise.all(machines.map(anyEnd(random)));
+}
+
+/** Most or all directories are lost, and the store comes back from the backups on its disks. */
+async function restoreFromDisks(context: FaultContext): Promise<void> {
+  const { run, random, durationMs, tell } = context;
+  if (run.scenario.disks === 0 || !(await context.alone()) || run.tolerance.isExceeded) return;
+  const [machines, formerId, sinceMs] = [run.nodes, run.clusterId, run.nowMs];
+  // Blocks in the directory would be lost with it.
+  if (machines.some(({ blockVolumes, home }) => blockVolumes.includes(home))) return;
+  const { result } = await command(run, ({ store }) => store.admin.backUpToDisks());
+  if (result?.failures.length !== 0 || result.index.length < machines.length) return;
+  await run.sleep(durationMs / 2);
+  await mishandling(machines, async () => {
+    await stopAll(context, machines);
+    const spared = machines.length > 1 && random.chance(25) ? pick(random, machines) : undefined;
+    const lost = machines.filter((machine) => machine !== spared);
+    tell(`${lost.map(({ host }) => host)} lose their directories, and are restored from disks`);
+    run.tolerance.undoSince(sinceMs);
+    for (const { home } of lost) {
+      home.wipe();
+      home.isHarmed = true;
+    }
+    await Promise.all(lost.map((machine) => runCommand(context, machine, 'backup')));
+    run.tolerance.undoSince(sinceMs);
+    noteFrozen(run);
+    await startEach(context, machines);
+    await untilUnited(run, machines, formerId);
+    run.reach('store restored');
+  });
+}
+
+/** The former members cannot reach the recovered one, so they elect a leader and take writes. */
+async function returnApart(context: FaultContext, survivor: Machine, others: readonly Machine[]) {
+  const { run, tell } = context;
+  const { network } = run.world;
+  const links = others.flatMap(({ host }) => [
+    network.link(host, survivor.host),
+    network.link(survivor.host, host),
+  ]);
+  tell(`the former members return, and cannot reach ${survivor.host}`);
+  run.tolerance.rollBack();
+  for (const link of links) link.cut();
+  for (const machine of others) machine.release();
+  if (await run.until(() => others.some(({ isReady }) => isReady), 8000)) {
+    run.reach('former majority returned');
+  }
+  await run.sleep(1000);
+  for (const link of links) link.restore();
+  const hasLeft = ({ node }: Machine) => node === undefined || node.clusterId === run.clusterId;
+  if (!(await run.until(() => others.every(hasLeft), 15_000))) {
+    run.fail('one history', 'the former cluster runs on beside the recovered one');
+  }
+}
+
+/** All nodes go down, and one member is recovered. The others return later, or one is lost. */
+async function recoverFromMember(context: FaultContext): Promise<void> {
+  const { run, random, tell } = context;
+  if (!(await context.alone()) || run.tolerance.isExceeded) return;
+  const [machines, formerId] = [run.nodes, run.clusterId];
+  const candidates = machines.filter(({ isMember, isDoomed }) => isMember && !isDoomed);
+  const survivor = random.pick(candidates);
+  if (survivor === undefined) return;
+  let others = machines.filter((machine) => machine !== survivor);
+  await mishandling(machines, async () => {
+    const sinceMs = run.nowMs - (others.length > 0 ? REPLICATED_WITHIN_MS : 0);
+    await stopAll(context, machines);
+    tell(`all nodes are down, and the store is recovered on ${survivor.host}`);
+    run.tolerance.undoSince(sinceMs);
+    await runCommand(context, survivor, 'member');
+    run.tolerance.undoSince(sinceMs);
+    noteFrozen(run);
+    await startEach(context, [survivor]);
+    await untilUnited(run, [survivor], formerId);
+    const lost = others.length >= 2 && random.chance(25) ? pick(random, others) : undefined;
+    if (lost !== undefined) {
+      tell(`${lost.host} is lost`);
+      retire(run, lost);
+      others = others.filter((machine) => machine !== lost);
+    }
+    const isApart = others.length >= 2 && run.scenario.isCareless;
+    await (isApart ? returnApart(context, survivor, others) : startEach(context, others));
+    await untilUnited(run, others, formerId);
+    run.reach('store recovered');
+  });
+}
+
+export const DISASTERS: readonly Fault[] = [
+  { name: 'restore from the disks', weight: 14, run: restoreFromDisks },
+  { name: 'recovery from one member', weight: 12, run: recoverFromMember },
+];

@@ -1,0 +1,94 @@
+/** The rules of a freeze, a repair and the backups (O-28 to O-30). */
+import { posix } from 'node:path';
+import type { BlockId } from '#src/index.js';
+import type { HeartbeatReply } from '#src/rpc/scm-api.js';
+import type { Observer } from '../observer.js';
+import type { Run } from '../run.js';
+import { describeBlock } from '../workload/copies.js';
+import type { Volume } from '../world/volume.js';
+
+const BACKUP = /^(\d+)-(metadata|index)-([\da-f]{8})\.backup$/;
+
+/** Nothing is deleted while the store is frozen. `faults/incidents.ts` checks the expiry. */
+export function freezes(run: Run): Observer {
+  const fail = (what: string): void => {
+    if (!run.tolerance.isExceeded) run.fail('freeze', `the store is frozen, and ${what}`);
+  };
+  return {
+    // A request that the OM made before the freeze may be repeated after it.
+    onDeletion(block) {
+      const { sinceMs = Infinity, values } = run.frozen ?? {};
+      if (block.startedMs > sinceMs || values?.has(block.value)) {
+        fail(`the OM frees ${describeBlock(block)}`);
+      }
+    },
+    onCall(from, { method }, reply) {
+      const { frozen } = run;
+      if (method !== 'heartbeat' || frozen === undefined) return;
+      const check = (result: unknown): void => {
+        const command = (result as HeartbeatReply).commands.find(({ kind }) =>
+          /^delete/.test(kind),
+        );
+        if (command && run.frozen === frozen) fail(`${from?.host} gets ${JSON.stringify(command)}`);
+      };
+      // The datanode gets the failure.
+      reply.then(check, () => undefined);
+    },
+  };
+}
+
+/** A repair frees no block that a key uses, and dismisses only a key that a fault has destroyed. */
+export function repairs(run: Run): Observer {
+  const fail = (what: string): void => {
+    if (!run.tolerance.isExceeded) run.fail('safe repairs', `fsck --repair ${what}`);
+  };
+  return {
+    onDeletion(block, from) {
+      if (from === undefined && block.isCommitted) fail(`frees ${describeBlock(block)}`);
+    },
+    onCall(_from, { method, args }) {
+      if (method !== 'dismissKey') return;
+      const { key, block: id } = args as { key: string; block: BlockId };
+      const block = run.ledger.find(id);
+      if (block?.mayBeLost === false) fail(`dismisses ${key} for ${describeBlock(block)}`);
+    },
+  };
+}
+
+/** The numbers of the backups in a folder that survive a power failure. */
+function durableBackups(volume: Volume, folder: string, kind: string | undefined): number[] {
+  const names = volume.tree.find(folder) ? [...volume.tree.folder(folder).entries.keys()] : [];
+  return names.flatMap((name) => {
+    const [, number, own] = BACKUP.exec(name) ?? [];
+    return own === kind && volume.isDurable(`${folder}/${name}`) ? Number(number) : [];
+  });
+}
+
+/** A backup is durable when it is confirmed, and before it replaces one. A restore deletes nothing. */
+export function backups(run: Run): Observer {
+  const NAME = 'backups';
+  return {
+    onRename(machine, path, file) {
+      if (!path.endsWith('/backups/unfinished') || file.isFullyDurable) return;
+      run.fail(NAME, `${machine.host} renames ${path} before its content is durable`);
+    },
+    onRenamed(machine, from, to) {
+      if (!from.endsWith('/backups/unfinished')) return;
+      const [volume, folder] = machine.locate(posix.dirname(to));
+      if (volume.isHarmed || volume.isDurable(folder)) return;
+      run.fail(NAME, `${machine.host} stores ${to} in a folder that is not durable`);
+    },
+    onRemoval({ machine, volume, path }) {
+      if (machine.runsCommand && !/\.staged\/|\/(db|index)\/|\.(json|lock|tmp)$/.test(path)) {
+        run.fail(NAME, `a restore on ${machine.host} removes ${path}`);
+      }
+      const [, number, kind, cluster = ''] = BACKUP.exec(posix.basename(path)) ?? [];
+      // A repair removes those of former clusters.
+      if (number === undefined || !machine.node?.clusterId.startsWith(cluster)) return;
+      run.reach('old backup removed');
+      const others = durableBackups(volume, posix.dirname(path), kind);
+      if (others.some((other) => other > Number(number))) return;
+      run.fail(NAME, `${machine.host} removes ${path}, and ${volume.name} has no later backup`);
+    },
+  };
+}
