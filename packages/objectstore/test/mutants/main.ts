@@ -12,6 +12,7 @@ import { loadProgram, passes } from './program.js';
 
 interface Options {
   readonly seeds: number;
+  readonly runs: number;
   readonly from: number;
   readonly list?: true;
   readonly shrink?: true;
@@ -28,6 +29,7 @@ const command = new Command('npm run mutants -- --store')
   .description('Plants bugs in the object store, and counts the seeds needed to find each.')
   .argument('[text...]', 'runs only the mutants whose titles contain one of these')
   .option('--seeds <count>', 'how many seeds a mutant may survive', wholeNumber, 200)
+  .option('--runs <count>', 'gives a mutant up after so many runs with it', wholeNumber, 200)
   .option('--from <seed>', 'the first seed', wholeNumber, 1)
   .option('--shrink', 'prints the shortest timeline found for each mutant')
   .option('--list', 'prints the titles');
@@ -38,7 +40,7 @@ const command = new Command('npm run mutants -- --store')
  */
 async function search(
   mutants: readonly Mutant[],
-  { seeds, from, shrink }: Options,
+  { seeds, runs, from, shrink }: Options,
 ): Promise<boolean> {
   Error.stackTraceLimit = 0;
   const { runSeed, shrinkScenario } = await loadProgram(mutants);
@@ -46,8 +48,8 @@ async function search(
   const alive = new Map(mutants.map((_, number) => [number, 0]));
   for (let seed = from; seed < from + seeds && alive.size > 0; seed++) {
     const scenario = drawScenario(seed);
-    const candidates = [...alive].filter(([number]) =>
-      mayShow(mutants[number] as Mutant, scenario),
+    const candidates = [...alive].filter(
+      ([number, survived]) => survived < runs && mayShow(mutants[number] as Mutant, scenario),
     );
     if (candidates.length === 0) continue;
     const control = await runSeed(seed);

@@ -49,7 +49,7 @@ export async function unfreeze(run: Run): Promise<boolean> {
   return (await command(run, ({ store }) => store.admin.unfreeze())).error === undefined;
 }
 
-/** Runs `fsck --repair`, and confirms its plan. That must name no object that can be read (O-29). */
+/** Runs `fsck --repair`, and confirms its plan. That must name no readable object (O-29). */
 export async function repair(run: Run): Promise<void> {
   const { result, error } = await command(run, (client) =>
     client.store.admin.repair({

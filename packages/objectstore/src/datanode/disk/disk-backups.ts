@@ -111,7 +111,7 @@ export class DiskBackups implements BackupKeeper {
     return stored;
   }
 
-  /** A disk keeps its earlier backups until the new one is durable and verified on it (spec: O-30). */
+  /** A disk keeps its backups until the new one is durable and verified on it (spec: O-30). */
   async #store(kind: BackupKind, bytes: AsyncIterable<Uint8Array>): Promise<void> {
     const { environment, disks, clusterId } = this.#deps;
     const earlier = await this.#list();

@@ -21,7 +21,7 @@ async function killAfterWrite(context: FaultContext): Promise<void> {
   await whileDown([machine], (one) => one.kill(), nothing);
 }
 
-/** A member is away until it needs a copy of the leader's database, and dies as it installs that. */
+/** A member is away until it needs a copy of the database, and dies as it installs that. */
 async function crashInCopy(context: FaultContext): Promise<void> {
   const { run, random, machine, tell } = context;
   if (run.nodes.length < 3) return;

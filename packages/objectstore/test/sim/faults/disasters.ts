@@ -15,7 +15,7 @@ const READY_WITHIN_MS = 40_000;
 /** A member of a healthy cluster has every entry that was committed this long ago. */
 const REPLICATED_WITHIN_MS = 1000;
 
-/** Runs the command until it has finished. It may be killed once, and the power may fail after it. */
+/** Runs the command until it has finished. It may be killed once, or lose power after it. */
 async function runCommand(
   context: FaultContext,
   machine: Machine,

@@ -79,7 +79,7 @@ export function rowsBeforeFiles(run: Run): Observer {
   };
 }
 
-/** Whatever mark a crash leaves on a disk, the index lists it. Each start makes a new one (O-13). */
+/** Whatever mark a crash leaves on a disk, the index lists it. Each start renews it (O-13). */
 export function diskMarks(run: Run): Observer {
   /** The marks that disks bore when their nodes became ready. */
   const earlier = new Set<string>();

@@ -64,7 +64,7 @@ function durableBackups(volume: Volume, folder: string, kind: string | undefined
   });
 }
 
-/** A backup is durable when it is confirmed, and before it replaces one. A restore deletes nothing. */
+/** A backup is durable before it has its name or replaces one. A restore deletes nothing. */
 export function backups(run: Run): Observer {
   const NAME = 'backups';
   return {

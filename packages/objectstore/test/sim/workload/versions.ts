@@ -1,6 +1,6 @@
 /**
- * The operations on a bucket with versioning. In the history each version is a key of its own, named
- * `BUCKET/KEY?versionId=ID`, so all invariants of keys hold for it too.
+ * The operations on a bucket with versioning. In the history each version is a key of its own,
+ * named `BUCKET/KEY?versionId=ID`, so all invariants of keys hold for it too.
  */
 import { VERSIONED } from './buckets.js';
 import type { Operation, OperationContext } from './operations.js';
