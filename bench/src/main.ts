@@ -14,6 +14,7 @@ import { type BenchOptions, OPTIONS_HELP, parseOptions, type WorkloadDefaults } 
 import { runRecipes } from './recipes/recipes.js';
 import { publish } from './report.js';
 import { runWorkload, type Workload } from './run.js';
+import { runScale, SCALE_HELP } from './scale.js';
 import { STORE_BENCHMARKS, STORE_HELP } from './store/options.js';
 import { runStream, STREAM_HELP } from './stream/stream.js';
 import { FILES_DEFAULTS, filesWorkload } from './workloads/files.js';
@@ -113,6 +114,7 @@ const BENCHMARKS: Readonly<Record<string, Entry>> = {
     run: withDefaults(HISTORY_DEFAULTS, async ({ inFlight }) => runHistories(inFlight)),
   },
   ...Object.fromEntries(STORE_ENTRIES),
+  scale: { help: SCALE_HELP, run: runScale },
 };
 
 function usage(): string {

@@ -7,6 +7,7 @@ import { backoffMs } from '../rpc/time.js';
 import type { Commands } from './commands.js';
 import { randomUuid } from './disk/disk-identity.js';
 import type { Environment } from './environment.js';
+import { ReplicaReporter } from './replica-reporter.js';
 import type { Store } from './storage/store.js';
 import type { Pipelines } from './write/pipelines.js';
 
@@ -41,7 +42,7 @@ export class Heartbeats {
   #staleReplies = 0;
   readonly #deps: HeartbeatsDependencies;
   readonly #startId: string;
-  #isFullReportDue = true;
+  readonly #reporter: ReplicaReporter;
   #term = 0;
   #failures = 0;
   #hasNews = false;
@@ -52,6 +53,8 @@ export class Heartbeats {
   constructor(dependencies: HeartbeatsDependencies) {
     this.#deps = dependencies;
     this.#startId = randomUuid(dependencies.environment.runtime);
+    const { store, environment } = dependencies;
+    this.#reporter = new ReplicaReporter(store, environment.settings.reportPageReplicas);
   }
 
   start(): void {
@@ -95,42 +98,40 @@ export class Heartbeats {
         signal: controller.signal,
       });
       signal.throwIfAborted();
-      for (const { containerId } of heartbeat.failedSyncs)
+      // Of a page before the last, the SCM takes only the replicas.
+      for (const { containerId } of heartbeat.page?.isLast === false ? [] : heartbeat.failedSyncs)
         commands.failedRepairs.delete(containerId);
-      this.#onReply(reply, heartbeat.isFullReport);
+      this.#onReply(heartbeat, reply);
     } catch (error) {
       if (signal.aborted) return;
       const text = `the SCM does not answer heartbeats: ${messageOf(error)}`;
       if (this.#failures === 0) logger.log('warn', text);
       this.isRegistered = false;
-      this.#isFullReportDue = true;
+      this.#reporter.onFailure();
       this.#schedule(backoffMs(this.#failures++, MAX_RETRY_PAUSE_MS));
     } finally {
       timeout.cancel();
     }
   }
 
-  #onReply(reply: HeartbeatReply, wasFull: boolean): void {
+  #onReply(heartbeat: Heartbeat, reply: HeartbeatReply): void {
     this.isRegistered = true;
     this.#failures = 0;
-    // A leader of an older term has taken reports that the current one needs.
     const isStale = reply.term < this.#term;
-    this.#isFullReportDue = reply.needsFullReport || isStale;
+    this.#reporter.onReply(heartbeat, reply, isStale);
+    const { isUnfinished } = this.#reporter;
     this.#staleReplies = isStale ? this.#staleReplies + 1 : 0;
-    if (!this.#isFullReportDue && reply.isCatchingUp !== true) this.isCatchingUp = false;
+    if (!isUnfinished && reply.isCatchingUp !== true) this.isCatchingUp = false;
     this.#term = Math.max(this.#term, reply.term);
     if (!isStale) for (const command of reply.commands) this.#deps.commands.execute(command);
-    const isUrgent = this.#hasNews || (this.#isFullReportDue && !wasFull);
-    this.#schedule(isUrgent ? GATHER_MS : reply.intervalMs);
+    const isUrgent = this.#hasNews || (isUnfinished && !heartbeat.isFullReport);
+    // An outdated SCM would otherwise get the first page again and again, without a pause.
+    if (isStale && heartbeat.page !== undefined) this.#schedule(MAX_RETRY_PAUSE_MS);
+    else this.#schedule(isUrgent ? GATHER_MS : reply.intervalMs);
   }
 
   #collect(): Heartbeat {
     const { environment, node, store, pipelines, commands } = this.#deps;
-    const isFullReport = this.#isFullReportDue;
-    const changed = [...store.changed];
-    store.changed.clear();
-    const reportOf = (id: number) => store.containers.get(id)?.report;
-    const ids = isFullReport ? [...store.containers.keys()] : changed;
     const mustClose = store
       .unclosed()
       .filter(({ row, disk }) => row.state === 'open' && (row.isCorrupt || disk?.freeBytes === 0));
@@ -141,11 +142,7 @@ export class Heartbeats {
       startId: this.#startId,
       disks: store.disks.all.map((disk) => disk.report),
       pipelines: pipelines.reports,
-      replicas: ids.flatMap((id) => reportOf(id) ?? []),
-      isFullReport,
-      removedContainerIds: changed.filter(
-        (id) => reportOf(id) === undefined && store.containers.get(id)?.row.state !== 'copying',
-      ),
+      ...this.#reporter.take(),
       closeContainerIds: mustClose.map(({ id }) => id),
       syncs: commands.repairs,
       failedSyncs: [...commands.failedRepairs].map(([containerId, message]) => ({

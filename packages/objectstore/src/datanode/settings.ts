@@ -35,6 +35,8 @@ export interface DatanodeSettings {
   readonly maxSyncs: number;
   /** A heartbeat is sent early once this many bytes were written since the last. */
   readonly reportAfterBytes: number;
+  /** A report of all replicas is sent in pages of this many. */
+  readonly reportPageReplicas: number;
 }
 
 export const DEFAULT_DATANODE_SETTINGS: DatanodeSettings = {
@@ -55,6 +57,7 @@ export const DEFAULT_DATANODE_SETTINGS: DatanodeSettings = {
   syncBytesPerSecond: 64 * MIB,
   maxSyncs: 2,
   reportAfterBytes: 32 * MIB,
+  reportPageReplicas: 2000,
 };
 
 /** The Raft settings of a datanode that differ from those of the other roles. */

@@ -39,6 +39,8 @@ export interface ReplicaReport {
    * the highest term and index has every acknowledged block. Absent if the log was lost.
    */
   readonly logEnd?: TermIndex;
+  /** Only on a node with several disks. */
+  readonly diskId?: string;
 }
 
 export interface DiskReport {
@@ -61,6 +63,25 @@ export interface PipelineReport {
   readonly laggingIds?: readonly string[];
 }
 
+/**
+ * A full report of many replicas is sent in pages, one per heartbeat, to a leader that `takesPages`.
+ * Each page also has the changes since the one before. `isFullReport` is false in all of them, so a
+ * leader of the first release takes them for changes, and asks for the report in one message.
+ */
+export interface ReportPage {
+  /** Counts the full reports of the node's process. */
+  readonly reportId: number;
+  /** From 0. */
+  readonly index: number;
+  readonly isLast: boolean;
+}
+
+/** See `packed-replicas.ts`. */
+export interface PackedReplicas {
+  readonly names: readonly string[];
+  readonly numbers: readonly number[];
+}
+
 export interface Heartbeat {
   readonly node: NodeRef;
   /** From 2 on, it verifies the other replicas before it deletes an excess one. Default: 1. */
@@ -75,6 +96,9 @@ export interface Heartbeat {
   /** All if `isFullReport`; otherwise those that changed since the last answered heartbeat. */
   readonly replicas: readonly ReplicaReport[];
   readonly isFullReport: boolean;
+  readonly page?: ReportPage;
+  /** Of a page: more replicas. */
+  readonly packed?: PackedReplicas;
   /** Replicas that were deleted or lost since then. */
   readonly removedContainerIds: readonly number[];
   /** Open containers that must be closed, since their disk is full or they are corrupt. */
@@ -143,6 +167,10 @@ export interface HeartbeatReply {
   readonly term: number;
   /** The next heartbeat must be a full report. */
   readonly needsFullReport: boolean;
+  /** A full report may come in pages. */
+  readonly takesPages?: boolean;
+  /** The heartbeat's page was taken. Otherwise the rest of that report is of no use. */
+  readonly isPageTaken?: boolean;
   readonly commands: readonly DatanodeCommand[];
   /** The time until the next heartbeat. A datanode sends one sooner when something changed. */
   readonly intervalMs: number;

@@ -1,6 +1,7 @@
 /** Checks the arguments of the SCM's methods, which come from the network. */
 import * as v from 'valibot';
 import { parseAddress } from '../model/address.js';
+import { MAX_CONTAINER_ID } from '../rpc/packed-replicas.js';
 import { count, parser } from '../rpc/parse.js';
 import type { ScmApi } from '../rpc/scm-api.js';
 import type { ArgsOf } from '../rpc/service.js';
@@ -15,7 +16,7 @@ const text = v.pipe(
   v.transform((value) => value.slice(0, 1024)),
 );
 const amount = v.pipe(v.number(), v.finite());
-const containerId = between(1, 2 ** 48);
+const containerId = between(1, MAX_CONTAINER_ID);
 const flag = v.optional(v.boolean());
 const byNode = v.object({ nodeId: uuid });
 
@@ -52,6 +53,7 @@ const replica = v.object({
   ),
   deletionSequence: count,
   logEnd: v.optional(v.object({ term: amount, index: amount })),
+  diskId: v.optional(text),
 });
 
 const heartbeat = v.object({
@@ -70,7 +72,9 @@ const heartbeat = v.object({
     4096,
   ),
   replicas: v.array(replica),
+  packed: v.optional(v.object({ names: v.array(text), numbers: v.custom(Array.isArray) })),
   isFullReport: v.boolean(),
+  page: v.optional(v.object({ reportId: count, index: count, isLast: v.boolean() })),
   removedContainerIds: v.array(containerId),
   closeContainerIds: v.array(containerId),
   syncs: list(v.object({ containerId, copiedBytes: amount }), 4096),

@@ -3,7 +3,13 @@ import { numberKey } from '../db/keys.js';
 import type { Table } from '../db/types.js';
 import { StoreError } from '../model/errors.js';
 import { assertRule } from '../model/rules.js';
+import type { PipelineReport } from '../rpc/scm-api.js';
+import { type Census, takeCensus } from './census.js';
+import { Copies } from './copies.js';
+import { IdMap } from './id-map.js';
 import type { Condition } from './repair.js';
+import { ReplicaIndex } from './replica-index.js';
+import { Reviews } from './reviews.js';
 import {
   CLUSTER,
   type ClusterRow,
@@ -24,7 +30,6 @@ import type { ScmSettings } from './settings.js';
 import {
   type ClusterView,
   type ContainerState,
-  isLive,
   type NodeState,
   newNode,
   type PipelineState,
@@ -32,6 +37,7 @@ import {
 
 export type ScmEvent =
   | 'heartbeats'
+  | 'reviews'
   | 'pipelinesCreated'
   | 'pipelinesClosed'
   | 'syncsStarted'
@@ -81,38 +87,109 @@ export class Cluster implements ClusterView {
   readonly settings: ScmSettings;
   readonly nodes = new Map<string, NodeState>();
   readonly pipelines = new Map<string, PipelineState>();
-  readonly containers = new Map<number, ContainerState>();
-  readonly tombstones: Map<number, Tombstone>;
+  readonly containers = new IdMap<ContainerState>();
+  readonly tombstones = new IdMap<Tombstone>();
+  readonly index = new ReplicaIndex<NodeState>();
+  readonly copies: Copies;
+  readonly reviews: Reviews = new Reviews(this);
   /** The containers that are under-replicated. */
   readonly lacking = new Set<ContainerState>();
   /** Those that need an audit, or are missing. */
   readonly suspects = new Set<ContainerState>();
   /** The containers of each health, and the blocks in the deleted-block log. */
   readonly totals = { healthy: 0, underReplicated: 0, overReplicated: 0, missing: 0, pending: 0 };
-  /** Containers that must be reviewed, since something about them changed. */
-  readonly changed = new Set<number>();
-  /** All must be reviewed, since a node or a setting changed. */
-  needsSweep = true;
+  /** The pipelines in each state. */
+  readonly pipelineCounts = { allocated: 0, open: 0, closing: 0 };
+  /** Pipelines that may have too few open containers. */
+  readonly depleted = new Set<PipelineState>();
+  /** A node or a pipeline has changed since the pipelines were last placed. */
+  needsPlacement = true;
   nowMs = 0;
   #row: ClusterRow;
   #changes: RowChange[] = [];
   /** The counters that have yet to leap in this leadership. */
   readonly #unleapt = new Set<Counter>();
   #lastAuditId: number;
+  #lastOrdinal = 0;
+  #census: Census | undefined;
+  /** By the id of each member. */
+  readonly #memberships = new Map<string, Set<PipelineState>>();
+  /** The number of nodes that report each pipeline. */
+  readonly #reporters = new Map<string, number>();
 
   constructor(rows: StoredRows, options: ClusterOptions) {
     this.options = options;
     this.settings = options.settings;
     this.#row = rows.cluster ?? { replicas: 1, nextContainerId: 1, nextLocalId: 1 };
     if (rows.cluster !== undefined) this.#unleapt.add('nextContainerId').add('nextLocalId');
-    this.#lastAuditId = options.random.nextUint32();
-    this.tombstones = new Map(rows.tombstones.map((tombstone) => [tombstone.id, tombstone]));
-    for (const row of rows.nodes) this.nodes.set(row.id, newNode(row, 0));
+    // A small integer needs no memory of its own in each container.
+    this.#lastAuditId = options.random.nextUint32() >>> 2;
+    this.copies = new Copies(options.settings);
+    for (const row of rows.nodes) this.#addNode(row);
     for (const row of rows.pipelines) this.#addPipeline(row);
-    for (const row of rows.containers) this.#addContainer(row);
-    for (const pipeline of this.pipelines.values()) {
-      if (pipeline.row.state === 'closing') pipeline.drainingIds = [...pipeline.containerIds];
+    this.load(rows);
+  }
+
+  /** Adds more of the stored rows, before the first heartbeat. */
+  load({ containers, tombstones }: Pick<StoredRows, 'containers' | 'tombstones'>): void {
+    const { index } = this;
+    for (const tombstone of tombstones) {
+      const { origin } = tombstone;
+      const shared =
+        origin === undefined ? tombstone : { ...tombstone, origin: index.share(origin) };
+      this.tombstones.set(tombstone.id, shared);
     }
+    for (const row of containers) {
+      this.#addContainer({ ...row, pipelineId: index.share(row.pipelineId) });
+      if (row.state === 'closed') continue;
+      this.reviews.changed.add(row.id);
+      const pipeline = this.pipelines.get(row.pipelineId);
+      if (pipeline?.row.state === 'closing') pipeline.drainingIds = [...pipeline.containerIds];
+    }
+    index.expect(this.containers.size);
+  }
+
+  get census(): Census {
+    this.#census ??= takeCensus(this);
+    return this.#census;
+  }
+
+  /** Free space changes all the time, without being noted. */
+  forgetCensus(): void {
+    this.#census = undefined;
+  }
+
+  /** Something about a node has changed that decisions depend on. */
+  noteNode(node: NodeState): void {
+    this.forgetCensus();
+    this.needsPlacement = true;
+    this.reviews.noteNode(node);
+  }
+
+  /** A setting has changed that every decision depends on. */
+  noteSetting(): void {
+    this.needsPlacement = true;
+    this.reviews.noteAll();
+  }
+
+  isInUse(pipelineId: string): boolean {
+    return this.#reporters.has(pipelineId);
+  }
+
+  setReports(node: NodeState, reports: readonly PipelineReport[]): void {
+    const before = node.pipelines;
+    node.pipelines = new Map(reports.map((report) => [report.id, report]));
+    const count = (id: string, amount: number): void => {
+      const reporters = (this.#reporters.get(id) ?? 0) + amount;
+      if (reporters > 0) this.#reporters.set(id, reporters);
+      else this.#reporters.delete(id);
+    };
+    for (const id of node.pipelines.keys()) if (!before.has(id)) count(id, 1);
+    for (const id of before.keys()) if (!node.pipelines.has(id)) count(id, -1);
+  }
+
+  pipelinesOf({ row }: NodeState): Iterable<PipelineState> {
+    return this.#memberships.get(row.id) ?? [];
   }
 
   get row(): ClusterRow {
@@ -168,8 +245,7 @@ export class Cluster implements ClusterView {
   }
 
   createNode(row: NodeRow): NodeState {
-    const node = newNode(row, this.nowMs);
-    this.nodes.set(row.id, node);
+    const node = this.#addNode(row);
     this.updateNode(node, {});
     return node;
   }
@@ -177,13 +253,17 @@ export class Cluster implements ClusterView {
   updateNode(node: NodeState, fields: Partial<NodeRow>): void {
     node.row = { ...node.row, ...fields };
     this.write(NODES, node.row.id, node.row);
-    this.needsSweep = true;
+    this.noteNode(node);
   }
 
-  deleteNode({ row }: NodeState): void {
-    this.nodes.delete(row.id);
-    this.write(NODES, row.id, null);
-    this.needsSweep = true;
+  deleteNode(node: NodeState): void {
+    this.reviews.noteRemoval(node);
+    node.replicas.clear();
+    this.copies.forget(node);
+    this.setReports(node, []);
+    this.nodes.delete(node.row.id);
+    this.write(NODES, node.row.id, null);
+    this.noteNode(node);
   }
 
   createPipeline(row: PipelineRow): void {
@@ -192,12 +272,22 @@ export class Cluster implements ClusterView {
   }
 
   setPipelineState(pipeline: PipelineState, state: PipelineRow['state']): void {
+    this.pipelineCounts[pipeline.row.state]--;
+    this.pipelineCounts[state]++;
+    this.needsPlacement = true;
     pipeline.row = { ...pipeline.row, state };
     pipeline.sinceMs = this.nowMs;
     this.write(PIPELINES, pipeline.row.id, pipeline.row);
   }
 
-  deletePipeline({ row }: PipelineState): void {
+  deletePipeline(pipeline: PipelineState): void {
+    const { row } = pipeline;
+    for (const { id } of row.members) {
+      const pipelines = this.#memberships.get(id);
+      if (pipelines?.delete(pipeline) && pipelines.size === 0) this.#memberships.delete(id);
+    }
+    this.pipelineCounts[row.state]--;
+    this.reviews.noteUnsettled();
     this.pipelines.delete(row.id);
     this.write(PIPELINES, row.id, null);
   }
@@ -230,13 +320,17 @@ export class Cluster implements ClusterView {
   updateContainer(container: ContainerState, fields: Partial<ContainerRow>): void {
     const row = { ...container.row, ...fields };
     assertSuccessor(container.row, row);
-    if (row.state !== container.row.state) container.sinceMs = this.nowMs;
-    if (row.state === 'closed') this.pipelines.get(row.pipelineId)?.containerIds.delete(row.id);
+    if (row.state !== container.row.state) {
+      container.sinceMs = Math.floor(this.nowMs);
+      const pipeline = this.pipelines.get(row.pipelineId);
+      if (pipeline !== undefined) this.depleted.add(pipeline);
+      if (row.state === 'closed') pipeline?.containerIds.delete(row.id);
+    }
     this.totals.pending += row.pendingBlocks - container.row.pendingBlocks;
     container.row = row;
     this.#noteSuspicion(container);
     this.write(CONTAINERS, numberKey(row.id), row);
-    this.changed.add(row.id);
+    this.reviews.changed.add(row.id);
   }
 
   /** Stops offering a container to writers, if it is open. */
@@ -256,22 +350,24 @@ export class Cluster implements ClusterView {
   /** Its deletions must have been dropped. `commitSequenceId` is the last of any replica. */
   deleteContainer(container: ContainerState, commitSequenceId: number): void {
     const { id, pipelineId: origin, state } = container.row;
-    const isEmptyOn = (node: NodeState): boolean =>
-      isLive(node) && (node.replicas.get(id)?.blockCount ?? 0) === 0;
+    const replicas = this.index.of(id);
+    const areAllEmpty = replicas.every(({ report }) => report.blockCount === 0);
     assertRule(
-      state === 'closed' && [...this.nodes.values()].every(isEmptyOn),
+      state === 'closed' && areAllEmpty && this.census.isEveryNodeLive,
       'O-11',
       `container ${id} would be deleted while it may have blocks`,
     );
     const tombstone = { id, origin, commitSequenceId };
     this.containers.delete(id);
+    this.reviews.unsettled.delete(id);
+    for (const { node } of replicas) node.unlisted.add(id);
     this.lacking.delete(container);
     this.suspects.delete(container);
     this.tombstones.set(id, tombstone);
     this.totals[container.health]--;
     this.write(CONTAINERS, numberKey(id), null);
     this.write(DELETED, numberKey(id), tombstone);
-    this.changed.add(id);
+    this.reviews.changed.add(id);
   }
 
   setHealth(container: ContainerState, { health, holders, isCorrupt }: Condition): void {
@@ -296,20 +392,32 @@ export class Cluster implements ClusterView {
     else this.suspects.delete(container);
   }
 
+  #addNode(row: NodeRow): NodeState {
+    const { nowMs, index } = this;
+    const node = newNode(row, { nowMs, index, ordinal: ++this.#lastOrdinal });
+    this.nodes.set(row.id, node);
+    return node;
+  }
+
   #addPipeline(row: PipelineRow): void {
-    this.pipelines.set(row.id, {
+    const pipeline: PipelineState = {
       row,
       sinceMs: this.nowMs,
       leaderSeenAtMs: this.nowMs,
       containerIds: new Set(),
       drainingIds: [],
-    });
+    };
+    this.pipelines.set(row.id, pipeline);
+    this.pipelineCounts[row.state]++;
+    for (const { id } of row.members) {
+      this.#memberships.set(id, (this.#memberships.get(id) ?? new Set()).add(pipeline));
+    }
   }
 
   #addContainer(row: ContainerRow): ContainerState {
     const container: ContainerState = {
       row,
-      sinceMs: this.nowMs,
+      sinceMs: Math.floor(this.nowMs),
       health: 'healthy',
       holders: NOBODY,
       isCorrupt: false,

@@ -54,6 +54,9 @@ function lossFindings(cluster: Cluster): Finding[] {
         : 'Wait while they are copied';
     findings.push(warning(`Replicas are lacking for ${counted(lacking, 'container')}`, next));
   }
+  if (cluster.reviews.isSweeping) {
+    findings.push(warning('The SCM has not reviewed all containers yet', 'Wait a minute'));
+  }
   const unaudited = pendingAudits(cluster);
   if (unaudited > 0) {
     const what = `The keys are not yet compared with ${counted(unaudited, 'container')}`;
@@ -118,7 +121,8 @@ function nodeFindings(cluster: Cluster, node: NodeState): Finding[] {
     findings.push(warning(`${address} is full`, 'Delete objects, or free or add disk space'));
   }
   if (service === 'decommissioning') {
-    const left = new Set([...node.replicas.keys(), ...node.replications.keys()]).size;
+    const arriving = [...node.replications.keys()].filter((id) => !node.replicas.has(id));
+    const left = node.replicas.size + arriving.length;
     const what = `${address} is being decommissioned: ${counted(left, 'container')} left`;
     findings.push(warning(what, 'Keep it running'));
   }
@@ -129,11 +133,10 @@ function nodeFindings(cluster: Cluster, node: NodeState): Finding[] {
     findings.push(warning(what, 'Check its disks and its network. The copy is retried'));
     break;
   }
-  const unknown = [...node.replicas.values()].filter(
-    (report) =>
-      !cluster.containers.has(report.containerId) &&
-      !isDeletable(cluster.tombstones.get(report.containerId), report),
-  );
+  const unknown = [...node.unlisted].filter((id) => {
+    const report = cluster.containers.has(id) ? undefined : node.replicas.get(id);
+    return report !== undefined && !isDeletable(cluster.tombstones.get(id), report);
+  });
   const strangers = unknown.length + node.foreign.size;
   if (strangers > 0) {
     const what = `${address} has ${counted(strangers, 'container')} unknown to the SCM`;

@@ -10,9 +10,16 @@ import type { ScmApi } from '../rpc/scm-api.js';
 import { backoffMs, sleep } from '../rpc/time.js';
 import { PARSERS } from './arguments.js';
 import { Journal } from './journal.js';
-import { Manager } from './manager.js';
+import { Manager, type ManagerOptions } from './manager.js';
 import { SCM_GAUGES, SCM_METRICS } from './metrics.js';
-import { DELETIONS, loadRows, SCM_DEFINITION, type ScmLog, type Update } from './rows.js';
+import {
+  DELETIONS,
+  loadContainers,
+  loadRows,
+  SCM_DEFINITION,
+  type ScmLog,
+  type Update,
+} from './rows.js';
 import { resolveSettings, type ScmSettings } from './settings.js';
 
 export { prepareRestoredScm } from './restored.js';
@@ -125,9 +132,7 @@ class Scm implements ServiceRole {
     const { runtime, logger } = this.#context;
     // From here on the log refuses the changes of earlier leaderships.
     await this.#write({ term, changes: [] }, signal);
-    const rows = await this.#service.database.read(loadRows);
-    signal.throwIfAborted();
-    const manager = new Manager(rows, {
+    const options: ManagerOptions = {
       term,
       settings: this.#settings,
       random: runtime.random,
@@ -136,7 +141,16 @@ class Scm implements ServiceRole {
       nowMs: () => runtime.clock.nowMs(),
       readDeletion: (key) => this.#service.database.get(DELETIONS, key),
       count: (event, amount) => this.#counters[event].increment(amount),
+    };
+    const manager = await this.#service.database.read(async (reader) => {
+      const loading = new Manager(await loadRows(reader), options);
+      await loadContainers(reader, (page) => {
+        signal.throwIfAborted();
+        loading.load(page);
+      });
+      return loading;
     });
+    signal.throwIfAborted();
     const journal = new Journal((changes) => this.#write({ term, changes }, signal));
     this.#leader = { manager, journal, signal };
     return this.#leader;

@@ -23,17 +23,19 @@ export function nextState(replicaSet: ContainerReplicas): ContainerRow['state'] 
 }
 
 /** No better replica can appear, unless a removed node returns. A dead node may still return. */
-function isFinal({ view, row }: ContainerReplicas): boolean {
+function isFinal({ view, row, all }: ContainerReplicas): boolean {
   const pipeline = view.pipelines.get(row.pipelineId);
-  const holders =
-    row.state === 'closed' || pipeline === undefined
-      ? [...view.nodes.values()]
-      : membersOf(view, pipeline);
-  return holders.every(
-    (node) =>
-      isLive(node) &&
-      !node.pipelines.has(row.pipelineId) &&
-      node.replicas.get(row.id)?.state !== 'open',
+  const isDone = (node: NodeState): boolean =>
+    isLive(node) &&
+    !node.pipelines.has(row.pipelineId) &&
+    node.replicas.get(row.id)?.state !== 'open';
+  if (row.state !== 'closed' && pipeline !== undefined) {
+    return membersOf(view, pipeline).every(isDone);
+  }
+  return (
+    view.census.isEveryNodeLive &&
+    !view.isInUse(row.pipelineId) &&
+    all.every(({ node }) => isDone(node))
   );
 }
 
@@ -122,7 +124,7 @@ export function isEmpty({
     return false;
   if (!intact.some(({ report }) => rankOf(row, report) >= 0)) return false;
   if (all.some(({ report }) => report.blockCount > 0 || report.state === 'open')) return false;
-  return [...view.nodes.values()].every(isLive);
+  return view.census.isEveryNodeLive;
 }
 
 /**
@@ -166,7 +168,7 @@ export function deletionBacklog(replicaSet: ContainerReplicas): Map<NodeState, n
   const backlog = new Map<NodeState, number>();
   // If every current replica is permanently lost, the latest one skips the dropped deletions.
   const maySkip = (replica: Replica): boolean =>
-    latest.includes(replica) && [...view.nodes.values()].every(isLive);
+    latest.includes(replica) && view.census.isEveryNodeLive;
   for (const replica of live) {
     const { node, report } = replica;
     if (report.deletionSequence >= row.lastDeletion || node.replications.has(row.id)) continue;

@@ -6,7 +6,13 @@ import { finishAudit, takeAudits } from './audits.js';
 import { Cluster, type ClusterOptions } from './cluster.js';
 import { logDeletions } from './deletion-log.js';
 import { NodeRegistry } from './node-registry.js';
-import { maintainPipelines, openContainers, pipelineCommands } from './pipelines.js';
+import {
+  advancePipelinesOf,
+  awaitsPipeline,
+  maintainPipelines,
+  openContainers,
+  pipelineCommands,
+} from './pipelines.js';
 import { ReplicationManager } from './replication-manager.js';
 import { chooseWritable, locate, notWritable } from './routing.js';
 import type { StoredRows } from './rows.js';
@@ -17,8 +23,10 @@ import { listContainers, statusOf } from './status.js';
 type Args<Name extends keyof ScmApi> = ArgsOf<ScmApi, Name>;
 type Result<Name extends keyof ScmApi> = ResultOf<ScmApi, Name>;
 
-const REVIEWS_PER_CALL = 256;
-const REVIEWS_PER_TICK = 2048;
+const REVIEWS_PER_CALL = 128;
+const REVIEWS_PER_TICK = 256;
+/** A placement looks at every node and pipeline. Each call pays for so many of them. */
+const PLACEMENT_CREDIT_PER_CALL = 64;
 /** The time between heartbeats while writers wait for a pipeline. */
 const HURRIED_HEARTBEAT_MS = 100;
 /** The time between ticks while reviews are overdue. */
@@ -40,6 +48,8 @@ export class Manager implements ScmApi {
   readonly #registry: NodeRegistry;
   readonly #replication: ReplicationManager;
   #clockMs: number;
+  #placedAtMs = Number.NEGATIVE_INFINITY;
+  #placementCredit = 0;
 
   constructor(rows: StoredRows, options: ManagerOptions) {
     this.cluster = new Cluster(rows, options);
@@ -49,13 +59,27 @@ export class Manager implements ScmApi {
     this.#clockMs = options.nowMs();
   }
 
+  /** Adds more of the stored rows, before any other call. */
+  load(rows: Pick<StoredRows, 'containers' | 'tombstones'>): void {
+    this.cluster.load(rows);
+    this.#clockMs = this.#options.nowMs();
+  }
+
   /** Does what is due by time, and returns the delay until the next tick. */
   tick(): number {
-    const { heartbeatMs } = this.cluster.settings;
+    const { cluster } = this;
+    const { heartbeatMs } = cluster.settings;
     this.#advanceClock();
-    this.#replication.wake();
+    // Hurried ticks only work off reviews.
+    if (cluster.nowMs - this.#placedAtMs >= heartbeatMs / 2) {
+      this.#placedAtMs = cluster.nowMs;
+      this.#placementCredit = Number.POSITIVE_INFINITY;
+      cluster.needsPlacement = true;
+      cluster.forgetCensus();
+      this.#replication.wake();
+    }
     this.#maintain(REVIEWS_PER_TICK);
-    return this.#replication.isBehind ? Math.min(HURRIED_TICK_MS, heartbeatMs) : heartbeatMs;
+    return cluster.reviews.isBehind ? Math.min(HURRIED_TICK_MS, heartbeatMs) : heartbeatMs;
   }
 
   heartbeat(heartbeat: Heartbeat): HeartbeatReply {
@@ -67,17 +91,22 @@ export class Manager implements ScmApi {
     if (node === undefined) {
       return { term, needsFullReport: false, commands: [], intervalMs: settings.heartbeatMs };
     }
-    if (!node.hasReported) return { term, needsFullReport: true, commands: [], intervalMs: 1 };
-    this.#maintain(REVIEWS_PER_CALL);
-    const commands = [
-      ...pipelineCommands(this.cluster, node),
-      ...this.#replication.commandsFor(node),
-    ];
-    const states = [...this.cluster.pipelines.values()].map(({ row }) => row.state);
-    const isStarting = !states.includes('open') && this.cluster.nowMs < 2 * settings.silentAfterMs;
-    const isHurried = isStarting || states.includes('allocated');
-    const intervalMs = isHurried ? hurriedMs : settings.heartbeatMs;
-    const reply = { term, needsFullReport: false, commands, intervalMs };
+    const { cluster } = this;
+    const isPageTaken = heartbeat.page !== undefined && node.lastPage === heartbeat.page;
+    const always = { term, takesPages: true, ...(isPageTaken && { isPageTaken }) };
+    if (!node.hasReported) {
+      const isItsTurn = isPageTaken || this.#registry.reports.admit(node);
+      const needsFullReport = isItsTurn && !isPageTaken;
+      const intervalMs = isItsTurn ? 1 : settings.heartbeatMs;
+      return { ...always, needsFullReport, commands: [], intervalMs, isCatchingUp: true };
+    }
+    this.#maintain(REVIEWS_PER_CALL, node);
+    const commands = [...pipelineCommands(cluster, node), ...this.#replication.commandsFor(node)];
+    const isStarting =
+      cluster.pipelineCounts.open === 0 && cluster.nowMs < 2 * settings.silentAfterMs;
+    const intervalMs =
+      isStarting || awaitsPipeline(cluster, node) ? hurriedMs : settings.heartbeatMs;
+    const reply = { ...always, needsFullReport: false, commands, intervalMs };
     return this.#hasCaughtUp(node) ? reply : { ...reply, isCatchingUp: true };
   }
 
@@ -109,7 +138,7 @@ export class Manager implements ScmApi {
 
   getStatus(): StorageStatus {
     this.#advanceClock();
-    this.#maintain(REVIEWS_PER_CALL);
+    this.#maintain(REVIEWS_PER_TICK);
     return statusOf(this.cluster);
   }
 
@@ -130,7 +159,7 @@ export class Manager implements ScmApi {
       );
     }
     cluster.update({ replicas });
-    cluster.needsSweep = true;
+    cluster.noteSetting();
     return this.#maintain(REVIEWS_PER_CALL);
   }
 
@@ -147,16 +176,17 @@ export class Manager implements ScmApi {
         (node.liveness === 'silent' || hasYetToReport(node)) &&
         node.row.id !== nodeId,
     );
+    const isReviewed = cluster.reviews.isCurrent && cluster.reviews.changed.size < REVIEWS_PER_CALL;
     const reasons = [
-      ...(this.#replication.isSwept ? [] : ['the SCM has not reviewed all containers yet']),
+      ...(isReviewed ? [] : ['the SCM has not reviewed all containers yet']),
       ...unsure.map(({ row }) => `${row.address} has not reported lately`),
-      ...named.flatMap((node) => reasonsToKeep(cluster, node)),
+      ...reasonsToKeep(cluster, named),
     ];
     return { reasons: [...new Set(reasons)] };
   }
 
   takeAudits(): Result<'takeAudits'> {
-    return this.#replication.isSwept ? takeAudits(this.cluster) : { audits: [] };
+    return this.cluster.reviews.isCurrent ? takeAudits(this.cluster) : { audits: [] };
   }
 
   finishAudit(result: Args<'finishAudit'>): Empty {
@@ -170,7 +200,7 @@ export class Manager implements ScmApi {
 
   setFrozen({ isFrozen }: Args<'setFrozen'>): Empty {
     this.cluster.update({ isFrozen: isFrozen || undefined });
-    this.cluster.needsSweep = true;
+    this.cluster.noteSetting();
     return {};
   }
 
@@ -198,16 +228,26 @@ export class Manager implements ScmApi {
   }
 
   #hasCaughtUp(node: NodeState): boolean {
-    node.hasCaughtUp ||= !isCatchingUp(this.cluster, node, this.#replication.isSwept);
+    node.hasCaughtUp ||= !isCatchingUp(this.cluster, node);
     if (node.hasCaughtUp && node.row.isReplacement === true) {
       this.cluster.updateNode(node, { isReplacement: undefined });
     }
     return node.hasCaughtUp;
   }
 
-  #maintain(reviews: number): Empty {
+  #maintain(reviews: number, reporter?: NodeState): Empty {
+    const { cluster } = this;
     this.#registry.checkLiveness();
-    maintainPipelines(this.cluster);
+    if (reporter !== undefined) advancePipelinesOf(cluster, reporter);
+    this.#placementCredit += PLACEMENT_CREDIT_PER_CALL;
+    if (
+      cluster.needsPlacement &&
+      this.#placementCredit >= cluster.nodes.size + cluster.pipelines.size
+    ) {
+      this.#placementCredit = 0;
+      maintainPipelines(cluster);
+    }
+    openContainers(cluster);
     this.#replication.review(reviews);
     openContainers(this.cluster);
     return {};

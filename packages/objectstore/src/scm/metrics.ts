@@ -8,6 +8,7 @@ export const SCM_METRICS = defineMetrics({
   description: 'The storage container manager. Only its leader reports the gauges',
   metrics: {
     heartbeats: counter('Heartbeats received from datanodes'),
+    reviews: counter('Times that a container was checked for work to do'),
     pipelinesCreated: counter('Pipelines created'),
     pipelinesClosed: counter('Pipelines closed'),
     syncsStarted: counter('Container copies ordered'),
@@ -21,6 +22,7 @@ export const SCM_METRICS = defineMetrics({
     underReplicatedContainers: gauge('Containers with too few intact replicas'),
     overReplicatedContainers: gauge('Containers with too many replicas'),
     missingContainers: gauge('Containers with no replica on a running node'),
+    unsettledContainers: gauge('Containers that are open, or wait for a copy or a deletion'),
     pendingDeletions: gauge('Blocks in the deleted-block log'),
   },
 });
@@ -41,12 +43,11 @@ export const SCM_GAUGES: Readers<Source> = {
   healthyNodes: nodesThatAre('healthy'),
   staleNodes: nodesThatAre('stale'),
   deadNodes: nodesThatAre('dead'),
-  openPipelines: whileLeading(
-    ({ pipelines }) => [...pipelines.values()].filter(({ row }) => row.state === 'open').length,
-  ),
+  openPipelines: whileLeading(({ pipelineCounts }) => pipelineCounts.open),
   containers: whileLeading(({ containers }) => containers.size),
   underReplicatedContainers: whileLeading(({ totals }) => totals.underReplicated),
   overReplicatedContainers: whileLeading(({ totals }) => totals.overReplicated),
   missingContainers: whileLeading(({ totals }) => totals.missing),
+  unsettledContainers: whileLeading(({ reviews }) => reviews.unsettled.size),
   pendingDeletions: whileLeading(({ totals }) => totals.pending),
 };

@@ -6,8 +6,11 @@ import type { Table } from '../db/types.js';
 import type { BlockId } from '../model/blocks.js';
 import { isStoreError } from '../model/errors.js';
 import type { DatanodeCommand } from '../rpc/scm-api.js';
+import { deletionBacklog, isEmpty } from './lifecycle.js';
 import { Manager } from './manager.js';
 import { BLOCK_BYTES, type Member, ModelDatanode } from './model-datanode.test-support.js';
+import { chooseTargets, conditionOf } from './repair.js';
+import { classifyReplicas, holdersAtRest } from './replicas.js';
 import * as rows from './rows.js';
 import { resolveSettings, type ScmSettings } from './settings.js';
 
@@ -113,6 +116,7 @@ export class ModelCluster {
       for (const node of this.random.shuffle(this.nodes)) if (node.isUp) this.#stepNode(node);
       const pipelineIds = new Set(this.nodes.flatMap(({ groups }) => [...groups.keys()]));
       for (const id of pipelineIds) this.#replicate(id);
+      this.assertReviewed();
       eachStep?.();
     }
   }
@@ -184,6 +188,21 @@ export class ModelCluster {
       kept.reduce((sum, count) => sum + count, 0),
       'only existing containers have deletions',
     );
+  }
+
+  /** No container has escaped a review that it needed, and none at rest has any work. */
+  assertReviewed(): void {
+    const { cluster } = this.scm;
+    if (!cluster.reviews.isCurrent) return;
+    for (const container of cluster.containers.values()) {
+      const { id } = container.row;
+      if (cluster.reviews.unsettled.has(id) || cluster.reviews.changed.has(id)) continue;
+      const replicaSet = classifyReplicas(cluster, container);
+      assert.ok(holdersAtRest(cluster, container), `container ${id} is no longer at rest`);
+      assert.deepEqual([container.health, conditionOf(replicaSet).health], ['healthy', 'healthy']);
+      assert.deepEqual([chooseTargets(replicaSet), deletionBacklog(replicaSet).size], [[], 0]);
+      assert.ok(!isEmpty(replicaSet) && replicaSet.intact.length === replicaSet.all.length);
+    }
   }
 
   #audit({ containerId, auditId }: { containerId: number; auditId: number }): void {

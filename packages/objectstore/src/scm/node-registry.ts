@@ -1,6 +1,7 @@
 import { StoreError } from '../model/errors.js';
-import type { Heartbeat, ReplicaReport } from '../rpc/scm-api.js';
+import type { Heartbeat } from '../rpc/scm-api.js';
 import type { Cluster } from './cluster.js';
+import { ReplicaReports } from './replica-reports.js';
 import { REMOVED, type RemovedRow } from './rows.js';
 import {
   isFull,
@@ -15,14 +16,18 @@ const MAX_RETRY_DOUBLINGS = 6;
 
 /** Knows the datanodes: who they are, whether they run, and what they hold. */
 export class NodeRegistry {
+  readonly reports: ReplicaReports;
   readonly #cluster: Cluster;
   /** The start ids of nodes that were removed while they ran. */
   readonly #removed: Map<string, string>;
   /** Nodes whose address another node has taken. */
   readonly #displaced = new Set<string>();
+  /** No node's liveness can change by time until then. */
+  #quietUntilMs = -1;
 
   constructor(cluster: Cluster, removed: readonly RemovedRow[]) {
     this.#cluster = cluster;
+    this.reports = new ReplicaReports(cluster);
     this.#removed = new Map(removed.map(({ id, startId }) => [id, startId]));
   }
 
@@ -32,7 +37,8 @@ export class NodeRegistry {
     if (this.#removed.get(heartbeat.node.id) === heartbeat.startId) return undefined;
     const node = this.#register(heartbeat);
     if (node.startId !== heartbeat.startId) {
-      node.hasReported = false;
+      this.#setReported(node, false);
+      node.lastPage = undefined;
       node.hasCaughtUp = false;
     }
     node.level = heartbeat.level ?? 1;
@@ -40,18 +46,17 @@ export class NodeRegistry {
     node.heardAtMs = cluster.nowMs;
     if (!isLive(node)) node.returnedAtMs = cluster.nowMs;
     this.#setLiveness(node, 'responsive');
-    if (!node.hasReported && !heartbeat.isFullReport) return node;
-
     const wasFull = isFull(cluster, node);
+    this.#setReported(node, this.reports.receive(node, heartbeat));
+    if (!node.hasReported) return node;
+
     const working = heartbeat.disks.filter(({ failure }) => failure === undefined);
     node.disks = heartbeat.disks;
     node.freeBytes = Math.max(0, ...working.map(({ freeBytes }) => freeBytes));
     node.bytesWritten = heartbeat.bytesWritten;
     node.bytesRead = heartbeat.bytesRead;
-    if (!node.hasReported || wasFull !== isFull(cluster, node)) cluster.needsSweep = true;
-    node.hasReported = true;
+    if (wasFull !== isFull(cluster, node)) cluster.noteNode(node);
     this.#receivePipelines(node, heartbeat);
-    this.#receiveReplicas(node, heartbeat);
     this.#receiveReplications(node, heartbeat);
     if (node.row.startId !== heartbeat.startId) this.#noteStart(node, heartbeat.startId);
     this.#finishDecommissioning(node);
@@ -60,8 +65,13 @@ export class NodeRegistry {
 
   checkLiveness(): void {
     const { nodes, nowMs, settings } = this.#cluster;
+    if (nowMs <= this.#quietUntilMs) return;
+    const limitsMs = [settings.silentAfterMs, settings.staleAfterMs, settings.deadAfterMs];
+    this.#quietUntilMs = nowMs + settings.silentAfterMs;
     for (const node of nodes.values()) {
       const silenceMs = nowMs - node.heardAtMs;
+      const nextMs = limitsMs.find((limitMs) => silenceMs <= limitMs) ?? Number.POSITIVE_INFINITY;
+      this.#quietUntilMs = Math.min(this.#quietUntilMs, node.heardAtMs + nextMs);
       if (node.row.isDead || silenceMs > settings.deadAfterMs) this.#setLiveness(node, 'dead');
       else if (silenceMs > settings.staleAfterMs) this.#setLiveness(node, 'stale');
       else if (silenceMs > settings.silentAfterMs) this.#setLiveness(node, 'silent');
@@ -135,7 +145,10 @@ export class NodeRegistry {
       const row = { id, address, service: 'inService', isDead: false } as const;
       const node = cluster.createNode(previous ? { ...row, isReplacement: true } : row);
       const isThird = previous === undefined && cluster.nodes.size === MAX_REPLICAS;
-      if (isThird && raisesReplicas === true) cluster.update({ replicas: MAX_REPLICAS });
+      if (isThird && raisesReplicas === true) {
+        cluster.update({ replicas: MAX_REPLICAS });
+        cluster.noteSetting();
+      }
       return node;
     }
     cluster.updateNode(known, { address });
@@ -145,20 +158,17 @@ export class NodeRegistry {
   /** The node may be an old copy of itself, whose unclosed containers lack their last blocks. */
   #noteStart(node: NodeState, startId: string): void {
     const cluster = this.#cluster;
-    for (const { containerId, state } of node.replicas.values()) {
-      if (state !== 'closed') cluster.requestAudit(containerId);
-    }
-    for (const { row, containerIds } of cluster.pipelines.values()) {
-      if (!row.members.some(({ id }) => id === node.row.id)) continue;
+    for (const { containerId } of node.replicas.unclosed()) cluster.requestAudit(containerId);
+    for (const { containerIds } of cluster.pipelinesOf(node)) {
       for (const containerId of containerIds) cluster.requestAudit(containerId);
     }
     cluster.updateNode(node, { startId });
   }
 
-  #isForeign({ containerId, origin }: ReplicaReport): boolean {
-    const { containers, tombstones } = this.#cluster;
-    const own = containers.get(containerId)?.row.pipelineId ?? tombstones.get(containerId)?.origin;
-    return origin !== undefined && own !== undefined && origin !== own;
+  #setReported(node: NodeState, hasReported: boolean): void {
+    if (node.hasReported === hasReported) return;
+    node.hasReported = hasReported;
+    this.#cluster.noteNode(node);
   }
 
   #setLiveness(node: NodeState, liveness: Liveness): void {
@@ -171,75 +181,48 @@ export class NodeRegistry {
       cluster.log('info', `the datanode ${address} is back`);
     }
     node.liveness = liveness;
-    cluster.needsSweep = true;
+    cluster.noteNode(node);
     if (isDead !== (liveness === 'dead')) cluster.updateNode(node, { isDead: !isDead });
   }
 
   #receivePipelines(node: NodeState, { pipelines }: Heartbeat): void {
-    const before = node.pipelines;
-    node.pipelines = new Map(pipelines.map((report) => [report.id, report]));
-    for (const [id, { isLeader, failure, laggingIds }] of before) {
-      const now = node.pipelines.get(id);
-      if (now === undefined) this.#cluster.needsSweep = true;
-      if (now?.failure !== failure || `${now?.laggingIds}` !== `${laggingIds}`) {
-        for (const { containerId, origin } of node.replicas.values()) {
-          if (origin === id) this.#cluster.changed.add(containerId);
-        }
-      } else if (now?.isLeader === isLeader) continue;
-      for (const containerId of this.#cluster.pipelines.get(id)?.containerIds ?? []) {
-        this.#cluster.changed.add(containerId);
-      }
-    }
-  }
-
-  #receiveReplicas(node: NodeState, heartbeat: Heartbeat): void {
     const cluster = this.#cluster;
-    const reported = new Set(heartbeat.replicas.map(({ containerId }) => containerId));
-    const gone = heartbeat.isFullReport
-      ? [...node.replicas.keys()].filter((id) => !reported.has(id))
-      : [];
-    if (heartbeat.isFullReport) node.foreign.clear();
-    for (const id of [...gone, ...heartbeat.removedContainerIds]) {
-      if (node.foreign.delete(id)) continue;
-      node.replicas.delete(id);
-      cluster.closeContainer(id);
-      cluster.changed.add(id);
-    }
-    for (const id of heartbeat.closeContainerIds) cluster.closeContainer(id);
-    let highestId = 0;
-    for (const report of heartbeat.replicas) {
-      if (this.#isForeign(report)) {
-        node.replicas.delete(report.containerId);
-        node.foreign.add(report.containerId);
-      } else {
-        node.replicas.set(report.containerId, report);
+    const { reviews } = cluster;
+    const before = node.pipelines;
+    cluster.setReports(node, pipelines);
+    for (const id of new Set([...before.keys(), ...node.pipelines.keys()])) {
+      const [then, now] = [before.get(id), node.pipelines.get(id)];
+      if (then === undefined || now === undefined) reviews.noteUnsettled();
+      else if (now.failure !== then.failure || `${now.laggingIds}` !== `${then.laggingIds}`) {
+        for (const containerId of node.replicas.idsFrom(id)) reviews.changed.add(containerId);
+      } else if (now.isLeader === then.isLeader) continue;
+      cluster.needsPlacement = true;
+      for (const containerId of cluster.pipelines.get(id)?.containerIds ?? []) {
+        reviews.changed.add(containerId);
       }
-      cluster.changed.add(report.containerId);
-      highestId = Math.max(highestId, report.containerId);
     }
-    // The id of a container that the SCM does not know must not be given to another.
-    if (highestId >= cluster.row.nextContainerId)
-      cluster.update({ nextContainerId: highestId + 1 });
   }
 
   #receiveReplications(node: NodeState, { syncs, failedSyncs }: Heartbeat): void {
     const cluster = this.#cluster;
-    const before = node.replications;
-    node.replications = new Map(
-      syncs.map(({ containerId, copiedBytes }) => [containerId, copiedBytes]),
-    );
-    for (const id of before.keys()) {
-      if (node.replications.has(id)) continue;
-      cluster.changed.add(id);
+    for (const id of node.replications.keys()) {
+      if (syncs.some(({ containerId }) => containerId === id)) continue;
+      cluster.copies.end(node, id);
+      cluster.reviews.changed.add(id);
       if (!failedSyncs.some(({ containerId }) => containerId === id))
         node.replicationFailures.delete(id);
+    }
+    for (const { containerId, copiedBytes } of syncs) {
+      if (!node.replications.has(containerId)) cluster.reviews.changed.add(containerId);
+      cluster.copies.set(node, containerId, copiedBytes);
     }
     for (const { containerId, message } of failedSyncs) {
       const failures = node.replicationFailures.get(containerId)?.count ?? 0;
       const pauseMs = cluster.settings.syncRetryMs * 2 ** Math.min(failures, MAX_RETRY_DOUBLINGS);
       const retryAtMs = cluster.nowMs + pauseMs;
       node.replicationFailures.set(containerId, { count: failures + 1, retryAtMs, message });
-      cluster.changed.add(containerId);
+      cluster.copies.pauseUntil(containerId, retryAtMs);
+      cluster.reviews.changed.add(containerId);
       cluster.options.count('syncsFailed', 1);
     }
   }
@@ -249,6 +232,7 @@ export class NodeRegistry {
     const cluster = this.#cluster;
     if (node.row.service !== 'decommissioning') return;
     if (node.pipelines.size > 0 || node.replications.size > 0) return;
+    if (node.replicas.size > node.unlisted.size) return;
     for (const id of node.replicas.keys()) if (cluster.containers.has(id)) return;
     cluster.log('info', `the datanode ${node.row.address} is decommissioned, and can be removed`);
     cluster.updateNode(node, { service: 'decommissioned' });

@@ -15,12 +15,15 @@ import {
   refOf,
 } from './state.js';
 
+/** Looks at every node and every pipeline. */
 export function maintainPipelines(cluster: Cluster): void {
+  cluster.needsPlacement = false;
   for (const pipeline of cluster.pipelines.values()) advance(cluster, pipeline);
   for (const members of placePipelines(cluster)) {
     const id = randomUuid(cluster.options.random);
     cluster.createPipeline({ id, members: members.map(refOf), state: 'allocated' });
     cluster.options.count('pipelinesCreated', 1);
+    cluster.needsPlacement = true;
   }
   for (const [pipeline, reason] of retirePipelines(cluster)) {
     cluster.log('info', `closing the pipeline ${pipeline.row.id}: ${reason}`);
@@ -29,7 +32,11 @@ export function maintainPipelines(cluster: Cluster): void {
     pipeline.drainingIds = [...pipeline.containerIds];
     for (const id of pipeline.drainingIds) cluster.closeContainer(id);
   }
-  openContainers(cluster);
+}
+
+/** Looks only at the pipelines of a node that has just reported. */
+export function advancePipelinesOf(cluster: Cluster, node: NodeState): void {
+  for (const pipeline of cluster.pipelinesOf(node)) advance(cluster, pipeline);
 }
 
 function advance(cluster: Cluster, pipeline: PipelineState): void {
@@ -37,7 +44,11 @@ function advance(cluster: Cluster, pipeline: PipelineState): void {
   const members = membersOf(cluster, pipeline);
   const joined = members.filter((node) => isLive(node) && node.pipelines.has(id));
   const hasLeader = leaderOf(cluster, pipeline) !== undefined;
-  if (hasLeader || !hasQuorum(cluster, pipeline)) pipeline.leaderSeenAtMs = cluster.nowMs;
+  // A member that waits for its turn to report may be the leader.
+  const isUnknown = members.some((node) => !node.hasReported && node.liveness === 'responsive');
+  if (hasLeader || isUnknown || !hasQuorum(cluster, pipeline)) {
+    pipeline.leaderSeenAtMs = cluster.nowMs;
+  }
   if (state === 'allocated' && hasLeader && joined.length === pipeline.row.members.length) {
     cluster.setPipelineState(pipeline, 'open');
   } else if (state === 'closing' && joined.length === 0 && pipeline.containerIds.size === 0) {
@@ -45,11 +56,13 @@ function advance(cluster: Cluster, pipeline: PipelineState): void {
   } else if (members.some((node) => isLive(node) && isFull(cluster, node))) {
     for (const containerId of pipeline.containerIds) cluster.closeContainer(containerId);
   }
+  cluster.depleted.add(pipeline);
 }
 
 /** Gives each writable pipeline its number of open containers. */
 export function openContainers(cluster: Cluster): void {
-  for (const pipeline of cluster.pipelines.values()) {
+  for (const pipeline of cluster.depleted) {
+    cluster.depleted.delete(pipeline);
     if (!isWritable(cluster, pipeline)) continue;
     const open = openContainersOf(cluster, pipeline).length;
     for (let count = open; count < cluster.settings.containersPerPipeline; count++) {
@@ -62,8 +75,14 @@ export function openContainersOf(view: ClusterView, pipeline: PipelineState): nu
   return [...pipeline.containerIds].filter((id) => view.containers.get(id)?.row.state === 'open');
 }
 
+/** Whether its heartbeats should hurry, since a pipeline waits for it or for another member. */
+export function awaitsPipeline(cluster: Cluster, node: NodeState): boolean {
+  if (cluster.pipelineCounts.allocated === 0) return false;
+  return [...cluster.pipelinesOf(node)].some(({ row }) => row.state === 'allocated');
+}
+
 /** The commands that bring a node's Raft groups in line with the pipelines. */
-export function pipelineCommands(view: ClusterView, node: NodeState): DatanodeCommand[] {
+export function pipelineCommands(view: Cluster, node: NodeState): DatanodeCommand[] {
   const commands: DatanodeCommand[] = [];
   for (const pipelineId of node.pipelines.keys()) {
     const pipeline = view.pipelines.get(pipelineId);
@@ -72,11 +91,10 @@ export function pipelineCommands(view: ClusterView, node: NodeState): DatanodeCo
       commands.push({ kind: 'closePipeline', pipelineId, containerIds });
     }
   }
-  for (const { row } of view.pipelines.values()) {
+  for (const { row } of view.pipelinesOf(node)) {
     const { id, members, state } = row;
     const [leader] = members;
     if (state !== 'allocated' || node.pipelines.has(id) || leader === undefined) continue;
-    if (!members.some((member) => member.id === node.row.id)) continue;
     commands.push({ kind: 'createPipeline', pipeline: { id, members, leaderId: leader.id } });
   }
   return commands;

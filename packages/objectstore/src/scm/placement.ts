@@ -13,6 +13,9 @@ import {
   type PipelineState,
 } from './state.js';
 
+/** The pipelines that are created at a time. */
+const MAX_PLACED = 32;
+
 export interface Defect {
   readonly reason: string;
   /** The pipeline is closed even if no other can replace it. */
@@ -20,11 +23,7 @@ export interface Defect {
 }
 
 /** The nodes that can join a new pipeline. */
-export function eligibleNodes(view: ClusterView): NodeState[] {
-  return [...view.nodes.values()].filter(
-    (node) => isLive(node) && isInService(node) && !isFull(view, node),
-  );
-}
+export const eligibleNodes = (view: ClusterView): readonly NodeState[] => view.census.eligible;
 
 /** Why a pipeline that is not closing should be replaced. */
 export function defectOf(view: ClusterView, pipeline: PipelineState): Defect | undefined {
@@ -95,7 +94,7 @@ const fairShareOf = (view: ClusterView): number => Math.ceil(view.settings.pipel
 
 /** The members of each pipeline to create, the suggested leader first. */
 export function placePipelines(view: ClusterView): NodeState[][] {
-  const nodes = eligibleNodes(view);
+  const nodes = [...eligibleNodes(view)];
   const size = Math.min(view.replicas, nodes.length);
   if (size < majorityOf(view.replicas)) return [];
   const sound = soundPipelines(view);
@@ -111,19 +110,20 @@ export function placePipelines(view: ClusterView): NodeState[][] {
   }
   const load = (node: NodeState): number => memberships.of(node.row.id);
   const placed: NodeState[][] = [];
-  for (;;) {
+  while (placed.length < MAX_PLACED) {
     const members = nodes
       .sort((a, b) => load(a) - load(b) || b.freeBytes - a.freeBytes)
       .slice(0, size);
     const isWanted =
       members.every((node) => load(node) < view.settings.pipelinesPerNode) ||
       members.some((node) => load(node) < fairShareOf(view));
-    if (!isWanted) return placed;
+    if (!isWanted) break;
     members.sort((a, b) => leaderships.of(a.row.id) - leaderships.of(b.row.id));
     leaderships.add(members[0]?.row.id);
     for (const { row } of members) memberships.add(row.id);
     placed.push(members);
   }
+  return placed;
 }
 
 /** The pipelines to close now. One that still works stays until its replacement is open. */

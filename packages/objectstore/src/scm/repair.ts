@@ -1,5 +1,6 @@
 /** Decides where a closed container is copied to, and which of its replicas are deleted. Pure. */
 import type { ContainerStatus } from '../rpc/scm-api.js';
+import { sampleOf } from './census.js';
 import {
   type ContainerReplicas,
   canCatchUp,
@@ -12,6 +13,7 @@ import {
   isInService,
   isLive,
   leaderOf,
+  MAX_REPLICAS,
   membersOf,
   type NodeState,
   type ReplicasToKeep,
@@ -26,9 +28,16 @@ function absent({ all }: ContainerReplicas): Replica[] {
   );
 }
 
+/**
+ * A node that has yet to report may hold any container. The census lists first those that count for
+ * the most, and no decision needs more of them than there can be replicas.
+ */
+const firstUnreported = ({ unreported }: ContainerReplicas): readonly NodeState[] =>
+  unreported.slice(0, MAX_REPLICAS);
+
 /** The nodes that should copy the container now. A bad replica is repaired where it is. */
 export function chooseTargets(replicaSet: ContainerReplicas): NodeState[] {
-  const { view, row, latest, intact, writing, replicating, unreported } = replicaSet;
+  const { view, row, all, latest, intact, writing, replicating } = replicaSet;
   if (row.state !== 'closed' || latest[0] === undefined) return [];
   const settled = [...intact.map(nodeOf), ...writing, ...replicating.filter(isHealthy)];
   const holders = new Set(settled.filter(isInService));
@@ -36,24 +45,33 @@ export function chooseTargets(replicaSet: ContainerReplicas): NodeState[] {
   if (lacking <= 0) return [];
 
   const { usedBytes } = latest[0].report;
-  const candidates = [...view.nodes.values()].filter((node) => {
-    const local = node.replicas.get(row.id);
+  const mayCopy = (node: NodeState, localBytes: number, reserveBytes: number): boolean => {
     if (!isLive(node) || !isInService(node) || holders.has(node)) return false;
-    if (local?.state === 'open' || node.foreign.has(row.id)) return false;
+    if (node.foreign.has(row.id)) return false;
     if ((node.replicationFailures.get(row.id)?.retryAtMs ?? 0) > view.nowMs) return false;
-    const reserve = local === undefined ? view.settings.minFreeBytes : 0;
-    return node.freeBytes >= usedBytes - (local?.usedBytes ?? 0) + reserve;
-  });
-  const inPlace = candidates.filter((node) => node.replicas.has(row.id)).slice(0, lacking);
-  const expected = [...inPlace, ...absent(replicaSet).map(nodeOf), ...unreported];
+    return node.freeBytes >= usedBytes - localBytes + reserveBytes;
+  };
+  const inPlace = all
+    .filter(({ node, report }) => report.state !== 'open' && mayCopy(node, report.usedBytes, 0))
+    .map(nodeOf)
+    .slice(0, lacking);
+  const expected = [...inPlace, ...absent(replicaSet).map(nodeOf), ...firstUnreported(replicaSet)];
   for (const node of expected) if (isInService(node)) holders.add(node);
+  const count = view.replicas - holders.size;
+  if (count <= 0) return inPlace;
+
+  const isCandidate = (node: NodeState): boolean =>
+    mayCopy(node, 0, view.settings.minFreeBytes) && !all.some((one) => one.node === node);
+  let candidates = sampleOf(view.census.eligible, row.id).filter(isCandidate);
+  if (candidates.length < count) {
+    candidates = [...new Set([...candidates, ...view.census.roomiest.filter(isCandidate)])];
+  }
   // Each node's chance is in proportion to its free space.
-  const cost = (node: NodeState): number => -Math.log(scatter(row.id, node)) / node.freeBytes;
   const fresh = candidates
-    .filter((node) => !node.replicas.has(row.id))
-    .sort((a, b) => cost(a) - cost(b))
-    .slice(0, Math.max(0, view.replicas - holders.size));
-  return [...inPlace, ...fresh];
+    .map((node) => ({ node, cost: -Math.log(scatter(row.id, node)) / node.freeBytes }))
+    .sort((a, b) => a.cost - b.cost)
+    .slice(0, count);
+  return [...inPlace, ...fresh.map(({ node }) => node)];
 }
 
 /**
@@ -120,7 +138,7 @@ export interface Condition {
 }
 
 export function conditionOf(replicaSet: ContainerReplicas): Condition {
-  const { view, row, all, intact, unreported } = replicaSet;
+  const { view, row, all, intact } = replicaSet;
   const reachable = all.filter(({ node }) => isHealthy(node));
   const pipeline = view.pipelines.get(row.pipelineId);
   const leader = pipeline && leaderOf(view, pipeline);
@@ -136,7 +154,7 @@ export function conditionOf(replicaSet: ContainerReplicas): Condition {
     const sound = absent(replicaSet).filter(
       ({ report }) => report.state === 'closed' && canCatchUp(row, report),
     );
-    counted = [...[...intact, ...sound].map(nodeOf), ...writing, ...unreported];
+    counted = [...[...intact, ...sound].map(nodeOf), ...writing, ...firstUnreported(replicaSet)];
   } else {
     const members = pipeline === undefined ? [] : membersOf(view, pipeline);
     counted = members.filter((node) => !node.hasReported || writing.includes(node));

@@ -1,10 +1,11 @@
 /** Sorts the replicas of one container into the classes that decisions use. Pure. */
 import type { ReplicaReport } from '../rpc/scm-api.js';
+import { mix } from './census.js';
 import { type ContainerRow, keptAfterOf } from './rows.js';
 import {
   type ClusterView,
   type ContainerState,
-  hasYetToReport,
+  isInService,
   isLive,
   membersOf,
   type NodeState,
@@ -34,12 +35,20 @@ export interface ContainerReplicas {
 }
 
 export function replicasOf(view: ClusterView, containerId: number): Replica[] {
-  const replicas: Replica[] = [];
-  for (const node of view.nodes.values()) {
-    const report = node.replicas.get(containerId);
-    if (report !== undefined) replicas.push({ node, report });
+  return view.index.of(containerId).sort((a, b) => a.node.ordinal - b.node.ordinal);
+}
+
+/**
+ * The holders of a container that is at rest (see `reviews.ts`), and otherwise undefined. A full
+ * review would find such a container healthy, and would give no node any work.
+ */
+export function holdersAtRest(view: ClusterView, { row }: ContainerState): NodeState[] | undefined {
+  if (row.state !== 'closed' || row.droppedDeletion !== row.lastDeletion) return undefined;
+  const holders = view.index.holdersIfEqual(row.id, row.lastDeletion);
+  if (holders?.length !== view.replicas || view.copies.targetsOf(row.id).length > 0) {
+    return undefined;
   }
-  return replicas;
+  return holders.every((node) => isLive(node) && isInService(node)) ? holders : undefined;
 }
 
 /**
@@ -80,11 +89,8 @@ export function classifyReplicas(view: ClusterView, container: ContainerState): 
   );
   const latest = preferring(fullest, ({ report }) => canCatchUp(row, report));
   const intact = latest.filter(({ report }) => report.isCorrupt !== true);
-  const nodes = [...view.nodes.values()];
-  const replicating = nodes.filter(
-    (node) => node.liveness !== 'dead' && node.replications.has(row.id),
-  );
-  const unreported = nodes.filter(hasYetToReport);
+  const replicating = view.copies.targetsOf(row.id).filter(({ liveness }) => liveness !== 'dead');
+  const { unreported } = view.census;
   const writing = writersOf(view, container);
   return { view, container, row, all, live, latest, intact, writing, replicating, unreported };
 }
@@ -113,8 +119,5 @@ export function preferring<Item>(
 
 /** A fixed number in (0, 1] for each pair, which spreads containers over nodes. */
 export function scatter(containerId: number, node: NodeState): number {
-  let hash = Math.imul(containerId, 0x9e3779b1) ^ Number.parseInt(node.row.id.slice(0, 8), 16);
-  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
-  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
-  return (((hash ^ (hash >>> 16)) >>> 0) + 1) / 2 ** 32;
+  return (mix(containerId, node.seed) + 1) / 2 ** 32;
 }

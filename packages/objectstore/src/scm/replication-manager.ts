@@ -11,13 +11,14 @@ import {
   nextState,
 } from './lifecycle.js';
 import {
+  type Condition,
   chooseExcess,
   chooseReplicasToKeep,
   chooseSources,
   chooseTargets,
   conditionOf,
 } from './repair.js';
-import { type ContainerReplicas, classifyReplicas, replicasOf } from './replicas.js';
+import { type ContainerReplicas, classifyReplicas, holdersAtRest, replicasOf } from './replicas.js';
 import { type ContainerRow, keptAfterOf } from './rows.js';
 import {
   type ContainerState,
@@ -33,6 +34,8 @@ const MAX_CONTAINERS = 256;
 const MAX_DELETED_BLOCKS = 20_000;
 /** Reviews pause when this many rows wait to be logged. */
 const MAX_CHANGES = 5000;
+/** The cost of a container at rest, as a share of a full review. */
+const AT_REST_COST = 1 / 8;
 
 /** What a container needs from the datanodes. */
 interface Needs {
@@ -41,6 +44,14 @@ interface Needs {
   readonly backlog: ReadonlyMap<NodeState, number>;
   readonly targets: readonly NodeState[];
 }
+
+const NO_NEEDS: Needs = {
+  replicaSet: undefined,
+  commands: new Map(),
+  backlog: new Map(),
+  targets: [],
+};
+const HEALTHY: Condition = { health: 'healthy', holders: [], isCorrupt: false };
 
 /**
  * Reviews containers when something about them changes, a bounded number at a time. A review only
@@ -51,53 +62,37 @@ export class ReplicationManager {
   readonly #cluster: Cluster;
   /** Containers whose needs may change with time alone. */
   readonly #waiting = new Set<number>();
-  #sweep: Iterator<number> | undefined;
-  #sweptAtMs = 0;
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
   }
 
-  /** The health of some containers is out of date. */
-  get isBehind(): boolean {
-    return this.#cluster.needsSweep || this.#sweep !== undefined || this.#cluster.changed.size > 0;
-  }
-
-  /** Every container was reviewed since a node or a setting last changed. */
-  get isSwept(): boolean {
-    return !this.#cluster.needsSweep && this.#sweep === undefined;
-  }
-
   /** Schedules the reviews that are due by time. */
   wake(): void {
-    const cluster = this.#cluster;
-    if (cluster.changed.size === 0) {
-      for (const id of this.#waiting) cluster.changed.add(id);
+    const { reviews, nowMs, settings, totals } = this.#cluster;
+    if (reviews.changed.size === 0) {
+      for (const id of this.#waiting) reviews.changed.add(id);
       this.#waiting.clear();
     }
     // Free space may have appeared for a copy.
-    const isDue = cluster.nowMs - this.#sweptAtMs > cluster.settings.staleAfterMs;
-    if (isDue && cluster.totals.underReplicated > 0) cluster.needsSweep = true;
+    const isDue = reviews.isCurrent && nowMs - reviews.unsettledAtMs > settings.staleAfterMs;
+    if (isDue && totals.underReplicated > 0) reviews.noteUnsettled();
   }
 
-  /** Reviews up to `limit` changed containers, and as many of a sweep. */
+  /** Reviews up to `limit` changed containers, and as many for changes of nodes and settings. */
   review(limit: number): void {
     const cluster = this.#cluster;
-    for (let count = 0; count < limit && cluster.changeCount < MAX_CHANGES; count++) {
-      if (this.#sweep === undefined && cluster.needsSweep) {
-        cluster.needsSweep = false;
-        this.#sweep = cluster.containers.keys();
-      }
-      if (this.#sweep === undefined) break;
-      this.#sweptAtMs = cluster.nowMs;
-      const next = this.#sweep.next();
-      if (next.done === true) this.#sweep = undefined;
-      else this.#review(next.value);
+    const { reviews } = cluster;
+    const costOf = (needs: Needs): number => (needs === NO_NEEDS ? AT_REST_COST : 1);
+    for (let cost = 0; cost < limit && cluster.changeCount < MAX_CHANGES; ) {
+      const id = reviews.next();
+      if (id === undefined) break;
+      cost += costOf(this.#review(id));
     }
-    let count = 0;
-    for (const id of cluster.changed) {
-      if (count++ >= limit || cluster.changeCount >= MAX_CHANGES) break;
-      this.#review(id);
+    let cost = 0;
+    for (const id of reviews.changed) {
+      if (cost >= limit || cluster.changeCount >= MAX_CHANGES) break;
+      cost += costOf(this.#review(id));
     }
   }
 
@@ -128,16 +123,17 @@ export class ReplicationManager {
 
   #replicationsFor(node: NodeState): DatanodeCommand[] {
     const commands: DatanodeCommand[] = [];
+    const { copies } = this.#cluster;
     let reviews = 0;
     for (const [urgency, queue] of node.repairs.entries()) {
       for (const containerId of firstOf(queue, MAX_CONTAINERS)) {
-        if (reviews++ >= MAX_CONTAINERS || !this.#mayReplicate(node, urgency)) return commands;
+        if (reviews++ >= MAX_CONTAINERS || !copies.mayStart(node, urgency)) return commands;
         queue.delete(containerId);
         const { replicaSet, targets } = this.#review(containerId);
         if (replicaSet === undefined || !targets.includes(node)) continue;
         if (urgencyOf(replicaSet) > urgency) continue;
         queue.delete(containerId);
-        node.replications.set(containerId, 0);
+        copies.set(node, containerId, 0);
         this.#cluster.options.count('syncsStarted', 1);
         const sources = chooseSources(replicaSet, node).map(refOf);
         commands.push({
@@ -151,26 +147,19 @@ export class ReplicationManager {
     return commands;
   }
 
-  /** Leaves the cluster's last slots to nodes with more endangered containers. */
-  #mayReplicate(node: NodeState, urgency: number): boolean {
-    const { syncsPerNode, syncsInAll } = this.#cluster.settings;
-    let taken = 0;
-    for (const other of this.#cluster.nodes.values()) {
-      if (!isLive(other)) continue;
-      const queues = other === node ? [] : other.repairs.slice(0, urgency);
-      const moreUrgent = queues.reduce((sum, queue) => sum + queue.size, 0);
-      taken += Math.max(
-        other.replications.size,
-        Math.min(syncsPerNode, other.replications.size + moreUrgent),
-      );
-    }
-    return node.replications.size < syncsPerNode && taken < syncsInAll;
-  }
-
   #review(containerId: number): Needs {
     const cluster = this.#cluster;
-    cluster.changed.delete(containerId);
+    const { changed, unsettled } = cluster.reviews;
+    changed.delete(containerId);
+    cluster.options.count('reviews', 1);
     const container = cluster.containers.get(containerId);
+    if (container !== undefined && holdersAtRest(cluster, container) !== undefined) {
+      unsettled.delete(containerId);
+      container.toKeep = undefined;
+      cluster.setHealth(container, HEALTHY);
+      return NO_NEEDS;
+    }
+    if (container !== undefined) unsettled.set(containerId, container);
     const replicaSet = container === undefined ? undefined : this.#advance(container);
     const wanted =
       container === undefined || replicaSet === undefined
@@ -181,7 +170,8 @@ export class ReplicationManager {
       node.work.add(containerId);
     }
     if (replicaSet !== undefined) {
-      for (const node of needs.targets) node.repairs[urgencyOf(replicaSet)]?.add(containerId);
+      for (const node of needs.targets)
+        cluster.copies.enqueue(node, containerId, urgencyOf(replicaSet));
     }
     return needs;
   }
@@ -271,10 +261,7 @@ export class ReplicationManager {
   #dependsOnTime({ row, writing }: ContainerReplicas): boolean {
     if (row.state !== 'closed') return row.state === 'closing';
     if (writing.some(isLive)) return true;
-    const { nodes, nowMs } = this.#cluster;
-    return [...nodes.values()].some(
-      (node) => (node.replicationFailures.get(row.id)?.retryAtMs ?? 0) > nowMs,
-    );
+    return this.#cluster.copies.isPaused(row.id, this.#cluster.nowMs);
   }
 
   /** Only a tombstone lets a replica be deleted: one that is merely unknown stays. */

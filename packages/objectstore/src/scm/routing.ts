@@ -7,7 +7,6 @@ import { rankForReading } from './repair.js';
 import { preferring, replicasOf } from './replicas.js';
 import {
   type ClusterView,
-  hasYetToReport,
   isHealthy,
   isLive,
   leaderOf,
@@ -88,7 +87,7 @@ export function locate(view: ClusterView, containerId: number): ContainerLocatio
     const members = membersOf(view, pipeline).sort((a, b) => order(a) - order(b));
     nodes = [...new Set([...members, ...nodes])];
   } else if (row !== undefined && !replicas.some(({ report }) => report.state === 'closed')) {
-    if ([...view.nodes.values()].some((node) => hasYetToReport(node) && isHealthy(node))) {
+    if (view.census.unreported.some(isHealthy)) {
       throw new StoreError('Unavailable', 'the SCM is waiting for the reports of datanodes');
     }
   }

@@ -140,6 +140,9 @@ export interface StoredRows {
   readonly tombstones: readonly Tombstone[];
 }
 
+const LOAD_PAGE_ROWS = 2048;
+
+/** The rows of which there are few. */
 export async function loadRows(reader: Reader): Promise<StoredRows> {
   const all = async <Row>(rows: Table<Row>): Promise<Row[]> =>
     (await reader.scan(rows).take(Number.POSITIVE_INFINITY)).map(([, row]) => row);
@@ -148,7 +151,27 @@ export async function loadRows(reader: Reader): Promise<StoredRows> {
     nodes: await all(NODES),
     removed: await all(REMOVED),
     pipelines: await all(PIPELINES),
-    containers: await all(CONTAINERS),
-    tombstones: [...(await all(TOMBSTONES)).map((id) => ({ id })), ...(await all(DELETED))],
+    containers: [],
+    tombstones: [],
   };
+}
+
+/** The others, in pages, so that millions of them neither pile up nor stop the process. */
+export async function loadContainers(
+  reader: Reader,
+  take: (page: Pick<StoredRows, 'containers' | 'tombstones'>) => void,
+): Promise<void> {
+  const eachPage = async <Row>(rows: Table<Row>, use: (page: Row[]) => void): Promise<void> => {
+    const cursor = reader.scan(rows, { isBulk: true });
+    for (let count = LOAD_PAGE_ROWS; count === LOAD_PAGE_ROWS; ) {
+      const page = await cursor.take(LOAD_PAGE_ROWS);
+      use(page.map(([, row]) => row));
+      count = page.length;
+    }
+  };
+  await eachPage(CONTAINERS, (containers) => take({ containers, tombstones: [] }));
+  await eachPage(TOMBSTONES, (ids) =>
+    take({ containers: [], tombstones: ids.map((id) => ({ id })) }),
+  );
+  await eachPage(DELETED, (tombstones) => take({ containers: [], tombstones }));
 }

@@ -3,26 +3,20 @@ import { counted } from '../model/text.js';
 import { isMissed } from './audits.js';
 import type { Cluster } from './cluster.js';
 import { eligibleNodes } from './placement.js';
-import { hasYetToReport, isFull, isInService, majorityOf, type NodeState } from './state.js';
+import { isFull, isInService, majorityOf, type NodeState } from './state.js';
 
 /**
  * Whether a node lacks data that it should hold. In a cluster with more nodes than replicas, that
  * is what it has an outdated replica of, or writes in a pipeline. A node that replaces one whose
  * data is gone waits until the cluster has made up for all of that, wherever the copies go.
  */
-export function isCatchingUp(cluster: Cluster, node: NodeState, isReviewed: boolean): boolean {
+export function isCatchingUp(cluster: Cluster, node: NodeState): boolean {
   const { isReplacement = false } = node.row;
   const hasItsDisks = node.disks.every(({ failure }) => failure === undefined);
   const takesNoData = !isInService(node) || (isFull(cluster, node) && hasItsDisks);
   if (takesNoData && !isReplacement) return false;
-  const nodes = [...cluster.nodes.values()];
-  if (
-    !isReviewed ||
-    nodes.some((other) => hasYetToReport(other) && other.liveness === 'responsive')
-  ) {
-    return true;
-  }
-  const needsAll = isReplacement || nodes.filter(isInService).length <= cluster.replicas;
+  if (!cluster.reviews.isCurrent || cluster.census.awaitsReports) return true;
+  const needsAll = isReplacement || cluster.census.inServiceCount <= cluster.replicas;
   for (const { row, holders } of cluster.lacking) {
     const hasReplica = node.replicas.has(row.id);
     // If no replica is intact, none could improve the node's own.
@@ -32,29 +26,32 @@ export function isCatchingUp(cluster: Cluster, node: NodeState, isReviewed: bool
   return false;
 }
 
-/** Why the data could not do without a node now, temporarily or permanently. */
-export function reasonsToKeep(cluster: Cluster, node: NodeState): string[] {
-  const { address } = node.row;
+/** Why the data could not do without any one of these nodes now, temporarily or permanently. */
+export function reasonsToKeep(cluster: Cluster, nodes: readonly NodeState[]): string[] {
   const { replicas } = cluster;
   const needed = Math.max(1, replicas - 1);
-  const reasons: string[] = [];
-  let endangered = 0;
+  let shortAlready = 0;
+  const needing = new Map<NodeState, number>();
   for (const { holders } of cluster.lacking) {
-    if (holders.filter((other) => other !== node).length < needed) endangered++;
-  }
-  if (replicas === 1) {
-    const isUsed = ({ blockCount }: { blockCount: number }): boolean => blockCount > 0;
-    endangered = Math.max(endangered, [...node.replicas.values()].filter(isUsed).length);
-  }
-  if (endangered > 0) {
-    const left = needed === 1 ? 'no intact replica' : `fewer than ${needed} intact replicas`;
-    reasons.push(`without ${address}, ${counted(endangered, 'container')} would have ${left}`);
+    if (holders.length < needed) shortAlready++;
+    if (holders.length !== needed) continue;
+    for (const node of holders) needing.set(node, (needing.get(node) ?? 0) + 1);
   }
   const missing = [...cluster.suspects].filter(isMissed).length;
-  if (missing > 0) reasons.push(`no running node has ${counted(missing, 'container')}`);
   const eligible = eligibleNodes(cluster);
-  if (eligible.includes(node) && eligible.length === majorityOf(replicas)) {
-    reasons.push(`without ${address}, too few datanodes would be left for uploads`);
-  }
-  return reasons;
+  return nodes.flatMap((node) => {
+    const { address } = node.row;
+    const reasons: string[] = [];
+    let endangered = shortAlready + (needing.get(node) ?? 0);
+    if (replicas === 1) endangered = Math.max(endangered, node.replicas.usedCount);
+    if (endangered > 0) {
+      const left = needed === 1 ? 'no intact replica' : `fewer than ${needed} intact replicas`;
+      reasons.push(`without ${address}, ${counted(endangered, 'container')} would have ${left}`);
+    }
+    if (missing > 0) reasons.push(`no running node has ${counted(missing, 'container')}`);
+    if (eligible.length === majorityOf(replicas) && eligible.includes(node)) {
+      reasons.push(`without ${address}, too few datanodes would be left for uploads`);
+    }
+    return reasons;
+  });
 }

@@ -1,6 +1,9 @@
 /** The leader's picture of the cluster: the stored rows, and what heartbeats have told it. */
 import type { NodeRef } from '../model/blocks.js';
-import type { ContainerStatus, DiskReport, PipelineReport, ReplicaReport } from '../rpc/scm-api.js';
+import type { ContainerStatus, DiskReport, PipelineReport, ReportPage } from '../rpc/scm-api.js';
+import type { Census } from './census.js';
+import type { IdMap } from './id-map.js';
+import type { NodeReplicas, ReplicaIndex } from './replica-index.js';
 import type { ContainerRow, NodeRow, PipelineRow } from './rows.js';
 import type { ScmSettings } from './settings.js';
 
@@ -8,6 +11,10 @@ export type Liveness = 'responsive' | 'silent' | 'stale' | 'dead';
 
 export interface NodeState {
   row: NodeRow;
+  /** Differs between nodes, and grows in the order in which this leader came to know them. */
+  readonly ordinal: number;
+  /** From its id; see `scatter`. */
+  readonly seed: number;
   liveness: Liveness;
   /** This leader has a full report from the node's current process. */
   hasReported: boolean;
@@ -22,16 +29,23 @@ export interface NodeState {
   freeBytes: number;
   bytesWritten: number;
   bytesRead: number;
+  /** It changes through `Cluster.setReports`. */
   pipelines: ReadonlyMap<string, PipelineReport>;
-  replicas: Map<number, ReplicaReport>;
+  readonly replicas: NodeReplicas<NodeState>;
+  /** Includes each of its replicas whose container the SCM does not have. */
+  readonly unlisted: Set<number>;
   /** The ids under which it holds other containers than the SCM's. Nothing touches those. */
   readonly foreign: Set<number>;
+  /** Those of them that the full report in progress has not named yet. */
+  unconfirmedForeign: Set<number>;
+  /** Of its latest full report, if that came in pages. */
+  lastPage: ReportPage | undefined;
   /** See `Heartbeat.level`. */
   level: number;
   /** Since its start, it was seen to have the data that it should hold. */
   hasCaughtUp: boolean;
-  /** The bytes copied so far, by container. */
-  replications: Map<number, number>;
+  /** The bytes copied so far, by container. It changes through `Copies`. */
+  readonly replications: Map<number, number>;
   readonly replicationFailures: Map<number, { count: number; retryAtMs: number; message: string }>;
   /** Containers that may have a command for this node. */
   readonly work: Set<number>;
@@ -80,14 +94,24 @@ export interface ClusterView {
   readonly replicas: number;
   readonly nodes: ReadonlyMap<string, Readonly<NodeState>>;
   readonly pipelines: ReadonlyMap<string, Readonly<PipelineState>>;
-  readonly containers: ReadonlyMap<number, Readonly<ContainerState>>;
+  readonly containers: Pick<IdMap<ContainerState>, 'size' | 'get' | 'has' | 'values'>;
+  readonly census: Census;
+  readonly index: Pick<ReplicaIndex<NodeState>, 'of' | 'holdersIfEqual'>;
+  readonly copies: { targetsOf(containerId: number): readonly NodeState[] };
+  /** Whether any node reports the pipeline, which the SCM may have forgotten. */
+  isInUse(pipelineId: string): boolean;
 }
 
 export const MAX_REPLICAS = 3;
 
-export function newNode(row: NodeRow, nowMs: number): NodeState {
-  return {
+export function newNode(
+  row: NodeRow,
+  { nowMs, ordinal, index }: { nowMs: number; ordinal: number; index: ReplicaIndex<NodeState> },
+): NodeState {
+  const node: NodeState = {
     row,
+    ordinal,
+    seed: Number.parseInt(row.id.slice(0, 8), 16) | 0,
     liveness: row.isDead ? 'dead' : 'responsive',
     hasReported: false,
     heardAtMs: nowMs,
@@ -97,8 +121,11 @@ export function newNode(row: NodeRow, nowMs: number): NodeState {
     bytesWritten: 0,
     bytesRead: 0,
     pipelines: new Map(),
-    replicas: new Map(),
+    replicas: index.createList(() => node),
+    unlisted: new Set(),
     foreign: new Set(),
+    unconfirmedForeign: new Set(),
+    lastPage: undefined,
     level: 1,
     hasCaughtUp: false,
     replications: new Map(),
@@ -106,6 +133,7 @@ export function newNode(row: NodeRow, nowMs: number): NodeState {
     work: new Set(),
     repairs: Array.from({ length: MAX_REPLICAS + 1 }, () => new Set()),
   };
+  return node;
 }
 
 export const majorityOf = (count: number): number => Math.floor(count / 2) + 1;
@@ -131,7 +159,9 @@ export const isFull = (view: ClusterView, node: NodeState): boolean =>
 
 /** The members that have not been removed from the cluster. */
 export function membersOf(view: ClusterView, pipeline: PipelineState): NodeState[] {
-  return pipeline.row.members.flatMap(({ id }) => view.nodes.get(id) ?? []);
+  return pipeline.row.members
+    .map(({ id }) => view.nodes.get(id))
+    .filter((node) => node !== undefined);
 }
 
 export function leaderOf(view: ClusterView, pipeline: PipelineState): NodeState | undefined {

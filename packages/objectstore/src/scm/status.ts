@@ -4,7 +4,7 @@ import type { Cluster } from './cluster.js';
 import { findingsOf, pendingAudits } from './findings.js';
 import { openContainersOf } from './pipelines.js';
 import { conditionOf } from './repair.js';
-import { classifyReplicas, replicasOf } from './replicas.js';
+import { classifyReplicas } from './replicas.js';
 import { describePipeline } from './routing.js';
 import { type ClusterView, isHealthy, type NodeState, refOf } from './state.js';
 
@@ -14,13 +14,14 @@ export function healthOfNode(node: NodeState): NodeStatus['health'] {
 }
 
 function sizeOf(view: ClusterView, containerId: number): number {
-  return Math.max(0, ...replicasOf(view, containerId).map(({ report }) => report.usedBytes));
+  return Math.max(0, ...view.index.of(containerId).map(({ report }) => report.usedBytes));
 }
 
+/** Puts `host9` before `host10`. */
+const byAddress = (a: string, b: string): number => a.length - b.length || (a < b ? -1 : 1);
+
 export function statusOf(cluster: Cluster): StorageStatus {
-  const nodes = [...cluster.nodes.values()].sort((a, b) =>
-    a.row.address.localeCompare(b.row.address, 'en', { numeric: true }),
-  );
+  const nodes = [...cluster.nodes.values()].sort((a, b) => byAddress(a.row.address, b.row.address));
   const pipelines = [...cluster.pipelines.values()].map((pipeline) => ({
     ...describePipeline(cluster, pipeline),
     state: pipeline.row.state,
@@ -68,24 +69,22 @@ export function listContainers(
   args: { after?: number; limit: number; onlyUnhealthy?: boolean },
 ): { items: ContainerStatus[]; isTruncated: boolean } {
   const items: ContainerStatus[] = [];
-  for (const [containerId, container] of cluster.containers) {
-    if (containerId <= (args.after ?? 0)) continue;
+  const containers = args.onlyUnhealthy === true ? cluster.reviews.unsettled : cluster.containers;
+  for (const container of containers.values(args.after ?? 0)) {
     if (args.onlyUnhealthy === true && container.health === 'healthy') continue;
     if (items.length === args.limit) return { items, isTruncated: true };
-    const { state, pipelineId, pendingBlocks } = container.row;
+    const { id: containerId, state, pipelineId, pendingBlocks } = container.row;
     const replicaSet = classifyReplicas(cluster, container);
     items.push({
       containerId,
       state,
       ...(state === 'closed' ? {} : { pipelineId }),
-      usedBytes: sizeOf(cluster, containerId),
+      usedBytes: Math.max(0, ...replicaSet.all.map(({ report }) => report.usedBytes)),
       health: conditionOf(replicaSet).health,
       pendingDeletions: pendingBlocks,
-      replicas: replicaSet.all.map(({ node, report }) => ({
-        ...report,
-        node: refOf(node),
-        isAlive: healthOfNode(node) === 'healthy',
-      })),
+      replicas: replicaSet.all.map(({ node, report }) =>
+        Object.assign({ node: refOf(node), isAlive: healthOfNode(node) === 'healthy' }, report),
+      ),
     });
   }
   return { items, isTruncated: false };

@@ -55,7 +55,7 @@ const ROWS: readonly Row[] = [
   ],
   [
     'a replica of another origin counts',
-    'scm/node-registry.ts',
+    'scm/replica-reports.ts',
     'origin !== undefined && own !== undefined && origin !== own',
     'false',
   ],

@@ -83,6 +83,7 @@ export function nodeSettings(scenario: Scenario): Partial<NodeOptions> {
     fetchTimeoutMs: 2000,
     idleBlockMs: 3000,
     scrubIntervalMs,
+    reportPageReplicas: 6,
   };
   return {
     insecure: true,

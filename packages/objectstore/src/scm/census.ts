@@ -1,0 +1,65 @@
+/** What decisions need to know of all nodes together, so that none has to walk over them. Pure. */
+import {
+  type ClusterView,
+  hasYetToReport,
+  isFull,
+  isHealthy,
+  isInService,
+  isLive,
+  type NodeState,
+} from './state.js';
+
+/** It is taken again when a node changes, and once per heartbeat interval for the free space. */
+export interface Census {
+  /** The nodes that can take new pipelines and new replicas. */
+  readonly eligible: readonly NodeState[];
+  /** The few of them with the most free space. */
+  readonly roomiest: readonly NodeState[];
+  /** Those in service come first, and among equals those that were heard from lately. */
+  readonly unreported: readonly NodeState[];
+  readonly inServiceCount: number;
+  readonly isEveryNodeLive: boolean;
+  /** A node that seems to run has not finished its full report. */
+  readonly awaitsReports: boolean;
+}
+
+const ROOMIEST_NODES = 8;
+/** A copy goes to the best of this many nodes. */
+const SAMPLED_NODES = 16;
+
+export function takeCensus(view: ClusterView): Census {
+  const nodes = [...view.nodes.values()];
+  const eligible = nodes.filter((node) => isLive(node) && isInService(node) && !isFull(view, node));
+  const weightOf = (node: NodeState): number =>
+    2 * Number(isInService(node)) + Number(isHealthy(node));
+  const unreported = nodes.filter(hasYetToReport).sort((a, b) => weightOf(b) - weightOf(a));
+  let roomiest: NodeState[] | undefined;
+  return {
+    eligible,
+    get roomiest() {
+      roomiest ??= eligible.toSorted((a, b) => b.freeBytes - a.freeBytes).slice(0, ROOMIEST_NODES);
+      return roomiest;
+    },
+    unreported,
+    inServiceCount: nodes.filter(isInService).length,
+    isEveryNodeLive: nodes.every(isLive),
+    awaitsReports: unreported.some(({ liveness }) => liveness === 'responsive'),
+  };
+}
+
+export function mix(a: number, b: number): number {
+  let hash = Math.imul(a, 0x9e3779b1) ^ b;
+  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
+  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
+  return (hash ^ (hash >>> 16)) >>> 0;
+}
+
+/** Some of the nodes, and the same ones each time for one container. All of them if they are few. */
+export function sampleOf(nodes: readonly NodeState[], containerId: number): readonly NodeState[] {
+  if (nodes.length <= SAMPLED_NODES) return nodes;
+  const sample = new Set<NodeState>();
+  for (let draw = 0; draw < SAMPLED_NODES; draw++) {
+    sample.add(nodes[mix(containerId, draw) % nodes.length] as NodeState);
+  }
+  return [...sample];
+}

@@ -1,0 +1,73 @@
+import { DEAD_AFTER_MS, ScaleCluster } from './cluster.js';
+
+export interface Phase {
+  readonly cpuMs: number;
+  /** On the virtual clock. */
+  readonly elapsedMs: number;
+  readonly longestStepMs: number;
+  readonly reviews: number;
+  readonly copies: number;
+}
+
+export interface ScaleResult {
+  readonly nodes: number;
+  readonly containers: number;
+  /** From the first stored row until every node has reported and every container is reviewed. */
+  readonly newLeader: Phase;
+  readonly idle: Phase;
+  /** What an operator and the OM ask for. */
+  readonly queries: Phase;
+  /** From the last heartbeat of a node until all its replicas are copied. */
+  readonly deadNode: Phase;
+  /** Of the whole process, with the simulated datanodes. */
+  readonly peakMemoryBytes: number;
+}
+
+const HOUR_MS = 3_600_000;
+
+export function measureScale(nodes: number, replicasPerNode: number, idleMs: number): ScaleResult {
+  const world = new ScaleCluster(nodes, replicasPerNode);
+  const { scm } = world;
+  const { cluster } = scm;
+  const phase = (work: () => void): Phase => {
+    const { cpuMs, nowMs } = world;
+    world.events.clear();
+    world.longestStepMs = 0;
+    work();
+    return {
+      cpuMs: world.cpuMs - cpuMs,
+      elapsedMs: world.nowMs - nowMs,
+      longestStepMs: world.longestStepMs,
+      reviews: world.events.get('reviews') ?? 0,
+      copies: world.events.get('syncsStarted') ?? 0,
+    };
+  };
+  const runFor = (durationMs: number): void => {
+    const endMs = world.nowMs + durationMs;
+    world.runUntil(() => world.nowMs >= endMs, HOUR_MS);
+  };
+  const isHealthy = (): boolean =>
+    cluster.reviews.isCurrent && cluster.totals.healthy === cluster.containers.size;
+
+  const newLeader = phase(() => {
+    world.load();
+    world.runUntil(() => isHealthy() && cluster.census.isEveryNodeLive, HOUR_MS);
+  });
+  runFor(2000);
+  const idle = phase(() => runFor(idleMs));
+  const queries = phase(() => {
+    const { findings } = JSON.parse(world.step(() => JSON.stringify(scm.getStatus())));
+    const { reasons } = world.step(() => scm.checkStop({}));
+    if (findings.length + reasons.length > 0) throw new Error(JSON.stringify([findings, reasons]));
+    const after = world.firstId + Math.floor(world.count / 2);
+    world.step(() => JSON.stringify(scm.listContainers({ after, limit: 1000 })));
+    world.step(() => JSON.stringify(scm.writableContainers({})));
+  });
+  const deadNode = phase(() => {
+    world.nodes[0]!.isUp = false;
+    runFor(DEAD_AFTER_MS);
+    world.runUntil(isHealthy, HOUR_MS);
+  });
+  const peakMemoryBytes = process.resourceUsage().maxRSS * 1024;
+  return { nodes, containers: world.count, newLeader, idle, queries, deadNode, peakMemoryBytes };
+}
