@@ -121,7 +121,8 @@ export class Commands {
       store.ofPipeline(containerId, pipelineId);
     }
     return this.#with(containerId, async (container) => {
-      await container.ready;
+      // A container whose directory could not be made has no file to remove.
+      await Promise.allSettled([container.ready]);
       await deleteBlocks(environment, container, deletions).catch((error) => {
         maintenance.resweep(container);
         throw error;

@@ -1,5 +1,13 @@
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
-import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { test } from 'node:test';
 import type { BlockRef } from '../model/blocks.js';
 import { Datanodes, KIB, MIB, type TestNode, until } from './datanodes.test-support.js';
@@ -216,11 +224,27 @@ test('missing, foreign, repeated and unknown disks are reported and left alone',
   rmSync(missing, { recursive: true });
   const identity = readFileSync(`${newer}/disk.json`, 'utf8');
   writeFileSync(`${newer}/disk.json`, identity.replace('"version":1', '"version":2'));
-  node.disks = [good, missing, newer, other.disks[0] ?? '', good, other.directory];
+  symlinkSync(good, `${good}-link`);
+  node.disks = [good, missing, newer, other.disks[0] ?? '', `${good}-link`, other.directory];
   await node.start();
   const failures = [/^$/, /missing/, /version 2/, /belongs to the node/, /same disk/, /not empty/];
   for (const [n, pattern] of failures.entries()) match(node.last?.disks[n]?.failure ?? '', pattern);
   equal(existsSync(missing), false);
+});
+
+test('a replica whose directory could not be made is repaired once that is possible', async () => {
+  await using cluster = await Datanodes.start(2);
+  const [source, node] = [cluster.node(0), cluster.node(1)];
+  const blocks = await fill(cluster, [source]);
+  node.lossy.intercept = (_operation, path) => {
+    if (path.endsWith('/containers')) throw Object.assign(new Error('full'), { code: 'ENOSPC' });
+  };
+  const pipeline = await cluster.pipeline([node]);
+  await node.closePipeline(pipeline, [1]);
+  equal(node.replicas.get(1)?.state, 'sealed');
+  node.lossy.intercept = () => undefined;
+  await repair(node, [source], isHealthy(node));
+  await cluster.assertStored(blocks, [node]);
 });
 
 test('a replica that is copied back right after its deletion stays', async () => {

@@ -138,11 +138,14 @@ export class ContainerRepair {
       await container.preserve();
     }
     if (origin !== undefined) container.update({ origin });
-    await container.ready;
+    // If its directory could not be made, as on a full disk, that is tried again here.
+    await container.settled();
     // Files, or the whole directory, may have been removed while they were open.
     environment.files.forgetDirectory(container.directory);
     container.packs.reset();
     await makeDirectory(environment.fs, container.directory);
+    await environment.index.flush();
+    container.ready = Promise.resolve();
   }
 
   async #copy(container: Container, source: NodeRef, first: BlockPage): Promise<void> {
