@@ -9,6 +9,7 @@ export { type AccessKeyInfo, type AccessKeyOptions, ClusterAdmin } from './clien
 export type { DiskBackupReport } from './client/backup.js';
 export type { ByteSource } from './client/data-access.js';
 export type { FsckOptions, FsckProblem, FsckReport } from './client/fsck.js';
+export type { LossOutcome } from './client/losses.js';
 export type { LostKey } from './client/lost-keys.js';
 export { MultipartUpload } from './client/multipart-upload.js';
 export type {
@@ -25,6 +26,7 @@ export type {
 } from './client/object-options.js';
 export { type Download, type ListEntry, ObjectStore } from './client/object-store.js';
 export type { RepairOptions, RepairPlan, RepairReport } from './client/repair.js';
+export type { NodeScrub, ScrubOptions, ScrubReport } from './client/scrub.js';
 export type { TransferSettings } from './client/settings.js';
 export type { ClusterStatus, Finding, NodeSummary } from './client/status.js';
 export type { StopCheck } from './client/stop-check.js';
@@ -71,8 +73,14 @@ export { type StoreNode, startNode } from './node/store-node.js';
 export type { OmSettings } from './om/index.js';
 export type { OzoneSettings } from './ozone/settings.js';
 export type { GroupMembers, MemberState } from './rpc/group-api.js';
-export type { RoleName } from './rpc/node-api.js';
+export type { RoleName, ScrubResult, ScrubStatus } from './rpc/node-api.js';
 export type { OmStatistics, Written } from './rpc/om-api.js';
-export type { DiskReport, NodeStatus, PipelineStatus, StorageStatus } from './rpc/scm-api.js';
+export type {
+  BalancerStatus,
+  DiskReport,
+  NodeStatus,
+  PipelineStatus,
+  StorageStatus,
+} from './rpc/scm-api.js';
 export type { S3Settings } from './s3/index.js';
 export type { ScmSettings } from './scm/index.js';

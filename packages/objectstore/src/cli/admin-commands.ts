@@ -3,6 +3,7 @@ import type { ClusterAdmin } from '../client/admin.js';
 import { counted } from '../model/text.js';
 import { integer } from './arguments.js';
 import { type ClientFlags, clientCommand, withStore } from './client-command.js';
+import { addEmptyCommand, addPauseCommands, addScrubCommand } from './maintenance-commands.js';
 import { printJson, printLine } from './output.js';
 
 const NODE_COMMANDS = [
@@ -39,7 +40,10 @@ export function addAdminCommands(program: Command): void {
         }),
       );
   }
-  const disks = program.command('disk').description('give up disks that are lost');
+  addPauseCommands(nodes);
+  addScrubCommand(program);
+  const disks = program.command('disk').description('empty disks, and give up those that are lost');
+  addEmptyCommand(disks);
   clientCommand(disks, 'write-off', 'stop waiting for a disk that is permanently lost')
     .argument('<node>', 'its address, or the start of its id')
     .argument('<path>', 'the path of the disk, as `status` shows it')

@@ -14,6 +14,7 @@ export function addStartCommand(program: Command): void {
     .description('run a node; without options, a durable store on this machine')
     .option('--dir <directory>', `where the node keeps its data (default: ./${DEFAULT_DIRECTORY})`)
     .option('--disk <directory>', 'a directory for blocks, one for each disk; repeatable', repeated)
+    .option('--zone <name>', 'the rack or site of the node; replicas are spread over zones')
     .option('--bucket <names>', 'create these buckets if they are missing', list)
     .option('--s3-host <host>', 'the interface for S3 (default: 127.0.0.1)')
     .option('--s3-port <port>', 'the port for S3 (default: 9878)', port)

@@ -10,6 +10,7 @@ import { ROLE_NAMES, type RoleName } from '../rpc/node-api.js';
 export interface StartFlags extends TlsFiles {
   readonly dir?: string;
   readonly disk?: readonly string[];
+  readonly zone?: string;
   readonly bucket?: readonly string[];
   readonly s3Host?: string;
   readonly s3Port?: number;
@@ -64,6 +65,7 @@ export function nodeOptionsOf(
   return {
     directory: flags.dir ?? directoryIn(properties) ?? defaultDirectory,
     disks: flags.disk,
+    zone: flags.zone,
     address: flags.address,
     port: flags.port,
     bindHost: flags.bind,

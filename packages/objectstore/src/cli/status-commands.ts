@@ -7,6 +7,7 @@ import type { GroupMembers } from '../rpc/group-api.js';
 import { integer } from './arguments.js';
 import { type ClientFlags, clientCommand, withStore } from './client-command.js';
 import { printJson, printLine, printTable, sizeText } from './output.js';
+import { placementLines } from './placement-text.js';
 
 type GateFlags = ClientFlags & { readonly wait?: number };
 
@@ -90,7 +91,11 @@ function printStatus(status: ClusterStatus): void {
   printLine(
     `Last backup on the disks: ${backupMs ? new Date(backupMs).toISOString() : 'none yet'}`,
   );
+  for (const line of placementLines(status)) printLine(line);
+  const zoneOf = (id: string): string | undefined =>
+    [...(storage?.nodes ?? []), ...(status.nodes ?? [])].find((one) => one.id === id)?.zone;
   const all = [...(om?.members ?? []), ...(scm?.members ?? []), ...(storage?.nodes ?? [])];
+  const hasZones = all.some(({ id }) => zoneOf(id) !== undefined);
   const rows = [...new Map(all.map(({ id, address }) => [id, address]))].map(([id, address]) => {
     const node = storage?.nodes.find((one) => one.id === id);
     const sum = (field: 'usedBytes' | 'freeBytes'): string =>
@@ -98,14 +103,16 @@ function printStatus(status: ClusterStatus): void {
         ? '-'
         : sizeText(node.disks.reduce((total, disk) => total + disk[field], 0));
     const service = node?.service === 'inService' ? '' : `, ${node?.service}`;
-    const datanode = node === undefined ? '-' : node.health + service;
+    const pause = node?.maintenanceUntilMs === undefined ? '' : ', in maintenance';
+    const datanode = node === undefined ? '-' : node.health + service + pause;
     const groups = [memberText(om, id), memberText(scm, id)];
     const space = [sum('usedBytes'), sum('freeBytes')];
-    return [address, id.slice(0, 8), ...groups, datanode, ...space, ...healthCells(status, id)];
+    const more = [...healthCells(status, id), ...(hasZones ? [zoneOf(id) ?? '-'] : [])];
+    return [address, id.slice(0, 8), ...groups, datanode, ...space, ...more];
   });
   printLine();
   const titles = ['NODE', 'ID', 'OM', 'SCM', 'DATANODE', 'USED', 'FREE', 'LAG', 'CLOCK', 'RELEASE'];
-  printTable([titles, ...rows.sort()]);
+  printTable([hasZones ? [...titles, 'ZONE'] : titles, ...rows.sort()]);
   printLine();
   for (const { severity, what, next } of findings) {
     printLine(`${severity}: ${what}`);

@@ -6,8 +6,9 @@ import type { AccessKey } from '../model/namespace.js';
 import { describeDoubt } from '../rpc/clock-doubt.js';
 import type { GroupApi } from '../rpc/group-api.js';
 import type { LeaderClient } from '../rpc/leader-client.js';
-import { writeOffDisk } from '../rpc/node-api.js';
+import { type DiskOrder, manageDisk, type ScrubAction, writeOffDisk } from '../rpc/node-api.js';
 import { callback, checkOptions, flag, signal, text, texts } from '../rpc/options.js';
+import type { DiskReport } from '../rpc/scm-api.js';
 import { generateCredentials } from './access-keys.js';
 import { backUpToDisks, type DiskBackupReport, metadataBackup } from './backup.js';
 import type { ClusterClient } from './cluster-client.js';
@@ -15,6 +16,7 @@ import { type FsckOptions, type FsckReport, fsck } from './fsck.js';
 import { ABORTABLE, type Abortable } from './object-options.js';
 import { allPages, PAGE_SIZE } from './pages.js';
 import { type RepairOptions, type RepairReport, repair } from './repair.js';
+import { type ScrubOptions, type ScrubReport, scrub } from './scrub.js';
 import { type ClusterStatus, readStatus } from './status.js';
 import { checkStop, type StopCheck } from './stop-check.js';
 
@@ -159,6 +161,60 @@ export class ClusterAdmin {
     return await writeOffDisk(connections, { address, path }, { clusterId, timeoutMs: 30_000 });
   }
 
+  /**
+   * Starts to move the containers of a disk to the node's other disks, or with `cancel` puts the
+   * disk back into use. The disk is empty when its `containersLeft` is 0.
+   */
+  async emptyDisk(
+    node: string,
+    path: string,
+    options: Abortable & { readonly cancel?: boolean | undefined } = {},
+  ): Promise<DiskReport> {
+    checkOptions('emptyDisk', options, { ...ABORTABLE, cancel: flag });
+    return await this.#manageDisk(node, { path, isEmptying: !options.cancel }, options);
+  }
+
+  /** The present state of a disk of a running node. */
+  async getDisk(node: string, path: string, options: Abortable = {}): Promise<DiskReport> {
+    checkOptions('getDisk', options, ABORTABLE);
+    return await this.#manageDisk(node, { path }, options);
+  }
+
+  /**
+   * Has datanodes read and verify all their blocks, in the background. One that does so goes on.
+   */
+  scrub(options: ScrubOptions = {}): Promise<ScrubReport> {
+    return this.#scrub('scrub', 'start', options);
+  }
+
+  /** The progress of each datanode's scrub, and the result of its last one. */
+  getScrub(options: ScrubOptions = {}): Promise<ScrubReport> {
+    return this.#scrub('getScrub', 'show', options);
+  }
+
+  cancelScrub(options: ScrubOptions = {}): Promise<ScrubReport> {
+    return this.#scrub('cancelScrub', 'cancel', options);
+  }
+
+  /**
+   * Begins a maintenance of one second to seven days, or sets a new end. Until then the node gets
+   * no new data if the others suffice, and its replicas are not replaced while it is down. Ask
+   * `checkStop` before you stop it.
+   */
+  async pauseNode(
+    node: string,
+    options: { readonly durationMs: number },
+  ): Promise<{ untilMs: number }> {
+    checkOptions('pauseNode', options, { durationMs: v.number() });
+    const { id: nodeId } = await this.#find(node);
+    return await this.#cluster.scm.call('pauseNode', { nodeId, durationMs: options.durationMs });
+  }
+
+  /** Ends a maintenance before its time. */
+  async resumeNode(node: string): Promise<void> {
+    await this.#cluster.scm.call('resumeNode', { nodeId: (await this.#find(node)).id });
+  }
+
   /** Confirms that the clock of a single node is right after a jump, so that deletion resumes. */
   async acceptClock(): Promise<void> {
     const { doubt } = await this.#cluster.om.call('acceptClock', {});
@@ -189,6 +245,19 @@ export class ClusterAdmin {
     if (isDatanode) await scm.call('removeNode', { nodeId });
     await om.call('removeMember', { nodeId });
     await scm.call('removeMember', { nodeId });
+  }
+
+  async #manageDisk(node: string, order: DiskOrder, { signal }: Abortable): Promise<DiskReport> {
+    const { connections, clusterId } = this.#cluster;
+    const { address } = await this.#find(node);
+    const options = { clusterId, timeoutMs: 30_000, signal };
+    return await manageDisk(connections, { address, ...order }, options);
+  }
+
+  async #scrub(caller: string, action: ScrubAction, options: ScrubOptions): Promise<ScrubReport> {
+    checkOptions(caller, options, { ...ABORTABLE, node: text });
+    const node = options.node === undefined ? undefined : await this.#find(options.node);
+    return await scrub(this.#cluster, action, node, options.signal);
   }
 
   async #find(name: string): Promise<NodeRef & { isDatanode: boolean }> {

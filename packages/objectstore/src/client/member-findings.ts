@@ -4,7 +4,7 @@ import { type Finding, warning } from '../model/findings.js';
 import { durationText } from '../model/text.js';
 import { describeDoubt } from '../rpc/clock-doubt.js';
 import type { GroupMembers } from '../rpc/group-api.js';
-import type { NodeInspection } from '../rpc/node-api.js';
+import type { NodeInspection, ScrubStatus } from '../rpc/node-api.js';
 import type { OmClock } from '../rpc/om-api.js';
 import type { StorageStatus } from '../rpc/scm-api.js';
 import type { ResultOf } from '../rpc/service.js';
@@ -23,6 +23,8 @@ export interface NodeReply {
   readonly unaccounted?: readonly string[];
   readonly release?: string;
   readonly backupMs?: number;
+  readonly zone?: string;
+  readonly scrub?: ScrubStatus;
 }
 
 export interface Observations {

@@ -2,12 +2,13 @@ import type { NodeRef } from '../model/blocks.js';
 import { isStoreError, messageOf } from '../model/errors.js';
 import type { Finding } from '../model/findings.js';
 import type { GroupMembers } from '../rpc/group-api.js';
-import { inspectNode } from '../rpc/node-api.js';
+import { inspectNode, type ScrubStatus } from '../rpc/node-api.js';
 import type { OmStatistics } from '../rpc/om-api.js';
 import type { StorageStatus } from '../rpc/scm-api.js';
 import type { CallOptions } from '../rpc/service.js';
 import { sleep } from '../rpc/time.js';
 import type { ClusterClient } from './cluster-client.js';
+import { type LossOutcome, lossesOf } from './losses.js';
 import { type Clock, memberFindings, type NodeReply } from './member-findings.js';
 
 export type { Finding } from '../model/findings.js';
@@ -23,6 +24,8 @@ export interface ClusterStatus {
   readonly nodes?: readonly NodeSummary[];
   /** When the latest backup of the metadata on the disks of a running node was made. */
   readonly backupMs?: number;
+  /** What the loss of any one node would mean now, and that of each zone. */
+  readonly losses?: readonly LossOutcome[];
   /** All of them, errors first. Empty if all is well. */
   readonly findings: readonly Finding[];
 }
@@ -32,6 +35,10 @@ export interface NodeSummary extends NodeRef {
   readonly release?: string;
   /** How far its clock is ahead of the OM's time. */
   readonly clockOffsetMs?: number;
+  /** That of its options. */
+  readonly zone?: string;
+  /** Of its datanode. */
+  readonly scrub?: ScrubStatus;
 }
 
 export type StatusSource = Pick<
@@ -93,12 +100,15 @@ export async function examineCluster(
     ...(storage?.findings ?? []),
     ...(statistics?.isFrozen || storage?.isFrozen ? [FROZEN] : []),
   ];
+  const losses =
+    omGroup && scmGroup && storage && lossesOf({ om: omGroup, scm: scmGroup, storage, replies });
   const status: ClusterStatus = {
     schema: 'kontiki.objectstore.status/1',
     clusterId,
     ...(omGroup && statistics && { om: { ...omGroup, ...statistics } }),
     ...(scmGroup && storage && { scm: scmGroup, storage }),
     ...summaryOf(replies, clock),
+    ...(losses && { losses }),
     findings: findings.sort((a, b) => a.severity.localeCompare(b.severity)),
   };
   return { status, replies };
@@ -106,10 +116,16 @@ export async function examineCluster(
 
 function summaryOf(replies: readonly NodeReply[], clock: Clock | undefined) {
   const answered = replies.filter(({ failure }) => failure === undefined);
-  const nodes = answered.map(({ node, release, offsetMs }): NodeSummary => {
+  const nodes = answered.map(({ node, release, offsetMs, zone, scrub }): NodeSummary => {
     const isKnown = offsetMs !== undefined && clock !== undefined;
     const offset = isKnown && { clockOffsetMs: Math.round(offsetMs - clock.offsetMs) };
-    return { ...node, ...(release && { release }), ...offset };
+    return {
+      ...node,
+      ...(release && { release }),
+      ...offset,
+      ...(zone && { zone }),
+      ...(scrub && { scrub }),
+    };
   });
   const times = answered.flatMap(({ backupMs }) => backupMs ?? []);
   return { nodes, ...(times.length > 0 && { backupMs: Math.max(...times) }) };

@@ -21,10 +21,11 @@ import { READ_LIMITS, ReadConnections } from '../rpc/datanode/read-connections.j
 import type { StoreFileSystem } from '../rpc/file-system.js';
 import { raftPropertiesOf } from '../rpc/raft-settings.js';
 import type { DatanodeRole, RoleContext } from '../rpc/role.js';
-import type { ScmClient } from '../rpc/scm-api.js';
+import type { DiskReport, ScmClient } from '../rpc/scm-api.js';
 import { transportOf } from '../rpc/transport.js';
 import { Commands } from './commands.js';
 import { DiskBackups } from './disk/disk-backups.js';
+import { DiskBalancer } from './disk/disk-balancer.js';
 import type { DiskPaths } from './disk/disks.js';
 import { OpenFiles } from './disk/open-files.js';
 import type { Environment } from './environment.js';
@@ -37,6 +38,7 @@ import { ReadRequests } from './read/read-requests.js';
 import { type ReadServiceDependencies, ReadStream } from './read/read-service.js';
 import { Inventory } from './repair/inventory.js';
 import { Maintenance } from './repair/maintenance.js';
+import { Scrubber } from './repair/scrubber.js';
 import { type DatanodeSettings, RAFT_DEFAULTS } from './settings.js';
 import { INDEX_FORMAT } from './storage/rows.js';
 import { Store } from './storage/store.js';
@@ -49,6 +51,7 @@ export interface DatanodeContext extends RoleContext, EngineChoice, DiskPaths {
   readonly formerClusterIds?: readonly string[] | undefined;
   /** See `Heartbeat.raisesReplicas`. */
   readonly raisesReplicas?: boolean | undefined;
+  readonly zone?: string | undefined;
   /** No heartbeat is sent, and so no command is executed, before `register` is called. */
   readonly registersLater?: boolean | undefined;
   readonly scm: ScmClient;
@@ -66,6 +69,8 @@ export class Datanode implements DatanodeRole {
   readonly raft: RaftServer;
   readonly reads: LocalReads;
   readonly backups: DiskBackups;
+  readonly scrubber: Scrubber;
+  readonly #balancer: DiskBalancer;
   readonly #context: DatanodeContext;
   readonly #environment: Environment;
   readonly #closer = new AbortController();
@@ -87,7 +92,7 @@ export class Datanode implements DatanodeRole {
     context: DatanodeContext,
     { settings, fs, index }: Pick<Environment, 'settings' | 'fs' | 'index'>,
   ) {
-    const { node, clusterId, runtime, logger, tls, scm } = context;
+    const { node, clusterId, runtime, logger, tls, scm, zone } = context;
     const { signal } = this.#closer;
     setMaxListeners(0, signal);
     this.#context = context;
@@ -120,10 +125,19 @@ export class Datanode implements DatanodeRole {
     this.#maintenance = maintenance;
     this.backups = new DiskBackups({ environment, disks: store.disks, tasks, clusterId });
     this.#inventory = new Inventory(environment, store, tasks);
+    this.scrubber = new Scrubber(environment, store, tasks);
+    const mayMove = (): boolean => this.isRegistered && !this.#heartbeats.isFrozen;
+    this.#balancer = new DiskBalancer(environment, store, mayMove);
     this.#connections = connections;
     this.#pipelines = pipelines;
     this.#commands = commands;
-    const reporting = { environment, node, scm, raisesReplicas: context.raisesReplicas === true };
+    const reporting = {
+      environment,
+      node,
+      scm,
+      zone,
+      raisesReplicas: context.raisesReplicas === true,
+    };
     this.#heartbeats = new Heartbeats({ ...reporting, store, pipelines, commands });
     const largeReads = new Semaphore(MAX_LARGE_READS);
     const service = { requests: new ReadRequests(environment, store), metrics, largeReads };
@@ -197,7 +211,7 @@ export class Datanode implements DatanodeRole {
     const { address } = this.#context.node;
     const findings = findingsOf(this.#store, address, await this.unaccounted());
     findings.push(...(await this.#inventory.findings(address)));
-    findings.push(...this.backups.findings(address));
+    findings.push(...this.backups.findings(address), ...this.#balancer.findings(address));
     if (!this.#heartbeats.isScmOutdated) return findings;
     const what = `${address} ignores the SCM, which is at an earlier term than it has been`;
     const next = 'If the SCM was restored from a copy on purpose, restart that datanode';
@@ -219,6 +233,16 @@ export class Datanode implements DatanodeRole {
     return count;
   }
 
+  describeDisk(path: string): DiskReport {
+    return this.#store.reportOf(this.#store.disks.at(path));
+  }
+
+  async setDiskEmptying(path: string, isEmptying: boolean): Promise<void> {
+    this.#store.disks.setEmptying(path, isEmptying);
+    await this.#environment.index.flush();
+    this.#heartbeats.hurry();
+  }
+
   updateTls(tls: TlsOptions): void {
     this.raft.updateTls({ default: tls });
     this.#readServer.updateTls?.(tls);
@@ -238,7 +262,12 @@ export class Datanode implements DatanodeRole {
     await this.raft.start();
     this.#opensGroupsLater = false;
     if (opensGroupsLater) await this.#pipelines.recoverEach();
-    this.#maintenance.start(this.#store, this.#inventory, () => this.#heartbeats.hurry());
+    const chores = {
+      inventory: this.#inventory,
+      scrubber: this.scrubber,
+      balancer: this.#balancer,
+    };
+    this.#maintenance.start(this.#store, chores, () => this.#heartbeats.hurry());
     this.#isOpen = true;
     if (this.#context.registersLater !== true) this.register();
   }
@@ -306,6 +335,10 @@ export class Datanode implements DatanodeRole {
     registry.gauge('failedDisks', () => disks.all.length - working().length);
     registry.gauge('used', () => working().reduce((sum, disk) => sum + disk.usedBytes, 0));
     registry.gauge('free', () => working().reduce((sum, disk) => sum + disk.freeBytes, 0));
+    registry.gauge('unverified', () => {
+      const nowMs = this.#context.runtime.clock.wallTimeMs();
+      return Math.max(0, nowMs - (this.scrubber.status.verifiedSinceMs ?? nowMs));
+    });
     registry.gauge('pending', () => memory.pendingBytes);
   }
 }

@@ -101,6 +101,7 @@ export class TestNode {
   readonly replicas = new Map<number, ReplicaReport>();
   heartbeats: Heartbeat[] = [];
   term = 1;
+  isFrozen = false;
   intervalMs = HEARTBEAT_MS;
   /** The node was told an interval other than the usual one. */
   isSilenced = false;
@@ -228,7 +229,8 @@ export class TestNode {
     for (const report of heartbeat.replicas) this.replicas.set(report.containerId, report);
     const commands = [...this.#commands];
     this.isSilenced = this.intervalMs !== HEARTBEAT_MS;
-    return { term: this.term, needsFullReport: false, commands, intervalMs: this.intervalMs };
+    const { term, intervalMs, isFrozen } = this;
+    return { term, needsFullReport: false, commands, intervalMs, isFrozen };
   }
 }
 

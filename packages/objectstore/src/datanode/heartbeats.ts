@@ -16,6 +16,7 @@ export interface HeartbeatsDependencies {
   readonly node: NodeRef;
   readonly scm: ScmClient;
   readonly raisesReplicas: boolean;
+  readonly zone: string | undefined;
   readonly store: Store;
   readonly pipelines: Pick<Pipelines, 'reports'>;
   readonly commands: Pick<Commands, 'execute' | 'repairs' | 'failedRepairs'>;
@@ -34,6 +35,8 @@ export class Heartbeats {
   isRegistered = false;
   /** Until the SCM says that this node has the data that it should hold. */
   isCatchingUp = true;
+  /** Until the SCM says otherwise. */
+  isFrozen = true;
   /** The SCM has answered with an earlier term for a while: it was restored from an old copy. */
   get isScmOutdated(): boolean {
     return this.#staleReplies > MAX_STALE_REPLIES;
@@ -122,6 +125,7 @@ export class Heartbeats {
     const { isUnfinished } = this.#reporter;
     this.#staleReplies = isStale ? this.#staleReplies + 1 : 0;
     if (!isUnfinished && reply.isCatchingUp !== true) this.isCatchingUp = false;
+    if (!isStale) this.isFrozen = reply.isFrozen === true;
     this.#term = Math.max(this.#term, reply.term);
     if (!isStale) for (const command of reply.commands) this.#deps.commands.execute(command);
     const isUrgent = this.#hasNews || (isUnfinished && !heartbeat.isFullReport);
@@ -132,15 +136,19 @@ export class Heartbeats {
 
   #collect(): Heartbeat {
     const { environment, node, store, pipelines, commands } = this.#deps;
-    const mustClose = store
-      .unclosed()
-      .filter(({ row, disk }) => row.state === 'open' && (row.isCorrupt || disk?.freeBytes === 0));
+    const { zone } = this.#deps;
+    const { lasting } = store.disks;
+    const mustClose = store.unclosed().filter(({ row, disk }) => {
+      const isDiskDone = disk !== undefined && (disk.freeBytes === 0 || !lasting.includes(disk));
+      return row.state === 'open' && (row.isCorrupt || isDiskDone);
+    });
     return {
       node,
       level: RELEASE_LEVEL,
       ...(this.#deps.raisesReplicas && { raisesReplicas: true }),
+      ...(zone !== undefined && { zone }),
       startId: this.#startId,
-      disks: store.disks.all.map((disk) => disk.report),
+      disks: store.disks.all.map((disk) => store.reportOf(disk)),
       pipelines: pipelines.reports,
       ...this.#reporter.take(),
       closeContainerIds: mustClose.map(({ id }) => id),

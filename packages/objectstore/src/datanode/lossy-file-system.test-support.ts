@@ -30,9 +30,16 @@ export class LossyFileSystem {
       open: async (path, flags) => this.#track(await real.open(path, flags), path),
       rename: async (from, to) => {
         await real.rename(from, to);
-        const inode = this.#names.get(from);
-        this.#names.delete(from);
-        if (inode !== undefined) this.#names.set(to, Object.assign(inode, { path: to }));
+        for (const [path, inode] of [...this.#names]) {
+          if (!`${path}/`.startsWith(`${from}/`)) continue;
+          inode.path = to + path.slice(from.length);
+          this.#names.delete(path);
+          this.#names.set(inode.path, inode);
+          // The names within a folder stay as durable as they were.
+          if (path !== from && this.#durableNames.delete(path)) {
+            this.#durableNames.set(inode.path, inode);
+          }
+        }
       },
       unlink: (path) => real.unlink(path).then(() => forget(path)),
       removeTree: (path) => real.removeTree(path).then(() => forget(path)),
@@ -40,7 +47,10 @@ export class LossyFileSystem {
         const isInside = (path: string): boolean => dirname(path) === resolve(given);
         await this.intercept('sync', given);
         for (const path of this.#durableNames.keys()) {
-          if (isInside(path)) this.#durableNames.delete(path);
+          if (!path.startsWith(`${resolve(given)}/`)) continue;
+          const [name] = path.slice(resolve(given).length + 1).split('/');
+          const isRemoved = !existsSync(`${given}/${name}`);
+          if (isInside(path) || isRemoved) this.#durableNames.delete(path);
         }
         for (const [path, inode] of this.#names) {
           if (isInside(path)) this.#durableNames.set(path, inode);

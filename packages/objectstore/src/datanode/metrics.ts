@@ -14,6 +14,7 @@ export const DATANODE_METRICS = defineMetrics({
     corruptions: counter('Times that a container was found corrupt'),
     fetched: counter('Bytes that were missed and fetched from another member', { unit: 'bytes' }),
     copied: counter('Bytes copied from other replicas', { unit: 'bytes' }),
+    moved: counter('Bytes of containers that were moved to another disk', { unit: 'bytes' }),
     scrubbed: counter('Bytes verified by the scrubber', { unit: 'bytes' }),
     compactions: counter('Pack files that were compacted or removed'),
     packWrites: timer('Writes of a batch of small blocks, with their fsync'),
@@ -22,6 +23,7 @@ export const DATANODE_METRICS = defineMetrics({
     failedDisks: gauge('Disks that cannot be used'),
     used: gauge('Size of all blocks', { unit: 'bytes' }),
     free: gauge('Space that blocks may still use', { unit: 'bytes' }),
+    unverified: gauge('Age of the oldest verification of a container', { unit: 'milliseconds' }),
     pending: gauge('Leader: size of the unanswered writes of all pipelines', { unit: 'bytes' }),
   },
 });

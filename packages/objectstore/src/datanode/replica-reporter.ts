@@ -87,7 +87,9 @@ export class ReplicaReporter {
     else this.#paged = undefined;
   }
 
-  /** The next heartbeat repeats this one's news, so that a busy SCM gets no further full reports. */
+  /**
+   * The next heartbeat repeats this one's news, so that a busy SCM gets no further full reports.
+   */
   onFailure(): void {
     for (const id of this.#sent) this.#store.changed.add(id);
     this.#sent = [];

@@ -27,10 +27,14 @@ export interface DatanodeSettings {
   readonly idleBlockMs: number;
   /** How often each container is read and verified. */
   readonly scrubIntervalMs: number;
-  /** The rate of the scrubber. */
+  /** The rate of the scrubber. A scrub on demand has that of the copies. */
   readonly scrubBytesPerSecond: number;
-  /** The rate of all container copies to this node together. */
+  /** The rate of all container copies to this node together, and of emptying a disk. */
   readonly syncBytesPerSecond: number;
+  /** Data moves between disks whose shares of used space differ by more. 100 turns that off. */
+  readonly balanceThresholdPercent: number;
+  /** The rate of those moves. */
+  readonly balanceBytesPerSecond: number;
   /** The containers that are copied to this node at a time. */
   readonly maxSyncs: number;
   /** A heartbeat is sent early once this many bytes were written since the last. */
@@ -55,6 +59,8 @@ export const DEFAULT_DATANODE_SETTINGS: DatanodeSettings = {
   scrubIntervalMs: 7 * 24 * 3_600_000,
   scrubBytesPerSecond: 8 * MIB,
   syncBytesPerSecond: 64 * MIB,
+  balanceThresholdPercent: 10,
+  balanceBytesPerSecond: 32 * MIB,
   maxSyncs: 2,
   reportAfterBytes: 32 * MIB,
   reportPageReplicas: 2000,

@@ -81,6 +81,7 @@ export class NodeCore {
     const service = new NodeService({
       ...{ directory: deps.directory.path, platform: deps.platform, roles: this.roles },
       client: () => this.#client,
+      zone: deps.options.zone,
       signal: deps.signal,
       describe: () => this.#describe(),
       findings: () => this.#auditor?.findings ?? [],

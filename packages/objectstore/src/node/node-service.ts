@@ -6,13 +6,23 @@ import { unknownMethod } from '../db/executor.js';
 import { StoreError } from '../model/errors.js';
 import type { Finding } from '../model/findings.js';
 import type { ControlRequest } from '../rpc/control-protocol.js';
-import type { BackupKind, NodeDescription, NodeInspection } from '../rpc/node-api.js';
+import type {
+  BackupKind,
+  DiskOrder,
+  NodeDescription,
+  NodeInspection,
+  ScrubAction,
+  ScrubStatus,
+} from '../rpc/node-api.js';
 import { parser } from '../rpc/parse.js';
+import type { DatanodeRole } from '../rpc/role.js';
+import type { DiskReport } from '../rpc/scm-api.js';
 import { formerFolders, type Inspected, inspect } from './inspection.js';
 import type { Platform } from './platform.js';
 
 export interface NodeServiceDependencies extends Pick<Inspected, 'directory' | 'roles'> {
   readonly platform: Platform;
+  readonly zone: string | undefined;
   readonly signal: AbortSignal;
   /** Undefined until the node has found its cluster. */
   client(): StatusSource | undefined;
@@ -27,6 +37,14 @@ const parsePath = parser<{ path: string }>(v.object({ path: v.pipe(v.string(), v
 
 const parseKind = parser<{ kind: BackupKind }>(
   v.object({ kind: v.picklist(['metadata', 'index']) }),
+);
+
+const parseEmptying = parser<DiskOrder>(
+  v.object({ path: v.pipe(v.string(), v.minLength(1)), isEmptying: v.optional(v.boolean()) }),
+);
+
+const parseScrub = parser<{ action: ScrubAction }>(
+  v.object({ action: v.picklist(['start', 'cancel', 'show']) }),
 );
 
 /** Answers the calls to a node itself; see `rpc/node-api.ts`. */
@@ -49,6 +67,10 @@ export class NodeService {
         return await this.#removeUnaccounted(parsePath(args).path);
       case 'storeBackup':
         return await this.#storeBackup(parseKind(args).kind);
+      case 'manageDisk':
+        return await this.#manageDisk(parseEmptying(args));
+      case 'scrub':
+        return await this.#scrub(parseScrub(args).action);
       default:
         throw unknownMethod('node', method);
     }
@@ -68,6 +90,8 @@ export class NodeService {
       findings: [...findings, ...this.#deps.findings()],
       unaccounted: paths.slice(0, MAX_UNACCOUNTED),
       ...(backupMs !== undefined && { backupMs }),
+      ...(this.#deps.zone !== undefined && { zone: this.#deps.zone }),
+      ...(roles.datanode && { scrub: roles.datanode.scrubber.status }),
       ...(platform.release && { release: platform.release }),
     };
   }
@@ -91,6 +115,26 @@ export class NodeService {
       ? backups.storeMetadata(metadataBackup(client, signal))
       : backups.storeIndex({ createdMs, cluster, node: { id, address, roles: own } }));
     return {};
+  }
+
+  get #datanode(): DatanodeRole {
+    const { datanode } = this.#deps.roles;
+    if (datanode !== undefined) return datanode;
+    const { address, roles } = this.#deps.describe();
+    const reason = roles.includes('datanode') ? 'Unavailable' : 'InvalidArgument';
+    throw new StoreError(reason, `no datanode runs on ${address}`);
+  }
+
+  async #manageDisk({ path, isEmptying }: DiskOrder): Promise<DiskReport> {
+    if (isEmptying !== undefined) await this.#datanode.setDiskEmptying(resolve(path), isEmptying);
+    return this.#datanode.describeDisk(resolve(path));
+  }
+
+  async #scrub(action: ScrubAction): Promise<ScrubStatus> {
+    const { scrubber } = this.#datanode;
+    if (action === 'start') await scrubber.request();
+    if (action === 'cancel') await scrubber.cancel();
+    return scrubber.status;
   }
 
   async #writeOffDisk(path: string): Promise<number> {

@@ -5,6 +5,7 @@ import type { TransferSettings } from '../client/settings.js';
 import type { DatanodeSettings } from '../datanode/index.js';
 import { cleanCredential } from '../model/credentials.js';
 import { StoreError } from '../model/errors.js';
+import { checkZone } from '../model/zones.js';
 import type { OmSettings } from '../om/index.js';
 import type { OzoneSettings } from '../ozone/settings.js';
 import { ROLE_NAMES, type RoleName } from '../rpc/node-api.js';
@@ -77,6 +78,11 @@ export interface NodeOptions {
    */
   readonly disks?: readonly string[] | undefined;
   /**
+   * The rack or site of the node. Replicas are spread over zones. A datanode that is started
+   * without one stays in the zone that it had.
+   */
+  readonly zone?: string | undefined;
+  /**
    * `host:port`, at which nodes and clients reach this node. It listens on this port and the next
    * five. Default: the one of `peers` that is this machine's, the stored one, or 127.0.0.1:9854.
    */
@@ -138,6 +144,7 @@ const role = v.optional(v.strictObject({ compose: flag, raft: anyObject, setting
 const NODE_OPTIONS: Readonly<Record<keyof NodeOptions, v.GenericSchema>> = {
   directory: v.pipe(v.string(), v.minLength(1)),
   disks: texts,
+  zone: text,
   address: text,
   port,
   bindHost: text,
@@ -186,6 +193,7 @@ export function checkNodeOptions(options: NodeOptions): void {
   if (options.disks?.some((disk) => disk.trim() === '')) {
     throw new StoreError('InvalidArgument', 'a directory in `disks` (--disk) is empty: name one');
   }
+  if (options.zone !== undefined) checkZone(options.zone);
   if (options.accessKey !== undefined) cleanPresetKey(options.accessKey);
 }
 

@@ -70,7 +70,7 @@ export async function startDatanodeRole(environment: RoleEnvironment): Promise<D
   const context = await contextOf('datanode', environment);
   const formerClusterIds = environment.cluster.formerIds;
   const own = { disks, defaultDisk, raisesReplicas, formerClusterIds, registersLater: true };
-  return await startDatanode({ ...context, ...own, scm: client.scm, settings });
+  return await startDatanode({ ...context, ...own, zone: options.zone, scm: client.scm, settings });
 }
 
 async function startService(

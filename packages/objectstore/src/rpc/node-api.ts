@@ -2,6 +2,7 @@ import * as v from 'valibot';
 import type { NodeRef } from '../model/blocks.js';
 import type { NodeFinding } from '../model/findings.js';
 import type { Connections } from './connections.js';
+import type { DiskReport } from './scm-api.js';
 
 export type RoleName = 'om' | 'scm' | 'datanode' | 's3';
 export const ROLE_NAMES: readonly RoleName[] = ['om', 'scm', 'datanode', 's3'];
@@ -56,6 +57,34 @@ export interface NodeDescription extends NodeRef {
   readonly succession?: Succession | undefined;
 }
 
+/** A scrub on demand that has gone through all containers of a datanode. */
+export interface ScrubResult {
+  readonly startedMs: number;
+  readonly endedMs: number;
+  /** The containers that were corrupt. They are repaired from other replicas. */
+  readonly corrupt: number;
+  /** The containers that were not read, because their disk or their folder was missing. */
+  readonly absent: number;
+}
+
+/** Times are by the node's clock. */
+export interface ScrubStatus {
+  /**
+   * Every block was written or verified since then, by the weekly scrub or by one on demand. Absent
+   * while the node verifies a disk that was away.
+   */
+  readonly verifiedSinceMs?: number;
+  /** A scrub on demand that is in progress. */
+  readonly running?: {
+    readonly startedMs: number;
+    readonly doneBytes: number;
+    readonly totalBytes: number;
+  };
+  readonly last?: ScrubResult;
+}
+
+export type ScrubAction = 'start' | 'cancel' | 'show';
+
 /** What a node finds wrong with itself. */
 export interface NodeInspection {
   readonly id: string;
@@ -67,6 +96,9 @@ export interface NodeInspection {
   readonly backupMs?: number;
   /** The version of its package. */
   readonly release?: string;
+  readonly zone?: string;
+  /** Of its datanode. */
+  readonly scrub?: ScrubStatus;
 }
 
 interface NodeCall {
@@ -127,4 +159,26 @@ export async function storeBackup(
   options: NodeCall,
 ): Promise<void> {
   await callNode(connections, address, ['storeBackup', { kind }], options);
+}
+
+/** Without `isEmptying`, nothing changes. */
+export interface DiskOrder {
+  readonly path: string;
+  readonly isEmptying?: boolean;
+}
+
+export async function manageDisk(
+  connections: Pick<Connections, 'send'>,
+  { address, ...order }: DiskOrder & { readonly address: string },
+  options: NodeCall,
+): Promise<DiskReport> {
+  return (await callNode(connections, address, ['manageDisk', order], options)) as DiskReport;
+}
+
+export async function scrubNode(
+  connections: Pick<Connections, 'send'>,
+  { address, action }: { readonly address: string; readonly action: ScrubAction },
+  options: NodeCall,
+): Promise<ScrubStatus> {
+  return (await callNode(connections, address, ['scrub', { action }], options)) as ScrubStatus;
 }

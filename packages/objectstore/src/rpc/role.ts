@@ -4,7 +4,8 @@ import type { Finding } from '../model/findings.js';
 import type { ControlHandler } from './control-protocol.js';
 import type { ReadSource } from './datanode/read-connections.js';
 import type { StoreFileSystem } from './file-system.js';
-import type { ClusterDescription } from './node-api.js';
+import type { ClusterDescription, ScrubStatus } from './node-api.js';
+import type { DiskReport } from './scm-api.js';
 import type { StoreRuntime } from './transport.js';
 
 /** What a node gives each of its roles. */
@@ -57,6 +58,11 @@ export interface BackupKeeper {
 
 export interface DatanodeRole extends Role {
   readonly backups: BackupKeeper;
+  readonly scrubber: {
+    readonly status: ScrubStatus;
+    request(): Promise<void>;
+    cancel(): Promise<void>;
+  };
   /** True while the SCM answers its heartbeats. */
   readonly isRegistered: boolean;
   /** For clients in this process, which need not go through the read port. */
@@ -74,4 +80,7 @@ export interface DatanodeRole extends Role {
   removeUnaccounted(path: string): Promise<void>;
   /** Stops waiting for the containers that are missing from a disk, and returns their number. */
   writeOffDisk(path: string): Promise<number>;
+  describeDisk(path: string): DiskReport;
+  /** Begins or ends the moving of a disk's containers to the other disks. */
+  setDiskEmptying(path: string, isEmptying: boolean): Promise<void>;
 }

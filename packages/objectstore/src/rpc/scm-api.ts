@@ -51,6 +51,10 @@ export interface DiskReport {
   readonly freeBytes: number;
   readonly usedBytes: number;
   readonly failure?: string;
+  /** It gets no new containers, and those that it has are moved away. */
+  readonly isEmptying?: boolean;
+  /** Of a disk that is being emptied. */
+  readonly containersLeft?: number;
 }
 
 export interface PipelineReport {
@@ -64,9 +68,10 @@ export interface PipelineReport {
 }
 
 /**
- * A full report of many replicas is sent in pages, one per heartbeat, to a leader that `takesPages`.
- * Each page also has the changes since the one before. `isFullReport` is false in all of them, so a
- * leader of the first release takes them for changes, and asks for the report in one message.
+ * A full report of many replicas is sent in pages, one per heartbeat, to a leader that
+ * `takesPages`. Each page also has the changes since the one before. `isFullReport` is false in all
+ * of them, so a leader of the first release takes them for changes, and asks for the report in one
+ * message.
  */
 export interface ReportPage {
   /** Counts the full reports of the node's process. */
@@ -88,6 +93,8 @@ export interface Heartbeat {
   readonly level?: number;
   /** If it is the cluster's third datanode, the replica count becomes three. */
   readonly raisesReplicas?: boolean;
+  /** Without one, the node stays in the zone that it last named. */
+  readonly zone?: string;
   /** Changes with each start of the datanode. */
   readonly startId: string;
   readonly disks: readonly DiskReport[];
@@ -176,11 +183,18 @@ export interface HeartbeatReply {
   readonly intervalMs: number;
   /** The node has yet to get data that it should hold, so no other node should stop. */
   readonly isCatchingUp?: boolean;
+  /** The node moves no container between its disks. */
+  readonly isFrozen?: boolean;
 }
 
 export interface NodeStatus extends NodeRef {
   readonly health: 'healthy' | 'stale' | 'dead';
   readonly service: 'inService' | 'decommissioning' | 'decommissioned';
+  readonly zone?: string;
+  /** When its maintenance ends, if it is in maintenance. */
+  readonly maintenanceUntilMs?: number;
+  /** It runs, is in service, and has free space. */
+  readonly takesWrites?: boolean;
   /** Absent if this leader has not heard from the node. */
   readonly lastHeartbeatAgoMs?: number;
   readonly disks: readonly DiskReport[];
@@ -205,6 +219,16 @@ export interface ContainerStatus {
   readonly replicas: readonly (ReplicaReport & { node: NodeRef; isAlive: boolean })[];
 }
 
+export interface BalancerStatus {
+  /** It is `paused` while the store is frozen, and while replicas are repaired. */
+  readonly state: 'idle' | 'moving' | 'paused' | 'off';
+  /** The replicas that are on their way to another node, and their size. */
+  readonly moves: number;
+  readonly movingBytes: number;
+  /** The share of used space on the fullest node, less that on the emptiest. */
+  readonly spreadPercent: number;
+}
+
 export interface StorageStatus {
   readonly replicas: number;
   readonly nodes: readonly NodeStatus[];
@@ -215,7 +239,14 @@ export interface StorageStatus {
     readonly underReplicated: number;
     readonly overReplicated: number;
     readonly missing: number;
+    /** Their replicas could be in more zones. */
+    readonly misplaced?: number;
   };
+  /** The intact replicas of the container that has the fewest. Absent until all are reviewed. */
+  readonly fewestReplicas?: number;
+  /** `soleContainers` have no intact replica in another zone. Absent until all are reviewed. */
+  readonly zones?: readonly { readonly name: string; readonly soleContainers: number }[];
+  readonly balancer?: BalancerStatus;
   readonly repairs: readonly {
     containerId: number;
     nodeId: string;
@@ -269,6 +300,9 @@ export interface ScmApi extends ScmRecovery {
   /** Moves the node's data away. Refused if too few nodes would remain. */
   decommissionNode(args: { nodeId: string }): Empty;
   recommissionNode(args: { nodeId: string }): Empty;
+  /** Begins a maintenance of one second to seven days, or sets a new end. */
+  pauseNode(args: { nodeId: string; durationMs: number }): { untilMs: number };
+  resumeNode(args: { nodeId: string }): Empty;
   /** Forgets a node that is decommissioned or not running, and writes its replicas off. */
   removeNode(args: { nodeId: string }): Empty;
 }

@@ -1,10 +1,12 @@
 /** Checks the arguments of the SCM's methods, which come from the network. */
 import * as v from 'valibot';
 import { parseAddress } from '../model/address.js';
+import { ZONE_PATTERN } from '../model/zones.js';
 import { MAX_CONTAINER_ID } from '../rpc/packed-replicas.js';
 import { count, parser } from '../rpc/parse.js';
 import type { ScmApi } from '../rpc/scm-api.js';
 import type { ArgsOf } from '../rpc/service.js';
+import { MAX_MAINTENANCE_MS } from './maintenance.js';
 import { MAX_REPLICAS } from './state.js';
 
 const between = (min: number, max: number) => v.pipe(count, v.minValue(min), v.maxValue(max));
@@ -36,6 +38,8 @@ const disk = v.object({
   freeBytes: amount,
   usedBytes: amount,
   failure: v.optional(text),
+  isEmptying: flag,
+  containersLeft: v.optional(count),
 });
 
 const replica = v.object({
@@ -60,6 +64,7 @@ const heartbeat = v.object({
   node: v.object({ id: uuid, address }),
   level: v.optional(count),
   raisesReplicas: flag,
+  zone: v.optional(v.pipe(v.string(), v.regex(ZONE_PATTERN))),
   startId: text,
   disks: list(disk, 1024),
   pipelines: list(
@@ -112,5 +117,7 @@ export const PARSERS: { readonly [Name in keyof ScmApi]: (args: unknown) => Args
     finishAudit: parser(v.object({ containerId, auditId: count, lostBlocks: count })),
     decommissionNode: parser(byNode),
     recommissionNode: parser(byNode),
+    pauseNode: parser(v.object({ nodeId: uuid, durationMs: between(1000, MAX_MAINTENANCE_MS) })),
+    resumeNode: parser(byNode),
     removeNode: parser(byNode),
   };

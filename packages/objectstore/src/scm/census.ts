@@ -6,13 +6,26 @@ import {
   isHealthy,
   isInService,
   isLive,
+  isPaused,
   type NodeState,
 } from './state.js';
+import { zoneOf } from './zones.js';
 
 /** It is taken again when a node changes, and once per heartbeat interval for the free space. */
 export interface Census {
-  /** The nodes that can take new pipelines and new replicas. */
+  /**
+   * The nodes that can take new pipelines and new replicas. Those in maintenance are among them
+   * only if they cannot be spared.
+   */
   readonly eligible: readonly NodeState[];
+  readonly eligibleByZone: ReadonlyMap<string, readonly NodeState[]>;
+  /** The zones of the nodes in service. 0 if none of them has one. */
+  readonly zoneCount: number;
+  readonly isEveryNodeZoned: boolean;
+  /** The nodes in maintenance. */
+  readonly paused: readonly NodeState[];
+  /** Enough others can take new data. */
+  readonly canSparePaused: boolean;
   /** The few of them with the most free space. */
   readonly roomiest: readonly NodeState[];
   /** Those in service come first, and among equals those that were heard from lately. */
@@ -29,22 +42,46 @@ const SAMPLED_NODES = 16;
 
 export function takeCensus(view: ClusterView): Census {
   const nodes = [...view.nodes.values()];
-  const eligible = nodes.filter((node) => isLive(node) && isInService(node) && !isFull(view, node));
+  const inService = nodes.filter(isInService);
+  const usable = inService.filter((node) => isLive(node) && !isFull(view, node));
+  const unpaused = usable.filter((node) => !isPaused(node));
+  const canSparePaused = unpaused.length >= view.replicas;
+  const eligible = canSparePaused ? unpaused : usable;
+  const zoned = inService.filter(({ row }) => row.zone !== undefined);
+  let byZone: Map<string, NodeState[]> | undefined;
   const weightOf = (node: NodeState): number =>
     2 * Number(isInService(node)) + Number(isHealthy(node));
   const unreported = nodes.filter(hasYetToReport).sort((a, b) => weightOf(b) - weightOf(a));
   let roomiest: NodeState[] | undefined;
   return {
     eligible,
+    get eligibleByZone() {
+      byZone ??= groupByZone(eligible);
+      return byZone;
+    },
+    zoneCount: new Set(zoned.map(zoneOf)).size,
+    isEveryNodeZoned: zoned.length === inService.length,
+    canSparePaused,
+    paused: nodes.filter(isPaused),
     get roomiest() {
       roomiest ??= eligible.toSorted((a, b) => b.freeBytes - a.freeBytes).slice(0, ROOMIEST_NODES);
       return roomiest;
     },
     unreported,
-    inServiceCount: nodes.filter(isInService).length,
+    inServiceCount: inService.length,
     isEveryNodeLive: nodes.every(isLive),
     awaitsReports: unreported.some(({ liveness }) => liveness === 'responsive'),
   };
+}
+
+function groupByZone(nodes: readonly NodeState[]): Map<string, NodeState[]> {
+  const groups = new Map<string, NodeState[]>();
+  for (const node of nodes) {
+    const group = groups.get(zoneOf(node)) ?? [];
+    group.push(node);
+    groups.set(zoneOf(node), group);
+  }
+  return groups;
 }
 
 export function mix(a: number, b: number): number {
@@ -54,7 +91,9 @@ export function mix(a: number, b: number): number {
   return (hash ^ (hash >>> 16)) >>> 0;
 }
 
-/** Some of the nodes, and the same ones each time for one container. All of them if they are few. */
+/**
+ * Some of the nodes, and the same ones each time for one container. All of them if they are few.
+ */
 export function sampleOf(nodes: readonly NodeState[], containerId: number): readonly NodeState[] {
   if (nodes.length <= SAMPLED_NODES) return nodes;
   const sample = new Set<NodeState>();

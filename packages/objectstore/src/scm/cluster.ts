@@ -30,10 +30,12 @@ import type { ScmSettings } from './settings.js';
 import {
   type ClusterView,
   type ContainerState,
+  type Move,
   type NodeState,
   newNode,
   type PipelineState,
 } from './state.js';
+import { isMisplaced, soleZoneOf } from './zones.js';
 
 export type ScmEvent =
   | 'heartbeats'
@@ -42,6 +44,7 @@ export type ScmEvent =
   | 'pipelinesClosed'
   | 'syncsStarted'
   | 'syncsFailed'
+  | 'movesStarted'
   | 'blocksDeleted';
 
 export interface ClusterOptions {
@@ -50,6 +53,8 @@ export interface ClusterOptions {
   /** Draws the leaps of ids instead of `random`. */
   readonly idRandom?: Pick<Random, 'nextUint32'> | undefined;
   readonly logger: Logger;
+  /** Only for the end of a maintenance. */
+  wallTimeMs(): number;
   /** A row of `DELETIONS`, if it is committed. */
   readDeletion(key: string): readonly number[] | undefined;
   count(event: ScmEvent, amount: number): void;
@@ -94,6 +99,12 @@ export class Cluster implements ClusterView {
   readonly reviews: Reviews = new Reviews(this);
   /** The containers that are under-replicated. */
   readonly lacking = new Set<ContainerState>();
+  /** The closed ones whose replicas could be in more zones. */
+  readonly misplaced = new IdMap<ContainerState>();
+  /** The number of containers that have all their holders in each zone. */
+  readonly confined = new Map<string, number>();
+  /** By container; see `balancer.ts`. */
+  readonly moves = new Map<number, Move>();
   /** Those that need an audit, or are missing. */
   readonly suspects = new Set<ContainerState>();
   /** The containers of each health, and the blocks in the deleted-block log. */
@@ -112,6 +123,7 @@ export class Cluster implements ClusterView {
   #lastAuditId: number;
   #lastOrdinal = 0;
   #census: Census | undefined;
+  #zoneCount: number;
   /** By the id of each member. */
   readonly #memberships = new Map<string, Set<PipelineState>>();
   /** The number of nodes that report each pipeline. */
@@ -123,10 +135,11 @@ export class Cluster implements ClusterView {
     this.#row = rows.cluster ?? { replicas: 1, nextContainerId: 1, nextLocalId: 1 };
     if (rows.cluster !== undefined) this.#unleapt.add('nextContainerId').add('nextLocalId');
     // A small integer needs no memory of its own in each container.
-    this.#lastAuditId = options.random.nextUint32() >>> 2;
+    this.#lastAuditId = Buffer.from(options.random.bytes(4)).readUInt32BE() >>> 2;
     this.copies = new Copies(options.settings);
     for (const row of rows.nodes) this.#addNode(row);
     for (const row of rows.pipelines) this.#addPipeline(row);
+    this.#zoneCount = this.census.zoneCount;
     this.load(rows);
   }
 
@@ -166,8 +179,16 @@ export class Cluster implements ClusterView {
     this.reviews.noteNode(node);
   }
 
+  /** Where replicas belong depends on the number of zones, up to that of the replicas. */
+  checkZones(): void {
+    const [before, now] = [this.#zoneCount, this.census.zoneCount];
+    this.#zoneCount = now;
+    if (now !== before && Math.min(now, before) < this.replicas) this.noteSetting();
+  }
+
   /** A setting has changed that every decision depends on. */
   noteSetting(): void {
+    this.forgetCensus();
     this.needsPlacement = true;
     this.reviews.noteAll();
   }
@@ -363,6 +384,8 @@ export class Cluster implements ClusterView {
     for (const { node } of replicas) node.unlisted.add(id);
     this.lacking.delete(container);
     this.suspects.delete(container);
+    this.moves.delete(id);
+    this.#noteZones(container, NOBODY);
     this.tombstones.set(id, tombstone);
     this.totals[container.health]--;
     this.write(CONTAINERS, numberKey(id), null);
@@ -380,6 +403,20 @@ export class Cluster implements ClusterView {
     if (health === 'underReplicated') this.lacking.add(container);
     else this.lacking.delete(container);
     this.#noteSuspicion(container);
+    this.#noteZones(container, holders);
+  }
+
+  #noteZones(container: ContainerState, holders: readonly NodeState[]): void {
+    const { row, health, soleZone: before } = container;
+    const isJudged = row.state === 'closed' && health !== 'underReplicated';
+    if (isJudged && isMisplaced(this, holders)) {
+      this.misplaced.set(row.id, container);
+    } else if (this.misplaced.size > 0) this.misplaced.delete(row.id);
+    const zone = soleZoneOf(holders);
+    if (zone === before) return;
+    container.soleZone = zone;
+    if (before !== undefined) this.confined.set(before, (this.confined.get(before) ?? 0) - 1);
+    if (zone !== undefined) this.confined.set(zone, (this.confined.get(zone) ?? 0) + 1);
   }
 
   #forgetAudit(container: ContainerState): void {
@@ -421,6 +458,7 @@ export class Cluster implements ClusterView {
       health: 'healthy',
       holders: NOBODY,
       isCorrupt: false,
+      soleZone: undefined,
       toKeep: undefined,
       auditId: this.#lastAuditId,
       audit: undefined,

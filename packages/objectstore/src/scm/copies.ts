@@ -1,6 +1,6 @@
 /** The container copies that run or wait, across all nodes. */
 import type { ScmSettings } from './settings.js';
-import { isLive, MAX_REPLICAS, type NodeState } from './state.js';
+import { isLive, MOVE_URGENCY, type NodeState } from './state.js';
 
 const NOBODY: readonly NodeState[] = [];
 
@@ -10,7 +10,7 @@ export class Copies {
   /** The nodes that are copying. */
   readonly #busy = new Set<NodeState>();
   /** Include the nodes that have copies waiting, by urgency. */
-  readonly #waiting = Array.from({ length: MAX_REPLICAS + 1 }, () => new Set<NodeState>());
+  readonly #waiting = Array.from({ length: MOVE_URGENCY + 1 }, () => new Set<NodeState>());
   /** For each container, the end of the last pause after a failed copy. */
   readonly #pauses = new Map<number, number>();
 
@@ -62,10 +62,30 @@ export class Copies {
     for (const nodes of this.#waiting) nodes.delete(node);
   }
 
-  /** Leaves the cluster's last slots to nodes with more endangered containers. */
+  /** Whether a copy runs or waits that is none of these moves, and is no retry of a failed one. */
+  isRepairing(moves: ReadonlyMap<number, unknown>): boolean {
+    const hasAny = (node: NodeState, ids: Iterable<number> = []): boolean => {
+      if (!isLive(node)) return false;
+      for (const id of ids) if (!moves.has(id) && !node.replicationFailures.has(id)) return true;
+      return false;
+    };
+    return (
+      [...this.#busy].some((node) => hasAny(node, node.replications.keys())) ||
+      this.#waiting
+        .slice(0, MOVE_URGENCY)
+        .some((nodes, urgency) => [...nodes].some((node) => hasAny(node, node.repairs[urgency])))
+    );
+  }
+
+  /**
+   * Leaves the cluster's last slots to nodes with more endangered containers. Moves get only half
+   * of the slots, so that a repair need not wait for them.
+   */
   mayStart(node: NodeState, urgency: number): boolean {
-    const { syncsPerNode, syncsInAll } = this.#settings;
-    if (node.replications.size >= syncsPerNode) return false;
+    const { syncsPerNode } = this.#settings;
+    const share = urgency === MOVE_URGENCY ? 0.5 : 1;
+    const syncsInAll = Math.ceil(share * this.#settings.syncsInAll);
+    if (node.replications.size >= Math.ceil(share * syncsPerNode)) return false;
     let taken = 0;
     for (const other of this.#busy) if (isLive(other)) taken += other.replications.size;
     const seen = new Set([node]);

@@ -1,4 +1,5 @@
 /** The problems of datanodes and containers, each with a next step that works. Pure. */
+import { BALANCER_OFF_PERCENT } from '../model/balance.js';
 import { error, type Finding, warning } from '../model/findings.js';
 import { counted } from '../model/text.js';
 import type { DiskReport } from '../rpc/scm-api.js';
@@ -6,7 +7,7 @@ import { isMissed } from './audits.js';
 import type { Cluster } from './cluster.js';
 import { isDeletable } from './lifecycle.js';
 import { eligibleNodes, isClusterFull } from './placement.js';
-import { isFull, isInService, MAX_REPLICAS, majorityOf, type NodeState } from './state.js';
+import { isFull, isInService, isLive, MAX_REPLICAS, majorityOf, type NodeState } from './state.js';
 
 const FIND_KEYS = '`kontiki-objectstore fsck` names the keys';
 
@@ -14,6 +15,7 @@ export function findingsOf(cluster: Cluster, nodes: readonly NodeState[]): Findi
   return [
     ...lossFindings(cluster),
     ...capacityFindings(cluster),
+    ...zoneFindings(cluster, nodes),
     ...nodes.flatMap((node) => nodeFindings(cluster, node)),
   ];
 }
@@ -48,10 +50,12 @@ function lossFindings(cluster: Cluster): Finding[] {
   }
   const lacking = cluster.lacking.size - corrupt;
   if (lacking > 0) {
-    const next =
+    const away = cluster.census.paused.find((node) => !isLive(node));
+    let next =
       eligibleNodes(cluster).length < cluster.replicas
         ? 'Start the nodes that are down, free disk space, or add a node'
         : 'Wait while they are copied';
+    if (away) next = `Start ${away.row.address}: during its maintenance they are not replaced`;
     findings.push(warning(`Replicas are lacking for ${counted(lacking, 'container')}`, next));
   }
   if (cluster.reviews.isSweeping) {
@@ -77,9 +81,7 @@ function capacityFindings(cluster: Cluster): Finding[] {
       const what = 'Too few datanodes have a working disk with free space, so uploads are refused';
       return [error(what, 'Deal with the disks that have failed')];
     }
-    const more = needed - available > 1 ? `${needed - available} nodes` : 'a node';
-    const next = `Delete objects, free disk space, or add ${more}`;
-    return [error('The cluster is full, and refuses uploads', next)];
+    return [error('The cluster is full, and refuses uploads', adviceWhenFull(cluster))];
   }
   if (available < needed && nowMs > settings.silentAfterMs) {
     const what = `Uploads need ${counted(needed, 'datanode')} with free space`;
@@ -97,8 +99,52 @@ function capacityFindings(cluster: Cluster): Finding[] {
   return [];
 }
 
+/** One empty node is enough if the balancer can then make space on a second one. */
+function adviceWhenFull(cluster: Cluster): string {
+  const { replicas, settings, row, moves, census } = cluster;
+  if (moves.size > 0 && row.isFrozen !== true) return 'Wait while data moves to emptier nodes';
+  const available = eligibleNodes(cluster).length;
+  const isOn = settings.balanceThresholdPercent < BALANCER_OFF_PERCENT && row.isFrozen !== true;
+  const isOneEnough = isOn && available === 0 && census.inServiceCount >= replicas;
+  const count = isOneEnough && census.zoneCount < 2 ? 1 : majorityOf(replicas) - available;
+  return `Delete objects, free disk space, or add ${count > 1 ? `${count} nodes` : 'a node'}`;
+}
+
+function zoneFindings({ census, misplaced }: Cluster, nodes: readonly NodeState[]): Finding[] {
+  const unzoned = nodes.filter((node) => isInService(node) && node.row.zone === undefined);
+  if (census.zoneCount > 0 && unzoned[0] !== undefined) {
+    const more = unzoned.length > 1 ? ` and ${counted(unzoned.length - 1, 'other node')}` : '';
+    const what = `No zone is set for ${unzoned[0].row.address}${more}, unlike the rest`;
+    return [warning(what, 'Restart each with --zone. Until then, no data moves between zones')];
+  }
+  if (misplaced.size === 0) return [];
+  const what = `The replicas of ${counted(misplaced.size, 'container')} could be in more zones`;
+  return [
+    warning(what, 'Wait while they are moved. Each zone needs a running node with free space'),
+  ];
+}
+
+function emptyingFinding(cluster: Cluster, address: string, disk: DiskReport): Finding {
+  const name = `The disk ${disk.path} of ${address}`;
+  const { containersLeft = 0 } = disk;
+  if (containersLeft === 0) {
+    return warning(
+      `${name} is empty`,
+      'Restart the node without that --disk, and take the disk out',
+    );
+  }
+  const next = cluster.row.isFrozen
+    ? 'Nothing moves until you run `kontiki-objectstore unfreeze`'
+    : 'Wait. If the number stays, free or add disk space';
+  return warning(`${name} is being emptied: ${counted(containersLeft, 'container')} left`, next);
+}
+
 /** A failure may end in a next step of its own, and may name another node by its id. */
-function diskFindings(cluster: Cluster, address: string, { path, failure }: DiskReport): Finding[] {
+function diskFindings(cluster: Cluster, address: string, disk: DiskReport): Finding[] {
+  const { path, failure, isEmptying, containersLeft } = disk;
+  if (isEmptying && (!failure || containersLeft === 0)) {
+    return [emptyingFinding(cluster, address, disk)];
+  }
   if (!failure) return [];
   const usual = 'Mount or repair it and restart the node, or put an empty disk at that path';
   const [, why = failure, next = usual] = /^(.*?)\. ([A-Z].*)$/s.exec(failure) ?? [];
@@ -107,6 +153,14 @@ function diskFindings(cluster: Cluster, address: string, { path, failure }: Disk
 }
 
 function nodeFindings(cluster: Cluster, node: NodeState): Finding[] {
+  const { address, maintenance } = node.row;
+  if (maintenance === undefined) return stateFindings(cluster, node);
+  const what = `${address} is in maintenance until ${new Date(maintenance.untilMs).toISOString()}`;
+  const next = `When the work is done, run \`kontiki-objectstore node resume ${address}\``;
+  return [warning(what, next), ...(isLive(node) ? stateFindings(cluster, node) : [])];
+}
+
+function stateFindings(cluster: Cluster, node: NodeState): Finding[] {
   const { address, service } = node.row;
   if (service === 'decommissioned') {
     return [warning(`${address} is decommissioned`, 'Remove it from the cluster, and stop it')];
@@ -117,7 +171,7 @@ function nodeFindings(cluster: Cluster, node: NodeState): Finding[] {
   }
   if (!node.hasReported) return [warning(`${address} has not reported yet`, 'Wait a few seconds')];
   const findings = node.disks.flatMap((disk) => diskFindings(cluster, address, disk));
-  if (isFull(cluster, node) && findings.length < node.disks.length) {
+  if (isFull(cluster, node) && node.disks.some(({ failure }) => failure === undefined)) {
     findings.push(warning(`${address} is full`, 'Delete objects, or free or add disk space'));
   }
   if (service === 'decommissioning') {

@@ -139,6 +139,7 @@ class Scm implements ServiceRole {
       idRandom: runtime.idRandom,
       logger,
       nowMs: () => runtime.clock.nowMs(),
+      wallTimeMs: () => runtime.clock.wallTimeMs(),
       readDeletion: (key) => this.#service.database.get(DELETIONS, key),
       count: (event, amount) => this.#counters[event].increment(amount),
     };

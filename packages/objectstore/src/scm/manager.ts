@@ -3,8 +3,10 @@ import type { Heartbeat, HeartbeatReply, ScmApi, StorageStatus } from '../rpc/sc
 import type { ArgsOf, Empty, ResultOf } from '../rpc/service.js';
 import { adopt, listUnknown } from './adoption.js';
 import { finishAudit, takeAudits } from './audits.js';
+import { Balancer } from './balancer.js';
 import { Cluster, type ClusterOptions } from './cluster.js';
 import { logDeletions } from './deletion-log.js';
+import { beginMaintenance, endMaintenance, expireMaintenance } from './maintenance.js';
 import { NodeRegistry } from './node-registry.js';
 import {
   advancePipelinesOf,
@@ -47,6 +49,7 @@ export class Manager implements ScmApi {
   readonly #options: ManagerOptions;
   readonly #registry: NodeRegistry;
   readonly #replication: ReplicationManager;
+  readonly #balancer: Balancer;
   #clockMs: number;
   #placedAtMs = Number.NEGATIVE_INFINITY;
   #placementCredit = 0;
@@ -56,6 +59,7 @@ export class Manager implements ScmApi {
     this.#options = options;
     this.#registry = new NodeRegistry(this.cluster, rows.removed);
     this.#replication = new ReplicationManager(this.cluster);
+    this.#balancer = new Balancer(this.cluster);
     this.#clockMs = options.nowMs();
   }
 
@@ -76,7 +80,10 @@ export class Manager implements ScmApi {
       this.#placementCredit = Number.POSITIVE_INFINITY;
       cluster.needsPlacement = true;
       cluster.forgetCensus();
+      expireMaintenance(cluster);
+      cluster.checkZones();
       this.#replication.wake();
+      this.#balancer.plan();
     }
     this.#maintain(REVIEWS_PER_TICK);
     return cluster.reviews.isBehind ? Math.min(HURRIED_TICK_MS, heartbeatMs) : heartbeatMs;
@@ -93,7 +100,11 @@ export class Manager implements ScmApi {
     }
     const { cluster } = this;
     const isPageTaken = heartbeat.page !== undefined && node.lastPage === heartbeat.page;
-    const always = { term, takesPages: true, ...(isPageTaken && { isPageTaken }) };
+    const always = {
+      ...{ term, takesPages: true },
+      ...(isPageTaken && { isPageTaken }),
+      ...(cluster.row.isFrozen && { isFrozen: true }),
+    };
     if (!node.hasReported) {
       const isItsTurn = isPageTaken || this.#registry.reports.admit(node);
       const needsFullReport = isItsTurn && !isPageTaken;
@@ -138,8 +149,9 @@ export class Manager implements ScmApi {
 
   getStatus(): StorageStatus {
     this.#advanceClock();
+    this.cluster.checkZones();
     this.#maintain(REVIEWS_PER_TICK);
-    return statusOf(this.cluster);
+    return { ...statusOf(this.cluster), balancer: this.#balancer.status };
   }
 
   listContainers(args: Args<'listContainers'>): Result<'listContainers'> {
@@ -219,6 +231,18 @@ export class Manager implements ScmApi {
 
   recommissionNode({ nodeId }: Args<'recommissionNode'>): Empty {
     this.#registry.recommission(nodeId);
+    return this.#maintain(REVIEWS_PER_CALL);
+  }
+
+  pauseNode({ nodeId, durationMs }: Args<'pauseNode'>): Result<'pauseNode'> {
+    this.#advanceClock();
+    const untilMs = beginMaintenance(this.cluster, this.#registry.find(nodeId), durationMs);
+    this.#maintain(REVIEWS_PER_CALL);
+    return { untilMs };
+  }
+
+  resumeNode({ nodeId }: Args<'resumeNode'>): Empty {
+    endMaintenance(this.cluster, this.#registry.find(nodeId));
     return this.#maintain(REVIEWS_PER_CALL);
   }
 

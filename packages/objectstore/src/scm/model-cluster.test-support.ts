@@ -26,6 +26,7 @@ export class ModelCluster {
   readonly executed = new Map<DatanodeCommand['kind'], number>();
   /** The chance in percent that a message is lost. */
   loss = 0;
+  wallShiftMs = 0;
   scm: Manager;
   readonly #stored = new Map<string, unknown>();
   #nowMs = 0;
@@ -78,6 +79,7 @@ export class ModelCluster {
       random: this.random,
       logger: NULL_LOGGER,
       nowMs: () => this.#nowMs,
+      wallTimeMs: () => this.#nowMs + this.wallShiftMs,
       readDeletion: (key) => this.#stored.get(rows.DELETIONS.prefix + key) as number[] | undefined,
       count: () => undefined,
     });

@@ -41,6 +41,7 @@ export class ModelDatanode {
   readonly replicas = new Map<number, ModelReplica>();
   readonly syncs = new Map<number, Repair>();
   isUp = true;
+  zone: string | undefined;
   capacityBytes = 1e9;
   nextHeartbeatMs = 0;
   #starts = 0;
@@ -74,6 +75,7 @@ export class ModelDatanode {
     return {
       node: this.ref,
       level: 2,
+      ...(this.zone !== undefined && { zone: this.zone }),
       startId: String(this.#starts),
       disks: [{ id: 'disk', path: '/disk', capacityBytes, usedBytes, freeBytes }],
       pipelines: [...this.groups].map(([id, { isLeader }]) => ({ id, isLeader })),

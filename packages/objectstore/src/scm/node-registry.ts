@@ -1,5 +1,6 @@
+import type { Usage } from '../model/balance.js';
 import { StoreError } from '../model/errors.js';
-import type { Heartbeat } from '../rpc/scm-api.js';
+import type { DiskReport, Heartbeat } from '../rpc/scm-api.js';
 import type { Cluster } from './cluster.js';
 import { ReplicaReports } from './replica-reports.js';
 import { REMOVED, type RemovedRow } from './rows.js';
@@ -7,6 +8,7 @@ import {
   isFull,
   isInService,
   isLive,
+  isPaused,
   type Liveness,
   MAX_REPLICAS,
   type NodeState,
@@ -41,6 +43,8 @@ export class NodeRegistry {
       node.lastPage = undefined;
       node.hasCaughtUp = false;
     }
+    const { zone = node.row.zone } = heartbeat;
+    if (zone !== undefined && zone !== node.row.zone) cluster.updateNode(node, { zone });
     node.level = heartbeat.level ?? 1;
     node.startId = heartbeat.startId;
     node.heardAtMs = cluster.nowMs;
@@ -51,8 +55,10 @@ export class NodeRegistry {
     if (!node.hasReported) return node;
 
     const working = heartbeat.disks.filter(({ failure }) => failure === undefined);
+    const taking = working.filter(({ isEmptying }) => isEmptying !== true);
     node.disks = heartbeat.disks;
-    node.freeBytes = Math.max(0, ...working.map(({ freeBytes }) => freeBytes));
+    node.freeBytes = Math.max(0, ...taking.map(({ freeBytes }) => freeBytes));
+    node.usage = usageOf(working, cluster.settings.minFreeBytes);
     node.bytesWritten = heartbeat.bytesWritten;
     node.bytesRead = heartbeat.bytesRead;
     if (wasFull !== isFull(cluster, node)) cluster.noteNode(node);
@@ -80,7 +86,7 @@ export class NodeRegistry {
 
   decommission(nodeId: string): void {
     const { nodes, replicas } = this.#cluster;
-    const node = this.#find(nodeId);
+    const node = this.find(nodeId);
     if (!isInService(node)) return;
     const remaining = [...nodes.values()].filter(
       (other) => other !== node && isInService(other) && other.liveness !== 'dead',
@@ -96,11 +102,11 @@ export class NodeRegistry {
   }
 
   recommission(nodeId: string): void {
-    this.#cluster.updateNode(this.#find(nodeId), { service: 'inService' });
+    this.#cluster.updateNode(this.find(nodeId), { service: 'inService' });
   }
 
   remove(nodeId: string): void {
-    const node = this.#find(nodeId);
+    const node = this.find(nodeId);
     const { address, service } = node.row;
     if (node.liveness === 'responsive' && service !== 'decommissioned') {
       if (node.startId === undefined) {
@@ -117,7 +123,7 @@ export class NodeRegistry {
     this.#cluster.deleteNode(node);
   }
 
-  #find(nodeId: string): NodeState {
+  find(nodeId: string): NodeState {
     const node = this.#cluster.nodes.get(nodeId);
     if (node !== undefined) return node;
     const next = 'Run `kontiki-objectstore status` to see the nodes';
@@ -176,7 +182,8 @@ export class NodeRegistry {
     if (node.liveness === liveness) return;
     const { address, isDead } = node.row;
     if (liveness === 'stale' || liveness === 'dead') {
-      cluster.log('warn', `the datanode ${address} sends no heartbeats, and is now ${liveness}`);
+      const what = `the datanode ${address} sends no heartbeats, and is now ${liveness}`;
+      cluster.log(isPaused(node) ? 'info' : 'warn', what);
     } else if (node.liveness === 'stale' || node.liveness === 'dead') {
       cluster.log('info', `the datanode ${address} is back`);
     }
@@ -237,4 +244,14 @@ export class NodeRegistry {
     cluster.log('info', `the datanode ${node.row.address} is decommissioned, and can be removed`);
     cluster.updateNode(node, { service: 'decommissioned' });
   }
+}
+
+function usageOf(disks: readonly DiskReport[], minFreeBytes: number): Usage {
+  const usage = { usedBytes: 0, capacityBytes: 0 };
+  for (const { usedBytes, freeBytes, isEmptying } of disks) {
+    usage.usedBytes += usedBytes;
+    if (isEmptying !== true)
+      usage.capacityBytes += usedBytes + Math.max(0, freeBytes - minFreeBytes);
+  }
+  return usage;
 }

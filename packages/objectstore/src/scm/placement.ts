@@ -1,4 +1,5 @@
 /** Decides which pipelines to create and which to close. Pure. */
+import { MAX_PIPELINES_PER_NODE } from './settings.js';
 import {
   type ClusterView,
   hasQuorum,
@@ -6,12 +7,14 @@ import {
   isHealthy,
   isInService,
   isLive,
+  isPaused,
   leaderOf,
   majorityOf,
   membersOf,
   type NodeState,
   type PipelineState,
 } from './state.js';
+import { countZones, spread } from './zones.js';
 
 /** The pipelines that are created at a time. */
 const MAX_PLACED = 32;
@@ -54,10 +57,15 @@ function weaknessOf(view: ClusterView, pipeline: PipelineState): string | undefi
     if (!isHealthy(node)) return `${node.row.address} is down`;
     if (!isInService(node)) return `${node.row.address} is being decommissioned`;
     if (isFull(view, node)) return `${node.row.address} is full`;
+    if (isPaused(node) && view.census.canSparePaused) {
+      return `${node.row.address} is in maintenance`;
+    }
   }
   const size = pipeline.row.members.length;
   if (size > view.replicas) return 'the replica count was lowered';
   if (size < view.replicas && size < eligibleNodes(view).length) return 'more nodes are available';
+  const zones = view.census.zoneCount === 0 ? 0 : Math.min(size, view.census.eligibleByZone.size);
+  if (countZones(membersOf(view, pipeline)) < zones) return 'more zones are available';
   return undefined;
 }
 
@@ -111,9 +119,10 @@ export function placePipelines(view: ClusterView): NodeState[][] {
   const load = (node: NodeState): number => memberships.of(node.row.id);
   const placed: NodeState[][] = [];
   while (placed.length < MAX_PLACED) {
-    const members = nodes
-      .sort((a, b) => load(a) - load(b) || b.freeBytes - a.freeBytes)
-      .slice(0, size);
+    nodes.sort((a, b) => load(a) - load(b) || b.freeBytes - a.freeBytes);
+    const members = spread(nodes, size);
+    // The nodes of a small zone are in the pipelines of all others.
+    if (members.some((node) => load(node) >= MAX_PIPELINES_PER_NODE)) break;
     const isWanted =
       members.every((node) => load(node) < view.settings.pipelinesPerNode) ||
       members.some((node) => load(node) < fairShareOf(view));

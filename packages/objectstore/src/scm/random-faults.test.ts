@@ -52,6 +52,8 @@ function injectFault(cluster: ModelCluster): void {
     },
     () => operate(cluster, (scm) => scm.decommissionNode({ nodeId })),
     () => operate(cluster, (scm) => scm.recommissionNode({ nodeId })),
+    () => operate(cluster, (scm) => scm.pauseNode({ nodeId, durationMs: 30_000 })),
+    () => (node.capacityBytes = random.pick([30_000, 1e9])!),
     () => operate(cluster, (scm) => scm.removeNode({ nodeId })),
   ];
   random.pick(faults)!();
@@ -62,6 +64,7 @@ function simulate(seed: number, nodes: number, replicas: number): ModelCluster {
   const { random } = cluster;
   const returnChance = random.pick([1, 3, 10])!;
   cluster.loss = random.pick([0, 5, 20])!;
+  if (random.chance(50)) for (const node of cluster.nodes) node.zone = random.pick(['a', 'b', 'c']);
   for (let round = 0; round < 8; round++) {
     cluster.run(20_000, () => {
       if (random.chance(60)) cluster.write();
@@ -78,7 +81,10 @@ function simulate(seed: number, nodes: number, replicas: number): ModelCluster {
     if (replicas > 1) destroy(cluster, random.pick(cluster.nodes)!);
   }
   cluster.loss = 0;
-  for (const node of cluster.nodes) node.restart();
+  for (const node of cluster.nodes) {
+    node.capacityBytes = 1e9;
+    node.restart();
+  }
   cluster.run(3000);
   for (const { ref } of cluster.nodes) {
     cluster.call((scm) => scm.recommissionNode({ nodeId: ref.id }));

@@ -1,4 +1,5 @@
 /** Decides where a closed container is copied to, and which of its replicas are deleted. Pure. */
+import { shareOf } from '../model/balance.js';
 import type { ContainerStatus } from '../rpc/scm-api.js';
 import { sampleOf } from './census.js';
 import {
@@ -18,6 +19,7 @@ import {
   type NodeState,
   type ReplicasToKeep,
 } from './state.js';
+import { countZones, spread, zoneOf } from './zones.js';
 
 const nodeOf = ({ node }: Replica): NodeState => node;
 
@@ -34,6 +36,20 @@ function absent({ all }: ContainerReplicas): Replica[] {
  */
 const firstUnreported = ({ unreported }: ContainerReplicas): readonly NodeState[] =>
   unreported.slice(0, MAX_REPLICAS);
+
+/**
+ * A node in maintenance that counts as a holder although it is dead. There is at most one, so that
+ * all other replicas are kept up (spec: O-44). One that this leader has never heard from may hold
+ * any container.
+ */
+function excused({ view, row }: ContainerReplicas): NodeState[] {
+  const mayHold = (node: NodeState): boolean => {
+    const report = node.replicas.get(row.id);
+    return report === undefined ? !node.hasReported : report.isCorrupt !== true;
+  };
+  const away = view.census.paused.filter((node) => node.liveness === 'dead' && isInService(node));
+  return away.filter(mayHold).slice(0, 1);
+}
 
 /** The nodes that should copy the container now. A bad replica is repaired where it is. */
 export function chooseTargets(replicaSet: ContainerReplicas): NodeState[] {
@@ -57,21 +73,44 @@ export function chooseTargets(replicaSet: ContainerReplicas): NodeState[] {
     .slice(0, lacking);
   const expected = [...inPlace, ...absent(replicaSet).map(nodeOf), ...firstUnreported(replicaSet)];
   for (const node of expected) if (isInService(node)) holders.add(node);
+  for (const node of excused(replicaSet)) holders.add(node);
   const count = view.replicas - holders.size;
   if (count <= 0) return inPlace;
 
   const isCandidate = (node: NodeState): boolean =>
     mayCopy(node, 0, view.settings.minFreeBytes) && !all.some((one) => one.node === node);
-  let candidates = sampleOf(view.census.eligible, row.id).filter(isCandidate);
-  if (candidates.length < count) {
-    candidates = [...new Set([...candidates, ...view.census.roomiest.filter(isCandidate)])];
+  const known = [...holders].filter((node) => node.hasReported);
+  return [...inPlace, ...chooseFresh(replicaSet, { known, count, isCandidate })];
+}
+
+interface Wanted {
+  /** The nodes that have the container, or will have it. */
+  readonly known: readonly NodeState[];
+  readonly count: number;
+  isCandidate(node: NodeState): boolean;
+}
+
+function chooseFresh({ view, row }: ContainerReplicas, wanted: Wanted): NodeState[] {
+  const { known, count, isCandidate } = wanted;
+  const { census } = view;
+  const candidates = new Set(sampleOf(census.eligible, row.id).filter(isCandidate));
+  if (candidates.size < count) {
+    for (const node of census.roomiest.filter(isCandidate)) candidates.add(node);
+  }
+  if (census.zoneCount > 0 && countZones([...known, ...candidates]) < view.replicas) {
+    // The sample may have missed a small zone.
+    const held = known.map(zoneOf);
+    for (const [zone, nodes] of census.eligibleByZone) {
+      if (held.includes(zone)) continue;
+      for (const node of sampleOf(nodes, row.id).filter(isCandidate)) candidates.add(node);
+    }
   }
   // Each node's chance is in proportion to its free space.
-  const fresh = candidates
+  const ranked = [...candidates]
     .map((node) => ({ node, cost: -Math.log(scatter(row.id, node)) / node.freeBytes }))
     .sort((a, b) => a.cost - b.cost)
-    .slice(0, count);
-  return [...inPlace, ...fresh.map(({ node }) => node)];
+    .map(({ node }) => node);
+  return spread(ranked, count, known);
 }
 
 /**
@@ -105,8 +144,14 @@ export function chooseReplicasToKeep(replicaSet: ContainerReplicas): ReplicasToK
     nodes.some((node) => node.row.id === id && node.returnedAtMs <= (toKeep?.sinceMs ?? 0));
   if (toKeep?.nodeIds.length === view.replicas && toKeep.nodeIds.every(isStillIntact))
     return toKeep;
-  const mostFree = nodes.sort((a, b) => b.freeBytes - a.freeBytes).slice(0, view.replicas);
-  return { nodeIds: mostFree.map((node) => node.row.id), sinceMs: view.nowMs };
+  const leaving = view.moves.get(row.id)?.from;
+  nodes.sort(
+    (a, b) =>
+      Number(a === leaving) - Number(b === leaving) ||
+      shareOf(a.usage) - shareOf(b.usage) ||
+      b.freeBytes - a.freeBytes,
+  );
+  return { nodeIds: spread(nodes, view.replicas).map(({ row }) => row.id), sinceMs: view.nowMs };
 }
 
 /**

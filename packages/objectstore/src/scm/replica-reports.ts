@@ -5,7 +5,9 @@ import type { Cluster } from './cluster.js';
 import { isOrdinary } from './replica-index.js';
 import type { NodeState } from './state.js';
 
-/** So many nodes are asked for a full report at a time. More would wait until their calls expire. */
+/**
+ * So many nodes are asked for a full report at a time. More would wait until their calls expire.
+ */
 const MAX_REPORTERS = 8;
 
 export class ReplicaReports {
@@ -28,9 +30,9 @@ export class ReplicaReports {
   }
 
   /**
-   * Returns whether the node's replicas are now known as of this heartbeat. Between the first page of
-   * a report and its last they are not, so the node counts as one that has yet to report, and nothing
-   * is decided by what it seems to have or to lack (spec: O-40).
+   * Returns whether the node's replicas are now known as of this heartbeat. Between the first page
+   * of a report and its last they are not, so the node counts as one that has yet to report, and
+   * nothing is decided by what it seems to have or to lack (spec: O-40).
    */
   receive(node: NodeState, heartbeat: Heartbeat): boolean {
     const { page, isFullReport, packed, replicas } = heartbeat;

@@ -44,6 +44,7 @@ export function replicasOf(view: ClusterView, containerId: number): Replica[] {
  */
 export function holdersAtRest(view: ClusterView, { row }: ContainerState): NodeState[] | undefined {
   if (row.state !== 'closed' || row.droppedDeletion !== row.lastDeletion) return undefined;
+  if (view.moves.has(row.id)) return undefined;
   const holders = view.index.holdersIfEqual(row.id, row.lastDeletion);
   if (holders?.length !== view.replicas || view.copies.targetsOf(row.id).length > 0) {
     return undefined;

@@ -1,5 +1,6 @@
 import { assertRule } from '../model/rules.js';
 import type { ContainerHistory, DatanodeCommand } from '../rpc/scm-api.js';
+import { isOver } from './balancer.js';
 import type { Cluster } from './cluster.js';
 import { forgetDeletions, readDeletions, settleDeletions, skipDeletions } from './deletion-log.js';
 import {
@@ -11,7 +12,6 @@ import {
   nextState,
 } from './lifecycle.js';
 import {
-  type Condition,
   chooseExcess,
   chooseReplicasToKeep,
   chooseSources,
@@ -25,6 +25,7 @@ import {
   isLive,
   leaderOf,
   MAX_REPLICAS,
+  MOVE_URGENCY,
   type NodeState,
   refOf,
 } from './state.js';
@@ -51,7 +52,6 @@ const NO_NEEDS: Needs = {
   backlog: new Map(),
   targets: [],
 };
-const HEALTHY: Condition = { health: 'healthy', holders: [], isCorrupt: false };
 
 /**
  * Reviews containers when something about them changes, a bounded number at a time. A review only
@@ -153,10 +153,11 @@ export class ReplicationManager {
     changed.delete(containerId);
     cluster.options.count('reviews', 1);
     const container = cluster.containers.get(containerId);
-    if (container !== undefined && holdersAtRest(cluster, container) !== undefined) {
+    const holders = container && holdersAtRest(cluster, container);
+    if (container !== undefined && holders !== undefined) {
       unsettled.delete(containerId);
       container.toKeep = undefined;
-      cluster.setHealth(container, HEALTHY);
+      cluster.setHealth(container, { health: 'healthy', holders, isCorrupt: false });
       return NO_NEEDS;
     }
     if (container !== undefined) unsettled.set(containerId, container);
@@ -221,6 +222,12 @@ export class ReplicationManager {
       if (report.state !== 'open' || node.pipelines.has(pipelineId)) continue;
       commands.set(node, { kind: 'closePipeline', pipelineId, containerIds: [] });
     }
+    const move = cluster.moves.get(containerId);
+    if (move !== undefined && isOver(move, replicaSet)) {
+      cluster.moves.delete(containerId);
+      // It may be at rest now.
+      cluster.reviews.changed.add(containerId);
+    }
     const finalization = chooseFinalization(replicaSet);
     if (finalization?.forced !== undefined) {
       const { address } = finalization.node.row;
@@ -254,11 +261,20 @@ export class ReplicationManager {
     if (container.toKeep !== undefined || this.#dependsOnTime(replicaSet)) {
       this.#waiting.add(containerId);
     }
-    const targets = finalization === undefined ? chooseTargets(replicaSet) : [];
+    const targets = finalization === undefined ? this.#targetsOf(replicaSet) : [];
     return { replicaSet, commands, backlog: deletionBacklog(replicaSet), targets };
   }
 
+  #targetsOf(replicaSet: ContainerReplicas): NodeState[] {
+    const { row, replicating } = replicaSet;
+    const to = this.#cluster.moves.get(row.id)?.to;
+    if (to === undefined) return chooseTargets(replicaSet);
+    const isDue = !this.#cluster.row.isFrozen && replicating.length === 0;
+    return isDue && !to.replicas.has(row.id) ? [to] : [];
+  }
+
   #dependsOnTime({ row, writing }: ContainerReplicas): boolean {
+    if (this.#cluster.moves.has(row.id)) return true;
     if (row.state !== 'closed') return row.state === 'closing';
     if (writing.some(isLive)) return true;
     return this.#cluster.copies.isPaused(row.id, this.#cluster.nowMs);
@@ -291,7 +307,9 @@ function historyOf(row: ContainerRow): ContainerHistory {
   };
 }
 
-const urgencyOf = ({ intact }: ContainerReplicas): number => Math.min(MAX_REPLICAS, intact.length);
+function urgencyOf({ view, row, intact }: ContainerReplicas): number {
+  return view.moves.has(row.id) ? MOVE_URGENCY : Math.min(MAX_REPLICAS, intact.length);
+}
 
 function firstOf(ids: ReadonlySet<number>, limit: number): number[] {
   const first: number[] = [];

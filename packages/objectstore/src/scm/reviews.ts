@@ -1,10 +1,10 @@
 /**
  * Keeps track of which containers must be reviewed.
  *
- * Nearly all containers are *at rest*: closed, with just enough equal replicas on running nodes, and
- * with no deletion pending. Nothing but a change of their own row, replicas or holders can give them
- * work. The others are *unsettled*, and may wait for any node. So a change of one node costs a review
- * of its own replicas and of the unsettled containers, however many are at rest.
+ * Nearly all containers are *at rest*: closed, with just enough equal replicas on running nodes,
+ * and with no deletion pending. Nothing but a change of their own row, replicas or holders can give
+ * them work. The others are *unsettled*, and may wait for any node. So a change of one node costs a
+ * review of its own replicas and of the unsettled containers, however many are at rest.
  */
 import { IdMap } from './id-map.js';
 import type { ClusterView, ContainerState, NodeState } from './state.js';

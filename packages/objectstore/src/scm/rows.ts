@@ -27,6 +27,9 @@ export interface NodeRow extends NodeRef {
   readonly startId?: string;
   /** It has taken the address of a node whose data is gone, and that loss is not made up for. */
   readonly isReplacement?: boolean | undefined;
+  readonly zone?: string;
+  /** See `maintenance.ts`. */
+  readonly maintenance?: { readonly untilMs: number; readonly durationMs: number } | undefined;
 }
 
 /** A node that was removed while it ran. It is ignored until it starts again. */

@@ -1,7 +1,8 @@
+import { BALANCER_OFF_PERCENT } from '../model/balance.js';
 import { StoreError } from '../model/errors.js';
 
 const MIB = 1024 * 1024;
-const MAX_PIPELINES_PER_NODE = 40;
+export const MAX_PIPELINES_PER_NODE = 40;
 
 export interface ScmSettings {
   /** The time between the heartbeats of an idle datanode. */
@@ -32,6 +33,10 @@ export interface ScmSettings {
   readonly syncRetryMs: number;
   /** How long the remaining replicas must have been intact before an excess one is deleted. */
   readonly trimDelayMs: number;
+  /** Data moves between nodes whose shares of used space differ by more. 100 turns that off. */
+  readonly balanceThresholdPercent: number;
+  /** The average rate at which the balancer moves data to or from one node. */
+  readonly balanceBytesPerSecond: number;
   /** How often the members compare their state. Give all members the same value. */
   readonly digestIntervalMs?: number;
 }
@@ -51,6 +56,8 @@ export const DEFAULT_SCM_SETTINGS: ScmSettings = {
   syncsInAll: 16,
   syncRetryMs: 2000,
   trimDelayMs: 10_000,
+  balanceThresholdPercent: 10,
+  balanceBytesPerSecond: 32 * MIB,
   digestIntervalMs: 60 * 60_000,
 };
 
@@ -73,6 +80,9 @@ export function resolveSettings(given: Partial<ScmSettings> = {}): ScmSettings {
   if (staleAfterMs > deadAfterMs) throw invalid('staleAfterMs', 'must not exceed deadAfterMs');
   if (merged.pipelinesPerNode > MAX_PIPELINES_PER_NODE) {
     throw invalid('pipelinesPerNode', `must not exceed ${MAX_PIPELINES_PER_NODE}`);
+  }
+  if (merged.balanceThresholdPercent > BALANCER_OFF_PERCENT) {
+    throw invalid('balanceThresholdPercent', `must not exceed ${BALANCER_OFF_PERCENT}`);
   }
   return { ...merged, heartbeatMs, silentAfterMs, staleAfterMs };
 }

@@ -1,4 +1,5 @@
 /** The leader's picture of the cluster: the stored rows, and what heartbeats have told it. */
+import type { Usage } from '../model/balance.js';
 import type { NodeRef } from '../model/blocks.js';
 import type { ContainerStatus, DiskReport, PipelineReport, ReportPage } from '../rpc/scm-api.js';
 import type { Census } from './census.js';
@@ -25,8 +26,12 @@ export interface NodeState {
   /** When the node last started or came back. */
   returnedAtMs: number;
   disks: readonly DiskReport[];
-  /** Of its emptiest working disk. */
+  /** Of its emptiest disk that takes new containers. */
   freeBytes: number;
+  /** Of all its disks. One that is being emptied adds no capacity. */
+  usage: Usage;
+  /** Set once this leader has seen that it is in maintenance. */
+  maintenanceEndsAtMs: number | undefined;
   bytesWritten: number;
   bytesRead: number;
   /** It changes through `Cluster.setReports`. */
@@ -49,7 +54,7 @@ export interface NodeState {
   readonly replicationFailures: Map<number, { count: number; retryAtMs: number; message: string }>;
   /** Containers that may have a command for this node. */
   readonly work: Set<number>;
-  /** Containers that it may have to copy, by their number of intact replicas. */
+  /** Containers that it may have to copy, by their number of intact replicas; moves come last. */
   readonly repairs: readonly Set<number>[];
 }
 
@@ -71,6 +76,14 @@ export interface ReplicasToKeep {
   readonly sinceMs: number;
 }
 
+/** See `balancer.ts`. */
+export interface Move {
+  readonly from: NodeState;
+  readonly to: NodeState;
+  readonly bytes: number;
+  readonly sinceMs: number;
+}
+
 export interface ContainerState {
   row: ContainerRow;
   /** When it entered its state, as far as this leader knows. */
@@ -80,6 +93,8 @@ export interface ContainerState {
   holders: readonly NodeState[];
   /** It has replicas, and each is corrupt. */
   isCorrupt: boolean;
+  /** The zone of all its holders, if they share one. */
+  soleZone: string | undefined;
   toKeep: ReplicasToKeep | undefined;
   /** Changes with each reason for an audit. */
   auditId: number;
@@ -98,11 +113,14 @@ export interface ClusterView {
   readonly census: Census;
   readonly index: Pick<ReplicaIndex<NodeState>, 'of' | 'holdersIfEqual'>;
   readonly copies: { targetsOf(containerId: number): readonly NodeState[] };
+  readonly moves: ReadonlyMap<number, Move>;
   /** Whether any node reports the pipeline, which the SCM may have forgotten. */
   isInUse(pipelineId: string): boolean;
 }
 
 export const MAX_REPLICAS = 3;
+/** The urgency of the balancer's copies, which is below that of every repair. */
+export const MOVE_URGENCY = MAX_REPLICAS + 1;
 
 export function newNode(
   row: NodeRow,
@@ -118,6 +136,8 @@ export function newNode(
     returnedAtMs: nowMs,
     disks: [],
     freeBytes: 0,
+    usage: { usedBytes: 0, capacityBytes: 0 },
+    maintenanceEndsAtMs: undefined,
     bytesWritten: 0,
     bytesRead: 0,
     pipelines: new Map(),
@@ -131,7 +151,7 @@ export function newNode(
     replications: new Map(),
     replicationFailures: new Map(),
     work: new Set(),
-    repairs: Array.from({ length: MAX_REPLICAS + 1 }, () => new Set()),
+    repairs: Array.from({ length: MOVE_URGENCY + 1 }, () => new Set()),
   };
   return node;
 }
@@ -153,6 +173,9 @@ export const hasYetToReport = (node: NodeState): boolean =>
   !node.hasReported && node.liveness !== 'dead';
 
 export const isInService = (node: NodeState): boolean => node.row.service === 'inService';
+
+/** It is in maintenance. */
+export const isPaused = (node: NodeState): boolean => node.row.maintenance !== undefined;
 
 export const isFull = (view: ClusterView, node: NodeState): boolean =>
   node.hasReported && node.freeBytes < view.settings.minFreeBytes;

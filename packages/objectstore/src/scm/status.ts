@@ -1,12 +1,21 @@
 /** Describes the cluster to its operator. Pure. */
 import type { ContainerStatus, NodeStatus, StorageStatus } from '../rpc/scm-api.js';
+import { isMissed } from './audits.js';
 import type { Cluster } from './cluster.js';
 import { findingsOf, pendingAudits } from './findings.js';
 import { openContainersOf } from './pipelines.js';
 import { conditionOf } from './repair.js';
 import { classifyReplicas } from './replicas.js';
 import { describePipeline } from './routing.js';
-import { type ClusterView, isHealthy, type NodeState, refOf } from './state.js';
+import {
+  type ClusterView,
+  isFull,
+  isHealthy,
+  isInService,
+  isLive,
+  type NodeState,
+  refOf,
+} from './state.js';
 
 export function healthOfNode(node: NodeState): NodeStatus['health'] {
   if (node.liveness === 'dead') return 'dead';
@@ -34,7 +43,11 @@ export function statusOf(cluster: Cluster): StorageStatus {
     replicas: cluster.replicas,
     nodes: nodes.map((node) => describeNode(cluster, node)),
     pipelines,
-    containers: { total: cluster.containers.size, open, underReplicated, overReplicated, missing },
+    containers: {
+      ...{ total: cluster.containers.size, open, underReplicated, overReplicated, missing },
+      misplaced: cluster.misplaced.size,
+    },
+    ...(!cluster.reviews.isAllDue && !cluster.reviews.isSweeping && redundancyOf(cluster)),
     repairs: nodes.filter(isHealthy).flatMap((node) =>
       [...node.replications].map(([containerId, copiedBytes]) => ({
         containerId,
@@ -50,12 +63,27 @@ export function statusOf(cluster: Cluster): StorageStatus {
   };
 }
 
+function redundancyOf(cluster: Cluster): Pick<StorageStatus, 'fewestReplicas' | 'zones'> {
+  let fewestReplicas = [...cluster.suspects].some(isMissed) ? 0 : cluster.replicas;
+  for (const { holders } of cluster.lacking) {
+    fewestReplicas = Math.min(fewestReplicas, holders.length);
+  }
+  const names = new Set([...cluster.nodes.values()].flatMap(({ row }) => row.zone ?? []));
+  const zones = [...names]
+    .sort()
+    .map((name) => ({ name, soleContainers: cluster.confined.get(name) ?? 0 }));
+  return { fewestReplicas, zones };
+}
+
 function describeNode(view: ClusterView, node: NodeState): NodeStatus {
   const agoMs = Math.round(view.nowMs - node.heardAtMs);
   return {
     ...refOf(node),
     health: healthOfNode(node),
     service: node.row.service,
+    ...(node.row.zone !== undefined && { zone: node.row.zone }),
+    ...(node.row.maintenance && { maintenanceUntilMs: node.row.maintenance.untilMs }),
+    takesWrites: isLive(node) && isInService(node) && !isFull(view, node),
     ...(node.startId === undefined ? {} : { lastHeartbeatAgoMs: agoMs }),
     disks: node.disks,
     containerCount: node.replicas.size,

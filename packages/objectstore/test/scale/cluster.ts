@@ -9,7 +9,7 @@ import { PARSERS } from '#src/scm/arguments.js';
 import { Manager } from '#src/scm/manager.js';
 import type { ContainerRow, PipelineRow } from '#src/scm/rows.js';
 import { resolveSettings } from '#src/scm/settings.js';
-import { SimulatedDatanode, uuidOf, type World } from './datanode.js';
+import { CONTAINER_BYTES, SimulatedDatanode, uuidOf, type World } from './datanode.js';
 
 /** Beyond 32 bits, as in a cluster that has had many leaders. */
 const FIRST_ID = 2 ** 33;
@@ -54,7 +54,10 @@ export class ScaleCluster implements World {
     for (let offset = 0; offset < this.count; offset++) {
       for (const n of holdersOf(offset, nodeCount)) lists[n]![sizes[n]!++] = offset;
     }
-    this.nodes = lists.map((ids, n) => new SimulatedDatanode(n, this, ids.subarray(0, sizes[n])));
+    const capacityBytes = 2 * replicasPerNode * CONTAINER_BYTES;
+    this.nodes = lists.map(
+      (ids, n) => new SimulatedDatanode(n, this, ids.subarray(0, sizes[n]), capacityBytes),
+    );
     for (let n = 0; n < Math.ceil((2 * nodeCount) / 3); n++) {
       const members = [0, 1, 2].map((k) => this.nodes[(3 * n + k) % nodeCount]!);
       const id = uuidOf(n, 2);
@@ -90,6 +93,13 @@ export class ScaleCluster implements World {
     this.#schedule('tick', 0);
     for (const [n, node] of this.nodes.entries())
       this.#schedule(node, (1000 * n) / this.nodes.length);
+  }
+
+  addNode(): void {
+    const { capacityBytes } = this.nodes[0]!;
+    const node = new SimulatedDatanode(this.nodes.length, this, new Uint32Array(), capacityBytes);
+    this.nodes.push(node);
+    this.#schedule(node, 0);
   }
 
   /** Runs until the condition holds, and fails if that takes longer than `limitMs`. */
@@ -172,6 +182,7 @@ export class ScaleCluster implements World {
       random: new SeededRandom(1),
       logger: NULL_LOGGER,
       nowMs: () => this.nowMs,
+      wallTimeMs: () => this.nowMs,
       readDeletion: () => undefined,
       count: (event, amount) => this.events.set(event, (this.events.get(event) ?? 0) + amount),
     });

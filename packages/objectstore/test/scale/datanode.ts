@@ -7,7 +7,8 @@ import type { DatanodeCommand, Heartbeat, HeartbeatReply } from '#src/rpc/scm-ap
 export const CONTAINER_BYTES = 2 ** 30;
 
 export const uuidOf = (number: number, kind: number): string =>
-  `${(Math.imul(number + 1, 0x9e3779b1) >>> 0).toString(16).padStart(8, '0')}-000${kind}-4000-8000-` +
+  `${(Math.imul(number + 1, 0x9e3779b1) >>> 0).toString(16).padStart(8, '0')}-000${kind}` +
+  '-4000-8000-' +
   `${number}`.padStart(12, '0');
 
 /** What the datanodes know of the containers, and of each other. */
@@ -21,23 +22,25 @@ export interface World {
 
 export class SimulatedDatanode {
   readonly ref: NodeRef;
+  readonly capacityBytes: number;
   isUp = true;
   /** Whether it leads each of its pipelines. */
   readonly pipelines = new Map<string, boolean>();
   readonly #world: World;
-  readonly #capacityBytes: number;
-  /** Sorted. As offsets from `firstId`, so that the datanodes take little of the process's memory. */
+  /**
+   * Sorted. As offsets from `firstId`, so that the datanodes take little of the process's memory.
+   */
   readonly #initial: Uint32Array;
   readonly #added = new Set<number>();
   readonly #removed = new Set<number>();
   readonly #changed = new Set<number>();
   readonly #reporter: ReplicaReporter;
 
-  constructor(number: number, world: World, initial: Uint32Array) {
+  constructor(number: number, world: World, initial: Uint32Array, capacityBytes: number) {
     this.ref = { id: uuidOf(number, 0), address: `host${number}:9854` };
     this.#world = world;
     this.#initial = initial;
-    this.#capacityBytes = 2 * initial.length * CONTAINER_BYTES;
+    this.capacityBytes = capacityBytes;
     const size = (): number => this.#size;
     const containers = {
       get size() {
@@ -58,7 +61,7 @@ export class SimulatedDatanode {
   }
 
   heartbeat(): Heartbeat {
-    const capacityBytes = this.#capacityBytes;
+    const { capacityBytes } = this;
     const usedBytes = this.#size * CONTAINER_BYTES;
     const space = { capacityBytes, usedBytes, freeBytes: capacityBytes - usedBytes };
     return {

@@ -1,42 +1,64 @@
 /** `npm run bench -- scale`. It exits with 1 if a limit is exceeded. */
 import { parseArgs } from 'node:util';
+import { measureKeys } from './keys.js';
 import { measureScale } from './measure.js';
+
+const REQUESTS = 6000;
 
 const { values } = parseArgs({
   options: {
     nodes: { type: 'string', default: '1000' },
     replicas: { type: 'string', default: '10000' },
+    keys: { type: 'string' },
     json: { type: 'boolean', default: false },
   },
 });
-const [nodes, replicas] = [Number(values.nodes), Number(values.replicas)];
-if (![nodes, replicas].every(Number.isInteger) || nodes < 4 || replicas < 3) {
-  console.error('scale: --nodes must be a whole number from 4, and --replicas one from 3');
+
+function whole(name: 'nodes' | 'replicas' | 'keys', min: number, max: number): number {
+  const value = Number(values[name]);
+  if (Number.isInteger(value) && value >= min && value <= max) return value;
+  console.error(`scale: --${name} must be a whole number from ${min} to ${max}`);
   process.exit(2);
 }
 
-const result = measureScale(nodes, replicas, 30_000);
-const { containers, newLeader, idle, queries, deadNode, peakMemoryBytes } = result;
-const idleShare = idle.cpuMs / idle.elapsedMs;
-const deadMs = Math.max(0, deadNode.cpuMs - idleShare * deadNode.elapsedMs);
-const steps = [newLeader, idle, queries, deadNode].map(({ longestStepMs }) => longestStepMs);
-const rows: [what: string, value: number, limit?: number][] = [
-  ['CPU seconds until a new leader is ready', newLeader.cpuMs / 1000, 60],
-  ['share of a core for idle heartbeats', idleShare, 0.2],
-  ['CPU seconds for one dead node, beyond idle', deadMs / 1000],
-  ['reviews for each replica of the dead node', deadNode.reviews / replicas, 20],
-  ['longest step in ms', Math.max(...steps), 100],
-  ['peak memory in MB', peakMemoryBytes / 1e6, 2000],
-];
-const isOver = ([, value, limit]: (typeof rows)[number]): boolean => value > (limit ?? value);
-if (values.json) {
-  console.log(JSON.stringify(result));
-} else {
+const cell = (value: number): string => value.toFixed(value < 10 ? 3 : 0).padStart(10);
+
+async function runKeys(keys: number): Promise<void> {
+  const results = await measureKeys([Math.round(keys / 100), keys], REQUESTS);
+  if (values.json) return console.log(JSON.stringify(results));
+  for (const name of Object.keys(results[0]!)) {
+    console.log(name.padEnd(36) + results.map((figures) => cell(figures[name]!)).join(''));
+  }
+}
+
+function runScm(nodes: number, replicas: number): void {
+  const result = measureScale(nodes, replicas, 30_000);
+  const { containers, newLeader, idle, queries, deadNode, newNode, peakMemoryBytes } = result;
+  const idleShare = idle.cpuMs / idle.elapsedMs;
+  const deadMs = Math.max(0, deadNode.cpuMs - idleShare * deadNode.elapsedMs);
+  const steps = [newLeader, idle, queries, deadNode, newNode].map((one) => one.longestStepMs);
+  const rows: [what: string, value: number, limit?: number][] = [
+    ['CPU seconds until a new leader is ready', newLeader.cpuMs / 1000, 60],
+    ['share of a core for idle heartbeats', idleShare, 0.2],
+    ['CPU seconds for one dead node, beyond idle', deadMs / 1000],
+    ['reviews for each replica of the dead node', deadNode.reviews / replicas, 20],
+    ['share of a core while a new node is filled', newNode.cpuMs / newNode.elapsedMs, 0.2],
+    ['longest step in ms', Math.max(...steps), 100],
+    ['peak memory in MB', peakMemoryBytes / 1e6, 2000],
+  ];
+  const isOver = ([, value, limit]: (typeof rows)[number]): boolean => value > (limit ?? value);
+  if (rows.some(isOver)) process.exitCode = 1;
+  if (values.json) {
+    console.log(JSON.stringify(result));
+    return;
+  }
   console.log(`${nodes} nodes with ${replicas} replicas each, ${containers} containers`);
   for (const row of rows) {
     const [what, value, limit] = row;
     const verdict = limit === undefined ? '' : `${isOver(row) ? 'over' : 'within'} ${limit}`;
-    console.log(`${what.padEnd(44)}${value.toFixed(value < 10 ? 3 : 0).padStart(8)}  ${verdict}`);
+    console.log(`${what.padEnd(44)}${cell(value)}  ${verdict}`);
   }
 }
-if (rows.some(isOver)) process.exitCode = 1;
+
+if (values.keys !== undefined) await runKeys(whole('keys', 1000, 1e9));
+else runScm(whole('nodes', 4, 100_000), whole('replicas', 3, 1e6));

@@ -19,6 +19,8 @@ export interface ScaleResult {
   readonly queries: Phase;
   /** From the last heartbeat of a node until all its replicas are copied. */
   readonly deadNode: Phase;
+  /** An empty node joins, and the balancer begins to fill it. */
+  readonly newNode: Phase;
   /** Of the whole process, with the simulated datanodes. */
   readonly peakMemoryBytes: number;
 }
@@ -68,6 +70,19 @@ export function measureScale(nodes: number, replicasPerNode: number, idleMs: num
     runFor(DEAD_AFTER_MS);
     world.runUntil(isHealthy, HOUR_MS);
   });
+  const newNode = phase(() => {
+    world.addNode();
+    runFor(idleMs);
+  });
   const peakMemoryBytes = process.resourceUsage().maxRSS * 1024;
-  return { nodes, containers: world.count, newLeader, idle, queries, deadNode, peakMemoryBytes };
+  return {
+    nodes,
+    containers: world.count,
+    newLeader,
+    idle,
+    queries,
+    deadNode,
+    newNode,
+    peakMemoryBytes,
+  };
 }

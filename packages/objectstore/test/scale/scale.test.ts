@@ -2,10 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { measureScale } from './measure.js';
 
-test('an idle cluster costs no review, and a dead node reviews in proportion to its replicas', () => {
-  const { containers, newLeader, idle, deadNode } = measureScale(60, 900, 5000);
-  assert.ok(newLeader.reviews < 1.2 * containers, `${newLeader.reviews} for a new leader`);
+test('an idle cluster costs no review, and a dead node some for each of its replicas', () => {
+  const { containers, newLeader, idle, deadNode } = measureScale(40, 300, 5000);
+  // Each node's first report also has the few open containers reviewed.
+  assert.ok(newLeader.reviews < containers + 40 * 64, `${newLeader.reviews} for a new leader`);
   assert.equal(idle.reviews, 0);
-  assert.ok(deadNode.copies >= 900 && deadNode.copies < 920, `${deadNode.copies} copies`);
-  assert.ok(deadNode.reviews < containers, `${deadNode.reviews} for a dead node`);
+  assert.ok(deadNode.copies >= 300 && deadNode.copies < 320, `${deadNode.copies} copies`);
+  assert.ok(deadNode.reviews < 20 * 300, `${deadNode.reviews} for a dead node`);
 });

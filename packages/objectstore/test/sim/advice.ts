@@ -1,5 +1,6 @@
 /** Follows the advice of `status`, so that advice which does not work fails the recovery. */
 import type { Finding } from '#src/index.js';
+import { giveZone } from './faults/planned-work.js';
 import { repair, unfreeze, writeOff } from './operator.js';
 import type { Run } from './run.js';
 import { command } from './workload/client.js';
@@ -52,6 +53,21 @@ const ADVICE: readonly Advice[] = [
     },
   },
   { text: /run `kontiki-objectstore unfreeze`/, follow: unfreeze },
+  {
+    text: /^The disk (\S+) of (\S+) is (?:empty|being emptied)/,
+    async follow(run, _machine, [, path = '', address = '']) {
+      await command(run, ({ store }) => store.admin.emptyDisk(address, path, { cancel: true }));
+      return true;
+    },
+  },
+  {
+    text: /^No zone is set for ([^ ,]+)/,
+    async follow(run, _machine, [, address]) {
+      const machine = run.nodes.find((one) => one.address === address);
+      if (machine !== undefined) await giveZone(run, machine);
+      return machine !== undefined;
+    },
+  },
   {
     text: /Run `kontiki-objectstore replicas 3`/,
     async follow(run) {

@@ -19,6 +19,8 @@ const COMMANDS = [
 
 const LOGGED: readonly (readonly [name: string, line: RegExp])[] = [
   ['container copied', /is in sync/],
+  ['container moved to another disk', /was moved to the disk/],
+  ['replica moved to another node', /the balancer moves container/],
   ['corrupt container found', /is corrupt, and is reported/],
   ['close forced', /lost too many replicas before it was closed/],
   ['disk failed', /the disk \S+ is not used/],

@@ -116,7 +116,7 @@ export class DiskBackups implements BackupKeeper {
     const { environment, disks, clusterId } = this.#deps;
     const earlier = await this.#list();
     const name = backupNameOf((earlier[0]?.number ?? 0) + 1, kind, clusterId);
-    const [first, ...others] = disks.working
+    const [first, ...others] = disks.lasting
       .sort((a, b) => b.freeBytes - a.freeBytes)
       .slice(0, MAX_DISKS);
     if (first === undefined) throw new Error('no disk works');

@@ -11,6 +11,8 @@ export class Disk {
   failure: string | undefined;
   /** False for one that holds containers and that the node's options leave out. */
   isNamed = true;
+  /** An operator wants its containers moved to other disks. */
+  isEmptying = false;
   /** Keeps another process from using it. */
   lock: FileLock | undefined;
   readonly #settings: Environment['settings'];

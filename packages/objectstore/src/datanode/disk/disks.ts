@@ -1,8 +1,8 @@
 import { resolve } from 'node:path';
-import { isStoreError, messageOf } from '../../model/errors.js';
+import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import { createDirectory } from '../../rpc/file-system.js';
 import { codeOf, type Environment } from '../environment.js';
-import { DISKS, INDEX_ID } from '../storage/rows.js';
+import { DISKS, EMPTYING, INDEX_ID } from '../storage/rows.js';
 import { Disk } from './disk.js';
 import {
   checkOwner,
@@ -55,6 +55,12 @@ export class Disks {
     return this.all.filter(({ failure }) => failure === undefined);
   }
 
+  /** The disks for new data: those that work and are not being emptied, if there are any. */
+  get lasting(): Disk[] {
+    const lasting = this.working.filter(({ isEmptying }) => !isEmptying);
+    return lasting.length > 0 ? lasting : this.working;
+  }
+
   /**
    * Opens or formats each named path; one that cannot be used is kept, with its failure. Then it
    * opens the disks in `usedIds` that no path has led to, so that an omission drops no disk.
@@ -73,6 +79,7 @@ export class Disks {
         this.all.push(await this.#open(path, formerId !== undefined));
       } catch (error) {
         const disk = new Disk(formerId ?? randomUuid(runtime), path, settings);
+        disk.isEmptying = index.get(EMPTYING, disk.id) === true;
         this.all.push(disk);
         this.#markFailed(disk, error);
       }
@@ -101,8 +108,38 @@ export class Disks {
   choose(openContainersOn: (disk: Disk) => number): Disk | undefined {
     const score = (disk: Disk): number => disk.freeBytes / (1 + openContainersOn(disk));
     const enoughBytes = 2 * this.#environment.settings.packBytes;
-    const named = this.working.filter((disk) => disk.isNamed && disk.freeBytes >= enoughBytes);
-    return (named.length > 0 ? named : this.working).sort((a, b) => score(b) - score(a))[0];
+    const named = this.lasting.filter((disk) => disk.isNamed && disk.freeBytes >= enoughBytes);
+    return (named.length > 0 ? named : this.lasting).sort((a, b) => score(b) - score(a))[0];
+  }
+
+  /** The disk that an operator names. */
+  at(path: string): Disk {
+    const disk = this.all.find((one) => one.path === path);
+    if (disk !== undefined) return disk;
+    const paths = this.all.map((one) => one.path).join(', ');
+    throw new StoreError(
+      'InvalidArgument',
+      `the node has no disk at ${path}. Its disks are ${paths}`,
+    );
+  }
+
+  /** Begins or ends the emptying of the disk at `path`. It is durable with the next flush. */
+  setEmptying(path: string, isEmptying: boolean): void {
+    const disk = this.at(path);
+    const refuse = (why: string): StoreError => new StoreError('InvalidArgument', why);
+    if (isEmptying && !disk.isEmptying && disk.failure !== undefined) {
+      throw refuse(
+        `${path} has failed, so nothing can be moved from it. \`status\` says what to do`,
+      );
+    }
+    if (isEmptying && this.working.every((one) => one === disk || one.isEmptying)) {
+      const next = 'Restart it with another --disk first, or decommission it';
+      throw refuse(`the node would have no working disk besides ${path}. ${next}`);
+    }
+    this.#environment.index.write((tx) =>
+      isEmptying ? tx.put(EMPTYING, disk.id, true) : tx.delete(EMPTYING, disk.id),
+    );
+    disk.isEmptying = isEmptying;
   }
 
   fail(disk: Disk, cause: unknown): void {
@@ -120,6 +157,8 @@ export class Disks {
         await this.#unlock(disk);
         // The reason why it cannot be used has been reported.
         if (!disk.isNamed || !(await isEmptyDisk(fs, disk.path).catch(() => false))) continue;
+        // It was taken out on purpose, and its mount point is no new disk.
+        if (disk.isEmptying) continue;
         const replacement = await this.#open(disk.path, true).catch(() => undefined);
         if (replacement === undefined) continue;
         this.all[n] = replacement;
@@ -209,6 +248,7 @@ export class Disks {
       throw new Error(`it is the same disk as ${twin.path}, or a copy of it. ${next}`);
     }
     const disk = new Disk(identity.id, path, settings);
+    disk.isEmptying = index.get(EMPTYING, disk.id) === true;
     disk.lock = await fs.tryLock(`${path}/${LOCK_FILE}`, '');
     if (disk.lock === undefined) {
       throw new Error('a running copy of this node uses it. Stop one of the two');

@@ -9,7 +9,7 @@ import type { Disk } from './disk.js';
 
 export const setAsideDirectoryOf = (disk: Disk): string => `${disk.path}/set-aside`;
 
-const OWN_FILE = /^\d+\.(block|pack)$/;
+export const OWN_FILE = /^\d+\.(block|pack)$/;
 
 /** Whether a file of a container may hold bytes that no committed deletion has named. */
 export function isDoubtful(container: Container, name: string): boolean {

@@ -1,14 +1,14 @@
 import type { Timer } from 'kontiki';
-import { loanOf } from 'kontiki';
-import { isStoreError, messageOf } from '../../model/errors.js';
+import { messageOf } from '../../model/errors.js';
+import type { DiskBalancer } from '../disk/disk-balancer.js';
 import { codeOf, type Environment } from '../environment.js';
-import { type Tasks, Throttle } from '../limits.js';
-import { piecesOf, readPiece } from '../storage/block-reader.js';
+import type { Tasks } from '../limits.js';
 import type { Container } from '../storage/container.js';
 import { compact, sweep } from '../storage/deletion.js';
 import { APPLIED, type ContainerRow } from '../storage/rows.js';
 import type { Store } from '../storage/store.js';
 import type { Inventory } from './inventory.js';
+import type { Scrubber } from './scrubber.js';
 
 /** The longest pause between two looks for containers to scrub and blocks to forget. */
 const PATROL_MS = 60_000;
@@ -17,13 +17,16 @@ const RETRY_MS = 30_000;
 /** While containers change, the disks get a new mark at every so many checks. */
 const CHECKS_PER_MARK = 5;
 
-/** The background work of a datanode: disk checks, compaction and the scrubber. */
+export interface Chores {
+  readonly inventory: Pick<Inventory, 'patrol'>;
+  readonly scrubber: Pick<Scrubber, 'patrol' | 'resume'>;
+  readonly balancer: Pick<DiskBalancer, 'run'>;
+}
+
+/** The background work of a datanode: disk checks, compaction, and the timers of the rest. */
 export class Maintenance {
   readonly #environment: Environment;
   readonly #tasks: Tasks;
-  readonly #throttle: Throttle;
-  /** For containers that must be verified at once. */
-  readonly #urgentThrottle: Throttle;
   readonly #untidy = new Set<Container>();
   /** The state in which each container was last swept. Deletions remove their own files. */
   readonly #swept = new WeakMap<Container, ContainerRow['state']>();
@@ -34,14 +37,9 @@ export class Maintenance {
   constructor(environment: Environment, tasks: Tasks) {
     this.#environment = environment;
     this.#tasks = tasks;
-    this.#throttle = new Throttle(environment.runtime, environment.settings.scrubBytesPerSecond);
-    this.#urgentThrottle = new Throttle(
-      environment.runtime,
-      environment.settings.syncBytesPerSecond,
-    );
   }
 
-  start(store: Store, inventory: Pick<Inventory, 'patrol'>, onDiskFull: () => void): void {
+  start(store: Store, { inventory, scrubber, balancer }: Chores, onDiskFull: () => void): void {
     const { settings } = this.#environment;
     this.#store = store;
     let fullDisks = 0;
@@ -59,8 +57,11 @@ export class Maintenance {
       await store.disks.renewMarks();
     });
     const patrolMs = Math.min(PATROL_MS, settings.scrubIntervalMs);
-    const scrub = (): Promise<void> => this.#scrub(store);
+    const scrub = (): Promise<void> => scrubber.patrol();
     this.#after(0, 'scrub', () => scrub().finally(() => this.#every(patrolMs, 'scrub', scrub)));
+    scrubber.resume();
+    this.#every(patrolMs, 'resume a scrub', async () => scrubber.resume());
+    this.#every(settings.diskCheckMs, 'even out the disks', () => balancer.run());
     this.#every(Math.min(PATROL_MS, settings.idleBlockMs), 'forget idle blocks', async () =>
       this.#forgetIdleBlocks(store),
     );
@@ -128,43 +129,6 @@ export class Maintenance {
       this.#after(RETRY_MS, 'tidy containers', async () => this.tidy(container));
     }
     this.#untidy.delete(container);
-  }
-
-  async #scrub(store: Store): Promise<void> {
-    const { runtime, settings, files } = this.#environment;
-    const nowMs = runtime.clock.wallTimeMs();
-    // A time far ahead comes from a clock that was wrong.
-    const due = [...store.containers.values()].filter(
-      ({ row: { scrubbedAtMs: atMs } }) =>
-        atMs === 0 || Math.abs(nowMs - atMs) >= settings.scrubIntervalMs,
-    );
-    for (const container of due.sort((a, b) => a.row.scrubbedAtMs - b.row.scrubbedAtMs)) {
-      if (!container.isReplica || container.row.isCorrupt === true) continue;
-      // An open descriptor would hide that its file is gone.
-      files.forgetDirectory(container.directory);
-      await this.#verify(container);
-      if (container.isReplica) container.update({ scrubbedAtMs: runtime.clock.wallTimeMs() });
-    }
-  }
-
-  async #verify(container: Container): Promise<void> {
-    const environment = this.#environment;
-    const throttle = container.row.scrubbedAtMs === 0 ? this.#urgentThrottle : this.#throttle;
-    for await (const page of container.blocks()) {
-      for (const block of page) {
-        try {
-          for (const piece of piecesOf(block)) {
-            await throttle.take(piece.length, environment.signal);
-            loanOf(await readPiece(environment, container, block, piece))?.release();
-            environment.metrics.scrubbed.increment(piece.length);
-          }
-        } catch (error) {
-          // A corrupt container is marked by now, and its repair verifies the rest.
-          if (isStoreError(error, 'Corrupt') || !container.isReplica) return;
-          if (!isStoreError(error, 'NoSuchBlock')) throw error;
-        }
-      }
-    }
   }
 
   /** A write to an open file succeeds even if the file was removed or replaced since. */

@@ -5,6 +5,7 @@ import { table } from '../../db/types.js';
 import type { Pipeline } from '../../model/blocks.js';
 import { type ChecksumType, type Chunk, lengthOf } from '../../model/checksums.js';
 import type { BlockData } from '../../proto/datanode-types.js';
+import type { ScrubResult } from '../../rpc/node-api.js';
 import type { ReplicaState } from '../../rpc/scm-api.js';
 
 export const INDEX_FORMAT = { name: 'datanode', version: 1 } as const;
@@ -17,6 +18,19 @@ export const DISKS = table<string>('d');
 
 /** The marks that each disk may bear, by its id; see `disk-marks.ts`. */
 export const MARKS = table<readonly string[]>('m');
+
+/** The disks that are being emptied, by their ids. */
+export const EMPTYING = table<true>('e');
+
+/** The scrub on demand. A pass takes the containers after `doneId`, up to `lastId`, in order. */
+export interface ScrubRow {
+  readonly pass?:
+    | (Omit<ScrubResult, 'endedMs'> & { readonly doneId: number; readonly lastId: number })
+    | undefined;
+  readonly last?: ScrubResult;
+}
+
+export const SCRUB = table<ScrubRow>('s');
 
 export interface PipelineRow extends Pipeline {
   /**
@@ -62,7 +76,9 @@ export interface ContainerRow {
    * that time. Those packs, and block files without a row, are set aside instead of being removed.
    */
   readonly preservedPacks?: number | undefined;
-  /** The missing disk whose replica this verified copy has replaced. */
+  /**
+   * A disk whose folder of it is spare: a verified copy has replaced it, or a move is unfinished.
+   */
   readonly replacedDiskId?: string | undefined;
   /** Its disk or directory is missing, and nothing waits for its return. */
   readonly isWrittenOff?: boolean | undefined;

@@ -1,6 +1,8 @@
 import { numberKey, numberOfKey } from '../../db/keys.js';
 import { messageOf, StoreError } from '../../model/errors.js';
 import { assertRule } from '../../model/rules.js';
+import type { DiskReport } from '../../rpc/scm-api.js';
+import { incomingDirectoryOf } from '../disk/container-move.js';
 import type { Disk } from '../disk/disk.js';
 import { isInStep } from '../disk/disk-marks.js';
 import { type DiskOwner, type DiskPaths, Disks } from '../disk/disks.js';
@@ -57,6 +59,9 @@ export class Store {
     await this.disks.open(paths, new Set(rows.map(([, { diskId }]) => diskId)));
     const others = new Map<Disk, string[]>();
     await this.#withEachDisk(async (disk) => void others.set(disk, await this.#placeOn(disk)));
+    await this.#withEachDisk(async (disk) => {
+      others.set(disk, await this.#findMoved(disk, others.get(disk) ?? []));
+    });
     await this.#withEachDisk((disk) => this.#examine(disk, others.get(disk) ?? []));
     for (const container of this.containers.values()) {
       if (container.disk === undefined) this.#onUnavailable(container);
@@ -77,6 +82,16 @@ export class Store {
     for (const container of absent) this.#writeOff(container);
     this.disks.forgetUnnamed(path);
     return absent.length;
+  }
+
+  reportOf({ id, isEmptying, report }: Disk): DiskReport {
+    if (!isEmptying) return report;
+    let containersLeft = 0;
+    for (const { row } of this.containers.values()) {
+      const isHeld = row.diskId === id && row.state !== 'deleted' && !row.isWrittenOff;
+      if (isHeld) containersLeft++;
+    }
+    return { ...report, isEmptying, containersLeft };
   }
 
   /** The open and sealed containers, of one pipeline or of all. */
@@ -239,6 +254,7 @@ export class Store {
       logger.log('warn', `${what}: its containers are verified, and no unknown file is removed`);
       await takeBack(this.#environment, disk);
     }
+    await fs.removeTree(incomingDirectoryOf(disk));
     const others: string[] = [];
     for (const { name } of await fs.list(disk.containersDirectory)) {
       const container = this.containers.get(Number(name));
@@ -251,6 +267,35 @@ export class Store {
       if (isTrusted) continue;
       await container.preserve();
       container.update({ scrubbedAtMs: 0, isUntidy: true });
+    }
+    return others;
+  }
+
+  /**
+   * An index from a copy may name the disk from which a container has moved since. The container is
+   * then taken from where it is, and verified. Returns the names that are left.
+   */
+  async #findMoved(disk: Disk, names: readonly string[]): Promise<string[]> {
+    const others: string[] = [];
+    for (const name of names) {
+      const container = this.containers.get(Number(name));
+      const hasMoved =
+        container?.isAbsent === true &&
+        name === `${container.id}` &&
+        this.disks.find(container.row.diskId) !== undefined &&
+        (await this.#namesIn(`${disk.containersDirectory}/${name}`)).length > 0;
+      if (!hasMoved) {
+        others.push(name);
+        continue;
+      }
+      container.place(disk);
+      await container.preserve();
+      container.update({
+        diskId: disk.id,
+        replacedDiskId: undefined,
+        scrubbedAtMs: 0,
+        isUntidy: true,
+      });
     }
     return others;
   }

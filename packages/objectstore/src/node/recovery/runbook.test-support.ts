@@ -34,9 +34,9 @@ export async function runbook(size: number, more: readonly string[] = []) {
   const objects = new Map<string, Buffer>();
   const diskOf = (n: number) => join(cluster.directory, `disk${n}`);
   /** Gives a node new ports, without starting it. */
-  const place = async (n: number) => {
+  const place = async (n: number, disk = diskOf(n)) => {
     ranges.push(await reservePorts());
-    const args = ['--disk', diskOf(n), ...SETTINGS, ...more];
+    const args = ['--disk', disk, ...SETTINGS, ...more];
     const [directory, { port }] = [join(cluster.directory, `node${n}`), ranges.at(-1)!];
     const log = process.env['KONTIKI_TEST_LOG'];
     const onLog = (line: string) => log && console.error(`n${n} ${line}`);

@@ -6,6 +6,7 @@ import { DISK_FAULTS } from './disk-faults.js';
 import type { Fault } from './fault.js';
 import { INCIDENTS } from './incidents.js';
 import { NETWORK_FAULTS } from './network-faults.js';
+import { PLANNED_WORK } from './planned-work.js';
 import { PROCESS_FAULTS } from './process-faults.js';
 import { RESTORES } from './restores.js';
 
@@ -18,6 +19,7 @@ export const FAULTS: readonly Fault[] = [
   ...DATA_MISTAKES,
   ...RESTORES,
   ...CLUSTER_CHANGES,
+  ...PLANNED_WORK,
   ...COINCIDENCES,
   ...INCIDENTS,
   ...DISASTERS,

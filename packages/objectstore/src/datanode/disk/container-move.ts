@@ -1,0 +1,144 @@
+/**
+ * Moves a closed container to another disk of its node (spec: O-42). Its files keep their names and
+ * contents, so of all its rows only its disk changes. What a crash leaves at each step:
+ *
+ * 1. The files are copied to the folder `incoming` of the target, and every block is read back from
+ *    there. That folder is never a replica, and is removed at the next start.
+ * 2. The row names the target as `replacedDiskId`, and the folder is renamed to the container's. A
+ *    start finds an intact replica on the source, and so removes the folder on the target.
+ * 3. The row names the target as its disk, and the source as `replacedDiskId`. A start finds an
+ *    intact replica on the target, and so removes the folder on the source.
+ */
+import { loanOf } from 'kontiki';
+import { StoreError } from '../../model/errors.js';
+import { type Environment, makeDirectory } from '../environment.js';
+import type { Throttle } from '../limits.js';
+import { PIECE_BYTES, piecesOf, readPiece } from '../storage/block-reader.js';
+import type { Container } from '../storage/container.js';
+import { readChunkAt } from '../storage/open-block.js';
+import { RECORD_HEADER_BYTES } from '../storage/packs.js';
+import type { Disk } from './disk.js';
+import { readDiskIdentity } from './disk-identity.js';
+import { isDoubtful, OWN_FILE, setAside } from './set-aside.js';
+
+export const incomingDirectoryOf = (disk: Disk): string => `${disk.path}/incoming`;
+
+/** Nothing writes to it, and it is not known or suspected to be corrupt. */
+export function isMovable({ isReplica, row }: Container): boolean {
+  const { state, isCorrupt, isUntidy, scrubbedAtMs } = row;
+  return isReplica && state === 'closed' && !isCorrupt && !isUntidy && scrubbedAtMs !== 0;
+}
+
+export interface MoveOrder {
+  readonly container: Container;
+  readonly target: Disk;
+  readonly throttle: Throttle;
+  /** Is asked again before anything is removed. */
+  isAllowed(): boolean;
+}
+
+/** The caller holds `Container.exclusive`. Resolves to whether the container was moved. */
+export async function moveContainer(environment: Environment, order: MoveOrder): Promise<boolean> {
+  const { fs, files, index, runtime, metrics } = environment;
+  const { container, target } = order;
+  const { disk: source, directory: from } = container;
+  const [incoming, to] = [
+    incomingDirectoryOf(target),
+    `${target.containersDirectory}/${container.id}`,
+  ];
+  const mayGoOn = (): boolean =>
+    isMovable(container) && target.failure === undefined && order.isAllowed();
+  if (source === undefined || !mayGoOn()) return false;
+  await container.settled();
+  await checkMounted(environment, target);
+  try {
+    await fs.removeTree(incoming);
+    await makeDirectory(fs, incoming);
+    await copyFiles(environment, order, incoming);
+    await verifyCopy(environment, container, incoming);
+    await checkMounted(environment, target);
+    if (!mayGoOn()) return false;
+    container.update({ replacedDiskId: target.id });
+    await index.flush();
+    // This fails if a folder with files is there, which the index then does not account for.
+    await fs.rename(incoming, to);
+  } finally {
+    files.forgetDirectory(incoming);
+    await fs.removeTree(incoming);
+  }
+  await fs.syncDirectory(target.containersDirectory);
+  await fs.syncDirectory(target.path);
+  if (target.failure !== undefined) return false;
+  files.forgetDirectory(to);
+  container.place(target);
+  const scrubbedAtMs = runtime.clock.wallTimeMs();
+  container.update({ diskId: target.id, replacedDiskId: source.id, scrubbedAtMs });
+  await index.flush();
+  metrics.moved.increment(container.row.usedBytes);
+  if (!container.isReplica) return true;
+  await checkMounted(environment, source);
+  await fs.removeTree(from);
+  files.forgetDirectory(from);
+  await fs.syncDirectory(source.containersDirectory);
+  container.update({ replacedDiskId: undefined });
+  return true;
+}
+
+async function checkMounted({ fs }: Environment, disk: Disk): Promise<void> {
+  if ((await readDiskIdentity(fs, disk.path))?.id === disk.id) return;
+  throw new StoreError('Unavailable', `${disk.path} is not mounted`);
+}
+
+async function copyFiles(environment: Environment, order: MoveOrder, folder: string) {
+  const { fs, signal } = environment;
+  const { container, target, throttle } = order;
+  const buffer = Buffer.allocUnsafe(PIECE_BYTES);
+  for (const { name } of await fs.list(container.directory)) {
+    if (!OWN_FILE.test(name)) {
+      if (isDoubtful(container, name)) await setAside(environment, container, name);
+      continue;
+    }
+    const original = await fs.open(`${container.directory}/${name}`, 'r');
+    try {
+      const copy = await fs.open(`${folder}/${name}`, 'w');
+      try {
+        for (let position = 0, count = 0; ; position += count) {
+          count = await original.read(buffer, position);
+          if (count === 0) break;
+          await throttle.take(count, signal);
+          target.consume(count);
+          if (target.isExhausted) throw new StoreError('ClusterFull', `${target.path} is full`);
+          await copy.writev([buffer.subarray(0, count)], position);
+        }
+        await copy.datasync();
+      } finally {
+        await copy.close();
+      }
+    } finally {
+      await original.close();
+    }
+  }
+  await fs.syncDirectory(folder);
+}
+
+/** Reads every block from the copy. If one is bad, the original is read too, which may mark it. */
+async function verifyCopy(environment: Environment, container: Container, folder: string) {
+  for await (const page of container.blocks()) {
+    for (const block of page) {
+      const { localId, record } = block;
+      const name = record === undefined ? `${localId}.block` : `${record[0]}.pack`;
+      const base = record === undefined ? 0 : record[1] + RECORD_HEADER_BYTES;
+      for (const piece of piecesOf(block)) {
+        environment.signal.throwIfAborted();
+        const data = await readChunkAt(
+          environment,
+          `${folder}/${name}`,
+          base + piece.offset,
+          piece,
+        );
+        loanOf(data ?? (await readPiece(environment, container, block, piece)))?.release();
+        if (data === undefined) throw new StoreError('Corrupt', `the copy of ${name} is corrupt`);
+      }
+    }
+  }
+}

@@ -1,0 +1,98 @@
+/**
+ * Empties the disks that an operator has named, and evens out the others, one container at a time.
+ */
+import { isWorthMoving, shareOf, type Usage } from '../../model/balance.js';
+import { messageOf } from '../../model/errors.js';
+import { type Finding, warning } from '../../model/findings.js';
+import type { Environment } from '../environment.js';
+import { Throttle } from '../limits.js';
+import type { Container } from '../storage/container.js';
+import type { Store } from '../storage/store.js';
+import { isMovable, type MoveOrder, moveContainer } from './container-move.js';
+import type { Disk } from './disk.js';
+
+/** A container whose move has failed waits for so many checks of the disks. */
+const RETRY_CHECKS = 15;
+
+const usageOf = ({ usedBytes, freeBytes }: Disk): Usage => ({
+  usedBytes,
+  capacityBytes: usedBytes + freeBytes,
+});
+
+export class DiskBalancer {
+  readonly #environment: Environment;
+  readonly #store: Store;
+  readonly #isAllowed: () => boolean;
+  readonly #evening: Throttle;
+  readonly #emptying: Throttle;
+  readonly #failures = new Map<Container, { readonly why: string; readonly atMs: number }>();
+
+  /** `isAllowed` is false while the store is frozen, or may be. */
+  constructor(environment: Environment, store: Store, isAllowed: () => boolean) {
+    const { runtime, settings } = environment;
+    this.#environment = environment;
+    this.#store = store;
+    this.#isAllowed = isAllowed;
+    this.#evening = new Throttle(runtime, settings.balanceBytesPerSecond);
+    this.#emptying = new Throttle(runtime, settings.syncBytesPerSecond);
+  }
+
+  /** Makes the moves that are due. */
+  async run(): Promise<void> {
+    const environment = this.#environment;
+    const { runtime, settings, logger, signal } = environment;
+    const sinceMs = runtime.clock.nowMs() - RETRY_CHECKS * settings.diskCheckMs;
+    for (const [container, { atMs }] of this.#failures) {
+      if (atMs < sinceMs) this.#failures.delete(container);
+    }
+    for (let order = this.#next(); order !== undefined; order = this.#next()) {
+      const { container, target } = order;
+      try {
+        if (!(await container.exclusive(moveContainer.bind(null, environment, order)))) return;
+        logger.log('info', `container ${container.id} was moved to the disk ${target.path}`);
+      } catch (error) {
+        signal.throwIfAborted();
+        const why = `cannot move container ${container.id} to ${target.path}: ${messageOf(error)}`;
+        logger.log('warn', why);
+        this.#failures.set(container, { why, atMs: runtime.clock.nowMs() });
+        return;
+      }
+    }
+  }
+
+  /** Only a failure that holds up an operator is worth a finding. */
+  findings(address: string): Finding[] {
+    const [, failure] = [...this.#failures].find(([{ disk }]) => disk?.isEmptying) ?? [];
+    const next = 'Check both disks. The move is retried';
+    return failure === undefined ? [] : [warning(`${address} ${failure.why}`, next)];
+  }
+
+  #next(): MoveOrder | undefined {
+    const { disks, containers, unexpected } = this.#store;
+    const { balanceThresholdPercent: threshold, packBytes } = this.#environment.settings;
+    if (disks.working.length < 2 || !this.#isAllowed()) return undefined;
+    const rankOf = (disk: Disk): number => (disk.isEmptying ? 2 : shareOf(usageOf(disk)));
+    const ranked = disks.working.sort((a, b) => rankOf(a) - rankOf(b));
+    const usable = ranked.filter(({ isEmptying }) => !isEmptying);
+    const named = usable.filter(({ isNamed }) => isNamed);
+    for (const source of ranked.toReversed()) {
+      const fits = (target: Disk, bytes: number): boolean =>
+        target.freeBytes >= bytes + packBytes &&
+        (source.isEmptying || isWorthMoving(usageOf(source), usageOf(target), bytes, threshold));
+      const targets = (named.length > 0 ? named : usable).filter((one) => fits(one, 0));
+      for (const container of targets.length > 0 ? containers.values() : []) {
+        if (container.disk !== source || !isMovable(container)) continue;
+        const { id, row } = container;
+        if (this.#failures.has(container) || (row.usedBytes === 0 && !source.isEmptying)) continue;
+        const target = targets.find(
+          (one) => fits(one, row.usedBytes) && !unexpected.has(`${one.containersDirectory}/${id}`),
+        );
+        if (target === undefined) continue;
+        const isAllowed = (): boolean => this.#isAllowed() && !target.isEmptying;
+        const throttle = source.isEmptying ? this.#emptying : this.#evening;
+        return { container, target, throttle, isAllowed };
+      }
+    }
+    return undefined;
+  }
+}

@@ -1,0 +1,159 @@
+/** Reads and verifies every block: each container once per interval, and all of them on demand. */
+import { loanOf } from 'kontiki';
+import { isStoreError } from '../../model/errors.js';
+import type { ScrubStatus } from '../../rpc/node-api.js';
+import type { Environment } from '../environment.js';
+import { type Tasks, Throttle } from '../limits.js';
+import { piecesOf, readPiece } from '../storage/block-reader.js';
+import type { Container } from '../storage/container.js';
+import { SCRUB, type ScrubRow } from '../storage/rows.js';
+import type { Store } from '../storage/store.js';
+
+export class Scrubber {
+  readonly #environment: Environment;
+  readonly #store: Store;
+  readonly #tasks: Tasks;
+  readonly #throttle: Throttle;
+  /** For a pass on demand, and for containers that must be verified at once. */
+  readonly #urgentThrottle: Throttle;
+  /** Of the pass on demand that runs in this process. */
+  #running: AbortController | undefined;
+
+  constructor(environment: Environment, store: Store, tasks: Tasks) {
+    const { runtime, settings } = environment;
+    this.#environment = environment;
+    this.#store = store;
+    this.#tasks = tasks;
+    this.#throttle = new Throttle(runtime, settings.scrubBytesPerSecond);
+    this.#urgentThrottle = new Throttle(runtime, settings.syncBytesPerSecond);
+  }
+
+  get status(): ScrubStatus {
+    const { pass, last } = this.#row;
+    let verifiedSinceMs = this.#environment.runtime.clock.wallTimeMs();
+    const bytes = { doneBytes: 0, totalBytes: 0 };
+    for (const { id, isReplica, row } of this.#store.containers.values()) {
+      if (!isReplica) continue;
+      verifiedSinceMs = Math.min(verifiedSinceMs, row.scrubbedAtMs);
+      if (pass === undefined || id > pass.lastId) continue;
+      bytes.totalBytes += row.usedBytes;
+      if (id <= pass.doneId) bytes.doneBytes += row.usedBytes;
+    }
+    return {
+      ...(verifiedSinceMs > 0 && { verifiedSinceMs: Math.round(verifiedSinceMs) }),
+      ...(pass && { running: { startedMs: pass.startedMs, ...bytes } }),
+      ...(last && { last }),
+    };
+  }
+
+  /** Begins a pass over all containers, unless one is in progress. It outlasts a restart. */
+  async request(): Promise<void> {
+    const { runtime, index } = this.#environment;
+    if (this.#row.pass === undefined) {
+      const lastId = [...this.#store.containers.keys()].reduce((a, b) => Math.max(a, b), 0);
+      const startedMs = Math.round(runtime.clock.wallTimeMs());
+      this.#save({ pass: { startedMs, doneId: 0, lastId, corrupt: 0, absent: 0 } });
+    }
+    await index.flush();
+    this.resume();
+  }
+
+  async cancel(): Promise<void> {
+    this.#running?.abort();
+    this.#running = undefined;
+    this.#save({ pass: undefined });
+    await this.#environment.index.flush();
+  }
+
+  /** Goes on with a pass that a restart or an error has interrupted. */
+  resume(): void {
+    if (this.#running !== undefined || this.#row.pass === undefined) return;
+    const running = new AbortController();
+    this.#running = running;
+    const done = this.#pass(running.signal).finally(() => {
+      if (this.#running === running) this.#running = undefined;
+    });
+    this.#tasks.add('scrub on demand', done);
+  }
+
+  /** Verifies the containers whose turn has come. */
+  async patrol(): Promise<void> {
+    const { runtime, settings } = this.#environment;
+    // A time far ahead comes from a clock that was wrong.
+    const isDue = ({ row: { scrubbedAtMs: atMs } }: Container): boolean =>
+      atMs === 0 || Math.abs(runtime.clock.wallTimeMs() - atMs) >= settings.scrubIntervalMs;
+    const due = [...this.#store.containers.values()].filter(isDue);
+    for (const container of due.sort((a, b) => a.row.scrubbedAtMs - b.row.scrubbedAtMs)) {
+      if (!isDue(container)) continue;
+      const isUrgent = container.row.scrubbedAtMs === 0;
+      await this.#scrub(container, isUrgent ? this.#urgentThrottle : this.#throttle);
+    }
+  }
+
+  get #row(): ScrubRow {
+    return this.#environment.index.get(SCRUB, '') ?? {};
+  }
+
+  #save(change: ScrubRow): void {
+    const row = { ...this.#row, ...change };
+    this.#environment.index.write((tx) => tx.put(SCRUB, '', row));
+  }
+
+  async #pass(cancelled: AbortSignal): Promise<void> {
+    let { pass } = this.#row;
+    if (pass === undefined) return;
+    const { doneId, lastId } = pass;
+    const all = [...this.#store.containers.values()].filter(
+      ({ id }) => id > doneId && id <= lastId,
+    );
+    for (const container of all.sort((a, b) => a.id - b.id)) {
+      const isIntact = await this.#scrub(container, this.#urgentThrottle, cancelled);
+      if (cancelled.aborted) return;
+      pass = {
+        ...{ ...pass, doneId: container.id },
+        corrupt: pass.corrupt + Number(isIntact === false),
+        absent: pass.absent + Number(container.isAbsent),
+      };
+      this.#save({ pass });
+    }
+    const { startedMs, corrupt, absent } = pass;
+    const endedMs = Math.round(this.#environment.runtime.clock.wallTimeMs());
+    this.#save({ pass: undefined, last: { startedMs, endedMs, corrupt, absent } });
+  }
+
+  /** Resolves to whether it is intact, and to undefined if it was not read to its end. */
+  async #scrub(container: Container, throttle: Throttle, cancelled?: AbortSignal) {
+    const { files, runtime } = this.#environment;
+    if (!container.isReplica) return undefined;
+    if (container.row.isCorrupt === true) return false;
+    // An open descriptor would hide that its file is gone.
+    files.forgetDirectory(container.directory);
+    const isIntact = await this.#verify(container, throttle, cancelled);
+    if (isIntact !== undefined && container.isReplica) {
+      container.update({ scrubbedAtMs: runtime.clock.wallTimeMs() });
+    }
+    return isIntact;
+  }
+
+  async #verify(container: Container, throttle: Throttle, cancelled?: AbortSignal) {
+    const environment = this.#environment;
+    for await (const page of container.blocks()) {
+      for (const block of page) {
+        if (cancelled?.aborted === true) return undefined;
+        try {
+          for (const piece of piecesOf(block)) {
+            await throttle.take(piece.length, environment.signal);
+            loanOf(await readPiece(environment, container, block, piece))?.release();
+            environment.metrics.scrubbed.increment(piece.length);
+          }
+        } catch (error) {
+          if (!container.isReplica) return undefined;
+          // A corrupt container is marked by now, and its repair verifies the rest.
+          if (isStoreError(error, 'Corrupt')) return false;
+          if (!isStoreError(error, 'NoSuchBlock')) throw error;
+        }
+      }
+    }
+    return true;
+  }
+}
