@@ -255,6 +255,8 @@ export class Store {
       await takeBack(this.#environment, disk);
     }
     await fs.removeTree(incomingDirectoryOf(disk));
+    // The last process may have made a container's folder, and ended or failed before this fsync.
+    await fs.syncDirectory(disk.containersDirectory);
     const others: string[] = [];
     for (const { name } of await fs.list(disk.containersDirectory)) {
       const container = this.containers.get(Number(name));
