@@ -1,13 +1,15 @@
 /** The guards whose absence the simulator does not show; `test/mutants/exceptions.ts` says why. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { NULL_LOGGER } from 'kontiki';
+import { SeededRandom } from 'kontiki/testing';
 import type { ReplicaReport } from '../rpc/scm-api.js';
+import { Cluster } from './cluster.js';
 import { isDeletable, isEmpty } from './lifecycle.js';
 import { chooseReplicasToKeep } from './repair.js';
 import { type ContainerReplicas, classifyReplicas } from './replicas.js';
 import type { ContainerRow } from './rows.js';
 import { DEFAULT_SCM_SETTINGS } from './settings.js';
-import { newNode } from './state.js';
 
 const EMPTY: ReplicaReport = {
   ...{ containerId: 1, state: 'closed', commitSequenceId: 10 },
@@ -19,25 +21,28 @@ function replicasWith(
   reports: readonly (Partial<ReplicaReport> & { isReplicating?: true })[],
   change: Partial<ContainerRow> = {},
 ): ContainerReplicas {
-  const nodes = reports.map(({ isReplicating, ...report }, n) => {
-    const row = { id: `${n}`, address: `n${n}:1`, service: 'inService', isDead: false } as const;
-    const node = { ...newNode(row, 0), hasReported: true };
-    node.replicas.set(1, { ...EMPTY, ...report });
-    if (isReplicating) node.replications.set(1, 0);
-    return [row.id, node] as const;
-  });
   const row: ContainerRow = {
     ...{ id: 1, state: 'closed', pipelineId: 'p', memberCount: 2 },
     ...{ droppedDeletion: 0, lastDeletion: 0, pendingBlocks: 0, ...change },
   };
-  const view = { settings: DEFAULT_SCM_SETTINGS, nowMs: 0, replicas: 2, nodes: new Map(nodes) };
-  return classifyReplicas(
-    { ...view, pipelines: new Map(), containers: new Map() },
+  const cluster = new Cluster(
     {
-      ...{ row, sinceMs: 0, health: 'healthy', holders: [], isCorrupt: false },
-      ...{ toKeep: undefined, auditId: 0, audit: undefined },
+      cluster: { replicas: 2, nextContainerId: 2, nextLocalId: 1 },
+      ...{ nodes: [], removed: [], pipelines: [], containers: [row], tombstones: [] },
+    },
+    {
+      ...{ settings: DEFAULT_SCM_SETTINGS, random: new SeededRandom(1), logger: NULL_LOGGER },
+      ...{ wallTimeMs: () => 0, readDeletion: () => undefined, count: () => undefined },
     },
   );
+  for (const [n, { isReplicating, ...report }] of reports.entries()) {
+    const ref = { id: `${n}`, address: `n${n}:1` };
+    const node = cluster.createNode({ ...ref, service: 'inService', isDead: false });
+    node.hasReported = true;
+    node.replicas.set({ ...EMPTY, ...report });
+    if (isReplicating) cluster.copies.set(node, 1, 0);
+  }
+  return classifyReplicas(cluster, cluster.containers.get(1)!);
 }
 
 test('an empty container stays while its replicas may not show all its blocks (O-11)', () => {
