@@ -64,6 +64,8 @@ interface Examination {
 interface Scope extends FsckOptions {
   /** The nodes that hold each container that the SCM does not know. */
   readonly unknown?: ReadonlyMap<number, readonly NodeRef[]>;
+  /** Are asked instead of the nodes that the SCM names. Not all of them have the container. */
+  readonly nodes?: readonly NodeRef[];
 }
 
 const MAX_PROBLEMS = 1000;
@@ -169,6 +171,20 @@ export async function countLostBlocks(
   return lostBlocks;
 }
 
+/**
+ * The local ids of the blocks that none of these nodes has intact. A new leader of the SCM knows no
+ * replica until the nodes have reported, so only their own replies prove that a block is lost.
+ */
+export async function lostOnAll(
+  cluster: Cluster,
+  containerId: number,
+  options: FsckOptions & { readonly nodes: readonly NodeRef[] },
+): Promise<Set<number>> {
+  const { problems } = await examineTwice(cluster, containerId, 1, options);
+  const lost = problems.flatMap(({ kind, localId = 0 }) => (kind === 'lost' ? localId : []));
+  return new Set(lost);
+}
+
 /** What a write or a deletion in flight explains does not show twice. */
 async function examineTwice(...args: Parameters<typeof examine>): Promise<Examination> {
   const first = await examine(...args);
@@ -210,6 +226,7 @@ async function examine(
   const before = await accountedBlocks(cluster, containerId);
   const replicas = new Map<string, Map<number, StoredBlock>>();
   const holders: readonly { node: NodeRef; isCorrupt?: boolean }[] | undefined =
+    options.nodes?.map((node) => ({ node })) ??
     (await containerStatus(cluster, containerId))?.replicas.filter(({ isAlive }) => isAlive) ??
     options.unknown?.get(containerId)?.map((node) => ({ node }));
   for (const { node, isCorrupt } of holders ?? []) {
@@ -219,7 +236,8 @@ async function examine(
     try {
       replicas.set(node.address, await storedBlocks(cluster, node, containerId, options));
     } catch (error) {
-      if (!isStoreError(error)) throw error;
+      if (options.nodes !== undefined && isStoreError(error, 'NoSuchBlock')) continue;
+      if (options.nodes !== undefined || !isStoreError(error)) throw error;
       add('unreachable', messageOf(error), { node: node.address });
     }
   }

@@ -1,9 +1,9 @@
 /** `fsck --repair`: frees what no key needs, and deletes the keys that can never be read again. */
 import type { BlockId, NodeRef } from '../model/blocks.js';
-import { StoreError } from '../model/errors.js';
+import { isStoreError, StoreError } from '../model/errors.js';
 import { removeUnaccounted } from '../rpc/node-api.js';
 import type { ClusterClient } from './cluster-client.js';
-import { examineStore, type FsckOptions, unknownContainers } from './fsck.js';
+import { examineStore, type FsckOptions, lostOnAll, unknownContainers } from './fsck.js';
 import { type LostKey, lostKeys } from './lost-keys.js';
 import { examineCluster, type StatusSource } from './status.js';
 
@@ -39,9 +39,10 @@ const REMOVAL_TIMEOUT_MS = 600_000;
 export async function repair(cluster: Cluster, options: RepairOptions): Promise<RepairReport> {
   const { signal } = options;
   const paths = await checkAllPresent(cluster, signal);
-  const { report, lost, leaked, leakedBytes } = await examineStore(cluster, options);
+  const { report, lost: suspects, leaked, leakedBytes } = await examineStore(cluster, options);
   const unreachable = report.counts.unreachable > 0 && 'a replica could not be examined';
   if (unreachable) throw refusal(unreachable);
+  const lost = await provenLost(cluster, suspects, options);
   const keys: (readonly [LostKey, BlockId])[] = [];
   for await (const found of lost.size === 0 ? [] : lostKeys(cluster.om, lost, signal)) {
     if (keys.push(found) >= MAX_LOST_KEYS) break;
@@ -67,6 +68,28 @@ export async function repair(cluster: Cluster, options: RepairOptions): Promise<
     await removeUnaccounted(cluster.connections, { address, path }, call);
   }
   return { schema, ...plan, isDone: true };
+}
+
+/** Those of the blocks that every datanode has denied to have. */
+async function provenLost(
+  cluster: Cluster,
+  suspects: ReadonlyMap<number, ReadonlySet<number>>,
+  options: FsckOptions,
+): Promise<Map<number, Set<number>>> {
+  const lost = new Map<number, Set<number>>();
+  if (suspects.size === 0) return lost;
+  const { signal } = options;
+  await checkAllPresent(cluster, signal);
+  const { nodes } = await cluster.scm.call('getStatus', {}, { signal });
+  for (const [containerId, localIds] of suspects) {
+    const denied = await lostOnAll(cluster, containerId, { ...options, nodes }).catch((error) => {
+      if (!isStoreError(error) || signal?.aborted) throw error;
+      throw refusal(`a replica could not be examined: ${error.message}`);
+    });
+    const both = [...localIds].filter((localId) => denied.has(localId));
+    if (both.length > 0) lost.set(containerId, new Set(both));
+  }
+  return lost;
 }
 
 function* batchesOf<Item>(items: readonly Item[]): Generator<Item[]> {
