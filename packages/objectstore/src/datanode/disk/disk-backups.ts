@@ -113,7 +113,7 @@ export class DiskBackups implements BackupKeeper {
 
   /** A disk keeps its backups until the new one is durable and verified on it (spec: O-30). */
   async #store(kind: BackupKind, bytes: AsyncIterable<Uint8Array>): Promise<void> {
-    const { environment, disks, clusterId } = this.#deps;
+    const { disks, clusterId } = this.#deps;
     const earlier = await this.#list();
     const name = backupNameOf((earlier[0]?.number ?? 0) + 1, kind, clusterId);
     const [first, ...others] = disks.lasting
@@ -123,16 +123,18 @@ export class DiskBackups implements BackupKeeper {
     const own = earlier.filter((one) => this.#isOwn(one, kind));
     const kept = [...new Set(own.map(({ number }) => number))].slice(0, KEPT_BACKUPS - 1);
     const outdated = own.filter(({ number }) => !kept.includes(number));
-    const prune = async (disk: Disk): Promise<void> => {
-      for (const { path } of outdated) {
-        if (path.startsWith(`${backupFolderOf(disk.path)}/`)) await removeFile(environment, path);
-      }
-    };
     const path = await this.#write(first, name, bytes);
-    await prune(first);
+    await this.#prune(first, outdated);
     for (const disk of others.filter(({ freeBytes }) => freeBytes > 0)) {
       await this.#write(disk, name, this.#contentOf(path));
-      await prune(disk);
+      await this.#prune(disk, outdated);
+    }
+  }
+
+  async #prune(disk: Disk, outdated: readonly StoredBackup[]): Promise<void> {
+    const folder = `${backupFolderOf(disk.path)}/`;
+    for (const { path } of outdated) {
+      if (path.startsWith(folder)) await removeFile(this.#deps.environment, path);
     }
   }
 

@@ -1,10 +1,10 @@
 /** Faults that matter only together, or at one moment, which chance alone would hardly find. */
 import type { DiskFaults } from 'kontiki/internal/simulator';
 import { isStoreError } from '#src/model/errors.js';
-import { setReplicas } from '../operator.js';
+import { repair, setReplicas } from '../operator.js';
 import { pick } from '../scenario.js';
 import { command } from '../workload/client.js';
-import { HOME } from '../world/machine.js';
+import { DISK_PATHS, HOME } from '../world/machine.js';
 import { failing, flipBits } from './disk-faults.js';
 import { anyEnd, type Fault, type FaultContext, mishandling, whileDown } from './fault.js';
 import { atStep } from './steps.js';
@@ -111,6 +111,55 @@ async function removeBesideDown(context: FaultContext): Promise<void> {
   });
 }
 
+/** The SCM restarts, and knows no replicas, while a repair looks for lost keys (O-29). */
+async function restartInRepair(context: FaultContext): Promise<void> {
+  const { run, random, tell } = context;
+  tell('all nodes are killed during a repair');
+  const repaired = repair(run);
+  await run.sleep(random.between(5, 60));
+  await whileDown(run.nodes, (one) => one.kill(), nothing);
+  await repaired;
+}
+
+/** The disk to which a container moves is given up during one of the move's last fsyncs. */
+async function failMoveTarget(context: FaultContext): Promise<void> {
+  const { run, random, machine, tell } = context;
+  const [target] = machine.locate(DISK_PATHS[1]);
+  if (machine.flags.disks?.length !== 2 || !machine.disks.includes(target)) return;
+  await command(run, ({ store }) => store.admin.emptyDisk(machine.address, DISK_PATHS[0]));
+  if (!(await atStep(context, machine, /^rename \/incoming$/, 1))) return;
+  const isLate = random.chance(50);
+  if (isLate && !(await atStep(context, machine, /^syncDirectory $/, 1))) return;
+  tell(`${target.name} fails while a container moves to it`);
+  const [{ slowUs }, delay] = [isLate ? machine.home : target, { us: 1_500_000 }];
+  slowUs.add(delay);
+  await failing({ ...context, durationMs: 1400 }, target, ({ path }) =>
+    path === '/disk.json' ? 'EIO' : undefined,
+  );
+  slowUs.delete(delay);
+}
+
+/** The name of a container's new folder cannot be fsynced, and then the node restarts. */
+function failNewFolder(context: FaultContext): Promise<void> {
+  const { run, random, machine, tell } = context;
+  const volume = pick(random, machine.blockVolumes);
+  let hasFailed = false;
+  const fault: DiskFaults = ({ operation, path }) => {
+    if (operation !== 'syncDirectory' || !path.endsWith('/containers')) return undefined;
+    hasFailed = true;
+    return 'EIO';
+  };
+  return mishandling([machine], async () => {
+    volume.faults.add(fault);
+    await run.until(() => hasFailed || run.isHealing, 4000);
+    await run.sleep(random.below(300));
+    volume.faults.delete(fault);
+    if (!hasFailed) return;
+    tell(`the fsync of a new folder fails on ${volume.name}, and ${machine.host} is restarted`);
+    await whileDown([machine], (one) => one.kill(), nothing);
+  });
+}
+
 export const COINCIDENCES: readonly Fault[] = [
   { name: 'kill after a write', weight: 12, run: killAfterWrite },
   { name: 'crash in a database copy', weight: 7, run: crashInCopy },
@@ -118,5 +167,8 @@ export const COINCIDENCES: readonly Fault[] = [
   { name: 'failed fsync in a copy', weight: 6, run: failCopy },
   { name: 'lost logs beside a node that is down', weight: 6, run: loseLogs },
   { name: 'lower replica count after flipped bits', weight: 6, run: trimAfterRot },
+  { name: 'restart during a repair', weight: 4, run: restartInRepair },
+  { name: 'failed disk in a move', weight: 4, run: failMoveTarget },
+  { name: 'failed fsync of a new folder', weight: 4, run: failNewFolder },
   { name: 'removal beside a member that is down', weight: 4, run: removeBesideDown },
 ];

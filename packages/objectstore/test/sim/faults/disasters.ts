@@ -2,6 +2,7 @@
  * `restore` and `recover`. They may undo the writes after a known moment. All invariants go on
  * holding for everything else (O-30), and the nodes must end up in one new cluster (O-31).
  */
+import type { DiskFaults } from 'kontiki/internal/simulator';
 import { type RestoreRequest, restoreNode } from '#src/node/recovery/restore.js';
 import { noteFrozen, retire } from '../operator.js';
 import type { Run } from '../run.js';
@@ -15,7 +16,7 @@ const READY_WITHIN_MS = 40_000;
 /** A member of a healthy cluster has every entry that was committed this long ago. */
 const REPLICATED_WITHIN_MS = 1000;
 
-/** Runs the command until it has finished. It may be killed once, or lose power after it. */
+/** Runs the command until it has finished. It may be killed once, or fail to rename a folder. */
 async function runCommand(
   context: FaultContext,
   machine: Machine,
@@ -39,7 +40,16 @@ async function runCommand(
       else machine.kill();
     });
   }
-  const { error } = (await first) ?? (await start()) ?? {};
+  let left = random.chance(25) ? 1 + random.below(4) : 0;
+  const fault: DiskFaults = ({ operation, path }) =>
+    operation === 'rename' && path.endsWith('.staged') && --left === 0 ? 'EIO' : undefined;
+  machine.home.hasFailed = false;
+  machine.home.faults.add(fault);
+  const outcome = await first;
+  machine.home.faults.delete(fault);
+  // After a failed rename the operator may as well start the node, which finishes the swap.
+  const isRepeated = outcome === undefined || (machine.home.hasFailed && random.chance(50));
+  const { error } = (isRepeated ? await start() : machine.home.hasFailed ? {} : outcome) ?? {};
   if (error !== undefined) run.fail('recovery', `the command on ${machine.host}: ${error.message}`);
   if (random.chance(50)) machine.losePower();
   const { cluster, succession } = JSON.parse(machine.textOf(`${HOME}/node.json`) ?? '{}');
@@ -107,6 +117,30 @@ async function restoreFromDisks(context: FaultContext): Promise<void> {
   });
 }
 
+/** No directory is lost. One node takes the store back to a backup, and the others follow. */
+async function goBack(context: FaultContext): Promise<void> {
+  const { run, random, durationMs, tell } = context;
+  if (!(await context.alone()) || run.tolerance.isExceeded) return;
+  const [machines, formerId, sinceMs] = [run.nodes, run.clusterId, run.nowMs];
+  const { result } = await command(run, ({ store }) => store.admin.backUpToDisks());
+  const first = random.pick(machines.filter(({ address }) => result?.metadata.includes(address)));
+  if (first === undefined) return;
+  await run.sleep(durationMs / 2);
+  await mishandling(machines, async () => {
+    await stopAll(context, machines);
+    tell(`all nodes are stopped, and ${first.host} goes back to a backup`);
+    run.tolerance.undoSince(sinceMs);
+    await runCommand(context, first, 'backup');
+    run.tolerance.undoSince(sinceMs);
+    noteFrozen(run);
+    for (const group of [[first], machines.filter((machine) => machine !== first)]) {
+      await startEach(context, group);
+      await untilUnited(run, group, formerId);
+    }
+    run.reach('store restored');
+  });
+}
+
 /** The former members cannot reach the recovered one, so they elect a leader and take writes. */
 async function returnApart(context: FaultContext, survivor: Machine, others: readonly Machine[]) {
   const { run, tell } = context;
@@ -164,5 +198,6 @@ async function recoverFromMember(context: FaultContext): Promise<void> {
 
 export const DISASTERS: readonly Fault[] = [
   { name: 'restore from the disks', weight: 14, run: restoreFromDisks },
+  { name: 'return to a backup', weight: 8, run: goBack },
   { name: 'recovery from one member', weight: 12, run: recoverFromMember },
 ];

@@ -8,6 +8,7 @@ import type { Run } from '../run.js';
 import { TRIM_DELAY_MS } from '../settings.js';
 import type { Machine } from '../world/machine.js';
 import { durableRow } from './index-rows.js';
+import { reportsOf } from './reports.js';
 
 export function commands(run: Run): Observer {
   /** When each node first reported each container as closed. */
@@ -39,8 +40,8 @@ export function commands(run: Run): Observer {
   return {
     onCall(from, { method, args }, reply) {
       if (method !== 'heartbeat' || from === undefined) return;
-      const { node, replicas } = args as Heartbeat;
-      for (const { containerId, state } of replicas) {
+      const { node } = args as Heartbeat;
+      for (const { containerId, state } of reportsOf(args as Heartbeat)) {
         const name = `${node.id} ${containerId}`;
         if (state === 'closed' && !closedAtMs.has(name)) closedAtMs.set(name, run.nowMs);
         if (run.repeatsIds && isForeign(from, containerId)) run.reach('replica of another origin');

@@ -10,6 +10,7 @@ import { copiesOf, describeBlock, holdersOf } from '../workload/copies.js';
 import type { Block } from '../workload/ledger.js';
 import { HOME, type Machine } from '../world/machine.js';
 import { changesOf, durableRow, findDisk } from './index-rows.js';
+import { reportsOf } from './reports.js';
 
 const NAME = 'durable promises';
 const PROGRESS = ['open', 'sealed', 'closed'];
@@ -71,14 +72,19 @@ export function heartbeats(run: Run): Observer {
       (row.state === 'open' && row.commitSequenceId < report.commitSequenceId);
     if (isBehind) return `the row ${JSON.stringify(row)}`;
     const [volume, path] = findDisk(machine, row.diskId) ?? [];
+    const folder = `${path}/containers/${report.containerId}`;
+    // A fault may have taken the folder. One that it has left must be durable.
     const isThere =
-      volume?.isHarmed !== false || volume.isDurable(`${path}/containers/${report.containerId}`);
+      volume === undefined ||
+      volume.isDurable(folder) ||
+      (volume.isHarmed && (volume.hasFailed || !volume.tree.find(folder)));
     return isThere ? undefined : 'no directory';
   };
-  const check = (machine: Machine, { replicas, pipelines, disks }: Heartbeat): void => {
+  const check = (machine: Machine, heartbeat: Heartbeat): void => {
+    const { pipelines, disks } = heartbeat;
     const fail = (what: string, has: string): void =>
       run.fail(NAME, `${machine.host} reports ${what}, and durably has ${has}`);
-    for (const report of replicas) {
+    for (const report of reportsOf(heartbeat)) {
       const problem = replicaProblem(machine, report);
       if (problem !== undefined) fail(JSON.stringify(report), problem);
     }

@@ -116,6 +116,22 @@ export function diskMarks(run: Run): Observer {
   };
 }
 
+/** A crash never leaves a database without either its log or the note that it has none yet. */
+export function awaitedLogs(run: Run): Observer {
+  return {
+    onRemoval({ machine, volume, path }) {
+      const [, role] = /^(.*\/(?:om|scm))\/awaits-log$/.exec(path) ?? [];
+      if (role === undefined) return;
+      const isLog = ([name]: readonly [string, unknown]): boolean =>
+        name.startsWith(`${role}/raft/`) &&
+        name.includes('/current/') &&
+        !!volume.tree.findDurable(name);
+      if ([...volume.tree.files()].some(isLog)) return;
+      run.fail(NAME, `${machine.host} removes ${path} before its log is durable`);
+    },
+  };
+}
+
 /** A database is never replaced by an empty one, nor dropped before its replacement is durable. */
 export function databases(run: Run): Observer {
   const indexIds = new Map<string, string>();

@@ -1,8 +1,9 @@
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { commands } from './commands.js';
+import { containerMoves } from './container-moves.js';
 import { acknowledgedBlocks, heartbeats, identities, writeOffs } from './durable-promises.js';
-import { databases, diskMarks, renames, rowsBeforeFiles } from './file-order.js';
+import { awaitedLogs, databases, diskMarks, renames, rowsBeforeFiles } from './file-order.js';
 import { backups, freezes, repairs } from './incidents.js';
 import { indexOrder } from './index-order.js';
 import { linearizability } from './linearizability.js';
@@ -22,7 +23,9 @@ export const INVARIANTS: readonly ((run: Run) => Observer)[] = [
   renames,
   rowsBeforeFiles,
   diskMarks,
+  containerMoves,
   databases,
+  awaitedLogs,
   commands,
   deletions,
   removals,

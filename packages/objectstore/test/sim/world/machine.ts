@@ -1,8 +1,8 @@
 import { posix } from 'node:path';
-import { SimInode, type SimProcess } from 'kontiki/internal/simulator';
+import { isProgrammingError, SimInode, type SimProcess } from 'kontiki/internal/simulator';
 import type { StoredRows } from '#src/db/engine/types.js';
 import type { NodeOptions, StoreNode } from '#src/index.js';
-import { isStoreError, messageOf } from '#src/model/errors.js';
+import { messageOf } from '#src/model/errors.js';
 import type { Platform } from '#src/node/platform.js';
 import { startNodeOn } from '#src/node/store-node.js';
 import type { DatabaseName } from '../observer.js';
@@ -194,8 +194,8 @@ export class Machine {
     const process = run.world.startProcess(this.host);
     let outcome: { result?: Result; error?: Error } | undefined;
     const refuse = (error: unknown): void => {
-      if (!isStoreError(error)) throw error;
-      outcome = { error };
+      if (isProgrammingError(error)) throw error;
+      outcome = { error: error as Error };
     };
     [this.process, this.runsCommand] = [process, true];
     run.spawn(use(platformOf(run, this, process)).then((result) => (outcome = { result }), refuse));

@@ -1,0 +1,63 @@
+/** A container moves between the disks of a node in an order that survives any failure (O-42). */
+import { posix } from 'node:path';
+import { CONTAINERS } from '#src/datanode/storage/rows.js';
+import { numberKey, numberOfKey } from '#src/db/keys.js';
+import type { Observer } from '../observer.js';
+import type { Run } from '../run.js';
+import type { Machine } from '../world/machine.js';
+import { changesOf, durableRow, findDisk } from './index-rows.js';
+
+/** Far above the time from the last look at a disk's state to the removal that relies on it. */
+const NOTICED_WITHIN_MS = 100;
+
+/** Whether a path on a disk is gone, and a power failure would bring it back. */
+function mayReturn(machine: Machine, diskId: string, path: string): boolean {
+  const [volume, root] = findDisk(machine, diskId) ?? [];
+  if (volume === undefined || volume.isHarmed || volume.tree.find(root + path)) return false;
+  return volume.tree.findDurable(root + path) !== undefined;
+}
+
+export function containerMoves(run: Run): Observer {
+  /** When each process gave up each of its disks, by id. */
+  const givenUp = new WeakMap<object, Map<string | undefined, number>>();
+  const fail = ({ host }: Machine, what: string): void =>
+    run.fail('order of writes', `${host} ${what}`);
+  const rowOf = (machine: Machine, id: string) =>
+    durableRow(machine, ['datanode', CONTAINERS], numberKey(Number(id)));
+  return {
+    onRenamed(machine, from, to) {
+      if (!from.endsWith('/incoming')) return;
+      const row = rowOf(machine, posix.basename(to));
+      if (row?.replacedDiskId === machine.diskIdAt(posix.dirname(from))) return;
+      if (row?.state === 'closed') fail(machine, `makes ${to} before its index durably expects it`);
+    },
+    onBatch(machine, database, batch) {
+      for (const [key, row] of database === 'datanode' ? changesOf(batch, CONTAINERS) : []) {
+        const id = numberOfKey(key);
+        const { replacedDiskId: other, diskId } = rowOf(machine, `${id}`) ?? {};
+        if (row?.state !== 'closed' || other === undefined) continue;
+        if (row.diskId === other && mayReturn(machine, other, '/incoming')) {
+          fail(machine, `uses container ${id}, which a start may remove under its former name`);
+        }
+        const isForgotten = row.diskId === diskId && row.replacedDiskId === undefined;
+        if (isForgotten && mayReturn(machine, other, `/containers/${id}`)) {
+          fail(machine, `forgets the former folder of container ${id} before it is durably gone`);
+        }
+      }
+    },
+    onLog(machine, _level, message) {
+      const [, path] = /the disk (\S+) is not used/.exec(message) ?? [];
+      if (path === undefined || machine.process === undefined) return;
+      const disks = givenUp.get(machine.process) ?? new Map();
+      givenUp.set(machine.process, disks.set(machine.diskIdAt(path), run.nowMs));
+    },
+    onRemoval({ machine, volume, path }) {
+      const [, id] = /\/containers\/(\d+)\//.exec(path) ?? [];
+      const row = id === undefined ? undefined : rowOf(machine, id);
+      if (row?.state !== 'closed' || row.replacedDiskId === undefined) return;
+      if (findDisk(machine, row.replacedDiskId)?.[0] !== volume) return;
+      const atMs = givenUp.get(machine.process ?? run)?.get(row.diskId) ?? run.nowMs;
+      if (run.nowMs - atMs > NOTICED_WITHIN_MS) fail(machine, `moves ${path} to a failed disk`);
+    },
+  };
+}
