@@ -1,11 +1,15 @@
 /** What the simulator does not show; `test/mutants/exceptions.ts` says why. */
 import { deepEqual, equal } from 'node:assert/strict';
 import { randomBytes, randomUUID } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
+import { BackupReader, pagesOf } from '../db/backup-file.js';
 import { ChecksumType } from '../proto/gen/datanode_pb.js';
-import { Datanodes, KIB, until } from './datanodes.test-support.js';
+import { machineFileSystem } from '../rpc/file-system.js';
+import { Datanodes, KIB, type TestNode, until } from './datanodes.test-support.js';
 import { chunkInfo, OzoneClient, writeChunk } from './ozone-client.test-support.js';
+import { BLOCKS } from './storage/rows.js';
 
 test('a pack that is mostly live is not compacted', async () => {
   await using cluster = await Datanodes.start(1, { settings: { packBytes: 16 * KIB } });
@@ -57,4 +61,101 @@ test('a copy whose fsync has failed is made again', async () => {
   await node.cutPower()();
   await node.start();
   deepEqual(await cluster.read(node, block), cluster.bytesOf(block));
+});
+
+/** Ends the heartbeats, each of which flushes the index. */
+function silence(node: TestNode): Promise<unknown> {
+  node.intervalMs = 60_000;
+  return until('the last heartbeat', () => node.isSilenced);
+}
+
+test('a backup of the index has the block that was just written', async () => {
+  await using cluster = await Datanodes.start(1);
+  const node = cluster.node(0);
+  const pipeline = await cluster.pipeline();
+  await cluster.write(pipeline, 1, KIB);
+  await silence(node);
+  await cluster.write(pipeline, 1, KIB);
+  const founder = { ...node.ref, roles: [] };
+  const description = { id: randomUUID(), founders: [founder], om: [], scm: [] };
+  await node.role?.backups.storeIndex({ createdMs: 1, cluster: description, node: founder });
+  const [name] = readdirSync(`${node.disks[0]}/backups`);
+  await using reader = await BackupReader.open(node.lossy.fs, `${node.disks[0]}/backups/${name}`);
+  await reader.header();
+  const rows = await pagesOf(reader, 'datanode')();
+  equal(rows.filter(([key]) => key.startsWith(BLOCKS.prefix)).length, 2);
+});
+
+test('a repair spares an unknown folder that a new replica has just taken (O-29)', async (t) => {
+  await using cluster = await Datanodes.start(1);
+  const node = cluster.node(0);
+  const [{ fs }, path] = [node.lossy, node.containerDirectory(1)];
+  await node.stop();
+  mkdirSync(path);
+  writeFileSync(`${path}/7.block`, 'unknown');
+  await node.start();
+  const pipeline = await cluster.pipeline();
+  deepEqual(await node.role?.unaccounted(), [path]);
+  // The logs are listed after the folders, and before the removal.
+  const list = fs.list.bind(fs);
+  let written: Promise<unknown> | undefined;
+  t.mock.method(fs, 'list', async (folder: string) => {
+    if (written === undefined && folder.endsWith('/raft')) {
+      written = cluster.write(pipeline, 1, KIB);
+      await written;
+    }
+    return await list(folder);
+  });
+  await node.role?.removeUnaccounted(path);
+  deepEqual(node.filesOf(1), ['1.pack', '7.block']);
+});
+
+test('a new replica waits while a repair removes the unknown folder with its name', async (t) => {
+  await using cluster = await Datanodes.start(1);
+  const node = cluster.node(0);
+  const [{ fs }, path] = [node.lossy, node.containerDirectory(1)];
+  await node.stop();
+  mkdirSync(path);
+  writeFileSync(`${path}/7.block`, 'unknown');
+  await node.start();
+  const pipeline = await cluster.pipeline();
+  let written: Promise<unknown> | undefined;
+  t.mock.method(fs, 'removeTree', async (folder: string) => {
+    if (written === undefined && folder.startsWith(path)) {
+      written = cluster.write(pipeline, 1, KIB);
+      // The write must not end before the removal, so no event tells that it has had its time.
+      await Promise.race([written, setTimeout(500)]);
+    }
+    await machineFileSystem().removeTree(folder);
+  });
+  await node.role?.removeUnaccounted(path);
+  await written;
+  deepEqual(node.filesOf(1), ['1.pack']);
+});
+
+test('the order to empty a disk survives a power failure', async () => {
+  await using cluster = await Datanodes.start(1, { disks: 2 });
+  const node = cluster.node(0);
+  const [path = ''] = node.disks;
+  await silence(node);
+  await node.role?.setDiskEmptying(path, true);
+  await node.cutPower()();
+  await node.start();
+  equal(node.role?.describeDisk(path).isEmptying, true);
+});
+
+test('the start and the end of a scrub survive a power failure', async () => {
+  const settings = { scrubBytesPerSecond: KIB, syncBytesPerSecond: KIB };
+  await using cluster = await Datanodes.start(1, { settings });
+  const node = cluster.node(0);
+  const pipeline = await cluster.pipeline();
+  for (let n = 0; n < 4; n++) await cluster.write(pipeline, 1, 200 * KIB);
+  await cluster.closeContainer(pipeline, 1);
+  for (const action of ['request', 'cancel'] as const) {
+    await silence(node);
+    await node.role?.scrubber[action]();
+    await node.cutPower()();
+    await node.start();
+    equal(node.role?.scrubber.status.running !== undefined, action === 'request');
+  }
 });

@@ -1,6 +1,6 @@
 /** The flushes whose absence the simulator does not show; `test/mutants/exceptions.ts` says why. */
 import assert from 'node:assert/strict';
-import { mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -8,6 +8,7 @@ import { nodeRuntime } from 'kontiki';
 import { eventually } from 'kontiki/testing';
 import { CopySource, installCopy } from './copy.js';
 import { Database } from './database.js';
+import { noteLogAwaited } from './lost-log.js';
 import { storageOf } from './storage.js';
 import { table } from './types.js';
 
@@ -104,4 +105,16 @@ test('an installed copy has a durable name, also if the old database is kept', a
   });
   await installCopy(fileSystem, directory, `${directory}.kept`);
   assert.deepEqual(synced, [[folder, 2]]);
+});
+
+test('the note that a log is awaited is durable before a database is made', async (t) => {
+  const { directory, storage } = await setUp(t);
+  const { fileSystem } = storage;
+  await mkdir(directory);
+  const synced: [string, string[]][] = [];
+  t.mock.method(fileSystem, 'syncDirectory', async (path: string) => {
+    synced.push([path, await readdir(path)]);
+  });
+  await noteLogAwaited(fileSystem, directory);
+  assert.deepEqual(synced, [[directory, ['awaits-log']]]);
 });

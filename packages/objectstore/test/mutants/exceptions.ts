@@ -1,4 +1,4 @@
-/** The mutants that the simulator cannot find, each with the reason. */
+/** The mutants that drawn seeds do not find, each with the reason. */
 import type { Mutant } from './mutant.js';
 
 /** A file below `src/`, and a part of a test's title. */
@@ -8,8 +8,10 @@ export interface Exception {
   /** How the mutant's title begins, without its line number. */
   readonly mutant: string;
   readonly reason: string;
-  /** Finds it instead. Only a mutant that changes nothing that can be observed has none. */
+  /** Finds it instead. Only a mutant that changes nothing that can be observed has neither. */
   readonly test?: NamedTest;
+  /** The same for a scenario of the corpus, by its name. */
+  readonly scenario?: string;
 }
 
 const EXCEPTIONS: readonly Exception[] = [
@@ -94,6 +96,48 @@ const EXCEPTIONS: readonly Exception[] = [
     mutant: 'guard scm/repair.ts chooseReplicasToKeep: nodes.length',
     reason: 'Too small a choice is made anew each time, so its delay never ends.',
     test: ['scm/deletion-guards.test.ts', 'no replicas are chosen'],
+  },
+  {
+    mutant: 'guard datanode/disk/disk-backups.ts #prune:',
+    reason: 'It needs a disk that misses three backups in a row.',
+    scenario: 'backups-on-a-disk-that-is-full',
+  },
+  {
+    mutant: 'sync datanode/disk/disk-backups.ts #rows:',
+    reason: 'A heartbeat flushes the index while the OM and the SCM are backed up before it.',
+    test: ['datanode/guards.test.ts', 'a backup of the index'],
+  },
+  {
+    mutant: 'guard datanode/storage/store.ts removeUnaccounted: !this',
+    reason: 'It needs a new replica in an unknown folder, during its removal.',
+    test: ['datanode/guards.test.ts', 'a new replica waits'],
+  },
+  {
+    mutant: 'guard datanode/storage/store.ts removeUnaccounted: !isInUse',
+    reason: 'It needs a new replica in an unknown folder, between two steps of its removal.',
+    test: ['datanode/guards.test.ts', 'a repair spares'],
+  },
+  {
+    mutant: 'sync db/lost-log.ts noteLogAwaited:',
+    reason:
+      'The library fsyncs the same folder next, unless the log is configured to be elsewhere.',
+    test: ['db/flushes.test.ts', 'the note that a log is awaited'],
+  },
+  {
+    mutant: 'sync datanode/datanode.ts setDiskEmptying:',
+    reason: 'A forgotten order harms no data, and the next heartbeat flushes it.',
+    test: ['datanode/guards.test.ts', 'the order to empty a disk'],
+  },
+  ...['request', 'cancel'].map(
+    (method): Exception => ({
+      mutant: `sync datanode/repair/scrubber.ts ${method}:`,
+      reason: 'A forgotten order harms no data, and the next heartbeat flushes it.',
+      test: ['datanode/guards.test.ts', 'the end of a scrub'],
+    }),
+  ),
+  {
+    mutant: 'guard datanode/disk/container-move.ts moveContainer: source',
+    reason: 'It only saves a copy: the same is checked again before anything changes.',
   },
   {
     mutant: 'rule a tombstone covers',

@@ -115,7 +115,12 @@ const ROWS: readonly Row[] = [
     'false',
   ],
   ['a restored OM is not frozen', 'om/restored.ts', "tx.put(FROZEN, '', true)", 'undefined'],
-  ['a repair dismisses keys that only lack replicas', 'client/fsck.ts', 'intact === 0', 'true'],
+  [
+    'a repair trusts the SCM to know all replicas',
+    'client/repair.ts',
+    'await provenLost(cluster, suspects, options)',
+    'suspects',
+  ],
   [
     'a recovery ignores the log of its member',
     'node/recovery/seed.ts',

@@ -1,13 +1,13 @@
 /** The command `npm run mutants -- --store`. */
 import { Command, InvalidArgumentError } from 'commander';
 import { messageOf } from '#src/model/errors.js';
-import { drawScenario } from '../sim/scenario.js';
+import { readCorpus } from '../sim/corpus.js';
 import { describeTimeline, describeVerdict } from '../sim/timeline.js';
 import { type Exception, exceptionsAmong } from './exceptions.js';
 import { fixMutants } from './fixes.js';
 import { mechanicalMutants } from './mechanical.js';
 import type { Mutant } from './mutant.js';
-import { mayShow } from './occasions.js';
+import { type Occasion, occasionOf, scenarioFor } from './occasions.js';
 import { loadProgram, passes } from './program.js';
 
 interface Options {
@@ -34,34 +34,36 @@ const command = new Command('npm run mutants -- --store')
   .option('--shrink', 'prints the shortest timeline found for each mutant')
   .option('--list', 'prints the titles');
 
+type Program = Awaited<ReturnType<typeof loadProgram>>;
+
 /**
- * Each seed first runs without a mutant. That shows which mutants it reaches, and a seed that fails
- * even so counts for none.
+ * Searches for the mutants of one occasion, which are given by their numbers in the program, and
+ * returns how many it has found. Each seed first runs without a mutant. That shows which mutants it
+ * reaches, and a seed that fails even so counts for none.
  */
-async function search(
-  mutants: readonly Mutant[],
+async function searchOn(
+  { runScenario, shrinkScenario }: Program,
+  occasion: Occasion | undefined,
+  titles: ReadonlyMap<number, string>,
   { seeds, runs, from, shrink }: Options,
-): Promise<boolean> {
-  Error.stackTraceLimit = 0;
-  const { runSeed, shrinkScenario } = await loadProgram(mutants);
-  /** How many seeds each remaining mutant has survived. */
-  const alive = new Map(mutants.map((_, number) => [number, 0]));
-  for (let seed = from; seed < from + seeds && alive.size > 0; seed++) {
-    const scenario = drawScenario(seed);
-    const candidates = [...alive].filter(
-      ([number, survived]) => survived < runs && mayShow(mutants[number] as Mutant, scenario),
-    );
-    if (candidates.length === 0) continue;
-    const control = await runSeed(seed);
+): Promise<number> {
+  /** How many runs each remaining mutant has survived. */
+  const alive = new Map([...titles.keys()].map((number) => [number, 0]));
+  for (let seed = from; seed < from + seeds; seed++) {
+    const candidates = [...alive].filter(([, survived]) => survived < runs);
+    if (candidates.length === 0) break;
+    const scenario = scenarioFor(seed, occasion);
+    const name = `seed ${seed}${occasion ? ` with "${occasion.faults.at(-1)}"` : ''}`;
+    const control = await runScenario(scenario);
     if (control.violation !== undefined)
-      print(`seed ${seed} fails without a mutant: ${control.violation.message}`);
+      print(`${name} fails without a mutant: ${control.violation.message}`);
     for (const [number, survived] of control.violation === undefined ? candidates : []) {
       if (!control.reached.has(number)) continue;
-      const { violation } = await runSeed(seed, number);
+      const { violation } = await runScenario(scenario, number);
       alive.set(number, survived + 1);
       if (violation === undefined) continue;
       alive.delete(number);
-      print(`found by seed ${seed}: ${mutants[number]?.title}`);
+      print(`found by ${name}: ${titles.get(number)}`);
       print(`  ${violation.invariant}: ${violation.message.split('\n')[0]}`);
       if (!shrink) continue;
       const { result } = await shrinkScenario(scenario, number);
@@ -69,20 +71,43 @@ async function search(
     }
   }
   for (const [number, survived] of alive) {
-    print(
-      `${survived === 0 ? 'never reached' : `survived ${survived}`}: ${mutants[number]?.title}`,
-    );
+    print(`${survived === 0 ? 'never reached' : `survived ${survived}`}: ${titles.get(number)}`);
   }
-  print(`${mutants.length - alive.size} of ${mutants.length} found by the simulator`);
-  return alive.size === 0;
+  return titles.size - alive.size;
 }
 
-/** The test that an exception names must pass without its mutant, and fail with it. */
-async function checkException(mutant: Mutant, { reason, test }: Exception): Promise<boolean> {
-  const isFound = test !== undefined && (await passes(test)) && !(await passes(test, mutant));
-  const verdict = test ? `${isFound ? 'found' : 'NOT FOUND'} by ${test[0]}` : 'changes nothing';
+async function search(mutants: readonly Mutant[], options: Options): Promise<boolean> {
+  Error.stackTraceLimit = 0;
+  const program = await loadProgram(mutants);
+  let found = 0;
+  for (const occasion of new Set(mutants.map(occasionOf))) {
+    const own = [...mutants.entries()].filter(([, mutant]) => occasionOf(mutant) === occasion);
+    const titles = new Map(own.map(([number, { title }]) => [number, title]));
+    found += await searchOn(program, occasion, titles, options);
+  }
+  print(`${found} of ${mutants.length} found by the simulator`);
+  return found === mutants.length;
+}
+
+async function isFoundByScenario(mutant: Mutant, name: string): Promise<boolean> {
+  const scenario = readCorpus().get(`${name}.json`);
+  if (scenario === undefined) throw new Error(`the corpus has no scenario ${name}`);
+  const { runScenario } = await loadProgram([mutant]);
+  const [without, mutated] = [await runScenario(scenario), await runScenario(scenario, 0)];
+  return without.violation === undefined && mutated.violation !== undefined;
+}
+
+/** What an exception names must pass without its mutant, and fail with it. */
+async function checkException(mutant: Mutant, exception: Exception): Promise<boolean> {
+  const { reason, test, scenario } = exception;
+  const finder = test?.[0] ?? scenario;
+  const isFound =
+    test !== undefined
+      ? (await passes(test)) && !(await passes(test, mutant))
+      : scenario !== undefined && (await isFoundByScenario(mutant, scenario));
+  const verdict = finder ? `${isFound ? 'found' : 'NOT FOUND'} by ${finder}` : 'changes nothing';
   print(`${verdict}: ${mutant.title}\n  ${reason}`);
-  return isFound || test === undefined;
+  return isFound || finder === undefined;
 }
 
 async function main(): Promise<boolean> {

@@ -19,10 +19,13 @@ function* descendants(node: ts.Node): Generator<ts.Node> {
   for (const child of node.getChildren()) yield* descendants(child);
 }
 
-/** To clean up its own temporary file is no deletion. */
+/** To clean up its own temporary file is no deletion, nor to unlink a record in memory. */
 const deletes = (node: ts.Node): boolean =>
   [...descendants(node)].some(
-    (one) => DELETIONS.test(calleeOf(one)) && !one.getText().endsWith('.new`)'),
+    (one) =>
+      DELETIONS.test(calleeOf(one)) &&
+      !one.getText().startsWith('this.#records.') &&
+      !/(\.new`|unfinished)\)$/.test(one.getText()),
   );
 
 function leaves(statement: ts.Statement): boolean {

@@ -1,22 +1,107 @@
 /**
- * Some mutants are reached in every run, and matter only after certain faults. The search saves the
- * time of running them with the other seeds.
+ * Some mutants matter only after a certain fault, which few seeds draw, and other ones whenever the
+ * list of faults changes. The search gives each seed the faults that such a mutant needs instead.
  */
-import type { Scenario } from '../sim/scenario.js';
+import { drawScenario, type Scenario } from '../sim/scenario.js';
 import type { Mutant } from './mutant.js';
 
-const OCCASIONS: readonly (readonly [title: RegExp, fault: RegExp])[] = [
-  [/^sync .* formatDisk:/, /^added disk/],
-  [/^sync .*disks\.ts.* #open:/, /^disk replaced in use/],
-  [/^sync .* recoverCopy:/, /^crash in a database copy/],
-  [/^sync .*container-repair\.ts.* #copy:/, /^failed fsync in a copy/],
-  [/^rule .*clock( alone| that jumps)/, /^clock step/],
-  [/^rule a replica is trimmed/, /flipped bits/],
-  [/^rule a start lowers/, /^lower count/],
-  [/^rule status does not look/, /^(clock step|full disk|lost machine)/],
+export interface Occasion {
+  /** Matches the titles of its mutants. */
+  readonly title: RegExp;
+  readonly faults: readonly string[];
+  /** Between the starts of two faults. */
+  readonly gapMs?: number;
+  readonly shape?: Partial<Scenario>;
+}
+
+const ONE = { founders: 1, joiners: 0, disks: 1 };
+const THREE = { founders: 3, joiners: 0, disks: 1 };
+const thrice = (fault: string): string[] => [fault, fault, fault];
+
+const OCCASIONS: readonly Occasion[] = [
+  { title: /^sync .* formatDisk:/, faults: ['added disk'], shape: ONE },
+  { title: /^sync .*disks\.ts.* #open:/, faults: ['disk replaced in use'], shape: ONE },
+  { title: /^sync .* recoverCopy:/, faults: ['crash in a database copy'], shape: THREE },
+  { title: /^sync .*-repair\.ts.* #copy:/, faults: ['failed fsync in a copy'], shape: THREE },
+  {
+    title: /^sync .* markCorrupt:/,
+    faults: ['flipped bit in a database in use'],
+    shape: { ...THREE, digestIntervalMs: 3000 },
+  },
+  {
+    title: /^sync .* verify:/,
+    faults: thrice('kill after a write'),
+    shape: { ...ONE, syncWrites: false, largePercent: 50 },
+  },
+  {
+    title: /^sync .* takeBack:|^rule an old index/,
+    faults: ['restore of all directories', 'restore of all directories'],
+    gapMs: 6000,
+    shape: ONE,
+  },
+  {
+    title: /^guard .* compact: container\.row/,
+    faults: ['lost logs beside a node that is down'],
+    shape: THREE,
+  },
+  {
+    title: /^guard .* compact: container\.disk/,
+    faults: ['failed fsync in a compaction'],
+    shape: THREE,
+  },
+  {
+    title: /^guard .* compact: index\.get|^rule a datanode serves/,
+    faults: thrice('flipped bit in a block'),
+    shape: { ...ONE, scrubIntervalMs: 600_000 },
+  },
+  { title: /^guard .* openRows: mustExist/, faults: ['deleted folder'], shape: THREE },
+  {
+    title: /^guard .* discardStaged:|^rule a (recovery|restored OM)/,
+    faults: ['recovery from one member'],
+    shape: ONE,
+  },
+  { title: /^rule a former member/, faults: ['recovery from one member'], shape: THREE },
+  { title: /^rule a restored index/, faults: ['restore from the disks'], shape: ONE },
+  { title: /^rule each restored/, faults: ['restore from the disks'], shape: THREE },
+  { title: /^rule a member runs without/, faults: ['deleted log'], shape: THREE },
+  { title: /^rule a repair/, faults: ['restart during a repair'], shape: ONE },
+  { title: /^sync .*container-move/, faults: ['emptied disk'], shape: { ...ONE, disks: 2 } },
+  {
+    title: /^guard .*container-move/,
+    faults: ['failed disk in a move'],
+    shape: { ...ONE, disks: 2 },
+  },
+  { title: /^sync .* #placeOn:/, faults: ['failed fsync of a new folder'], shape: ONE },
+  { title: /^rule the log goes/, faults: ['absent disk'], shape: THREE },
+  { title: /^rule a single node believes/, faults: ['clock step'], shape: ONE },
+  { title: /^rule (the leader trusts|status does not)/, faults: ['clock step'], shape: THREE },
+  {
+    title: /^rule a (read accepts|replica of another)/,
+    faults: ['restore with repeated ids'],
+    shape: THREE,
+  },
+  {
+    title: /^rule a replica is trimmed/,
+    faults: ['lower replica count after flipped bits'],
+    shape: THREE,
+  },
+  { title: /^rule a start lowers/, faults: ['lower count at a start'], shape: THREE },
 ];
 
-export function mayShow({ title }: Mutant, { faults }: Scenario): boolean {
-  const [, fault] = OCCASIONS.find(([pattern]) => pattern.test(title)) ?? [];
-  return fault === undefined || faults.some(({ name }) => fault.test(name));
+const FIRST_MS = 2500;
+const AFTER_MS = 5000;
+
+export function occasionOf(mutant: Mutant): Occasion | undefined {
+  return OCCASIONS.find(({ title }) => title.test(mutant.title));
+}
+
+export function scenarioFor(seed: number, occasion: Occasion | undefined): Scenario {
+  if (occasion === undefined) return drawScenario(seed);
+  const { gapMs = 1000, shape } = occasion;
+  const faults = occasion.faults.map((name, n) => ({
+    ...{ name, atMs: FIRST_MS + n * gapMs },
+    seed: seed * 10 + n,
+  }));
+  const durationMs = FIRST_MS + (faults.length - 1) * gapMs + AFTER_MS;
+  return { ...drawScenario(seed), ...shape, durationMs, startFaults: [], faults };
 }

@@ -18,9 +18,13 @@ export async function shrinkScenario(given: Scenario, mutant: number) {
   return { scenario, result: await simulate(scenario) };
 }
 
-export async function runSeed(seed: number, mutant?: number): Promise<Outcome> {
+export function runSeed(seed: number, mutant?: number): Promise<Outcome> {
+  return runScenario(drawScenario(seed), mutant);
+}
+
+export async function runScenario(scenario: Scenario, mutant?: number): Promise<Outcome> {
   switches.active = mutant;
   switches.reached = new Set();
-  const { violation } = await simulate(drawScenario(seed));
+  const { violation } = await simulate(scenario);
   return { violation, reached: switches.reached };
 }
