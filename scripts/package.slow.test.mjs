@@ -1,5 +1,5 @@
 /**
- * What users get. Packs a fresh clone, at its root and in the library's folder, and installs these
+ * What users get. Packs a fresh clone, at its root and in each package's folder, and installs these
  * tarballs and the Git repository into projects outside of it. Needs npm's cache or a registry.
  */
 import assert from 'node:assert/strict';
@@ -20,6 +20,7 @@ import { build } from 'esbuild';
 import { findFreePorts } from 'kontiki/testing';
 import { REPOSITORY } from './lib/files.mjs';
 import { firstProgram, freshClone, NPM_OPTIONS, projectWith, runIn } from './lib/installation.mjs';
+import { useJest, useStore, useTestRunners } from './lib/installed-store.mjs';
 import { linkedPaths } from './lib/links.mjs';
 import { manifestOf } from './lib/workspaces.mjs';
 
@@ -36,6 +37,7 @@ const library = join(clone, 'packages/kontiki');
 const project = join(root, 'project');
 let packed;
 let packedRoot;
+let packedStore;
 let isBuiltByInstall;
 
 after(() => rmSync(root, { recursive: true, force: true }));
@@ -66,6 +68,7 @@ before(() => {
   // The second pack has to build, too, but may keep the declarations, which take longest.
   for (const name of ['index.js', 'library.js']) rmSync(join(library, 'dist', name));
   packedRoot = pack(clone);
+  packedStore = pack(join(clone, 'packages/objectstore'));
   projectWith(project, packed.path);
 });
 
@@ -73,6 +76,7 @@ test('npm ci builds nothing, and packing leaves the clone clean', () => {
   assert.equal(isBuiltByInstall, false);
   assert.equal(runIn(clone, 'git', 'status', '--porcelain'), '');
   assert.equal(existsSync(join(library, 'docs')), false);
+  assert.equal(existsSync(join(clone, 'packages/objectstore/dist/node_modules')), false);
 });
 
 /** Does in a project what the README tells a new user to do. */
@@ -110,10 +114,12 @@ test("the root's tarball gives the command, the first program and types", async 
   await followReadme(folder);
 });
 
-test('an installation from Git gives the command, the first program and types', async () => {
+test('Git gives the commands, the first program, the store and types', async () => {
   const folder = join(root, 'from-git');
   projectWith(folder, `git+${pathToFileURL(clone)}`);
   await followReadme(folder);
+  useStore(folder, 'kontiki/objectstore');
+  assert.match(runIn(folder, 'npx', '--offline', 'kontiki-console', '--help'), /--peers/);
 });
 
 test('every link of the packed manual works', () => {
@@ -340,31 +346,37 @@ test('it installs few dependencies', (context) => {
   assert.ok(names.length <= MAX_PACKAGES, names.join('\n'));
 });
 
-const STORE_PROGRAM = `import { startObjectStore } from 'kontiki-objectstore';
+/** A project that has installed nothing but the object store's tarball. */
+const withStore = join(root, 'with-store');
 
-await using store = await startObjectStore({ buckets: ['test'], console: { port: 0 } });
-await store.client.put('test', 'key', 'stored');
-const page: Response = await fetch(store.node.consoleUrl ?? '');
-const refusal: Response = await fetch(\`\${store.endpoint}/test/key\`);
-console.log(String(await store.client.getBytes('test', 'key')), page.status, refusal.status);
-`;
+test("the object store's tarball alone gives its command, its console and types", () => {
+  const { files } = packedStore;
+  const stray = files.filter(({ path }) => /\.test[.-]|(^|\/)src\/|\.map$/.test(path));
+  assert.deepEqual(stray, []);
+  projectWith(withStore, packedStore.path);
+  const ours = readdirSync(join(withStore, 'node_modules')).filter((one) => /^kontiki/.test(one));
+  assert.deepEqual(ours, ['kontiki-objectstore']);
+  const demo = runIn(withStore, 'npx', '--offline', 'kontiki-objectstore', 'demo', '--size', '64');
+  assert.match(demo, /They match/);
+  useStore(withStore, 'kontiki-objectstore');
+});
 
-test('the object store and the console run when installed, with their types', () => {
-  const folder = join(root, 'with-store');
-  const others = ['console', 'objectstore'].map((name) => pack(join(clone, 'packages', name)));
-  const names = others.flatMap(({ files }) => files.map(({ path }) => path));
-  assert.deepEqual(
-    names.filter((name) => /\.test[.-]|(^|\/)src\/|\.map$/.test(name)),
-    [],
-  );
-  projectWith(folder, packed.path, ...others.map(({ path }) => path));
-  const npx = (...args) => runIn(folder, 'npx', '--offline', ...args);
-  assert.match(npx('kontiki-console', '--help'), /--peers/);
-  assert.match(npx('kontiki-objectstore', 'demo', '--size', '64'), /They match/);
-  writeFileSync(join(folder, 'store.mts'), STORE_PROGRAM);
-  const options = '--strict --module nodenext --target es2022 --types node'.split(' ');
-  runIn(folder, process.execPath, TSC, ...options, 'store.mts');
-  assert.equal(runIn(folder, process.execPath, 'store.mjs'), 'stored 200 403\n');
+test('startObjectStore works in Jest with CommonJS, in Vitest and in node:test', () => {
+  useTestRunners(withStore, 'kontiki-objectstore');
+  // The installation from Git borrows Jest.
+  useJest(join(root, 'from-git'), 'kontiki/objectstore', withStore);
+});
+
+test("beside the library, the console runs and the store's errors are the library's", () => {
+  const folder = join(root, 'with-all');
+  projectWith(folder, packed.path, packedStore.path, pack(join(clone, 'packages/console')).path);
+  assert.match(runIn(folder, 'npx', '--offline', 'kontiki-console', '--help'), /--peers/);
+  const program = `import { InvalidArgumentError, KontikiError } from 'kontiki';
+import { StoreError } from 'kontiki-objectstore';
+const error = new StoreError('Closed', 'closed');
+console.log(error instanceof KontikiError, error instanceof InvalidArgumentError);`;
+  const output = runIn(folder, process.execPath, '--input-type=module', '--eval', program);
+  assert.equal(output, 'true false\n');
 });
 
 test('the reports of the API are in step with the declarations', () => {

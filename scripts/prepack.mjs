@@ -2,23 +2,28 @@
  * Makes a package complete before npm packs it. npm runs this in the folder of the package.
  *
  *   node scripts/prepack.mjs            `prepack` of a workspace, `prepare` of the root
- *   node scripts/prepack.mjs --clean    `postpack` of a workspace
+ *   node scripts/prepack.mjs --clean    `postpack` of either
  *
  * It builds the package and its declarations. A workspace also gets a copy of the licence, and the
- * library gets the README and the manual; --clean removes the copies of those two.
+ * library gets the README and the manual. The object store gets the packages of ours that it needs,
+ * and the root has all three. --clean removes the copies, except that of the licence.
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { listFiles, REPOSITORY } from './lib/files.mjs';
+import { includePackages, removeIncludedPackages } from './lib/included-packages.mjs';
 import { withoutDeadLinks } from './lib/links.mjs';
 import { unreachableDeclarations } from './lib/reachable-declarations.mjs';
 import { manualOf } from './lib/root-manifest.mjs';
-import { manifestOf, workspaces } from './lib/workspaces.mjs';
+import { inDependencyOrder, manifestOf, workspaces } from './lib/workspaces.mjs';
 
 const home = realpathSync(process.cwd());
 const { name } = manifestOf(home);
 const isRoot = home === REPOSITORY;
+const STORE = 'kontiki-objectstore';
+/** What is built, with the packages that it needs. */
+const target = isRoot ? STORE : name;
 const copies = name === 'kontiki' && !isRoot ? ['README.md', ...manualOf(REPOSITORY)] : [];
 
 /**
@@ -32,7 +37,7 @@ function isWorkInCheckout() {
 }
 
 function build(...options) {
-  const args = [join(REPOSITORY, 'scripts', 'build.mjs'), name, ...options];
+  const args = [join(REPOSITORY, 'scripts', 'build.mjs'), target, ...options];
   // A program may be reading npm's standard output.
   const { status } = spawnSync(process.execPath, args, { stdio: ['ignore', 2, 2] });
   if (status !== 0) {
@@ -43,9 +48,10 @@ function build(...options) {
 
 /** They are half of all, and no user's compiler ever reads them. */
 function leaveOutUnreachableDeclarations() {
-  const built = workspaces().find(({ manifest }) => manifest.name === name).home;
-  const lines = unreachableDeclarations(built).map((path) => `/${path}\n`);
-  writeFileSync(join(built, 'dist', '.npmignore'), lines.join(''));
+  for (const built of inDependencyOrder(workspaces(), [target])) {
+    const lines = unreachableDeclarations(built.home).map((path) => `/${path}\n`);
+    writeFileSync(join(built.home, 'dist', '.npmignore'), lines.join(''));
+  }
 }
 
 function copyManual() {
@@ -64,10 +70,13 @@ function removeCopies() {
 
 if (process.argv.includes('--clean')) {
   removeCopies();
+  removeIncludedPackages();
 } else if (!(isRoot && isWorkInCheckout())) {
   build();
   build('--declarations');
   leaveOutUnreachableDeclarations();
+  // The root is installed as `kontiki`, so the store in it finds the library by that name.
+  if (target === STORE) includePackages(['kontiki-console', ...(isRoot ? [] : ['kontiki'])]);
   if (!isRoot) {
     cpSync(join(REPOSITORY, 'LICENSE'), join(home, 'LICENSE'));
     removeCopies();

@@ -85,7 +85,8 @@ export function dependenciesPage(root) {
     'Optional packages, all under permissive licences, installed only on matching platforms: ' +
       `${optional.map(nameOf).join(', ')}.`,
     '## Development dependencies',
-    'These are not shipped.',
+    'These are not installed with any of the packages. Only `preact` and `uplot` are shipped, as ' +
+      "part of the console's web application.",
     `${lists.join('\n\n')}\n`,
   ].join('\n\n');
 }

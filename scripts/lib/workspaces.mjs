@@ -30,8 +30,8 @@ export function inDependencyOrder(all, names) {
   const visit = (workspace) => {
     if (seen.has(workspace)) return [];
     seen.add(workspace);
-    const { dependencies, peerDependencies } = workspace.manifest;
-    const needs = { ...dependencies, ...peerDependencies };
+    const { dependencies, peerDependencies, devDependencies } = workspace.manifest;
+    const needs = { ...dependencies, ...peerDependencies, ...devDependencies };
     return [...all.filter(({ manifest }) => manifest.name in needs).flatMap(visit), workspace];
   };
   return all.filter(({ manifest }) => names.includes(manifest.name)).flatMap(visit);

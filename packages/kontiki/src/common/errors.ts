@@ -11,6 +11,18 @@ export abstract class KontikiError extends Error {
   }
 }
 
+// The object store's tarball has its own copy of the library, so a program can have two. An error
+// of either is a KontikiError of both. Subclasses keep the ordinary test.
+const BRAND = Symbol.for('kontiki.error');
+const isOrdinaryInstance = Function.prototype[Symbol.hasInstance];
+Object.defineProperty(KontikiError.prototype, BRAND, { value: true });
+Object.defineProperty(KontikiError, Symbol.hasInstance, {
+  value(this: unknown, value: unknown): boolean {
+    if (this !== KontikiError) return isOrdinaryInstance.call(this, value);
+    return typeof value === 'object' && value !== null && BRAND in value;
+  },
+});
+
 /**
  * An internal invariant was violated: a bug in Kontiki. The group closes on that server; others
  * keep running.
