@@ -8,37 +8,55 @@ import { isStoreError, StoreError } from '../model/errors.js';
 import type { BucketLayout } from '../model/namespace.js';
 import { pairs } from './arguments.js';
 import { type ClientFlags, clientCommand, withStore } from './client-command.js';
+import {
+  getFolder,
+  hasKeysBelow,
+  putFolder,
+  type RemoteFolder,
+  removeFolder,
+} from './folder-commands.js';
 import { ProgressBar, printJson, printLine, printTable, sizeText } from './output.js';
-import { openSource, save, targetOf } from './transfers.js';
+import {
+  checkIsFolder,
+  contentTypeOf,
+  isUsableName,
+  openSource,
+  save,
+  targetOf,
+} from './transfers.js';
 
-interface PutFlags extends ClientFlags {
+type RecursiveFlags = ClientFlags & { readonly recursive?: boolean };
+type GetFlags = RecursiveFlags & { readonly versionId?: string };
+interface PutFlags extends RecursiveFlags {
+  readonly followLinks?: boolean;
   readonly contentType?: string;
   readonly metadata?: readonly (readonly [string, string])[];
   readonly ifMissing?: boolean;
 }
-type RecursiveFlags = ClientFlags & { readonly recursive?: boolean };
 
 const PATH_HELP = 'BUCKET/KEY, or /VOLUME/BUCKET/KEY';
-const PARALLEL_DELETES = 64;
 
 export function addObjectCommands(program: Command): void {
-  clientCommand(program, 'put', 'upload a file')
-    .argument('<file>', 'a file, or - for standard input')
+  clientCommand(program, 'put', 'upload a file or a folder')
+    .argument('<file>', 'a file, a folder with --recursive, or - for standard input')
     .argument('<path>', `${PATH_HELP}; the file's name is added after a final slash`)
-    .option('--content-type <type>', 'the media type')
+    .option('-r, --recursive', 'upload what the folder holds, to keys below KEY/')
+    .option('--follow-links', 'with --recursive, upload what symbolic links point to')
+    .option('--content-type <type>', "the media type (default: by the name's extension)")
     .option('--metadata <name=value>', 'user metadata; may be repeated', pairs)
     .option('--if-missing', 'fail if the key exists')
     .action(put);
-  clientCommand(program, 'get', 'download a key')
+  clientCommand(program, 'get', 'download a key or a folder')
     .argument('<path>', PATH_HELP)
     .argument('[file]', 'a file, a directory, or - for standard output')
+    .option('-r, --recursive', 'download all keys below KEY/ into the directory')
     .option('--version-id <id>', 'an older version')
     .action(get);
   clientCommand(program, 'ls', 'list buckets or keys')
     .argument('[path]', 'BUCKET/PREFIX; / lists the volumes, and /VOLUME its buckets')
     .option('-r, --recursive', 'list all keys below the prefix')
     .action(ls);
-  clientCommand(program, 'rm', 'delete a key')
+  clientCommand(program, 'rm', 'delete a key or a folder')
     .argument('<path>', PATH_HELP)
     .option('-r, --recursive', 'also delete all keys below KEY/')
     .action(remove);
@@ -70,28 +88,48 @@ function bucketOf(path: string): string {
 
 function keyOf(path: string): { bucket: string; key: string } {
   const parsed = parseKeyPath(path);
-  if (parsed.key === '') throw badArgument(`${path} names no key: write ${PATH_HELP}`);
+  if (parsed.key === '')
+    throw badArgument(`${path} names no key: write ${PATH_HELP}, or add --recursive`);
   return parsed;
 }
 
-function put(file: string, path: string, flags: PutFlags): Promise<void> {
+function withFolder(
+  path: string,
+  flags: ClientFlags,
+  body: (remote: RemoteFolder) => Promise<void>,
+): Promise<void> {
+  const parsed = parseKeyPath(path);
+  return withStore(flags, (store, signal) => body({ store, ...parsed, json: flags.json, signal }));
+}
+
+async function put(file: string, path: string, flags: PutFlags): Promise<void> {
+  if (new Map(flags.metadata).size < (flags.metadata?.length ?? 0)) {
+    throw badArgument('--metadata has a name twice: give each name once');
+  }
+  if (flags.followLinks && !flags.recursive) throw badArgument('--follow-links needs --recursive');
+  const options = {
+    contentType: flags.contentType,
+    metadata: flags.metadata && Object.fromEntries(flags.metadata),
+    ifNoneMatch: flags.ifMissing ? '*' : undefined,
+  };
+  if (flags.recursive) {
+    await checkIsFolder(file);
+    const followsLinks = flags.followLinks === true;
+    return await withFolder(path, flags, (to) => putFolder(to, file, options, followsLinks));
+  }
   const { bucket, key: given } = parseKeyPath(path);
   const isFolder = given === '' || given.endsWith('/');
   if (isFolder && file === '-') throw badArgument(`${path} names no key: write ${PATH_HELP}`);
   const key = isFolder ? given + basename(file) : given;
-  if (new Map(flags.metadata).size < (flags.metadata?.length ?? 0)) {
-    throw badArgument('--metadata has a name twice: give each name once');
-  }
-  return withStore(flags, async (store, signal) => {
+  options.contentType ??= (await contentTypeOf(file)) ?? (await contentTypeOf(key));
+  await withStore(flags, async (store, signal) => {
     const { body, size } = await openSource(file);
     const bar = new ProgressBar('uploading');
     const written = await store
       .put(bucket, key, body, {
+        ...options,
         size,
         signal,
-        contentType: flags.contentType,
-        metadata: flags.metadata && Object.fromEntries(flags.metadata),
-        ifNoneMatch: flags.ifMissing ? '*' : undefined,
         onProgress: ({ bytes, totalBytes }) => bar.update(bytes, totalBytes),
       })
       .finally(() => bar.end());
@@ -103,21 +141,36 @@ function put(file: string, path: string, flags: PutFlags): Promise<void> {
   });
 }
 
-async function get(
-  path: string,
-  given: string | undefined,
-  flags: ClientFlags & { readonly versionId?: string },
-): Promise<void> {
+/** The folder that `get --recursive` fills. By default it is named as the remote one. */
+function targetFolderOf(path: string, given: string | undefined, flags: GetFlags): string {
+  if (flags.versionId !== undefined) throw badArgument('--version-id is for a single key');
+  if (given === '-')
+    throw badArgument('--recursive cannot write to standard output: name a folder');
+  const name = given ?? basename(path);
+  if (given !== undefined || isUsableName(name)) return name;
+  throw badArgument(`${path} does not end in a usable folder name: name the folder`);
+}
+
+async function get(path: string, given: string | undefined, flags: GetFlags): Promise<void> {
+  if (flags.recursive) {
+    const folder = targetFolderOf(path, given, flags);
+    return await withFolder(path, flags, (remote) => getFolder(remote, folder));
+  }
   const { bucket, key } = keyOf(path);
   const file = await targetOf(key, given);
   if (file === '-' && flags.json) throw badArgument('with --json, name a file for the bytes');
   await withStore(flags, async (store, signal) => {
     const bar = new ProgressBar('downloading');
-    const download = await store.get(bucket, key, {
+    const opening = store.get(bucket, key, {
       signal,
       versionId: flags.versionId,
       onProgress:
         file === '-' ? undefined : ({ bytes, totalBytes }) => bar.update(bytes, totalBytes),
+    });
+    const download = await opening.catch(async (error) => {
+      if (!isStoreError(error, 'NoSuchKey', 'NotAFile')) throw error;
+      if (!(await hasKeysBelow(store, bucket, key, signal))) throw error;
+      throw new StoreError(error.reason, `${path} is a folder: add --recursive`, { cause: error });
     });
     await save(download, file).finally(() => bar.end());
     const { size, etag, versionId } = download.info;
@@ -165,42 +218,14 @@ function entryText(entry: ListEntry): string {
 }
 
 function remove(path: string, flags: RecursiveFlags): Promise<void> {
-  const { bucket, key } = flags.recursive ? parseKeyPath(path) : keyOf(path);
+  if (flags.recursive) return withFolder(path, flags, removeFolder);
+  const { bucket, key } = keyOf(path);
   return withStore(flags, async (store, signal) => {
-    const deleted = flags.recursive
-      ? await removeTree(store, bucket, key, signal)
-      : Number(await store.delete(bucket, key, { signal }));
-    if (deleted === 0 && !flags.recursive) {
+    if (!(await store.delete(bucket, key, { signal }))) {
       throw new StoreError('NoSuchKey', `there is no key ${path}; for a prefix, add --recursive`);
     }
-    report(flags, { bucket, key, deleted }, `deleted ${deleted} ${deleted === 1 ? 'key' : 'keys'}`);
+    report(flags, { bucket, key, deleted: 1 }, 'deleted 1 key');
   });
-}
-
-/** Deletes `root` and all below it. A directory counts as one key. */
-async function removeTree(
-  store: ObjectStore,
-  bucket: string,
-  root: string,
-  signal: AbortSignal,
-): Promise<number> {
-  const hasDirectories = (await store.getBucket(bucket, { signal })).layout === 'directories';
-  let deleted = 0;
-  const batch: string[] = root === '' ? [] : [root];
-  const flush = async (): Promise<void> => {
-    const removals = batch
-      .splice(0)
-      .map((key) => store.delete(bucket, key, { recursive: true, signal }));
-    deleted += (await Promise.all(removals)).filter(Boolean).length;
-  };
-  await flush();
-  const prefix = root === '' || root.endsWith('/') ? root : `${root}/`;
-  const options = { prefix, delimiter: hasDirectories ? '/' : '', signal };
-  for await (const { key, isPrefix } of store.list(bucket, options)) {
-    if (batch.push(isPrefix ? key.slice(0, -1) : key) === PARALLEL_DELETES) await flush();
-  }
-  await flush();
-  return deleted;
 }
 
 function makeBucket(path: string, flags: ClientFlags & { layout: BucketLayout }): Promise<void> {

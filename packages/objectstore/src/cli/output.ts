@@ -8,6 +8,11 @@ export function printLine(text = ''): void {
   process.stdout.write(`${printable(text)}\n`);
 }
 
+/** Like `printLine`, on standard error. */
+export function printWarning(text: string): void {
+  process.stderr.write(`${printable(text)}\n`);
+}
+
 /** `printable` writes the escapes of JSON, so the line stays valid. */
 export function printJson(value: unknown): void {
   printLine(JSON.stringify(value));
