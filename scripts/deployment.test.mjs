@@ -8,11 +8,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
+import { isDeepStrictEqual } from 'node:util';
 import { Ajv } from 'ajv';
 import { createTlsIssuer, findFreePorts } from 'kontiki/testing';
 import { StoreCluster } from 'kontiki-objectstore/testing';
 import { parse, parseAllDocuments } from 'yaml';
 import { REPOSITORY } from './lib/files.mjs';
+import { manifestOf } from './lib/workspaces.mjs';
 
 const require = createRequire(import.meta.url);
 const read = (name) => readFileSync(join(REPOSITORY, 'deploy', name), 'utf8');
@@ -91,9 +93,11 @@ test('the compose file fits its schema, and its servers start', async (t) => {
   await assertStarts(t, services[0][1].command);
 });
 
-/** Checks the fields and types of a file's objects, and returns its StatefulSet's container. */
-function validContainer(t, name) {
-  const objects = parseAllDocuments(read(name)).map((document) => document.toJS());
+const objectsIn = (text) => parseAllDocuments(text).map((document) => document.toJS());
+const podOf = (objects) => objects.find(({ kind }) => kind === 'StatefulSet').spec.template.spec;
+
+/** Checks the fields and types of Kubernetes objects, and returns the StatefulSet's container. */
+function validContainer(t, objects) {
   const lines = objects.map((object, i) => {
     const { apiVersion, kind } = object;
     const type = `import('kubernetes-models/${apiVersion}/${kind}').I${kind}`;
@@ -110,11 +114,11 @@ function validContainer(t, name) {
     { encoding: 'utf8' },
   );
   assert.equal(status, 0, stdout);
-  return objects.find(({ kind }) => kind === 'StatefulSet').spec.template.spec.containers[0];
+  return podOf(objects).containers[0];
 }
 
 test('the Kubernetes objects have the fields and types of their kinds, and start', async (t) => {
-  const container = validContainer(t, 'kubernetes.yaml');
+  const container = validContainer(t, objectsIn(read('kubernetes.yaml')));
   const peers = container.env.find(({ name }) => name === 'PEERS').value;
   const values = { POD: 'kontiki-1', PEERS: peers };
   await assertStarts(
@@ -169,7 +173,107 @@ test("the object store's files are valid, and their nodes start", async (t) => {
     assert.ok(command.includes(`--address=${name}:9854`), name);
   }
   await assertStoreStarts(t, services.store1.command);
-  await assertStoreStarts(t, validContainer(t, 'objectstore/kubernetes.yaml').args);
+  const objects = objectsIn(read('objectstore/kubernetes.yaml'));
+  await assertStoreStarts(t, validContainer(t, objects).args);
   const unit = validUnit(t, 'objectstore/kontiki-objectstore.service');
   assert.match(unit, /^ExecStart=\S+ kontiki-objectstore start --dir=\S+ \$OPTIONS$/m);
+});
+
+const CHART = join(REPOSITORY, 'deploy/objectstore/chart');
+/** With HELM set, the tests fail instead of being skipped. */
+const HELM = process.env.HELM ?? 'helm';
+const withHelm = { skip: !process.env.HELM && spawnSync(HELM, ['version']).error && 'no helm' };
+
+/** Runs helm on the chart. Neither `lint` nor `template` contacts a cluster. */
+function helm(command, values = {}) {
+  const sets = Object.entries(values).map(([key, to]) => `--set-json=${key}=${JSON.stringify(to)}`);
+  return spawnSync(HELM, [...command, CHART, ...sets], { encoding: 'utf8' });
+}
+
+/** The objects of the release `store`. */
+function rendered(values) {
+  const lint = helm(['lint', '--strict'], values);
+  assert.equal(lint.status, 0, lint.stdout + lint.stderr);
+  const { status, stdout, stderr } = helm(['template', 'store'], values);
+  assert.equal(status, 0, stderr);
+  return objectsIn(stdout);
+}
+
+test("the chart has the object store's version", () => {
+  const { version, appVersion } = parse(read('objectstore/chart/Chart.yaml'));
+  const released = manifestOf(join(REPOSITORY, 'packages/objectstore')).version;
+  assert.deepEqual([version, appVersion], [released, released]);
+});
+
+test('by default the chart gives what kubernetes.yaml has, with other labels', withHelm, () => {
+  const specsOf = (text) =>
+    JSON.parse(text)
+      .map(({ kind, spec }) => ({ kind, spec }))
+      .sort((a, b) => a.kind.localeCompare(b.kind));
+  const labels = {
+    'app.kubernetes.io/name': 'kontiki-objectstore',
+    'app.kubernetes.io/instance': 'store',
+  };
+  const isLabels = (value) => isDeepStrictEqual(value, labels);
+  const fromChart = JSON.stringify(rendered(), (_, value) =>
+    isLabels(value) ? { app: 'objectstore' } : value,
+  )
+    // The chart spells out two defaults, and records the number of nodes.
+    .replace('"type":"ClusterIP",', '')
+    .replace(',"targetPort":"s3"', '')
+    .replace(',"annotations":{"kontiki-objectstore/nodes":"3"}', '');
+  const plain = JSON.stringify(objectsIn(read('objectstore/kubernetes.yaml')));
+  assert.deepEqual(specsOf(fromChart), specsOf(plain));
+});
+
+test("the chart's single node takes values and starts", withHelm, async (t) => {
+  const objects = rendered({
+    nodes: 1,
+    'secrets.masterKey': 'master',
+    buckets: ['uploads'],
+    extraArgs: ['--log-level=error'],
+    extraEnv: [{ name: 'TZ', value: 'UTC' }],
+    extraVolumes: [{ name: 'conf', configMap: { name: 'conf' } }],
+    extraVolumeMounts: [{ name: 'conf', mountPath: '/conf' }],
+    imagePullSecrets: [{ name: 'pull' }],
+    nodeSelector: { disk: 'ssd' },
+    tolerations: [{ key: 'storage', operator: 'Exists' }],
+    podAnnotations: { scrape: 'true' },
+    'storage.className': 'fast',
+  });
+  const { args, env, lifecycle } = validContainer(t, objects);
+  const hosts = ['--s3-host=0.0.0.0', '--metrics-host=0.0.0.0'];
+  assert.deepEqual(args, [
+    'start',
+    '--dir=/data',
+    ...hosts,
+    '--bucket=uploads',
+    '--log-level=error',
+  ]);
+  const secretKeyRef = { name: 'master', key: 'KONTIKI_MASTER_KEY' };
+  assert.deepEqual(env.slice(1), [
+    { name: 'KONTIKI_MASTER_KEY', valueFrom: { secretKeyRef } },
+    { name: 'TZ', value: 'UTC' },
+  ]);
+  // A single node is never safe to stop, so a gate would only delay each restart.
+  assert.equal(lifecycle, undefined);
+  const { volumes, nodeSelector } = podOf(objects);
+  assert.deepEqual([volumes.map(({ name }) => name), nodeSelector], [['conf'], { disk: 'ssd' }]);
+  await assertStoreStarts(t, args);
+});
+
+test('the chart drops TLS only when it is told to, and refuses bad values', withHelm, () => {
+  const pod = podOf(rendered({ insecure: true }));
+  assert.ok(pod.containers[0].args.includes('--insecure'));
+  assert.doesNotMatch(JSON.stringify(pod), /tls/);
+  for (const [values, message] of [
+    [{ 'secrets.tls': '' }, /three nodes need mutual TLS/],
+    [{ nodes: 2 }, /nodes/],
+    [{ 'secrets.masterkey': 'misspelt' }, /masterkey/],
+    [{ fullnameOverride: 'a.b' }, /cannot name the nodes/],
+  ]) {
+    const { status, stderr } = helm(['template', 'store'], values);
+    assert.equal(status, 1);
+    assert.match(stderr, message);
+  }
 });
