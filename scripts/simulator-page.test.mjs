@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { runPage } from './lib/page.mjs';
 
 test('the page about the simulator finds the bug that it plants, from its own text', async (t) => {
-  const output = await runPage(t, 'simulation.md', 'tickets.test.mjs');
+  const output = await runPage(t, 'testing.md', 'tickets.test.mjs');
   assert.match(output, /seed \d+: I-/);
   assert.match(output, /<- from \w+ \(sent [\d.]+\): write request \d+/);
   assert.doesNotMatch(output, /KontikiWarning/);

@@ -4,7 +4,7 @@
  *   node --enable-source-maps scripts/test-interop.mjs [FILE_FILTER ...] [--name PATTERN] [--write]
  *     [--results DIRECTORY]
  *
- * A whole run must show what docs/compatibility.md says; --write writes that page. --results
+ * A whole run must show what contributing/interop-results.md says; --write writes it. --results
  * keeps the results of each file that passes, and a whole run skips the files that it finds there.
  *
  * Without a JDK (17 or newer) or Maven there is nothing to run, which is said and is no failure; it
@@ -22,7 +22,7 @@ import { prepareJavaPeers, RATIS_VERSIONS } from './lib/java-peers.mjs';
 import { KeptResults } from './lib/kept-results.mjs';
 import suiteLines from './lib/suite-reporter.mjs';
 
-const PAGE = join(REPOSITORY, 'docs', 'compatibility.md');
+const PAGE = join(REPOSITORY, 'contributing', 'interop-results.md');
 /** What takes longer hangs. Node 20 counts this for a whole file, later versions for each test. */
 const TEST_TIMEOUT_MS = 2_400_000;
 /** More than there are processors: much of the time goes in waiting for leaders. */

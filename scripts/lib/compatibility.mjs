@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 
-const HEAD = `# Compatibility with Apache Ratis
+const HEAD = `# Results of the tests against Apache Ratis
 
 The results of \`npm run test:interop\`, which tests Kontiki against running servers and clients of
 Ratis 3.3.0 (\`java\`) and 3.2.1 (\`java-3.2.1\`), and against the examples of Ratis 3.1.3. Each
 column is one tested combination of implementations and settings. Other combinations and releases of
 Ratis are not tested, nor are the cells that say so. See also the
-[differences from Ratis](divergence.md).
+[differences from Ratis](../docs/divergence.md).
 
 \`npm run test:interop -- --write\` generates this page. A full run fails if its results differ.
 `;

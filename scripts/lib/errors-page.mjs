@@ -22,6 +22,26 @@ across versions. Check the code, or the class with \`instanceof\`, never the mes
 \`cause\` holds the underlying error, such as a system error. A cause can have its own code.
 `;
 
+const OTHER_PACKAGES = `## Object store and console errors
+
+The object store has one class, \`StoreError\`, whose \`reason\` names the cause. Test it with
+\`isStoreError(error, 'NoSuchKey')\`. The code is \`KONTIKI_STORE_\` and the reason in upper case,
+such as \`KONTIKI_STORE_NO_SUCH_KEY\`. Most reasons, such as \`BucketNotEmpty\`, say what is wrong
+with the request. These do not:
+
+- \`Unavailable\`: the cluster did not reply in time, and a write may or may not have taken effect.
+  Retry. If it persists, run \`kontiki-objectstore status\`.
+- \`ClusterFull\`: the disks have no space for the data. Delete objects, or add a disk or a node.
+- \`Corrupt\`: stored bytes fail their checksum. Run \`kontiki-objectstore fsck\`, and follow the
+  [runbook](objectstore/runbook.md).
+- \`UnsupportedFormat\`: this release does not know the data's format. Run the release that wrote
+  it, or a newer one.
+- \`WrongCluster\`: a node or a disk belongs to another cluster. Correct its address or directory.
+- \`Internal\`: the store failed in a way that it does not expect. Report it with the node's log.
+
+S3 clients get Amazon's error codes instead. The console's \`ConsoleError\` has a \`reason\` too.
+`;
+
 const GROUP_INTRODUCTION = `\
 These errors have their Ratis names and are sent between servers and clients, Kontiki or Ratis. All
 extend \`RaftException\`; \`javaClass\` is the name on the wire. Clients retry some of them
@@ -129,13 +149,12 @@ export function pageOf(errors) {
   return [INTRODUCTION, ...texts].join('\n');
 }
 
-/** The page of all errors of the library. */
+/** The page of all errors of the library, with a section on those of the other packages. */
 export function errorsPage(root) {
   const folder = join(root, SOURCES);
   const paths = listFiles(folder).filter(
     (path) => path.endsWith('.ts') && !/\.(test|test-support)\.ts$/.test(path),
   );
-  return pageOf(
-    errorClasses(paths.map((path) => [path, readFileSync(join(folder, path), 'utf8')])),
-  );
+  const sources = paths.map((path) => [path, readFileSync(join(folder, path), 'utf8')]);
+  return `${pageOf(errorClasses(sources))}\n${OTHER_PACKAGES}`;
 }

@@ -41,7 +41,11 @@ export {
   type WriteOptions,
 } from './client/index.js';
 export { AssertionFailedError, InvalidArgumentError, KontikiError } from './common/errors.js';
-export { type Loan, loanOf } from './common/loans.js';
+export {
+  type Loan,
+  /** @deprecated Only Kontiki's own packages need it. */
+  loanOf,
+} from './common/loans.js';
 export {
   LOG_LEVELS,
   type Logger,
@@ -49,7 +53,11 @@ export {
   NULL_LOGGER,
   withPrefix,
 } from './common/logger.js';
-export { printable, printableLines } from './common/printable.js';
+export {
+  /** @deprecated Only Kontiki's own packages need it. */
+  printable,
+  printableLines,
+} from './common/printable.js';
 export type { Clock, Random, Runtime, Timer, Timers } from './common/runtime.js';
 export type { SpanContext, TraceSpan, Tracing } from './common/tracing.js';
 export { ConfigurationError, ConfigurationFileError } from './config/errors.js';
@@ -230,7 +238,10 @@ export type { MemoryChannel } from './rpc/memory/channel.js';
 export { MemoryNetwork, MemoryTransport } from './rpc/memory/index.js';
 export type { MemoryServer } from './rpc/memory/server.js';
 export type { MemoryTransportOptions } from './rpc/memory/transport.js';
-export { MessagePool } from './rpc/message-pool.js';
+export {
+  /** @deprecated Only Kontiki's own packages need it. */
+  MessagePool,
+} from './rpc/message-pool.js';
 export type { Accepting as AcceptMode } from './rpc/threads/accepting.js';
 export { ThreadedTransport, type ThreadedTransportOptions } from './rpc/threads/index.js';
 export type {

@@ -4,12 +4,15 @@
  *
  * @module kontiki/internal
  */
+export { type Loan, loanOf } from '../common/loans.js';
+export { printable } from '../common/printable.js';
 export { Histogram, type HistogramSnapshot } from '../metrics/histogram.js';
 export {
   createStateMachineEntry,
   decodeAppendEntriesRequest,
   encodeAppendEntriesRequest,
 } from '../proto/wire/index.js';
+export { MessagePool } from '../rpc/message-pool.js';
 export { loadHttpsIdentity } from '../rpc/tls/https.js';
 export {
   OK_STATUS,

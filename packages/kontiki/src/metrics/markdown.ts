@@ -6,7 +6,7 @@ const INTRODUCTION = `# Metrics, health checks and tracing
 
 <!-- Generated from the definitions of the metrics by \`npm run generate\`; do not edit. -->
 
-Metrics are always on and add less than 2 % to the cost of a write (\`npm run bench -- metrics\`).
+Metrics are always on, at a [small cost](performance.md#typed-state-machines-and-metrics).
 In programs, metrics have their Apache Ratis names. Exported names are derived from those: snake
 case, seconds and bytes, and \`_total\` for counters. A part of a name in angle brackets becomes a
 label. All metrics of a group have the labels \`server\` and \`group\`.
@@ -32,6 +32,14 @@ A server that is not ready still takes part in elections, so the service through
 each other must also list unready servers (Kubernetes: \`publishNotReadyAddresses: true\`).
 Without a quorum no member is ready, and restarting one does not help, so use only \`/livez\` for
 liveness probes.
+
+## The object store
+
+A node of the object store serves the same three paths on its \`--metrics-port\`, 9860 by default.
+It reports the Raft metrics of this page with the label \`store_role\`, and its own, each with a
+help text, as \`objectstore_ROLE_*\`. The leader of the OM also reports what \`status\` finds, as
+\`objectstore_cluster_*\`. [Operations](objectstore/operations.md#watching) says when a node is
+ready, and \`deploy/objectstore/\` has alert rules and a dashboard.
 
 ## Reading metrics in a program
 

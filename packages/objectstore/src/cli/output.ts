@@ -1,4 +1,4 @@
-import { printable } from 'kontiki';
+import { printable } from 'kontiki/internal';
 import { sizeText } from '../model/text.js';
 
 export { sizeText };
