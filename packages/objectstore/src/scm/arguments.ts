@@ -60,6 +60,10 @@ const replica = v.object({
   diskId: v.optional(text),
 });
 
+/** A page has a thousand, and a schema for each would cost a tenth of a new leader's time. */
+const areNames = (names: unknown): boolean =>
+  Array.isArray(names) && names.every((name) => typeof name === 'string' && name.length <= 1024);
+
 const heartbeat = v.object({
   node: v.object({ id: uuid, address }),
   level: v.optional(count),
@@ -77,7 +81,7 @@ const heartbeat = v.object({
     4096,
   ),
   replicas: v.array(replica),
-  packed: v.optional(v.object({ names: v.array(text), numbers: v.custom(Array.isArray) })),
+  packed: v.optional(v.object({ names: v.custom(areNames), numbers: v.custom(Array.isArray) })),
   isFullReport: v.boolean(),
   page: v.optional(v.object({ reportId: count, index: count, isLast: v.boolean() })),
   removedContainerIds: v.array(containerId),

@@ -76,6 +76,16 @@ test('a full cluster that gets one new node takes uploads again', () => {
   assert.ok(cluster.write());
 });
 
+test('what does not fit on its other disks leaves a node that empties a disk', () => {
+  const cluster = filled([...THREE, undefined, undefined]);
+  const node = cluster.nodes[0]!;
+  assert.ok(blocksOn(node) > 40);
+  Object.assign(node, { isEmptying: true, capacityBytes: 30 * BLOCK_BYTES });
+  cluster.run(90_000);
+  cluster.assertSettled();
+  assert.ok(blocksOn(node) < 30, `${blocksOn(node)} blocks`);
+});
+
 test('the balancer keeps to its rate', () => {
   const cluster = filled(THREE, 3, { balanceBytesPerSecond: BLOCK_BYTES / 2 });
   const node = add(cluster);

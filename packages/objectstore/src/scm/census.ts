@@ -41,17 +41,27 @@ const ROOMIEST_NODES = 8;
 const SAMPLED_NODES = 16;
 
 export function takeCensus(view: ClusterView): Census {
-  const nodes = [...view.nodes.values()];
-  const inService = nodes.filter(isInService);
-  const usable = inService.filter((node) => isLive(node) && !isFull(view, node));
-  const unpaused = usable.filter((node) => !isPaused(node));
+  const [usable, paused, unreported]: [NodeState[], NodeState[], NodeState[]] = [[], [], []];
+  const zones = new Set<string>();
+  let [inServiceCount, zonedCount, liveCount] = [0, 0, 0];
+  for (const node of view.nodes.values()) {
+    if (isLive(node)) liveCount++;
+    else if (hasYetToReport(node)) unreported.push(node);
+    if (isPaused(node)) paused.push(node);
+    if (!isInService(node)) continue;
+    inServiceCount++;
+    if (isLive(node) && !isFull(view, node)) usable.push(node);
+    if (node.row.zone === undefined) continue;
+    zonedCount++;
+    zones.add(node.row.zone);
+  }
+  const unpaused = paused.length === 0 ? usable : usable.filter((node) => !isPaused(node));
   const canSparePaused = unpaused.length >= view.replicas;
   const eligible = canSparePaused ? unpaused : usable;
-  const zoned = inService.filter(({ row }) => row.zone !== undefined);
-  let byZone: Map<string, NodeState[]> | undefined;
   const weightOf = (node: NodeState): number =>
     2 * Number(isInService(node)) + Number(isHealthy(node));
-  const unreported = nodes.filter(hasYetToReport).sort((a, b) => weightOf(b) - weightOf(a));
+  unreported.sort((a, b) => weightOf(b) - weightOf(a));
+  let byZone: Map<string, NodeState[]> | undefined;
   let roomiest: NodeState[] | undefined;
   return {
     eligible,
@@ -59,17 +69,17 @@ export function takeCensus(view: ClusterView): Census {
       byZone ??= groupByZone(eligible);
       return byZone;
     },
-    zoneCount: new Set(zoned.map(zoneOf)).size,
-    isEveryNodeZoned: zoned.length === inService.length,
+    zoneCount: zones.size,
+    isEveryNodeZoned: zonedCount === inServiceCount,
     canSparePaused,
-    paused: nodes.filter(isPaused),
+    paused,
     get roomiest() {
       roomiest ??= eligible.toSorted((a, b) => b.freeBytes - a.freeBytes).slice(0, ROOMIEST_NODES);
       return roomiest;
     },
     unreported,
-    inServiceCount: inService.length,
-    isEveryNodeLive: nodes.every(isLive),
+    inServiceCount,
+    isEveryNodeLive: liveCount === view.nodes.size,
     awaitsReports: unreported.some(({ liveness }) => liveness === 'responsive'),
   };
 }

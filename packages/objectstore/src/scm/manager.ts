@@ -26,9 +26,17 @@ type Args<Name extends keyof ScmApi> = ArgsOf<ScmApi, Name>;
 type Result<Name extends keyof ScmApi> = ResultOf<ScmApi, Name>;
 
 const REVIEWS_PER_CALL = 128;
+/**
+ * The heartbeats of all nodes share this many. If they took longer than their interval, nodes would
+ * seem silent, which would cause more reviews, and the SCM would never catch up.
+ */
+const REVIEWS_PER_ROUND = 2048;
 const REVIEWS_PER_TICK = 256;
-/** A placement looks at every node and pipeline. Each call pays for so many of them. */
-const PLACEMENT_CREDIT_PER_CALL = 64;
+/**
+ * A placement looks at every node and pipeline. Up to this many, any call may make one. The larger
+ * a cluster is beyond that, the more calls come between, and the more it is left to the ticks.
+ */
+const FEW_TO_PLACE = 64;
 /** The time between heartbeats while writers wait for a pipeline. */
 const HURRIED_HEARTBEAT_MS = 100;
 /** The time between ticks while reviews are overdue. */
@@ -52,7 +60,7 @@ export class Manager implements ScmApi {
   readonly #balancer: Balancer;
   #clockMs: number;
   #placedAtMs = Number.NEGATIVE_INFINITY;
-  #placementCredit = 0;
+  #callsSincePlacement = 0;
 
   constructor(rows: StoredRows, options: ManagerOptions) {
     this.cluster = new Cluster(rows, options);
@@ -77,7 +85,7 @@ export class Manager implements ScmApi {
     // Hurried ticks only work off reviews.
     if (cluster.nowMs - this.#placedAtMs >= heartbeatMs / 2) {
       this.#placedAtMs = cluster.nowMs;
-      this.#placementCredit = Number.POSITIVE_INFINITY;
+      this.#callsSincePlacement = Number.POSITIVE_INFINITY;
       cluster.needsPlacement = true;
       cluster.forgetCensus();
       expireMaintenance(cluster);
@@ -111,7 +119,8 @@ export class Manager implements ScmApi {
       const intervalMs = isItsTurn ? 1 : settings.heartbeatMs;
       return { ...always, needsFullReport, commands: [], intervalMs, isCatchingUp: true };
     }
-    this.#maintain(REVIEWS_PER_CALL, node);
+    const share = Math.ceil(REVIEWS_PER_ROUND / cluster.nodes.size);
+    this.#maintain(Math.min(REVIEWS_PER_CALL, share), node);
     const commands = [...pipelineCommands(cluster, node), ...this.#replication.commandsFor(node)];
     const isStarting =
       cluster.pipelineCounts.open === 0 && cluster.nowMs < 2 * settings.silentAfterMs;
@@ -263,12 +272,10 @@ export class Manager implements ScmApi {
     const { cluster } = this;
     this.#registry.checkLiveness();
     if (reporter !== undefined) advancePipelinesOf(cluster, reporter);
-    this.#placementCredit += PLACEMENT_CREDIT_PER_CALL;
-    if (
-      cluster.needsPlacement &&
-      this.#placementCredit >= cluster.nodes.size + cluster.pipelines.size
-    ) {
-      this.#placementCredit = 0;
+    const size = (cluster.nodes.size + cluster.pipelines.size) / FEW_TO_PLACE;
+    this.#callsSincePlacement++;
+    if (cluster.needsPlacement && this.#callsSincePlacement >= size ** 2) {
+      this.#callsSincePlacement = 0;
       maintainPipelines(cluster);
     }
     openContainers(cluster);

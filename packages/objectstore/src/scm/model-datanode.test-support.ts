@@ -43,6 +43,8 @@ export class ModelDatanode {
   isUp = true;
   zone: string | undefined;
   capacityBytes = 1e9;
+  /** All its data is on a second disk, which is being emptied. */
+  isEmptying = false;
   nextHeartbeatMs = 0;
   #starts = 0;
   #needsFullReport = true;
@@ -77,7 +79,19 @@ export class ModelDatanode {
       level: 2,
       ...(this.zone !== undefined && { zone: this.zone }),
       startId: String(this.#starts),
-      disks: [{ id: 'disk', path: '/disk', capacityBytes, usedBytes, freeBytes }],
+      disks: this.isEmptying
+        ? [
+            { id: 'disk', path: '/disk', capacityBytes, usedBytes: 0, freeBytes: capacityBytes },
+            {
+              id: 'old',
+              path: '/old',
+              capacityBytes: 1e9,
+              usedBytes,
+              freeBytes: 1e9,
+              isEmptying: true,
+            },
+          ]
+        : [{ id: 'disk', path: '/disk', capacityBytes, usedBytes, freeBytes }],
       pipelines: [...this.groups].map(([id, { isLeader }]) => ({ id, isLeader })),
       replicas: reports.filter(
         ({ containerId }) => this.#needsFullReport || this.#answered.get(containerId) === '',

@@ -64,9 +64,9 @@ function weaknessOf(view: ClusterView, pipeline: PipelineState): string | undefi
   const size = pipeline.row.members.length;
   if (size > view.replicas) return 'the replica count was lowered';
   if (size < view.replicas && size < eligibleNodes(view).length) return 'more nodes are available';
-  const zones = view.census.zoneCount === 0 ? 0 : Math.min(size, view.census.eligibleByZone.size);
-  if (countZones(membersOf(view, pipeline)) < zones) return 'more zones are available';
-  return undefined;
+  if (view.census.zoneCount === 0) return undefined;
+  const zones = Math.min(size, view.census.eligibleByZone.size);
+  return countZones(membersOf(view, pipeline)) < zones ? 'more zones are available' : undefined;
 }
 
 /** The pipelines that take writes or soon will, and need no replacement. */

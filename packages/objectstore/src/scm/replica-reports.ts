@@ -36,7 +36,7 @@ export class ReplicaReports {
    */
   receive(node: NodeState, heartbeat: Heartbeat): boolean {
     const { page, isFullReport, packed, replicas } = heartbeat;
-    const reports = packed === undefined ? replicas : [...unpackReplicas(packed), ...replicas];
+    const reports = packed === undefined ? replicas : unpackReplicas(packed).concat(replicas);
     if (isFullReport || page?.index === 0) {
       node.replicas.doubtAll();
       node.unconfirmedForeign = new Set(node.foreign);

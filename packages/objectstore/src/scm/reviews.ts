@@ -23,6 +23,8 @@ export class Reviews {
   readonly #view: ClusterView;
   /** A new leader reviews its containers once, when the nodes have reported, and not per report. */
   #isCollecting = true;
+  /** The fewest nodes that had yet to report, and since when. */
+  #progress = { count: Number.POSITIVE_INFINITY, atMs: 0 };
   #isAllDue = true;
   #isUnsettledDue = false;
   readonly #nodes = new Set<NodeState>();
@@ -92,9 +94,17 @@ export class Reviews {
     }
   }
 
+  /** A large cluster may take long to report. Only a node that never finishes is not waited for. */
+  #expectsReports(): boolean {
+    const { census, nowMs, settings } = this.#view;
+    const count = census.unreported.length;
+    if (count < this.#progress.count) this.#progress = { count, atMs: nowMs };
+    return census.awaitsReports && nowMs - this.#progress.atMs < settings.deadAfterMs;
+  }
+
   #nextPass(): { kind: 'all' | 'unsettled' | 'node'; ids: Iterator<number> } | undefined {
     const { containers, nowMs, settings } = this.#view;
-    this.#isCollecting &&= this.#view.census.awaitsReports && nowMs < settings.deadAfterMs;
+    this.#isCollecting &&= this.#expectsReports();
     if (this.#isAllDue && !this.#isCollecting) {
       this.#isAllDue = false;
       this.#isUnsettledDue = false;

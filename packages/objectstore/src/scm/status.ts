@@ -59,7 +59,9 @@ export function statusOf(cluster: Cluster): StorageStatus {
     pendingDeletions: pending,
     ...(cluster.row.isFrozen && { isFrozen: true }),
     pendingAudits: pendingAudits(cluster),
-    findings: findings.sort((a, b) => a.severity.localeCompare(b.severity, 'en')),
+    findings: findings.sort(
+      (a, b) => Number(b.severity === 'error') - Number(a.severity === 'error'),
+    ),
   };
 }
 

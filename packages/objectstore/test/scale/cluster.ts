@@ -7,7 +7,7 @@ import { NULL_LOGGER } from 'kontiki';
 import { SeededRandom } from 'kontiki/testing';
 import { PARSERS } from '#src/scm/arguments.js';
 import { Manager } from '#src/scm/manager.js';
-import type { ContainerRow, PipelineRow } from '#src/scm/rows.js';
+import type { PipelineRow } from '#src/scm/rows.js';
 import { resolveSettings } from '#src/scm/settings.js';
 import { CONTAINER_BYTES, SimulatedDatanode, uuidOf, type World } from './datanode.js';
 
@@ -16,7 +16,7 @@ const FIRST_ID = 2 ** 33;
 const CONTAINERS_PER_ORIGIN = 500;
 const LOAD_PAGE_ROWS = 2048;
 /** Shorter than the default, since nothing but idle heartbeats happens meanwhile. */
-export const DEAD_AFTER_MS = 90_000;
+export const DEAD_AFTER_MS = 40_000;
 
 function cpuMs(): number {
   const { user, system } = process.cpuUsage();
@@ -83,7 +83,7 @@ export class ScaleCluster implements World {
     for (let from = 0; from < this.count; from += LOAD_PAGE_ROWS) {
       const length = Math.min(LOAD_PAGE_ROWS, this.count - from);
       const texts = this.#watch(() =>
-        Array.from({ length }, (_, n) => JSON.stringify(this.#rowOf(FIRST_ID + from + n))),
+        Array.from({ length }, (_, n) => this.#rowText(FIRST_ID + from + n)),
       );
       this.step(() => {
         this.scm.load({ containers: texts.map((text) => JSON.parse(text)), tombstones: [] });
@@ -122,13 +122,12 @@ export class ScaleCluster implements World {
 
   /** One uninterrupted piece of the SCM's work, with the encoding of what it logs. */
   step<Result>(work: () => Result): Result {
-    const beforeMs = cpuMs();
-    const result = this.#watch(() => {
-      const value = work();
-      JSON.stringify(this.scm?.cluster.takeChanges());
-      return value;
-    });
+    const [startMs, beforeMs] = [performance.now(), cpuMs()];
+    const result = work();
+    JSON.stringify(this.scm?.cluster.takeChanges());
     const spentMs = cpuMs() - beforeMs;
+    const stepMs = Math.min(spentMs, performance.now() - startMs);
+    this.longestStepMs = Math.max(this.longestStepMs, stepMs);
     this.cpuMs += spentMs;
     this.nowMs += spentMs;
     return result;
@@ -149,8 +148,10 @@ export class ScaleCluster implements World {
   }
 
   #beat(node: SimulatedDatanode): void {
-    const heartbeat = this.#watch(() => node.heartbeat());
-    const request = this.#watch(() => JSON.stringify(heartbeat));
+    const [heartbeat, request] = this.#watch(() => {
+      const next = node.heartbeat();
+      return [next, JSON.stringify(next)] as const;
+    });
     const reply = this.step(() =>
       JSON.stringify(this.scm.heartbeat(PARSERS.heartbeat(JSON.parse(request)))),
     );
@@ -162,10 +163,18 @@ export class ScaleCluster implements World {
     this.#due.set(atMs, [...(this.#due.get(atMs) ?? []), one]);
   }
 
-  #rowOf(id: number): ContainerRow {
-    const pipelineId = this.originOf(id);
-    const deletions = { droppedDeletion: 0, lastDeletion: 0, pendingBlocks: 0 };
-    return { id, state: 'closed', pipelineId, memberCount: 3, ...deletions };
+  /** A `ContainerRow`, as the database stores it. */
+  #rowText(id: number): string {
+    const rest = '"memberCount":3,"droppedDeletion":0,"lastDeletion":0,"pendingBlocks":0';
+    return [
+      '{"id":',
+      id,
+      ',"state":"closed","pipelineId":"',
+      this.originOf(id),
+      '",',
+      rest,
+      '}',
+    ].join('');
   }
 
   #createManager(): Manager {

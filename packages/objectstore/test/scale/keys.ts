@@ -54,6 +54,7 @@ async function load(node: NodeProcess, from: number, to: number): Promise<void> 
       tx.put(COUNTERS, '', { ...counters, lastId: counters.lastId + count });
     });
     await database.capacity();
+    if ((start - from) % 1e6 === 0) console.error(`loading the keys from ${start}`);
   }
   // There is one bucket, so each row of usage counts all keys.
   const usages = await database.read((reader) => reader.scan(USAGE).take(10));

@@ -27,22 +27,29 @@ export interface ScaleResult {
 
 const HOUR_MS = 3_600_000;
 
-export function measureScale(nodes: number, replicasPerNode: number, idleMs: number): ScaleResult {
+export function measureScale(
+  nodes: number,
+  replicasPerNode: number,
+  idleMs: number,
+  onPhase: (name: string, phase: Phase) => void = () => undefined,
+): ScaleResult {
   const world = new ScaleCluster(nodes, replicasPerNode);
   const { scm } = world;
   const { cluster } = scm;
-  const phase = (work: () => void): Phase => {
+  const phase = (name: string, work: () => void): Phase => {
     const { cpuMs, nowMs } = world;
     world.events.clear();
     world.longestStepMs = 0;
     work();
-    return {
+    const result = {
       cpuMs: world.cpuMs - cpuMs,
       elapsedMs: world.nowMs - nowMs,
       longestStepMs: world.longestStepMs,
       reviews: world.events.get('reviews') ?? 0,
       copies: world.events.get('syncsStarted') ?? 0,
     };
+    onPhase(name, result);
+    return result;
   };
   const runFor = (durationMs: number): void => {
     const endMs = world.nowMs + durationMs;
@@ -51,13 +58,13 @@ export function measureScale(nodes: number, replicasPerNode: number, idleMs: num
   const isHealthy = (): boolean =>
     cluster.reviews.isCurrent && cluster.totals.healthy === cluster.containers.size;
 
-  const newLeader = phase(() => {
+  const newLeader = phase('new leader', () => {
     world.load();
     world.runUntil(() => isHealthy() && cluster.census.isEveryNodeLive, HOUR_MS);
   });
   runFor(2000);
-  const idle = phase(() => runFor(idleMs));
-  const queries = phase(() => {
+  const idle = phase('idle', () => runFor(idleMs));
+  const queries = phase('queries', () => {
     const { findings } = JSON.parse(world.step(() => JSON.stringify(scm.getStatus())));
     const { reasons } = world.step(() => scm.checkStop({}));
     if (findings.length + reasons.length > 0) throw new Error(JSON.stringify([findings, reasons]));
@@ -65,12 +72,12 @@ export function measureScale(nodes: number, replicasPerNode: number, idleMs: num
     world.step(() => JSON.stringify(scm.listContainers({ after, limit: 1000 })));
     world.step(() => JSON.stringify(scm.writableContainers({})));
   });
-  const deadNode = phase(() => {
+  const deadNode = phase('dead node', () => {
     world.nodes[0]!.isUp = false;
     runFor(DEAD_AFTER_MS);
     world.runUntil(isHealthy, HOUR_MS);
   });
-  const newNode = phase(() => {
+  const newNode = phase('new node', () => {
     world.addNode();
     runFor(idleMs);
   });
