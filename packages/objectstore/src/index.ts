@@ -8,6 +8,8 @@ export type { Credentials } from './client/access-keys.js';
 export { type AccessKeyInfo, type AccessKeyOptions, ClusterAdmin } from './client/admin.js';
 export type { DiskBackupReport } from './client/backup.js';
 export type { ByteSource } from './client/data-access.js';
+export type { Declarations, DeclaredBucket, DeclaredKey } from './client/declarations.js';
+export type { AccessExplanation, AccessQuestion } from './client/explain.js';
 export type { FsckOptions, FsckProblem, FsckReport } from './client/fsck.js';
 export type { LossOutcome } from './client/losses.js';
 export type { LostKey } from './client/lost-keys.js';
@@ -22,7 +24,9 @@ export type {
   Progress,
   PutOptions,
   RenameOptions,
+  UpdateBucketOptions,
   VersionOptions,
+  WatchOptions,
 } from './client/object-options.js';
 export { type Download, type ListEntry, ObjectStore } from './client/object-store.js';
 export type { RepairOptions, RepairPlan, RepairReport } from './client/repair.js';
@@ -33,6 +37,7 @@ export type { StopCheck } from './client/stop-check.js';
 export type { DatanodeSettings } from './datanode/index.js';
 export type { BlockId, BlockRef, NodeRef, Pipeline } from './model/blocks.js';
 export { type ErrorDetails, isStoreError, type Reason, StoreError } from './model/errors.js';
+export type { BucketEvent, EventName } from './model/events.js';
 export type {
   AccessKey,
   BucketInfo,
@@ -41,14 +46,20 @@ export type {
   ChecksumAlgorithm,
   ChecksumType,
   CorsRule,
+  Grant,
   KeyAttributes,
   KeyInfo,
   KeySummary,
   LifecycleRule,
+  NotificationRule,
   ObjectChecksum,
+  ObjectLock,
   Pairs,
   PartInfo,
+  Permission,
+  PublicAccessBlock,
   Quota,
+  RetentionMode,
   VolumeInfo,
 } from './model/namespace.js';
 export {
@@ -75,6 +86,7 @@ export type { OzoneSettings } from './ozone/settings.js';
 export type { GroupMembers, MemberState } from './rpc/group-api.js';
 export type { RoleName, ScrubResult, ScrubStatus } from './rpc/node-api.js';
 export type { OmStatistics, Written } from './rpc/om-api.js';
+export type { Webhook, WebhookStatus } from './rpc/protection-api.js';
 export type {
   BalancerStatus,
   DiskReport,

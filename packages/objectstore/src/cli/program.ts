@@ -3,6 +3,7 @@ import { Command, CommanderError } from 'commander';
 import { ConfigurationError, ConfigurationFileError } from 'kontiki';
 import { CliError, ExitCode, lineOf } from 'kontiki/cli';
 import { isStoreError } from '../model/errors.js';
+import { addAccessCommands } from './access-commands.js';
 import { addAdminCommands } from './admin-commands.js';
 import { refuseEmptyValues } from './arguments.js';
 import { addBackupCommand } from './backup-command.js';
@@ -34,6 +35,7 @@ function createProgram(): Command {
   addBackupCommand(program);
   addRestoreCommands(program);
   addKeyCommands(program);
+  addAccessCommands(program);
   addAdminCommands(program);
   return program;
 }

@@ -12,12 +12,13 @@ import type { NodeOptions } from '../node/options.js';
 import { type StoreNode, startNode } from '../node/store-node.js';
 import { openAccessLog } from './access-log.js';
 import { printJson, printLine, printTable } from './output.js';
-import { httpsOf, nodeOptionsOf, type StartFlags } from './start-options.js';
+import { declarationsOf, httpsOf, nodeOptionsOf, type StartFlags } from './start-options.js';
 
 /** Runs a node until a signal stops it, or it fails. */
 export async function runNode(flags: StartFlags, defaultDirectory: string): Promise<void> {
   const logger = createConsoleLogger({ level: flags.logLevel, stream: process.stderr });
-  const options = nodeOptionsOf(flags, defaultDirectory, logger);
+  const declarations = await declarationsOf(flags, logger);
+  const options = { ...nodeOptionsOf(flags, defaultDirectory, logger), declarations };
   const controller = new AbortController();
   const { signal } = controller;
   const isStopped = new Promise<undefined>((done) => {
@@ -85,7 +86,7 @@ function printWelcome(node: StoreNode, options: NodeOptions): void {
   const hint =
     options.accessKey === undefined
       ? `run: kontiki-objectstore key show ${accessKey?.id} --node ${address}`
-      : 'that of KONTIKI_SECRET_KEY';
+      : `that of ${secretVariable()}`;
   const rows = [
     ['  S3 endpoint', s3Endpoint],
     ['  Console', node.consoleUrl],
@@ -103,7 +104,7 @@ function printWelcome(node: StoreNode, options: NodeOptions): void {
   if (s3Endpoint === undefined || accessKey === undefined) return;
   const words = ['kontiki-objectstore', 'key', 'show', accessKey.id, '--node', address];
   const show = words.map(shellWord).join(' ');
-  const secretWord = secret === undefined ? '"$KONTIKI_SECRET_KEY"' : shellWord(secret);
+  const secretWord = secret === undefined ? `"$${secretVariable()}"` : shellWord(secret);
   const variables =
     secret === undefined && options.accessKey === undefined
       ? `$(${show})`
@@ -113,6 +114,11 @@ function printWelcome(node: StoreNode, options: NodeOptions): void {
   printLine('Try it:');
   printLine(`  export ${variables} AWS_DEFAULT_REGION=us-east-1`);
   printLine(`  aws --endpoint-url ${shellWord(s3Endpoint)} ${command}`);
+}
+
+function secretVariable(): string {
+  const names = ['KONTIKI_SECRET_KEY', 'MINIO_ROOT_PASSWORD', 'MINIO_SECRET_KEY'];
+  return names.find((name) => process.env[name]) ?? 'MINIO_ROOT_PASSWORD';
 }
 
 function shellWord(text: string): string {

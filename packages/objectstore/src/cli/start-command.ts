@@ -1,12 +1,14 @@
 import { type Command, Option } from 'commander';
 import { LOG_LEVELS } from 'kontiki';
 import { addTlsOptions, integer, list, pairs, port, repeated } from './arguments.js';
+import { addServerCommand } from './minio-environment.js';
 import type { StartFlags } from './start-options.js';
 
 const DEFAULT_DIRECTORY = 'objectstore-data';
 
 const ENVIRONMENT_HELP = `
-KONTIKI_ACCESS_KEY and KONTIKI_SECRET_KEY preset the administrator's access key.`;
+KONTIKI_ACCESS_KEY and KONTIKI_SECRET_KEY preset the administrator's access key, as do
+MINIO_ROOT_USER and MINIO_ROOT_PASSWORD. KONTIKI_MASTER_KEY stands for --master-key-file.`;
 
 export function addStartCommand(program: Command): void {
   const command = program
@@ -16,6 +18,12 @@ export function addStartCommand(program: Command): void {
     .option('--disk <directory>', 'a directory for blocks, one for each disk; repeatable', repeated)
     .option('--zone <name>', 'the rack or site of the node; replicas are spread over zones')
     .option('--bucket <names>', 'create these buckets if they are missing', list)
+    .option('--declare <file>', 'create or update the keys, buckets and webhooks of this file')
+    .option('--master-key-file <file>', 'the keys for encryption at rest, the current one first')
+    .option('--master-key-lost', 'start without the master key, and without what it protects')
+    .option('--trusted-proxies <networks>', 'believe X-Forwarded-For and -Proto from these', list)
+    .option('--allowed-origins <origins>', 'CORS for the buckets without rules; * is any', list)
+    .option('--allow-anonymous-writes', 'let policies and ACLs allow writes without credentials')
     .option('--s3-host <host>', 'the interface for S3 (default: 127.0.0.1)')
     .option('--s3-port <port>', 'the port for S3 (default: 9878)', port)
     .option('--s3-domain <domains>', 'domains below which host names are buckets', list)
@@ -57,4 +65,5 @@ export function addStartCommand(program: Command): void {
       await runNode(flags, DEFAULT_DIRECTORY);
     });
   addTlsOptions(command);
+  addServerCommand(program, integer(1, 65_529));
 }

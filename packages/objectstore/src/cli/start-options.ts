@@ -3,15 +3,30 @@ import { readFileSync } from 'node:fs';
 import { type Logger, type LogLevel, readConfigurationFile } from 'kontiki';
 import { badArgument, CliError, ExitCode, lineOf, type TlsFiles, tlsOf } from 'kontiki/cli';
 import type { Credentials } from '../client/access-keys.js';
+import { checkDeclarations, type Declarations } from '../client/declarations.js';
 import type { HttpsOptions, NodeOptions, OzoneOptions } from '../node/options.js';
 import { directoryIn } from '../node/ozone-properties.js';
 import { ROLE_NAMES, type RoleName } from '../rpc/node-api.js';
+import {
+  ignoredVariables,
+  listVariable,
+  minioDeclarations,
+  minioRoot,
+  variable,
+} from './minio-environment.js';
+import { masterKeysIn, readDeclarations, readTextFile } from './text-files.js';
 
 export interface StartFlags extends TlsFiles {
   readonly dir?: string;
   readonly disk?: readonly string[];
   readonly zone?: string;
   readonly bucket?: readonly string[];
+  readonly declare?: string;
+  readonly masterKeyFile?: string;
+  readonly masterKeyLost?: boolean;
+  readonly trustedProxies?: readonly string[];
+  readonly allowedOrigins?: readonly string[];
+  readonly allowAnonymousWrites?: boolean;
   readonly s3Host?: string;
   readonly s3Port?: number;
   readonly s3Domain?: readonly string[];
@@ -78,10 +93,15 @@ export function nodeOptionsOf(
     insecure: flags.insecure,
     accessKey: presetKey(logger),
     buckets: flags.bucket,
+    masterKeys: masterKeysOf(flags),
+    masterKeyLost: flags.masterKeyLost,
     s3: {
       host: flags.s3Host,
       port: flags.s3Port,
-      domains: flags.s3Domain,
+      domains: flags.s3Domain ?? listVariable('MINIO_DOMAIN'),
+      trustedProxies: flags.trustedProxies,
+      allowedOrigins: flags.allowedOrigins ?? listVariable('MINIO_API_CORS_ALLOW_ORIGIN'),
+      allowAnonymousWrites: flags.allowAnonymousWrites,
       tls: httpsOf(flags),
       settings: settingsOf('s3'),
     },
@@ -168,5 +188,31 @@ function presetKey(logger: Logger): Credentials | undefined {
   if (id === '' || secret === '') {
     logger.log('warn', 'KONTIKI_ACCESS_KEY and KONTIKI_SECRET_KEY are empty, so no key is preset');
   }
-  return undefined;
+  return minioRoot();
+}
+
+function masterKeysOf({ masterKeyFile: file }: StartFlags): string[] | undefined {
+  if (file !== undefined) return masterKeysIn(file, readTextFile('--master-key-file', file));
+  const text = variable('KONTIKI_MASTER_KEY') ?? variable('MINIO_KMS_SECRET_KEY');
+  return text === undefined ? undefined : masterKeysIn('KONTIKI_MASTER_KEY', text);
+}
+
+/** Those of the file, and those of MinIO's variables. */
+export async function declarationsOf(
+  flags: StartFlags,
+  logger: Logger,
+): Promise<Declarations | undefined> {
+  const ignored = ignoredVariables();
+  if (ignored.length > 0)
+    logger.log('warn', `these variables have no effect: ${ignored.join(', ')}`);
+  const { webhooks = [], buckets = [] } = minioDeclarations();
+  if (flags.declare === undefined)
+    return webhooks.length + buckets.length > 0 ? { webhooks, buckets } : undefined;
+  const file = await readDeclarations(flags.declare);
+  checkDeclarations(file);
+  return {
+    ...file,
+    webhooks: [...webhooks, ...(file.webhooks ?? [])],
+    buckets: [...buckets, ...(file.buckets ?? [])],
+  };
 }

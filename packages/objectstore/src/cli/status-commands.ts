@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { ExitCode } from 'kontiki/cli';
 import type { ObjectStore } from '../client/object-store.js';
 import type { ClusterStatus } from '../client/status.js';
+import { counted } from '../model/text.js';
 import type { GroupMembers } from '../rpc/group-api.js';
 import { integer } from './arguments.js';
 import { type ClientFlags, clientCommand, withStore } from './client-command.js';
@@ -79,6 +80,8 @@ function printStatus(status: ClusterStatus): void {
   printLine(`Cluster ${clusterId}`);
   if (om !== undefined) {
     printLine(`${om.buckets} buckets, ${om.keys} keys, ${sizeText(om.usedBytes)}`);
+    const uploads = counted(om.multipartUploads, 'unfinished multipart upload');
+    if (om.multipartUploads > 0) printLine(`${uploads}. A lifecycle rule can end abandoned ones.`);
   }
   if (storage !== undefined) {
     const { containers, pipelines, replicas, repairs } = storage;
@@ -87,6 +90,9 @@ function printStatus(status: ClusterStatus): void {
         `(${containers.underReplicated} under-replicated, ${containers.missing} missing, ` +
         `${repairs.length} being copied)`,
     );
+  }
+  for (const { name, backlog, dropped } of status.webhooks ?? []) {
+    printLine(`Webhook ${name}: backlog ${backlog}, dropped ${dropped}`);
   }
   printLine(
     `Last backup on the disks: ${backupMs ? new Date(backupMs).toISOString() : 'none yet'}`,

@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { keyPolicyText } from '../model/access/named-policies.js';
 import type { NodeRef } from '../model/blocks.js';
 import { cleanCredential } from '../model/credentials.js';
 import { isStoreError, StoreError } from '../model/errors.js';
@@ -7,14 +8,24 @@ import { describeDoubt } from '../rpc/clock-doubt.js';
 import type { GroupApi } from '../rpc/group-api.js';
 import type { LeaderClient } from '../rpc/leader-client.js';
 import { type DiskOrder, manageDisk, type ScrubAction, writeOffDisk } from '../rpc/node-api.js';
+import { CURRENT } from '../rpc/om-api.js';
 import { callback, checkOptions, flag, signal, text, texts } from '../rpc/options.js';
+import type { Webhook, WebhookStatus } from '../rpc/protection-api.js';
 import type { DiskReport } from '../rpc/scm-api.js';
 import { generateCredentials } from './access-keys.js';
 import { backUpToDisks, type DiskBackupReport, metadataBackup } from './backup.js';
 import type { ClusterClient } from './cluster-client.js';
+import { applyDeclarations, type Declarations } from './declarations.js';
+import {
+  type AccessExplanation,
+  type AccessQuestion,
+  checkKeyCanWork,
+  explainAccess,
+} from './explain.js';
 import { type FsckOptions, type FsckReport, fsck } from './fsck.js';
 import { ABORTABLE, type Abortable } from './object-options.js';
 import { allPages, PAGE_SIZE } from './pages.js';
+import { requireCurrentOm } from './protection.js';
 import { type RepairOptions, type RepairReport, repair } from './repair.js';
 import { type ScrubOptions, type ScrubReport, scrub } from './scrub.js';
 import { type ClusterStatus, readStatus } from './status.js';
@@ -30,6 +41,13 @@ export interface AccessKeyOptions {
   readonly isReadOnly?: boolean | undefined;
   /** The only buckets that the key may use. */
   readonly buckets?: readonly string[] | undefined;
+  /**
+   * With it, the key may do exactly what this allows, in any user's bucket. It is a document in
+   * Amazon's language, or `readonly`, `writeonly` or `readwrite`.
+   */
+  readonly policy?: string | object | undefined;
+  /** Takes the place of a key with the same id. */
+  readonly replace?: boolean | undefined;
 }
 
 export type AccessKeyInfo = Omit<AccessKey, 'secret'>;
@@ -97,9 +115,14 @@ export class ClusterAdmin {
 
   async createAccessKey(options: AccessKeyOptions): Promise<Omit<AccessKey, 'createdMs'>> {
     const entries = { user: text, id: text, secret: text, isAdmin: flag, isReadOnly: flag };
-    checkOptions('createAccessKey', options, { ...entries, buckets: texts });
+    checkOptions('createAccessKey', options, {
+      ...entries,
+      buckets: texts,
+      policy: v.optional(v.union([v.string(), v.looseObject({})])),
+      replace: flag,
+    });
     const generated = generateCredentials(this.#cluster.runtime.random);
-    const { user, buckets } = options;
+    const { user, buckets, policy, replace } = options;
     const id = cleanCredential('the id of the access key', options.id ?? generated.id);
     const secret = cleanCredential('the secret key', options.secret ?? generated.secret);
     const key = {
@@ -109,8 +132,12 @@ export class ClusterAdmin {
       ...(options.isAdmin && { isAdmin: true }),
       ...(options.isReadOnly && { isReadOnly: true }),
       ...(buckets && { buckets }),
+      ...(policy !== undefined && { policy: keyPolicyText(policy) }),
     };
-    await this.#cluster.om.call('createAccessKey', { key });
+    const { om } = this.#cluster;
+    await checkKeyCanWork(om, key);
+    if (policy !== undefined || replace) await requireCurrentOm(om, 'this access key');
+    await om.call('createAccessKey', { key, ...(replace && { replaces: true }) });
     return key;
   }
 
@@ -125,13 +152,58 @@ export class ClusterAdmin {
 
   /** With its secret. */
   async getAccessKey(id: string): Promise<AccessKey> {
-    const { accessKey } = await this.#cluster.om.call('lookup', { accessKeyId: id, volume: 's3v' });
+    const { accessKey } = await this.#cluster.om.call('lookup', {
+      accessKeyId: id,
+      volume: 's3v',
+      ...CURRENT,
+    });
     if (accessKey !== undefined) return accessKey;
     throw new StoreError('NoSuchAccessKey', `there is no access key ${id}: list the keys`);
   }
 
   async revokeAccessKey(id: string): Promise<void> {
     await this.#cluster.om.call('revokeAccessKey', { id });
+  }
+
+  /** Asks the function that decides for S3 and the console. */
+  async explain(question: AccessQuestion): Promise<AccessExplanation> {
+    const context = v.optional(v.record(v.string(), v.string()));
+    checkOptions('explain', question, {
+      accessKeyId: text,
+      action: v.string(),
+      bucket: text,
+      key: text,
+      context,
+    });
+    return await explainAccess(
+      this.#cluster.om,
+      question,
+      this.#cluster.runtime.clock.wallTimeMs(),
+    );
+  }
+
+  /** Creates and updates what is declared, and returns the keys and buckets that have changed. */
+  async declare(declarations: Declarations): Promise<string[]> {
+    return await applyDeclarations(this.#cluster.om, declarations);
+  }
+
+  /** Adds a webhook, or changes the one of this name, which keeps its backlog. */
+  async putWebhook(webhook: Webhook): Promise<void> {
+    await this.declare({ webhooks: [webhook] });
+  }
+
+  async listWebhooks(): Promise<readonly WebhookStatus[]> {
+    return (await this.#cluster.om.call('listWebhooks', {})).items;
+  }
+
+  /** Is refused while events wait, unless they are to be dropped. Returns their number. */
+  async removeWebhook(
+    name: string,
+    options: { readonly dropsBacklog?: boolean | undefined } = {},
+  ): Promise<number> {
+    checkOptions('removeWebhook', options, { dropsBacklog: flag });
+    const args = { name, dropsBacklog: options.dropsBacklog ?? false };
+    return (await this.#cluster.om.call('removeWebhook', args)).dropped;
   }
 
   /** From 1 to 3. Existing data is copied in the background; `status` warns until that is done. */

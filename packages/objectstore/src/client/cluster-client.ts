@@ -7,11 +7,13 @@ import type { GroupApi } from '../rpc/group-api.js';
 import { LeaderClient } from '../rpc/leader-client.js';
 import { type ClusterDescription, describeNode } from '../rpc/node-api.js';
 import type { OmApi, OmClock } from '../rpc/om-api.js';
+import type { OmKeys } from '../rpc/protection-api.js';
 import type { ScmApi } from '../rpc/scm-api.js';
 import type { StoreRuntime } from '../rpc/transport.js';
 import type { DataAccess } from './data-access.js';
 import { DataReader } from './data-reader.js';
 import { DataWriter } from './data-writer.js';
+import { UploadCiphers } from './protection.js';
 import type { TransferSettings } from './settings.js';
 
 export interface ClusterClientOptions {
@@ -36,10 +38,11 @@ export class ClusterClient {
   readonly clusterId: string;
   readonly runtime: StoreRuntime;
   readonly connections: Pick<Connections, 'send'>;
-  readonly om: LeaderClient<OmApi & OmClock & GroupApi>;
+  readonly om: LeaderClient<OmApi & OmClock & OmKeys & GroupApi>;
   readonly scm: LeaderClient<ScmApi & GroupApi>;
   readonly blocks: ReturnType<typeof createBlockClient>;
   readonly data: DataAccess;
+  readonly ciphers: UploadCiphers;
   readonly #writer: DataWriter;
   readonly #closed = new AbortController();
   #timer: Timer | undefined;
@@ -52,6 +55,7 @@ export class ClusterClient {
     this.connections = connections;
     this.om = new LeaderClient({ ...common, service: 'om', members: cluster.om });
     this.scm = new LeaderClient({ ...common, service: 'scm', members: cluster.scm });
+    this.ciphers = new UploadCiphers(this.om, runtime);
     this.blocks = createBlockClient({ tls, runtime, logger, localReads, ...(raft && { raft }) });
     const deps = { ...options, om: this.om, scm: this.scm, blocks: this.blocks };
     const reader = new DataReader(deps);

@@ -5,6 +5,8 @@ export type ByteSource = Uint8Array | AsyncIterable<Uint8Array> | Iterable<Uint8
 
 export interface WriteDataOptions {
   readonly signal?: AbortSignal | undefined;
+  /** Cuts blocks of this size, and writes each before it takes more from the source. */
+  readonly blockBytes?: number | undefined;
   /** Called with the number of bytes that are durable so far. */
   readonly onProgress?: ((bytes: number) => void) | undefined;
 }

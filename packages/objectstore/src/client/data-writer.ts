@@ -43,7 +43,9 @@ export class DataWriter {
   }
 
   async write(source: ByteSource, options: WriteDataOptions = {}): Promise<WrittenData> {
-    const { blockBytes, parallelBlocks, uploadMemoryBytes } = this.#deps.settings;
+    const { parallelBlocks, uploadMemoryBytes, ...settings } = this.#deps.settings;
+    const { blockBytes = settings.blockBytes } = options;
+    const isPaced = options.blockBytes !== undefined;
     let buffer = new BlockBuffer();
     let upload: Upload | undefined;
     const send = (): Upload => {
@@ -66,9 +68,10 @@ export class DataWriter {
           this.#heldBytes += end - offset;
           offset = end;
           const shortBytes = SHORT_BLOCK_BYTES / (this.#uploads > MANY_UPLOADS ? 2 : 1);
-          const isShort = this.#heldBytes > uploadMemoryBytes && buffer.length >= shortBytes;
+          const isShort =
+            !isPaced && this.#heldBytes > uploadMemoryBytes && buffer.length >= shortBytes;
           if (isShort || buffer.length === blockBytes) {
-            await send().drain(isShort ? 0 : parallelBlocks - 1);
+            await send().drain(isShort || isPaced ? 0 : parallelBlocks - 1);
           }
         }
       }

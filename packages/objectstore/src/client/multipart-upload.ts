@@ -11,9 +11,15 @@ export class MultipartUpload {
   readonly #om: OmClient;
   readonly #data: DataAccess;
   readonly #upload: UploadRef;
+  readonly #encrypt: ((source: ByteSource, partNumber: number) => ByteSource) | undefined;
 
   /** @internal */
-  constructor(cluster: { readonly om: OmClient; readonly data: DataAccess }, upload: UploadRef) {
+  constructor(
+    cluster: { readonly om: OmClient; readonly data: DataAccess },
+    upload: UploadRef,
+    encrypt?: (source: ByteSource, partNumber: number) => ByteSource,
+  ) {
+    this.#encrypt = encrypt;
     this.#om = cluster.om;
     this.#data = cluster.data;
     this.#upload = upload;
@@ -32,10 +38,12 @@ export class MultipartUpload {
     const { size, onProgress } = PUT_OPTIONS;
     checkOptions('putPart', options, { ...ABORTABLE, size, onProgress });
     const { signal } = options;
+    const encrypt = this.#encrypt;
+    const part = { ...this.#upload, partNumber, ...(encrypt && { isEncrypted: true }) };
     return await writeBody(this.#data, body, options, {
       check: () => this.#om.call('getMultipartUpload', this.#upload, { signal }),
-      commit: (data) =>
-        this.#om.call('commitPart', { ...this.#upload, partNumber, data }, { signal }),
+      encrypter: async () => encrypt && ((source) => encrypt(source, partNumber)),
+      commit: (data) => this.#om.call('commitPart', { ...part, data }, { signal }),
     });
   }
 

@@ -1,8 +1,18 @@
 /** The options of `ObjectStore`'s methods, and their checks. */
 import type { Logger, RaftOptions, TlsOptions } from 'kontiki';
 import * as v from 'valibot';
-import type { BucketLayout } from '../model/namespace.js';
-import { anyObject, callback, filledText, flag, signal, text, whole } from '../rpc/options.js';
+import type { BucketLayout, BucketSettings } from '../model/namespace.js';
+import {
+  anyObject,
+  callback,
+  filledText,
+  flag,
+  signal,
+  text,
+  texts,
+  whole,
+} from '../rpc/options.js';
+import { isEventPattern } from './listening.js';
 import type { TransferSettings } from './settings.js';
 
 export interface Abortable {
@@ -62,6 +72,8 @@ export interface PutOptions extends Abortable {
   readonly ifMatch?: string | undefined;
   /** With `*`, writes only if the key does not exist; otherwise `PreconditionFailed`. */
   readonly ifNoneMatch?: string | undefined;
+  /** Encrypts the bytes under the store's master key. A bucket's default does so in any case. */
+  readonly encrypt?: boolean | undefined;
   /** The size of a stream. It is shown in the progress, and a stream of another size fails. */
   readonly size?: number | undefined;
   readonly onProgress?: ((progress: Progress) => void) | undefined;
@@ -83,6 +95,7 @@ export const PUT_OPTIONS = {
   tags: strings,
   ifMatch: etag,
   ifNoneMatch: etag,
+  encrypt: flag,
   size: whole,
   onProgress: callback,
 };
@@ -104,8 +117,10 @@ export const GET_OPTIONS = { ...VERSION_OPTIONS, start: whole, end: whole, onPro
 export interface DeleteOptions extends VersionOptions {
   /** In a bucket of directories, deletes a directory with all that it holds. */
   readonly recursive?: boolean | undefined;
+  /** Removes a version whose retention is in governance mode. */
+  readonly bypassGovernance?: boolean | undefined;
 }
-export const DELETE_OPTIONS = { ...VERSION_OPTIONS, recursive: flag };
+export const DELETE_OPTIONS = { ...VERSION_OPTIONS, recursive: flag, bypassGovernance: flag };
 
 export interface RenameOptions extends Abortable {
   readonly overwrite?: boolean | undefined;
@@ -120,3 +135,46 @@ export interface ListOptions extends Abortable {
   readonly after?: string | undefined;
 }
 export const LIST_OPTIONS = { signal, prefix: text, delimiter: text, after: text };
+
+export interface UpdateBucketOptions extends Abortable {
+  readonly set?: BucketSettings | undefined;
+  readonly unset?: readonly (keyof BucketSettings)[] | undefined;
+}
+const SETTING_NAMES: readonly (keyof BucketSettings)[] = [
+  'versioning',
+  'isPublic',
+  'grants',
+  'tags',
+  'cors',
+  'lifecycle',
+  'quota',
+  'objectOwnership',
+  'policy',
+  'publicAccessBlock',
+  'objectLock',
+  'isEncrypted',
+  'notifications',
+];
+export const UPDATE_BUCKET_OPTIONS = {
+  signal,
+  // The OM checks the values.
+  set: v.optional(
+    v.strictObject(Object.fromEntries(SETTING_NAMES.map((name) => [name, v.optional(v.any())]))),
+  ),
+  unset: texts,
+};
+
+export interface WatchOptions extends Abortable {
+  /** Names such as `s3:ObjectCreated:*`. Default: all. */
+  readonly events?: readonly string[] | undefined;
+  readonly prefix?: string | undefined;
+  readonly suffix?: string | undefined;
+}
+export const WATCH_OPTIONS = {
+  signal,
+  events: v.optional(
+    v.array(v.pipe(v.string(), v.check(isEventPattern, 'be such as s3:ObjectCreated:*'))),
+  ),
+  prefix: text,
+  suffix: text,
+};

@@ -2,6 +2,7 @@ import { Readable } from 'node:stream';
 import { loanOf, NULL_LOGGER, nodeRuntime, RaftProperties } from 'kontiki';
 import { DEFAULT_PORT } from '../model/address.js';
 import { fromErrorRecord, isStoreError, StoreError } from '../model/errors.js';
+import type { BucketEvent } from '../model/events.js';
 import {
   type BucketInfo,
   type KeyInfo,
@@ -10,12 +11,20 @@ import {
   type VolumeInfo,
 } from '../model/namespace.js';
 import { Connections } from '../rpc/connections.js';
-import type { OmClient, Written } from '../rpc/om-api.js';
+import {
+  CURRENT,
+  type FoundKey,
+  type OmClient,
+  type Protection,
+  type Written,
+} from '../rpc/om-api.js';
 import { checkOptions } from '../rpc/options.js';
 import type { StoreRuntime } from '../rpc/transport.js';
 import { ClusterAdmin } from './admin.js';
 import { ClusterClient, discoverCluster } from './cluster-client.js';
 import type { ByteSource } from './data-access.js';
+import { dataKeyOf, encrypt, readContent } from './encryption.js';
+import { ALL_EVENTS, listen } from './listening.js';
 import { MultipartUpload } from './multipart-upload.js';
 import {
   ABORTABLE,
@@ -34,11 +43,16 @@ import {
   type PutOptions,
   RENAME_OPTIONS,
   type RenameOptions,
+  UPDATE_BUCKET_OPTIONS,
+  type UpdateBucketOptions,
   VERSION_OPTIONS,
   type VersionOptions,
+  WATCH_OPTIONS,
+  type WatchOptions,
 } from './object-options.js';
 import { allPages, compareNames, PAGE_SIZE } from './pages.js';
 import { parseBucket } from './paths.js';
+import { requireCurrentOm } from './protection.js';
 import { attributesOf, conditionsOf, writeBody } from './put.js';
 import { transferSettingsOf } from './settings.js';
 
@@ -156,6 +170,37 @@ export class ObjectStore implements AsyncDisposable {
     return await this.#om.call('getBucket', parseBucket(bucket), options);
   }
 
+  /** Changes some settings of a bucket, such as its policy or its default encryption. */
+  async updateBucket(bucket: string, options: UpdateBucketOptions): Promise<void> {
+    checkOptions('updateBucket', options, UPDATE_BUCKET_OPTIONS);
+    const { set = {}, unset = [], signal } = options;
+    await requireCurrentOm(this.#om, 'updateBucket');
+    if (set.isEncrypted) await this.#cluster.om.call('prepareEncryption', {}, { signal });
+    await this.#om.call('updateBucket', { ...parseBucket(bucket), set, unset }, { signal });
+    this.#cluster.ciphers.forget();
+  }
+
+  /**
+   * Resolves once it listens, to the bucket's events from then on, in order. The iteration fails if
+   * it falls 10,000 events behind. Where none may be missed, use a webhook.
+   */
+  async watch(
+    bucket: string,
+    options: WatchOptions = {},
+  ): Promise<AsyncGenerator<BucketEvent, void>> {
+    checkOptions('watch', options, WATCH_OPTIONS);
+    const { events = ALL_EVENTS, prefix = '', suffix = '', signal } = options;
+    const batches = await listen(
+      this.#cluster,
+      parseBucket(bucket),
+      { events, prefix, suffix },
+      signal,
+    );
+    return (async function* () {
+      for await (const batch of batches) yield* batch;
+    })();
+  }
+
   /** The bucket must be empty. */
   async deleteBucket(bucket: string, options: Abortable = {}): Promise<void> {
     checkOptions('deleteBucket', options, ABORTABLE);
@@ -184,27 +229,52 @@ export class ObjectStore implements AsyncDisposable {
     const name = parseBucket(bucket);
     const target = { ...name, key };
     const rest = { owner: this.#user, attributes: attributesOf(options), ...conditionsOf(options) };
-    return await writeBody(this.#cluster.data, body, options, {
-      check: () => this.#om.call('getBucket', name, { signal: options.signal }),
+    const { data: access, ciphers, runtime } = this.#cluster;
+    const { signal } = options;
+    let protection: Protection = {};
+    return await writeBody(access, body, options, {
+      check: () => this.#om.call('getBucket', name, { signal }),
+      async encrypter() {
+        const made = await ciphers.cipherFor(name, options);
+        if (made !== undefined) protection = { cipher: made.cipher };
+        return made && ((source) => encrypt(source, { ...made, partNumber: 0 }, runtime.random));
+      },
       commit: (data) =>
-        this.#om.call('commitKey', { ...target, ...rest, data }, { signal: options.signal }),
-    });
+        this.#om.call('commitKey', { ...target, ...rest, ...protection, data }, { signal }),
+    }).catch(ciphers.rethrow);
   }
 
   /** Starts an upload whose parts may be written in any order, and by several tasks. */
   async createMultipartUpload(
     bucket: string,
     key: string,
-    options: Pick<PutOptions, 'contentType' | 'metadata' | 'tags' | 'signal'> = {},
+    options: Pick<PutOptions, 'contentType' | 'metadata' | 'tags' | 'encrypt' | 'signal'> = {},
   ): Promise<MultipartUpload> {
     const { contentType, metadata, tags, signal } = PUT_OPTIONS;
-    checkOptions('createMultipartUpload', options, { contentType, metadata, tags, signal });
-    const target = { ...parseBucket(bucket), key };
-    const args = { ...target, owner: this.#user, attributes: attributesOf(options) };
-    const { uploadId } = await this.#om.call('createMultipartUpload', args, {
-      signal: options.signal,
+    checkOptions('createMultipartUpload', options, {
+      contentType,
+      metadata,
+      tags,
+      encrypt: PUT_OPTIONS.encrypt,
+      signal,
     });
-    return new MultipartUpload(this.#cluster, { ...target, uploadId });
+    const target = { ...parseBucket(bucket), key };
+    const { ciphers, runtime } = this.#cluster;
+    const made = await ciphers.cipherFor(parseBucket(bucket), options);
+    const args = {
+      ...target,
+      owner: this.#user,
+      attributes: attributesOf(options),
+      ...(made && { cipher: made.cipher }),
+    };
+    const { uploadId } = await this.#om
+      .call('createMultipartUpload', args, { signal: options.signal })
+      .catch(ciphers.rethrow);
+    const encryptPart =
+      made &&
+      ((source: ByteSource, partNumber: number) =>
+        encrypt(source, { ...made, partNumber }, runtime.random));
+    return new MultipartUpload(this.#cluster, { ...target, uploadId }, encryptPart);
   }
 
   /** Streams the version that is current now, or a range of it. Every byte is verified. */
@@ -260,7 +330,8 @@ export class ObjectStore implements AsyncDisposable {
   ): Promise<KeyInfo | undefined> {
     checkOptions('head', options, VERSION_OPTIONS);
     try {
-      return await this.#getKey(bucket, key, options, false);
+      const { cipher: _, ...info } = await this.#getKey(bucket, key, options, false);
+      return info;
     } catch (error) {
       if (isStoreError(error, 'NoSuchKey', 'NoSuchVersion')) return undefined;
       throw error;
@@ -270,8 +341,15 @@ export class ObjectStore implements AsyncDisposable {
   /** Resolves to false if there was no such key. */
   async delete(bucket: string, key: string, options: DeleteOptions = {}): Promise<boolean> {
     checkOptions('delete', options, DELETE_OPTIONS);
-    const { versionId, recursive = false, signal } = options;
-    const keys = [{ key, recursive, ...(versionId !== undefined && { versionId }) }];
+    const { versionId, recursive = false, bypassGovernance, signal } = options;
+    const keys = [
+      {
+        key,
+        recursive,
+        ...(bypassGovernance && { bypassesGovernance: true }),
+        ...(versionId !== undefined && { versionId }),
+      },
+    ];
     const args = { ...parseBucket(bucket), keys, owner: this.#user };
     const [result] = (await this.#om.call('deleteKeys', args, { signal })).results;
     if (result?.error !== undefined) throw fromErrorRecord(result.error);
@@ -316,13 +394,14 @@ export class ObjectStore implements AsyncDisposable {
 
   async #download(bucket: string, key: string, options: GetOptions, signal?: AbortSignal) {
     const { onProgress, start = 0 } = options;
-    const info = await this.#getKey(bucket, key, options, true);
+    const found = await this.#getKey(bucket, key, options, true);
+    const { cipher: _, ...info } = found;
     if (info.isDirectory) throw new StoreError('NotAFile', `${key} is a directory: list it`);
     const end = Math.min(info.size, (options.end ?? info.size) + 1);
     if (start > end) {
       throw new StoreError('InvalidRange', `no range starts at ${start} and ends at ${end - 1}`);
     }
-    const chunks = this.#cluster.data.read(info.blocks, { start, end, signal });
+    const chunks = readContent(this.#cluster.data, info, dataKeyOf(found), { start, end, signal });
     async function* counted(): AsyncGenerator<Uint8Array> {
       let bytes = 0;
       for await (const chunk of chunks) {
@@ -339,9 +418,9 @@ export class ObjectStore implements AsyncDisposable {
     key: string,
     { versionId, signal }: VersionOptions,
     withBlocks: boolean,
-  ): Promise<KeyInfo> {
+  ): Promise<FoundKey> {
     const version = versionId === undefined ? {} : { versionId };
-    const args = { ...parseBucket(bucket), key, withBlocks, ...version };
+    const args = { ...parseBucket(bucket), key, withBlocks, ...version, ...CURRENT };
     return this.#om.call('getKey', args, { signal });
   }
 }

@@ -3,6 +3,7 @@ import { Readable } from 'node:stream';
 import { SMALL_BLOCK_BYTES } from '../model/blocks.js';
 import { StoreError } from '../model/errors.js';
 import type { KeyAttributes } from '../model/namespace.js';
+import { plainSizeOf } from '../model/segments.js';
 import type { Conditions, WrittenData } from '../rpc/om-api.js';
 import type { ByteSource, DataAccess } from './data-access.js';
 import type { PutOptions } from './object-options.js';
@@ -31,7 +32,12 @@ export async function writeBody<Result>(
   access: DataAccess,
   body: string | ByteSource,
   options: Pick<PutOptions, 'signal' | 'size' | 'onProgress'>,
-  steps: { check(): Promise<unknown>; commit(data: WrittenData): Promise<Result> },
+  steps: {
+    check(): Promise<unknown>;
+    /** Resolves to what encrypts the body, if that is wanted. */
+    encrypter(): Promise<((source: ByteSource) => ByteSource) | undefined>;
+    commit(data: WrittenData): Promise<Result>;
+  },
 ): Promise<Result> {
   const { signal, onProgress } = options;
   const source = sourceOf(body);
@@ -44,10 +50,15 @@ export async function writeBody<Result>(
   let data: WrittenData | undefined;
   try {
     if (totalBytes === undefined || totalBytes > SMALL_BLOCK_BYTES) await steps.check();
-    const report = onProgress && ((bytes: number) => onProgress({ bytes, totalBytes }));
-    data = await access.write(source, { signal, onProgress: report });
-    if (totalBytes !== undefined && data.size !== totalBytes) {
-      const what = `the body has ${data.size} bytes, not the ${totalBytes} of the option "size"`;
+    const encrypter = await steps.encrypter();
+    const sizeOf = (stored: number): number =>
+      encrypter ? Math.max(0, plainSizeOf(stored)) : stored;
+    const report =
+      onProgress && ((bytes: number) => onProgress({ bytes: sizeOf(bytes), totalBytes }));
+    data = await access.write(encrypter?.(source) ?? source, { signal, onProgress: report });
+    if (totalBytes !== undefined && sizeOf(data.size) !== totalBytes) {
+      const size = sizeOf(data.size);
+      const what = `the body has ${size} bytes, not the ${totalBytes} of the option "size"`;
       throw new StoreError('InvalidArgument', `${what}; nothing was stored`);
     }
     return await steps.commit(data);

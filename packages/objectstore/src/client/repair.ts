@@ -27,6 +27,8 @@ export interface RepairReport extends RepairPlan {
   readonly schema: 'kontiki.objectstore.repair/1';
   /** False if the plan was not confirmed, so that nothing has changed. */
   readonly isDone: boolean;
+  /** The lost keys that stay, because object lock protects them. */
+  readonly lockedKeys?: number;
 }
 
 type Cluster = StatusSource & Pick<ClusterClient, 'blocks'>;
@@ -59,15 +61,17 @@ export async function repair(cluster: Cluster, options: RepairOptions): Promise<
   for (const containerIds of batchesOf(unknownIds)) {
     await cluster.scm.call('adoptContainers', { containerIds }, { signal });
   }
-  for (const [key, block] of keys)
-    await cluster.om.call('dismissKey', { ...key, block }, { signal });
+  let lockedKeys = 0;
+  for (const [key, block] of keys) {
+    if ((await cluster.om.call('dismissKey', { ...key, block }, { signal })).isLocked) lockedKeys++;
+  }
   for (const blocks of batchesOf(leaked))
     await cluster.scm.call('deleteBlocks', { blocks }, { signal });
   const call = { clusterId: cluster.clusterId, timeoutMs: REMOVAL_TIMEOUT_MS, signal };
   for (const [{ address }, path] of paths) {
     await removeUnaccounted(cluster.connections, { address, path }, call);
   }
-  return { schema, ...plan, isDone: true };
+  return { schema, ...plan, isDone: true, ...(lockedKeys > 0 && { lockedKeys }) };
 }
 
 /** Those of the blocks that every datanode has denied to have. */

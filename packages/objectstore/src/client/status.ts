@@ -1,9 +1,11 @@
 import type { NodeRef } from '../model/blocks.js';
 import { isStoreError, messageOf } from '../model/errors.js';
 import type { Finding } from '../model/findings.js';
+import { counted } from '../model/text.js';
 import type { GroupMembers } from '../rpc/group-api.js';
 import { inspectNode, type ScrubStatus } from '../rpc/node-api.js';
 import type { OmStatistics } from '../rpc/om-api.js';
+import type { WebhookStatus } from '../rpc/protection-api.js';
 import type { StorageStatus } from '../rpc/scm-api.js';
 import type { CallOptions } from '../rpc/service.js';
 import { sleep } from '../rpc/time.js';
@@ -26,6 +28,8 @@ export interface ClusterStatus {
   readonly backupMs?: number;
   /** What the loss of any one node would mean now, and that of each zone. */
   readonly losses?: readonly LossOutcome[];
+  /** Absent if there are none. */
+  readonly webhooks?: readonly WebhookStatus[];
   /** All of them, errors first. Empty if all is well. */
   readonly findings: readonly Finding[];
 }
@@ -47,6 +51,7 @@ export type StatusSource = Pick<
 >;
 
 const STATUS_TIMEOUT_MS = 6000;
+const LATE_EVENT_MS = 60_000;
 const INSPECT_TIMEOUT_MS = 3000;
 /** The audits after a restart usually take less, and are then not worth a warning. */
 const AUDIT_WAIT_MS = 2000;
@@ -79,11 +84,13 @@ export async function examineCluster(
       om.call('getMembers', fresh, options),
       om.call('getStatistics', {}, options),
       readClock(cluster, options),
+      readWebhooks(cluster, options),
     ]),
     Promise.all([scm.call('getMembers', fresh, options), readStorage(cluster, options)]),
   ]);
   signal?.throwIfAborted();
-  const [omGroup, statistics, clock] = names.status === 'fulfilled' ? names.value : [];
+  const [omGroup, statistics, clock, webhooks = []] =
+    names.status === 'fulfilled' ? names.value : [];
   const [scmGroup, storage] = blocks.status === 'fulfilled' ? blocks.value : [];
   const all = [
     ...(omGroup?.members ?? []),
@@ -98,6 +105,9 @@ export async function examineCluster(
     ...(blocks.status === 'rejected' ? [silent('SCM', blocks.reason)] : []),
     ...memberFindings({ om: omGroup, scm: scmGroup, storage, clock, replies }),
     ...(storage?.findings ?? []),
+    ...webhooks.flatMap((one) =>
+      webhookFindings(one, cluster.runtime.clock.nowMs() + (clock?.offsetMs ?? 0)),
+    ),
     ...(statistics?.isFrozen || storage?.isFrozen ? [FROZEN] : []),
   ];
   const losses =
@@ -108,6 +118,7 @@ export async function examineCluster(
     ...(omGroup && statistics && { om: { ...omGroup, ...statistics } }),
     ...(scmGroup && storage && { scm: scmGroup, storage }),
     ...summaryOf(replies, clock),
+    ...(webhooks.length > 0 && { webhooks }),
     ...(losses && { losses }),
     findings: findings.sort((a, b) => a.severity.localeCompare(b.severity)),
   };
@@ -142,6 +153,33 @@ async function readStorage(
     if (!isAllThatLacks || runtime.clock.nowMs() >= deadlineMs) return storage;
     await sleep(runtime, 100, options.signal);
   }
+}
+
+async function readWebhooks(
+  { om }: StatusSource,
+  options: CallOptions,
+): Promise<readonly WebhookStatus[]> {
+  try {
+    return (await om.call('listWebhooks', {}, options)).items;
+  } catch (error) {
+    // The first release has none.
+    if (isStoreError(error, 'NotSupported')) return [];
+    throw error;
+  }
+}
+
+function webhookFindings(webhook: WebhookStatus, nowMs: number): Finding[] {
+  const { name, backlog, maxBacklog, dropsWhenFull, oldestMs = nowMs } = webhook;
+  const isFull = backlog >= maxBacklog;
+  if (!isFull && nowMs - oldestMs < LATE_EVENT_MS) return [];
+  const effect = dropsWhenFull
+    ? 'further events are dropped'
+    : 'changes to its buckets are refused';
+  const behind = `The webhook ${name} is ${counted(backlog, 'event')} behind`;
+  const what = isFull ? `${behind}, so ${effect}` : behind;
+  const next =
+    "The log of the OM's leader says why. Start the receiver, or correct it with `webhook add`";
+  return [{ severity: isFull ? 'error' : 'warning', what, next }];
 }
 
 /** Undefined if the leader runs the first release. */

@@ -4,9 +4,10 @@ import type { AccessKeySummary, Page, StoreAccount, StoreSource } from 'kontiki-
 import { generateCredentials } from '../client/access-keys.js';
 import { ClusterAdmin } from '../client/admin.js';
 import type { ClusterClient } from '../client/cluster-client.js';
+import { isUnlimited } from '../model/access/rights.js';
 import { withoutStraySpace } from '../model/credentials.js';
 import { type AccessKey, S3_VOLUME } from '../model/namespace.js';
-import { callerOf } from '../rpc/om-api.js';
+import { CURRENT, callerOf } from '../rpc/om-api.js';
 import { shown } from './errors.js';
 import { Objects, type Presign } from './objects.js';
 import { statusOf } from './status.js';
@@ -22,7 +23,7 @@ const digestOf = (text: string): Buffer =>
 export function storeSourceOf(cluster: ClusterClient, presign: Presign | undefined): StoreSource {
   return {
     async authenticate({ id, secret }, timeoutMs) {
-      const args = { accessKeyId: withoutStraySpace(id), volume: S3_VOLUME };
+      const args = { accessKeyId: withoutStraySpace(id), volume: S3_VOLUME, ...CURRENT };
       const { accessKey } = await shown(cluster.om.call('lookup', args, { timeoutMs }));
       const isRight = accessKey && timingSafeEqual(digestOf(secret), digestOf(accessKey.secret));
       return isRight ? accountOf(cluster, accessKey, presign) : undefined;
@@ -33,15 +34,14 @@ export function storeSourceOf(cluster: ClusterClient, presign: Presign | undefin
 function accountOf(cluster: ClusterClient, key: AccessKey, presign?: Presign): StoreAccount {
   const objects = new Objects(cluster, key);
   const admin = new ClusterAdmin(cluster);
-  const { user, isAdmin = false, isReadOnly = false, buckets } = key;
-  // A limited administrator could otherwise make a key without the limits.
-  const isUnlimited = isAdmin && !isReadOnly && buckets === undefined;
+  const { user, isAdmin = false, isReadOnly = false } = key;
+  const mayManage = isAdmin && isUnlimited(key);
   return {
     user,
     permissions: {
       viewCluster: isAdmin,
-      changeCluster: isUnlimited,
-      manageKeys: isUnlimited,
+      changeCluster: mayManage,
+      manageKeys: mayManage,
       createBuckets: !isReadOnly,
     },
     status: () => shown(statusOf(cluster)),

@@ -15,19 +15,21 @@ import type {
   VisibleBucket,
 } from 'kontiki-console';
 import type { ClusterClient } from '../client/cluster-client.js';
+import { dataKeyOf, encrypt, newStoreCipher, readContent } from '../client/encryption.js';
 import { compareNames } from '../client/pages.js';
 import { attributesOf } from '../client/put.js';
-import { type AccessTarget, type Action, DENIAL_MESSAGES, decideAccess } from '../model/access.js';
+import { ACTIONS, type Action, forVersion } from '../model/access/actions.js';
+import { type AccessRequest, decideAccess } from '../model/access/decide.js';
+import { decideRead, isBucketShown } from '../model/access/rights.js';
 import { fromErrorRecord, StoreError } from '../model/errors.js';
 import {
   type AccessKey,
   type BucketInfo,
   isVersionId,
-  type KeyInfo,
   type KeySummary,
   S3_VOLUME,
 } from '../model/namespace.js';
-import { type BucketRef, callerOf, type Listing } from '../rpc/om-api.js';
+import { type BucketRef, CURRENT, callerOf, type FoundKey, type Listing } from '../rpc/om-api.js';
 import { containerOf } from './status.js';
 
 /** Makes a presigned URL. Absent on a node that knows no S3 gateway. */
@@ -36,6 +38,16 @@ export type Presign = (request: ShareRequest, credentials: Credentials) => strin
 const BUCKETS_PER_PAGE = 100;
 const MAX_VERSIONS = 100;
 const MAX_CONTAINERS = 20;
+
+/** The browser's connection, for the conditions of policies. */
+export interface Client {
+  readonly address?: string | undefined;
+  readonly isSecure?: boolean | undefined;
+}
+
+type Subject = Pick<AccessRequest, 'bucket' | 'key' | 'object'> & {
+  readonly values?: Readonly<Record<string, string | undefined>>;
+};
 
 type Listed = KeySummary & { readonly isLatest?: boolean };
 
@@ -55,23 +67,35 @@ function cursorAfter({ items, prefixes, isTruncated }: Listing<Listed>): string 
 
 /** The buckets of S3's volume, within the limits of one access key. */
 export class Objects {
-  readonly #cluster: Pick<ClusterClient, 'om' | 'scm' | 'data'>;
+  readonly #cluster: Pick<ClusterClient, 'om' | 'scm' | 'data' | 'runtime'>;
   readonly #key: AccessKey;
+  readonly #client: Client;
 
-  constructor(cluster: Pick<ClusterClient, 'om' | 'scm' | 'data'>, key: AccessKey) {
+  constructor(
+    cluster: Pick<ClusterClient, 'om' | 'scm' | 'data' | 'runtime'>,
+    key: AccessKey,
+    client: Client = {},
+  ) {
+    this.#client = client;
     this.#cluster = cluster;
     this.#key = key;
   }
 
   async listBuckets(prefix: string, cursor: string | undefined): Promise<Page<BucketSummary>> {
-    const { isAdmin, user, buckets: allowed } = this.#key;
-    const scope = { volume: S3_VOLUME, prefix, limit: 1000, ...(!isAdmin && { owner: user }) };
+    const { isAdmin, user, policy } = this.#key;
+    this.#authorize('ListAllMyBuckets', {});
+    const scope = {
+      volume: S3_VOLUME,
+      prefix,
+      limit: 1000,
+      ...(!isAdmin && !policy && { owner: user }),
+    };
     const found: BucketInfo[] = [];
     let after: string | undefined = cursor ?? '';
     while (after !== undefined && found.length <= BUCKETS_PER_PAGE) {
       const args: typeof scope & { after: string } = { ...scope, after };
       const { items, isTruncated } = await this.#cluster.om.call('listBuckets', args);
-      found.push(...items.filter(({ name }) => allowed?.includes(name) ?? true));
+      found.push(...items.filter((bucket) => isBucketShown(this.#key, bucket)));
       after = isTruncated ? items.at(-1)?.name : undefined;
     }
     const items = found.slice(0, BUCKETS_PER_PAGE).map((bucket) => this.#summaryOf(bucket));
@@ -80,18 +104,23 @@ export class Objects {
 
   async createBucket(bucket: string, isVersioned: boolean): Promise<void> {
     const owner = this.#key.user;
-    this.#authorize('write', { name: bucket, owner });
+    this.#authorize('CreateBucket', { bucket: { name: bucket, owner } });
+    if (isVersioned) this.#authorize('PutBucketVersioning', { bucket: { name: bucket, owner } });
     const settings = isVersioned ? ({ versioning: 'enabled' } as const) : {};
     const args = { volume: S3_VOLUME, bucket, owner, layout: 'flat', settings } as const;
     await this.#cluster.om.call('createBucket', { ...args, ...callerOf(this.#key) });
   }
 
   async deleteBucket(bucket: string): Promise<void> {
-    await this.#cluster.om.call('deleteBucket', (await this.#open('write', { bucket })).ref);
+    await this.#cluster.om.call('deleteBucket', (await this.#open('DeleteBucket', { bucket })).ref);
   }
 
   async list({ bucket: name, prefix, cursor, limit, versions }: ListQuery): Promise<ObjectListing> {
-    const { bucket, ref } = await this.#open('list', { bucket: name });
+    const { bucket, ref } = await this.#open(
+      versions ? 'ListBucketVersions' : 'ListBucket',
+      { bucket: name },
+      { values: { 's3:prefix': prefix, 's3:delimiter': '/', 's3:max-keys': `${limit}` } },
+    );
     const [, afterVersionId, after = ''] = /^(\S*) (.*)$/s.exec(cursor ?? '') ?? [];
     const args = { ...ref, prefix, delimiter: '/', after, limit };
     const { om } = this.#cluster;
@@ -108,9 +137,10 @@ export class Objects {
   }
 
   async describe(name: ObjectName): Promise<ObjectReport> {
-    const { bucket, ref, object } = await this.#open('read', name);
-    const mayList = decideAccess(this.#key, 'list', bucket) === 'allowed';
-    const hasVersions = bucket.versioning && mayList;
+    const { bucket, ref, object } = await this.#open('GetObject', name);
+    const listing = { bucket, values: { 's3:prefix': name.key } };
+    const mayList = this.#may('ListBucket', listing);
+    const hasVersions = bucket.versioning && this.#may('ListBucketVersions', listing);
     const args = { ...ref, prefix: name.key, limit: MAX_VERSIONS + 1 };
     const listed = hasVersions ? (await this.#cluster.om.call('listVersions', args)).items : [];
     const versions = listed.filter(({ key }) => key === name.key).map(summaryOf);
@@ -121,7 +151,9 @@ export class Objects {
       owner: mayList ? object.owner : '',
       contentType: new Map(object.headers).get('content-type') ?? null,
       metadata: object.metadata ?? [],
-      tags: decideAccess(this.#key, 'inspect', bucket) === 'allowed' ? (object.tags ?? []) : [],
+      tags: this.#may('GetObjectTagging', { bucket, key: name.key, object })
+        ? (object.tags ?? [])
+        : [],
     };
     return {
       bucket: this.#visible(bucket),
@@ -134,7 +166,7 @@ export class Objects {
   async locate(name: ObjectName): Promise<ObjectPlacement> {
     const { scm } = this.#cluster;
     const bytesIn = new Map<number, number>();
-    for (const { containerId, length } of (await this.#find('inspect', name)).blocks) {
+    for (const { containerId, length } of (await this.#find('GetObjectTagging', name)).blocks) {
       bytesIn.set(containerId, (bytesIn.get(containerId) ?? 0) + length);
     }
     const { nodes } = await scm.call('getStatus', {});
@@ -156,8 +188,9 @@ export class Objects {
 
   async upload(request: UploadRequest, signal: AbortSignal): Promise<void> {
     const { key, body, contentType, replace } = request;
-    const { om, data: access } = this.#cluster;
-    const { ref, object } = await this.#open('write', request);
+    const { om, data: access, runtime } = this.#cluster;
+    const { ref, object, bucket } = await this.#open('PutObject', request);
+    const made = bucket.isEncrypted ? newStoreCipher(runtime.random) : undefined;
     if (object !== undefined && !replace) {
       throw new StoreError('KeyExists', `the key ${key} exists: replace it, or use another name`);
     }
@@ -168,8 +201,16 @@ export class Objects {
         yield chunk;
       }
     }
-    const data = await access.write(hashed(), { signal });
-    const rest = { owner: this.#key.user, attributes: attributesOf({ contentType }) };
+    const data = await access.write(
+      made ? encrypt(hashed(), { ...made, partNumber: 0 }, runtime.random) : hashed(),
+      { signal },
+    );
+    const owner = bucket.objectOwnership === 'BucketOwnerEnforced' ? bucket.owner : this.#key.user;
+    const rest = {
+      owner,
+      ...(made && { cipher: made.cipher }),
+      attributes: attributesOf({ contentType }),
+    };
     const conditions = replace ? {} : { conditions: { ifNoneMatch: ['*'] } };
     try {
       await om.call('commitKey', {
@@ -187,12 +228,16 @@ export class Objects {
   }
 
   async download(name: ObjectName, signal: AbortSignal): Promise<ObjectContent> {
-    const { size, blocks } = await this.#find('read', name);
-    return { size, read: () => this.#cluster.data.read(blocks, { signal }) };
+    const object = await this.#find('GetObject', name);
+    const [{ size }, dataKey] = [object, dataKeyOf(object)];
+    return {
+      size,
+      read: () => readContent(this.#cluster.data, object, dataKey, { start: 0, end: size, signal }),
+    };
   }
 
   async delete({ bucket, key, versionId }: ObjectName): Promise<void> {
-    const { ref } = await this.#open('write', { bucket });
+    const { ref } = await this.#open('DeleteObject', { bucket, key, versionId });
     if (versionId !== undefined && !isVersionId(versionId)) {
       throw new StoreError('InvalidArgument', 'no version can have this id: choose a listed one');
     }
@@ -203,51 +248,89 @@ export class Objects {
   }
 
   async share(request: ShareRequest, presign: Presign | undefined): Promise<string> {
-    await this.#find('read', request);
+    await this.#find('GetObject', request);
     if (presign !== undefined) return presign(request, this.#key);
     const next = 'use the console of a node with the role s3, or pass --console-s3-url';
     throw new StoreError('NotSupported', `a share link needs an S3 gateway: ${next}`);
   }
 
-  #authorize(action: Action, bucket: AccessTarget, object?: KeyInfo): void {
-    const decision = decideAccess(this.#key, action, bucket, object);
-    if (decision !== 'allowed') throw new StoreError('AccessDenied', DENIAL_MESSAGES[decision]);
+  #requestOf(action: Action, { values = {}, ...subject }: Subject): AccessRequest {
+    const nowMs = this.#cluster.runtime.clock.wallTimeMs();
+    const all: typeof values = {
+      ...{
+        'aws:sourceip': this.#client.address,
+        'aws:securetransport': `${this.#client.isSecure ?? false}`,
+      },
+      ...{
+        'aws:currenttime': new Date(nowMs).toISOString(),
+        'aws:epochtime': `${Math.floor(nowMs / 1000)}`,
+      },
+      ...values,
+    };
+    return {
+      principal: this.#key,
+      action,
+      ...subject,
+      values: (name) => [all[name.toLowerCase()] ?? []].flat(),
+    };
+  }
+
+  #may(action: Action, subject: Subject): boolean {
+    return decideAccess(this.#requestOf(action, subject)).isAllowed;
+  }
+
+  #authorize(action: Action, subject: Subject): void {
+    const { isAllowed, reason } = (ACTIONS[action].isWrite ? decideAccess : decideRead)(
+      this.#requestOf(action, subject),
+    );
+    if (!isAllowed) throw new StoreError('AccessDenied', reason);
   }
 
   /** With `ref`, the OM refuses a call if the bucket was replaced or the key revoked meanwhile. */
   async #open(
     action: Action,
     { bucket: name, key, versionId }: Partial<ObjectName> & { readonly bucket: string },
-    withBlocks = false,
-  ): Promise<{ bucket: BucketInfo; ref: BucketRef; object: KeyInfo | undefined }> {
+    { withBlocks = false, values = {} }: Pick<Subject, 'values'> & { withBlocks?: boolean } = {},
+  ): Promise<{ bucket: BucketInfo; ref: BucketRef; object: FoundKey | undefined }> {
     const where = { volume: S3_VOLUME, bucket: name };
     const what = { ...(key && { key }), ...(versionId && { versionId }), withBlocks };
-    const found = await this.#cluster.om.call('lookup', { ...where, ...what });
+    const found = await this.#cluster.om.call('lookup', { ...where, ...what, ...CURRENT });
     const { bucket } = found;
     if (bucket === undefined) {
       throw new StoreError('NoSuchBucket', `there is no bucket ${name}: choose one from the list`);
     }
     const object = found.key?.isDeleteMarker || found.key?.isDirectory ? undefined : found.key;
-    this.#authorize(action, bucket, object);
+    this.#authorize(forVersion(action, versionId), {
+      bucket,
+      key,
+      object,
+      values: { ...values, 's3:versionid': versionId },
+    });
     return { bucket, object, ref: { ...where, bucketId: bucket.id, ...callerOf(this.#key) } };
   }
 
-  async #find(action: Action, name: ObjectName): Promise<KeyInfo> {
-    const { object } = await this.#open(action, name, true);
+  async #find(action: Action, name: ObjectName): Promise<FoundKey> {
+    const { object } = await this.#open(action, name, { withBlocks: true });
     if (object === undefined) throw missing(name);
     return object;
   }
 
   /** As over S3, what is public in a bucket tells nothing about the bucket itself. */
   #visible(bucket: BucketInfo): VisibleBucket {
-    if (decideAccess(this.#key, 'inspect', bucket) === 'allowed') return this.#summaryOf(bucket);
+    if (this.#may('GetBucketVersioning', { bucket })) return this.#summaryOf(bucket);
     const { name, isPublic = false } = bucket;
-    return { name, versioning: null, isPublic, canWrite: false };
+    return { name, versioning: null, isPublic, canWrite: this.#canWrite(bucket) };
+  }
+
+  /** It only decides what the page offers. A policy may allow writes below one prefix alone. */
+  #canWrite(bucket: BucketInfo): boolean {
+    const { policy, isReadOnly } = this.#key;
+    return policy === undefined ? this.#may('PutObject', { bucket }) : !isReadOnly;
   }
 
   #summaryOf(bucket: BucketInfo): BucketSummary {
     const { name, owner, createdMs, keyCount, usedBytes, versioning = null } = bucket;
-    const canWrite = decideAccess(this.#key, 'write', bucket) === 'allowed';
+    const canWrite = this.#canWrite(bucket);
     const isPublic = bucket.isPublic ?? false;
     return { name, owner, createdMs, objects: keyCount, usedBytes, versioning, isPublic, canWrite };
   }

@@ -14,9 +14,11 @@ export interface CommandContext<Prepared> {
 
 export interface Command<Args, Result, Prepared = undefined> {
   /** The level that brought it. Until the group has that level, a call fails as `NotSupported`. */
-  readonly since?: number;
+  readonly since?: number | ((args: Args) => number);
   /** Checks arguments from the network before they are logged. Throws `InvalidArgument`. */
   parse(args: unknown): Args;
+  /** Runs on the leader, and returns what is logged in place of arguments that hold a secret. */
+  conceal?(args: Args, rows: Pick<Reader, 'get'>): Args;
   /** Runs on the leader before logging, for what is not deterministic. Returns a JSON value. */
   prepare?(args: Args): Prepared | Promise<Prepared>;
   /**

@@ -135,14 +135,17 @@ export class ReplicatedService<CommandApi, QueryApi> {
     const parsed = command.parse(args);
     const leader = this.#requireLeader();
     const { level } = leader;
-    if (level < (command.since ?? 1)) throw tooEarly(this.#definition.name, method);
+    const { since = 1 } = command;
+    if (level < (typeof since === 'number' ? since : since(parsed))) {
+      throw tooEarly(this.#definition.name, typeof since === 'number' ? method : `this ${method}`);
+    }
     const prepared = command.prepare === undefined ? undefined : await command.prepare(parsed);
     const logged: LoggedCommand = {
       version: level,
       requestId,
       timeMs: Math.floor(leader.timeMs()),
       method,
-      args: parsed,
+      args: command.conceal?.(parsed, this.database) ?? parsed,
       prepared,
     };
     const message = encodeJson(logged);

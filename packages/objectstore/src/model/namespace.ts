@@ -6,6 +6,8 @@ export const S3_VOLUME = 's3v';
 /** The version id of a key that was written while versioning was not enabled. */
 export const NULL_VERSION = 'null';
 
+export const STORAGE_CLASS = 'x-amz-storage-class';
+
 /** Whether any version could have this id. */
 export function isVersionId(text: string): boolean {
   return text === NULL_VERSION || /^[01][0-9a-f]{13}$/.test(text);
@@ -61,6 +63,45 @@ export interface LifecycleRule {
   readonly abortUploadsAfterDays?: number;
 }
 
+export type Permission = 'READ' | 'WRITE' | 'READ_ACP' | 'WRITE_ACP' | 'FULL_CONTROL';
+
+/** An entry of an ACL. It has either a user or a group. */
+export interface Grant {
+  readonly user?: string;
+  readonly group?: 'AllUsers' | 'AuthenticatedUsers' | 'LogDelivery';
+  readonly permission: Permission;
+}
+
+export interface PublicAccessBlock {
+  readonly blockPublicAcls: boolean;
+  readonly ignorePublicAcls: boolean;
+  readonly blockPublicPolicy: boolean;
+  readonly restrictPublicBuckets: boolean;
+}
+
+/**
+ * A retention in governance mode can be bypassed with a right for that. Nobody can end the other.
+ */
+export type RetentionMode = 'GOVERNANCE' | 'COMPLIANCE';
+
+/** What keeps a version from being removed. */
+export interface ObjectLock {
+  readonly retention?: { readonly mode: RetentionMode; readonly untilMs: number };
+  readonly hasLegalHold?: boolean;
+}
+
+/** Sends some events of a bucket to a webhook. */
+export interface NotificationRule {
+  readonly id: string;
+  readonly webhook: string;
+  /** Such as `s3:ObjectCreated:*`. */
+  readonly events: readonly string[];
+  readonly prefix?: string;
+  readonly suffix?: string;
+  /** How S3 was told of the webhook, so that the rule can be returned in the same form. */
+  readonly target?: readonly [element: 'Queue' | 'Topic' | 'CloudFunction', arn: string];
+}
+
 /** The settings of a bucket that can change. An absent one is not set. */
 export interface BucketSettings {
   /** Flat buckets only. It cannot be unset again. */
@@ -71,8 +112,27 @@ export interface BucketSettings {
   readonly cors?: readonly CorsRule[];
   readonly lifecycle?: readonly LifecycleRule[];
   readonly quota?: Quota;
-  /** With `BucketOwnerPreferred`, the ACL `bucket-owner-full-control` gives an object away. */
-  readonly objectOwnership?: 'ObjectWriter' | 'BucketOwnerPreferred';
+  /**
+   * With `BucketOwnerPreferred`, the ACL `bucket-owner-full-control` gives an object away. With
+   * `BucketOwnerEnforced`, no ACL has any effect.
+   */
+  readonly objectOwnership?: 'ObjectWriter' | 'BucketOwnerPreferred' | 'BucketOwnerEnforced';
+  /** The whole ACL, if it is more than the owner's full control and `isPublic`. */
+  readonly grants?: readonly Grant[];
+  /** In Amazon's language, as JSON. */
+  readonly policy?: string;
+  readonly publicAccessBlock?: PublicAccessBlock;
+  /** It needs versioning, and cannot be unset again. A default retention has days or years. */
+  readonly objectLock?: {
+    readonly defaultRetention?: {
+      readonly mode: RetentionMode;
+      readonly days?: number;
+      readonly years?: number;
+    };
+  };
+  /** Every new object is encrypted. */
+  readonly isEncrypted?: boolean;
+  readonly notifications?: readonly NotificationRule[];
 }
 
 export interface BucketInfo extends BucketSettings {
@@ -109,6 +169,8 @@ export interface KeyAttributes {
   readonly tags?: Pairs;
   /** Anyone may read the key. */
   readonly isPublic?: boolean;
+  /** The whole ACL, if it is more than that. */
+  readonly grants?: readonly Grant[];
 }
 
 /** A key, or one version of it, as listings show it. */
@@ -123,6 +185,8 @@ export interface KeySummary {
   readonly versionId: string;
   readonly isDeleteMarker?: true;
   readonly isDirectory?: true;
+  /** The label that an S3 client gave. All objects are stored alike. */
+  readonly storageClass?: string;
   readonly checksum?: ObjectChecksum;
 }
 
@@ -140,8 +204,14 @@ export interface KeyInfo extends KeySummary, KeyAttributes {
   readonly createdMs: number;
   /** The parts of a multipart upload, in order. No block belongs to two parts. */
   readonly parts?: readonly PartInfo[];
-  /** In order; their lengths add up to `size`. Empty if the caller did not ask for them. */
+  /**
+   * In order. Their lengths add up to `size`, or to a little more if the key is encrypted. Empty if
+   * the caller did not ask for them.
+   */
   readonly blocks: readonly BlockRef[];
+  readonly lock?: ObjectLock;
+  /** Whose key its bytes are encrypted with: the store's (SSE-S3) or the client's (SSE-C). */
+  readonly encryption?: 'store' | 'customer';
 }
 
 export interface MultipartUploadInfo {
@@ -165,6 +235,8 @@ export interface AccessKey {
   readonly isReadOnly?: boolean;
   /** If present, the only buckets that the key may use. */
   readonly buckets?: readonly string[];
+  /** If present, the key may do exactly what it allows, in any user's bucket. */
+  readonly policy?: string;
   readonly createdMs: number;
   /** Differs from that of an earlier key with the same id. Keys of older releases have none. */
   readonly serial?: number;

@@ -1,9 +1,12 @@
+import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ObjectStore } from '../client/object-store.js';
 import { StoreError } from '../model/errors.js';
+import { machineFileSystem } from '../rpc/file-system.js';
+import { GENERATED_KEY_FILE } from './master-keys.js';
 import type { NodeOptions } from './options.js';
 import { machinePlatform } from './platform.js';
 import { reservePorts } from './ports.js';
@@ -69,13 +72,24 @@ export async function startObjectStore(options: ObjectStoreOptions = {}): Promis
     }
     const s3 = { port: 0, ...options.s3 };
     const all = { ...options, directory, port: ports.port, s3 };
+    const prepareDirectory = options.masterKeys === undefined ? generateMasterKey : undefined;
     // Tests start copies of one prepared directory side by side.
-    node = await startNodeOn(machinePlatform(), all, { mayBeCopy: true });
+    node = await startNodeOn(machinePlatform(), all, { mayBeCopy: true, prepareDirectory });
     return { ...accessTo(node), client: node.client, node, close, [Symbol.asyncDispose]: close };
   } catch (error) {
     await close();
     throw error;
   }
+}
+
+/** Beside the data, it protects nothing. It is there so that a test can ask for encryption. */
+async function generateMasterKey(directory: string): Promise<void> {
+  const [fs, path] = [machineFileSystem(), join(directory, GENERATED_KEY_FILE)];
+  if (await fs.exists(path)) return;
+  const unfinished = `${path}.new`;
+  await writeFile(unfinished, randomBytes(32).toString('base64'), { mode: 0o600, flush: true });
+  await rename(unfinished, path);
+  await fs.syncDirectory(directory);
 }
 
 function accessTo(node: StoreNode): Pick<EmbeddedStore, 'endpoint' | 'config' | 'env'> {

@@ -1,8 +1,11 @@
 /** The ports that users reach. The optional ones are loaded only if they are wanted. */
 import { type MetricRegistries, withPrefix } from 'kontiki';
 import type { RunningConsole } from 'kontiki-console';
+import type { ClusterClient } from '../client/cluster-client.js';
 import { SharedClock } from '../client/shared-clock.js';
+import { checkStop } from '../client/stop-check.js';
 import { formatAddress, parseAddress } from '../model/address.js';
+import type { NodeRef } from '../model/blocks.js';
 import { withDefaults } from '../rpc/options.js';
 import { DEFAULT_S3_SETTINGS, type S3Gateway, startS3Gateway } from '../s3/index.js';
 import { CONSOLE_PORT_OFFSET, startConsole } from './console.js';
@@ -11,6 +14,7 @@ import type { Resources } from './resources.js';
 import type { RoleEnvironment } from './roles.js';
 
 export const DEFAULT_S3_PORT = 9878;
+const GATE_REUSE_MS = 5000;
 export const DEFAULT_HOST = '127.0.0.1';
 
 export interface FrontEnds {
@@ -21,6 +25,8 @@ export interface FrontEnds {
 export interface FrontEndEnvironment extends RoleEnvironment {
   readonly metrics: MetricRegistries;
   readonly resources: Resources;
+  /** Rejects unless the node is ready. */
+  readonly checkReady?: () => Promise<void>;
 }
 
 export async function startFrontEnds(environment: FrontEndEnvironment): Promise<FrontEnds> {
@@ -42,6 +48,8 @@ export function localUrl(isSecure: boolean, host: string, port: number): string 
 async function startS3(environment: FrontEndEnvironment): Promise<NonNullable<FrontEnds['s3']>> {
   const { options, client, metrics, runtime, logger, resources } = environment;
   const { host = DEFAULT_HOST, port = DEFAULT_S3_PORT, tls, domains, accessLog } = options.s3 ?? {};
+  const { trustedProxies, allowedOrigins, allowAnonymousWrites } = options.s3 ?? {};
+  const { directory, record, platform, checkReady } = environment;
   const clock = new SharedClock(client.om, runtime.clock, logger);
   await clock.refresh();
   const gateway = await startS3Gateway({
@@ -53,13 +61,29 @@ async function startS3(environment: FrontEndEnvironment): Promise<NonNullable<Fr
     ...(domains && { domains }),
     ...(accessLog && { accessLog }),
     settings: withDefaults('s3', DEFAULT_S3_SETTINGS, options.s3?.settings),
-    platform: environment.platform.s3,
+    ...{ trustedProxies, allowedOrigins, allowAnonymousWrites },
+    spool: { fileSystem: platform.fileSystem, directory },
+    health: { checkReady, isSafeToStop: stopGateOf(client, record) },
+    platform: platform.s3,
     metrics,
     runtime: { ...runtime, clock },
     logger: withPrefix(logger, 's3'),
   });
   resources.add('S3 gateway', gateway);
   return Object.assign(gateway, { endpoint: localUrl(tls !== undefined, host, gateway.port) });
+}
+
+/** Anyone can ask, and an answer takes calls to every node, so callers share one for a moment. */
+function stopGateOf(client: ClusterClient, { id, address }: NodeRef): () => Promise<boolean> {
+  const { clock } = client.runtime;
+  let shared: { untilMs: number; isSafe: Promise<boolean> } | undefined;
+  return () => {
+    if (shared === undefined || clock.nowMs() >= shared.untilMs) {
+      const isSafe = checkStop(client, { id, address }, undefined).then((check) => check.isSafe);
+      shared = { untilMs: clock.nowMs() + GATE_REUSE_MS, isSafe };
+    }
+    return shared.isSafe;
+  };
 }
 
 /** Starts the web console, if it is wanted. */

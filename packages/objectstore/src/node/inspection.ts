@@ -4,7 +4,8 @@ import { messageOf } from '../model/errors.js';
 import { error, type Finding, warning } from '../model/findings.js';
 import { sizeText } from '../model/text.js';
 import type { StoreFileSystem } from '../rpc/file-system.js';
-import type { DatanodeRole, Role } from '../rpc/role.js';
+import type { DatanodeRole, Role, ServiceRole } from '../rpc/role.js';
+import { masterKeyFindings } from './master-keys.js';
 import { FORMER_MEMBER } from './node-file.js';
 import type { Platform } from './platform.js';
 
@@ -12,7 +13,11 @@ export interface Inspected {
   readonly address: string;
   readonly directory: string;
   readonly platform: Pick<Platform, 'fileSystem' | 'reachPort'>;
-  readonly roles: { readonly om?: Role; readonly scm?: Role; readonly datanode?: DatanodeRole };
+  readonly roles: {
+    readonly om?: ServiceRole;
+    readonly scm?: Role;
+    readonly datanode?: DatanodeRole;
+  };
 }
 
 const MIB = 1024 * 1024;
@@ -23,6 +28,7 @@ export async function inspect(node: Inspected): Promise<Finding[]> {
   const parts = [
     directoryFindings(node),
     portFindings(node),
+    masterKeyFindings(node.address, node.roles.om),
     node.roles.datanode?.findings() ?? [],
   ];
   return (await Promise.all(parts)).flat();

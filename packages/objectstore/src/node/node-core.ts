@@ -15,6 +15,7 @@ import { Auditor } from './auditor.js';
 import { checkCluster, checkMove, checkVacated, findCluster } from './bootstrap.js';
 import { observeCluster } from './cluster-metrics.js';
 import { membersOf } from './inspection.js';
+import { checkMasterKey } from './master-keys.js';
 import { ensureMembership, MustRejoin } from './membership.js';
 import type { NodeDirectory, NodeRecord } from './node-file.js';
 import { NodeService } from './node-service.js';
@@ -92,11 +93,12 @@ export class NodeCore {
   }
 
   /** Finds the cluster and starts the roles. Nothing in the cluster changes before `takePlace`. */
-  async start(): Promise<RoleEnvironment> {
+  async start(prepareDirectory?: (path: string) => Promise<void>): Promise<RoleEnvironment> {
     const { options, addresses, directory, resources, runtime, logger, signal } = this.#deps;
     resources.add('control connections', this.#connections);
     await resources.add('control port', this.#control).listen();
     if (directory.record === undefined) await this.#save({});
+    await prepareDirectory?.(directory.path);
     const cluster = await this.#findCluster();
     const watched = { ...this.#succession(), learnMembers: () => this.#learnMembers() };
     resources.add('succession', watchSuccession(watched, this.#deps.onFailure));
@@ -143,6 +145,8 @@ export class NodeCore {
     const { options, runtime, logger, signal } = this.#deps;
     const context = { client, runtime, logger, signal, connections: this.#connections };
     const services = SERVICES.filter((name) => this.roles[name] !== undefined);
+    const { om } = this.roles;
+    if (om !== undefined && !options.masterKeyLost) await checkMasterKey(context, om);
     const formerRoles: RoleName[] = [];
     for (const service of services) {
       const standing = await ensureMembership(context, service, this.#record);

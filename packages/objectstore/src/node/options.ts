@@ -1,6 +1,7 @@
 import type { Logger, RaftOptions, TlsOptions } from 'kontiki';
 import * as v from 'valibot';
 import type { Credentials } from '../client/access-keys.js';
+import type { Declarations } from '../client/declarations.js';
 import type { TransferSettings } from '../client/settings.js';
 import type { DatanodeSettings } from '../datanode/index.js';
 import { cleanCredential } from '../model/credentials.js';
@@ -54,6 +55,12 @@ export interface S3Options extends ListenOptions {
   readonly tls?: HttpsOptions | undefined;
   /** Domains below which host names are buckets. Default: `localhost`. */
   readonly domains?: readonly string[] | undefined;
+  /** Addresses and networks of proxies whose `X-Forwarded-For` and `X-Forwarded-Proto` count. */
+  readonly trustedProxies?: readonly string[] | undefined;
+  /** Origins, or `*`, whose pages may use the buckets that have no CORS rules. */
+  readonly allowedOrigins?: readonly string[] | undefined;
+  /** Lets policies and ACLs allow writes without credentials. Default: false. */
+  readonly allowAnonymousWrites?: boolean | undefined;
   /** Gets one line for each request. */
   readonly accessLog?: ((line: string) => void) | undefined;
   readonly settings?: Partial<S3Settings> | undefined;
@@ -115,6 +122,15 @@ export interface NodeOptions {
   readonly accessKey?: Credentials | undefined;
   /** Buckets to create if they are missing. */
   readonly buckets?: readonly string[] | undefined;
+  /** Access keys, buckets and webhooks that each start creates or updates. */
+  readonly declarations?: Declarations | undefined;
+  /**
+   * For encryption at rest: keys of 32 bytes, in base64 or hex. The first is the current one, and
+   * the others are former ones. Every member of the OM needs the same.
+   */
+  readonly masterKeys?: readonly string[] | undefined;
+  /** Starts although the store's master key is missing. What that key protects cannot be read. */
+  readonly masterKeyLost?: boolean | undefined;
   readonly s3?: S3Options | undefined;
   /** Serves Apache Ozone's clients. Default: off. */
   readonly ozone?: OzoneOptions | undefined;
@@ -157,11 +173,17 @@ const NODE_OPTIONS: Readonly<Record<keyof NodeOptions, v.GenericSchema>> = {
   insecure: flag,
   accessKey: v.optional(v.strictObject({ id: v.string(), secret: v.string() })),
   buckets: texts,
+  declarations: anyObject,
+  masterKeys: texts,
+  masterKeyLost: flag,
   s3: v.optional(
     v.strictObject({
       ...listen,
       tls: anyObject,
       domains: texts,
+      trustedProxies: texts,
+      allowedOrigins: texts,
+      allowAnonymousWrites: flag,
       accessLog: callback,
       settings: anyObject,
     }),

@@ -6,9 +6,11 @@ import { hostname, networkInterfaces } from 'node:os';
 import { nodeRuntime } from 'kontiki';
 import type { EngineChoice } from '../db/storage.js';
 import { type HostAndPort, isLoopback } from '../model/address.js';
+import type { PostJson } from '../om/index.js';
 import { machineFileSystem, type StoreFileSystem } from '../rpc/file-system.js';
 import type { StoreRuntime } from '../rpc/transport.js';
 import type { S3Platform } from '../s3/index.js';
+import { postJson } from './post-json.js';
 
 /** Everything that a node takes from the machine it runs on. The simulator replaces all of it. */
 export interface Platform extends EngineChoice {
@@ -19,6 +21,8 @@ export interface Platform extends EngineChoice {
   readonly release?: string;
   /** Default: Node's HTTP server and worker threads. */
   readonly s3?: S3Platform;
+  /** Sends an event to a webhook. */
+  readonly postJson?: PostJson;
   /** Whether a host name or an IP address leads to this machine. */
   isOwnHost(host: string): Promise<boolean>;
   /** What tells a directory from a copy of it at the same path. */
@@ -78,5 +82,6 @@ export function machinePlatform(): Platform {
     identityOf,
     tryPort,
     reachPort,
+    postJson,
   };
 }

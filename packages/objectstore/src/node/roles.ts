@@ -1,9 +1,11 @@
 import { join, resolve } from 'node:path';
 import { type Logger, withPrefix } from 'kontiki';
 import type { ClusterClient } from '../client/cluster-client.js';
+import { checkDeclarations } from '../client/declarations.js';
 import { DEFAULT_DATANODE_SETTINGS, startDatanode } from '../datanode/index.js';
 import { RebuildingRole } from '../db/rebuilding-role.js';
 import type { ServiceContext } from '../db/replicated-service.js';
+import { parseMasterKeys } from '../model/master-keys.js';
 import { DEFAULT_OM_SETTINGS, startOm } from '../om/index.js';
 import { omSettings } from '../om/settings.js';
 import type { Connections } from '../rpc/connections.js';
@@ -13,8 +15,10 @@ import type { ClusterDescription } from '../rpc/node-api.js';
 import { withDefaults } from '../rpc/options.js';
 import type { DatanodeRole, ServiceRole } from '../rpc/role.js';
 import type { StoreRuntime } from '../rpc/transport.js';
+import { checkS3Options } from '../s3/index.js';
 import { DEFAULT_SCM_SETTINGS, startScm } from '../scm/index.js';
 import { resolveSettings as scmSettings } from '../scm/settings.js';
+import { masterKeysOf } from './master-keys.js';
 import type { NodeRecord } from './node-file.js';
 import type { NodeOptions } from './options.js';
 import type { Platform } from './platform.js';
@@ -40,6 +44,9 @@ export interface RoleEnvironment {
 
 /** Throws for a setting that a role would refuse, before anything is started or stored. */
 export function checkRoleOptions(options: NodeOptions): void {
+  parseMasterKeys(options.masterKeys ?? []);
+  checkS3Options(options.s3);
+  checkDeclarations(options.declarations ?? {});
   omSettings(withDefaults('om', DEFAULT_OM_SETTINGS, options.om?.settings));
   withDefaults('scm', DEFAULT_SCM_SETTINGS, options.scm?.settings);
   scmSettings(options.scm?.settings);
@@ -55,8 +62,10 @@ export async function startScmRole(environment: RoleEnvironment): Promise<Servic
 export async function startOmRole(environment: RoleEnvironment): Promise<ServiceRole> {
   const { options, client } = environment;
   const settings = withDefaults('om', DEFAULT_OM_SETTINGS, options.om?.settings);
+  const { fileSystem, postJson } = environment.platform;
+  const keys = await masterKeysOf(fileSystem, environment.directory, options);
   return await startService('om', environment, (context) =>
-    startOm({ ...context, scm: client.scm, settings }),
+    startOm({ ...context, ...keys, scm: client.scm, settings, postJson }),
   );
 }
 

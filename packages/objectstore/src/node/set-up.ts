@@ -2,15 +2,17 @@
 import type { Logger, Runtime } from 'kontiki';
 import { type Credentials, generateCredentials } from '../client/access-keys.js';
 import type { ClusterClient } from '../client/cluster-client.js';
+import { applyDeclarations } from '../client/declarations.js';
 import { DEFAULT_USER, type ObjectStore } from '../client/object-store.js';
 import { withoutStraySpace } from '../model/credentials.js';
 import { isStoreError } from '../model/errors.js';
 import { S3_VOLUME } from '../model/namespace.js';
 import type { ClusterDescription } from '../rpc/node-api.js';
+import { CURRENT } from '../rpc/om-api.js';
 import type { CallOptions } from '../rpc/service.js';
 import { sleep } from '../rpc/time.js';
 import type { NodeRecord } from './node-file.js';
-import { cleanPresetKey } from './options.js';
+import { cleanPresetKey, type NodeOptions } from './options.js';
 
 export interface SetUpContext {
   readonly client: Pick<ClusterClient, 'om' | 'scm'>;
@@ -78,6 +80,31 @@ export interface FirstKey extends Credentials {
   readonly isNew: boolean;
 }
 
+/** Creates what the options name, and returns the administrator's access key. */
+export async function setUpContent(
+  context: SetUpContext,
+  store: ObjectStore,
+  options: NodeOptions,
+): Promise<FirstKey | undefined> {
+  const { client, signal } = context;
+  const { declarations } = options;
+  const accessKey = await (options.accessKey === undefined
+    ? firstKey(context, store)
+    : presetKey(context, options.accessKey));
+  if (declarations !== undefined)
+    await untilAvailable(context, () => applyDeclarations(client.om, declarations));
+  for (const bucket of options.buckets ?? []) {
+    await untilAvailable(context, () => store.createBucket(bucket, { ifMissing: true, signal }));
+  }
+  return accessKey;
+}
+
+/** A secret whose master key is lost counts as unknown. */
+function unlessSealed(error: unknown): undefined {
+  if (isStoreError(error) && error.details['lacksMasterKey']) return undefined;
+  throw error;
+}
+
 /** Creates the preset key, replacing its secret if that has changed. */
 export async function presetKey(context: SetUpContext, given: Credentials): Promise<FirstKey> {
   const preset = await storePresetKey(context, cleanPresetKey(given), given.secret);
@@ -101,13 +128,15 @@ async function storePresetKey(
   const key = { ...preset, user: DEFAULT_USER, isAdmin: true };
   return await untilAvailable(context, async (call) => {
     for (;;) {
-      const args = { accessKeyId: key.id, volume: S3_VOLUME };
-      const { accessKey } = await om.call('lookup', args, call);
+      const args = { accessKeyId: key.id, volume: S3_VOLUME, ...CURRENT };
+      const found = await om.call('lookup', args, call).catch(unlessSealed);
+      const accessKey = found?.accessKey;
       if (accessKey?.secret === key.secret || accessKey?.secret === givenSecret) {
         return { id: key.id, secret: accessKey.secret, isNew: false };
       }
       try {
-        if (accessKey !== undefined) await om.call('revokeAccessKey', { id: key.id }, call);
+        if (found === undefined || accessKey)
+          await om.call('revokeAccessKey', { id: key.id }, call);
         await om.call('createAccessKey', { key }, call);
         return { ...preset, isNew: true };
       } catch (error) {
@@ -128,11 +157,13 @@ export async function firstKey(
   return await untilAvailable(context, async (call) => {
     const { isCreated } = await context.client.om.call('createAccessKey', args, call);
     if (isCreated) return { ...generated, isNew: true };
-    const keys = (await store.admin.listAccessKeys()).filter(({ isAdmin }) => isAdmin);
+    const keys = (await store.admin.listAccessKeys()).filter(
+      ({ isAdmin, policy }) => isAdmin && !policy,
+    );
     const [oldest] = keys.sort((a, b) => a.createdMs - b.createdMs);
     if (oldest === undefined) return undefined;
-    const { id, secret } = await store.admin.getAccessKey(oldest.id);
-    return { id, secret, isNew: id === generated.id };
+    const key = await store.admin.getAccessKey(oldest.id).catch(unlessSealed);
+    return key && { id: key.id, secret: key.secret, isNew: key.id === generated.id };
   });
 }
 

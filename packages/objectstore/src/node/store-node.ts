@@ -29,7 +29,7 @@ import { checkDisksAreUnused, checkFrontEndPorts } from './preflight.js';
 import { followingMoves } from './recovery/moves.js';
 import { Resources } from './resources.js';
 import { checkRoleOptions } from './roles.js';
-import { type FirstKey, firstKey, presetKey, untilAvailable, untilWritable } from './set-up.js';
+import { type FirstKey, setUpContent, untilWritable } from './set-up.js';
 
 /** A running node. */
 export interface StoreNode extends AsyncDisposable {
@@ -71,11 +71,18 @@ export async function startNode(given: NodeOptions): Promise<StoreNode> {
   return await startNodeOn(machinePlatform(), given);
 }
 
+interface Embedding {
+  /** Copies of its directory may run beside it, as separate stores. */
+  readonly mayBeCopy?: boolean;
+  /** Is called once the directory is known to be a node's, and before the roles start. */
+  readonly prepareDirectory?: ((path: string) => Promise<void>) | undefined;
+}
+
 /** `startNode` on the given clock, network and disks. */
 export async function startNodeOn(
   platform: Platform,
   given: NodeOptions,
-  { mayBeCopy = false } = {},
+  embedding: Embedding = {},
 ): Promise<StoreNode> {
   checkNodeOptions(given);
   const logger = given.logger ?? NULL_LOGGER;
@@ -90,7 +97,7 @@ export async function startNodeOn(
     options.signal?.throwIfAborted();
     options.signal?.addEventListener('abort', abort);
     try {
-      return await start(platform, options, life, mayBeCopy);
+      return await start(platform, options, life, embedding);
     } catch (error) {
       // The failure to start is the one to report; those of closing are in the log.
       await life.close().catch(() => undefined);
@@ -165,7 +172,7 @@ async function start(
   platform: Platform,
   options: NodeOptions,
   life: NodeLife,
-  mayBeCopy: boolean,
+  { mayBeCopy = false, prepareDirectory }: Embedding,
 ): Promise<StoreNode> {
   const { resources, logger } = life;
   const { signal } = life.controller;
@@ -178,11 +185,16 @@ async function start(
   const metrics = new MetricRegistries();
   const monitoringUrl = await monitor(options, addresses.address, life, core, metrics);
 
-  const environment = await core.start();
+  const environment = await core.start(prepareDirectory);
   const { client, record, cluster } = environment;
   resources.add('leaderships', { close: () => handOver(core) });
   const listen = async () => {
-    const frontEnds = await startFrontEnds({ ...environment, metrics, resources });
+    const frontEnds = await startFrontEnds({
+      ...environment,
+      metrics,
+      resources,
+      checkReady: readinessOf(life, core),
+    });
     const web = await startWebConsole({ ...environment, metrics, resources }, frontEnds);
     return { frontEnds, web };
   };
@@ -192,12 +204,7 @@ async function start(
   await core.takePlace(environment);
   const store = new ObjectStore(client, DEFAULT_USER, () => Promise.resolve());
   const setUp = { client, runtime, logger, signal };
-  const accessKey = await (options.accessKey === undefined
-    ? firstKey(setUp, store)
-    : presetKey(setUp, options.accessKey));
-  for (const bucket of options.buckets ?? []) {
-    await untilAvailable(setUp, () => store.createBucket(bucket, { ifMissing: true, signal }));
-  }
+  const accessKey = await setUpContent(setUp, store, options);
   const { frontEnds, web } = early ?? (await listen());
   // The one node that is left of a larger store serves reads while it waits for others.
   if (cluster.formerIds === undefined || cluster.om.length > 1) await untilWritable(setUp);
@@ -229,6 +236,13 @@ async function start(
   };
 }
 
+function readinessOf(life: NodeLife, core: NodeCore): () => Promise<void> {
+  return async () => {
+    if (!life.isReady) throw new StoreError('Unavailable', 'the node is starting or stopping');
+    await core.checkReady(READY_TIMEOUT_MS);
+  };
+}
+
 async function handOver(core: NodeCore): Promise<void> {
   await Promise.all(core.running.map(([, { raft }]) => raft.handOver()));
 }
@@ -254,10 +268,7 @@ async function monitor(
       return [name, raft.metrics.list().filter(isWanted)] as const;
     }),
   ];
-  const checkReady = async (): Promise<void> => {
-    if (!life.isReady) throw new StoreError('Unavailable', 'the node is starting or stopping');
-    await core.checkReady(READY_TIMEOUT_MS);
-  };
+  const checkReady = readinessOf(life, core);
   const monitoring = await startMonitoring({ host, port, registries, checkReady });
   return localUrl(false, host, life.resources.add('monitoring port', monitoring).port);
 }

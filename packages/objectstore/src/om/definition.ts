@@ -3,26 +3,39 @@ import type { ServiceDefinition } from '../db/definition.js';
 import type { OmCommands, OmQueries } from '../rpc/om-api.js';
 import type { ScmClient } from '../rpc/scm-api.js';
 import { BlockAllocator } from './leader/block-allocator.js';
-import { accessKeyCommands, accessKeyQueries } from './methods/access-keys.js';
+import {
+  accessKeyCommands,
+  accessKeyQueries,
+  createAccessKeyCommand,
+} from './methods/access-keys.js';
 import { accountingQueries } from './methods/accounting.js';
 import { allocationCommands } from './methods/allocation.js';
 import { bucketCommands, bucketQueries } from './methods/buckets.js';
-import { deletionCommands } from './methods/deletion.js';
+import { deletionCommand } from './methods/deletion.js';
 import { directoryCommands, directoryQueries } from './methods/directories.js';
+import { eventCommands, eventQueries } from './methods/events.js';
 import { type InternalCommands, internalCommands } from './methods/internal.js';
-import { keyCommands, keyQueries } from './methods/keys.js';
+import { keyCommands } from './methods/keys.js';
 import { listingQueries } from './methods/listing.js';
-import { multipartCommands, multipartQueries } from './methods/multipart.js';
+import { lockCommand } from './methods/locks.js';
+import { lookupQueries } from './methods/lookup.js';
+import { multipartCommands, multipartQueries, startUploadCommand } from './methods/multipart.js';
 import { completionCommand } from './methods/multipart-completion.js';
 import { recoveryCommands } from './methods/recovery.js';
 import { volumeCommands, volumeQueries } from './methods/volumes.js';
 import { type OmSettings, omSettings } from './settings.js';
+import { Keyring } from './state/keyring.js';
+import type { ClockNote } from './state/locks.js';
 import { FORMAT_VERSION } from './state/tables.js';
 
 export interface OmDefinitionOptions {
   readonly scm: ScmClient;
   readonly runtime?: Runtime;
   readonly settings?: Partial<OmSettings> | undefined;
+  /** Default: one without master keys. */
+  readonly keyring?: Keyring;
+  /** Is asked on the leader. Default: never. */
+  readonly isTimeInDoubt?: () => boolean;
 }
 
 /** The OM's state machine, with its internal commands. */
@@ -30,7 +43,9 @@ export function omDefinition(
   options: OmDefinitionOptions,
 ): ServiceDefinition<OmCommands & InternalCommands, OmQueries> {
   const { scm, runtime = nodeRuntime() } = options;
+  const { keyring = new Keyring([], runtime.random), isTimeInDoubt } = options;
   const settings = omSettings(options.settings);
+  const noteClock = (): ClockNote => (isTimeInDoubt?.() ? { isTimeInDoubt: true } : undefined);
   return {
     name: 'om',
     formatVersion: FORMAT_VERSION,
@@ -38,8 +53,12 @@ export function omDefinition(
       ...volumeCommands,
       ...bucketCommands,
       ...allocationCommands(new BlockAllocator(scm, runtime.clock, settings), settings),
-      ...keyCommands,
-      ...deletionCommands,
+      ...keyCommands(keyring),
+      deleteKeys: deletionCommand(noteClock),
+      setLock: lockCommand(noteClock),
+      ...eventCommands(keyring),
+      createMultipartUpload: startUploadCommand(keyring),
+      createAccessKey: createAccessKeyCommand(keyring),
       ...directoryCommands,
       ...multipartCommands,
       completeMultipartUpload: completionCommand(settings),
@@ -50,7 +69,8 @@ export function omDefinition(
     queries: {
       ...volumeQueries,
       ...bucketQueries,
-      ...keyQueries,
+      ...lookupQueries(keyring),
+      ...eventQueries,
       ...listingQueries,
       ...directoryQueries,
       ...multipartQueries,

@@ -1,48 +1,54 @@
 /** The object manager: the namespace, and which blocks belong to which key. */
 import { unknownMethod } from '../db/executor.js';
-import type { Leadership } from '../db/group-leader.js';
 import { ReplicatedService, type ServiceContext } from '../db/replicated-service.js';
 import { isStoreError } from '../model/errors.js';
-import { describeDoubt } from '../rpc/clock-doubt.js';
-import type { ClockDoubt, OmClock, OmCommands, OmQueries } from '../rpc/om-api.js';
+import type { MasterKey } from '../model/master-keys.js';
+import type { OmClock, OmCommands, OmQueries } from '../rpc/om-api.js';
 import type { ServiceRole } from '../rpc/role.js';
 import type { ScmClient } from '../rpc/scm-api.js';
 import type { ResultOf } from '../rpc/service.js';
 import { omDefinition } from './definition.js';
-import { ClusterTime } from './leader/cluster-time.js';
-import { sweepLifecycle } from './leader/lifecycle-sweep.js';
-import {
-  collectGarbage,
-  expireAllocations,
-  type Maintenance,
-  noteTime,
-  purgeBlocks,
-  repeat,
-} from './leader/maintenance.js';
+import type { ClusterTime } from './leader/cluster-time.js';
+import type { PostJson } from './leader/event-delivery.js';
+import { OmLeader } from './leader/om-leader.js';
 import { statisticsOf } from './methods/accounting.js';
 import { type InternalCommands, internalCommands } from './methods/internal.js';
 import { OM_METRICS, observeOm } from './metrics.js';
 import { type OmSettings, omSettings } from './settings.js';
-import { TRUSTED_TIME } from './state/tables.js';
+import { Keyring, storeKeysOf } from './state/keyring.js';
 
 export { type OmDefinitionOptions, omDefinition } from './definition.js';
 export { OM_METRICS } from './metrics.js';
 export { prepareRestoredOm } from './restored.js';
 export { DEFAULT_OM_SETTINGS, type OmSettings } from './settings.js';
+export type { PostJson };
 
 export interface OmContext extends ServiceContext {
   readonly scm: ScmClient;
   readonly settings?: Partial<OmSettings> | undefined;
+  readonly masterKeys?: readonly MasterKey[] | undefined;
+  /** The store begins to use the master key only when something is to be encrypted. */
+  readonly isMasterKeyOnDemand?: boolean | undefined;
+  /** Without it, the events of webhooks wait. */
+  readonly postJson?: PostJson | undefined;
 }
 
-/** Starts this node's member of the OM. It serves `OmApi` and `GroupApi`. */
+type OmService = ReplicatedService<OmCommands & InternalCommands, OmQueries>;
+
+/** Starts this node's member of the OM. It serves `OmApi`, `OmClock`, `OmKeys` and `GroupApi`. */
 export async function startOm(context: OmContext): Promise<ServiceRole> {
   const { scm, runtime, node } = context;
   const settings = omSettings(context.settings);
-  const service = new ReplicatedService<OmCommands & InternalCommands, OmQueries>(
-    omDefinition({ scm, runtime, settings }),
+  const keyring = new Keyring(context.masterKeys ?? [], runtime.random);
+  let leader: OmLeader | undefined;
+  const isTimeInDoubt = (): boolean => leader?.time.doubt() !== undefined;
+  const service: OmService = new ReplicatedService(
+    omDefinition({ scm, runtime, settings, keyring, isTimeInDoubt }),
     context,
-    (leadership) => lead(leadership),
+    (leadership) => {
+      leader = new OmLeader({ context, service, leadership, settings, keyring, counters });
+      return leader.run();
+    },
   );
   const counters = observeOm(service.raft.metrics.acquireSet(OM_METRICS, node.id), () => {
     try {
@@ -53,33 +59,16 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
     }
   });
 
-  let leader: { readonly time: ClusterTime; readonly signal: AbortSignal } | undefined;
-
-  async function lead(leadership: Leadership): Promise<void> {
-    const { signal } = leadership;
-    const time = new ClusterTime({
-      clock: runtime.clock,
-      settings,
-      storedMs: service.database.get(TRUSTED_TIME, ''),
-      witnesses: () => leadership.witnesses,
-    });
-    leadership.timeMs = () => time.nowMs();
-    leader = { time, signal };
-    const work: Maintenance = {
-      read: (body) => service.database.read(body),
-      om: service,
-      scm,
-      settings,
-      counters,
-      signal,
-      now: () => Math.floor(time.nowMs()),
-      doubt: () => time.doubt(),
-    };
-    await maintain(work, context, leadership);
-  }
-
-  async function tellTime(method: string): Promise<ResultOf<OmClock, 'getTime'>> {
-    if (leader === undefined || leader.signal.aborted) throw service.notLeader();
+  async function handleWithoutLog(method: string): Promise<unknown> {
+    if (method === 'describeMasterKeys') {
+      return {
+        ids: keyring.ids,
+        isOnDemand: context.isMasterKeyOnDemand,
+        masterKeyId: storeKeysOf(service.database).at(-1)?.masterKeyId,
+      };
+    }
+    if (leader === undefined || leader.hasEnded) throw service.notLeader();
+    if (method === 'prepareEncryption') return await leader.keys.prepare().then(() => ({}));
     if (method === 'acceptClock') leader.time.accept();
     return describeTime(leader.time, settings);
   }
@@ -93,9 +82,7 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
   return {
     raft: service.raft,
     handle(request) {
-      if (request.method === 'getTime' || request.method === 'acceptClock') {
-        return tellTime(request.method);
-      }
+      if (WITHOUT_LOG.has(request.method)) return handleWithoutLog(request.method);
       if (request.method !== 'probeMember') counters.requests.increment();
       return Object.hasOwn(internalCommands, request.method)
         ? Promise.reject(unknownMethod('om', request.method))
@@ -106,27 +93,7 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
   };
 }
 
-/** Does the leader's background work until its leadership ends. */
-async function maintain(work: Maintenance, context: OmContext, leadership: Leadership) {
-  const { maintenanceIntervalMs: intervalMs, lifecycleIntervalMs, dayMs } = work.settings;
-  let lastKind: ClockDoubt['kind'] | undefined;
-  async function watchClock(): Promise<void> {
-    const doubt = work.doubt();
-    if (doubt !== undefined && doubt.kind !== lastKind) {
-      const { what, next } = describeDoubt(doubt);
-      context.logger.log('warn', `${what}. ${next}`);
-    }
-    lastKind = doubt?.kind;
-    if (leadership.level >= 2) await noteTime(work);
-  }
-  await Promise.all([
-    repeat(work, context, intervalMs, watchClock),
-    repeat(work, context, intervalMs, expireAllocations),
-    repeat(work, context, intervalMs, collectGarbage),
-    repeat(work, context, intervalMs, purgeBlocks),
-    repeat(work, context, Math.min(lifecycleIntervalMs, dayMs / 2), sweepLifecycle),
-  ]);
-}
+const WITHOUT_LOG = new Set(['getTime', 'acceptClock', 'describeMasterKeys', 'prepareEncryption']);
 
 function describeTime(time: ClusterTime, settings: OmSettings): ResultOf<OmClock, 'getTime'> {
   const doubt = time.doubt();

@@ -117,12 +117,15 @@ test('access keys are created once, listed without secrets, and revoked at once'
   const { items } = await om.call('listAccessKeys', { limit: 9 });
   assert.deepEqual(items, [{ id: 'AK1', user: owner, createdMs: START_MS }]);
   const lookup = () => om.call('lookup', { volume: 's3v', accessKeyId: 'AK1', bucket: 'none' });
-  assert.deepEqual(await lookup(), { accessKey: { ...key, createdMs: START_MS, serial: 1 } });
+  assert.deepEqual(await lookup(), {
+    accessKey: { ...key, createdMs: START_MS, serial: 1 },
+    level: 2,
+  });
   const bucket = await newBucket(om);
   await bucket.put('k', { accessKeyId: 'AK1' });
   await om.call('revokeAccessKey', key);
   await refused(bucket.put('k', { accessKeyId: 'AK1' }), 'NoSuchAccessKey');
   await refused(om.call('revokeAccessKey', key), 'NoSuchAccessKey');
-  assert.deepEqual(await lookup(), {});
+  assert.deepEqual(await lookup(), { level: 2 });
   assert.deepEqual(await create('AK2', true), { isCreated: false });
 });

@@ -13,16 +13,19 @@ import type {
   BucketSettings,
   ChecksumAlgorithm,
   ChecksumType,
+  Grant,
   KeyAttributes,
   KeyInfo,
   KeySummary,
   MultipartUploadInfo,
   ObjectChecksum,
+  ObjectLock,
   Pairs,
   PartInfo,
   Quota,
   VolumeInfo,
 } from '../model/namespace.js';
+import type { Cipher, ProtectionCommands, ProtectionQueries } from './protection-api.js';
 import type { OmRecovery } from './recovery-api.js';
 import type { Empty, ServiceClient } from './service.js';
 
@@ -31,6 +34,8 @@ export interface Caller {
   readonly accessKeyId?: string;
   /** Tells the key from a later one with the same id. 0 for a key without a `serial`. */
   readonly accessKeySerial?: number;
+  /** The client's address, for events. */
+  readonly sourceIp?: string;
 }
 
 export function callerOf({ id, serial = 0 }: AccessKey): Caller {
@@ -111,6 +116,59 @@ export interface KeyToDelete {
   readonly ifMatch?: readonly string[];
   /** Allows a directory that is not empty. */
   readonly recursive?: boolean;
+  readonly bypassesGovernance?: boolean;
+}
+
+/** The bytes of a key that a reader wants. Default: all. */
+export interface Selection {
+  readonly start?: number;
+  /** Exclusive. */
+  readonly end?: number;
+  /** This many bytes at the end. */
+  readonly suffix?: number;
+  /** Counted from 1, whatever gaps the upload had. */
+  readonly partNumber?: number;
+  /** With another entity tag or time, all bytes are wanted. */
+  readonly ifEtag?: string;
+  readonly ifModifiedSeconds?: number;
+}
+
+export interface ReadOptions {
+  readonly withBlocks?: boolean;
+  /** Limits `blocks` and `parts` to what these bytes need. The first release ignores it. */
+  readonly select?: Selection;
+  /**
+   * The level that the caller knows. Without it, the caller is taken to know neither policies nor
+   * encryption, and is refused what has them.
+   */
+  readonly knownLevel?: number;
+}
+
+export const CURRENT = { knownLevel: 2 } as const;
+
+export interface FoundKey extends KeyInfo {
+  /** That of the store comes only with the blocks. */
+  readonly cipher?: Cipher;
+  /** Present if `blocks` and `parts` are a selection: where they begin. */
+  readonly extent?: {
+    /** Of the whole key. 0 if it was not uploaded in parts. */
+    readonly partCount: number;
+    readonly blocksOffset: number;
+    readonly partsOffset: number;
+    readonly partsStoredOffset: number;
+  };
+}
+
+export interface FoundUpload extends MultipartUploadInfo {
+  readonly cipher?: Cipher;
+  /** The headers that started it, as far as policies ask about them. */
+  readonly values?: Pairs;
+}
+
+/** What protects a new version. The first release would ignore these, so check the level first. */
+export interface Protection {
+  readonly lock?: ObjectLock;
+  readonly cipher?: Cipher;
 }
 
 export interface Deleted {
@@ -140,7 +198,7 @@ export interface Listing<Item> extends Page<Item> {
   readonly prefixes: readonly string[];
 }
 
-export interface OmCommands extends OmRecovery {
+export interface OmCommands extends OmRecovery, ProtectionCommands {
   createVolume(args: { volume: string; owner: string; metadata?: Pairs; quota?: Quota }): Empty;
   deleteVolume(args: { volume: string }): Empty;
   /** `BucketExists` has the `owner` in its details. */
@@ -192,32 +250,49 @@ export interface OmCommands extends OmRecovery {
    * same `openId` returns the same result and changes nothing.
    */
   commitKey(
-    args: KeyRef & {
-      data: WrittenData;
-      owner: string;
-      etag?: string;
-      checksum?: ObjectChecksum;
-      attributes?: KeyAttributes;
-      conditions?: Conditions;
-    },
+    args: KeyRef &
+      Protection & {
+        isForm?: boolean;
+        /** For the event of a copy whose bytes were written anew. */
+        isCopy?: boolean;
+        data: WrittenData;
+        owner: string;
+        etag?: string;
+        checksum?: ObjectChecksum;
+        attributes?: KeyAttributes;
+        conditions?: Conditions;
+      },
   ): Written;
   /**
    * Shares the blocks of `source`, which is resolved in the same entry. `PreconditionFailed` has
-   * the detail `sourceChanged` if the source is no longer `sourceObjectId`.
+   * the detail `sourceChanged` if the source is no longer `sourceObjectId`. A copy is
+   * encrypted as its source is; `cipher` only brings the same key under another client's key.
    */
   copyKey(
-    args: KeyRef & {
-      source: VersionRef;
-      sourceObjectId?: number;
-      owner: string;
-      /** Default: those of the source. */
-      attributes?: KeyAttributes;
-      checksum?: ObjectChecksum;
-      conditions?: Conditions;
-    },
+    args: KeyRef &
+      Protection & {
+        source: VersionRef;
+        sourceObjectId?: number;
+        owner: string;
+        /** Default: those of the source. */
+        attributes?: KeyAttributes;
+        checksum?: ObjectChecksum;
+        conditions?: Conditions;
+      },
   ): Written;
-  /** Changes tags, public access or the modification time, without making a new version. */
-  updateKey(args: VersionRef & { tags?: Pairs; isPublic?: boolean; modifiedMs?: number }): {
+  /**
+   * Changes tags, the ACL or the modification time, without making a new version. `isPublic`
+   * without `grants` removes those. It fails if the version is no longer `ifObjectId`.
+   */
+  updateKey(
+    args: VersionRef & {
+      tags?: Pairs;
+      isPublic?: boolean;
+      grants?: readonly Grant[];
+      modifiedMs?: number;
+      ifObjectId?: number;
+    },
+  ): {
     versionId: string;
   };
   /** Up to 1,000 keys, with a result for each. */
@@ -233,17 +308,20 @@ export interface OmCommands extends OmRecovery {
   createDirectory(args: KeyRef & { owner: string }): Empty;
 
   createMultipartUpload(
-    args: KeyRef & {
-      owner: string;
-      attributes?: KeyAttributes;
-      checksumAlgorithm?: ChecksumAlgorithm;
-      checksumType?: ChecksumType;
-    },
+    args: KeyRef &
+      Protection & {
+        values?: Pairs;
+        owner: string;
+        attributes?: KeyAttributes;
+        checksumAlgorithm?: ChecksumAlgorithm;
+        checksumType?: ChecksumType;
+      },
   ): MultipartUploadInfo;
   commitPart(
     args: UploadRef & {
       partNumber: number;
       data: WrittenData;
+      isEncrypted?: boolean;
       etag?: string;
       checksum?: ObjectChecksum;
     },
@@ -270,8 +348,13 @@ export interface OmCommands extends OmRecovery {
   ): Written;
   abortMultipartUpload(args: UploadRef): Empty;
 
-  /** With `ifNone`, it does nothing once the store has had any key: for the first start. */
-  createAccessKey(args: Caller & { key: Omit<AccessKey, 'createdMs'>; ifNone?: boolean }): {
+  /**
+   * With `ifNone`, it does nothing once the store has had any key: for the first start. With
+   * `replaces`, it takes the place of a key with its id, whose requests in flight commit nothing.
+   */
+  createAccessKey(
+    args: Caller & { key: Omit<AccessKey, 'createdMs'>; ifNone?: boolean; replaces?: boolean },
+  ): {
     isCreated: boolean;
   };
   revokeAccessKey(args: Caller & { id: string }): Empty;
@@ -280,7 +363,7 @@ export interface OmCommands extends OmRecovery {
 /** `bucketCount` is present if the query asked for it. */
 export type CountedVolume = VolumeInfo & { readonly bucketCount?: number };
 
-export interface OmQueries {
+export interface OmQueries extends ProtectionQueries {
   getVolume(args: { volume: string; countBuckets?: boolean }): CountedVolume;
   listVolumes(args: {
     owner?: string;
@@ -302,19 +385,28 @@ export interface OmQueries {
    * Fails with `NoSuchKey` or `NoSuchVersion`; for a delete marker the details have
    * `isDeleteMarker`, `versionId` and `modifiedMs`. The empty key is the root directory.
    */
-  getKey(args: VersionRef & { withBlocks: boolean }): KeyInfo;
+  getKey(args: VersionRef & ReadOptions & { withBlocks: boolean }): FoundKey;
   /**
    * All that an S3 request needs, in one read. What is missing is absent, and no error; `key` may
-   * be a delete marker.
+   * be a delete marker. With `uploadId`, the upload comes in its place. The first release gives
+   * neither that nor a `level`.
    */
-  lookup(args: {
-    accessKeyId?: string;
-    volume: string;
-    bucket?: string;
-    key?: string;
-    versionId?: string;
-    withBlocks?: boolean;
-  }): { accessKey?: AccessKey; bucket?: BucketInfo; key?: KeyInfo };
+  lookup(
+    args: ReadOptions & {
+      accessKeyId?: string;
+      volume: string;
+      bucket?: string;
+      key?: string;
+      versionId?: string;
+      uploadId?: string;
+    },
+  ): {
+    level?: number;
+    accessKey?: AccessKey;
+    bucket?: BucketInfo;
+    key?: FoundKey;
+    upload?: FoundUpload;
+  };
   /** Current keys, in either layout. Directories are not keys. */
   listKeys(args: ListArgs): Listing<KeySummary>;
   /** By key, newest first. With `afterVersionId`, it continues inside the key `after`. */

@@ -12,7 +12,7 @@ export interface OmRecovery {
     key: string;
     versionId: string;
     block: BlockId;
-  }): { isDeleted: boolean };
+  }): { isDeleted: boolean; isLocked?: boolean };
 }
 
 export interface ScmRecovery {

@@ -1,34 +1,70 @@
 import type { Runtime } from 'kontiki';
 import type { DataAccess } from '../client/data-access.js';
-import { type AccessTarget, type Action, DENIAL_MESSAGES, decideAccess } from '../model/access.js';
-import { type AccessKey, type BucketInfo, type KeyInfo, S3_VOLUME } from '../model/namespace.js';
-import { type BucketRef, callerOf, type OmClient } from '../rpc/om-api.js';
-import type { ChunkVerifier } from './auth/credentials.js';
+import { NEEDS_CREDENTIALS } from '../model/access/decide.js';
+import {
+  type AccessKey,
+  type BucketInfo,
+  type BucketSettings,
+  type CorsRule,
+  S3_VOLUME,
+} from '../model/namespace.js';
+import {
+  type BucketRef,
+  callerOf,
+  type FoundKey,
+  type FoundUpload,
+  type OmClient,
+} from '../rpc/om-api.js';
+import type { ChunkVerifier, Signing } from './auth/credentials.js';
 import type { HashPool } from './body/hash-pool.js';
-import { S3Error } from './errors.js';
+import type { IntakeServices } from './body/intake.js';
+import { notImplemented, S3Error } from './errors.js';
+import type { Client } from './http/client-address.js';
 import type { Exchange } from './http/exchange.js';
 import type { Limiter } from './http/limiter.js';
 import type { S3Request } from './http/request.js';
 import type { S3Settings } from './settings.js';
 
 type Slots = Pick<Limiter, 'acquire' | 'release'>;
+type Places = Pick<Limiter, 'tryAcquire' | 'release'>;
 
 /** So little memory that the limit on requests bounds it. */
 export const TINY_BODY_BYTES = 16 * 1024;
 
 /** What all requests share. */
-export interface Services {
+export interface Services extends IntakeServices {
   readonly om: OmClient;
   readonly data: DataAccess;
   readonly hashes: Pick<HashPool, 'start'>;
-  /** Limits the number of large bodies in transfer. */
-  readonly transfers: Pick<Limiter, 'run'>;
+  /** The bodies that stream at full speed. Nobody waits for one of these places. */
+  readonly transfers: Places;
+  /** The other uploads, while they write a block. */
+  readonly bursts: Slots;
+  /** The other downloads, while they read a piece. */
+  readonly pieces: Pick<Limiter, 'run'>;
+  /** The operations that read stored bytes without sending them. */
+  readonly copies: Pick<Limiter, 'run'>;
+  readonly listeners: Places;
   /** Limits the number of small bodies and of pages of listings in memory. */
   readonly buffers: Slots;
   readonly largeDocuments: Slots;
   readonly settings: S3Settings;
   readonly runtime: Runtime;
+  readonly allowsAnonymousWrites: boolean;
+  /** The CORS rules of buckets that have none. */
+  readonly defaultCors: readonly CorsRule[] | undefined;
+  /** Rejects, with the next step, unless the store can encrypt. */
+  prepareEncryption(): Promise<unknown>;
+  isClosing(): boolean;
+  checkReady?: (() => Promise<void>) | undefined;
+  isSafeToStop?: (() => Promise<boolean>) | undefined;
 }
+
+/** An access key, or temporary credentials that come from one. */
+export type CallerKey = AccessKey & {
+  readonly isSession?: boolean;
+  readonly sessionPolicy?: string | undefined;
+};
 
 /** An authenticated or anonymous request. */
 export interface Call {
@@ -36,11 +72,17 @@ export interface Call {
   readonly exchange: Exchange;
   readonly request: S3Request;
   /** Undefined if the request is anonymous. A form upload sets it once it has read its fields. */
-  accessKey: AccessKey | undefined;
+  accessKey: CallerKey | undefined;
+  signing: Signing | undefined;
+  client(): Client;
+  /** That of the OM's rules. */
+  readonly level: number;
+  /** The upload that the request names, if its route asks for it. */
+  readonly upload: FoundUpload | undefined;
   readonly verifier: ChunkVerifier | undefined;
   readonly bucket: BucketInfo | undefined;
   /** The object or the delete marker that the request names, if its route asks for it. */
-  readonly object: KeyInfo | undefined;
+  readonly object: FoundKey | undefined;
   /** The slot that `hold` took. */
   held?: Slots | undefined;
 }
@@ -57,28 +99,19 @@ export async function hold(call: Call, slots: Slots): Promise<void> {
   call.held = slots;
 }
 
-export function authorize(
-  { accessKey }: Pick<Call, 'accessKey'>,
-  action: Action,
-  bucket: AccessTarget,
-  object?: KeyInfo,
-): void {
-  const decision = decideAccess(
-    accessKey,
-    action,
-    bucket,
-    object?.isDeleteMarker ? undefined : object,
-  );
-  if (decision !== 'allowed') throw new S3Error('AccessDenied', DENIAL_MESSAGES[decision]);
+/** A member of the first release would drop what it does not know, and report success. */
+export function requireCurrent({ level }: Call, feature: string): void {
+  if (level < 2) throw notImplemented(`${feature} until every member of its OM is upgraded`);
 }
 
-/** A public object shows its bytes and its metadata to anyone, but not its tags. */
-export function maySeeTags({ accessKey }: Call, bucket: BucketInfo): boolean {
-  return decideAccess(accessKey, 'inspect', bucket) === 'allowed';
+/** Changes settings that the first release lacks. */
+export async function changeBucket(call: BucketCall, feature: string, set: BucketSettings) {
+  requireCurrent(call, feature);
+  await call.services.om.call('updateBucket', { ...refOf(call), set });
 }
 
-export function accessKeyOf({ accessKey }: Call): AccessKey {
-  if (accessKey === undefined) throw new S3Error('AccessDenied', DENIAL_MESSAGES.anonymous);
+export function accessKeyOf({ accessKey }: Call): CallerKey {
+  if (accessKey === undefined) throw new S3Error('AccessDenied', NEEDS_CREDENTIALS);
   return accessKey;
 }
 
@@ -86,8 +119,14 @@ export function accessKeyOf({ accessKey }: Call): AccessKey {
  * Names the very bucket and access key that were authorized, so that the OM refuses the call if
  * the bucket was replaced or the key revoked in the meantime.
  */
-export function bucketRef({ accessKey }: Call, { name, id }: BucketInfo): BucketRef {
-  const ref = { volume: S3_VOLUME, bucket: name, bucketId: id };
+export function bucketRef({ accessKey, client }: Call, bucket: BucketInfo): BucketRef {
+  const sourceIp = bucket.notifications && client().address;
+  const ref = {
+    volume: S3_VOLUME,
+    bucket: bucket.name,
+    bucketId: bucket.id,
+    ...(sourceIp && { sourceIp }),
+  };
   return accessKey === undefined ? ref : { ...ref, ...callerOf(accessKey) };
 }
 

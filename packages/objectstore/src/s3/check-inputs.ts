@@ -62,7 +62,7 @@ function checkParameters(
     const isDeclared =
       name === subresource || parameters.has(name) || (isPresigned(query) && isUrlParameter(name));
     if (isDeclared) {
-      if (query.get(name) === value) continue;
+      if (query.get(name) === value || name === 'events') continue;
       throw invalidArgument(name, `The parameter ${name} has two values. Give it once.`);
     }
     if (isWithoutEffect(operation, name, value)) continue;

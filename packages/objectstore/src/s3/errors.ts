@@ -2,25 +2,32 @@ import { KontikiError } from 'kontiki';
 import { isStoreError, type Reason } from '../model/errors.js';
 
 const STATUSES = {
+  AccessControlListNotSupported: 400,
   AuthorizationHeaderMalformed: 400,
   AuthorizationQueryParametersError: 400,
   BadDigest: 400,
   BadRequest: 400,
   EntityTooLarge: 400,
   EntityTooSmall: 400,
+  ExpiredToken: 400,
   IllegalVersioningConfigurationException: 400,
   IncompleteBody: 400,
   InvalidArgument: 400,
+  InvalidBucketAclWithObjectOwnership: 400,
   InvalidBucketName: 400,
   InvalidDigest: 400,
+  InvalidEncryptionAlgorithmError: 400,
   InvalidPart: 400,
   InvalidPartOrder: 400,
   InvalidPolicyDocument: 400,
   InvalidRequest: 400,
+  InvalidRetentionPeriod: 400,
   InvalidStorageClass: 400,
   InvalidTag: 400,
   InvalidURI: 400,
   KeyTooLongError: 400,
+  MalformedPolicy: 400,
+  MalformedPolicyDocument: 400,
   MalformedPOSTRequest: 400,
   MalformedTrailerError: 400,
   MalformedXML: 400,
@@ -28,8 +35,11 @@ const STATUSES = {
   MaxPostPreDataLengthExceededError: 400,
   MetadataTooLarge: 400,
   MissingSecurityHeader: 400,
+  PackedPolicyTooLarge: 400,
   RequestHeaderSectionTooLarge: 400,
   RequestTimeout: 400,
+  UnresolvableGrantByEmailAddress: 400,
+  ValidationError: 400,
   XAmzContentSHA256Mismatch: 400,
   AccessDenied: 403,
   AccessForbidden: 403,
@@ -42,6 +52,7 @@ const STATUSES = {
   NoSuchCORSConfiguration: 404,
   NoSuchKey: 404,
   NoSuchLifecycleConfiguration: 404,
+  NoSuchObjectLockConfiguration: 404,
   NoSuchPublicAccessBlockConfiguration: 404,
   NoSuchTagSet: 404,
   NoSuchUpload: 404,
@@ -55,6 +66,7 @@ const STATUSES = {
   BucketAlreadyExists: 409,
   BucketAlreadyOwnedByYou: 409,
   BucketNotEmpty: 409,
+  InvalidBucketState: 409,
   PathConflict: 409,
   MissingContentLength: 411,
   PreconditionFailed: 412,
@@ -137,7 +149,8 @@ export function toS3Error(error: unknown): S3Error {
     return new S3Error('ServiceUnavailable', 'The store is unavailable. Try again.', options);
   }
   if (isStoreError(error)) {
-    const code = CODES[error.reason];
+    const named = `${error.details['s3Code']}`;
+    const code = Object.hasOwn(STATUSES, named) ? (named as S3Code) : CODES[error.reason];
     if (code !== undefined) return new S3Error(code, error.message, options);
   }
   const message = "The request failed. The gateway's log has the cause, under this request id.";

@@ -1,10 +1,14 @@
 import type { Logger } from 'kontiki';
+import { ACTIONS, forVersion } from '../model/access/actions.js';
 import { messageOf } from '../model/errors.js';
+import type { IpRange } from '../model/ip-ranges.js';
 import { S3_VOLUME } from '../model/namespace.js';
-import { type RequestCredentials, unknownAccessKey, verifyWith } from './auth/credentials.js';
+import { CURRENT } from '../rpc/om-api.js';
+import { authorize, authorizeRead } from './access.js';
+import { type RequestCredentials, verifyWith } from './auth/credentials.js';
 import { readCredentials } from './auth/index.js';
+import { authenticate, readSession } from './auth/sessions.js';
 import {
-  authorize,
   type BucketCall,
   type Call,
   checkExpectedOwner,
@@ -13,19 +17,26 @@ import {
 } from './call.js';
 import { compact } from './compact.js';
 import { toS3Error } from './errors.js';
+import { clientOf } from './http/client-address.js';
 import type { Exchange } from './http/exchange.js';
 import type { Limiter } from './http/limiter.js';
 import { errorReply, type Reply, sendReply } from './http/reply.js';
 import { isBucketName, parseRequest, type S3Request, versionIdOf } from './http/request.js';
 import { corsHeaders } from './operations/cors.js';
+import { isMinioPath, serveMinioPath } from './operations/minio.js';
+import { selectionOf } from './operations/ranges.js';
+import { isStsRequest, serveSts, stsErrorReply } from './operations/sts.js';
 import { type Route, routeOf } from './routes.js';
 import { accessLogLine, type RequestMeter, type Trace } from './telemetry.js';
+
+const STS: Route = { name: 'Sts', action: 'none', run: serveSts };
 
 export interface HandlerOptions {
   readonly services: Services;
   /** In lower case, longest first. */
   readonly domains: readonly string[];
-  readonly requests: Pick<Limiter, 'run'>;
+  readonly requests: Pick<Limiter, 'acquire' | 'release'>;
+  readonly proxies: readonly IpRange[];
   readonly meter: Pick<RequestMeter, 'record'>;
   readonly accessLog: ((line: string) => void) | undefined;
   readonly logger: Logger;
@@ -53,7 +64,13 @@ export class Handler {
       error: undefined,
     };
     try {
-      await requests.run(() => this.#answer(trace)).catch((error) => this.#fail(trace, error));
+      const answer = async (): Promise<void> => {
+        const turn = requests.acquire();
+        if (turn !== undefined) await turn;
+        exchange.onWait = () => requests.release();
+        await this.#answer(trace).finally(() => exchange.leaveQueue());
+      };
+      await answer().catch((error) => this.#fail(trace, error));
     } catch (error) {
       exchange.abort();
       logger.log('error', 'S3 error reply failed', { requestId: exchange.id, error });
@@ -68,32 +85,60 @@ export class Handler {
   }
 
   async #answer(trace: Trace): Promise<void> {
-    const { services, domains } = this.#options;
+    const { services, domains, proxies, accessLog } = this.#options;
     const { exchange } = trace;
     let request = parseRequest(exchange.message, domains);
+    const { headers } = request;
+    const client = () => clientOf(exchange, headers, proxies);
     trace.request = request;
+    if (accessLog && proxies.length > 0) trace.remote = client().address;
+    const special = isMinioPath(request) && (await serveMinioPath(services, request));
+    if (special) {
+      trace.operation = special.json === undefined ? 'Health' : 'Admin';
+      return await sendReply(exchange, special);
+    }
     let credentials: RequestCredentials | undefined;
-    let route: Route;
+    let route = STS;
     try {
-      credentials = request.method === 'OPTIONS' ? undefined : readCredentials(request);
-      if (credentials && credentials.headers !== request.headers)
-        request = { ...request, headers: credentials.headers };
-      route = routeOf(request);
+      if (!isStsRequest(request)) {
+        credentials = request.method === 'OPTIONS' ? undefined : readCredentials(request);
+        if (credentials && credentials.headers !== headers)
+          request = { ...request, headers: credentials.headers };
+        route = routeOf(request);
+      }
     } catch (error) {
       // Even a refusal needs the bucket's CORS headers, or a browser hides it from the page.
       route = { name: 'Unknown', action: 'none', run: () => Promise.reject(error) };
     }
     trace.operation = route.name;
 
-    const found = await this.#lookUp(request, route, credentials);
-    const { bucket, accessKey, key: object } = found;
-    if (bucket?.cors) exchange.commonHeaders.push(...corsHeaders(bucket.cors, request));
-    if (credentials !== undefined && accessKey === undefined)
-      throw unknownAccessKey(credentials.accessKeyId);
+    const id = credentials?.accessKeyId;
+    const session =
+      id === undefined ? undefined : readSession(id, request.headers.get('x-amz-security-token'));
+    const found = await this.#lookUp(request, route, session?.parentId ?? id);
+    const { bucket, key: object, upload, level = 1 } = found;
+    const cors = bucket?.cors ?? services.defaultCors;
+    if (cors) exchange.commonHeaders.push(...corsHeaders(cors, request));
     const nowMs = services.runtime.clock.wallTimeMs();
-    const verifier =
-      accessKey && verifyWith(accessKey.secret, (secret) => credentials?.verify(secret, nowMs));
-    const call: Call = { services, exchange, request, accessKey, verifier, bucket, object };
+    const verify = (secret: string) => verifyWith(secret, (one) => credentials?.verify(one, nowMs));
+    const [accessKey, verifier] =
+      id === undefined
+        ? []
+        : authenticate(id, { accessKey: found.accessKey, session }, nowMs, verify);
+    const signing = credentials?.signing;
+    const call: Call = {
+      services,
+      exchange,
+      request,
+      accessKey,
+      signing,
+      verifier,
+      client,
+      level,
+      bucket,
+      object,
+      upload,
+    };
     try {
       const reply = await run(route, call);
       if (reply !== undefined) await sendReply(exchange, reply);
@@ -103,15 +148,19 @@ export class Handler {
     }
   }
 
-  /** The one read that tells the access key, the bucket and the object. */
-  #lookUp(request: S3Request, { needs }: Route, credentials: RequestCredentials | undefined) {
+  /** The one read that tells the access key, the bucket, and the object or the upload. */
+  #lookUp(request: S3Request, { needs }: Route, accessKeyId: string | undefined) {
     const { bucket, key, query } = request;
+    const isOfObject = needs !== undefined && needs !== 'upload';
     const args = compact({
       volume: S3_VOLUME,
-      accessKeyId: credentials?.accessKeyId,
+      knownLevel: CURRENT.knownLevel,
+      accessKeyId,
       bucket: bucket !== undefined && isBucketName(bucket) ? bucket : undefined,
       key: needs && key,
       versionId: needs && versionIdOf(query),
+      uploadId: needs === 'upload' ? query.get('uploadId') : undefined,
+      select: isOfObject && needs !== 'parts' ? selectionOf(request) : undefined,
       withBlocks: needs === 'blocks' || undefined,
     });
     return this.#options.services.om.call('lookup', args);
@@ -130,7 +179,13 @@ export class Handler {
       };
       this.#options.logger.log(isFault ? 'error' : 'warn', 'S3 request failed', fields);
     }
-    if (exchange.isGone || exchange.hasPromisedLength) return exchange.abort();
+    if (
+      exchange.isGone ||
+      exchange.hasPromisedLength ||
+      (exchange.status !== 0 && operation === 'ListenNotification')
+    )
+      return exchange.abort();
+    if (operation === STS.name) return await sendReply(exchange, stsErrorReply(error, exchange.id));
     const resource = trace.request?.rawPath ?? '/';
     await sendReply(exchange, errorReply(error, resource, exchange.id));
   }
@@ -143,7 +198,11 @@ function hasBucket(call: Call): call is BucketCall {
 function run(route: Route, call: Call): Reply | Promise<Reply | undefined> {
   if (route.action === 'none') return route.run(call);
   if (!hasBucket(call)) throw noSuchBucket(call.request.bucket ?? '');
-  if (route.action !== 'form') authorize(call, route.action, call.bucket, call.object);
+  if (route.action !== 'own') {
+    const action = forVersion(route.action, call.request.query.get('versionId'));
+    const isRead = route.needs !== undefined && !ACTIONS[action].isWrite;
+    (isRead ? authorizeRead : authorize)(call, action);
+  }
   checkExpectedOwner(call.request, 'x-amz-expected-bucket-owner', call.bucket);
   return route.run(call);
 }

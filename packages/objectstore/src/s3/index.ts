@@ -2,10 +2,16 @@
 import type { Logger, MetricRegistries, Runtime } from 'kontiki';
 import type { DataAccess } from '../client/data-access.js';
 import type { OmClient } from '../rpc/om-api.js';
+import type { OmKeys } from '../rpc/protection-api.js';
+import type { ServiceClient } from '../rpc/service.js';
 import { HashPool, type HashThread } from './body/hash-pool.js';
+import { Spool, type SpoolOptions } from './body/spool.js';
+import type { Services } from './call.js';
 import { Handler } from './handler.js';
+import { parseProxies } from './http/client-address.js';
 import { Limiter } from './http/limiter.js';
 import { HttpServer, type HttpServerOptions, type S3Tls } from './http/server.js';
+import { corsOfOrigins } from './operations/cors.js';
 import { DEFAULT_S3_SETTINGS, type S3Settings } from './settings.js';
 import { RequestMeter, S3_METRICS } from './telemetry.js';
 
@@ -20,7 +26,15 @@ export interface S3Platform {
 }
 
 export interface S3GatewayOptions {
-  readonly om: OmClient;
+  readonly om: OmClient & ServiceClient<OmKeys>;
+  readonly spool: SpoolOptions;
+  /** Addresses and networks whose `X-Forwarded-For` and `X-Forwarded-Proto` are believed. */
+  readonly trustedProxies?: readonly string[] | undefined;
+  /** Origins that may use the buckets without CORS rules. */
+  readonly allowedOrigins?: readonly string[] | undefined;
+  readonly allowAnonymousWrites?: boolean | undefined;
+  /** For MinIO's health checks. */
+  readonly health?: Pick<Services, 'checkReady' | 'isSafeToStop'> | undefined;
   readonly data: DataAccess;
   readonly host: string;
   /** 0 chooses a free port. */
@@ -46,6 +60,19 @@ export interface S3Gateway {
   close(): Promise<void>;
 }
 
+/**
+ * Of the uploads and of the downloads that do not stream, this many hold their buffers at a time.
+ */
+const [BURSTS, PIECES] = [8, 64];
+
+/** Throws for options that the gateway would refuse. */
+export function checkS3Options(
+  options: Pick<S3GatewayOptions, 'trustedProxies' | 'allowedOrigins'> = {},
+): void {
+  parseProxies(options.trustedProxies);
+  corsOfOrigins(options.allowedOrigins);
+}
+
 export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gateway> {
   const { om, data, host, tls, accessLog, metrics, runtime, logger } = options;
   const settings = { ...DEFAULT_S3_SETTINGS, ...options.settings };
@@ -56,12 +83,29 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   const limiter = (most: number) => new Limiter(most, settings.queueTimeoutMs, runtime.timers);
   const requests = limiter(settings.maxRequests);
   const transfers = limiter(settings.maxTransfers);
-  const buffers = limiter(settings.maxBuffers);
-  const largeDocuments = limiter(settings.maxLargeDocuments);
+  const spool = new Spool(options.spool, settings.maxSpoolBytes, runtime.random);
+  let [canEncrypt, isClosing] = [false, false];
+  const services: Services = {
+    ...{ om, data, hashes, transfers, spool, settings, runtime, ...options.health },
+    ...{ bursts: limiter(BURSTS), pieces: limiter(PIECES), copies: limiter(settings.maxTransfers) },
+    ...{
+      buffers: limiter(settings.maxBuffers),
+      largeDocuments: limiter(settings.maxLargeDocuments),
+    },
+    listeners: limiter(settings.maxListeners),
+    intakeMemory: { bytes: 0 },
+    allowsAnonymousWrites: options.allowAnonymousWrites ?? false,
+    defaultCors: corsOfOrigins(options.allowedOrigins),
+    isClosing: () => isClosing,
+    async prepareEncryption() {
+      if (!canEncrypt) await om.call('prepareEncryption', {});
+      canEncrypt = true;
+    },
+  };
+  const proxies = parseProxies(options.trustedProxies);
   const registry = metrics.acquireSet(S3_METRICS, 'gateway');
-  const services = { om, data, hashes, transfers, buffers, largeDocuments, settings, runtime };
   const meter = new RequestMeter(registry);
-  const handler = new Handler({ services, domains, requests, meter, accessLog, logger });
+  const handler = new Handler({ services, domains, requests, proxies, meter, accessLog, logger });
   let server: Listener;
   try {
     const listener = { host, port: options.port, tls, settings, runtime, logger };
@@ -76,11 +120,14 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   registry.gauge('connections', () => server.connections);
   registry.gauge('activeRequests', () => requests.used);
   registry.gauge('activeTransfers', () => transfers.used);
+  registry.gauge('spooled', () => spool.usedBytes);
   registry.gauge('hashThreads', () => hashes.threadCount);
 
   let closed: Promise<void> | undefined;
   const close = async (): Promise<void> => {
+    isClosing = true;
     await server.close();
+    await spool.close();
     await hashes.close();
     metrics.release(registry.info);
   };

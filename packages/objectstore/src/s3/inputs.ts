@@ -12,7 +12,7 @@ const names = (text: string): string[] => text.split(/\s+/).filter(Boolean);
 
 /**
  * Any request may have these. They carry the signature or describe the client, or ask for
- * something that holds anyway: nobody pays for requests, and no object is locked.
+ * something that holds anyway: nobody pays for requests. Tools send the last with every deletion.
  */
 const COMMON = `x-amz-algorithm x-amz-credential x-amz-date x-amz-expires x-amz-signature
   x-amz-signedheaders x-amz-security-token x-amz-content-sha256 x-amz-decoded-content-length
@@ -21,7 +21,16 @@ const COMMON = `x-amz-algorithm x-amz-credential x-amz-date x-amz-expires x-amz-
   x-amz-bypass-governance-retention`;
 /** Libraries that are configured with these send them with every request. */
 const HABITUAL = 'x-amz-acl x-amz-storage-class x-amz-meta-*';
-const ATTRIBUTES = `${HABITUAL} x-amz-tagging`;
+const GRANTS = `x-amz-grant-read x-amz-grant-write x-amz-grant-read-acp x-amz-grant-write-acp
+  x-amz-grant-full-control`;
+const customerKey = (prefix: string): string =>
+  ['algorithm', 'key', 'key-md5']
+    .map((end) => `${prefix}server-side-encryption-customer-${end}`)
+    .join(' ');
+const CUSTOMER_KEY = customerKey('x-amz-');
+const ATTRIBUTES = `${HABITUAL} x-amz-tagging ${GRANTS} ${CUSTOMER_KEY} x-amz-server-side-encryption
+  x-amz-server-side-encryption-bucket-key-enabled x-amz-object-lock-mode
+  x-amz-object-lock-retain-until-date x-amz-object-lock-legal-hold`;
 const CHECKSUMS = 'x-amz-checksum-* x-amz-trailer';
 const WRITE_CONDITIONS = 'if-match if-none-match if-unmodified-since';
 const READ_CONDITIONS = `${WRITE_CONDITIONS} if-modified-since`;
@@ -29,7 +38,7 @@ const DIRECTIVES = `x-amz-metadata-directive x-amz-tagging-directive
   x-amz-object-annotation-directive`;
 const SOURCE = `x-amz-copy-source x-amz-copy-source-if-match x-amz-copy-source-if-none-match
   x-amz-copy-source-if-modified-since x-amz-copy-source-if-unmodified-since
-  x-amz-source-expected-bucket-owner`;
+  x-amz-source-expected-bucket-owner ${customerKey('x-amz-copy-source-')}`;
 /** Some clients repeat the headers that started an upload with its parts and its completion. */
 const UPLOAD = `${ATTRIBUTES} ${DIRECTIVES} x-amz-checksum-algorithm x-amz-checksum-type`;
 
@@ -45,7 +54,7 @@ function inputs(parameters: string, headers: string, hasBody: boolean): Inputs {
 const OPTIONAL_FOR_READS = 'range if-range if-none-match if-modified-since';
 
 const read = (parameters = '', headers = ''): Inputs =>
-  inputs(parameters, `${ATTRIBUTES} ${OPTIONAL_FOR_READS} ${headers}`, false);
+  inputs(parameters, `${HABITUAL} x-amz-tagging ${OPTIONAL_FOR_READS} ${headers}`, false);
 const change = (parameters = '', headers = ''): Inputs =>
   inputs(parameters, `${HABITUAL} ${headers}`, false);
 const withBody = (parameters = '', headers = ''): Inputs =>
@@ -59,14 +68,14 @@ const LISTING = 'prefix delimiter encoding-type metadata allow-unordered';
 const OBJECT_READ = read(
   `versionId partNumber response-content-type response-content-language response-expires
   response-cache-control response-content-disposition response-content-encoding`,
-  READ_CONDITIONS,
+  `${READ_CONDITIONS} ${CUSTOMER_KEY} x-amz-server-side-encryption`,
 );
 
 export const INPUTS = {
   ListBuckets: read('prefix max-buckets continuation-token bucket-region'),
   CreateBucket: withBody(
     '',
-    'x-amz-object-ownership x-amz-bucket-object-lock-enabled x-amz-bucket-namespace',
+    `x-amz-object-ownership x-amz-bucket-object-lock-enabled x-amz-bucket-namespace ${GRANTS}`,
   ),
   HeadBucket: read(`${LISTING} max-keys`),
   DeleteBucket: change(),
@@ -79,7 +88,26 @@ export const INPUTS = {
   PostObject: inputs('', '', true),
   GetBucketLocation: read(),
   GetBucketAcl: read(),
-  PutBucketAcl: withBody(),
+  PutBucketAcl: withBody('', GRANTS),
+  GetBucketPolicy: read(),
+  PutBucketPolicy: withBody('', 'x-amz-confirm-remove-self-bucket-access'),
+  DeleteBucketPolicy: change(),
+  GetBucketPolicyStatus: read(),
+  GetPublicAccessBlock: read(),
+  PutPublicAccessBlock: withBody(),
+  DeletePublicAccessBlock: change(),
+  GetObjectLockConfiguration: read(),
+  PutObjectLockConfiguration: withBody('', 'x-amz-bucket-object-lock-token'),
+  GetBucketEncryption: read(),
+  PutBucketEncryption: withBody(),
+  DeleteBucketEncryption: change(),
+  GetBucketNotification: read(),
+  PutBucketNotification: withBody('', 'x-amz-skip-destination-validation'),
+  ListenNotification: read('prefix suffix ping'),
+  GetObjectRetention: read('versionId'),
+  PutObjectRetention: withBody('versionId'),
+  GetObjectLegalHold: read('versionId'),
+  PutObjectLegalHold: withBody('versionId'),
   GetBucketVersioning: read(),
   PutBucketVersioning: withBody(),
   GetBucketTagging: read(),
@@ -105,17 +133,18 @@ export const INPUTS = {
   DeleteObject: change('versionId', WRITE_CONDITIONS),
   GetObjectAttributes: read(
     'versionId',
-    `${READ_CONDITIONS} x-amz-object-attributes x-amz-max-parts x-amz-part-number-marker`,
+    `${READ_CONDITIONS} ${CUSTOMER_KEY} x-amz-object-attributes x-amz-max-parts
+    x-amz-part-number-marker`,
   ),
   GetObjectAcl: read('versionId'),
-  PutObjectAcl: withBody('versionId'),
+  PutObjectAcl: withBody('versionId', GRANTS),
   GetObjectTagging: read('versionId'),
   PutObjectTagging: withBody('versionId'),
   DeleteObjectTagging: change('versionId'),
   CreateMultipartUpload: change('', UPLOAD),
   UploadPart: withBody('partNumber', UPLOAD),
   UploadPartCopy: change('partNumber', `${UPLOAD} ${SOURCE} x-amz-copy-source-range`),
-  ListParts: read('max-parts part-number-marker encoding-type'),
+  ListParts: read('max-parts part-number-marker encoding-type', CUSTOMER_KEY),
   CompleteMultipartUpload: withBody('', `${UPLOAD} ${WRITE_CONDITIONS} x-amz-mp-object-size`),
   AbortMultipartUpload: change('', UPLOAD),
 } as const;

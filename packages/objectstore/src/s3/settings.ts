@@ -14,13 +14,13 @@ export interface S3Settings {
   readonly heartbeatMs: number;
   /** Connections beyond this number are closed at once. */
   readonly maxConnections: number;
-  /** Requests served at a time. Others wait. */
+  /** Requests served at a time, without those that wait for their clients. Others wait. */
   readonly maxRequests: number;
-  /** Bodies above 256 KiB transferred at a time. Others wait. */
+  /** Bodies that stream at full speed. Others are moved piece by piece, and hold less memory. */
   readonly maxTransfers: number;
   /** Pages of listings, and bodies of 16 to 256 KiB, in memory at a time. Others wait. */
   readonly maxBuffers: number;
-  /** XML requests above 256 KiB, or without a length, in memory at a time. Others wait. */
+  /** XML requests above 256 KiB in memory at a time. Others wait. */
   readonly maxLargeDocuments: number;
   /** How long a request waits for one of these limits before it gets SlowDown. */
   readonly queueTimeoutMs: number;
@@ -36,9 +36,13 @@ export interface S3Settings {
   readonly maxHashThreads: number;
   /** How long an unused hash thread lives. */
   readonly hashThreadIdleMs: number;
+  /** What slow uploads may keep on the disk of the node's directory. */
+  readonly maxSpoolBytes?: number;
+  /** Clients that listen to events at a time. */
+  readonly maxListeners?: number;
 }
 
-export const DEFAULT_S3_SETTINGS: S3Settings = {
+export const DEFAULT_S3_SETTINGS: Required<S3Settings> = {
   idleTimeoutMs: 60_000,
   headersTimeoutMs: 60_000,
   keepAliveTimeoutMs: 125_000,
@@ -47,7 +51,7 @@ export const DEFAULT_S3_SETTINGS: S3Settings = {
   heartbeatMs: 10_000,
   maxConnections: 10_000,
   maxRequests: 2048,
-  maxTransfers: 128,
+  maxTransfers: 64,
   maxBuffers: 256,
   maxLargeDocuments: 4,
   queueTimeoutMs: 20_000,
@@ -57,4 +61,6 @@ export const DEFAULT_S3_SETTINGS: S3Settings = {
   maxUploadBytes: 5 * 1024 ** 3,
   maxHashThreads: 4,
   hashThreadIdleMs: 30_000,
+  maxSpoolBytes: 32 * 1024 ** 3,
+  maxListeners: 100,
 };

@@ -27,7 +27,8 @@ export const S3_METRICS = defineMetrics({
     sentBytes: counter('Bytes of response bodies', { unit: 'bytes' }),
     connections: gauge('Open connections'),
     activeRequests: gauge('Requests being served'),
-    activeTransfers: gauge('Large bodies being transferred'),
+    activeTransfers: gauge('Bodies that stream at full speed'),
+    spooled: gauge('Bytes of slow uploads that wait on the disk', { unit: 'bytes' }),
     hashThreads: gauge('Threads that hash large bodies'),
   },
 });
@@ -38,7 +39,8 @@ const CLIENT_CLOSED = 499;
 /** What is known about a request; it fills up while the request is served. */
 export interface Trace {
   readonly exchange: Exchange;
-  readonly remote: string | undefined;
+  /** The client's address, which only a trusted proxy can set. */
+  remote: string | undefined;
   operation: string;
   request: S3Request | undefined;
   /** Only once the signature is verified. */
@@ -84,6 +86,7 @@ export function accessLogLine(trace: Trace, timeMs: number, durationMs: number):
     time: new Date(timeMs).toISOString(),
     requestId: exchange.id,
     remote: trace.remote,
+    forwardedFor: request?.headers.get('x-forwarded-for'),
     user: caller?.user,
     accessKeyId: caller?.id,
     method: exchange.message.method,

@@ -3,15 +3,13 @@ import { notImplemented, S3Error } from './errors.js';
 
 /** Besides those that the routes name. */
 export const UNSUPPORTED_SUBRESOURCES: readonly string[] = `abac analytics annotation
-  intelligent-tiering inventory legal-hold metadataConfiguration metadataInventoryTable
-  metadataJournalTable metadataTable metrics renameObject restore retention select select-type
+  intelligent-tiering inventory metadataConfiguration metadataInventoryTable
+  metadataJournalTable metadataTable metrics renameObject restore select select-type
   session torrent`.split(/\s+/);
 
 const UNSUPPORTED_HEADER = new RegExp(
   `^x-amz-(${[
-    '(copy-source-)?server-side-encryption',
-    'object-lock-',
-    'grant-',
+    'server-side-encryption-(aws-kms|context)',
     'website-redirect-location',
     'write-offset-bytes',
     'rename-source',
@@ -20,11 +18,14 @@ const UNSUPPORTED_HEADER = new RegExp(
   ].join('|')})`,
 );
 
-const OTHER_STORAGE_CLASS = /^(REDUCED_REDUNDANCY|\w+_IA|INTELLIGENT_TIERING|GLACIER\w*|DEEP_\w+)$/;
+/** Their objects can be read at once, so to store them like any other deceives nobody. */
+const STORAGE_CLASS =
+  /^(STANDARD|REDUCED_REDUNDANCY|(STANDARD|ONEZONE)_IA|INTELLIGENT_TIERING|GLACIER_IR)$/;
+const OTHER_STORAGE_CLASS = /^(GLACIER|DEEP_ARCHIVE|OUTPOSTS|SNOW|EXPRESS_ONEZONE)$/;
 
 /** Headers of which only one value can be served, and what the others ask for. */
 const ONLY_VALUES = new Map<string, readonly [value: string, otherwise: string]>([
-  ['x-amz-bucket-object-lock-enabled', ['false', 'object lock']],
+  ['x-amz-server-side-encryption-bucket-key-enabled', ['false', 'an external key service']],
   ['x-amz-bucket-namespace', ['global', 'namespaces of buckets']],
   ['x-amz-meta-snowball-auto-extract', ['false', 'unpacking archives. Upload each object']],
   [
@@ -37,9 +38,9 @@ export function refuseUnsupported(header: string, value: string): void {
   if (UNSUPPORTED_HEADER.test(header)) throw notImplemented(`the header ${header}`);
   const only = ONLY_VALUES.get(header);
   if (only !== undefined && value.toLowerCase() !== only[0]) throw notImplemented(only[1]);
-  if (header !== 'x-amz-storage-class' || value === 'STANDARD') return;
+  if (header !== 'x-amz-storage-class' || STORAGE_CLASS.test(value)) return;
   if (OTHER_STORAGE_CLASS.test(value)) {
     throw notImplemented(`the storage class ${value}. Use STANDARD`);
   }
-  throw new S3Error('InvalidStorageClass', 'The only storage class is STANDARD.');
+  throw new S3Error('InvalidStorageClass', 'There is no such storage class. Use STANDARD.');
 }

@@ -5,6 +5,13 @@ import { type Mutant, readSource } from './mutant.js';
 type Row = readonly [title: string, source: string, from: string, to: string];
 
 const ROWS: readonly Row[] = [
+  ['a retention protects nothing', 'om/state/locks.ts', 'retention.untilMs <= nowMs', 'true'],
+  [
+    'an event is forgotten although its webhook has failed',
+    'om/leader/event-delivery.ts',
+    'this.#deps.postJson({ url, body, ...authorization }, signal)',
+    'this.#deps.postJson({ url, body, ...authorization }, signal).catch(() => undefined)',
+  ],
   [
     'a datanode serves bytes that fail their checksums',
     'datanode/storage/open-block.ts',

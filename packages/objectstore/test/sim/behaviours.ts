@@ -66,6 +66,8 @@ const OTHERS = [
   'store restored',
   'store recovered',
   'former majority returned',
+  'event delivered',
+  'event repeated',
 ];
 
 export const REACHABLE: readonly string[] = [

@@ -12,6 +12,7 @@ import { type Client, command } from './workload/client.js';
 import { copiesOf, describeBlock, holdersDespiteHeader, holdersOf } from './workload/copies.js';
 import { split, storeEndpoint } from './workload/endpoints.js';
 import { FAILED } from './workload/history.js';
+import { undeliveredEvent } from './workload/protection.js';
 
 const STEP_MS = 1000;
 /** Above the longest pause of the store, which is that before it tidies a container again. */
@@ -37,6 +38,7 @@ export class Recovery {
     const run = this.#run;
     if (!(await this.#until('recovery', () => this.#unreadKey()))) return;
     if (run.tolerance.isExceeded) return;
+    if (!(await this.#until('events', async () => undeliveredEvent(run)))) return;
     await askGate(run, pick(run.random, run.nodes));
     if (!(await this.#until('redundancy', (status) => this.#lackOfRedundancy(status)))) return;
     run.note('fault', 'the operator deletes everything');

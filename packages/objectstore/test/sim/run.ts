@@ -4,6 +4,7 @@ import type { Observer } from './observer.js';
 import type { Scenario } from './scenario.js';
 import { Tolerance } from './tolerance.js';
 import { History } from './workload/history.js';
+import { Protections } from './workload/protection.js';
 import { Ledger } from './workload/ledger.js';
 import { Machine } from './world/machine.js';
 import type { Volume } from './world/volume.js';
@@ -34,6 +35,7 @@ export class Run {
   readonly observers: Observer[] = [];
   readonly ledger = new Ledger(this);
   readonly history = new History(this);
+  readonly protections = new Protections();
   readonly tolerance = new Tolerance(this);
   /** How often each fault and behaviour occurred. */
   readonly reached = new Map<string, number>();

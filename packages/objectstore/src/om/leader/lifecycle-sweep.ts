@@ -23,8 +23,8 @@ export async function sweepLifecycle(work: Maintenance): Promise<void> {
         }
         if (rules.some((rule) => rule.abortUploadsAfterDays)) await sweepUploads(work, bucket);
       } catch (error) {
-        // The bucket was deleted during its sweep.
-        if (!isStoreError(error, 'NoSuchBucket', 'NoSuchVolume')) throw error;
+        // The bucket was deleted during its sweep, or must wait for its webhook, as `status` says.
+        if (!isStoreError(error, 'NoSuchBucket', 'NoSuchVolume', 'LimitExceeded')) throw error;
       }
     }
     if (page.length < BUCKETS_PER_PAGE) return;

@@ -1,11 +1,30 @@
 import * as v from 'valibot';
 import { textKey } from '../../db/keys.js';
+import { parsePolicy } from '../../model/access/policy.js';
 import { StoreError } from '../../model/errors.js';
 import { noSuchAccessKey, requireCaller } from '../state/buckets.js';
 import { addCount, admit, countersOf } from '../state/counters.js';
+import { type Keyring, storeKeysOf } from '../state/keyring.js';
+import { MAX_COUNTS, MAX_GRANTS } from '../state/limits.js';
 import { ACCESS_KEYS } from '../state/tables.js';
-import { fields, pageOf, type SomeCommands, type SomeQueries } from './method-types.js';
-import { caller, flag, listOf, name, optionalName, owner, pageLimit, text } from './schemas.js';
+import {
+  fields,
+  type PreparedCommand,
+  pageOf,
+  type SomeCommands,
+  type SomeQueries,
+} from './method-types.js';
+import {
+  caller,
+  flag,
+  listOf,
+  name,
+  optionalName,
+  owner,
+  pageLimit,
+  policy,
+  text,
+} from './schemas.js';
 
 const accessKey = v.object({
   // Signatures carry the id between "=" and "/", in a list with commas.
@@ -21,24 +40,42 @@ const accessKey = v.object({
   isAdmin: flag,
   isReadOnly: flag,
   buckets: v.optional(listOf(text(63), 1000)),
+  policy,
 });
 
-export const accessKeyCommands: SomeCommands<'createAccessKey' | 'revokeAccessKey'> = {
-  createAccessKey: {
-    parse: fields({ key: accessKey, ifNone: flag, ...caller }),
-    apply(tx, { key, ifNone, ...by }, { timeMs, level }) {
+export function createAccessKeyCommand(
+  keyring: Keyring,
+): PreparedCommand<'createAccessKey', undefined> {
+  return {
+    since: ({ key, replaces }) => (key.policy !== undefined || replaces ? 2 : 1),
+    parse: fields({ key: accessKey, ifNone: flag, replaces: flag, ...caller }),
+    prepare({ key }) {
+      if (key.policy !== undefined) parsePolicy(key.policy);
+      return undefined;
+    },
+    conceal(args, rows) {
+      if (!keyring.canSeal(rows)) return args;
+      const sealedSecret = keyring.seal(rows, 'secret', args.key.secret);
+      return { ...args, key: { ...args.key, secret: '', sealedSecret } };
+    },
+    apply(tx, { key, ifNone, replaces, ...by }, { timeMs, level }) {
       if (level >= 2) requireCaller(tx, by);
       if (ifNone && countersOf(tx).accessKeysEver > 0) return { isCreated: false };
-      if (tx.get(ACCESS_KEYS, key.id) !== undefined) {
+      const known = tx.get(ACCESS_KEYS, key.id);
+      if (known !== undefined && !replaces) {
         const message = `the access key ${key.id} exists: revoke it, or choose another id`;
         throw new StoreError('AccessKeyExists', message);
       }
-      admit(tx, 'accessKeys');
+      if (known === undefined) admit(tx, 'accessKeys');
       const serial = addCount(tx, 'accessKeysEver', 1);
-      tx.put(ACCESS_KEYS, key.id, { ...key, createdMs: timeMs, ...(level >= 2 && { serial }) });
+      const createdMs = known?.createdMs ?? timeMs;
+      tx.put(ACCESS_KEYS, key.id, { ...key, createdMs, ...(level >= 2 && { serial }) });
       return { isCreated: true };
     },
-  },
+  };
+}
+
+export const accessKeyCommands: SomeCommands<'revokeAccessKey'> = {
   revokeAccessKey: {
     parse: fields({ id: name, ...caller }),
     apply(tx, { id, ...by }, { level }) {
@@ -51,12 +88,27 @@ export const accessKeyCommands: SomeCommands<'createAccessKey' | 'revokeAccessKe
   },
 };
 
-export const accessKeyQueries: SomeQueries<'listAccessKeys'> = {
+export const accessKeyQueries: SomeQueries<'listAccessKeys' | 'findUnknownUsers' | 'getKeyring'> = {
+  getKeyring: {
+    parse: fields({}),
+    run(reader) {
+      const latest = storeKeysOf(reader).at(-1);
+      return latest === undefined ? {} : { masterKeyId: latest.masterKeyId };
+    },
+  },
+  findUnknownUsers: {
+    parse: fields({ users: listOf(name, MAX_GRANTS) }),
+    async run(reader, { users }) {
+      const rows = await reader.scan(ACCESS_KEYS).take(MAX_COUNTS.accessKeys);
+      const known = new Set(rows.map(([, { user }]) => user));
+      return { users: users.filter((user) => !known.has(user)) };
+    },
+  },
   listAccessKeys: {
     parse: fields({ after: optionalName, limit: pageLimit }),
     run(reader, { after = '', limit }) {
       const cursor = reader.scan(ACCESS_KEYS, { from: `${textKey(after)}\0` });
-      return pageOf(cursor, limit, ({ secret: _, serial: _serial, ...key }) => key);
+      return pageOf(cursor, limit, ({ secret: _, sealedSecret: _s, serial: _n, ...key }) => key);
     },
   },
 };

@@ -8,6 +8,7 @@ import type { ArgsOf } from '../../rpc/service.js';
 import type { OmSettings } from '../settings.js';
 import { closeOpenKey, createLease, createOpenKey, extendOpenKey } from '../state/allocations.js';
 import { requireBucket } from '../state/buckets.js';
+import { cannotDecrypt, checkDefaultEncryption } from '../state/ciphers.js';
 import {
   checkedSlot,
   keyExists,
@@ -119,11 +120,12 @@ function checkTarget(reader: Reader, target: Target, conditions: Conditions | un
   const { key, uploadId, file } = target;
   const bucket = requireBucket(reader, target);
   if (uploadId !== undefined) {
-    requireUpload(reader, bucket, { key, uploadId });
+    if (requireUpload(reader, bucket, { key, uploadId }).cipher) throw cannotDecrypt('the upload');
     return;
   }
   // Its commit creates the directory.
   if (file === undefined && namesDirectory(bucket, key)) return;
+  checkDefaultEncryption(bucket, false);
   const slot = checkedSlot(reader, bucket, key);
   if (slot?.row?.kind === 'directory') throw notAFile(key);
   if (slot === undefined && file?.parents === false) throw noParent(key);

@@ -16,7 +16,8 @@ import { addGarbage } from '../state/content.js';
 import { addCount, admit, nextId } from '../state/counters.js';
 import { hasChildren } from '../state/entries.js';
 import { checkName } from '../state/limits.js';
-import { BUCKETS, type Bucket, childKey, HISTORY, UPLOADS } from '../state/tables.js';
+import { BUCKETS, childKey, HISTORY, UPLOADS } from '../state/tables.js';
+import { checkSettings, levelOfSettings, prepareSettings } from './bucket-settings.js';
 import { fields, pageOf, type SomeCommands, type SomeQueries } from './method-types.js';
 import {
   bucketRef,
@@ -42,7 +43,10 @@ export const bucketCommands: SomeCommands<'createBucket' | 'deleteBucket' | 'upd
       settings: v.optional(bucketSettings),
       ...caller,
     }),
-    async apply(tx, { bucket: name, metadata = [], settings, ...rest }, { timeMs, level }) {
+    since: ({ settings }) => levelOfSettings(settings),
+    prepare: ({ bucket, settings }) => prepareSettings(bucket, settings),
+    async apply(tx, { bucket: name, metadata = [], settings, ...rest }, context) {
+      const { timeMs, level, prepared } = context;
       const { accessKeyId: _id, accessKeySerial: _serial, ...named } = rest;
       // The older release does not know the caller, and stores it with the other arguments.
       const chosen = level >= 2 ? named : rest;
@@ -60,7 +64,8 @@ export const bucketCommands: SomeCommands<'createBucket' | 'deleteBucket' | 'upd
       admit(tx, 'buckets');
       const id = nextId(tx);
       const bucket = { ...chosen, name, id, volumeId, createdMs: timeMs, metadata, ...settings };
-      tx.put(BUCKETS, childKey(volumeId, name), checked(bucket));
+      checkSettings(tx, bucket, settings ?? {}, prepared);
+      tx.put(BUCKETS, childKey(volumeId, name), bucket);
       return bucketInfo(tx, bucket);
     },
   },
@@ -87,15 +92,25 @@ export const bucketCommands: SomeCommands<'createBucket' | 'deleteBucket' | 'upd
       set: v.optional(bucketSettings),
       unset: v.optional(listOf(v.keyof(bucketSettings), 16)),
     }),
-    apply(tx, { set, unset = [], ...ref }) {
+    since: ({ set }) => levelOfSettings(set),
+    prepare: ({ bucket, set }) => prepareSettings(bucket, set),
+    apply(tx, { set, unset = [], ...ref }, { prepared }) {
       const before = requireBucket(tx, ref);
       const kept = { ...before };
       for (const setting of unset) delete kept[setting];
+      if (set?.isPublic !== undefined) delete kept.grants;
       const bucket = { ...kept, ...set };
+      if (before.objectLock !== undefined && bucket.objectLock === undefined) {
+        throw new StoreError(
+          'InvalidArgument',
+          'object lock cannot be turned off: remove its default',
+        );
+      }
       if (before.versioning !== undefined && bucket.versioning === undefined) {
         throw new StoreError('InvalidArgument', 'versioning cannot be unset: suspend it instead');
       }
-      tx.put(BUCKETS, childKey(bucket.volumeId, bucket.name), checked(bucket));
+      checkSettings(tx, bucket, set ?? {}, prepared);
+      tx.put(BUCKETS, childKey(bucket.volumeId, bucket.name), bucket);
       return {};
     },
   },
@@ -123,9 +138,4 @@ async function checkBucketQuota(reader: Reader, { id, name, quota }: VolumeInfo)
   if (most === undefined || (await countBuckets(reader, id, most)) < most) return;
   const what = `this would exceed the quota of ${most} buckets of the volume ${name}`;
   throw new StoreError('QuotaExceeded', `${what}: delete a bucket, or use another volume`);
-}
-
-function checked(bucket: Bucket): Bucket {
-  if (bucket.versioning === undefined || bucket.layout === 'flat') return bucket;
-  throw new StoreError('NotSupported', 'a bucket of directories has no versions: use a flat one');
 }

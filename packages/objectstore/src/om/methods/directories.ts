@@ -20,6 +20,7 @@ import {
   type Slot,
   touchParent,
 } from '../state/entries.js';
+import { noteChange } from '../state/events.js';
 import { keyInfoOf } from '../state/key-rows.js';
 import { noSuchKey } from '../state/key-writes.js';
 import { MAX_BLOCKS_PER_KEY, quoted } from '../state/limits.js';
@@ -68,6 +69,9 @@ export const directoryCommands: SomeCommands<'createDirectory' | 'renameKey'> = 
       }
       detach(tx, from, from.row);
       attach(tx, to, from.row);
+      const change = { row: from.row, by: args, timeMs };
+      noteChange(tx, bucket, { ...change, name: 'ObjectCreated:Copy', key: to.key });
+      noteChange(tx, bucket, { ...change, name: 'ObjectRemoved:Delete', key: from.key });
       if (level >= 2) for (const slot of [from, to]) touchParent(tx, slot, timeMs);
       return {};
     },
@@ -82,8 +86,11 @@ export const directoryQueries: SomeQueries<'listDirectory'> = {
       const slot = key === '' ? undefined : findSlot(reader, bucket, key);
       if (key !== '' && slot?.row === undefined) throw noSuchKey(key);
       const start = textKey(from);
+      // A reader that got the blocks of an encrypted key would take them for its bytes.
+      const describe = (name: string, row: KeyRow): KeyInfo =>
+        keyInfoOf(reader, name, row, withBlocks && row.cipher === undefined);
       if (slot?.row !== undefined && slot.row.kind !== 'directory') {
-        const all = textKey(key) >= start ? [keyInfoOf(reader, key, slot.row, withBlocks)] : [];
+        const all = textKey(key) >= start ? [describe(key, slot.row)] : [];
         return { items: all.slice(0, limit), isTruncated: all.length > limit };
       }
       const path = slot === undefined ? '' : textKey(`${slot.key}/`);
@@ -97,7 +104,7 @@ export const directoryQueries: SomeQueries<'listDirectory'> = {
         const [rowKey, row] = entry;
         if (rowKey.endsWith('/')) continue;
         if (items.length === limit) return { items, isTruncated: true };
-        const item = keyInfoOf(reader, textOfKey(path + rowKey.slice(ID_LENGTH)), row, withBlocks);
+        const item = describe(textOfKey(path + rowKey.slice(ID_LENGTH)), row);
         // The page ends early rather than outgrow a reply.
         weight += item.blocks.length + 2 * (item.parts?.length ?? 0);
         if (weight > MAX_BLOCKS_PER_KEY && items.length > 0) return { items, isTruncated: true };

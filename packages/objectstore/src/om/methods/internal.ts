@@ -1,5 +1,6 @@
 /** The commands of the leader's background work. The network cannot call them. */
 import type { Commands } from '../../db/definition.js';
+import { numberKey } from '../../db/keys.js';
 import type { Transaction } from '../../db/types.js';
 import {
   type Expiration,
@@ -10,22 +11,32 @@ import {
   noncurrentExpirationOf,
   uploadExpirationOf,
 } from '../../model/lifecycle.js';
+import type { Pairs } from '../../model/namespace.js';
 import type { BucketRef } from '../../rpc/om-api.js';
 import type { Empty } from '../../rpc/service.js';
 import { expireOverdue } from '../state/allocations.js';
 import { requireBucket } from '../state/buckets.js';
 import { addCount } from '../state/counters.js';
 import { findSlot } from '../state/entries.js';
+import { noteChange, queueOf } from '../state/events.js';
 import { collectGarbage } from '../state/garbage.js';
+import { storeKeysOf } from '../state/keyring.js';
+import { protectionOf } from '../state/locks.js';
 import {
+  ACCESS_KEYS,
   BLOCKS,
   type Bucket,
+  EVENTS,
   FREED,
   FROZEN,
+  KEYRING,
   type KeyRow,
   pairKey,
+  QUEUES,
+  type StoreKeyRow,
   TRUSTED_TIME,
   UPLOADS,
+  WEBHOOKS,
 } from '../state/tables.js';
 import { type UploadName, uploadKey } from '../state/uploads.js';
 import { historyOf, removeVersion, versionById } from '../state/versions.js';
@@ -48,6 +59,12 @@ export interface InternalCommands {
   noteTime(args: { timeMs: number }): Empty;
   /** Removes rows of `FREED` whose blocks the SCM has accepted. */
   forgetBlocks(args: { rowKeys: readonly string[] }): Empty;
+  /** Does nothing unless `keys` are one more than the stored ones, so that a repeat loses none. */
+  setStoreKeys(args: { keys: readonly StoreKeyRow[] }): Empty;
+  /** Replaces secrets that are stored in the clear. Each pair is a name and the sealed secret. */
+  sealSecrets(args: { keys: Pairs; webhooks: Pairs }): Empty;
+  /** Removes the events that a webhook has taken. */
+  forgetEvents(args: { name: string; id: number; sequences: readonly number[] }): Empty;
   /** Evaluates the rules again, so that a change since the sweep's read spares what it should. */
   applyLifecycle(
     args: BucketRef & {
@@ -91,6 +108,41 @@ export const internalCommands: Commands<InternalCommands> = {
         tx.delete(FREED, rowKey);
         addCount(tx, 'freedBlocks', -ids.length);
       }
+      return {};
+    },
+  },
+  setStoreKeys: {
+    since: 2,
+    parse: trusted,
+    apply(tx, { keys }) {
+      if (keys.length === storeKeysOf(tx).length + 1) tx.put(KEYRING, '', keys);
+      return {};
+    },
+  },
+  sealSecrets: {
+    since: 2,
+    parse: trusted,
+    apply(tx, { keys, webhooks }) {
+      for (const [id, sealedSecret] of keys) {
+        const row = tx.get(ACCESS_KEYS, id);
+        if (row && !row.sealedSecret) tx.put(ACCESS_KEYS, id, { ...row, secret: '', sealedSecret });
+      }
+      for (const [name, sealedToken] of webhooks) {
+        const row = tx.get(WEBHOOKS, name);
+        if (row?.token) tx.put(WEBHOOKS, name, { ...row, token: undefined, sealedToken });
+      }
+      return {};
+    },
+  },
+  forgetEvents: {
+    since: 2,
+    parse: trusted,
+    apply(tx, { name, id, sequences }) {
+      if (tx.get(WEBHOOKS, name)?.id !== id) return {};
+      const keys = sequences.map((one) => pairKey(id, one)).filter((key) => tx.get(EVENTS, key));
+      for (const key of keys) tx.delete(EVENTS, key);
+      const queue = queueOf(tx, id);
+      tx.put(QUEUES, numberKey(id), { ...queue, length: queue.length - keys.length });
       return {};
     },
   },
@@ -150,10 +202,12 @@ async function expireVersion(
   if (!isDue(expirationOfVersion(bucket, version, row, dayMs), timeMs)) return false;
   const isCurrent = slot.row?.id === row.id;
   if (version.noncurrency === undefined && row.kind !== 'marker') {
-    if (isCurrent) await deleteKey(tx, bucket, { key: slot.key }, { owner: bucket.owner, timeMs });
+    const deleter = { by: {}, owner: bucket.owner, timeMs, safeTimeMs: timeMs };
+    const family = 'LifecycleExpiration';
+    if (isCurrent) await deleteKey(tx, bucket, { key: slot.key }, { ...deleter, family });
     return isCurrent;
   }
-  if (isCurrent) return false;
+  if (isCurrent || protectionOf(row, timeMs) !== undefined) return false;
   if (row.kind === 'marker') {
     // Removing the newest marker would bring back the version under it.
     const history = slot.row === undefined ? await historyOf(tx, slot, 2) : [];
@@ -161,5 +215,12 @@ async function expireVersion(
     if (version.noncurrency ? isNewest : !isNewest || history.length > 1) return false;
   }
   await removeVersion(tx, slot, row, timeMs);
+  noteChange(tx, bucket, {
+    name: 'LifecycleExpiration:Delete',
+    key: slot.key,
+    row,
+    by: {},
+    timeMs,
+  });
   return true;
 }

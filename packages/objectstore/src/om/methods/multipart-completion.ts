@@ -82,10 +82,12 @@ export function completionCommand({
       const { owner, uploadId } = upload.info;
       const data = storeContent(tx, blocks, parts);
       const etag = multipartEtag(parts);
-      const version = { owner, size, etag, data, sum, attrs: upload.attrs, uploadId };
+      const { attrs, lock, cipher } = upload;
+      const version = { owner, size, etag, data, sum, attrs, uploadId, lock, cipher };
+      const write = { ...args, event: 'ObjectCreated:CompleteMultipartUpload', by: args } as const;
       return withinQuota(tx, bucket, () => {
         removeUpload(tx, bucket, upload);
-        return writeKey(tx, bucket, args, version, timeMs);
+        return writeKey(tx, bucket, write, version, timeMs);
       });
     },
   };

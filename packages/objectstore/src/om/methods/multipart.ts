@@ -7,52 +7,72 @@ import type { ChecksumAlgorithm, ChecksumType } from '../../model/namespace.js';
 import { count } from '../../rpc/parse.js';
 import { commitData, discardData } from '../state/allocations.js';
 import { addUsage, requireBucket, withinQuota } from '../state/buckets.js';
+import { cannotDecrypt, checkDefaultEncryption, concealCipher, sizeOf } from '../state/ciphers.js';
 import { addGarbage, releaseContent } from '../state/content.js';
 import { admit, nextId } from '../state/counters.js';
 import { checkedSlot, notAFile } from '../state/entries.js';
 import { collect } from '../state/garbage.js';
 import { blockRefsOf, opaqueEtag } from '../state/key-rows.js';
+import type { Keyring } from '../state/keyring.js';
 import { MAX_PARTS } from '../state/limits.js';
+import { requireObjectLock } from '../state/locks.js';
 import { defaultType, supportsType } from '../state/multipart-checksums.js';
 import { type Bucket, PARTS, pairKey, UPLOADS, type UploadRow } from '../state/tables.js';
 import { removeUpload, requireUpload, uploadKey } from '../state/uploads.js';
-import { compact } from './keys.js';
-import { fields, pageOf, type SomeCommands, type SomeQueries } from './method-types.js';
+import { compact, levelOfWrite } from './keys.js';
+import {
+  fields,
+  type PreparedCommand,
+  pageOf,
+  type SomeCommands,
+  type SomeQueries,
+} from './method-types.js';
 import * as schema from './schemas.js';
 
 const { uploadRef } = schema;
 /** The other parts of an aborted upload are freed in the background. */
 const PARTS_FREED_AT_ONCE = 100;
 
-export const multipartCommands: SomeCommands<
-  'createMultipartUpload' | 'commitPart' | 'abortMultipartUpload'
-> = {
-  createMultipartUpload: {
+export function startUploadCommand(
+  keyring: Keyring,
+): PreparedCommand<'createMultipartUpload', undefined> {
+  return {
+    since: levelOfWrite,
     parse: fields({
       ...schema.keyRef,
+      ...schema.protection,
+      values: v.optional(schema.pairs),
       owner: schema.owner,
       attributes: schema.attributes,
       checksumAlgorithm: v.optional(schema.algorithm),
       checksumType: v.optional(schema.checksumType),
     }),
-    apply(tx, args, { timeMs }) {
-      const { key, owner } = args;
+    conceal: concealCipher(keyring),
+    apply(tx, args, { timeMs, level }) {
+      const { key, owner, lock, cipher } = args;
       const bucket = requireBucket(tx, args);
       if (checkedSlot(tx, bucket, key)?.row?.kind === 'directory') throw notAFile(key);
+      if (lock !== undefined) requireObjectLock(bucket);
+      checkDefaultEncryption(bucket, cipher !== undefined);
       const checksum = chosenChecksum(args.checksumAlgorithm, args.checksumType);
       admit(tx, 'multipartUploads');
       const id = nextId(tx);
       const info = { key, uploadId: numberKey(id), owner, createdMs: timeMs, ...checksum };
       const attrs = compact(args.attributes);
-      tx.put(UPLOADS, uploadKey(bucket, info), { id, info, attrs, bytes: 0 });
+      const more = level >= 2 && { lock, cipher, values: args.values };
+      tx.put(UPLOADS, uploadKey(bucket, info), { id, info, attrs, bytes: 0, ...more });
       return info;
     },
-  },
+  };
+}
+
+export const multipartCommands: SomeCommands<'commitPart' | 'abortMultipartUpload'> = {
   commitPart: {
     parse: fields({
       ...uploadRef,
       partNumber: schema.between(1, MAX_PARTS),
       data: schema.writtenData,
+      isEncrypted: schema.flag,
       etag: v.optional(schema.etag),
       checksum: schema.checksum,
     }),
@@ -63,7 +83,9 @@ export const multipartCommands: SomeCommands<
         const bucket = requireBucket(tx, args);
         const upload = requireUpload(tx, bucket, args);
         const etag = args.etag ?? opaqueEtag(nextId(tx));
-        const { size } = data;
+        const { isEncrypted = false } = args;
+        if (isEncrypted !== (upload.cipher !== undefined)) throw cannotDecrypt('the upload');
+        const size = sizeOf(data.size, isEncrypted);
         const info = { partNumber, size, etag, modifiedMs: timeMs, ...(checksum && { checksum }) };
         const replaced = tx.get(PARTS, pairKey(upload.id, partNumber));
         tx.put(PARTS, pairKey(upload.id, partNumber), { info, data: claim() });

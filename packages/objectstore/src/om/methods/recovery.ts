@@ -4,6 +4,8 @@ import { count } from '../../rpc/parse.js';
 import { requireBucket } from '../state/buckets.js';
 import { blocksOf } from '../state/content.js';
 import { findSlot } from '../state/entries.js';
+import { noteChange } from '../state/events.js';
+import { protectionOf, safeTimeOf } from '../state/locks.js';
 import { FROZEN } from '../state/tables.js';
 import { findVersion, removeVersion } from '../state/versions.js';
 import { fields, type SomeCommands } from './method-types.js';
@@ -39,7 +41,17 @@ export const recoveryCommands: SomeCommands<'setFrozen' | 'dismissKey'> = {
         (block) => block[0] === containerId && block[1] === localId,
       );
       if (slot === undefined || row === undefined || !hasBlock) return { isDeleted: false };
+      if (protectionOf(row, safeTimeOf(tx, timeMs, { isTimeInDoubt: true }))) {
+        return { isDeleted: false, isLocked: true };
+      }
       await removeVersion(tx, slot, row, timeMs);
+      noteChange(tx, slot.bucket, {
+        name: 'ObjectRemoved:Delete',
+        key: slot.key,
+        row,
+        by: {},
+        timeMs,
+      });
       return { isDeleted: true };
     },
   },

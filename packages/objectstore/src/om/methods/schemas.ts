@@ -1,9 +1,12 @@
 /** The parts from which the arguments of the OM's methods are checked. */
 import * as v from 'valibot';
+import { MAX_POLICY_BYTES } from '../../model/access/policy.js';
 import { MAX_BLOCK_BYTES } from '../../model/blocks.js';
+import { EVENT_NAMES, namesEvent } from '../../model/events.js';
 import { count } from '../../rpc/parse.js';
 import {
   MAX_BLOCKS_PER_KEY,
+  MAX_GRANTS,
   MAX_PAGE_ITEMS,
   MAX_PAIRS_CHARACTERS,
   MAX_RULES_CHARACTERS,
@@ -43,7 +46,13 @@ export const pairs = v.pipe(
 );
 
 export const caller = { accessKeyId: optionalName, accessKeySerial: v.optional(count) };
-export const bucketRef = { volume: name, bucket: name, bucketId: v.optional(count), ...caller };
+export const bucketRef = {
+  volume: name,
+  bucket: name,
+  bucketId: v.optional(count),
+  ...caller,
+  sourceIp: v.optional(text(64)),
+};
 export const keyRef = { ...bucketRef, key: name };
 export const versionRef = { ...keyRef, versionId: optionalName };
 export const uploadRef = { ...keyRef, uploadId: name };
@@ -54,12 +63,30 @@ export const conditions = v.optional(
   v.object({ ifMatch: etags, ifNoneMatch: etags, ifObjectId: v.optional(count) }),
 );
 
+const permission = v.picklist(['READ', 'WRITE', 'READ_ACP', 'WRITE_ACP', 'FULL_CONTROL']);
+const group = v.picklist(['AllUsers', 'AuthenticatedUsers', 'LogDelivery']);
+export const grants = v.optional(
+  listOf(
+    v.union([v.strictObject({ user: owner, permission }), v.strictObject({ group, permission })]),
+    MAX_GRANTS,
+  ),
+);
+export const policy = v.optional(text(MAX_POLICY_BYTES));
+
+const retentionMode = v.picklist(['GOVERNANCE', 'COMPLIANCE']);
+export const retention = v.object({ mode: retentionMode, untilMs: instant });
+export const protection = {
+  lock: v.optional(v.object({ retention: v.optional(retention), hasLegalHold: flag })),
+  cipher: v.optional(v.object({ kind: v.picklist(['store', 'customer']), key: text(256) })),
+};
+
 export const attributes = v.optional(
   v.object({
     headers: v.optional(pairs),
     metadata: v.optional(pairs),
     tags: v.optional(pairs),
     isPublic: flag,
+    grants,
   }),
 );
 
@@ -150,6 +177,33 @@ const lifecycleRule = v.object({
   abortUploadsAfterDays: v.optional(days),
 });
 
+export const webhookName = v.pipe(
+  v.string(),
+  v.check(
+    (one) => /^[\w.-]{1,64}$/.test(one),
+    'expected 1 to 64 letters, digits or characters of "_.-"',
+  ),
+);
+const eventPattern = v.pipe(
+  v.string(),
+  v.check(
+    (pattern) => EVENT_NAMES.some((one) => namesEvent(pattern, one)),
+    'expected an event that this store has, such as s3:ObjectCreated:*',
+  ),
+);
+const notificationRule = v.object({
+  id: text(255),
+  webhook: webhookName,
+  events: v.pipe(listOf(eventPattern, 32), v.minLength(1)),
+  prefix: v.optional(text(1024)),
+  suffix: v.optional(text(1024)),
+  target: v.optional(v.strictTuple([v.picklist(['Queue', 'Topic', 'CloudFunction']), text(256)])),
+});
+const defaultRetention = v.union([
+  v.strictObject({ mode: retentionMode, days: between(1, 36_500) }),
+  v.strictObject({ mode: retentionMode, years: between(1, 100) }),
+]);
+
 export const bucketSettings = v.object({
   versioning: v.optional(v.picklist(['enabled', 'suspended'])),
   isPublic: flag,
@@ -157,5 +211,20 @@ export const bucketSettings = v.object({
   cors: v.optional(rulesOf(corsRule, 100)),
   lifecycle: v.optional(rulesOf(lifecycleRule, 1000)),
   quota: v.optional(quota),
-  objectOwnership: v.optional(v.picklist(['ObjectWriter', 'BucketOwnerPreferred'])),
+  objectOwnership: v.optional(
+    v.picklist(['ObjectWriter', 'BucketOwnerPreferred', 'BucketOwnerEnforced']),
+  ),
+  grants,
+  policy,
+  publicAccessBlock: v.optional(
+    v.object({
+      blockPublicAcls: v.boolean(),
+      ignorePublicAcls: v.boolean(),
+      blockPublicPolicy: v.boolean(),
+      restrictPublicBuckets: v.boolean(),
+    }),
+  ),
+  objectLock: v.optional(v.object({ defaultRetention: v.optional(defaultRetention) })),
+  isEncrypted: flag,
+  notifications: v.optional(listOf(notificationRule, 100)),
 });

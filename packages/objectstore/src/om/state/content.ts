@@ -5,10 +5,12 @@
  */
 
 import { numberKey } from '../../db/keys.js';
+import { levelOf } from '../../db/levels.js';
 import type { Reader, Transaction } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
 import type { PartInfo } from '../../model/namespace.js';
 import { assertRule } from '../../model/rules.js';
+import { storedSizeOf } from '../../model/segments.js';
 import { addCount, nextId } from './counters.js';
 import {
   BLOCKS,
@@ -16,9 +18,11 @@ import {
   FREED,
   GARBAGE,
   type GarbageRow,
+  LIST_INDEXES,
   LIST_PAGES,
   LIST_PARTS,
   LISTS,
+  PART_PAGES,
   pairKey,
   type StoredBlock,
   type StoredBlockId,
@@ -26,6 +30,7 @@ import {
 
 /** The most blocks in a row of `LIST_PAGES` or `FREED`. */
 export const BLOCKS_PER_ROW = 256;
+export const PARTS_PER_ROW = 64;
 /** A longer list is freed in the background. */
 const MAX_BLOCKS_FREED_AT_ONCE = 16;
 /** Stands for the time at which blocks were freed that no reader can know of. */
@@ -40,7 +45,9 @@ export function storeContent(
   if (blocks.length <= 1 && parts === undefined) return blocks[0];
   const id = nextId(tx);
   tx.put(LISTS, numberKey(id), { references: 1, blocks: blocks.length });
-  if (parts !== undefined) tx.put(LIST_PARTS, numberKey(id), parts);
+  const isLong = blocks.length > BLOCKS_PER_ROW || (parts?.length ?? 0) > PARTS_PER_ROW;
+  if (isLong && levelOf(tx) >= 2) storeIndex(tx, id, blocks, parts ?? []);
+  else if (parts !== undefined) tx.put(LIST_PARTS, numberKey(id), parts);
   for (let page = 0; page * BLOCKS_PER_ROW < blocks.length; page++) {
     const start = page * BLOCKS_PER_ROW;
     tx.put(LIST_PAGES, pairKey(id, page), blocks.slice(start, start + BLOCKS_PER_ROW));
@@ -48,18 +55,61 @@ export function storeContent(
   return id;
 }
 
+function storeIndex(
+  tx: Transaction,
+  id: number,
+  blocks: readonly StoredBlock[],
+  parts: readonly PartInfo[],
+): void {
+  const blockPages: number[] = [];
+  let blockOffset = 0;
+  for (const [at, [, , length]] of blocks.entries()) {
+    if (at % BLOCKS_PER_ROW === 0) blockPages.push(blockOffset);
+    blockOffset += length;
+  }
+  const partPages: [number, number][] = [];
+  let [offset, storedOffset] = [0, 0];
+  for (const [at, { size }] of parts.entries()) {
+    if (at % PARTS_PER_ROW === 0) {
+      tx.put(PART_PAGES, pairKey(id, partPages.length), parts.slice(at, at + PARTS_PER_ROW));
+      partPages.push([offset, storedOffset]);
+    }
+    offset += size;
+    storedOffset += storedSizeOf(size);
+  }
+  tx.put(LIST_INDEXES, numberKey(id), { blockPages, partPages, partCount: parts.length });
+}
+
+function dropIndex(tx: Transaction, id: number): void {
+  const index = tx.get(LIST_INDEXES, numberKey(id));
+  if (index === undefined) return;
+  for (const page of index.partPages.keys()) tx.delete(PART_PAGES, pairKey(id, page));
+  tx.delete(LIST_INDEXES, numberKey(id));
+}
+
+export function pageOfBlocks(reader: Reader, id: number, page: number): readonly StoredBlock[] {
+  return reader.get(LIST_PAGES, pairKey(id, page)) ?? missing('block list page');
+}
+
+export function pageOfParts(reader: Reader, id: number, page: number): readonly PartInfo[] {
+  return reader.get(PART_PAGES, pairKey(id, page)) ?? missing('list of parts');
+}
+
 export function blocksOf(reader: Reader, content: Content | undefined): StoredBlock[] {
   if (typeof content !== 'number') return content === undefined ? [] : [content];
   const count = listOf(reader, content).blocks;
   const blocks: StoredBlock[] = [];
   for (let page = 0; blocks.length < count; page++) {
-    blocks.push(...(reader.get(LIST_PAGES, pairKey(content, page)) ?? missing('block list page')));
+    blocks.push(...pageOfBlocks(reader, content, page));
   }
   return blocks;
 }
 
 export function partsOf(reader: Reader, content?: Content): readonly PartInfo[] | undefined {
-  return typeof content === 'number' ? reader.get(LIST_PARTS, numberKey(content)) : undefined;
+  if (typeof content !== 'number') return undefined;
+  const pages = reader.get(LIST_INDEXES, numberKey(content))?.partPages;
+  if (!pages?.length) return reader.get(LIST_PARTS, numberKey(content));
+  return pages.flatMap((_, page) => pageOfParts(reader, content, page));
 }
 
 /** The inverse of `storeContent`, for content that is not shared. */
@@ -69,6 +119,7 @@ export function dissolveContent(tx: Transaction, content: Content | undefined): 
   const isShared = listOf(tx, content).references > 1;
   assertRule(!isShared, 'O-16', `the block list ${content} would be dissolved while it is shared`);
   tx.delete(LISTS, numberKey(content));
+  dropIndex(tx, content);
   for (let page = 0; page * BLOCKS_PER_ROW < blocks.length; page++) {
     tx.delete(LIST_PAGES, pairKey(content, page));
   }
@@ -90,6 +141,7 @@ export function releaseContent(tx: Transaction, content: Content | undefined, ti
     freeBlocks(tx, dissolveContent(tx, content), timeMs);
   } else {
     tx.delete(LISTS, numberKey(content));
+    dropIndex(tx, content);
     addGarbage(tx, content, 'list');
   }
 }

@@ -3,7 +3,16 @@ import { numberKey, numberOfKey } from '../../db/keys.js';
 import type { Table, Transaction } from '../../db/types.js';
 import { addGarbage, BLOCKS_PER_ROW, freeBlocks, releaseContent } from './content.js';
 import { addCount } from './counters.js';
-import { GARBAGE, type GarbageRow, KEYS, LIST_PAGES, PARTS, UPLOADS, USAGE } from './tables.js';
+import {
+  EVENTS,
+  GARBAGE,
+  type GarbageRow,
+  KEYS,
+  LIST_PAGES,
+  PARTS,
+  UPLOADS,
+  USAGE,
+} from './tables.js';
 
 /** A cursor costs about as much as this many rows. */
 const CURSOR_ROWS = 10;
@@ -58,6 +67,8 @@ export function collect(
       return drain(LIST_PAGES, BLOCKS_PER_ROW, (blocks) => freeBlocks(tx, blocks, timeMs));
     case 'parts':
       return drain(PARTS, 1, (part) => releaseContent(tx, part.data, timeMs));
+    case 'events':
+      return drain(EVENTS, 1, () => undefined);
     case 'uploads':
       return drain(UPLOADS, 1, (upload) => {
         addGarbage(tx, upload.id, 'parts');

@@ -1,10 +1,15 @@
 /** Converts between the compact rows of keys and what clients see. */
 import type { Reader } from '../../db/types.js';
 import type { BlockRef } from '../../model/blocks.js';
-import type { KeyInfo, KeySummary, ObjectChecksum } from '../../model/namespace.js';
+import {
+  type KeyInfo,
+  type KeySummary,
+  type ObjectChecksum,
+  STORAGE_CLASS,
+} from '../../model/namespace.js';
 import type { Written } from '../../rpc/om-api.js';
 import { blocksOf, partsOf } from './content.js';
-import type { Content, KeyRow } from './tables.js';
+import type { Content, KeyRow, StoredBlock } from './tables.js';
 import { versionIdOf } from './versions.js';
 
 type Writable<Value> = { -readonly [Name in keyof Value]: Value[Name] };
@@ -40,6 +45,8 @@ export function summaryOf(key: string, row: KeyRow): KeySummary {
   };
   if (row.kind === 'marker') summary.isDeleteMarker = true;
   if (row.kind === 'directory') summary.isDirectory = true;
+  const storageClass = row.attrs?.headers?.find(([name]) => name === STORAGE_CLASS)?.[1];
+  if (storageClass !== undefined) summary.storageClass = storageClass;
   if (row.sum !== undefined) {
     const [algorithm, value, type = 'FULL_OBJECT'] = row.sum;
     summary.checksum = { algorithm, type, value };
@@ -47,21 +54,33 @@ export function summaryOf(key: string, row: KeyRow): KeySummary {
   return summary;
 }
 
+export function blockRefOf(block: StoredBlock): BlockRef {
+  const [containerId, localId, length, commitSequenceId, digest] = block;
+  return {
+    containerId,
+    localId,
+    length,
+    commitSequenceId,
+    ...(digest !== undefined && { digest }),
+  };
+}
+
 export function blockRefsOf(reader: Reader, content: Content | undefined): BlockRef[] {
-  return blocksOf(reader, content).map(
-    ([containerId, localId, length, commitSequenceId, digest]) => ({
-      containerId,
-      localId,
-      length,
-      commitSequenceId,
-      ...(digest !== undefined && { digest }),
-    }),
-  );
+  return blocksOf(reader, content).map(blockRefOf);
+}
+
+/** Without its blocks and parts. */
+export function describeKey(key: string, row: KeyRow): Omit<KeyInfo, 'blocks'> {
+  const details = { objectId: row.id, createdMs: row.ms };
+  const protection = [
+    row.lock && { lock: row.lock },
+    row.cipher && { encryption: row.cipher.kind },
+  ];
+  return Object.assign(summaryOf(key, row), details, row.attrs, ...protection);
 }
 
 export function keyInfoOf(reader: Reader, key: string, row: KeyRow, withBlocks: boolean): KeyInfo {
   const blocks = withBlocks ? blockRefsOf(reader, row.data) : [];
   const parts = partsOf(reader, row.data);
-  const details = { objectId: row.id, createdMs: row.ms, blocks };
-  return Object.assign(summaryOf(key, row), details, row.attrs, parts && { parts });
+  return Object.assign(describeKey(key, row), { blocks }, parts && { parts });
 }

@@ -1,25 +1,39 @@
 /** What the commands that write or delete a key have in common. */
 import type { Reader, Transaction } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
-import type { Conditions, Written } from '../../rpc/om-api.js';
+import type { EventName } from '../../model/events.js';
+import type { Caller, Conditions, Written } from '../../rpc/om-api.js';
 import { findSlot, makeSlot, notAFile, type Slot } from './entries.js';
+import { noteChange } from './events.js';
 import { etagOf, writtenOf } from './key-rows.js';
 import { quoted } from './limits.js';
+import { lockOfNewVersion } from './locks.js';
 import type { Bucket, KeyRow } from './tables.js';
 import { addVersion, findVersion, type NewVersion, versionIdOf } from './versions.js';
+
+export interface KeyWrite {
+  readonly key: string;
+  readonly conditions?: Conditions | undefined;
+  readonly event: EventName;
+  readonly by: Caller;
+}
 
 /** Makes `version`, whose content has a reference for it, the current version of a key. */
 export function writeKey(
   tx: Transaction,
   bucket: Bucket,
-  { key, conditions }: { readonly key: string; readonly conditions?: Conditions },
+  { key, conditions, event, by }: KeyWrite,
   version: NewVersion,
   timeMs: number,
 ): Written {
-  const slot = makeSlot(tx, bucket, key, { owner: version.owner, timeMs });
+  const { owner } = version;
+  const slot = makeSlot(tx, bucket, key, { owner, timeMs });
   if (slot.row?.kind === 'directory') throw notAFile(key);
   checkConditions(slot, conditions);
-  return writtenOf(addVersion(tx, slot, version, timeMs));
+  const lock = lockOfNewVersion(bucket, version.lock, timeMs);
+  const row = addVersion(tx, slot, lock ? { ...version, lock } : version, timeMs);
+  noteChange(tx, bucket, { name: event, key, row, by: { ...by, owner }, timeMs });
+  return writtenOf(row);
 }
 
 export function checkConditions(

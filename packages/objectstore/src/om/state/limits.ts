@@ -19,6 +19,10 @@ export const MAX_PAIRS_CHARACTERS = 32 * 1024;
 /** Of the CORS rules of a bucket, and of its lifecycle rules, as JSON. */
 export const MAX_RULES_CHARACTERS = 512 * 1024;
 
+export const MAX_GRANTS = 100;
+export const MAX_WEBHOOKS = 100;
+export const MAX_WATCHED_BUCKETS = 100;
+
 export const MAX_COUNTS = {
   volumes: 10_000,
   buckets: 100_000,

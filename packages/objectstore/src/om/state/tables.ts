@@ -5,15 +5,20 @@
  */
 import { numberKey, textKey } from '../../db/keys.js';
 import { table } from '../../db/types.js';
+import type { BucketEvent } from '../../model/events.js';
 import type {
   AccessKey,
   BucketInfo,
   ChecksumAlgorithm,
   KeyAttributes,
   MultipartUploadInfo,
+  ObjectLock,
+  Pairs,
   PartInfo,
   VolumeInfo,
 } from '../../model/namespace.js';
+import type { WriteIntent } from '../../rpc/om-api.js';
+import type { Cipher, Webhook } from '../../rpc/protection-api.js';
 
 export const FORMAT_VERSION = 1;
 
@@ -52,8 +57,6 @@ export type StoredBlock = readonly [
 /** The bytes of a key or a part: its only block, or the id of a block list. */
 export type Content = StoredBlock | number;
 
-import type { WriteIntent } from '../../rpc/om-api.js';
-
 /** A version of a key, a delete marker or a directory. */
 export interface KeyRow {
   /** Grows in commit order. */
@@ -73,6 +76,9 @@ export interface KeyRow {
   readonly modifiedMs?: number | undefined;
   /** The multipart upload that made it. */
   readonly uploadId?: string;
+  readonly lock?: ObjectLock | undefined;
+  /** With it, `size` is that of the plaintext, and the blocks are longer. */
+  readonly cipher?: Cipher | undefined;
 }
 
 export interface UploadRow {
@@ -81,6 +87,41 @@ export interface UploadRow {
   readonly attrs?: KeyAttributes | undefined;
   /** Of all its parts. */
   readonly bytes: number;
+  readonly lock?: ObjectLock | undefined;
+  readonly cipher?: Cipher | undefined;
+  readonly values?: Pairs | undefined;
+}
+
+/** Where the pages of a long list begin. */
+export interface ListIndex {
+  readonly blockPages: readonly number[];
+  /** The second offset is the one that the page has if the key is encrypted. */
+  readonly partPages: readonly (readonly [offset: number, storedOffset: number])[];
+  readonly partCount: number;
+}
+
+/** Under a master key, `secret` is empty. */
+export type AccessKeyRow = AccessKey & { readonly sealedSecret?: string };
+
+export interface StoreKeyRow {
+  readonly masterKeyId: string;
+  readonly sealed: string;
+}
+
+export interface WebhookRow extends Webhook {
+  readonly id: number;
+  readonly maxBacklog: number;
+  readonly sealedToken?: string;
+}
+
+export interface QueueRow {
+  readonly length: number;
+  readonly dropped: number;
+}
+
+export interface EventRow {
+  readonly event: BucketEvent;
+  readonly ruleId: string;
 }
 
 export interface PartRow {
@@ -113,8 +154,11 @@ export interface LeaseRow {
 }
 
 export interface GarbageRow {
-  /** The entries of a directory, a block list, the parts of an upload, a bucket's uploads. */
-  readonly kind: 'directory' | 'list' | 'parts' | 'uploads';
+  /**
+   * The entries of a directory, a block list, the parts of an upload, a bucket's uploads, a
+   * webhook's events.
+   */
+  readonly kind: 'directory' | 'list' | 'parts' | 'uploads' | 'events';
   /** The row key at which the next step continues. */
   readonly from?: string;
 }
@@ -126,7 +170,9 @@ export const USAGE = table<Usage>('use', { isCached: true });
 export const VOLUMES = table<VolumeInfo>('vol', { isCached: true });
 /** By volume id and name. */
 export const BUCKETS = table<Bucket>('bucket', { isCached: true });
-export const ACCESS_KEYS = table<AccessKey>('access', { isCached: true });
+export const ACCESS_KEYS = table<AccessKeyRow>('access', { isCached: true });
+/** The store keys, oldest first, under the empty key. */
+export const KEYRING = table<readonly StoreKeyRow[]>('ring', { isCached: true });
 
 /**
  * Current versions, never delete markers, by parent id and name. The parent is the bucket or a
@@ -152,8 +198,12 @@ export const BLOCKS = table<BlockRow>('b');
 export const LISTS = table<{ references: number; blocks: number }>('list');
 /** By list id and page number. */
 export const LIST_PAGES = table<readonly StoredBlock[]>('page');
-/** By list id, for the lists that a multipart upload made. */
+/** By list id, for the lists that a multipart upload made and that have no index. */
 export const LIST_PARTS = table<readonly PartInfo[]>('parts');
+/** By list id, for the lists of several pages that were made from level 2 on. */
+export const LIST_INDEXES = table<ListIndex>('index');
+/** By list id and page number, for the lists with an index. */
+export const PART_PAGES = table<readonly PartInfo[]>('partpage');
 /** Blocks for the SCM, by the time they were freed (0: never committed) and the first of them. */
 export const FREED = table<readonly StoredBlockId[]>('freed');
 /** By id: what nothing refers to any more, and is taken apart in the background. */
@@ -167,6 +217,20 @@ export const RECEIPTS = table<{ target: string; result: unknown }>('receipt');
 export const LEASES = table<LeaseRow>('lease');
 /** By time and id. */
 export const DEADLINES = table<'openKey' | 'lease' | 'receipt'>('due');
+
+/** By name. */
+export const WEBHOOKS = table<WebhookRow>('hook', { isCached: true });
+/** By the id of the webhook. */
+export const QUEUES = table<QueueRow>('queue', { isCached: true });
+/** By the id of the webhook and the event's sequence. */
+export const EVENTS = table<EventRow>('event');
+/** By position: the latest events of the buckets that have listeners. */
+export const FEED = table<{ bucketId: number; event: BucketEvent }>('feed');
+/** Under the empty key: the feed's next position, and until when each bucket has a listener. */
+export const FEED_STATE = table<{
+  end: number;
+  watches: readonly (readonly [bucketId: number, untilMs: number])[];
+}>('watch', { isCached: true });
 
 /** A recent time that the OM trusted, under the empty key. */
 export const TRUSTED_TIME = table<number>('time', { isCached: true });

@@ -5,10 +5,12 @@
 import { numberKey } from '../../db/keys.js';
 import type { Reader, Transaction } from '../../db/types.js';
 import { isVersionId, NULL_VERSION } from '../../model/namespace.js';
+import { assertRule } from '../../model/rules.js';
 import { addUsage } from './buckets.js';
 import { releaseContent } from './content.js';
 import { nextId } from './counters.js';
 import { attach, destroy, type Slot } from './entries.js';
+import { protectionOf } from './locks.js';
 import { groupKey, HISTORY, historyKey, KEYS, type KeyRow, NULL_VERSIONS } from './tables.js';
 
 export type NewVersion = Omit<KeyRow, 'id' | 'ms' | 'hasVersionId'>;
@@ -97,6 +99,8 @@ function putInHistory(tx: Transaction, { bucket, key, rowKey }: Slot, row: KeyRo
 }
 
 function destroyVersion(tx: Transaction, slot: Slot, row: KeyRow, timeMs: number): void {
+  const isLocked = row.lock !== undefined && protectionOf(row, timeMs, true) !== undefined;
+  assertRule(!isLocked, 'O-32', 'a locked version would be removed');
   if (slot.row?.id === row.id) {
     destroy(tx, slot, row, timeMs);
     return;

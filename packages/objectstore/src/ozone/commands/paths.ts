@@ -1,7 +1,9 @@
 /** In a bucket of directories, Ozone drops leading and repeated slashes from every path. */
+
 import type { OMRequest } from '../../proto/gen/om_pb.js';
 import type { KeyArgs } from '../../proto/gen/om_types_pb.js';
 import type { OmClient } from '../../rpc/om-api.js';
+import { CURRENT } from '../../rpc/om-api.js';
 
 const SURPLUS_SLASHES = /^\/+|(?<=\/)\/+/g;
 
@@ -23,6 +25,7 @@ export async function normalizePaths(request: OMRequest, om: OmClient): Promise<
   const names = args ?? batch;
   if (names === undefined || paths.every((path = '') => normalized(path) === path)) return;
   const { bucket } = await om.call('lookup', {
+    ...CURRENT,
     volume: names.volumeName,
     bucket: names.bucketName,
   });

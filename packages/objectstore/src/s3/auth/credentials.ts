@@ -12,9 +12,17 @@ export interface ChunkVerifier {
   verifyTrailer(hash: string, signature: string): void;
 }
 
+/** How a request is signed, as policies name it. */
+export interface Signing {
+  readonly authType: 'REST-HEADER' | 'REST-QUERY-STRING' | 'POST';
+  readonly version: 'AWS' | 'AWS4-HMAC-SHA256';
+  readonly timeMs?: number;
+}
+
 /** Who a request says that it comes from. */
 export interface RequestCredentials {
   readonly accessKeyId: string;
+  readonly signing: Signing;
   /** The headers of the request, with those that a presigned URL carries in its query. */
   readonly headers: Headers;
   /** Throws unless the request was signed with this secret, and is valid at this time. */

@@ -30,7 +30,10 @@ export function isUrlParameter(name: string): boolean {
 }
 
 /** Reads the credentials of a request, without checking them. Undefined if it has none. */
-export function readCredentials(request: S3Request): RequestCredentials | undefined {
+export function readCredentials(
+  request: S3Request,
+  stsHash?: string,
+): RequestCredentials | undefined {
   const { query } = request;
   const authorization = request.headers.get('authorization') ?? '';
   const isV4Url =
@@ -38,6 +41,9 @@ export function readCredentials(request: S3Request): RequestCredentials | undefi
   const isV2Url = query.has('AWSAccessKeyId');
   if (Number(isV4Url) + Number(isV2Url) + Number(authorization !== '') > 1) {
     throw invalidArgument('Authorization', 'Sign either the URL or the headers, and only once.');
+  }
+  if (stsHash !== undefined && (isV4Url || isV2Url || authorization.startsWith('AWS '))) {
+    throw notImplemented('requests to STS without Signature Version 4 in their headers');
   }
   if (isV4Url) {
     const headers = withQueryHeaders(request);
@@ -50,7 +56,8 @@ export function readCredentials(request: S3Request): RequestCredentials | undefi
   }
   if (isV2Url) return queryCredentialsV2(request, withQueryHeaders(request));
   if (authorization === '') return undefined;
-  if (authorization.startsWith(`${ALGORITHM} `)) return headerCredentialsV4(request, authorization);
+  if (authorization.startsWith(`${ALGORITHM} `))
+    return headerCredentialsV4(request, authorization, stsHash);
   if (authorization.startsWith('AWS ')) return headerCredentialsV2(request, authorization);
   if (authorization.startsWith('AWS4-ECDSA')) throw notImplemented('Signature Version 4A');
   throw invalidArgument('Authorization', `Unsupported authorization type. Use ${ALGORITHM}.`);

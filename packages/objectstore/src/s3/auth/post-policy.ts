@@ -1,7 +1,7 @@
 /** The signature and the policy of a form upload. Field names are in lower case. */
 import { invalidArgument, S3Error } from '../errors.js';
 import { parseIsoDate } from '../http/encoding.js';
-import { isSameSignature, signatureMismatch } from './credentials.js';
+import { isSameSignature, type Signing, signatureMismatch } from './credentials.js';
 import { signV2 } from './sigv2.js';
 import { ALGORITHM, CREDENTIAL_FORM, parseCredential, signV4 } from './sigv4.js';
 
@@ -9,6 +9,7 @@ type Fields = ReadonlyMap<string, string>;
 
 export interface FormCredentials {
   readonly accessKeyId: string;
+  readonly version: Signing['version'];
   /** In base64. */
   readonly policy: string;
   /** Throws unless the policy was signed with this secret. */
@@ -43,7 +44,12 @@ export function readFormCredentials(fields: Fields): FormCredentials | undefined
   };
   if (!isV4) {
     const accessKeyId = required('awsaccesskeyid');
-    return { accessKeyId, policy, verify: (secret) => check(signV2(secret, policy)) };
+    return {
+      accessKeyId,
+      policy,
+      version: 'AWS',
+      verify: (secret) => check(signV2(secret, policy)),
+    };
   }
   if (required('x-amz-algorithm') !== ALGORITHM) {
     throw invalidArgument('x-amz-algorithm', `The algorithm must be ${ALGORITHM}.`);
@@ -53,7 +59,12 @@ export function readFormCredentials(fields: Fields): FormCredentials | undefined
     throw invalidArgument('x-amz-credential', `The form is wrong: ${CREDENTIAL_FORM}.`);
   }
   const { accessKeyId, scope } = credential;
-  return { accessKeyId, policy, verify: (secret) => check(signV4(secret, scope, policy)) };
+  return {
+    accessKeyId,
+    policy,
+    version: ALGORITHM,
+    verify: (secret) => check(signV4(secret, scope, policy)),
+  };
 }
 
 /** Throws unless the policy allows these fields, `bucket` among them. Returns the allowed sizes. */

@@ -34,6 +34,7 @@ export function headerCredentialsV2(request: S3Request, authorization: string): 
   const date = headers.has('x-amz-date') ? '' : (headers.get('date') ?? '');
   return {
     accessKeyId,
+    signing: { authType: 'REST-HEADER', version: 'AWS', timeMs },
     headers,
     verify(secret, nowMs) {
       checkSkew(timeMs, nowMs);
@@ -53,6 +54,7 @@ export function queryCredentialsV2(request: S3Request, headers: Headers): Reques
   }
   return {
     accessKeyId: query.get('AWSAccessKeyId') ?? '',
+    signing: { authType: 'REST-QUERY-STRING', version: 'AWS' },
     headers,
     verify(secret, nowMs) {
       checkExpiry(Number(expires) * 1000, nowMs);

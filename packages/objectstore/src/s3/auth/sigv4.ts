@@ -35,9 +35,11 @@ interface Signed extends Credential {
 export const CREDENTIAL_FORM = 'the credential must be ACCESS-KEY/YYYYMMDD/REGION/s3/aws4_request';
 
 /** Any region is accepted. */
-export function parseCredential(text: string | undefined): Credential | undefined {
-  const match = /^(.{1,256})\/(\d{8}\/[^/]{0,64}\/s3\/aws4_request)$/.exec(text ?? '');
-  return match === null ? undefined : { accessKeyId: match[1] ?? '', scope: match[2] ?? '' };
+export function parseCredential(text: string | undefined, service = 's3'): Credential | undefined {
+  const match = /^(.{1,256})\/(\d{8}\/[^/]{0,64}\/(\w+)\/aws4_request)$/.exec(text ?? '');
+  return match?.[3] !== service
+    ? undefined
+    : { accessKeyId: match[1] ?? '', scope: match[2] ?? '' };
 }
 
 const signingKeys = new Map<string, Buffer>();
@@ -67,11 +69,19 @@ function parseTime(time: string): number | undefined {
   return timeMs;
 }
 
-export function headerCredentialsV4(request: S3Request, authorization: string): RequestCredentials {
+/** With `stsHash`, the hash of the body, it reads a request to STS. */
+export function headerCredentialsV4(
+  request: S3Request,
+  authorization: string,
+  stsHash?: string,
+): RequestCredentials {
   const malformed = (problem: string): S3Error =>
     new S3Error('AuthorizationHeaderMalformed', `The Authorization header is wrong: ${problem}.`);
   const { headers } = request;
-  const credential = parseCredential(/[ ,]Credential=([^ ,]+)/.exec(authorization)?.[1]);
+  const credential = parseCredential(
+    /[ ,]Credential=([^ ,]+)/.exec(authorization)?.[1],
+    stsHash && 'sts',
+  );
   const signedHeaders = /[ ,]SignedHeaders=([^ ,]+)/.exec(authorization)?.[1];
   const signature = /[ ,]Signature=([^ ,]+)/.exec(authorization)?.[1];
   if (credential === undefined) throw malformed(CREDENTIAL_FORM);
@@ -85,13 +95,14 @@ export function headerCredentialsV4(request: S3Request, authorization: string): 
     if (timeMs === undefined) throw missingDate();
     time = new Date(timeMs).toISOString().replace(/[-:]|\.\d+/g, '');
   }
-  const payloadHash = headers.get('x-amz-content-sha256');
+  const payloadHash = stsHash ?? headers.get('x-amz-content-sha256');
   if (payloadHash === undefined) {
     throw new S3Error('InvalidRequest', 'A signed request needs the header x-amz-content-sha256.');
   }
   const { accessKeyId, scope } = credential;
   return {
     accessKeyId,
+    signing: { authType: 'REST-HEADER', version: ALGORITHM, timeMs },
     headers,
     verify(secret, nowMs) {
       checkSkew(timeMs, nowMs);
@@ -131,6 +142,7 @@ export function queryCredentialsV4(request: S3Request, headers: Headers): Reques
     'UNSIGNED-PAYLOAD';
   return {
     accessKeyId: credential.accessKeyId,
+    signing: { authType: 'REST-QUERY-STRING', version: ALGORITHM, timeMs },
     headers,
     verify(secret, nowMs) {
       if (seconds < 1 || seconds > MAX_EXPIRES_SECONDS) {
@@ -151,9 +163,14 @@ function verifyRequest(request: S3Request, signed: Signed, secret: string): Chun
   const { time, scope, signedHeaders, signature } = signed;
   const names = signedHeaders.split(';');
   checkSignedHeaders(headers, names);
-  let rest = `\n${canonicalQuery(request)}\n`;
-  for (const name of names) rest += `${name}:${canonicalValue(headers.get(name) ?? '')}\n`;
-  rest += `\n${signedHeaders}\n${signed.payloadHash}`;
+  let tail = '\n';
+  for (const name of names) {
+    // A proxy answers Expect itself and drops it. The header has only this one value.
+    const value = headers.get(name) ?? (name === 'expect' ? '100-continue' : '');
+    tail += `${name}:${canonicalValue(value)}\n`;
+  }
+  tail += `\n${signedHeaders}\n${signed.payloadHash}`;
+  const rest = `\n${canonicalQuery(request, true)}${tail}`;
 
   const toSign = (canonical: string | Buffer): string =>
     `${ALGORITHM}\n${time}\n${scope}\n${hash('sha256', canonical)}`;
@@ -161,10 +178,12 @@ function verifyRequest(request: S3Request, signed: Signed, secret: string): Chun
     isSameSignature(signV4(secret, scope, toSign(canonical)), signature);
   const canonical = `${method}\n${canonicalPath(rawPath)}${rest}`;
   // A client may sign a header as UTF-8 and send it as Latin-1, or sign the path as it sends it.
+  // MinIO's leave the values of a repeated parameter in their order.
   if (
     matches(canonical) ||
     matches(Buffer.from(canonical, 'latin1')) ||
-    matches(Buffer.from(`${method}\n${rawPath}${rest}`, 'latin1'))
+    matches(Buffer.from(`${method}\n${rawPath}${rest}`, 'latin1')) ||
+    matches(`${method}\n${canonicalPath(rawPath)}\n${canonicalQuery(request, false)}${tail}`)
   ) {
     return new SignatureChain(signed, secret);
   }
@@ -195,15 +214,20 @@ function canonicalPath(rawPath: string): string {
   return rawPath.replace(/[^/]+/g, (segment) => uriEncode(uriDecode(segment)));
 }
 
-function canonicalQuery({ pairs }: S3Request): string {
+function canonicalQuery({ pairs }: S3Request, sortsValues: boolean): string {
   if (pairs.length === 0) return '';
   // A space sorts before every character of an encoded name, so this sorts by name, then value.
   return pairs
     .filter(([name]) => name !== 'X-Amz-Signature')
     .map(([name, value]) => `${uriEncode(name)} ${uriEncode(value)}`)
-    .sort()
+    .sort(sortsValues ? undefined : byName)
     .join('&')
     .replaceAll(' ', '=');
+}
+
+function byName(left: string, right: string): number {
+  const [[a = ''], [b = '']] = [left.split(' '), right.split(' ')];
+  return a < b ? -1 : Number(a > b);
 }
 
 /** Node has trimmed the value already. */

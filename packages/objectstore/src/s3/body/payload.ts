@@ -21,6 +21,8 @@ export interface Payload {
   readonly algorithm: ChecksumAlgorithm | undefined;
   /** The digests that `verify` needs. */
   readonly digestNames: readonly DigestName[];
+  /** It comes from the store itself, and so never waits for a client. */
+  readonly isStored?: boolean;
   /** The next bytes, or undefined at the end. */
   read(): Promise<Uint8Array | undefined>;
   /** Called after the end. Throws unless the bytes are what the sender promised. */

@@ -1,14 +1,20 @@
 /** Moves payloads into the store and into memory, verifying them on the way. */
+import { createHmac } from 'node:crypto';
 import { loanOf } from 'kontiki';
+import type { ByteSource, WriteDataOptions } from '../../client/data-access.js';
+import { encrypt } from '../../client/encryption.js';
 import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import type { ChecksumAlgorithm, ObjectChecksum } from '../../model/namespace.js';
+import { storedSizeOf } from '../../model/segments.js';
 import type { WrittenData } from '../../rpc/om-api.js';
 import { type Call, hold, type Services, TINY_BODY_BYTES } from '../call.js';
 import { S3Error } from '../errors.js';
 import { countOf } from '../http/request.js';
+import type { OpenCipher } from '../operations/encryption.js';
 import { type DocumentType, parseXml } from '../xml/parse.js';
 import { announcedAlgorithm, checksumOf, SDK_ALGORITHM } from './checksums.js';
 import { type DigestName, type Digests, digestsOf } from './digests.js';
+import { Intake } from './intake.js';
 import { type Payload, RequestPayload } from './payload.js';
 
 /** Verified bytes on the datanodes, which no key refers to yet. */
@@ -31,37 +37,57 @@ export function uploadPayload({ exchange, request, verifier, services }: Call): 
   throw new S3Error('InvalidRequest', `${SDK_ALGORITHM} needs a checksum in a header or trailer.`);
 }
 
+export interface StoreOptions {
+  /** That of the checksum to keep. */
+  readonly algorithm: ChecksumAlgorithm | undefined;
+  readonly encryption: Pick<OpenCipher, 'cipher' | 'dataKey'> | undefined;
+  readonly partNumber: number;
+}
+
+/** What a slow upload hands on at a time, as one block. It is a multiple of every buffer's size. */
+const BURST_BYTES = 4 * 1024 * 1024;
+
 /**
  * Stores and verifies the payload, and only then calls `commit`. After any failure its blocks are
- * freed. `algorithm` is that of the checksum to keep.
+ * freed.
  */
 export async function store<Result>(
   call: Call,
   payload: Payload,
-  algorithm: ChecksumAlgorithm | undefined,
+  { algorithm, encryption, partNumber }: StoreOptions,
   commit: (stored: Stored) => Promise<Result>,
 ): Promise<Result> {
-  const { services, exchange } = call;
+  const { services } = call;
   const names: DigestName[] = ['MD5'];
   for (const name of payload.digestNames) if (!names.includes(name)) names.push(name);
   if (algorithm !== undefined && !names.includes(algorithm)) names.push(algorithm);
   let digests: Digests = {};
+  const onEnd = (result: Digests): void => {
+    payload.verify(result);
+    digests = result;
+  };
+  const write: Write = (source, options) => {
+    const { random } = services.runtime;
+    const stored = encryption ? encrypt(source, { ...encryption, partNumber }, random) : source;
+    return services.data.write(stored, options);
+  };
   let data: WrittenData;
   if (payload.length !== undefined && payload.length <= SMALL_BLOCK_BYTES) {
-    if (payload.length > TINY_BODY_BYTES) await hold(call, services.buffers);
-    const bytes = await readAll(payload);
-    digests = await digestsOf(names, bytes);
-    payload.verify(digests);
-    data = await services.data.write(bytes);
+    const bytes = await receive(call, payload);
+    onEnd(await digestsOf(names, bytes));
+    data = await write(bytes, {});
   } else {
-    const source = hashed(services, payload, names, (result) => {
-      payload.verify(result);
-      digests = result;
-    });
-    const { signal } = exchange;
-    data = await services.transfers.run(() => services.data.write(source, { signal }));
+    const blockBytes = encryption ? storedSizeOf(BURST_BYTES) : BURST_BYTES;
+    data = await writeLarge(call, payload, blockBytes, (source, options) =>
+      write(hashed(services, source, names, onEnd), options),
+    );
   }
-  const etag = digests.MD5?.toString('hex') ?? '';
+  const md5 = digests.MD5 ?? Buffer.alloc(0);
+  // The MD5 would tell whoever lacks the client's key what the object holds.
+  const isHidden = encryption?.cipher.kind === 'customer';
+  const etag = (
+    isHidden ? createHmac('md5', encryption.dataKey).update(md5).digest() : md5
+  ).toString('hex');
   const checksum = checksumOf(digests, algorithm);
   try {
     return await commit(checksum === undefined ? { data, etag } : { data, etag, checksum });
@@ -69,6 +95,63 @@ export async function store<Result>(
     services.data.discard(data);
     throw error;
   }
+}
+
+type Write<Source = ByteSource> = (
+  source: Source,
+  options: WriteDataOptions,
+) => Promise<WrittenData>;
+
+/**
+ * A fast client streams, if a transfer is free. Any other body is gathered, and handed on in bursts
+ * of one block each, so that the hash, the cipher and the writer hold nothing between two bursts.
+ */
+async function writeLarge(
+  { services, exchange }: Call,
+  payload: Payload,
+  blockBytes: number,
+  write: Write<Pick<Payload, 'read'>>,
+): Promise<WrittenData> {
+  const { transfers, bursts } = services;
+  const { signal } = exchange;
+  if (payload.isStored) return await services.copies.run(() => write(payload, { signal }));
+  using intake = new Intake(payload, services);
+  await intake.fill(SMALL_BLOCK_BYTES);
+  if (!intake.isSlow && transfers.tryAcquire()) {
+    return await write(intake, { signal }).finally(() => transfers.release());
+  }
+  let [left, isHeld] = [0, false];
+  const release = (): void => {
+    if (isHeld) bursts.release();
+    isHeld = false;
+  };
+  const read = async (): Promise<Uint8Array | undefined> => {
+    if (left === 0) {
+      release();
+      await intake.fill(BURST_BYTES);
+      await bursts.acquire(true);
+      [left, isHeld] = [BURST_BYTES, true];
+    }
+    const bytes = await intake.take(left);
+    left -= bytes?.length ?? 0;
+    return bytes;
+  };
+  return await write({ read }, { signal, blockBytes }).finally(release);
+}
+
+/** The whole of a payload. Only once it is there does it take one of the buffers in memory. */
+async function receive(call: Call, payload: Payload): Promise<Buffer> {
+  const { services } = call;
+  if (payload.length !== undefined && payload.length <= TINY_BODY_BYTES) {
+    return await readAll(payload, payload.length);
+  }
+  using intake = new Intake(payload, services);
+  await intake.fill(Number.POSITIVE_INFINITY);
+  const { length } = intake;
+  if (length > TINY_BODY_BYTES) {
+    await hold(call, length > SMALL_BLOCK_BYTES ? services.largeDocuments : services.buffers);
+  }
+  return await readAll(intake, length);
 }
 
 /**
@@ -99,20 +182,18 @@ export async function* hashed(
   }
 }
 
-/** A payload that arrives in many pieces is gathered in one buffer, which doubles as it fills. */
-async function readAll(payload: Payload): Promise<Buffer> {
-  const first = (await payload.read()) ?? new Uint8Array();
-  let all = Buffer.from(first.buffer, first.byteOffset, first.length);
-  let length = first.length;
-  for (let bytes = await payload.read(); bytes !== undefined; bytes = await payload.read()) {
-    const needed = length + bytes.length;
-    if (needed > all.length) {
-      all = Buffer.concat([all], Math.min(2 * needed, payload.length ?? 2 * needed));
+async function readAll(source: Pick<Payload, 'read'>, length: number): Promise<Buffer> {
+  let all: Buffer | undefined;
+  let offset = 0;
+  for (let bytes = await source.read(); bytes !== undefined; bytes = await source.read()) {
+    if (bytes.length === length) all = Buffer.from(bytes.buffer, bytes.byteOffset, length);
+    else if (bytes.length > 0) {
+      all ??= Buffer.alloc(length);
+      all.set(bytes, offset);
     }
-    all.set(bytes, length);
-    length = needed;
+    offset += bytes.length;
   }
-  return all.subarray(0, length);
+  return all ?? Buffer.alloc(0);
 }
 
 /** The verified body of a request that carries a document, or none. */
@@ -120,7 +201,7 @@ export async function readBody(
   call: Call,
   { ignoresChecksum = false, maxBytes = Number.POSITIVE_INFINITY } = {},
 ): Promise<Buffer> {
-  const { settings, buffers, largeDocuments } = call.services;
+  const { settings } = call.services;
   const { headers } = call.request;
   const payload = new RequestPayload(call.exchange, headers, {
     verifier: call.verifier,
@@ -128,11 +209,7 @@ export async function readBody(
     tooLarge: 'MaxMessageLengthExceeded',
     ignoresChecksum,
   });
-  const hasBody = headers.has('content-length') || headers.has('transfer-encoding');
-  const length = payload.length ?? (hasBody ? Number.POSITIVE_INFINITY : 0);
-  if (length > SMALL_BLOCK_BYTES) await hold(call, largeDocuments);
-  else if (length > TINY_BODY_BYTES) await hold(call, buffers);
-  const bytes = await readAll(payload);
+  const bytes = await receive(call, payload);
   payload.verify(await digestsOf(payload.digestNames, bytes));
   return bytes;
 }

@@ -6,6 +6,8 @@ import type { S3Settings } from '../settings.js';
 
 /** A response is written in slices, so that the idle limit sees the progress of a slow reader. */
 const SLICE_BYTES = 512 * 1024;
+/** What the kernel may hold of a response. The client reads that before a write goes on. */
+const KERNEL_BYTES = 8 * 1024 * 1024;
 /** An unread request body up to this size is skipped, and the connection is kept. */
 const SKIPPED_BYTES = 256 * 1024;
 /** The least that a client must send within the idle limit, so that a trickle holds no slot. */
@@ -35,6 +37,8 @@ export class Exchange {
   hasPromisedLength = false;
   bytesIn = 0;
   bytesOut = 0;
+  /** Is called once, when the request first waits for its client. */
+  onWait: (() => void) | undefined;
   readonly #socket: Socket;
   readonly #response: ServerResponse;
   readonly #context: ExchangeContext;
@@ -43,6 +47,8 @@ export class Exchange {
   /** The time spent waiting for the client since `bytesIn` was `#progressBytes`. */
   #waitedMs = 0;
   #progressBytes = 0;
+  /** The bytes of the response that a client at the lowest rate would have read by now. */
+  #dueBytes = 0;
   #controller: AbortController | undefined;
 
   constructor(
@@ -114,18 +120,41 @@ export class Exchange {
     this.hasPromisedLength = length !== undefined;
   }
 
-  /** `onSent` is called when the connection no longer needs the bytes, if it stays open. */
-  async write(bytes: Uint8Array, onSent?: () => void): Promise<void> {
+  async write(bytes: Uint8Array): Promise<void> {
     for (let offset = 0; offset < bytes.length; offset += SLICE_BYTES) {
-      const slice = bytes.subarray(offset, offset + SLICE_BYTES);
-      this.bytesOut += slice.length;
-      const isLast = offset + SLICE_BYTES >= bytes.length;
-      if (this.#response.write(slice, isLast ? onSent : undefined)) continue;
-      if (!(await this.#wait(this.#response, 'drain', this.#context.settings.idleTimeoutMs))) {
-        this.abort();
-        throw clientGone();
-      }
+      if (!this.offer(bytes.subarray(offset, offset + SLICE_BYTES))) await this.drained();
     }
+  }
+
+  /**
+   * Returns false if the connection should drain first. `onSent` is called when it no longer needs
+   * the bytes, if it stays open.
+   */
+  offer(bytes: Uint8Array, onSent?: () => void): boolean {
+    this.bytesOut += bytes.length;
+    return this.#response.write(bytes, onSent);
+  }
+
+  async drainsWithin(timeoutMs: number): Promise<boolean> {
+    if (this.isGone) throw clientGone();
+    return (
+      !this.#response.writableNeedDrain || (await this.#wait(this.#response, 'drain', timeoutMs))
+    );
+  }
+
+  /** Waits for as long as the client keeps the lowest rate. */
+  async drained(): Promise<void> {
+    if (!this.isGone && (!this.#response.writableNeedDrain || (await this.#waitForReader('drain'))))
+      return;
+    this.abort();
+    throw clientGone();
+  }
+
+  /** Lets another request begin, since this one lasts as long as its client wants. */
+  leaveQueue(): void {
+    const { onWait } = this;
+    this.onWait = undefined;
+    onWait?.();
   }
 
   /** Writes a few bytes, without back-pressure. */
@@ -147,7 +176,7 @@ export class Exchange {
     this.bytesOut += last?.length ?? 0;
     response.end(last);
     if (response.writableLength === 0) return;
-    if (!(await this.#wait(response, 'finish', this.#context.settings.idleTimeoutMs))) this.abort();
+    if (!(await this.#waitForReader('finish'))) this.abort();
   }
 
   /** Makes this response the last one of its connection. */
@@ -160,6 +189,26 @@ export class Exchange {
     this.#socket.destroy();
   }
 
+  /** The kernel hides a reader's progress, so each byte that it has taken earns the client time. */
+  async #waitForReader(event: 'drain' | 'finish'): Promise<boolean> {
+    const { clock, settings } = this.#context;
+    const msPerByte = settings.idleTimeoutMs / SLICE_BYTES;
+    this.#dueBytes = Math.max(this.#dueBytes, this.bytesOut - KERNEL_BYTES);
+    const earnedMs = Math.max(0, this.bytesOut - this.#dueBytes) * msPerByte;
+    const startMs = clock.nowMs();
+    this.leaveQueue();
+    const hasHappened = await this.#wait(
+      this.#response,
+      event,
+      Math.max(settings.idleTimeoutMs, earnedMs),
+    );
+    this.#dueBytes = Math.min(
+      this.bytesOut,
+      this.#dueBytes + (clock.nowMs() - startMs) / msPerByte,
+    );
+    return hasHappened;
+  }
+
   async #waitForBody(): Promise<boolean> {
     const { clock, settings } = this.#context;
     if (this.bytesIn - this.#progressBytes >= PROGRESS_BYTES) {
@@ -168,6 +217,7 @@ export class Exchange {
     }
     const remainingMs = settings.idleTimeoutMs - this.#waitedMs;
     const startMs = clock.nowMs();
+    this.leaveQueue();
     const hasArrived = remainingMs > 0 && (await this.#wait(this.message, 'readable', remainingMs));
     this.#waitedMs += clock.nowMs() - startMs;
     return hasArrived;

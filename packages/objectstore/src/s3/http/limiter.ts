@@ -19,9 +19,11 @@ export class Limiter {
     return this.#used;
   }
 
-  /** Runs `work` as soon as there is capacity. */
-  async run<Result>(work: () => Promise<Result>): Promise<Result> {
-    const turn = this.acquire();
+  /**
+   * Runs `work` as soon as there is capacity. A transfer that has begun is patient: it waits on.
+   */
+  async run<Result>(work: () => Promise<Result>, isPatient = false): Promise<Result> {
+    const turn = this.acquire(isPatient);
     if (turn !== undefined) await turn;
     try {
       return await work();
@@ -31,10 +33,15 @@ export class Limiter {
   }
 
   /** Undefined if there is capacity at once. Unless it rejects, `release` must follow. */
-  acquire(): Promise<void> | undefined {
-    if (this.#used >= this.#capacity) return this.#enqueue();
+  acquire(isPatient = false): Promise<void> | undefined {
+    if (this.tryAcquire()) return undefined;
+    return isPatient ? this.#enqueue().catch(() => this.acquire(true)) : this.#enqueue();
+  }
+
+  tryAcquire(): boolean {
+    if (this.#used >= this.#capacity) return false;
     this.#used++;
-    return undefined;
+    return true;
   }
 
   release(): void {

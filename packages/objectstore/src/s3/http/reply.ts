@@ -10,25 +10,31 @@ export interface Reply {
   readonly headers?: readonly string[];
   /** The root element. */
   readonly xml?: string;
+  readonly json?: string;
 }
 
 export const NO_CONTENT: Reply = { status: 204 };
 export const XML_TYPE = ['Content-Type', 'application/xml'] as const;
 
 export function sendReply(exchange: Exchange, reply: Reply): Promise<void> {
-  const { status = 200, headers = [], xml } = reply;
+  const { status = 200, headers = [], xml, json } = reply;
   // A slow operation has sent its head and the declaration already.
   if (exchange.status !== 0) return exchange.end(Buffer.from(xml ?? ''));
-  if (xml === undefined) {
+  if (xml === undefined && json === undefined) {
     exchange.begin(status, headers, status === 204 || status === 304 ? undefined : 0);
     return exchange.end();
   }
-  const body = Buffer.from(XML_DECLARATION + xml);
-  exchange.begin(status, [...headers, ...XML_TYPE], body.length);
+  const body = Buffer.from(json ?? XML_DECLARATION + xml);
+  const type = json === undefined ? XML_TYPE : ['Content-Type', 'application/json'];
+  exchange.begin(status, [...headers, ...type], body.length);
   return exchange.end(body);
 }
 
-export function errorReply(error: S3Error, resource: string, requestId: string): Required<Reply> {
+export function errorReply(
+  error: S3Error,
+  resource: string,
+  requestId: string,
+): Required<Omit<Reply, 'json'>> {
   const xml = element(
     'Error',
     leaf('Code', error.code),

@@ -1,5 +1,6 @@
 import { isVersionId } from '../../model/namespace.js';
 import { invalidArgument, S3Error } from '../errors.js';
+import { isForwardedSecurely } from './client-address.js';
 import { parsePairs, uriDecode, uriEncodePath } from './encoding.js';
 
 export type Headers = ReadonlyMap<string, string>;
@@ -116,8 +117,12 @@ export function invalidVersionId(name: string): S3Error {
   return invalidArgument(name, 'No version can have this id. Take it from a listing of versions.');
 }
 
-/** The URL of an object in the request's bucket, addressed as the request is. */
+/**
+ * The URL of an object in the request's bucket, addressed as the request is. Any sender may name
+ * the scheme, which only its own response shows.
+ */
 export function objectUrl(request: S3Request, key: string, isSecure: boolean): string {
-  const origin = `${isSecure ? 'https' : 'http'}://${request.headers.get('host') ?? ''}`;
+  const scheme = (isForwardedSecurely(request.headers) ?? isSecure) ? 'https' : 'http';
+  const origin = `${scheme}://${request.headers.get('host') ?? ''}`;
   return `${origin}/${request.isVirtualHost ? '' : `${request.bucket}/`}${uriEncodePath(key)}`;
 }

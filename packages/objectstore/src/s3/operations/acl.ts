@@ -1,8 +1,18 @@
-/** ACLs. Of all that they can grant, only public reading exists here. */
+/** The ACLs of buckets and objects. */
+import {
+  aclOf,
+  anyoneMayRead,
+  fullControlOf,
+  isPlainAcl,
+  isPublicGrant,
+  type WithAcl,
+} from '../../model/access/acl.js';
+import type { BucketInfo, Grant, KeyAttributes, Permission } from '../../model/namespace.js';
+import { authorize, type Subject } from '../access.js';
 import { readBody } from '../body/transfer.js';
-import { type BucketCall, refOf } from '../call.js';
+import { type BucketCall, type Call, refOf, requireCurrent } from '../call.js';
 import { compact } from '../compact.js';
-import { invalidArgument, notImplemented, S3Error } from '../errors.js';
+import { invalidArgument, S3Error } from '../errors.js';
 import type { Reply } from '../http/reply.js';
 import { type Headers, versionIdOf } from '../http/request.js';
 import { ACCESS_CONTROL_POLICY, type GRANT } from '../xml/documents.js';
@@ -10,96 +20,208 @@ import { parseXml } from '../xml/parse.js';
 import { malformedXml, type ValueOf } from '../xml/shape.js';
 import { element, leaf, root, userXml } from '../xml/write.js';
 import { objectOf, versionHeaders } from './object-headers.js';
+import { newOwnerOf } from './ownership.js';
 
-const PUBLIC_ACLS = ['public-read', 'public-read-write'];
-const PRIVATE_ACLS = [
-  'private',
-  'authenticated-read',
-  'aws-exec-read',
-  'bucket-owner-read',
-  'bucket-owner-full-control',
-  'log-delivery-write',
-];
 const MAX_DOCUMENT_BYTES = 64 * 1024;
-const ALL_USERS = 'http://acs.amazonaws.com/groups/global/AllUsers';
+const MAX_GRANTS = 100;
 
-/** Whether `x-amz-acl` makes the bucket or the object public. */
-export function isPublicAcl(headers: Headers): boolean {
-  const acl = headers.get('x-amz-acl') ?? 'private';
-  if (PRIVATE_ACLS.includes(acl)) return false;
-  if (PUBLIC_ACLS.includes(acl)) return true;
-  throw invalidArgument('x-amz-acl', 'Unknown canned ACL. Use private or public-read.');
+type Group = NonNullable<Grant['group']>;
+const GROUPS: Readonly<Record<Group, string>> = {
+  AllUsers: 'http://acs.amazonaws.com/groups/global/AllUsers',
+  AuthenticatedUsers: 'http://acs.amazonaws.com/groups/global/AuthenticatedUsers',
+  LogDelivery: 'http://acs.amazonaws.com/groups/s3/LogDelivery',
+};
+const PERMISSIONS = ['READ', 'WRITE', 'READ_ACP', 'WRITE_ACP', 'FULL_CONTROL'] as const;
+const headerOf = (permission: Permission): string =>
+  `x-amz-grant-${permission.toLowerCase().replace('_', '-')}`;
+export const GRANT_HEADERS: readonly string[] = PERMISSIONS.map(headerOf);
+
+const toGroup = (group: Group, ...permissions: Permission[]): Grant[] =>
+  permissions.map((permission) => ({ group, permission }));
+
+/** What each canned ACL grants besides the owner's full control. */
+const CANNED = new Map<string, (bucketOwner: string) => Grant[]>([
+  ['private', () => []],
+  ['public-read', () => toGroup('AllUsers', 'READ')],
+  ['public-read-write', () => toGroup('AllUsers', 'READ', 'WRITE')],
+  ['authenticated-read', () => toGroup('AuthenticatedUsers', 'READ')],
+  ['aws-exec-read', () => []],
+  ['bucket-owner-read', (user) => [{ user, permission: 'READ' }]],
+  ['bucket-owner-full-control', (user) => [fullControlOf(user)]],
+  ['log-delivery-write', () => toGroup('LogDelivery', 'WRITE', 'READ_ACP')],
+]);
+
+export type StoredAcl = Pick<KeyAttributes, 'grants'> & { readonly isPublic: boolean };
+
+function grantee(kind: string, value: string, permission: Permission): Grant {
+  if (kind.toLowerCase() !== 'uri') return { user: value, permission };
+  const [group] = Object.entries(GROUPS).find(([, uri]) => uri === value) ?? [];
+  if (group !== undefined) return { group: group as Group, permission };
+  throw invalidArgument('URI', `The groups are ${Object.values(GROUPS).join(', ')}.`);
 }
 
-function grantXml(type: string, grantee: string, permission: string): string {
+/** The grants that the headers ask for. Undefined if they say nothing. */
+function grantsOfHeaders(
+  headers: Headers,
+  owner: string,
+  bucketOwner: string,
+): Grant[] | undefined {
+  const listed = PERMISSIONS.flatMap((permission) => {
+    const name = headerOf(permission);
+    return (headers.get(name)?.split(',') ?? []).map((item) => {
+      const [, kind, quoted, bare] =
+        /^\s*(id|uri|emailAddress)\s*=\s*(?:"([^"]+)"|([^"]+?))\s*$/i.exec(item) ?? [];
+      if (kind !== undefined) return grantee(kind, quoted ?? bare ?? '', permission);
+      throw invalidArgument(name, `${name} is a list such as id="USER", uri="GROUP".`);
+    });
+  });
+  const canned = headers.get('x-amz-acl');
+  if (canned === undefined) return listed.length > 0 ? listed : undefined;
+  if (listed.length > 0) throw new S3Error('InvalidRequest', 'Send either a canned ACL or grants.');
+  const others = CANNED.get(canned)?.(bucketOwner).filter(({ user }) => user !== owner);
+  if (others !== undefined) return [...others, fullControlOf(owner)];
+  throw invalidArgument('x-amz-acl', `The canned ACLs are ${[...CANNED.keys()].join(', ')}.`);
+}
+
+function grantOfXml({ Grantee, Permission }: ValueOf<typeof GRANT>): Grant {
+  const { ID, URI, EmailAddress } = Grantee.value;
+  const [named, another] = Object.entries({
+    CanonicalUser: ID,
+    Group: URI,
+    AmazonCustomerByEmail: EmailAddress,
+  }).filter((entry): entry is [string, string] => entry[1] !== undefined);
+  if (
+    named === undefined ||
+    another !== undefined ||
+    (Grantee.attribute ?? named[0]) !== named[0]
+  ) {
+    throw malformedXml('a Grantee has one of ID, URI and EmailAddress, as its type says');
+  }
+  return grantee(URI === undefined ? 'id' : 'uri', named[1], Permission);
+}
+
+/** `isKept`: even the owner's grant is stored, since it gives that user rights (spec: S3-75). */
+async function toStored(
+  call: Call,
+  owner: string,
+  grants: readonly Grant[],
+  isKept = false,
+): Promise<StoredAcl> {
+  const isPublic = anyoneMayRead(grants);
+  if (!isKept && isPlainAcl(owner, grants)) return { isPublic };
+  if (grants.length > MAX_GRANTS)
+    throw invalidArgument('Grant', `An ACL has at most ${MAX_GRANTS} grants.`);
+  requireCurrent(call, 'ACLs other than private and public-read');
+  const users = grants.flatMap(({ user }) =>
+    user && user !== owner && user !== call.bucket?.owner ? [user] : [],
+  );
+  const [unknown] =
+    users.length === 0 ? [] : (await call.services.om.call('findUnknownUsers', { users })).users;
+  if (unknown === undefined) return { isPublic, grants };
+  const code = unknown.includes('@') ? 'UnresolvableGrantByEmailAddress' : 'InvalidArgument';
+  throw new S3Error(code, `No user is named ${JSON.stringify(unknown.slice(0, 256))}.`);
+}
+
+function aclsDisabled(): S3Error {
+  return new S3Error(
+    'AccessControlListNotSupported',
+    'The bucket has turned ACLs off. Use a policy.',
+  );
+}
+
+function checkPublic({ publicAccessBlock }: BucketInfo, grants: readonly Grant[]): void {
+  if (!publicAccessBlock?.blockPublicAcls || !grants.some(isPublicGrant)) return;
+  throw new S3Error('AccessDenied', "The bucket's public access block forbids public ACLs.");
+}
+
+export function aclOfNewBucket(call: Call, owner: string): Promise<StoredAcl> | undefined {
+  const grants = grantsOfHeaders(call.request.headers, owner, owner);
+  return grants && toStored(call, owner, grants);
+}
+
+/** The owner and the ACL of a new object, and the object as decisions about it see it. */
+export async function aclOfNewObject(call: BucketCall, headers: Headers, subject: Subject) {
+  const { bucket, accessKey } = call;
+  const owner = newOwnerOf(call, headers);
+  const grants = grantsOfHeaders(headers, owner, bucket.owner) ?? [fullControlOf(owner)];
+  const user = accessKey?.user ?? '';
+  const object: WithAcl = { owner: user, grants: [fullControlOf(user)] };
+  if (grants.some((grant) => grant.user !== owner && grant.user !== bucket.owner)) {
+    if (bucket.objectOwnership === 'BucketOwnerEnforced') throw aclsDisabled();
+    checkPublic(bucket, grants);
+    authorize(call, 'PutObjectAcl', { ...subject, object });
+  }
+  const isGuest = owner !== bucket.owner && !accessKey?.isAdmin && accessKey?.policy === undefined;
+  return { owner, object, acl: await toStored(call, owner, grants, isGuest) };
+}
+
+function grantXml({ user, group, permission }: Grant): string {
+  const type = group === undefined ? 'CanonicalUser' : 'Group';
   const attributes = `xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:type="${type}"`;
+  const name = group ? leaf('URI', GROUPS[group]) : leaf('ID', user) + leaf('DisplayName', user);
   return element(
     'Grant',
-    `<Grantee ${attributes}>${grantee}</Grantee>`,
+    `<Grantee ${attributes}>${name}</Grantee>`,
     leaf('Permission', permission),
   );
 }
 
-function policyXml({ owner, isPublic }: { owner: string; isPublic?: boolean }): string {
-  const grants = [
-    isPublic ? grantXml('Group', leaf('URI', ALL_USERS), 'READ') : '',
-    grantXml('CanonicalUser', leaf('ID', owner) + leaf('DisplayName', owner), 'FULL_CONTROL'),
-  ];
-  return root('AccessControlPolicy', userXml('Owner', owner), element('AccessControlList', grants));
+function aclXml(bucket: BucketInfo, holder: WithAcl): string {
+  const shown = bucket.objectOwnership === 'BucketOwnerEnforced' ? { owner: bucket.owner } : holder;
+  const list = element('AccessControlList', aclOf(shown).map(grantXml));
+  return root('AccessControlPolicy', userXml('Owner', shown.owner), list);
 }
 
-/** What a grant gives, if it is one of the two that exist here. */
-function kindOf({ Grantee, Permission }: ValueOf<typeof GRANT>, owner: string) {
-  const { ID, URI, EmailAddress } = Grantee.value;
-  if ([ID, URI, EmailAddress].filter((name) => name !== undefined).length !== 1) {
-    throw malformedXml('a Grantee has one of ID, URI and EmailAddress');
-  }
-  const isOfType = (type: string): boolean => (Grantee.attribute ?? type) === type;
-  if (ID === owner && isOfType('CanonicalUser') && Permission === 'FULL_CONTROL') return 'owner';
-  if (URI === ALL_USERS && isOfType('Group') && Permission === 'READ') return 'public';
-  throw notImplemented('grants other than FULL_CONTROL for the owner and READ for all users');
-}
-
-/** Whether the canned ACL or the document of the request means `public-read`, or `private`. */
-async function requestedAccess(call: BucketCall, owner: string): Promise<boolean> {
-  const { headers } = call.request;
-  const isPublic = isPublicAcl(headers);
+/** The ACL that the headers or the document of the request set. */
+async function requestedAcl(
+  call: BucketCall,
+  { owner, grants: before }: WithAcl,
+): Promise<StoredAcl> {
+  const { bucket, request } = call;
+  let grants = grantsOfHeaders(request.headers, owner, bucket.owner);
   const body = await readBody(call, { maxBytes: MAX_DOCUMENT_BYTES });
-  if (headers.has('x-amz-acl')) {
-    if (body.length === 0) return isPublic;
-    throw new S3Error('InvalidRequest', 'Send either a canned ACL or a list of grants.');
+  if (grants !== undefined && body.length > 0) {
+    throw new S3Error('InvalidRequest', 'Send the ACL either in headers or as a document.');
   }
-  if (body.length === 0) {
-    throw new S3Error('MissingSecurityHeader', 'The request needs a canned ACL in x-amz-acl.');
+  if (grants === undefined) {
+    if (body.length === 0) throw new S3Error('MissingSecurityHeader', 'The request needs an ACL.');
+    const { Owner, AccessControlList } = await parseXml(body, ACCESS_CONTROL_POLICY);
+    if ((Owner?.ID ?? owner) !== owner) {
+      throw new S3Error('AccessDenied', 'An ACL cannot change the owner. Name the present one.');
+    }
+    grants = AccessControlList?.Grant.map(grantOfXml) ?? [];
   }
-  const { Owner, AccessControlList } = await parseXml(body, ACCESS_CONTROL_POLICY);
-  if ((Owner?.ID ?? owner) !== owner) {
-    throw new S3Error('AccessDenied', 'An ACL cannot change the owner. Name the present one.');
-  }
-  const kinds = AccessControlList?.Grant.map((grant) => kindOf(grant, owner)) ?? [];
-  if (kinds.includes('owner')) return kinds.includes('public');
-  throw notImplemented('an ACL without FULL_CONTROL for the owner');
+  if (bucket.objectOwnership === 'BucketOwnerEnforced') throw aclsDisabled();
+  checkPublic(bucket, grants);
+  return await toStored(call, owner, grants, before !== undefined && owner !== bucket.owner);
 }
 
 export function getBucketAcl({ bucket }: BucketCall): Reply {
-  return { xml: policyXml(bucket) };
+  return { xml: aclXml(bucket, bucket) };
 }
 
 export async function putBucketAcl(call: BucketCall): Promise<Reply> {
-  const isPublic = await requestedAccess(call, call.bucket.owner);
-  await call.services.om.call('updateBucket', { ...refOf(call), set: { isPublic } });
+  const set = await requestedAcl(call, call.bucket);
+  await call.services.om.call('updateBucket', { ...refOf(call), set });
   return {};
 }
 
 export function getObjectAcl(call: BucketCall): Reply {
   const object = objectOf(call);
-  return { headers: versionHeaders(call.bucket, object.versionId), xml: policyXml(object) };
+  return {
+    headers: versionHeaders(call.bucket, object.versionId),
+    xml: aclXml(call.bucket, object),
+  };
 }
 
 export async function putObjectAcl(call: BucketCall): Promise<Reply> {
   const { key, query } = call.request;
-  const isPublic = await requestedAccess(call, objectOf(call).owner);
-  const args = compact({ ...refOf(call), key, versionId: versionIdOf(query), isPublic });
-  const { versionId } = await call.services.om.call('updateKey', args);
+  const object = objectOf(call);
+  const acl = await requestedAcl(call, object);
+  const version = { key, versionId: versionIdOf(query), ifObjectId: object.objectId };
+  const { versionId } = await call.services.om.call(
+    'updateKey',
+    compact({ ...refOf(call), ...version, ...acl }),
+  );
   return { headers: versionHeaders(call.bucket, versionId) };
 }

@@ -1,15 +1,17 @@
 import { isDeepStrictEqual } from 'node:util';
+import { isBucketShown } from '../../model/access/rights.js';
 import { isStoreError } from '../../model/errors.js';
 import { type BucketInfo, type BucketSettings, S3_VOLUME } from '../../model/namespace.js';
-import { callerOf } from '../../rpc/om-api.js';
+import { CURRENT, callerOf } from '../../rpc/om-api.js';
+import { authorize, may } from '../access.js';
 import { readBody, readXml } from '../body/transfer.js';
 import {
   accessKeyOf,
-  authorize,
   type BucketCall,
   type Call,
   checkExpectedOwner,
   refOf,
+  requireCurrent,
 } from '../call.js';
 import { compact } from '../compact.js';
 import { invalidArgument, notImplemented, S3Error } from '../errors.js';
@@ -19,18 +21,21 @@ import { countOf, isBucketName } from '../http/request.js';
 import { BUCKET_CONFIGURATION, VERSIONING } from '../xml/documents.js';
 import { parseXml } from '../xml/parse.js';
 import { element, escapeXml, leaf, root, userXml } from '../xml/write.js';
-import { isPublicAcl } from './acl.js';
+import { aclOfNewBucket } from './acl.js';
 import { decodeToken, encodeToken } from './listing.js';
 import { parseOwnership } from './ownership.js';
 import { MAX_BUCKET_TAGS, tagsOf } from './tagging.js';
 
 const DEFAULT_REGION = 'us-east-1';
+const LOCK_HEADER = 'x-amz-bucket-object-lock-enabled';
 const MAX_LISTED_BUCKETS = 10_000;
 
 const regionOf = (bucket: BucketInfo): string => bucket.location ?? DEFAULT_REGION;
 
 export async function listBuckets(call: Call): Promise<Reply> {
-  const { user, isAdmin, buckets: allowed } = accessKeyOf(call);
+  authorize(call, 'ListAllMyBuckets');
+  const caller = accessKeyOf(call);
+  const { user, isAdmin, policy } = caller;
   const { query } = call.request;
   const limit = countOf(query, 'max-buckets') ?? MAX_LISTED_BUCKETS;
   if (limit < 1 || limit > MAX_LISTED_BUCKETS) {
@@ -38,7 +43,12 @@ export async function listBuckets(call: Call): Promise<Reply> {
   }
   const prefix = query.get('prefix');
   const region = query.get('bucket-region');
-  const scope = { volume: S3_VOLUME, owner: isAdmin ? undefined : user, prefix, limit: 1000 };
+  const scope = {
+    volume: S3_VOLUME,
+    owner: isAdmin || policy ? undefined : user,
+    prefix,
+    limit: 1000,
+  };
   const found: Pick<BucketInfo, 'name' | 'createdMs' | 'location'>[] = [];
   let after = decodeToken(query.get('continuation-token'));
   do {
@@ -46,7 +56,7 @@ export async function listBuckets(call: Call): Promise<Reply> {
     for (const bucket of page.items) {
       const { name, createdMs } = bucket;
       const location = regionOf(bucket);
-      if (allowed?.includes(name) === false || (region ?? location) !== location) continue;
+      if (!isBucketShown(caller, bucket) || (region ?? location) !== location) continue;
       found.push({ name, createdMs, location });
     }
     after = page.isTruncated ? page.items.at(-1)?.name : undefined;
@@ -81,9 +91,8 @@ export async function createBucket(call: Call): Promise<Reply> {
       'and ends with a letter or a digit, and the name is no IP address.';
     throw new S3Error('InvalidBucketName', message, { fields: { BucketName: name } });
   }
-  authorize(call, 'write', { name, owner });
   checkExpectedOwner(call.request, 'x-amz-expected-bucket-owner', { owner });
-  const wanted = await requestedBucket(call);
+  const wanted = await requestedBucket(call, { name, owner });
   const existing = call.bucket ?? (await createUnlessExists(call, name, wanted));
   const fields = { BucketName: name };
   if (existing !== undefined && existing.owner !== owner) {
@@ -98,13 +107,21 @@ export async function createBucket(call: Call): Promise<Reply> {
 }
 
 /** What a request says about a new bucket. */
-type Wanted = Pick<BucketInfo, 'location' | 'isPublic' | 'tags' | 'objectOwnership'>;
+type Wanted = Pick<
+  BucketInfo,
+  'location' | 'isPublic' | 'grants' | 'tags' | 'objectOwnership' | 'objectLock' | 'versioning'
+>;
 
-async function requestedBucket(call: Call): Promise<Wanted> {
+async function requestedBucket(
+  call: Call,
+  bucket: { name: string; owner: string },
+): Promise<Wanted> {
   const { headers } = call.request;
-  const isPublic = headers.has('x-amz-acl') ? isPublicAcl(headers) : undefined;
   const ownership = headers.get('x-amz-object-ownership');
   const objectOwnership = ownership === undefined ? undefined : parseOwnership(ownership);
+  const lock = headers.get(LOCK_HEADER)?.toLowerCase() ?? 'false';
+  if (lock !== 'true' && lock !== 'false')
+    throw invalidArgument(LOCK_HEADER, 'Write true or false.');
   const body = await readBody(call);
   const document = body.length === 0 ? undefined : await parseXml(body, BUCKET_CONFIGURATION);
   const location = document?.LocationConstraint?.trim() || undefined;
@@ -112,7 +129,13 @@ async function requestedBucket(call: Call): Promise<Wanted> {
     throw invalidArgument('LocationConstraint', 'A location has up to 64 ASCII characters.');
   }
   const tags = document?.Tags && tagsOf(document.Tags.Tag, MAX_BUCKET_TAGS);
-  return compact({ location, isPublic, tags, objectOwnership });
+  authorize(call, 'CreateBucket', { bucket, values: { 's3:locationconstraint': location } });
+  const acl = await aclOfNewBucket(call, bucket.owner);
+  if (acl?.isPublic || acl?.grants) authorize(call, 'PutBucketAcl', { bucket });
+  if (lock === 'true') authorize(call, 'PutBucketObjectLockConfiguration', { bucket });
+  if (lock === 'true') requireCurrent(call, 'object lock');
+  const locked = lock === 'true' && ({ objectLock: {}, versioning: 'enabled' } as const);
+  return compact({ location, tags, objectOwnership, ...acl, ...locked });
 }
 
 /** Returns the bucket that another request has created meanwhile, if there is one. */
@@ -131,17 +154,19 @@ async function createUnlessExists(
     return undefined;
   } catch (error) {
     if (!isStoreError(error, 'BucketExists')) throw error;
-    const found = await om.call('lookup', where);
+    const found = await om.call('lookup', { ...where, ...CURRENT });
     if (found.bucket !== undefined) return found.bucket;
     throw new S3Error('SlowDown', 'The bucket was created and deleted meanwhile. Try again.');
   }
 }
 
 function isAsWanted(bucket: BucketInfo, wanted: Wanted): boolean {
-  const { location, isPublic, tags, objectOwnership } = wanted;
+  const { location, isPublic, grants, tags, objectOwnership, objectLock } = wanted;
   return (
     (location === undefined || location === regionOf(bucket)) &&
-    (isPublic === undefined || isPublic === (bucket.isPublic ?? false)) &&
+    (isPublic === undefined ||
+      (isPublic === (bucket.isPublic ?? false) && isDeepStrictEqual(grants, bucket.grants))) &&
+    (objectLock === undefined || bucket.objectLock !== undefined) &&
     (objectOwnership === undefined || objectOwnership === bucket.objectOwnership) &&
     (tags === undefined || isDeepStrictEqual(new Map(tags), new Map(bucket.tags)))
   );
@@ -156,8 +181,10 @@ export function headBucket({ bucket }: BucketCall): Reply {
   return { headers: ['x-amz-bucket-region', regionOf(bucket)] };
 }
 
-export function getBucketLocation({ bucket }: BucketCall): Reply {
-  const region = regionOf(bucket);
+/** MinIO's clients ask this before anything else, so to list the bucket is enough. */
+export function getBucketLocation(call: BucketCall): Reply {
+  if (!may(call, 'ListBucket')) authorize(call, 'GetBucketLocation');
+  const region = regionOf(call.bucket);
   return { xml: root('LocationConstraint', region === DEFAULT_REGION ? '' : escapeXml(region)) };
 }
 

@@ -15,6 +15,7 @@ import { parseXml } from '../xml/parse.js';
 import { malformedXml, type ValueOf } from '../xml/shape.js';
 import { etagXml, leaf, root } from '../xml/write.js';
 import { unquote, writeConditions } from './conditions.js';
+import { openCipher, storeHeaders } from './encryption.js';
 import { namesXml, uploadRef } from './multipart.js';
 import { writtenHeaders } from './object-headers.js';
 import { calculateChecksum, withHeartbeat } from './stored-bytes.js';
@@ -66,7 +67,10 @@ export async function completeMultipartUpload(call: BucketCall): Promise<Reply> 
     etagXml(written.etag),
     checksumXml(written.checksum),
   );
-  return { headers: writtenHeaders(bucket, key, written), xml };
+  return {
+    headers: [...writtenHeaders(bucket, key, written), ...storeHeaders(call.upload?.cipher?.kind)],
+    xml,
+  };
 }
 
 /** Readers verify the checksum of each part by its number, so such an upload has no gaps. */
@@ -108,6 +112,7 @@ async function complete(call: BucketCall, args: Completion): Promise<Written> {
 async function contentOf(call: BucketCall, parts: Completion['parts']) {
   const etags = new Map(parts.map(({ partNumber, etag }) => [partNumber, etag]));
   const blocks: BlockRef[] = [];
+  const sizes: { partNumber: number; size: number }[] = [];
   const args = { ...uploadRef(call), limit: PARTS_PER_PAGE, withBlocks: true };
   for (let after: number | undefined = 0; after !== undefined; ) {
     const from: number = after;
@@ -116,12 +121,14 @@ async function contentOf(call: BucketCall, parts: Completion['parts']) {
       if (part.blocks === undefined || etags.get(part.partNumber) !== part.etag) continue;
       etags.delete(part.partNumber);
       blocks.push(...part.blocks);
+      sizes.push(part);
     }
     after = page.isTruncated ? page.items.at(-1)?.partNumber : undefined;
   }
   const [missing] = etags.keys();
   if (missing === undefined) {
-    return { blocks, size: blocks.reduce((sum, { length }) => sum + length, 0) };
+    const dataKey = openCipher(call, call.upload?.cipher)?.dataKey;
+    return { blocks, parts: sizes, dataKey, size: sizes.reduce((sum, { size }) => sum + size, 0) };
   }
   throw new S3Error('InvalidPart', `Part ${missing} cannot be verified. Upload it again.`);
 }

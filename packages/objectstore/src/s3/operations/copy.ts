@@ -1,34 +1,30 @@
-/** CopyObject, which shares the blocks of its source, and UploadPartCopy, which copies bytes. */
-import { isStoreError } from '../../model/errors.js';
+/** CopyObject, which shares the blocks of its source where it can, and UploadPartCopy. */
+import { forVersion } from '../../model/access/actions.js';
+import { isStoreError, StoreError } from '../../model/errors.js';
 import {
   type BucketInfo,
   type ChecksumAlgorithm,
-  type KeyInfo,
   NULL_VERSION,
   S3_VOLUME,
+  STORAGE_CLASS,
 } from '../../model/namespace.js';
+import { CURRENT, type FoundKey, type ReadOptions, type Written } from '../../rpc/om-api.js';
+import { authorizeRead, may, type Subject } from '../access.js';
 import { checksumValueXml, checksumXml, requestedAlgorithm } from '../body/checksums.js';
-import {
-  authorize,
-  type BucketCall,
-  bucketRef,
-  checkExpectedOwner,
-  maySeeTags,
-  noSuchBucket,
-  refOf,
-} from '../call.js';
+import { type BucketCall, bucketRef, checkExpectedOwner, noSuchBucket } from '../call.js';
 import { compact } from '../compact.js';
 import { invalidArgument, S3Error } from '../errors.js';
 import { isoDate, parsePairs, uriDecode } from '../http/encoding.js';
 import type { Reply } from '../http/reply.js';
 import { checkKey, type Headers, splitBucket, versionIdOf } from '../http/request.js';
 import { etagXml, leaf, root } from '../xml/write.js';
-import { isPublicAcl } from './acl.js';
 import { checkCopyConditions, writeConditions } from './conditions.js';
+import { openCipher, SOURCE_SSE, SSE } from './encryption.js';
 import { writePart } from './multipart.js';
-import { metadataOf, missingObject, writtenHeaders } from './object-headers.js';
-import { newOwnerOf } from './ownership.js';
-import { calculateChecksum, withBytes, withHeartbeat } from './stored-bytes.js';
+import { missingObject, writtenHeaders } from './object-headers.js';
+import { argumentsOf, describeNewObject, type NewObject, writeObject } from './put-object.js';
+import { selectionOfRange } from './ranges.js';
+import { calculateChecksum, type StoredContent, withBytes, withHeartbeat } from './stored-bytes.js';
 import { tagsOfHeader } from './tagging.js';
 
 export const COPY_SOURCE = 'x-amz-copy-source';
@@ -38,7 +34,8 @@ const MAX_ATTEMPTS = 10;
 
 interface Source {
   readonly bucket: BucketInfo;
-  readonly object: KeyInfo;
+  readonly object: FoundKey & StoredContent;
+  readonly subject: Subject;
   /** As the request names it. */
   readonly key: string;
   readonly versionId: string | undefined;
@@ -67,13 +64,28 @@ export function parseCopySource(text: string) {
 }
 
 /** Finds the source, and checks the access to it and the conditions on it. */
-async function findSource(call: BucketCall, withBlocks: boolean): Promise<Source> {
+async function findSource(call: BucketCall, wanted: ReadOptions): Promise<Source> {
   const { request, services } = call;
-  const named = parseCopySource(request.headers.get(COPY_SOURCE) ?? '');
-  const args = compact({ volume: S3_VOLUME, ...named, withBlocks });
-  const { bucket, key: object } = await services.om.call('lookup', args);
+  const text = request.headers.get(COPY_SOURCE) ?? '';
+  const find = async (named: ReturnType<typeof parseCopySource>) => {
+    const args = compact({ volume: S3_VOLUME, ...named, ...wanted, ...CURRENT });
+    return [named, await services.om.call('lookup', args)] as const;
+  };
+  let [named, { bucket, key: object }] = await find(parseCopySource(text));
+  if (object === undefined && text.includes('+')) {
+    // Clients that encode it as a form write a space so.
+    const spaced = await find(parseCopySource(text.replaceAll('+', '%20')));
+    if (spaced[1].key !== undefined) [named, { bucket, key: object }] = spaced;
+  }
   if (bucket === undefined) throw noSuchBucket(named.bucket);
-  authorize(call, 'read', bucket, object);
+  const found = object?.isDeleteMarker ? undefined : object;
+  const subject = {
+    bucket,
+    key: named.key,
+    object: found,
+    values: { 's3:versionid': named.versionId },
+  };
+  authorizeRead(call, forVersion('GetObject', named.versionId), subject);
   checkExpectedOwner(request, 'x-amz-source-expected-bucket-owner', bucket);
   const { key, versionId } = named;
   if (object?.isDeleteMarker && versionId !== undefined) {
@@ -81,7 +93,8 @@ async function findSource(call: BucketCall, withBlocks: boolean): Promise<Source
   }
   if (object === undefined || object.isDeleteMarker) throw missingObject(key, versionId);
   checkCopyConditions(request.headers, object);
-  return { bucket, object, key, versionId };
+  const dataKey = openCipher(call, object.cipher, SOURCE_SSE)?.dataKey;
+  return { bucket, object: { ...object, dataKey }, subject, key, versionId };
 }
 
 function sourceHeaders({ bucket, object }: Source): string[] {
@@ -128,42 +141,98 @@ export async function copyObject(call: BucketCall): Promise<Reply> {
 
 async function copyOnce(call: BucketCall): Promise<Reply> {
   const { key, headers } = call.request;
-  const metadata = isReplaced(headers, 'x-amz-metadata-directive') && metadataOf(headers);
-  const tags = isReplaced(headers, 'x-amz-tagging-directive') && tagsOfHeader(headers);
-  const isPublic = isPublicAcl(headers);
+  const hasMetadata = isReplaced(headers, 'x-amz-metadata-directive');
+  const hasTags = isReplaced(headers, 'x-amz-tagging-directive');
   const algorithm = requestedAlgorithm(headers);
-  const source = await findSource(call, algorithm !== undefined);
+  const source = await findSource(call, algorithm ? { withBlocks: true } : { select: {} });
   const { object, versionId } = source;
   const isItself = source.bucket.id === call.bucket.id && source.key === key && !versionId;
-  if (isItself && !metadata && !tags && !algorithm && !headers.has('x-amz-storage-class')) {
+  const changesMore = [
+    STORAGE_CLASS,
+    SSE,
+    `${SSE}-customer-key`,
+    `${SOURCE_SSE}-customer-key`,
+  ].some((name) => headers.has(name));
+  if (isItself && !hasMetadata && !hasTags && !algorithm && !changesMore) {
     const message = 'A copy of an object onto itself must change something, such as its metadata.';
     throw new S3Error('InvalidRequest', message);
   }
-  if (!tags && object.tags?.length && !maySeeTags(call, source.bucket)) {
+  if (
+    !hasTags &&
+    object.tags?.length &&
+    !may(call, forVersion('GetObjectTagging', versionId), source.subject)
+  ) {
     const message = "The source's tags are not public. Set x-amz-tagging-directive to REPLACE.";
     throw new S3Error('AccessDenied', message);
   }
   checkSize(call, object.size);
-  const attributes = {
-    ...(metadata || { headers: object.headers ?? [], metadata: object.metadata ?? [] }),
-    tags: tags || (object.tags ?? []),
-    isPublic,
-  };
-  const checksum = algorithm && (await newChecksum(call, source, algorithm));
-  const written = await call.services.om.call('copyKey', {
-    ...refOf(call),
-    ...compact({ checksum, conditions: writeConditions(headers) }),
-    key,
-    source: compact({ ...bucketRef(call, source.bucket), key: source.key, versionId }),
-    sourceObjectId: object.objectId,
-    owner: newOwnerOf(call, headers),
-    attributes,
+  const tags = hasTags ? tagsOfHeader(headers) : (object.tags ?? []);
+  const isCustomers = object.encryption === 'customer';
+  const described = await describeNewObject(call, key, headers, {
+    tags,
+    dataKey: isCustomers ? object.dataKey : undefined,
   });
+  const target = hasMetadata ? described : withMetadataOf(object, described);
+  const written =
+    target.encryption?.cipher.kind === object.encryption
+      ? await shareBlocks(call, source, target)
+      : await copyBytes(call, source, target);
   const modified = leaf('LastModified', isoDate(written.modifiedMs));
   return {
-    headers: [...sourceHeaders(source), ...writtenHeaders(call.bucket, key, written, attributes)],
+    headers: [
+      ...sourceHeaders(source),
+      ...writtenHeaders(call.bucket, key, written, target.attributes),
+      ...(target.encryption?.headers ?? []),
+    ],
     xml: root('CopyObjectResult', modified, etagXml(written.etag), checksumXml(written.checksum)),
   };
+}
+
+/** The storage class is the one thing among the stored headers that a copy does not inherit. */
+function withMetadataOf({ headers = [], metadata = [] }: FoundKey, target: NewObject): NewObject {
+  const own = target.attributes.headers?.filter(([name]) => name === STORAGE_CLASS) ?? [];
+  const kept = headers.filter(([name]) => name !== STORAGE_CLASS);
+  return { ...target, attributes: { ...target.attributes, headers: [...kept, ...own], metadata } };
+}
+
+async function shareBlocks(call: BucketCall, source: Source, target: NewObject): Promise<Written> {
+  const { headers } = call.request;
+  const algorithm = requestedAlgorithm(headers);
+  const checksum = algorithm && (await newChecksum(call, source, algorithm));
+  const encryption = source.object.encryption === 'customer' ? target.encryption : undefined;
+  return await call.services.om.call('copyKey', {
+    ...argumentsOf(call, { ...target, encryption }),
+    ...compact({ checksum, conditions: writeConditions(headers) }),
+    source: compact({
+      ...bucketRef(call, source.bucket),
+      key: source.key,
+      versionId: source.versionId,
+    }),
+    sourceObjectId: source.object.objectId,
+  });
+}
+
+/** For a copy that is encrypted in another way than its source. */
+async function copyBytes(call: BucketCall, named: Source, target: NewObject): Promise<Written> {
+  const { headers } = call.request;
+  const { object } = await findSource(call, { withBlocks: true });
+  if (object.objectId !== named.object.objectId) {
+    throw new StoreError('PreconditionFailed', 'the source was overwritten', {
+      details: { sourceChanged: true },
+    });
+  }
+  // A copy onto itself must not undo a write that came in between.
+  const isItself =
+    named.bucket.id === call.bucket.id && named.key === target.key && !named.versionId;
+  const conditions = {
+    ...writeConditions(headers),
+    ...(isItself && { ifObjectId: object.objectId }),
+  };
+  const algorithm = requestedAlgorithm(headers) ?? object.checksum?.algorithm;
+  const work = withBytes(call, object, { start: 0, end: object.size }, (payload) =>
+    writeObject(call, target, { ...payload, algorithm }, headers, { conditions, isCopy: true }),
+  );
+  return (await withHeartbeat(call, sourceHeaders(named), work)).written;
 }
 
 function copiedRange(text: string | undefined, size: number): { start: number; end: number } {
@@ -177,15 +246,19 @@ function copiedRange(text: string | undefined, size: number): { start: number; e
 }
 
 export async function uploadPartCopy(call: BucketCall): Promise<Reply> {
-  const source = await findSource(call, true);
+  const source = await findSource(call, {
+    withBlocks: true,
+    select: selectionOfRange(call.request.headers.get(RANGE)) ?? {},
+  });
   const range = copiedRange(call.request.headers.get(RANGE), source.object.size);
   checkSize(call, range.end - range.start);
   const headers = sourceHeaders(source);
   const work = withBytes(call, source.object, range, (payload) => writePart(call, payload));
-  const { modifiedMs, etag, checksum } = await withHeartbeat(call, headers, work);
+  const { part, headers: more } = await withHeartbeat(call, headers, work);
+  const { modifiedMs, etag, checksum } = part;
   const modified = leaf('LastModified', isoDate(modifiedMs));
   return {
-    headers,
+    headers: [...headers, ...more],
     xml: root('CopyPartResult', modified, etagXml(etag), checksumValueXml(checksum)),
   };
 }

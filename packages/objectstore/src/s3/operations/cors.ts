@@ -1,3 +1,4 @@
+import { StoreError } from '../../model/errors.js';
 import type { CorsRule } from '../../model/namespace.js';
 import { readBody } from '../body/transfer.js';
 import { type BucketCall, type Call, noSuchBucket, refOf } from '../call.js';
@@ -105,15 +106,33 @@ export function corsHeaders(rules: readonly CorsRule[], request: S3Request): str
 }
 
 /** Decides only the status: the headers are those of every response. */
-export function preflight({ request, bucket }: Call): Reply {
+export function preflight({ request, bucket, services: { defaultCors } }: Call): Reply {
   if (!request.headers.has('origin') || !request.headers.has('access-control-request-method')) {
     const message = 'A preflight request needs Origin and Access-Control-Request-Method.';
     throw new S3Error('BadRequest', message);
   }
-  if (bucket === undefined && request.bucket !== undefined) throw noSuchBucket(request.bucket);
-  if (allowingHeaders(bucket?.cors ?? [], request) !== undefined) return {};
+  if (bucket === undefined && request.bucket !== undefined && !defaultCors)
+    throw noSuchBucket(request.bucket);
+  if (allowingHeaders(bucket?.cors ?? defaultCors ?? [], request) !== undefined) return {};
   throw new S3Error(
     'AccessForbidden',
     'No CORS rule of the bucket allows this origin, method and headers.',
   );
+}
+
+/** The rule for the origins that the whole gateway allows. */
+export function corsOfOrigins(allowedOrigins: readonly string[] = []): CorsRule[] | undefined {
+  const wrong = allowedOrigins.find(
+    (one) => !/^(\*|[a-z][\w+.-]*:\/\/[^/*\s]*\*?[^/*\s]*)$/i.test(one),
+  );
+  if (wrong !== undefined) {
+    const next = 'write one such as https://app.example.com, without a path, or *';
+    throw new StoreError('InvalidConfiguration', `${JSON.stringify(wrong)} is no origin: ${next}`);
+  }
+  const exposeHeaders =
+    `ETag Content-Range Accept-Ranges Content-Disposition Content-Encoding Location
+    x-amz-version-id x-amz-delete-marker x-amz-request-id x-amz-server-side-encryption
+    x-amz-checksum-crc32`.split(/\s+/);
+  const rule = { allowedOrigins, allowedMethods: METHODS, allowedHeaders: ['*'], exposeHeaders };
+  return allowedOrigins.length === 0 ? undefined : [rule];
 }

@@ -1,10 +1,12 @@
+import { forVersion } from '../../model/access/actions.js';
 import { fromErrorRecord } from '../../model/errors.js';
 import { isVersionId } from '../../model/namespace.js';
 import type { Deleted, KeyToDelete } from '../../rpc/om-api.js';
+import { authorizeEarly, decide, may } from '../access.js';
 import { readXml } from '../body/transfer.js';
-import { accessKeyOf, type BucketCall, refOf } from '../call.js';
+import { type BucketCall, refOf } from '../call.js';
 import { compact } from '../compact.js';
-import { notImplemented, type S3Error, toS3Error } from '../errors.js';
+import { notImplemented, S3Error, toS3Error } from '../errors.js';
 import type { Reply } from '../http/reply.js';
 import { checkKey, invalidVersionId, versionIdOf } from '../http/request.js';
 import { DELETE, type OBJECT_TO_DELETE } from '../xml/documents.js';
@@ -12,11 +14,18 @@ import { malformedXml, type ValueOf } from '../xml/shape.js';
 import { element, leaf, root } from '../xml/write.js';
 import { parseEtags, writeConditions } from './conditions.js';
 import { versionHeaders } from './object-headers.js';
+import { bypassesGovernance } from './object-lock.js';
 
 const MAX_KEYS = 1000;
 
 async function deleteKeys(call: BucketCall, keys: readonly KeyToDelete[]) {
-  const args = { ...refOf(call), keys, owner: accessKeyOf(call).user };
+  const args = {
+    ...refOf(call),
+    keys: keys.map((one) =>
+      compact({ ...one, bypassesGovernance: bypassesGovernance(call, { key: one.key }) }),
+    ),
+    owner: call.accessKey?.user ?? call.bucket.owner,
+  };
   return (await call.services.om.call('deleteKeys', args)).results;
 }
 
@@ -34,20 +43,34 @@ export async function deleteObject(call: BucketCall): Promise<Reply> {
 }
 
 export async function deleteObjects(call: BucketCall): Promise<Reply> {
+  authorizeEarly(call, 'DeleteObject');
   const { Object: objects, Quiet: isQuiet } = await readXml(call, DELETE);
   if (objects.length > MAX_KEYS) throw malformedXml(`it must name 1 to ${MAX_KEYS} objects`);
   const keys = objects.map(parseObject);
-  const results = (await deleteKeys(call, keys.filter(isPossible))).values();
-  const entries = keys.map((key) => {
-    if (!isPossible(key)) return errorXml(key, invalidVersionId('VersionId'));
+  const refusals = keys.map((key) => refusalOf(call, key));
+  const allowed = keys.filter((_, index) => refusals[index] === undefined);
+  const [first] = refusals;
+  // A caller who has nothing to do with the bucket gets a plain refusal.
+  const isStranger =
+    allowed.length === 0 && first?.code === 'AccessDenied' && !may(call, 'ListBucket');
+  if (isStranger) throw first;
+  const results = (allowed.length === 0 ? [] : await deleteKeys(call, allowed)).values();
+  const entries = keys.map((key, index) => {
+    const refusal = refusals[index];
+    if (refusal !== undefined) return errorXml(key, refusal);
     const result: Deleted | undefined = results.next().value;
     return result === undefined || (isQuiet && !result.error) ? '' : resultXml(key, result);
   });
   return { xml: root('DeleteResult', entries) };
 }
 
-function isPossible({ versionId }: KeyToDelete): boolean {
-  return versionId === undefined || isVersionId(versionId);
+function refusalOf(call: BucketCall, { key, versionId }: KeyToDelete): S3Error | undefined {
+  const subject = { key, values: { 's3:versionid': versionId } };
+  const { isAllowed, reason } = decide(call, forVersion('DeleteObject', versionId), subject);
+  if (!isAllowed) return new S3Error('AccessDenied', reason);
+  return versionId === undefined || isVersionId(versionId)
+    ? undefined
+    : invalidVersionId('VersionId');
 }
 
 function parseObject({ Key: key, VersionId, ETag }: ValueOf<typeof OBJECT_TO_DELETE>): KeyToDelete {

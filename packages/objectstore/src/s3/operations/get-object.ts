@@ -1,16 +1,20 @@
-import { loanOf } from 'kontiki';
-import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
-import { StoreError } from '../../model/errors.js';
-import type { KeyInfo, ObjectChecksum } from '../../model/namespace.js';
+import { readContent } from '../../client/encryption.js';
+import { forVersion } from '../../model/access/actions.js';
+import { isStoreError } from '../../model/errors.js';
+import { isWanted } from '../../model/events.js';
+import { type KeyInfo, STORAGE_CLASS } from '../../model/namespace.js';
+import { may } from '../access.js';
 import { checksumHeaders, checksumValueXml, checksumXml } from '../body/checksums.js';
-import { type BucketCall, hold, maySeeTags, TINY_BODY_BYTES } from '../call.js';
+import { sendContent } from '../body/download.js';
+import { type BucketCall, refOf } from '../call.js';
 import { invalidArgument, S3Error } from '../errors.js';
 import { httpDate, isHeaderValue, toHeaderBytes } from '../http/encoding.js';
 import type { Reply } from '../http/reply.js';
-import { countOf, type Headers, partNumberOf, type S3Request } from '../http/request.js';
+import { countOf, type Headers } from '../http/request.js';
 import { element, leaf, root } from '../xml/write.js';
 import { checkReadConditions, READ_CONDITIONS } from './conditions.js';
-import { MAX_PAGE_ENTRIES, STORAGE_CLASS_XML } from './listing.js';
+import { openCipher, SSE, storeHeaders } from './encryption.js';
+import { MAX_PAGE_ENTRIES, storageClassXml } from './listing.js';
 import {
   addMetadata,
   cachingHeaders,
@@ -19,65 +23,10 @@ import {
   STORED_HEADERS,
   versionHeaders,
 } from './object-headers.js';
+import { lockHeaders } from './object-lock.js';
+import { partCountOf, select } from './ranges.js';
 
 const ATTRIBUTES = ['ETag', 'Checksum', 'ObjectParts', 'StorageClass', 'ObjectSize'];
-
-/** The bytes of an object that a request asks for. */
-interface Selection {
-  readonly start: number;
-  /** Exclusive. */
-  readonly end: number;
-  readonly isPartial: boolean;
-  /** Of exactly these bytes. */
-  readonly checksum: ObjectChecksum | undefined;
-}
-
-/** Undefined for a range that is to be ignored. Throws InvalidRange. */
-export function parseRange(text: string, size: number): { start: number; end: number } | undefined {
-  const [, first = '', last = ''] = /^bytes=(\d*)-(\d*)$/i.exec(text) ?? [];
-  if (first === '' ? last === '' : last !== '' && Number(last) < Number(first)) return undefined;
-  const start = first === '' ? Math.max(0, size - Number(last)) : Number(first);
-  const end = first === '' || last === '' ? size : Math.min(size, Number(last) + 1);
-  if (start < size) return { start, end };
-  // Any suffix of an empty object is all of it, which no Content-Range can describe.
-  if (first === '' && Number(last) > 0) return undefined;
-  throw new S3Error('InvalidRange', 'The requested range is not satisfiable', {
-    fields: { RangeRequested: text, ActualObjectSize: size },
-    headers: ['Content-Range', `bytes */${size}`],
-  });
-}
-
-function selectPart(object: KeyInfo, partNumber: number): Selection {
-  const { parts = [object] } = object;
-  const part = parts[partNumber - 1];
-  if (part === undefined) {
-    throw new S3Error('InvalidPart', `The object has only ${parts.length} parts.`, {
-      fields: { PartNumberRequested: partNumber, ActualPartCount: parts.length },
-    });
-  }
-  const start = parts.slice(0, partNumber - 1).reduce((sum, { size }) => sum + size, 0);
-  const { checksum: whole } = object;
-  const checksum = whole && part.checksum && { ...part.checksum, type: whole.type };
-  // No Content-Range can describe an empty part.
-  return { start, end: start + part.size, isPartial: part.size > 0, checksum };
-}
-
-function select(request: S3Request, object: KeyInfo): Selection {
-  const { size, checksum } = object;
-  const text = request.headers.get('range');
-  const partNumber = partNumberOf(request);
-  if (partNumber !== undefined) {
-    if (text === undefined) return selectPart(object, partNumber);
-    throw new S3Error('InvalidRequest', 'A request cannot have both a Range and a partNumber.');
-  }
-  const ifRange = request.headers.get('if-range');
-  const isSame =
-    ifRange === undefined || [`"${object.etag}"`, httpDate(object.modifiedMs)].includes(ifRange);
-  const range = text !== undefined && isSame ? parseRange(text, size) : undefined;
-  if (range === undefined) return { start: 0, end: size, isPartial: false, checksum };
-  const isWhole = range.end - range.start === size;
-  return { ...range, isPartial: true, checksum: isWhole ? checksum : undefined };
-}
 
 function overridesOf({ request, accessKey }: BucketCall): Headers | undefined {
   let overrides: Map<string, string> | undefined;
@@ -98,6 +47,8 @@ function overridesOf({ request, accessKey }: BucketCall): Headers | undefined {
 export async function getObject(call: BucketCall): Promise<Reply | undefined> {
   const { request, bucket, exchange } = call;
   const object = objectOf(call);
+  if (request.headers.has(SSE)) throw invalidArgument(SSE, `A read takes no ${SSE}.`);
+  const encryption = openCipher(call, object.cipher);
   const headers = versionHeaders(bucket, object.versionId);
   headers.push('ETag', `"${object.etag}"`, 'Last-Modified', httpDate(object.modifiedMs));
   if (checkReadConditions(request.headers, READ_CONDITIONS, object) !== undefined) {
@@ -108,11 +59,17 @@ export async function getObject(call: BucketCall): Promise<Reply | undefined> {
   headers.push('Accept-Ranges', 'bytes');
   addMetadata(headers, object, overridesOf(call));
   if (isPartial) headers.push('Content-Range', `bytes ${start}-${end - 1}/${object.size}`);
-  if (object.tags?.length && maySeeTags(call, bucket)) {
+  if (
+    object.tags?.length &&
+    may(call, forVersion('GetObjectTagging', request.query.get('versionId')))
+  ) {
     headers.push('x-amz-tagging-count', String(object.tags.length));
   }
-  if (object.parts && request.query.has('partNumber')) {
-    headers.push('x-amz-mp-parts-count', String(object.parts.length));
+  if (object.storageClass) headers.push(STORAGE_CLASS, object.storageClass);
+  if (object.encryption) headers.push(...(encryption?.headers ?? storeHeaders(object.encryption)));
+  if (object.lock) headers.push(...lockHeaders(call, object));
+  if (request.query.has('partNumber') && partCountOf(object) > 0) {
+    headers.push('x-amz-mp-parts-count', String(partCountOf(object)));
   }
   if (request.headers.get('x-amz-checksum-mode')?.toUpperCase() === 'ENABLED') {
     headers.push(...checksumHeaders(selection.checksum));
@@ -120,39 +77,35 @@ export async function getObject(call: BucketCall): Promise<Reply | undefined> {
   if (bucket.lifecycle && !request.query.has('versionId')) {
     headers.push(...expirationHeaders(bucket, object));
   }
+  if (bucket.notifications) await noteAccess(call, object);
 
+  const begin = (): void => exchange.begin(isPartial ? 206 : 200, headers, end - start);
   if (request.method === 'HEAD' || start === end) {
-    exchange.begin(isPartial ? 206 : 200, headers, end - start);
+    begin();
     await exchange.end();
-  } else if (end - start <= SMALL_BLOCK_BYTES) {
-    if (object.size > TINY_BODY_BYTES) await hold(call, call.services.buffers);
-    await sendBytes(call, object, selection, headers, undefined);
-  } else {
-    const { signal } = exchange;
-    await call.services.transfers.run(() => sendBytes(call, object, selection, headers, signal));
+    return undefined;
   }
+  const { data } = call.services;
+  await sendContent(call, {
+    start,
+    end,
+    begin,
+    read: (range) => readContent(data, object, encryption?.dataKey, range),
+  });
   return undefined;
 }
 
-/** The head waits for the first bytes, so that a read that fails at once gets a real status. */
-async function sendBytes(
-  { services, exchange }: BucketCall,
-  object: KeyInfo,
-  { start, end, isPartial }: Selection,
-  headers: readonly string[],
-  signal: AbortSignal | undefined,
-): Promise<void> {
-  let remaining = end - start;
-  let last: Uint8Array | undefined;
-  for await (const bytes of services.data.read(object.blocks, { start, end, signal })) {
-    if (exchange.status === 0) exchange.begin(isPartial ? 206 : 200, headers, end - start);
-    remaining -= bytes.length;
-    if (remaining > 0) await exchange.write(bytes, () => loanOf(bytes)?.release());
-    else last ??= bytes;
-  }
-  if (remaining !== 0) throw new StoreError('Internal', `a read was off by ${remaining} bytes`);
-  await exchange.end(last);
-  loanOf(last)?.release();
+/** A read is logged only if a rule of the bucket asks for its event. */
+async function noteAccess(call: BucketCall, { key, versionId }: KeyInfo): Promise<void> {
+  const method = call.request.method === 'HEAD' ? 'Head' : 'Get';
+  const event = { name: `ObjectAccessed:${method}`, key };
+  if (!call.bucket.notifications?.some((rule) => isWanted(rule, event))) return;
+  await call.services.om
+    .call('noteAccess', { ...refOf(call), key, versionId, method })
+    .catch((error) => {
+      // It was deleted since it was looked up, and can still be read.
+      if (!isStoreError(error, 'NoSuchKey', 'NoSuchVersion')) throw error;
+    });
 }
 
 export function getObjectAttributes(call: BucketCall): Reply {
@@ -163,6 +116,7 @@ export function getObjectAttributes(call: BucketCall): Reply {
     throw invalidArgument('x-amz-object-attributes', message);
   }
   const object = objectOf(call);
+  openCipher(call, object.cipher);
   const reply = versionHeaders(call.bucket, object.versionId);
   reply.push('Last-Modified', httpDate(object.modifiedMs));
   if (checkReadConditions(headers, READ_CONDITIONS, object) !== undefined) {
@@ -175,7 +129,7 @@ export function getObjectAttributes(call: BucketCall): Reply {
     leaf('ETag', object.etag),
     bare ? element('Checksum', checksumXml(bare)) : '',
     partsXml(object, headers),
-    STORAGE_CLASS_XML,
+    storageClassXml(object),
     leaf('ObjectSize', object.size),
   ].filter((_xml, index) => names.includes(ATTRIBUTES[index] ?? ''));
   return { headers: reply, xml: root('GetObjectAttributesResponse', elements) };

@@ -11,6 +11,8 @@ import { element, escapeXml, etagXml, leaf, root, userXml } from '../xml/write.j
 
 export const MAX_PAGE_ENTRIES = 1000;
 export const STORAGE_CLASS_XML = '<StorageClass>STANDARD</StorageClass>';
+export const storageClassXml = ({ storageClass }: KeySummary): string =>
+  storageClass === undefined ? STORAGE_CLASS_XML : leaf('StorageClass', storageClass);
 const TOKEN_VERSION = '1';
 
 /** A continuation token is the last name of its page, so every gateway understands it. */
@@ -82,9 +84,12 @@ class ListRequest {
   }
 
   objectXml(object: KeySummary, withOwner: boolean): string {
-    const { key, modifiedMs, etag, size, checksum, owner } = object;
+    const { key, modifiedMs, etag, size, checksum } = object;
+    const { bucket } = this.#call;
+    const { owner } = bucket.objectOwnership === 'BucketOwnerEnforced' ? bucket : object;
     let xml = `${this.name('Key', key)}<LastModified>${isoDate(modifiedMs)}</LastModified>`;
-    if (!object.isDeleteMarker) xml += `${etagXml(etag)}<Size>${size}</Size>${STORAGE_CLASS_XML}`;
+    if (!object.isDeleteMarker)
+      xml += `${etagXml(etag)}<Size>${size}</Size>${storageClassXml(object)}`;
     if (checksum !== undefined) {
       xml += `<ChecksumAlgorithm>${checksum.algorithm}</ChecksumAlgorithm>`;
       xml += `<ChecksumType>${checksum.type}</ChecksumType>`;

@@ -1,6 +1,7 @@
 import { uploadExpirationOf } from '../../model/lifecycle.js';
 import type { BucketInfo, MultipartUploadInfo, PartInfo } from '../../model/namespace.js';
-import type { UploadRef } from '../../rpc/om-api.js';
+import type { FoundUpload, UploadRef } from '../../rpc/om-api.js';
+import { uploadValuesOf } from '../access.js';
 import {
   checksumHeaderName,
   checksumValueXml,
@@ -16,10 +17,10 @@ import { httpDate, isoDate } from '../http/encoding.js';
 import { NO_CONTENT, type Reply } from '../http/reply.js';
 import { countOf, partNumberOf } from '../http/request.js';
 import { element, etagXml, leaf, root, userXml } from '../xml/write.js';
+import { openCipher, SSE } from './encryption.js';
 import { MAX_PAGE_ENTRIES, STORAGE_CLASS_XML } from './listing.js';
 import { ruleIdText } from './object-headers.js';
-import { newOwnerOf } from './ownership.js';
-import { attributesOf } from './put-object.js';
+import { argumentsOf, describeNewObject } from './put-object.js';
 
 export function uploadRef(call: BucketCall): UploadRef {
   const { key, query } = call.request;
@@ -45,14 +46,13 @@ export async function createMultipartUpload(call: BucketCall): Promise<Reply> {
     const message = `x-amz-checksum-algorithm must name an algorithm that can be ${checksumType}.`;
     throw new S3Error('InvalidRequest', message);
   }
+  const object = await describeNewObject(call, key, headers);
+  const values = uploadValuesOf(headers);
   const upload = await call.services.om.call('createMultipartUpload', {
-    ...refOf(call),
-    ...compact({ checksumAlgorithm, checksumType }),
-    key,
-    owner: newOwnerOf(call, headers),
-    attributes: attributesOf(headers),
+    ...argumentsOf(call, object),
+    ...compact({ checksumAlgorithm, checksumType, values: values.length > 0 ? values : undefined }),
   });
-  const reply = abortHeaders(call.bucket, upload);
+  const reply = [...abortHeaders(call.bucket, upload), ...(object.encryption?.headers ?? [])];
   if (upload.checksumAlgorithm) reply.push('x-amz-checksum-algorithm', upload.checksumAlgorithm);
   if (upload.checksumType) reply.push('x-amz-checksum-type', upload.checksumType);
   const id = leaf('UploadId', upload.uploadId);
@@ -60,25 +60,39 @@ export async function createMultipartUpload(call: BucketCall): Promise<Reply> {
 }
 
 /** Stores a part, with the checksum that its upload announced even if the sender gives none. */
-export async function writePart(call: BucketCall, payload: Payload): Promise<PartInfo> {
+export async function writePart(
+  call: BucketCall,
+  payload: Payload,
+): Promise<{ part: PartInfo; headers: readonly string[] }> {
   const { om } = call.services;
   const partNumber = partNumberOf(call.request);
   if (partNumber === undefined) throw invalidArgument('partNumber', 'A part needs a partNumber.');
   const ref = uploadRef(call);
-  const upload = await om.call('getMultipartUpload', ref);
+  const upload: FoundUpload = call.upload ?? (await om.call('getMultipartUpload', ref));
+  const encryption = openCipher(call, upload.cipher);
+  if (encryption === undefined && call.request.headers.has(SSE)) {
+    throw invalidArgument(SSE, 'Ask for encryption when the upload starts.');
+  }
   const algorithm = upload.checksumAlgorithm ?? payload.algorithm;
   if ((payload.algorithm ?? algorithm) !== algorithm) {
     const message = `The upload has ${algorithm} checksums, and the part has ${payload.algorithm}.`;
     throw new S3Error('InvalidRequest', message);
   }
-  return store(call, payload, algorithm, (stored) =>
-    om.call('commitPart', { ...ref, ...stored, partNumber }),
+  const part = await store(call, payload, { algorithm, encryption, partNumber }, (stored) =>
+    om.call('commitPart', {
+      ...ref,
+      ...stored,
+      partNumber,
+      ...(encryption && { isEncrypted: true }),
+    }),
   );
+  return { part, headers: encryption?.headers ?? [] };
 }
 
 export async function uploadPart(call: BucketCall): Promise<Reply> {
-  const { etag, checksum } = await writePart(call, uploadPayload(call));
-  const headers = ['ETag', `"${etag}"`];
+  const written = await writePart(call, uploadPayload(call));
+  const { etag, checksum } = written.part;
+  const headers = ['ETag', `"${etag}"`, ...written.headers];
   if (checksum) headers.push(checksumHeaderName(checksum.algorithm), checksum.value);
   return { headers };
 }

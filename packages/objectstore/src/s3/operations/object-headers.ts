@@ -5,8 +5,9 @@ import {
   type KeyAttributes,
   type KeyInfo,
   NULL_VERSION,
+  STORAGE_CLASS,
 } from '../../model/namespace.js';
-import type { Written } from '../../rpc/om-api.js';
+import type { FoundKey, Written } from '../../rpc/om-api.js';
 import type { BucketCall } from '../call.js';
 import { S3Error } from '../errors.js';
 import { httpDate, isHeaderName, isHeaderValue, toHeaderBytes } from '../http/encoding.js';
@@ -36,7 +37,7 @@ export function metadataOf(request: Headers): Pick<KeyAttributes, 'headers' | 'm
     if (name.startsWith(META_PREFIX)) {
       metadata.push([name.slice(META_PREFIX.length), value]);
       size += name.length - META_PREFIX.length + value.length;
-    } else if (STORED_HEADERS.has(name)) {
+    } else if (STORED_HEADERS.has(name) || (name === STORAGE_CLASS && value !== 'STANDARD')) {
       const kept = name === 'content-encoding' ? withoutAwsChunked(value) : value;
       if (kept !== '') headers.push([name, kept]);
     }
@@ -127,7 +128,7 @@ export function missingObject(key: string, versionId?: string, headers: string[]
 }
 
 /** The object that the request names. Throws if it is missing or a delete marker. */
-export function objectOf({ object, request }: BucketCall): KeyInfo {
+export function objectOf({ object, request }: BucketCall): FoundKey {
   if (object !== undefined && !object.isDeleteMarker) return object;
   const versionId = versionIdOf(request.query);
   if (object === undefined) {

@@ -1,23 +1,27 @@
 /** Who owns the objects of a bucket. */
 import type { BucketSettings } from '../../model/namespace.js';
 import { readXml } from '../body/transfer.js';
-import { accessKeyOf, type BucketCall, refOf } from '../call.js';
-import { invalidArgument, notImplemented, S3Error } from '../errors.js';
+import { type BucketCall, refOf } from '../call.js';
+import { invalidArgument, S3Error } from '../errors.js';
 import type { Reply } from '../http/reply.js';
 import type { Headers } from '../http/request.js';
 import { OWNERSHIP_CONTROLS } from '../xml/documents.js';
 import { element, leaf, root } from '../xml/write.js';
 
 export function parseOwnership(text: string): NonNullable<BucketSettings['objectOwnership']> {
-  if (text === 'ObjectWriter' || text === 'BucketOwnerPreferred') return text;
-  if (text === 'BucketOwnerEnforced') throw notImplemented('buckets whose ACLs are disabled');
-  throw invalidArgument('ObjectOwnership', 'Use ObjectWriter or BucketOwnerPreferred.');
+  if (text === 'ObjectWriter' || text === 'BucketOwnerPreferred' || text === 'BucketOwnerEnforced')
+    return text;
+  throw invalidArgument(
+    'ObjectOwnership',
+    'Use ObjectWriter, BucketOwnerPreferred or BucketOwnerEnforced.',
+  );
 }
 
 /** The owner of an object that is written with these headers. */
 export function newOwnerOf(call: BucketCall, headers: Headers): string {
-  const { user } = accessKeyOf(call);
   const { objectOwnership, owner } = call.bucket;
+  const user = call.accessKey?.user;
+  if (user === undefined || objectOwnership === 'BucketOwnerEnforced') return owner;
   if (objectOwnership !== 'BucketOwnerPreferred') return user;
   return headers.get('x-amz-acl') === 'bucket-owner-full-control' ? owner : user;
 }

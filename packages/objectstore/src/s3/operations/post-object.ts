@@ -1,10 +1,13 @@
 /** Uploads from an HTML form. */
 import { type KeyAttributes, S3_VOLUME } from '../../model/namespace.js';
-import { unknownAccessKey, verifyWith } from '../auth/credentials.js';
+import { CURRENT } from '../../rpc/om-api.js';
+import { authorize } from '../access.js';
+import { verifyWith } from '../auth/credentials.js';
 import { checkPolicy, readFormCredentials, type SizeRange } from '../auth/post-policy.js';
+import { authenticate, readSession } from '../auth/sessions.js';
 import { Form, fieldsTooLarge } from '../body/form.js';
 import { type BodySource, RequestPayload } from '../body/payload.js';
-import { authorize, type BucketCall } from '../call.js';
+import type { BucketCall } from '../call.js';
 import { checkHeaders, hasMeaning } from '../check-inputs.js';
 import { invalidArgument, S3Error } from '../errors.js';
 import { isHeaderName, isHeaderValue, toHeaderBytes, uriEncode } from '../http/encoding.js';
@@ -15,7 +18,7 @@ import { TAGGING } from '../xml/documents.js';
 import { parseXml } from '../xml/parse.js';
 import { element, etagXml, leaf } from '../xml/write.js';
 import { STORED_HEADERS } from './object-headers.js';
-import { attributesOf, writeObject } from './put-object.js';
+import { describeNewObject, writeObject } from './put-object.js';
 import { tagsOf } from './tagging.js';
 
 type Fields = ReadonlyMap<string, string>;
@@ -35,18 +38,19 @@ export async function postObject(call: BucketCall): Promise<Reply> {
   if ((fields.get('bucket') ?? bucket.name) !== bucket.name) {
     throw new S3Error('AccessDenied', 'The form names another bucket than the URL.');
   }
-  const range = await authenticate(call, new Map(fields).set('bucket', bucket.name));
-  authorize(call, 'write', bucket);
+  const range = await authenticateForm(call, new Map(fields).set('bucket', bucket.name));
+  const headers = headersOf(fields);
+  const tags = (await tagsOfForm(fields)).tags;
+  authorize(call, 'PutObject', { key, headers, tags });
   checkKey(key);
 
-  const headers = headersOf(fields);
   checkHeaders('a form', FORM_INPUTS, headers, false);
-  const attributes = { ...attributesOf(headers), ...(await tagsOfForm(fields)) };
+  const object = await describeNewObject(call, key, headers, { tags });
   const payload = new RequestPayload(atLeast(range.min, form), headers, {
     maxBytes: Math.min(range.max, maxUploadBytes),
     tooLarge: 'EntityTooLarge',
   });
-  const result = await writeObject(call, { key, payload, headers, attributes });
+  const result = await writeObject(call, object, payload, headers, { isForm: true });
   return successReply(call, fields, key, result.written.etag, result.headers);
 }
 
@@ -64,16 +68,22 @@ function withFileName({ fields, fileName }: Form, maxBytes: number): Fields {
 }
 
 /** Only the form's own credentials count: a signature in the headers does not cover its fields. */
-async function authenticate(call: BucketCall, fields: Fields): Promise<SizeRange> {
+async function authenticateForm(call: BucketCall, fields: Fields): Promise<SizeRange> {
   const credentials = readFormCredentials(fields);
   call.accessKey = undefined;
-  if (credentials === undefined) return { min: 0, max: 0 };
+  call.signing = credentials && { authType: 'POST', version: credentials.version };
+  if (credentials === undefined) return { min: 0, max: Number.POSITIVE_INFINITY };
   const { om, runtime } = call.services;
-  const { accessKeyId } = credentials;
-  const { accessKey } = await om.call('lookup', { volume: S3_VOLUME, accessKeyId });
-  if (accessKey === undefined) throw unknownAccessKey(accessKeyId);
-  verifyWith(accessKey.secret, credentials.verify);
-  call.accessKey = accessKey;
+  const { accessKeyId: id } = credentials;
+  const session = readSession(id, fields.get('x-amz-security-token'));
+  const args = { volume: S3_VOLUME, accessKeyId: session?.parentId ?? id, ...CURRENT };
+  const { accessKey } = await om.call('lookup', args);
+  [call.accessKey] = authenticate(
+    id,
+    { accessKey, session },
+    runtime.clock.wallTimeMs(),
+    (secret) => verifyWith(secret, credentials.verify),
+  );
   return checkPolicy(credentials.policy, fields, runtime.clock.wallTimeMs());
 }
 

@@ -1,56 +1,91 @@
-import type { KeyAttributes } from '../../model/namespace.js';
+import type { KeyAttributes, ObjectLock, Pairs } from '../../model/namespace.js';
 import type { Conditions, Written } from '../../rpc/om-api.js';
+import { authorize, type Subject } from '../access.js';
 import { checksumHeaders, requestedAlgorithm, requestedType } from '../body/checksums.js';
 import type { Payload } from '../body/payload.js';
 import { store, uploadPayload } from '../body/transfer.js';
 import { type BucketCall, refOf } from '../call.js';
+import { compact } from '../compact.js';
 import { S3Error } from '../errors.js';
 import type { Reply } from '../http/reply.js';
 import type { Headers } from '../http/request.js';
-import { isPublicAcl } from './acl.js';
+import { aclOfNewObject } from './acl.js';
 import { checkEarly, writeConditions } from './conditions.js';
+import { cipherOfWrite, type OpenCipher } from './encryption.js';
 import { metadataOf, writtenHeaders } from './object-headers.js';
-import { newOwnerOf } from './ownership.js';
+import { lockOfHeaders } from './object-lock.js';
 import { tagsOfHeader } from './tagging.js';
 
-/** What the headers of an upload set besides the bytes. */
-export function attributesOf(headers: Headers): KeyAttributes {
-  return { ...metadataOf(headers), tags: tagsOfHeader(headers), isPublic: isPublicAcl(headers) };
-}
-
+/** What a write sets besides the bytes. */
 export interface NewObject {
   readonly key: string;
-  readonly payload: Payload;
-  readonly headers: Headers;
+  readonly owner: string;
   readonly attributes: KeyAttributes;
-  readonly conditions?: Conditions | undefined;
+  readonly lock: ObjectLock | undefined;
+  readonly encryption: OpenCipher | undefined;
+}
+
+/** Reads the headers of a write, and checks the rights that they need besides `PutObject`. */
+export async function describeNewObject(
+  call: BucketCall,
+  key: string,
+  headers: Headers,
+  {
+    tags = tagsOfHeader(headers),
+    dataKey,
+  }: { tags?: Pairs | undefined; dataKey?: Buffer | undefined } = {},
+): Promise<NewObject> {
+  const subject: Subject = { key, headers, tags, object: undefined };
+  const { owner, acl, object } = await aclOfNewObject(call, headers, subject);
+  if (tags.length > 0) authorize(call, 'PutObjectTagging', { ...subject, object });
+  const attributes = { ...metadataOf(headers), tags, ...acl };
+  const lock = lockOfHeaders(call, headers, subject);
+  return { key, owner, attributes, lock, encryption: await cipherOfWrite(call, headers, dataKey) };
+}
+
+/** The arguments by which the OM learns of it. */
+export function argumentsOf(
+  call: BucketCall,
+  { key, owner, attributes, lock, encryption }: NewObject,
+) {
+  return Object.assign(
+    compact({ key, owner, attributes, lock, cipher: encryption?.cipher }),
+    refOf(call),
+  );
 }
 
 /** Stores an object, and returns it with the headers of the response. */
 export async function writeObject(
   call: BucketCall,
-  { key, payload, headers, attributes, conditions }: NewObject,
+  object: NewObject,
+  payload: Payload,
+  headers: Headers,
+  more: { conditions?: Conditions; isForm?: boolean; isCopy?: boolean } = {},
 ): Promise<{ written: Written; headers: string[] }> {
-  const owner = newOwnerOf(call, headers);
   if (requestedType(headers) === 'COMPOSITE') {
     throw new S3Error('InvalidRequest', 'Only a multipart upload has a COMPOSITE checksum.');
   }
+  const { key, attributes, encryption } = object;
   const algorithm = payload.algorithm ?? requestedAlgorithm(headers);
-  const written = await store(call, payload, algorithm, (stored) => {
-    const args = Object.assign({ key, owner, attributes }, refOf(call), stored);
-    return call.services.om.call('commitKey', conditions ? { ...args, conditions } : args);
-  });
+  const written = await store(call, payload, { algorithm, encryption, partNumber: 0 }, (stored) =>
+    call.services.om.call('commitKey', Object.assign(argumentsOf(call, object), stored, more)),
+  );
   const reply = writtenHeaders(call.bucket, key, written, attributes);
-  reply.push('ETag', `"${written.etag}"`, ...checksumHeaders(written.checksum));
+  reply.push(
+    'ETag',
+    `"${written.etag}"`,
+    ...checksumHeaders(written.checksum),
+    ...(encryption?.headers ?? []),
+  );
   return { written, headers: reply };
 }
 
 export async function putObject(call: BucketCall): Promise<Reply> {
   const { key, headers } = call.request;
-  const attributes = attributesOf(headers);
+  const object = await describeNewObject(call, key, headers);
   const conditions = writeConditions(headers);
   const payload = uploadPayload(call);
   if (conditions !== undefined) checkEarly(conditions, call.object);
-  const result = await writeObject(call, { key, payload, headers, attributes, conditions });
+  const result = await writeObject(call, object, payload, headers, conditions && { conditions });
   return { headers: result.headers };
 }

@@ -1,11 +1,14 @@
 /** For operations that read stored bytes without sending them, and so may be silent for long. */
-import type { ChecksumAlgorithm, KeyInfo, ObjectChecksum } from '../../model/namespace.js';
+import { type Content, readContent } from '../../client/encryption.js';
+import type { ChecksumAlgorithm, ObjectChecksum } from '../../model/namespace.js';
 import { checksumOf } from '../body/checksums.js';
 import type { Payload } from '../body/payload.js';
 import { hashed } from '../body/transfer.js';
 import type { BucketCall } from '../call.js';
 import { XML_TYPE } from '../http/reply.js';
 import { XML_DECLARATION } from '../xml/write.js';
+
+export type StoredContent = Content & { readonly dataKey: Buffer | undefined };
 
 /** Sends 200 and then spaces while `work` is slow, because clients wait only so long for a byte. */
 export async function withHeartbeat<Result>(
@@ -31,7 +34,7 @@ export async function withHeartbeat<Result>(
 /** Calls `use` with a range of the source, and ends the read whatever happens. */
 export async function withBytes<Result>(
   { services, exchange }: BucketCall,
-  { blocks }: Pick<KeyInfo, 'blocks'>,
+  content: StoredContent,
   range: { readonly start: number; readonly end: number },
   use: (payload: Payload) => Promise<Result>,
 ): Promise<Result> {
@@ -40,10 +43,13 @@ export async function withBytes<Result>(
   try {
     return await use({
       length: range.end - range.start,
+      isStored: true,
       algorithm: undefined,
       digestNames: [],
       async read() {
-        chunks ??= services.data.read(blocks, options)[Symbol.asyncIterator]();
+        chunks ??= readContent(services.data, content, content.dataKey, options)[
+          Symbol.asyncIterator
+        ]();
         const next = await chunks.next();
         return next.done ? undefined : next.value;
       },
@@ -57,11 +63,11 @@ export async function withBytes<Result>(
 
 export async function calculateChecksum(
   call: BucketCall,
-  content: Pick<KeyInfo, 'blocks' | 'size'>,
+  content: StoredContent,
   algorithm: ChecksumAlgorithm,
 ): Promise<ObjectChecksum | undefined> {
   let checksum: ObjectChecksum | undefined;
-  await call.services.transfers.run(() =>
+  await call.services.copies.run(() =>
     withBytes(call, content, { start: 0, end: content.size }, async (payload) => {
       const chunks = hashed(call.services, payload, [algorithm], (digests) => {
         checksum = checksumOf(digests, algorithm);

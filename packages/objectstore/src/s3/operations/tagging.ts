@@ -1,4 +1,6 @@
+import { forVersion } from '../../model/access/actions.js';
 import type { Pairs } from '../../model/namespace.js';
+import { authorize, authorizeEarly, may } from '../access.js';
 import { readXml } from '../body/transfer.js';
 import { type BucketCall, refOf } from '../call.js';
 import { compact } from '../compact.js';
@@ -78,7 +80,10 @@ export function getObjectTagging(call: BucketCall): Reply {
 }
 
 export async function putObjectTagging(call: BucketCall): Promise<Reply> {
-  return { headers: await setTags(call, tagsOf((await readXml(call, TAGGING)).TagSet.Tag)) };
+  authorizeEarly(call, 'PutObjectTagging');
+  const tags = tagsOf((await readXml(call, TAGGING)).TagSet.Tag);
+  authorize(call, forVersion('PutObjectTagging', call.request.query.get('versionId')), { tags });
+  return { headers: await setTags(call, tags) };
 }
 
 export async function deleteObjectTagging(call: BucketCall): Promise<Reply> {
@@ -87,7 +92,11 @@ export async function deleteObjectTagging(call: BucketCall): Promise<Reply> {
 
 async function setTags(call: BucketCall, tags: Pairs): Promise<string[]> {
   const { key, query } = call.request;
-  objectOf(call);
-  const args = compact({ ...refOf(call), key, versionId: versionIdOf(query), tags });
+  const { objectId } = objectOf(call);
+  // Another user's right may have come from this very object.
+  const ifObjectId = may(call, 'PutObjectTagging', { object: undefined, tags })
+    ? undefined
+    : objectId;
+  const args = compact({ ...refOf(call), key, versionId: versionIdOf(query), tags, ifObjectId });
   return versionHeaders(call.bucket, (await call.services.om.call('updateKey', args)).versionId);
 }

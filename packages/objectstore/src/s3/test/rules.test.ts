@@ -1,13 +1,16 @@
 /** The behaviour of the gateway, rule by rule, on one real store. */
 import { after } from 'node:test';
+import { describeAccess } from './rules/access.test-support.js';
 import { describeBodies } from './rules/bodies.test-support.js';
 import { describeBrowsers } from './rules/browsers.test-support.js';
 import { describeBuckets } from './rules/buckets.test-support.js';
+import { describeEvents } from './rules/events.test-support.js';
 import { describeGateway } from './rules/gateway.test-support.js';
 import { describeHttp } from './rules/http.test-support.js';
 import { describeListing } from './rules/listing.test-support.js';
 import { describeMultipart, MIN_PART_BYTES } from './rules/multipart.test-support.js';
 import { describeObjects } from './rules/objects.test-support.js';
+import { describeProtection } from './rules/protection.test-support.js';
 import { describeSignatures } from './rules/signatures.test-support.js';
 import { describeStrictness } from './rules/strictness.test-support.js';
 import { describeVersions } from './rules/versions.test-support.js';
@@ -31,3 +34,6 @@ describeVersions(store);
 describeBrowsers(store);
 describeStrictness(store);
 describeGateway(store);
+describeAccess(store);
+describeProtection(store);
+describeEvents(store);

@@ -1,5 +1,8 @@
 /** A real store with two users, and as many gateways as a test wants. */
 import assert from 'node:assert/strict';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { MetricRegistries, NULL_LOGGER, nodeRuntime } from 'kontiki';
 import { ClusterClient, discoverCluster } from '../../client/cluster-client.js';
@@ -8,6 +11,7 @@ import type { AccessKey } from '../../model/namespace.js';
 import { startObjectStore } from '../../node/embedded.js';
 import type { OmSettings } from '../../om/index.js';
 import { Connections } from '../../rpc/connections.js';
+import { machineFileSystem } from '../../rpc/file-system.js';
 import { type S3GatewayOptions, startS3Gateway } from '../index.js';
 import { type Credentials, HttpClient } from './http-client.test-support.js';
 
@@ -30,6 +34,7 @@ export async function startTestStore(settings: Partial<OmSettings> = {}) {
   const store = await startObjectStore({ om: { settings } });
   const { om, data, close } = await connect(store.node.address);
   const port = Number(new URL(store.endpoint).port);
+  const spool = await mkdtemp(join(tmpdir(), 'kontiki-spool-'));
   let count = 0;
 
   async function createKey(key: Omit<AccessKey, 'id' | 'secret' | 'createdMs'>) {
@@ -43,6 +48,7 @@ export async function startTestStore(settings: Partial<OmSettings> = {}) {
   return {
     om,
     data,
+    client: store.client,
     port,
     alice,
     bob: await createKey({ user: 'bob' }),
@@ -58,7 +64,13 @@ export async function startTestStore(settings: Partial<OmSettings> = {}) {
     /** Starts another gateway. `client` is Alice. */
     async gateway(options: Partial<S3GatewayOptions> = {}) {
       const metrics = new MetricRegistries();
-      const basics = { host: '127.0.0.1', port: 0, runtime: nodeRuntime(), logger: NULL_LOGGER };
+      const basics = {
+        spool: { fileSystem: machineFileSystem(), directory: spool },
+        host: '127.0.0.1',
+        port: 0,
+        runtime: nodeRuntime(),
+        logger: NULL_LOGGER,
+      };
       const gateway = await startS3Gateway({ om, data, metrics, ...basics, ...options });
       return {
         ...gateway,
@@ -76,6 +88,7 @@ export async function startTestStore(settings: Partial<OmSettings> = {}) {
     async close(): Promise<void> {
       await close();
       await store.close();
+      await rm(spool, { recursive: true });
     },
   };
 }

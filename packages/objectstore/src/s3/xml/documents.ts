@@ -146,3 +146,79 @@ export const COMPLETION = {
   roots: ['CompleteMultipartUpload', 'CompletedMultipartUpload'],
   shape: elements({ Part: repeated(PART, 1) }),
 };
+
+export const PUBLIC_ACCESS_BLOCK = {
+  roots: ['PublicAccessBlockConfiguration'],
+  shape: elements({
+    BlockPublicAcls: optional(boolean),
+    IgnorePublicAcls: optional(boolean),
+    BlockPublicPolicy: optional(boolean),
+    RestrictPublicBuckets: optional(boolean),
+  }),
+};
+
+const MODE = oneOf('GOVERNANCE', 'COMPLIANCE');
+const DEFAULT_RETENTION = elements({
+  Mode: required(MODE),
+  Days: optional(integer),
+  Years: optional(integer),
+});
+
+export const OBJECT_LOCK = {
+  roots: ['ObjectLockConfiguration'],
+  shape: elements({
+    ObjectLockEnabled: required(oneOf('Enabled')),
+    Rule: optional(elements({ DefaultRetention: optional(DEFAULT_RETENTION) })),
+  }),
+};
+
+export const RETENTION = {
+  roots: ['Retention', 'ObjectLockRetention'],
+  shape: elements({ Mode: optional(MODE), RetainUntilDate: optional(word) }),
+};
+
+export const LEGAL_HOLD = {
+  roots: ['LegalHold', 'ObjectLockLegalHold'],
+  shape: elements({ Status: required(oneOf('ON', 'OFF')) }),
+};
+
+const DEFAULT_ENCRYPTION = elements({
+  SSEAlgorithm: required(oneOf('AES256', 'aws:kms', 'aws:kms:dsse')),
+  KMSMasterKeyID: optional(text),
+});
+
+export const ENCRYPTION = {
+  roots: ['ServerSideEncryptionConfiguration'],
+  shape: elements({
+    Rule: required(
+      elements({
+        BlockedEncryptionTypes: unsupported('blocking types of encryption. Use a policy'),
+        ApplyServerSideEncryptionByDefault: required(DEFAULT_ENCRYPTION),
+        // It saves calls to a key service, and so means nothing for AES256.
+        BucketKeyEnabled: optional(boolean),
+      }),
+    ),
+  }),
+};
+
+const FILTER_RULE = elements({ Name: required(word), Value: required(text) });
+export const NOTIFICATION_FILTER = elements({
+  S3Key: optional(elements({ FilterRule: repeated(FILTER_RULE) })),
+});
+const NOTIFICATION = {
+  Id: optional(text),
+  Event: repeated(word, 1),
+  Filter: optional(NOTIFICATION_FILTER),
+};
+
+export const NOTIFICATIONS = {
+  roots: ['NotificationConfiguration'],
+  shape: elements({
+    EventBridgeConfiguration: unsupported('EventBridge'),
+    QueueConfiguration: repeated(elements({ ...NOTIFICATION, Queue: required(word) })),
+    TopicConfiguration: repeated(elements({ ...NOTIFICATION, Topic: required(word) })),
+    CloudFunctionConfiguration: repeated(
+      elements({ ...NOTIFICATION, CloudFunction: required(word) }),
+    ),
+  }),
+};

@@ -2,6 +2,7 @@ import type { LifecycleRule } from '#src/index.js';
 import { S3_VOLUME } from '#src/model/namespace.js';
 import type { Client } from './client.js';
 import type { Endpoint } from './endpoints.js';
+import { createLockedBucket } from './protection.js';
 
 export const FLAT = 'flat';
 /** A bucket of directories. */
@@ -27,7 +28,9 @@ const RULES: readonly LifecycleRule[] = [
   },
 ];
 
-export async function createBuckets({ store, cluster }: Client): Promise<void> {
+export async function createBuckets(client: Client): Promise<void> {
+  const { store, cluster } = client;
+  await createLockedBucket(client);
   await store.createBucket(FLAT, { ifMissing: true });
   await store.createBucket(TREE, { ifMissing: true, layout: 'directories' });
   await store.createBucket(VERSIONED, { ifMissing: true });

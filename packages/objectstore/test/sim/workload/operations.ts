@@ -6,6 +6,7 @@ import { DAY_MS } from '../settings.js';
 import { BRIEF, FLAT, TREE } from './buckets.js';
 import type { Client } from './client.js';
 import { type Endpoint, type S3Endpoint, split } from './endpoints.js';
+import { PROTECTION_OPERATIONS } from './protection.js';
 import { VERSION_OPERATIONS } from './versions.js';
 
 export interface OperationContext {
@@ -173,4 +174,5 @@ export const OPERATIONS: readonly Operation[] = [
   { name: 'list', weight: 3, run: list },
   { name: 'put an expiring key', weight: 3, run: putExpiring },
   ...VERSION_OPERATIONS,
+  ...PROTECTION_OPERATIONS,
 ];

@@ -6,6 +6,7 @@ import type { Platform } from '#src/node/platform.js';
 import type { StoreRuntime } from '#src/rpc/transport.js';
 import type { DatabaseName } from '../observer.js';
 import type { Run } from '../run.js';
+import { webhookOf } from '../workload/protection.js';
 import { mountAll } from './file-system.js';
 import { s3PlatformOf } from './gateway.js';
 import type { Machine } from './machine.js';
@@ -63,6 +64,7 @@ export function platformOf(run: Run, machine: Machine, process: SimProcess): Pla
     databaseEngine: engineOf(run, machine),
     processId: process.number,
     s3: s3PlatformOf(machine),
+    postJson: webhookOf(run, process),
     isOwnHost: async (host) => host === machine.host,
     async tryPort(host, port) {
       if (run.world.network.find(`${host}:${port}`)) throw new Error('address already in use');

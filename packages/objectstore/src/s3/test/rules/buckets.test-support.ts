@@ -9,7 +9,7 @@ export function describeBuckets(store: TestStore): void {
   const { alice, bob, anonymous } = store;
   describe('buckets and access', () => {
     it('S3-24: lets anyone read what is public, and nobody write', async () => {
-      const b = await store.bucket({ 'x-amz-acl': 'public-read-write' });
+      const b = await store.bucket(PUBLIC);
       await alice.put(`${b}/open`, 'data', PUBLIC);
       await alice.put(`${b}/closed`, 'data', { 'x-amz-acl': 'bucket-owner-full-control' });
       for (const client of [anonymous, bob]) {
@@ -35,10 +35,7 @@ export function describeBuckets(store: TestStore): void {
       for (const path of [b, `${b}/missing`])
         await anonymous.expect('403 AccessDenied', `GET ${path}`);
       await alice.expect('400 InvalidArgument', `PUT ${b}/k`, { headers: { 'x-amz-acl': 'open' } });
-      await alice.expect('501 NotImplemented', `PUT ${b}?acl`, { body: x('AccessControlPolicy') });
       await alice.expect('400 MissingSecurityHeader', `PUT ${b}?acl`);
-      const withoutAcls = { headers: { 'x-amz-object-ownership': 'BucketOwnerEnforced' } };
-      await alice.expect('501 NotImplemented', `PUT ${b}-2`, withoutAcls);
     });
 
     it('S3-25: checks bucket names, and creates no bucket implicitly', async () => {

@@ -60,43 +60,59 @@ export function describeGateway(store: TestStore): void {
       }
     });
 
-    it('S3-64: makes transfers beyond its limit wait, and then answers SlowDown', async () => {
+    it('S3-68: serves others beside clients that wait, whatever its limits are', async () => {
       const b = await store.bucket();
-      await using gateway = await store.gateway({
-        settings: { maxTransfers: 1, queueTimeoutMs: 20 },
-      });
-      const options = { body: Buffer.alloc(MIB), headers: { expect: '100-continue' } };
-      using first = await gateway.client.begin('PUT', `${b}/k`, options);
-      await first.until(/100 Continue/);
-      using second = await gateway.client.begin('PUT', `${b}/k`, options);
-      await second.until(/^HTTP\/1.1 503 .*SlowDown/s);
-      await gateway.client.put(`${b}/small`, 'data');
-      first.socket.write(options.body);
-      await first.until(/200 OK/);
-      await gateway.client.put(`${b}/k`, options.body);
+      const [small, large] = [randomBytes(100_000), randomBytes(12 * MIB)];
+      await alice.put(`${b}/large`, large);
+      const limits = { maxTransfers: 1, maxBuffers: 1, maxLargeDocuments: 1, maxRequests: 1 };
+      await using gateway = await store.gateway({ settings: limits });
+      const { client } = gateway;
+      const uploads = await Promise.all(
+        [small, large, large].map(async (body, n) => {
+          const wire = await client.begin('PUT', `${b}/${n}`, { body });
+          wire.socket.write(body.subarray(0, body.length / 2));
+          return { wire, body };
+        }),
+      );
+      using _deletion = await client.begin('POST', `${b}?delete`, { body: Buffer.alloc(MIB) });
+      const open = () => client.open('GET', `${b}/large`, client.sign('GET', `${b}/large`).headers);
+      const downloads = [await open(), await open()];
+
+      await client.get(b);
+      for (const body of [small, large]) {
+        await client.put(`${b}/k`, body);
+        assert.ok(body.equals((await client.get(`${b}/k`)).bytes));
+      }
+      for (const [n, { wire, body }] of uploads.entries()) {
+        wire.socket.write(body.subarray(body.length / 2));
+        await wire.until(new RegExp(digest('md5', body)));
+        wire.socket.destroy();
+        assert.ok(body.equals((await alice.get(`${b}/${n}`)).bytes));
+      }
+      for (const one of downloads) assert.ok(large.equals((await collect(one)).bytes));
     });
 
-    it('limits the small bodies, listings and large documents that it holds', async () => {
+    it('S3-68: keeps a slow upload on the disk, and refuses one when that is full', async () => {
       const b = await store.bucket();
-      const body = Buffer.alloc(100_000);
-      await alice.put(`${b}/k`, body);
-      const settings = { maxBuffers: 1, maxLargeDocuments: 1, queueTimeoutMs: 20 };
-      await using gateway = await store.gateway({ settings });
-      const { client } = gateway;
-      const headers = { expect: '100-continue' };
-      const document = { body: Buffer.alloc(MIB), headers };
-      using upload = await client.begin('PUT', `${b}/k`, { body, headers });
-      using deletion = await client.begin('POST', `${b}?delete`, document);
-      await Promise.all([upload, deletion].map((wire) => wire.until(/100 Continue/)));
-      for (const target of [b, `${b}/k`]) await client.expect('503 SlowDown', `GET ${target}`);
-      await client.expect('503 SlowDown', `PUT ${b}/k`, { body });
-      using another = await client.begin('POST', `${b}?delete`, document);
-      await another.until(/^HTTP\/1.1 503 /);
-      await client.put(`${b}/tiny`, 'data');
-      for (const wire of [upload, deletion, another]) wire.socket.destroy();
-      await eventually('all have ended', () => gateway.metric('activeRequests') === 0);
-      await client.get(b);
-      await client.expect('400 MalformedXML', `POST ${b}?delete`, { body: document.body });
+      await using gateway = await store.gateway({ settings: { maxSpoolBytes: 64 * 1024 } });
+      const body = randomBytes(200_000);
+      const trickle = async (count: number) => {
+        const wire = await gateway.client.begin('PUT', `${b}/k`, { body: body.subarray(0, count) });
+        let sent = 0;
+        await eventually('it is spooled', () => {
+          if (sent < 50_000) wire.socket.write(body.subarray(sent, sent + 500));
+          sent = Math.min(50_000, sent + 500);
+          return Number(gateway.metric('spooled')) > 0;
+        });
+        wire.socket.write(body.subarray(sent, count));
+        return wire;
+      };
+      using fitting = await trickle(70_000);
+      await fitting.until(/200 OK/);
+      assert.ok(body.subarray(0, 70_000).equals((await alice.get(`${b}/k`)).bytes));
+      using beyond = await trickle(body.length);
+      await beyond.until(/503 .*SlowDown/s);
+      await eventually('it is freed', () => gateway.metric('spooled') === 0);
     });
 
     it('serves pipelined requests in turn, and drops a flood of them', async () => {
@@ -147,8 +163,8 @@ export function describeGateway(store: TestStore): void {
       await alice.put(`${b}/k`, 'old');
       await using gateway = await store.gateway({ settings: { hashThreadIdleMs: 1 } });
       assert.equal(gateway.metric('hashThreads'), 0);
-      using wire = await gateway.client.begin('PUT', `${b}/k`, { body: Buffer.alloc(2 * MIB) });
-      wire.socket.write(Buffer.alloc(MIB));
+      using wire = await gateway.client.begin('PUT', `${b}/k`, { body: Buffer.alloc(6 * MIB) });
+      wire.socket.write(Buffer.alloc(5 * MIB));
       await eventually('it hashes', () => gateway.metric('hashThreads') === 1);
       wire.socket.destroy();
       const gauges = ['activeRequests', 'activeTransfers', 'connections', 'hashThreads'];
@@ -187,21 +203,23 @@ export function describeGateway(store: TestStore): void {
     });
 
     it('takes no more of an upload than the store does', async () => {
+      let isWriting = false;
       const b = await store.bucket();
       const data = dataWith({
         async write(_source, options) {
+          isWriting = true;
           await once(options!.signal!, 'abort');
           throw options!.signal!.reason;
         },
       });
       await using gateway = await store.gateway({
         data,
-        settings: { idleTimeoutMs: 1, closeGraceMs: 1 },
+        settings: { closeGraceMs: 1 },
       });
       const headers = { ...UNSIGNED, 'content-length': `${1000 * MIB}` };
       using wire = await gateway.client.begin('PUT', `${b}/k`, { headers });
       wire.socket.write(Buffer.alloc(64 * MIB));
-      await eventually('it waits', () => gateway.metric('activeTransfers') === 1);
+      await eventually('it waits', () => isWriting);
       await gateway.client.get(b);
       assert.deepEqual([wire.received, wire.socket.writableLength > 0], ['', true]);
     });

@@ -40,17 +40,16 @@ export function describeHttp(store: TestStore): void {
     it('S3-4: refuses what it lacks, and never falls through to another operation', async () => {
       const [b, empty] = [await store.bucket(), await store.bucket()];
       await alice.put(`${b}/k`, 'kept');
-      const queries = ['retention', 'legal-hold', 'policy', 'cors', 'tomorrow', 'acl&tagging'];
+      const queries = ['restore', 'torrent', 'policy', 'cors', 'tomorrow', 'acl&tagging'];
       for (const line of queries.flatMap((q) => [`PUT ${b}/k?${q}`, `DELETE ${b}/k?${q}`])) {
         await alice.expect('501 NotImplemented', line);
       }
-      for (const query of ['policy', 'website', 'encryption', 'versioning', 'tomorrow']) {
+      for (const query of ['object-lock', 'website', 'notification', 'versioning', 'tomorrow']) {
         await alice.expect('501 NotImplemented', `DELETE ${empty}?${query}`);
       }
       for (const name of [
-        'server-side-encryption',
-        'object-lock-mode',
-        'grant-read',
+        'server-side-encryption-aws-kms-key-id',
+        'website-redirect-location',
         'write-offset-bytes',
       ]) {
         await alice.expect('501 NotImplemented', `PUT ${b}/k`, {
@@ -167,6 +166,8 @@ export function describeHttp(store: TestStore): void {
       };
       for (const [name, code] of Object.entries(codes)) {
         await alice.expect(`404 ${code}`, `GET ${b}?${name}`);
+      }
+      for (const name of ['website', 'replication']) {
         await alice.expect('501 NotImplemented', `PUT ${b}?${name}`);
       }
       await alice.expect('404 NoSuchBucket', 'GET /no-such-bucket?policy');

@@ -110,7 +110,7 @@ export function describeStrictness(store: TestStore): void {
       const upload = await start(`${b}/k`);
       for (const line of [
         `GET ${upload}&part&partNumber=1`,
-        `GET ${b}?events=s3:ObjectCreated`,
+        `GET ${b}?suffix=.jpg`,
         `PUT ${b}/k?append=true`,
         `PUT ${b}/k?x-amz-acl=public-read`,
       ]) {
@@ -193,17 +193,14 @@ export function describeStrictness(store: TestStore): void {
       assert.doesNotMatch(await messageFor(`${secret}x`), /white space/);
     });
 
-    it('S3-24: takes back its own ACL documents, and no other grants', async () => {
+    it('S3-24: takes back its own ACL documents', async () => {
       const b = await store.bucket();
       await alice.put(`${b}/open`, '', { 'x-amz-acl': 'public-read' });
       await alice.put(`${b}/k`);
       await alice.put(`${b}/k?acl`, (await alice.get(`${b}/open?acl`)).text);
       await anonymous.get(`${b}/k`);
-      for (const other of [grant(x('URI', ALL_USERS), 'WRITE'), grant(x('ID', 'bob'), 'READ')]) {
-        await alice.expect('501 NotImplemented', `PUT ${b}/k?acl`, {
-          body: policy(OWN_GRANT, other),
-        });
-      }
+      await alice.put(`${b}/k?acl`, policy(OWN_GRANT, grant(x('URI', ALL_USERS), 'READ_ACP')));
+      await anonymous.get(`${b}/k?acl`);
       await alice.put(`${b}/k?acl`, policy(OWN_GRANT));
       await anonymous.expect('403 AccessDenied', `GET ${b}/k`);
     });

@@ -1,0 +1,173 @@
+/** Reads policies in Amazon's language. What the store could not enforce is refused. */
+import { ACTION_NAMES, ACTIONS, type Action, UNUSED_ACTIONS } from './actions.js';
+import { type Condition, parseConditions } from './conditions.js';
+import { matches, mayBeginWith, type Pattern, parsePattern, widened } from './patterns.js';
+import { malformedPolicy, objectIn, shown, textsIn } from './policy-errors.js';
+import { parsePolicyJson } from './policy-json.js';
+
+export const MAX_POLICY_BYTES = 20 * 1024;
+const MAX_CACHED_POLICIES = 256;
+const ARN = 'arn:aws:s3:::';
+
+export interface Statement {
+  /** Its `Sid`, or its number. */
+  readonly name: string;
+  readonly isDeny: boolean;
+  /** Absent in the policy of an access key. `*` among the users stands for anyone. */
+  readonly principal?: { readonly users: readonly string[]; readonly isNot: boolean };
+  readonly actions: ReadonlySet<Action>;
+  /** They match `BUCKET` or `BUCKET/KEY`. */
+  readonly resources: readonly Pattern[];
+  readonly isNotResource: boolean;
+  readonly conditions: readonly Condition[];
+}
+
+export type Policy = readonly Statement[];
+
+const cache = new Map<string, Policy>();
+
+/** The policy of a bucket, or without one that of an access key. Throws `InvalidArgument`. */
+export function parsePolicy(text: string, bucket?: string): Policy {
+  const key = `${bucket ?? ''} ${text}`;
+  let policy = cache.get(key);
+  if (policy === undefined) {
+    policy = parseDocument(text, bucket);
+    if (cache.size >= MAX_CACHED_POLICIES) cache.clear();
+    cache.set(key, policy);
+  }
+  return policy;
+}
+
+/** Whether it allows something to callers whom it does not name. */
+export function isPublicPolicy(policy: Policy): boolean {
+  return policy.some(
+    ({ isDeny, principal, conditions }) =>
+      !isDeny && principal?.users.includes('*') && !conditions.some((one) => one.limitsCallers),
+  );
+}
+
+function only(object: object, where: string, names: readonly string[]): void {
+  const other = Object.keys(object).find((name) => !names.includes(name));
+  if (other === undefined) return;
+  throw malformedPolicy(`${where} cannot have ${shown(other)}; it takes ${names.join(', ')}`);
+}
+
+function parseDocument(text: string, bucket: string | undefined): Policy {
+  if (Buffer.byteLength(text) > MAX_POLICY_BYTES) {
+    throw malformedPolicy(`it may have at most ${MAX_POLICY_BYTES} bytes`);
+  }
+  const document = objectIn(parsePolicyJson(text), 'the document');
+  // MinIO writes `ID`.
+  only(document, 'the document', ['Version', 'Id', 'ID', 'Statement']);
+  const { Version: version = '2008-10-17', Statement: given = [] } = document;
+  if (version !== '2012-10-17' && version !== '2008-10-17') {
+    throw malformedPolicy(`its Version must be "2012-10-17", and is ${shown(version)}`);
+  }
+  const statements = [given].flat();
+  if (statements.length === 0) throw malformedPolicy('it has no Statement');
+  return statements.map((one, index) =>
+    parseStatement(objectIn(one, 'a Statement'), index, bucket, version === '2012-10-17'),
+  );
+}
+
+function parseStatement(
+  statement: Readonly<Record<string, unknown>>,
+  index: number,
+  bucket: string | undefined,
+  hasVariables: boolean,
+): Statement {
+  const { Sid: sid, Effect: effect, Condition: condition = {} } = statement;
+  const name = sid ? shown(sid) : `${index + 1}`;
+  const where = `the statement ${name}`;
+  const pairs = ['Action', 'Resource', ...(bucket === undefined ? [] : ['Principal'])];
+  only(statement, where, [
+    'Sid',
+    'Effect',
+    ...pairs.flatMap((one) => [one, `Not${one}`]),
+    'Condition',
+  ]);
+  if (effect !== 'Allow' && effect !== 'Deny') {
+    throw malformedPolicy(`the Effect of ${where} must be Allow or Deny, and is ${shown(effect)}`);
+  }
+  const either = (element: string): readonly [value: unknown, isNot: boolean] => {
+    const [plain, negated] = [statement[element], statement[`Not${element}`]];
+    if ((plain === undefined) !== (negated === undefined)) {
+      return [plain ?? negated, plain === undefined];
+    }
+    throw malformedPolicy(`${where} needs either ${element} or Not${element}`);
+  };
+  const [actionNames, isNotAction] = either('Action');
+  const named = new Set(textsIn(actionNames, 'Action').flatMap((one) => actionsOf(one, bucket)));
+  const [resourceNames, isNotResource] = either('Resource');
+  const parsed: Statement = {
+    ...{ name, isDeny: effect === 'Deny', isNotResource },
+    ...(bucket !== undefined && { principal: principalOf(...either('Principal')) }),
+    actions: new Set(ACTION_NAMES.filter((action) => named.has(action) !== isNotAction)),
+    resources: textsIn(resourceNames, 'Resource').flatMap((one) =>
+      resourcesOf(one, bucket, hasVariables),
+    ),
+    conditions: parseConditions(condition, hasVariables),
+  };
+  if (parsed.principal?.isNot && !parsed.isDeny) {
+    throw malformedPolicy(`${where} has NotPrincipal, which works only with Deny`);
+  }
+  if (bucket !== undefined && !isNotResource) checkApplies(parsed, bucket);
+  return parsed;
+}
+
+/** Table catalogs put actions of `kms` into the policies of their sessions. They allow nothing. */
+function actionsOf(text: string, bucket: string | undefined): Action[] {
+  if (bucket === undefined && /^(kms|sts):/i.test(text)) return [];
+  const pattern = parsePattern(text, { hasWildcards: true, hasVariables: false });
+  const isNamed = (action: string): boolean => matches(pattern, `s3:${action}`, undefined, true);
+  const actions = ACTION_NAMES.filter(isNamed);
+  if (actions.length > 0 || UNUSED_ACTIONS.some(isNamed)) return actions;
+  throw malformedPolicy(`this store does not know the action ${shown(text)}`);
+}
+
+function resourcesOf(text: string, bucket: string | undefined, hasVariables: boolean): Pattern[] {
+  if (bucket === undefined && /^arn:aws:(kms|iam):/.test(text)) return [];
+  if (text !== '*' && (!text.startsWith(ARN) || text === ARN)) {
+    throw malformedPolicy(`a resource is ${ARN}BUCKET or ${ARN}BUCKET/KEY, not ${shown(text)}`);
+  }
+  const pattern = parsePattern(text.replace(ARN, ''), { hasWildcards: true, hasVariables });
+  if (bucket === undefined || kindsOf(pattern, bucket).length > 0) return [pattern];
+  throw malformedPolicy(`the resource ${shown(text)} is not in the bucket ${bucket}`);
+}
+
+function kindsOf(pattern: Pattern, bucket: string): string[] {
+  return [
+    ...(matches(widened(pattern), bucket) ? ['bucket'] : []),
+    ...(mayBeginWith(pattern, `${bucket}/`) ? ['object'] : []),
+  ];
+}
+
+/**
+ * To forget the `/*` of the objects is the commonest mistake, and a Deny would then deny nothing.
+ */
+function checkApplies({ name, actions, resources }: Statement, bucket: string): void {
+  const kinds = resources.flatMap((pattern) => kindsOf(pattern, bucket));
+  if (actions.size === 0 || [...actions].some((one) => kinds.includes(ACTIONS[one].of))) return;
+  throw malformedPolicy(
+    `no action of the statement ${name} applies to its resources. The bucket is ${ARN}${bucket}, ` +
+      `and its objects are ${ARN}${bucket}/*`,
+  );
+}
+
+function principalOf(value: unknown, isNot: boolean): NonNullable<Statement['principal']> {
+  if (value === '*') return { users: ['*'], isNot };
+  const kinds = objectIn(value, 'a Principal other than "*"');
+  only(kinds, 'a Principal', ['AWS', 'CanonicalUser']);
+  const names = Object.entries(kinds).flatMap(([kind, given]) => textsIn(given, kind));
+  if (names.length === 0) throw malformedPolicy('a Principal names nobody');
+  return { users: names.map(userOf), isNot };
+}
+
+/** A user is an account too, so both forms of Amazon's names lead to one. */
+function userOf(text: string): string {
+  const found = /^arn:aws:iam::(?:([^:]+):root|[^:]*:user\/(?:.*\/)?([^/]+))$/.exec(text);
+  const user = found?.[1] ?? found?.[2] ?? text;
+  if (text === '*' || /^(?!arn:)[^*?]+$/.test(user)) return user;
+  const forms = 'Write "*", the name of a user, or arn:aws:iam:::user/NAME';
+  throw malformedPolicy(`${shown(text)} is no principal of this store. ${forms}`);
+}

@@ -1,0 +1,83 @@
+/** Puts the store under a master key once every member has it, and seals what is not yet sealed. */
+import type { NodeRef } from '../../model/blocks.js';
+import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
+import { type Keyring, NO_MASTER_KEY, storeKeysOf } from '../state/keyring.js';
+import { MAX_COUNTS, MAX_WEBHOOKS } from '../state/limits.js';
+import { ACCESS_KEYS, WEBHOOKS } from '../state/tables.js';
+import type { Maintenance } from './maintenance.js';
+
+export interface KeyRotationDependencies {
+  readonly keyring: Keyring;
+  /** The store begins to use the master key only when something is to be encrypted. */
+  readonly isOnDemand: boolean;
+  members(): readonly NodeRef[];
+  masterKeyIdsOf(member: NodeRef): Promise<readonly string[]>;
+}
+
+export class KeyRotation {
+  readonly #work: Maintenance;
+  readonly #deps: KeyRotationDependencies;
+  #hasSealed = false;
+
+  constructor(work: Maintenance, dependencies: KeyRotationDependencies) {
+    this.#work = work;
+    this.#deps = dependencies;
+  }
+
+  /** Throws, with the reason, unless the store can encrypt. */
+  async prepare(): Promise<void> {
+    if (!this.#canSeal()) await this.#rotate();
+  }
+
+  /** Members have different keys while they restart in turn, which `status` shows. */
+  async maintain(): Promise<void> {
+    const [first] = this.#deps.keyring.ids;
+    const used = this.#work.read(storeKeysOf).at(-1)?.masterKeyId;
+    if (first === undefined || (used === undefined && this.#deps.isOnDemand)) return;
+    if (used !== first) {
+      await this.#rotate().catch((error) => {
+        if (!isStoreError(error) || !error.details['hasOtherKey']) throw error;
+      });
+    }
+    if (this.#hasSealed || !this.#canSeal()) return;
+    await this.#sealSecrets();
+    this.#hasSealed = true;
+  }
+
+  #canSeal(): boolean {
+    return this.#work.read((rows) => this.#deps.keyring.canSeal(rows));
+  }
+
+  async #rotate(): Promise<void> {
+    const { keyring, members, masterKeyIdsOf } = this.#deps;
+    const [first] = keyring.ids;
+    if (first === undefined) throw new StoreError('NotSupported', NO_MASTER_KEY);
+    for (const member of members()) {
+      const problem = await masterKeyIdsOf(member).then(
+        ([id]) => (id === first ? undefined : `has ${id ? 'another' : 'none'}`),
+        (error) => `does not answer (${messageOf(error)})`,
+      );
+      if (problem === undefined) continue;
+      const what = 'the store encrypts once every member of the OM has the same master key';
+      const message = `${what}, and ${member.address} ${problem}: start it with that key`;
+      throw new StoreError('NotSupported', message, { details: { hasOtherKey: true } });
+    }
+    const keys = this.#work.read((rows) => keyring.rotated(rows));
+    await this.#work.om.call('setStoreKeys', { keys });
+  }
+
+  /** A row that is written after the read is sealed already, and the command leaves it alone. */
+  async #sealSecrets(): Promise<void> {
+    const { read, om } = this.#work;
+    const { keyring } = this.#deps;
+    const args = await read(async (rows) => ({
+      keys: (await rows.scan(ACCESS_KEYS).take(MAX_COUNTS.accessKeys))
+        .filter(([, { sealedSecret }]) => sealedSecret === undefined)
+        .map(([id, { secret }]) => [id, keyring.seal(rows, 'secret', secret)] as const),
+      webhooks: (await rows.scan(WEBHOOKS).take(MAX_WEBHOOKS)).flatMap(([name, { token }]) =>
+        token === undefined ? [] : [[name, keyring.seal(rows, 'token', token)] as const],
+      ),
+    }));
+    if (args.keys.length + args.webhooks.length > 0) await om.call('sealSecrets', args);
+  }
+}

@@ -1,0 +1,120 @@
+import type { Leadership } from '../../db/group-leader.js';
+import type { ReplicatedService, ServiceContext } from '../../db/replicated-service.js';
+import type { NodeRef } from '../../model/blocks.js';
+import { describeDoubt } from '../../rpc/clock-doubt.js';
+import type { ClockDoubt, OmCommands, OmQueries } from '../../rpc/om-api.js';
+import type { OmKeys } from '../../rpc/protection-api.js';
+import type { ScmClient } from '../../rpc/scm-api.js';
+import type { ResultOf } from '../../rpc/service.js';
+import type { InternalCommands } from '../methods/internal.js';
+import type { OmCounters } from '../metrics.js';
+import type { OmSettings } from '../settings.js';
+import type { Keyring } from '../state/keyring.js';
+import { TRUSTED_TIME } from '../state/tables.js';
+import { ClusterTime } from './cluster-time.js';
+import { EventDelivery, type PostJson } from './event-delivery.js';
+import { KeyRotation } from './key-rotation.js';
+import { sweepLifecycle } from './lifecycle-sweep.js';
+import {
+  collectGarbage,
+  expireAllocations,
+  type Maintenance,
+  noteTime,
+  purgeBlocks,
+  repeat,
+} from './maintenance.js';
+
+export interface OmLeaderDependencies {
+  readonly context: ServiceContext & {
+    readonly scm: ScmClient;
+    readonly isMasterKeyOnDemand?: boolean | undefined;
+    readonly postJson?: PostJson | undefined;
+  };
+  readonly service: ReplicatedService<OmCommands & InternalCommands, OmQueries>;
+  readonly leadership: Leadership;
+  readonly settings: OmSettings;
+  readonly keyring: Keyring;
+  readonly counters: OmCounters;
+}
+
+const CALL_TIMEOUT_MS = 1500;
+
+/** What a member of the OM does for the time of one leadership. */
+export class OmLeader {
+  readonly time: ClusterTime;
+  readonly keys: KeyRotation;
+  readonly #deps: OmLeaderDependencies;
+  readonly #work: Maintenance;
+  #doubtKind: ClockDoubt['kind'] | undefined;
+
+  constructor(deps: OmLeaderDependencies) {
+    const { context, service, leadership, settings, keyring, counters } = deps;
+    const time = new ClusterTime({
+      clock: context.runtime.clock,
+      settings,
+      storedMs: service.database.get(TRUSTED_TIME, ''),
+      witnesses: () => leadership.witnesses,
+    });
+    leadership.timeMs = () => time.nowMs();
+    this.time = time;
+    this.#deps = deps;
+    this.#work = {
+      ...{ om: service, scm: context.scm, settings, counters, signal: leadership.signal },
+      read: (body) => service.database.read(body),
+      now: () => Math.floor(time.nowMs()),
+      doubt: () => time.doubt(),
+    };
+    this.keys = new KeyRotation(this.#work, {
+      keyring,
+      isOnDemand: context.isMasterKeyOnDemand ?? false,
+      members: () => service.members,
+      masterKeyIdsOf: (member) => this.#masterKeyIdsOf(member),
+    });
+  }
+
+  get hasEnded(): boolean {
+    return this.#work.signal.aborted;
+  }
+
+  /** Does the background work until the leadership ends. */
+  async run(): Promise<void> {
+    const [work, { context, leadership, keyring }] = [this.#work, this.#deps];
+    const { maintenanceIntervalMs: intervalMs, lifecycleIntervalMs, dayMs } = work.settings;
+    const { postJson, runtime, logger } = context;
+    const events = postJson && new EventDelivery(work, { keyring, runtime, logger, postJson });
+    const watchClock = () => this.#watchClock();
+    const keepKeysAndWebhooks = async (): Promise<void> => {
+      if (leadership.level < 2) return;
+      await events?.maintain();
+      await this.keys.maintain();
+    };
+    await Promise.all([
+      repeat(work, context, intervalMs, watchClock),
+      repeat(work, context, intervalMs, expireAllocations),
+      repeat(work, context, intervalMs, collectGarbage),
+      repeat(work, context, intervalMs, purgeBlocks),
+      repeat(work, context, intervalMs, keepKeysAndWebhooks),
+      repeat(work, context, Math.min(lifecycleIntervalMs, dayMs / 2), sweepLifecycle),
+    ]);
+    await events?.ended();
+  }
+
+  async #watchClock(): Promise<void> {
+    const doubt = this.time.doubt();
+    if (doubt !== undefined && doubt.kind !== this.#doubtKind) {
+      const { what, next } = describeDoubt(doubt);
+      this.#deps.context.logger.log('warn', `${what}. ${next}`);
+    }
+    this.#doubtKind = doubt?.kind;
+    if (this.#deps.leadership.level >= 2) await noteTime(this.#work);
+  }
+
+  async #masterKeyIdsOf({ id, address }: NodeRef): Promise<readonly string[]> {
+    const { connections, clusterId, node } = this.#deps.context;
+    if (id === node.id) return this.#deps.keyring.ids;
+    const call = { service: 'om', method: 'describeMasterKeys', requestId: '-', args: {} } as const;
+    const { signal } = this.#work;
+    const reply = await connections.send(address, { clusterId, ...call }, CALL_TIMEOUT_MS, signal);
+    return (reply as ResultOf<OmKeys, 'describeMasterKeys'>).ids;
+  }
+}

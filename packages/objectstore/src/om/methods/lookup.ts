@@ -1,0 +1,122 @@
+/** Reads single keys, and what a request needs besides. */
+import * as v from 'valibot';
+import { textKey } from '../../db/keys.js';
+import { levelOf } from '../../db/levels.js';
+import type { Reader } from '../../db/types.js';
+import { StoreError } from '../../model/errors.js';
+import type { AccessKey } from '../../model/namespace.js';
+import type { FoundKey, ReadOptions, Selection } from '../../rpc/om-api.js';
+import { count } from '../../rpc/parse.js';
+import { bucketInfo, findBucket, requireBucket } from '../state/buckets.js';
+import { cannotDecrypt, revealCipher } from '../state/ciphers.js';
+import { findSlot } from '../state/entries.js';
+import { extentOf } from '../state/extents.js';
+import { describeKey, etagOf, keyInfoOf } from '../state/key-rows.js';
+import { withVersion } from '../state/key-writes.js';
+import type { Keyring } from '../state/keyring.js';
+import { quoted } from '../state/limits.js';
+import { ACCESS_KEYS, type KeyRow, UPLOADS } from '../state/tables.js';
+import { uploadKey } from '../state/uploads.js';
+import { findVersion } from '../state/versions.js';
+import { restrictsAccess } from './bucket-settings.js';
+import { fields, type SomeQueries } from './method-types.js';
+import { flag, name, optionalName, versionRef } from './schemas.js';
+
+const number = v.optional(count);
+const readOptions = {
+  knownLevel: number,
+  select: v.optional(
+    v.object({
+      ...{ start: number, end: number, suffix: number, partNumber: number },
+      ...{ ifEtag: optionalName, ifModifiedSeconds: number },
+    }),
+  ),
+};
+
+export function lookupQueries(keyring: Keyring): SomeQueries<'getKey' | 'lookup'> {
+  return {
+    getKey: {
+      parse: fields({ ...versionRef, ...readOptions, withBlocks: v.boolean() }),
+      run(reader, args) {
+        const bucket = requireBucket(reader, args);
+        if (args.key === '') {
+          const { id, createdMs: ms, owner } = bucket;
+          return keyInfoOf(reader, '', { id, ms, owner, size: 0, kind: 'directory' }, false);
+        }
+        return withVersion(reader, bucket, args, ({ key }, row) =>
+          foundKey(reader, keyring, key, row, args),
+        );
+      },
+    },
+    lookup: {
+      parse: fields({
+        ...{ volume: name, accessKeyId: optionalName, bucket: optionalName, key: optionalName },
+        ...{ versionId: optionalName, uploadId: optionalName, withBlocks: flag, ...readOptions },
+      }),
+      run(reader, args) {
+        const { key, uploadId } = args;
+        const accessKey = findAccessKey(reader, keyring, args.accessKeyId);
+        const bucket =
+          args.bucket === undefined ? undefined : findBucket(reader, args.volume, args.bucket);
+        if (!args.knownLevel && (accessKey?.policy || (bucket && restrictsAccess(bucket)))) {
+          const what = 'the bucket or the access key has a policy that this gateway cannot enforce';
+          throw new StoreError('NotSupported', `${what}: upgrade it`);
+        }
+        const result = {
+          level: levelOf(reader),
+          ...(accessKey && { accessKey }),
+          ...(bucket && { bucket: bucketInfo(reader, bucket) }),
+        };
+        if (bucket === undefined || key === undefined) return result;
+        if (uploadId !== undefined) {
+          const row = reader.get(UPLOADS, uploadKey(bucket, { key, uploadId }));
+          if (row === undefined) return result;
+          const cipher = row.cipher && { cipher: revealCipher(keyring, reader, row.cipher) };
+          const values = row.values && { values: row.values };
+          return { ...result, upload: { ...row.info, ...cipher, ...values } };
+        }
+        const slot = findSlot(reader, bucket, key);
+        // For S3 a directory exists only under its name with a slash.
+        if (slot === undefined || (slot.row?.kind === 'directory' && slot.key === key))
+          return result;
+        const withKey = (row: KeyRow | undefined) =>
+          row ? { ...result, key: foundKey(reader, keyring, slot.key, row, args) } : result;
+        const found = findVersion(reader, slot, args.versionId);
+        return found instanceof Promise ? found.then(withKey) : withKey(found);
+      },
+    },
+  };
+}
+
+function findAccessKey(reader: Reader, keyring: Keyring, id?: string): AccessKey | undefined {
+  const row = id === undefined ? undefined : reader.get(ACCESS_KEYS, textKey(id));
+  if (row?.sealedSecret === undefined) return row;
+  const { sealedSecret, ...key } = row;
+  return { ...key, secret: keyring.unseal(reader, 'secret', sealedSecret) };
+}
+
+function foundKey(
+  reader: Reader,
+  keyring: Keyring,
+  key: string,
+  row: KeyRow,
+  { knownLevel, select, withBlocks = false }: ReadOptions,
+): FoundKey {
+  const { cipher } = row;
+  if (cipher !== undefined && withBlocks && !knownLevel) throw cannotDecrypt(quoted(key));
+  const info =
+    select === undefined
+      ? keyInfoOf(reader, key, row, withBlocks)
+      : Object.assign(
+          describeKey(key, row),
+          extentOf(reader, row, holds(select, row) ? select : {}, withBlocks),
+        );
+  if (cipher === undefined || (cipher.kind === 'store' && !withBlocks)) return info;
+  return { ...info, cipher: revealCipher(keyring, reader, cipher) };
+}
+
+function holds({ ifEtag, ifModifiedSeconds }: Selection, row: KeyRow): boolean {
+  if (ifEtag !== undefined) return ifEtag === etagOf(row);
+  const seconds = Math.floor((row.modifiedMs ?? row.ms) / 1000);
+  return (ifModifiedSeconds ?? seconds) === seconds;
+}

@@ -1,0 +1,93 @@
+/** Queues an event in the log entry of its change (spec: O-33). */
+import { numberKey, textKey } from '../../db/keys.js';
+import type { Reader, Transaction } from '../../db/types.js';
+import { StoreError } from '../../model/errors.js';
+import { type BucketEvent, type EventName, isWanted } from '../../model/events.js';
+import type { Caller } from '../../rpc/om-api.js';
+import { STORE_ID } from './buckets.js';
+import { nextId } from './counters.js';
+import { etagOf } from './key-rows.js';
+import {
+  ACCESS_KEYS,
+  type Bucket,
+  EVENTS,
+  FEED,
+  FEED_STATE,
+  type KeyRow,
+  pairKey,
+  QUEUES,
+  type QueueRow,
+  WEBHOOKS,
+  type WebhookRow,
+} from './tables.js';
+import { versionIdOf } from './versions.js';
+
+/** How far a listener may fall behind. */
+export const FEED_EVENTS = 10_000;
+
+export interface Change {
+  readonly name: EventName;
+  readonly key: string;
+  readonly row: KeyRow;
+  /** `owner` names the user of a caller without an access key. */
+  readonly by: Caller & { readonly owner?: string | undefined };
+  readonly timeMs: number;
+}
+
+export function queueOf(reader: Pick<Reader, 'get'>, id: number): QueueRow {
+  return reader.get(QUEUES, numberKey(id)) ?? { length: 0, dropped: 0 };
+}
+
+export function noteChange(tx: Transaction, bucket: Bucket, change: Change): void {
+  const rules = bucket.notifications?.filter((rule) => isWanted(rule, change));
+  const feed = tx.get(FEED_STATE, '');
+  const isWatched = feed?.watches.some(
+    ([id, untilMs]) => (id === bucket.id || id === STORE_ID) && change.timeMs < untilMs,
+  );
+  if (!rules?.length && !isWatched) return;
+  const event = eventOf(tx, bucket, change);
+  const served = new Set<string>();
+  for (const { webhook: name, id: ruleId } of rules ?? []) {
+    const webhook = served.has(name) ? undefined : tx.get(WEBHOOKS, textKey(name));
+    served.add(name);
+    if (webhook !== undefined) enqueue(tx, webhook, event, ruleId);
+  }
+  if (feed === undefined || !isWatched) return;
+  tx.put(FEED, numberKey(feed.end), { bucketId: bucket.id, event });
+  if (feed.end >= FEED_EVENTS) tx.delete(FEED, numberKey(feed.end - FEED_EVENTS));
+  tx.put(FEED_STATE, '', { ...feed, end: feed.end + 1 });
+}
+
+function enqueue(tx: Transaction, webhook: WebhookRow, event: BucketEvent, ruleId: string): void {
+  const { id, name, maxBacklog } = webhook;
+  const { length, dropped } = queueOf(tx, id);
+  if (length < maxBacklog) {
+    tx.put(EVENTS, pairKey(id, event.sequence), { event, ruleId });
+    tx.put(QUEUES, numberKey(id), { length: length + 1, dropped });
+  } else if (webhook.dropsWhenFull || event.name.startsWith('ObjectAccessed')) {
+    tx.put(QUEUES, numberKey(id), { length, dropped: dropped + 1 });
+  } else {
+    throw new StoreError(
+      'LimitExceeded',
+      `${maxBacklog} events wait for the webhook ${name}, and this change would lose its own: ` +
+        'try again when the webhook answers',
+      { details: { s3Code: 'SlowDown' } },
+    );
+  }
+}
+
+function eventOf(tx: Transaction, bucket: Bucket, change: Change): BucketEvent {
+  const { name, key, row, by, timeMs } = change;
+  const caller = by.accessKeyId === undefined ? undefined : tx.get(ACCESS_KEYS, by.accessKeyId);
+  const contentType = row.attrs?.headers?.find(([header]) => header === 'content-type')?.[1];
+  const isRemoval = /^(ObjectRemoved|LifecycleExpiration)/.test(name);
+  return {
+    ...{ name, timeMs, sequence: nextId(tx) },
+    ...{ volume: bucket.volume, bucket: bucket.name, bucketOwner: bucket.owner },
+    key: row.kind === 'directory' ? `${key}/` : key,
+    user: caller?.user ?? by.owner ?? bucket.owner,
+    ...(by.sourceIp !== undefined && { sourceIp: by.sourceIp }),
+    ...(bucket.versioning && { versionId: versionIdOf(row) }),
+    ...(!isRemoval && { size: row.size, etag: etagOf(row), ...(contentType && { contentType }) }),
+  };
+}

@@ -1,0 +1,113 @@
+/** Finds the blocks and parts of a range, at a cost that does not grow with the rest of the key. */
+import { numberKey } from '../../db/keys.js';
+import type { Reader } from '../../db/types.js';
+import type { PartInfo } from '../../model/namespace.js';
+import { type PartRun, storedRangeOf, storedSizeOf } from '../../model/segments.js';
+import type { FoundKey, Selection } from '../../rpc/om-api.js';
+import { blocksOf, PARTS_PER_ROW, pageOfBlocks, pageOfParts, partsOf } from './content.js';
+import { blockRefOf } from './key-rows.js';
+import { type KeyRow, LIST_INDEXES, type ListIndex, type StoredBlock } from './tables.js';
+
+interface Layout extends ListIndex {
+  blocks(page: number): readonly StoredBlock[];
+  parts(page: number): readonly PartInfo[];
+}
+
+type Parts = PartRun & { readonly parts: readonly PartInfo[] };
+
+/** Content without an index is short, or from the first release, and counts as one page. */
+function layoutOf(reader: Reader, { data }: KeyRow): Layout {
+  const index = typeof data === 'number' ? reader.get(LIST_INDEXES, numberKey(data)) : undefined;
+  if (typeof data === 'number' && index !== undefined) {
+    return {
+      ...index,
+      blocks: (page) => pageOfBlocks(reader, data, page),
+      parts: (page) => pageOfParts(reader, data, page),
+    };
+  }
+  const parts = partsOf(reader, data) ?? [];
+  return {
+    ...{ blockPages: [0], partPages: [[0, 0]], partCount: parts.length },
+    blocks: () => blocksOf(reader, data),
+    parts: () => parts,
+  };
+}
+
+export function extentOf(
+  reader: Reader,
+  row: KeyRow,
+  selection: Selection,
+  withBlocks: boolean,
+): Pick<FoundKey, 'blocks' | 'parts' | 'extent'> {
+  const { partNumber } = selection;
+  if (!withBlocks && partNumber === undefined) return { blocks: [] };
+  const layout = layoutOf(reader, row);
+  const { partCount } = layout;
+  let [start, end] = rangeOf(row.size, selection);
+  let run: Parts | undefined;
+  if (partCount > 0 && partNumber !== undefined) {
+    run = partAt(layout, partNumber - 1);
+    [start, end] = [run.offset, run.offset + (run.parts[0]?.size ?? 0)];
+  } else if (partCount > 0 && row.cipher !== undefined) {
+    run = partsIn(layout, start, end);
+  }
+  const { offset = 0, storedOffset = 0, parts = [{ partNumber: 0, size: row.size }] } = run ?? {};
+  if (row.cipher !== undefined && start < end) {
+    [start, end] = storedRangeOf({ parts, offset, storedOffset }, start, end);
+  }
+  const { blocks, blocksOffset } = blocksIn(layout, start, withBlocks ? end : start);
+  const extent = { partCount, blocksOffset, partsOffset: offset, partsStoredOffset: storedOffset };
+  return { blocks: blocks.map(blockRefOf), ...(run && { parts: run.parts }), extent };
+}
+
+function rangeOf(size: number, { start = 0, end = size, suffix }: Selection): [number, number] {
+  return suffix === undefined ? [start, Math.min(end, size)] : [Math.max(0, size - suffix), size];
+}
+
+/** The parts from the first of a page on, each with its place. */
+function* partsFrom({ partPages, parts }: Layout, firstPage: number) {
+  let [offset = 0, storedOffset = 0] = partPages[firstPage] ?? [];
+  for (let page = firstPage; page < partPages.length; page++) {
+    for (const part of parts(page)) {
+      yield { part, offset, storedOffset };
+      offset += part.size;
+      storedOffset += storedSizeOf(part.size);
+    }
+  }
+}
+
+function partAt(layout: Layout, index: number): Parts {
+  const page = Math.min(layout.partPages.length - 1, Math.floor(index / PARTS_PER_ROW));
+  let at = page * PARTS_PER_ROW;
+  for (const { part, ...place } of partsFrom(layout, page)) {
+    if (at++ === index) return { parts: [part], ...place };
+  }
+  return { parts: [], offset: 0, storedOffset: 0 };
+}
+
+function partsIn(layout: Layout, start: number, end: number): Parts {
+  const page = layout.partPages.findLastIndex(([offset]) => offset <= start);
+  const parts: PartInfo[] = [];
+  let first = { offset: 0, storedOffset: 0 };
+  for (const { part, ...place } of partsFrom(layout, page)) {
+    if (place.offset >= end) break;
+    if (place.offset + part.size <= start) continue;
+    if (parts.push(part) === 1) first = place;
+  }
+  return { parts, ...first };
+}
+
+function blocksIn({ blockPages, blocks: pageAt }: Layout, start: number, end: number) {
+  const blocks: StoredBlock[] = [];
+  let page = blockPages.findLastIndex((offset) => offset <= start);
+  let offset = blockPages[page] ?? 0;
+  let blocksOffset = 0;
+  for (; start < end && page < blockPages.length && offset < end; page++) {
+    for (const block of pageAt(page)) {
+      const isWanted = offset < end && offset + block[2] > start;
+      if (isWanted && blocks.push(block) === 1) blocksOffset = offset;
+      offset += block[2];
+    }
+  }
+  return { blocks, blocksOffset };
+}

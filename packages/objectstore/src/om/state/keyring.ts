@@ -1,0 +1,86 @@
+/**
+ * The keys of objects and the secrets of the store are sealed with a *store key*, and only the
+ * store keys with the master key. A rotation therefore rewrites one row, and adds a store key for
+ * what is written afterwards.
+ */
+import type { Reader } from '../../db/types.js';
+import { StoreError } from '../../model/errors.js';
+import type { MasterKey } from '../../model/master-keys.js';
+import { KEY_BYTES, type Random, seal, unseal } from '../../model/sealing.js';
+import { KEYRING, type StoreKeyRow } from './tables.js';
+
+type Rows = Pick<Reader, 'get'>;
+export type Purpose = 'object' | 'secret' | 'token';
+
+export const storeKeysOf = (rows: Rows): readonly StoreKeyRow[] => rows.get(KEYRING, '') ?? [];
+
+export const NO_MASTER_KEY =
+  'the store has no master key, so it cannot encrypt: start every node with --master-key-file ' +
+  'or KONTIKI_MASTER_KEY';
+
+/**
+ * This member's master keys. They are never used in `apply`, since members may have different ones.
+ */
+export class Keyring {
+  readonly #masterKeys: readonly MasterKey[];
+  readonly #random: Random;
+  readonly #opened = new WeakMap<StoreKeyRow, Buffer>();
+
+  constructor(masterKeys: readonly MasterKey[], random: Random) {
+    this.#masterKeys = masterKeys;
+    this.#random = random;
+  }
+
+  /** The first is the one to use. */
+  get ids(): string[] {
+    return this.#masterKeys.map(({ id }) => id);
+  }
+
+  canSeal(rows: Rows): boolean {
+    return this.#open(storeKeysOf(rows).at(-1)) !== undefined;
+  }
+
+  seal(rows: Rows, purpose: Purpose, text: string): string {
+    const all = storeKeysOf(rows);
+    const key = this.#open(all.at(-1));
+    if (key === undefined) throw new StoreError('NotSupported', NO_MASTER_KEY);
+    return `${all.length - 1}.${seal(key, purpose, Buffer.from(text), this.#random)}`;
+  }
+
+  unseal(rows: Rows, purpose: Purpose, sealed: string): string {
+    const [generation, rest = ''] = sealed.split('.');
+    const row = storeKeysOf(rows)[Number(generation)];
+    const key = this.#open(row);
+    const plain = key && unseal(key, purpose, rest);
+    if (plain !== undefined) return plain.toString();
+    throw new StoreError(
+      'InvalidConfiguration',
+      `this ${purpose} is encrypted under the master key ${row?.masterKeyId}, which this node ` +
+        'lacks: add that key to its --master-key-file',
+      { details: { lacksMasterKey: true } },
+    );
+  }
+
+  /** The store keys under the first master key, and a new one. Those that do not open stay. */
+  rotated(rows: Rows): StoreKeyRow[] {
+    const [master] = this.#masterKeys;
+    if (master === undefined) throw new StoreError('NotSupported', NO_MASTER_KEY);
+    const rowOf = (key: Uint8Array): StoreKeyRow => ({
+      masterKeyId: master.id,
+      sealed: seal(master.bytes, 'store key', key, this.#random),
+    });
+    const kept = storeKeysOf(rows).map((row) => {
+      const key = this.#open(row);
+      return key === undefined ? row : rowOf(key);
+    });
+    return [...kept, rowOf(this.#random.bytes(KEY_BYTES))];
+  }
+
+  #open(row: StoreKeyRow | undefined): Buffer | undefined {
+    if (row === undefined || this.#opened.has(row)) return row && this.#opened.get(row);
+    const master = this.#masterKeys.find(({ id }) => id === row.masterKeyId);
+    const key = master && unseal(master.bytes, 'store key', row.sealed);
+    if (key !== undefined) this.#opened.set(row, key);
+    return key;
+  }
+}

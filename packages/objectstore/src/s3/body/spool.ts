@@ -1,0 +1,111 @@
+/**
+ * A file in which slow uploads wait, so that they hold no memory. It is encrypted with a key that
+ * only this process has, since its bytes may belong to encrypted objects. Nothing in it outlives a
+ * request.
+ */
+import { createCipheriv } from 'node:crypto';
+import { crc32c } from '@node-rs/crc32';
+import type { VirtualFile, VirtualFileSystem } from 'kontiki';
+import { messageOf, StoreError } from '../../model/errors.js';
+import { KEY_BYTES, type Random } from '../../model/sealing.js';
+import { S3Error } from '../errors.js';
+
+export const SLOT_BYTES = 16 * 1024;
+/** The node's metadata is on the same file system, and needs this much. */
+const RESERVE_BYTES = 1024 ** 3;
+const SLOTS_PER_CHECK = 1024;
+
+export interface SpoolOptions {
+  readonly fileSystem: Pick<VirtualFileSystem, 'open' | 'freeBytes'>;
+  readonly directory: string;
+}
+
+export interface Slot {
+  readonly index: number;
+  /** No two writes share one. */
+  readonly serial: number;
+  readonly crc: number;
+}
+
+export class Spool {
+  readonly #options: SpoolOptions;
+  readonly #maxSlots: number;
+  readonly #key: Uint8Array;
+  readonly #free: number[] = [];
+  #file: Promise<VirtualFile> | undefined;
+  #closing: Promise<unknown> = Promise.resolve();
+  #slots = 0;
+  #checkedSlots = 0;
+  #serial = 0;
+
+  constructor(options: SpoolOptions, maxBytes: number, random: Random) {
+    this.#options = options;
+    this.#maxSlots = maxBytes / SLOT_BYTES;
+    this.#key = random.bytes(KEY_BYTES);
+  }
+
+  get usedBytes(): number {
+    return (this.#slots - this.#free.length) * SLOT_BYTES;
+  }
+
+  /** Stores exactly `SLOT_BYTES`. Fails with SlowDown if there is no space. */
+  async put(bytes: Uint8Array): Promise<Slot> {
+    const { fileSystem, directory } = this.#options;
+    const slot = {
+      index: this.#free.pop() ?? this.#slots++,
+      serial: ++this.#serial,
+      crc: crc32c(bytes),
+    };
+    try {
+      if (slot.index >= this.#maxSlots) throw new Error('s3.maxSpoolBytes is reached');
+      if (slot.index >= this.#checkedSlots) {
+        if ((await fileSystem.freeBytes(directory)) < RESERVE_BYTES)
+          throw new Error('the disk is nearly full');
+        this.#checkedSlots = slot.index + SLOTS_PER_CHECK;
+      }
+      this.#file ??= this.#closing.then(() => fileSystem.open(`${directory}/s3-spool`, 'w+'));
+      await (await this.#file).writev([this.#mask(slot, bytes)], slot.index * SLOT_BYTES);
+      return slot;
+    } catch (error) {
+      this.release(slot);
+      const cause = new Error(`a slow upload cannot wait in ${directory}: ${messageOf(error)}`);
+      throw new S3Error('SlowDown', 'The gateway has too many slow uploads. Try again.', { cause });
+    }
+  }
+
+  /** Reads a slot, and releases it. */
+  async take(slot: Slot): Promise<Uint8Array> {
+    try {
+      const masked = Buffer.allocUnsafe(SLOT_BYTES);
+      await (await this.#file)?.read(masked, slot.index * SLOT_BYTES);
+      const bytes = this.#mask(slot, masked);
+      if (crc32c(bytes) === slot.crc) return bytes;
+      throw new StoreError(
+        'Corrupt',
+        `the spool in ${this.#options.directory} has changed: check the disk`,
+      );
+    } finally {
+      this.release(slot);
+    }
+  }
+
+  /** With its last slot, the file gives its space back. */
+  release({ index }: Slot): void {
+    if (this.#free.push(index) < this.#slots) return;
+    const file = this.#file;
+    [this.#file, this.#slots, this.#checkedSlots, this.#free.length] = [undefined, 0, 0, 0];
+    const empty = (open: VirtualFile) => open.truncate(0).finally(() => open.close());
+    // The next use opens and empties the file anew, and reports what is wrong with it.
+    if (file !== undefined) this.#closing = Promise.allSettled([file.then(empty)]);
+  }
+
+  async close(): Promise<void> {
+    await this.#closing;
+  }
+
+  #mask({ serial }: Slot, bytes: Uint8Array): Buffer {
+    const counter = Buffer.alloc(16);
+    counter.writeUIntBE(serial, 0, 6);
+    return createCipheriv('aes-256-ctr', this.#key, counter).update(bytes);
+  }
+}

@@ -1,0 +1,61 @@
+/** The policy of a bucket, and its public access block. */
+import { isUtf8 } from 'node:buffer';
+import { aclOf, isPublicGrant } from '../../model/access/acl.js';
+import { isPublicPolicy, MAX_POLICY_BYTES, parsePolicy } from '../../model/access/policy.js';
+import { readBody, readXml } from '../body/transfer.js';
+import { type BucketCall, changeBucket } from '../call.js';
+import { S3Error } from '../errors.js';
+import { NO_CONTENT, type Reply } from '../http/reply.js';
+import { PUBLIC_ACCESS_BLOCK } from '../xml/documents.js';
+import { leaf, root } from '../xml/write.js';
+
+export function getBucketPolicy({ bucket }: BucketCall): Reply {
+  if (bucket.policy !== undefined) return { json: bucket.policy };
+  throw new S3Error('NoSuchBucketPolicy', 'The bucket policy does not exist', {
+    fields: { BucketName: bucket.name },
+  });
+}
+
+export async function putBucketPolicy(call: BucketCall): Promise<Reply> {
+  const body = await readBody(call, { maxBytes: 2 * MAX_POLICY_BYTES });
+  if (!isUtf8(body)) throw new S3Error('MalformedPolicy', 'A policy must be saved as UTF-8.');
+  const policy = body.toString().replace(/^\ufeff/, '');
+  parsePolicy(policy, call.bucket.name);
+  await changeBucket(call, 'policies', { policy });
+  return NO_CONTENT;
+}
+
+export function getBucketPolicyStatus({ bucket }: BucketCall): Reply {
+  const { policy, name } = bucket;
+  const isPublic =
+    aclOf(bucket).some(isPublicGrant) ||
+    (policy !== undefined && isPublicPolicy(parsePolicy(policy, name)));
+  return { xml: root('PolicyStatus', leaf('IsPublic', isPublic)) };
+}
+
+export function getPublicAccessBlock({ bucket: { publicAccessBlock: block } }: BucketCall): Reply {
+  if (block === undefined) {
+    const message = 'The bucket has no public access block.';
+    throw new S3Error('NoSuchPublicAccessBlockConfiguration', message);
+  }
+  const xml = root(
+    'PublicAccessBlockConfiguration',
+    leaf('BlockPublicAcls', block.blockPublicAcls),
+    leaf('IgnorePublicAcls', block.ignorePublicAcls),
+    leaf('BlockPublicPolicy', block.blockPublicPolicy),
+    leaf('RestrictPublicBuckets', block.restrictPublicBuckets),
+  );
+  return { xml };
+}
+
+export async function putPublicAccessBlock(call: BucketCall): Promise<Reply> {
+  const xml = await readXml(call, PUBLIC_ACCESS_BLOCK);
+  const publicAccessBlock = {
+    blockPublicAcls: xml.BlockPublicAcls ?? false,
+    ignorePublicAcls: xml.IgnorePublicAcls ?? false,
+    blockPublicPolicy: xml.BlockPublicPolicy ?? false,
+    restrictPublicBuckets: xml.RestrictPublicBuckets ?? false,
+  };
+  await changeBucket(call, 'public access blocks', { publicAccessBlock });
+  return {};
+}
