@@ -197,7 +197,7 @@ export function describeAccess(store: TestStore): void {
 
     it('S3-77: believes only a trusted proxy, and serves the habits of MinIO', async () => {
       const b = await store.bucket();
-      await alice.put(`${b}/a b`, '', { 'x-amz-storage-class': 'STANDARD_IA' });
+      await alice.put(`${b}/a%20b`, '', { 'x-amz-storage-class': 'STANDARD_IA' });
       await setPolicy(
         b,
         allow('s3:GetObject', `${b}/*`, {

@@ -110,7 +110,7 @@ export function describeStrictness(store: TestStore): void {
       const upload = await start(`${b}/k`);
       for (const line of [
         `GET ${upload}&part&partNumber=1`,
-        `GET ${b}?suffix=.jpg`,
+        `GET ${b}?search=.jpg`,
         `PUT ${b}/k?append=true`,
         `PUT ${b}/k?x-amz-acl=public-read`,
       ]) {

@@ -1,0 +1,82 @@
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { eventually } from 'kontiki/testing';
+import type { NodeOptions } from './options.js';
+import { reservePorts } from './ports.js';
+import { startNode } from './store-node.js';
+
+const [FIRST, SECOND] = [randomBytes(32).toString('base64'), randomBytes(32).toString('hex')];
+const ROOT = { id: 'root', secret: 'root-secret' };
+
+async function setUp(t: TestContext) {
+  const [directory, ports] = [await mkdtemp(join(tmpdir(), 'kontiki-keys-')), await reservePorts()];
+  t.after(() => Promise.all([rm(directory, { recursive: true }), ports.release()]));
+  const common = { directory, port: ports.port, s3: { port: 0 }, accessKey: ROOT, buckets: ['data'] };
+  return {
+    start: (options: Partial<NodeOptions> = {}) => startNode({ ...common, ...options }),
+    async isOnDisk(text: string): Promise<boolean> {
+      const entries = await readdir(directory, { recursive: true, withFileTypes: true });
+      const files = entries.filter((one) => one.isFile()).map((one) => join(one.parentPath, one.name));
+      return (await Promise.all(files.map((file) => readFile(file)))).some((one) => one.includes(text));
+    },
+  };
+}
+
+test('a master key protects objects and secrets, is rotated, and can be given up', async (t) => {
+  const { start, isOnDisk } = await setUp(t);
+  {
+    await using node = await start();
+    await assert.rejects(node.client.put('data', 'k', 'a private text', { encrypt: true }), /master-key-file/);
+    await node.client.put('data', 'plain', 'a public text');
+  }
+  {
+    await using node = await start({ masterKeys: [FIRST] });
+    await node.client.put('data', 'k', 'a private text', { encrypt: true });
+    await node.client.admin.createAccessKey({ user: 'app', id: 'app', secret: 'a private secret' });
+  }
+  assert.deepEqual([await isOnDisk('a public'), await isOnDisk('a private')], [true, false]);
+  await assert.rejects(start({ masterKeys: [SECOND] }), /encrypted under the master key/);
+  {
+    await using node = await start({ masterKeys: [SECOND, FIRST] });
+    const isRotated = async () => (await node.client.admin.status()).findings.length === 0;
+    await eventually('the store uses the new key', isRotated, 60_000);
+  }
+  {
+    await using node = await start({ masterKeys: [SECOND] });
+    assert.equal(`${await node.client.getBytes('data', 'k')}`, 'a private text');
+    assert.equal((await node.client.admin.getAccessKey('app')).secret, 'a private secret');
+  }
+  await using node = await start({ masterKeyLost: true });
+  await assert.rejects(node.client.getBytes('data', 'k'), /which this node lacks/);
+  assert.equal(`${await node.client.getBytes('data', 'plain')}`, 'a public text');
+  assert.equal((await node.client.admin.getAccessKey(ROOT.id)).secret, ROOT.secret);
+  assert.match(JSON.stringify((await node.client.admin.status()).findings), /lacks the store's master key/);
+});
+
+test('declarations are applied, explained, and refused where they could never work', async (t) => {
+  const { start } = await setUp(t);
+  const Statement = { Effect: 'Allow', Action: 's3:GetObject', Resource: 'arn:aws:s3:::photos/app/*' };
+  const declarations = {
+    policies: { own: { Statement } },
+    buckets: [{ name: 'photos', versioning: true, quota: { keys: 5 } }],
+    keys: [{ id: 'app', secret: 'chosen', policy: 'own' }],
+  };
+  await assert.rejects(start({ declarations: { keys: declarations.keys } }), /the key app: there is no policy own/);
+  await using node = await start({ declarations });
+  const { admin } = node.client;
+  assert.equal((await node.client.getBucket('photos')).versioning, 'enabled');
+  assert.deepEqual(await admin.declare(declarations), []);
+  const ask = (key: string) => admin.explain({ accessKeyId: 'app', action: 's3:GetObject', bucket: 'photos', key });
+  assert.equal((await ask('app/k')).isAllowed, true);
+  assert.match((await ask('k')).statements.join(), /does not apply: it is about other resources/);
+  const changed = { keys: [{ id: 'app', secret: 'chosen', policy: 'readonly' }] };
+  assert.deepEqual(await admin.declare(changed), ['the key app']);
+  assert.equal((await ask('k')).isAllowed, true);
+  for (const limits of [{ buckets: ['photos'] }, { policy: 'writeonly', buckets: [] }]) {
+    await assert.rejects(admin.createAccessKey({ user: 'bob', ...limits }), /could never work/);
+  }
+});
