@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
 import { LOG_LEVELS } from 'kontiki';
 import { addTlsOptions, integer, list, pairs, port, repeated } from './arguments.js';
-import { addServerCommand } from './minio-environment.js';
+import { addServerCommand } from './server-command.js';
 import type { StartFlags } from './start-options.js';
 
 const DEFAULT_DIRECTORY = 'objectstore-data';

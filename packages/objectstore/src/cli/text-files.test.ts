@@ -15,11 +15,21 @@ function fileOf(content: string | Buffer, name = 'file'): string {
 
 test('a file is read as editors and shells save it, or refused by name', () => {
   const text = '\ufeff# new\r\nonë # current\r\n\r\ntwo\r\n';
-  for (const bytes of [Buffer.from(text), Buffer.from(text, 'utf16le'), Buffer.from(text, 'utf16le').swap16()]) {
+  for (const bytes of [
+    Buffer.from(text),
+    Buffer.from(text, 'utf16le'),
+    Buffer.from(text, 'utf16le').swap16(),
+  ]) {
     assert.deepEqual(masterKeysIn('keys', readTextFile('keys', fileOf(bytes))), ['onë', 'two']);
   }
-  assert.throws(() => readTextFile('keys', fileOf(Buffer.from('onë', 'latin1'))), /not text in UTF-8/);
-  assert.throws(() => readTextFile('keys', 'the-secret'), (error) => !`${error}`.includes('the-secret'));
+  assert.throws(
+    () => readTextFile('keys', fileOf(Buffer.from('onë', 'latin1'))),
+    /not text in UTF-8/,
+  );
+  assert.throws(
+    () => readTextFile('keys', 'the-secret'),
+    (error) => !`${error}`.includes('the-secret'),
+  );
 });
 
 test('declarations take secrets from files, and their errors quote none', async () => {

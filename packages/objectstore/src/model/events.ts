@@ -1,8 +1,24 @@
 /** What has happened to a key, and the documents that tell of it. */
 import type { NotificationRule } from './namespace.js';
 
+export type EventName =
+  | 'ObjectCreated:Put'
+  | 'ObjectCreated:Post'
+  | 'ObjectCreated:Copy'
+  | 'ObjectCreated:CompleteMultipartUpload'
+  | 'ObjectRemoved:Delete'
+  | 'ObjectRemoved:DeleteMarkerCreated'
+  | 'LifecycleExpiration:Delete'
+  | 'LifecycleExpiration:DeleteMarkerCreated'
+  | 'ObjectTagging:Put'
+  | 'ObjectTagging:Delete'
+  | 'ObjectAcl:Put'
+  // These two are MinIO's.
+  | 'ObjectAccessed:Get'
+  | 'ObjectAccessed:Head';
+
 /** As Amazon names them, without `s3:`. */
-export const EVENT_NAMES = [
+export const EVENT_NAMES: readonly EventName[] = [
   'ObjectCreated:Put',
   'ObjectCreated:Post',
   'ObjectCreated:Copy',
@@ -17,9 +33,7 @@ export const EVENT_NAMES = [
   // These two are MinIO's.
   'ObjectAccessed:Get',
   'ObjectAccessed:Head',
-] as const;
-
-export type EventName = (typeof EVENT_NAMES)[number];
+];
 
 export interface BucketEvent {
   readonly name: EventName;

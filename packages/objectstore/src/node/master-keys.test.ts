@@ -15,13 +15,23 @@ const ROOT = { id: 'root', secret: 'root-secret' };
 async function setUp(t: TestContext) {
   const [directory, ports] = [await mkdtemp(join(tmpdir(), 'kontiki-keys-')), await reservePorts()];
   t.after(() => Promise.all([rm(directory, { recursive: true }), ports.release()]));
-  const common = { directory, port: ports.port, s3: { port: 0 }, accessKey: ROOT, buckets: ['data'] };
+  const common = {
+    directory,
+    port: ports.port,
+    s3: { port: 0 },
+    accessKey: ROOT,
+    buckets: ['data'],
+  };
   return {
     start: (options: Partial<NodeOptions> = {}) => startNode({ ...common, ...options }),
     async isOnDisk(text: string): Promise<boolean> {
       const entries = await readdir(directory, { recursive: true, withFileTypes: true });
-      const files = entries.filter((one) => one.isFile()).map((one) => join(one.parentPath, one.name));
-      return (await Promise.all(files.map((file) => readFile(file)))).some((one) => one.includes(text));
+      const files = entries
+        .filter((one) => one.isFile())
+        .map((one) => join(one.parentPath, one.name));
+      return (await Promise.all(files.map((file) => readFile(file)))).some((one) =>
+        one.includes(text),
+      );
     },
   };
 }
@@ -30,7 +40,10 @@ test('a master key protects objects and secrets, is rotated, and can be given up
   const { start, isOnDisk } = await setUp(t);
   {
     await using node = await start();
-    await assert.rejects(node.client.put('data', 'k', 'a private text', { encrypt: true }), /master-key-file/);
+    await assert.rejects(
+      node.client.put('data', 'k', 'a private text', { encrypt: true }),
+      /master-key-file/,
+    );
     await node.client.put('data', 'plain', 'a public text');
   }
   {
@@ -54,23 +67,34 @@ test('a master key protects objects and secrets, is rotated, and can be given up
   await assert.rejects(node.client.getBytes('data', 'k'), /which this node lacks/);
   assert.equal(`${await node.client.getBytes('data', 'plain')}`, 'a public text');
   assert.equal((await node.client.admin.getAccessKey(ROOT.id)).secret, ROOT.secret);
-  assert.match(JSON.stringify((await node.client.admin.status()).findings), /lacks the store's master key/);
+  assert.match(
+    JSON.stringify((await node.client.admin.status()).findings),
+    /lacks the store's master key/,
+  );
 });
 
 test('declarations are applied, explained, and refused where they could never work', async (t) => {
   const { start } = await setUp(t);
-  const Statement = { Effect: 'Allow', Action: 's3:GetObject', Resource: 'arn:aws:s3:::photos/app/*' };
+  const Statement = {
+    Effect: 'Allow',
+    Action: 's3:GetObject',
+    Resource: 'arn:aws:s3:::photos/app/*',
+  };
   const declarations = {
     policies: { own: { Statement } },
     buckets: [{ name: 'photos', versioning: true, quota: { keys: 5 } }],
     keys: [{ id: 'app', secret: 'chosen', policy: 'own' }],
   };
-  await assert.rejects(start({ declarations: { keys: declarations.keys } }), /the key app: there is no policy own/);
+  await assert.rejects(
+    start({ declarations: { keys: declarations.keys } }),
+    /the key app: there is no policy own/,
+  );
   await using node = await start({ declarations });
   const { admin } = node.client;
   assert.equal((await node.client.getBucket('photos')).versioning, 'enabled');
   assert.deepEqual(await admin.declare(declarations), []);
-  const ask = (key: string) => admin.explain({ accessKeyId: 'app', action: 's3:GetObject', bucket: 'photos', key });
+  const ask = (key: string) =>
+    admin.explain({ accessKeyId: 'app', action: 's3:GetObject', bucket: 'photos', key });
   assert.equal((await ask('app/k')).isAllowed, true);
   assert.match((await ask('k')).statements.join(), /does not apply: it is about other resources/);
   const changed = { keys: [{ id: 'app', secret: 'chosen', policy: 'readonly' }] };

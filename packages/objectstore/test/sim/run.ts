@@ -4,8 +4,8 @@ import type { Observer } from './observer.js';
 import type { Scenario } from './scenario.js';
 import { Tolerance } from './tolerance.js';
 import { History } from './workload/history.js';
-import { Protections } from './workload/protection.js';
 import { Ledger } from './workload/ledger.js';
+import { Protections } from './workload/protection.js';
 import { Machine } from './world/machine.js';
 import type { Volume } from './world/volume.js';
 

@@ -18,29 +18,30 @@ function reads(change: object, values: Record<string, string[]> = {}, key = 'k')
   return decideAccess({ ...request, values: (name) => values[name] }).isAllowed;
 }
 
+const maybe = <T>(one: fc.Arbitrary<T>) => fc.option(one, { nil: undefined });
+const action = fc.constantFrom('GetObject', 'PutObject');
+const rule = fc.record({
+  ...{ isDeny: fc.boolean(), who: fc.constantFrom('*', 'ann', 'bob'), action },
+  ...{
+    prefix: fc.constantFrom('', 'a/', 'c/'),
+    isNotAction: fc.boolean(),
+    isNotResource: fc.boolean(),
+  },
+});
+type Rule = typeof rule extends fc.Arbitrary<infer R> ? R : never;
+const rules = maybe(fc.array(rule, { minLength: 1, maxLength: 3 }));
+const text = (list: Rule[] | undefined, hasPrincipal = false) =>
+  list &&
+  documentOf(
+    ...list.map((one) => ({
+      Effect: one.isDeny ? 'Deny' : 'Allow',
+      ...(hasPrincipal && { Principal: { AWS: one.who } }),
+      [one.isNotAction ? 'NotAction' : 'Action']: `s3:${one.action}`,
+      [one.isNotResource ? 'NotResource' : 'Resource']: `arn:aws:s3:::b/${one.prefix}*`,
+    })),
+  );
+
 test('decisions are those of a simple model', () => {
-  const maybe = <T>(one: fc.Arbitrary<T>) => fc.option(one, { nil: undefined });
-  const action = fc.constantFrom('GetObject', 'PutObject');
-  const rule = fc.record({
-    ...{ isDeny: fc.boolean(), who: fc.constantFrom('*', 'ann', 'bob'), action },
-    ...{
-      prefix: fc.constantFrom('', 'a/', 'c/'),
-      isNotAction: fc.boolean(),
-      isNotResource: fc.boolean(),
-    },
-  });
-  type Rule = typeof rule extends fc.Arbitrary<infer R> ? R : never;
-  const rules = maybe(fc.array(rule, { minLength: 1, maxLength: 3 }));
-  const text = (list: Rule[] | undefined, hasPrincipal = false) =>
-    list &&
-    documentOf(
-      ...list.map((one) => ({
-        Effect: one.isDeny ? 'Deny' : 'Allow',
-        ...(hasPrincipal && { Principal: { AWS: one.who } }),
-        [one.isNotAction ? 'NotAction' : 'Action']: `s3:${one.action}`,
-        [one.isNotResource ? 'NotResource' : 'Resource']: `arn:aws:s3:::b/${one.prefix}*`,
-      })),
-    );
   const world = fc.record({
     ...{ action, key: fc.constantFrom('a/1', 'b/1'), user: maybe(fc.constantFrom('ann', 'bob')) },
     ...{ isAdmin: fc.boolean(), isReadOnly: fc.boolean(), isElsewhere: fc.boolean() },

@@ -45,7 +45,7 @@ const OWNER = allowed("The bucket belongs to this access key's user.");
 const ADMINISTRATOR = allowed("The access key is an administrator's.");
 export const NEEDS_CREDENTIALS = 'This request needs credentials. Sign it with an access key.';
 
-/** The steps are those of spec: S3-70. */
+/** The steps are those of rule S3-70. */
 export function decideAccess(request: AccessRequest): Decision {
   const { principal, action, bucket } = request;
   const { isWrite } = ACTIONS[action];
@@ -127,7 +127,7 @@ function findGrantOfBucket(request: AccessRequest): Decision | undefined {
   const holder = acl?.[0] === 'bucket' ? bucket : object;
   if (!acl || !holder || bucket.objectOwnership === 'BucketOwnerEnforced') return undefined;
   const [of, permission] = acl;
-  // The owner of an object without stored grants has no rights by that (spec: S3-75).
+  // The owner of an object without stored grants has no rights by that (S3-75).
   const isOwner = holder.grants !== undefined && holder.owner === principal?.user;
   if (isOwner && permission.endsWith('_ACP')) return allowed('The object belongs to this user.');
   const grants = aclOf(holder).filter((grant) =>

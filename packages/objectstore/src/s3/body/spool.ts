@@ -94,7 +94,13 @@ export class Spool {
     if (this.#free.push(index) < this.#slots) return;
     const file = this.#file;
     [this.#file, this.#slots, this.#checkedSlots, this.#free.length] = [undefined, 0, 0, 0];
-    const empty = (open: VirtualFile) => open.truncate(0).finally(() => open.close());
+    const empty = async (open: VirtualFile): Promise<void> => {
+      try {
+        await open.truncate(0);
+      } finally {
+        await open.close();
+      }
+    };
     // The next use opens and empties the file anew, and reports what is wrong with it.
     if (file !== undefined) this.#closing = Promise.allSettled([file.then(empty)]);
   }

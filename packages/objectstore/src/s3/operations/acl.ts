@@ -100,7 +100,7 @@ function grantOfXml({ Grantee, Permission }: ValueOf<typeof GRANT>): Grant {
   return grantee(URI === undefined ? 'id' : 'uri', named[1], Permission);
 }
 
-/** `isKept`: even the owner's grant is stored, since it gives that user rights (spec: S3-75). */
+/** `isKept`: even the owner's grant is stored, since it gives that user rights (S3-75). */
 async function toStored(
   call: Call,
   owner: string,

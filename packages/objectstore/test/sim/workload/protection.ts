@@ -1,6 +1,6 @@
 /**
- * Object lock and events (O-32, O-33). The versions are empty, so that they can stay for good without
- * holding space.
+ * Object lock and events (O-32, O-33). The versions are empty, so that they can stay for good
+ * without holding space.
  */
 import type { SimProcess } from 'kontiki/internal/simulator';
 import { S3_VOLUME } from '#src/model/namespace.js';
@@ -61,7 +61,8 @@ function deleteLocked({ run, random, client }: OperationContext): Promise<unknow
   if (version === undefined) return Promise.resolve();
   const { key, versionId, untilMs } = version;
   return run.history.call(client.process.host, [], async () => {
-    if (!(await client.store.delete(REF.bucket, key, { versionId, bypassGovernance: true }))) return;
+    if (!(await client.store.delete(REF.bucket, key, { versionId, bypassGovernance: true })))
+      return;
     run.protections.owed.add(`ObjectRemoved:Delete ${versionId}`);
     const leftMs = untilMs - client.cluster.runtime.clock.wallTimeMs();
     if (leftMs > 1000 * DAY_MS && !isExcused(run)) {

@@ -1,0 +1,51 @@
+/** `server`: MinIO's command line for one node. */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Command } from 'commander';
+import { badArgument } from 'kontiki/cli';
+import { listVariable } from './minio-environment.js';
+import type { StartFlags } from './start-options.js';
+
+function listenerOf(flag: string, text: string): [host: string, port: number] {
+  const [, host, port] = /^\[?([^\]]*?)\]?:(\d{1,5})$/.exec(text) ?? [];
+  if (port !== undefined && Number(port) <= 65_535) return [host || '0.0.0.0', Number(port)];
+  throw badArgument(`${flag}: write :PORT or HOST:PORT, and not ${text}`);
+}
+
+interface ServerFlags extends Pick<StartFlags, 'json' | 'declare' | 'port'> {
+  readonly address: string;
+  readonly consoleAddress?: string;
+}
+
+export function addServerCommand(program: Command, port: (text: string) => number): void {
+  program
+    .command('server')
+    .description("run one node with MinIO's command line; S3 listens on all interfaces")
+    .argument('<directory...>', 'where the node keeps its data')
+    .option('--address <host:port>', 'the interface and port for S3', ':9000')
+    .option('--console-address <host:port>', 'the same for the web console (default: loopback)')
+    .option('--port <port>', "the first of the node's six cluster ports, on loopback", port)
+    .option('--declare <file>', 'create or update the keys, buckets and webhooks of this file')
+    .option('--quiet', 'has no effect')
+    .option('--json', 'print one line of JSON when the node is ready')
+    .action(async ([dir = '', another]: string[], flags: ServerFlags) => {
+      if (another !== undefined || /\{\d+\.\.\.\d+\}|^https?:/.test(dir)) {
+        throw badArgument('`server` takes one directory. For several disks or nodes, use `start`');
+      }
+      if (existsSync(join(dir, '.minio.sys'))) {
+        const next = 'Use an empty directory, and copy the objects with `mc mirror`';
+        throw badArgument(`${dir} holds the data of MinIO, which this store cannot read. ${next}`);
+      }
+      const { address, consoleAddress, ...rest } = flags;
+      const [s3Host, s3Port] = listenerOf('--address', address);
+      const web = consoleAddress && listenerOf('--console-address', consoleAddress);
+      const { runNode } = await import('./run-node.js');
+      const allowedOrigins = listVariable('MINIO_API_CORS_ALLOW_ORIGIN') ?? ['*'];
+      const listeners = {
+        s3Host,
+        s3Port,
+        ...(web && { consoleHost: web[0], consolePort: web[1] }),
+      };
+      await runNode({ ...rest, ...listeners, dir, allowedOrigins, logLevel: 'warn' }, dir);
+    });
+}
