@@ -104,7 +104,12 @@ class Restore {
     await this.#checkDown(addresses, formerIds);
 
     const hasMetadata = request.source === 'member' || backup !== undefined;
-    if (!hasMetadata && !needsIndex) throw noBackup('of the OM and the SCM', disks);
+    if (!hasMetadata && !needsIndex) {
+      if (directory.record?.succession === undefined)
+        throw noBackup('of the OM and the SCM', disks);
+      // An earlier run has restored the block index, which is all that these disks have.
+      return { ...(await this.#plan(known, undefined, undefined)), isDone: true };
+    }
     const om = hasMetadata ? await this.#stageServices(backup, known.cluster.id) : undefined;
     if (needsIndex && index !== undefined) await this.#stageIndex(index, disks);
     const plan = await this.#plan(known, om && { om, backup }, needsIndex ? index : undefined);
