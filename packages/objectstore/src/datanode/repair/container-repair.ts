@@ -144,7 +144,6 @@ export class ContainerRepair {
     environment.files.forgetDirectory(container.directory);
     container.packs.reset();
     await makeDirectory(environment.fs, container.directory);
-    await environment.index.flush();
     container.ready = Promise.resolve();
   }
 

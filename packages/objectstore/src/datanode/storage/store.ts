@@ -8,6 +8,7 @@ import { isInStep } from '../disk/disk-marks.js';
 import { type DiskOwner, type DiskPaths, Disks } from '../disk/disks.js';
 import { isDoubtful, setAside, takeBack } from '../disk/set-aside.js';
 import { codeOf, type Environment, makeDirectory } from '../environment.js';
+import { allFinished } from '../limits.js';
 import { Container, type ContainerListener } from './container.js';
 import { CONTAINERS, type ContainerRow, PIPELINES } from './rows.js';
 
@@ -148,7 +149,7 @@ export class Store {
     const settled = made.catch((error) => this.onWriteError(container, error));
     this.#newDirectories.add(settled);
     void settled.then(() => this.#newDirectories.delete(settled));
-    container.ready = Promise.all([made, index.flush()]).then(() => undefined);
+    container.ready = allFinished([made, index.flush()]);
     // Each writer gets the error.
     container.ready.catch(() => undefined);
     return container;
