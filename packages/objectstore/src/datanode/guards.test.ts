@@ -1,7 +1,7 @@
 /** What the simulator does not show; `test/mutants/exceptions.ts` says why. */
 import { deepEqual, equal } from 'node:assert/strict';
 import { randomBytes, randomUUID } from 'node:crypto';
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { BackupReader, pagesOf } from '../db/backup-file.js';
@@ -142,6 +142,48 @@ test('the order to empty a disk survives a power failure', async () => {
   await node.cutPower()();
   await node.start();
   equal(node.role?.describeDisk(path).isEmptying, true);
+});
+
+const TWO_DISKS = { disks: 2, settings: { diskCheckMs: 20 } };
+
+const holds = (disk: string): boolean => existsSync(`${disk}/containers/1`);
+
+/** Writes and closes container 1. `from` is its disk, and `to` the other. */
+async function movable(cluster: Datanodes) {
+  const node = cluster.node(0);
+  const pipeline = await cluster.pipeline();
+  const block = await cluster.write(pipeline, 1, KIB);
+  await cluster.closeContainer(pipeline, 1);
+  const [from = '', to = ''] = node.disks.toSorted((a, b) => Number(holds(b)) - Number(holds(a)));
+  return { node, block, from, to };
+}
+
+test('a move fsyncs both folders of its rename (O-42)', async () => {
+  await using cluster = await Datanodes.start(1, TWO_DISKS);
+  const { node, from, to } = await movable(cluster);
+  const synced: string[] = [];
+  node.lossy.intercept = (operation, path) => {
+    if (operation === 'sync' && path.startsWith(to) && holds(to)) synced.push(path);
+  };
+  await node.role?.setDiskEmptying(from, true);
+  await until('the move', () => !holds(from));
+  const at = synced.indexOf(`${to}/containers`);
+  deepEqual(synced.slice(at, at + 2), [`${to}/containers`, to]);
+});
+
+test('a container stays in use where it is if the target of its move fails (O-42)', async () => {
+  await using cluster = await Datanodes.start(1, TWO_DISKS);
+  const { node, block, from, to } = await movable(cluster);
+  let failedAt = Number.POSITIVE_INFINITY;
+  node.lossy.intercept = async (_operation, path) => {
+    if (path !== `${to}/containers` || !holds(to)) return;
+    rmSync(`${to}/disk.json`);
+    await until('the failure', () => node.role?.describeDisk(to).failure);
+    failedAt = node.heartbeats.length;
+  };
+  await node.role?.setDiskEmptying(from, true);
+  await until('the end of the move', () => node.heartbeats.length > failedAt + 5);
+  deepEqual(await cluster.read(node, block), cluster.bytesOf(block));
 });
 
 test('the start and the end of a scrub survive a power failure', async () => {

@@ -140,6 +140,16 @@ const EXCEPTIONS: readonly Exception[] = [
     reason: 'It only saves a copy: the same is checked again before anything changes.',
   },
   {
+    mutant: 'sync datanode/disk/container-move.ts moveContainer: fs.syncDirectory(target.path)',
+    reason: 'On the simulated disk, the fsync of one folder makes both halves of a rename durable.',
+    test: ['datanode/guards.test.ts', 'both folders'],
+  },
+  {
+    mutant: 'guard datanode/disk/container-move.ts moveContainer: target.failure',
+    reason: 'The next guard keeps the bytes. The replica would only be missing until a restart.',
+    test: ['datanode/guards.test.ts', 'the target of its move fails'],
+  },
+  {
     mutant: 'rule a tombstone covers',
     reason: 'It needs a restored SCM that deletes a container while a later replica is away.',
     test: ['scm/deletion-guards.test.ts', 'a tombstone covers'],

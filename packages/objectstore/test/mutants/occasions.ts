@@ -34,7 +34,7 @@ const OCCASIONS: readonly Occasion[] = [
     shape: { ...ONE, syncWrites: false, largePercent: 50 },
   },
   {
-    title: /^sync .* takeBack:|^rule an old index/,
+    title: /^sync .* takeBack:/,
     faults: ['restore of all directories', 'restore of all directories'],
     gapMs: 6000,
     shape: ONE,
@@ -72,6 +72,7 @@ const OCCASIONS: readonly Occasion[] = [
     shape: { ...ONE, disks: 2 },
   },
   { title: /^sync .* #placeOn:/, faults: ['failed fsync of a new folder'], shape: ONE },
+  { title: /^rule an old index/, faults: ['restore of a directory'], shape: THREE },
   { title: /^rule the log goes/, faults: ['absent disk'], shape: THREE },
   { title: /^rule a single node believes/, faults: ['clock step'], shape: ONE },
   { title: /^rule (the leader trusts|status does not)/, faults: ['clock step'], shape: THREE },

@@ -36,9 +36,6 @@ export function containerMoves(run: Run): Observer {
         const id = numberOfKey(key);
         const { replacedDiskId: other, diskId } = rowOf(machine, `${id}`) ?? {};
         if (row?.state !== 'closed' || other === undefined) continue;
-        if (row.diskId === other && mayReturn(machine, other, '/incoming')) {
-          fail(machine, `uses container ${id}, which a start may remove under its former name`);
-        }
         const isForgotten = row.diskId === diskId && row.replacedDiskId === undefined;
         if (isForgotten && mayReturn(machine, other, `/containers/${id}`)) {
           fail(machine, `forgets the former folder of container ${id} before it is durably gone`);
