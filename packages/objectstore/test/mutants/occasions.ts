@@ -61,7 +61,11 @@ const OCCASIONS: readonly Occasion[] = [
     shape: ONE,
   },
   { title: /^rule a former member/, faults: ['recovery from one member'], shape: THREE },
-  { title: /^rule a restored index/, faults: ['restore from the disks'], shape: ONE },
+  {
+    title: /^rule a restored index/,
+    faults: ['restore from the disks'],
+    shape: { ...ONE, clients: 6, operations: ['put', 'overwrite', 'delete'] },
+  },
   { title: /^rule each restored/, faults: ['restore from the disks'], shape: THREE },
   { title: /^rule a member runs without/, faults: ['deleted log'], shape: THREE },
   { title: /^rule a repair/, faults: ['restart during a repair'], shape: ONE },
@@ -75,7 +79,12 @@ const OCCASIONS: readonly Occasion[] = [
   { title: /^rule an old index/, faults: ['restore of a directory'], shape: THREE },
   { title: /^rule the log goes/, faults: ['absent disk'], shape: THREE },
   { title: /^rule a single node believes/, faults: ['clock step'], shape: ONE },
-  { title: /^rule (the leader trusts|status does not)/, faults: ['clock step'], shape: THREE },
+  { title: /^rule the leader trusts/, faults: ['clock step'], shape: THREE },
+  {
+    title: /^rule status does not/,
+    faults: ['clock step'],
+    shape: { ...THREE, durationMs: 13_000 },
+  },
   {
     title: /^rule a (read accepts|replica of another)/,
     faults: ['restore with repeated ids'],
@@ -104,5 +113,5 @@ export function scenarioFor(seed: number, occasion: Occasion | undefined): Scena
     seed: seed * 10 + n,
   }));
   const durationMs = FIRST_MS + (faults.length - 1) * gapMs + AFTER_MS;
-  return { ...drawScenario(seed), ...shape, durationMs, startFaults: [], faults };
+  return { ...drawScenario(seed), durationMs, ...shape, startFaults: [], faults };
 }
