@@ -44,6 +44,7 @@ export function nodeSettings(scenario: Scenario): Partial<NodeOptions> {
     scenario;
   const om = {
     openKeyMs: 4000,
+    longLivedOpenKeyMs: 4000,
     leaseMs: 4000,
     deletionGraceMs: 700,
     maintenanceIntervalMs: 500,

@@ -11,6 +11,7 @@ import type { InternalCommands } from '../methods/internal.js';
 import type { OmCounters } from '../metrics.js';
 import type { OmSettings } from '../settings.js';
 import { NEVER_COMMITTED } from '../state/content.js';
+import { RECEIPT_MS } from '../state/allocations.js';
 import { countersOf } from '../state/counters.js';
 import { DEADLINES, FREED, FROZEN, TRUSTED_TIME } from '../state/tables.js';
 
@@ -90,6 +91,22 @@ export async function expireAllocations(work: Maintenance): Promise<void> {
     });
     counters.expiredOpenKeys.increment(openKeys);
   }
+  if (!signal.aborted && work.doubt() === undefined) await expireMisdated(work);
+}
+
+/** Allocations that a clock far ahead has stamped would hold their blocks until its date. */
+async function expireMisdated(work: Maintenance): Promise<void> {
+  const { openKeyMs, longLivedOpenKeyMs, leaseMs, clockJumpMs } = work.settings;
+  const longestMs = Math.max(openKeyMs, longLivedOpenKeyMs, leaseMs, RECEIPT_MS);
+  const beyondMs = Math.ceil(work.now() + longestMs + clockJumpMs);
+  const findMisdated = (reader: Reader) =>
+    countersOf(reader).deadlines === 0
+      ? undefined
+      : reader.scan(DEADLINES, { from: numberKey(beyondMs) }).next();
+  if (!(await work.read(findMisdated)) || work.doubt() !== undefined) return;
+  const budget = work.settings.maintenanceStepRows;
+  const { openKeys } = await work.om.call('expireAllocations', { budget, beyondMs });
+  work.counters.expiredOpenKeys.increment(openKeys);
 }
 
 export async function collectGarbage(work: Maintenance): Promise<void> {

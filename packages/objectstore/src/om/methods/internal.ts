@@ -53,7 +53,7 @@ export interface DueVersion {
 
 export interface InternalCommands {
   /** Ends overdue open keys and leases. */
-  expireAllocations(args: { budget: number }): { openKeys: number };
+  expireAllocations(args: { budget: number; beyondMs?: number }): { openKeys: number };
   collectGarbage(args: { budget: number }): Empty;
   /** Stores a trusted time, by which a later leader can tell that its clock has jumped. */
   noteTime(args: { timeMs: number }): Empty;
@@ -80,8 +80,8 @@ const trusted = <Args>(args: unknown): Args => args as Args;
 export const internalCommands: Commands<InternalCommands> = {
   expireAllocations: {
     parse: trusted,
-    apply: async (tx, { budget }, { timeMs }) => ({
-      openKeys: await expireOverdue(tx, timeMs, budget),
+    apply: async (tx, { budget, beyondMs }, { timeMs, level }) => ({
+      openKeys: await expireOverdue(tx, timeMs, budget, level >= 2 ? beyondMs : undefined),
     }),
   },
   collectGarbage: {

@@ -26,7 +26,7 @@ import {
 } from './tables.js';
 
 /** How long the commit of an open key can be repeated. */
-const RECEIPT_MS = 60 * 60_000;
+export const RECEIPT_MS = 60 * 60_000;
 
 export function createOpenKey(
   tx: Transaction,
@@ -158,14 +158,26 @@ export function discardData(tx: Transaction, { openId, leaseId, blocks }: Writte
   }
 }
 
-/** Ends what is overdue, within about `budget` rows. Returns the number of open keys among it. */
-export async function expireOverdue(tx: Transaction, timeMs: number, budget: number) {
+/**
+ * Ends what is overdue, within about `budget` rows. Returns the number of open keys among it. With
+ * `beyondMs` it ends instead what is due after that time, which only a wrong clock can have set.
+ */
+export async function expireOverdue(
+  tx: Transaction,
+  timeMs: number,
+  budget: number,
+  beyondMs?: number,
+) {
+  const range = beyondMs === undefined ? { to: numberKey(timeMs) } : { from: numberKey(beyondMs) };
   let openKeys = 0;
   let rows = 0;
-  for (const [key, kind] of await tx.scan(DEADLINES, { to: numberKey(timeMs) }).take(budget)) {
+  for (const [key, kind] of await tx.scan(DEADLINES, range).take(budget)) {
     if (rows++ >= budget) break;
     const id = numberOfKey(key, ID_LENGTH);
     if (kind === 'openKey') {
+      // It may be from before the settings were lowered.
+      const validMs = tx.get(OPEN_KEYS, numberKey(id))?.validMs ?? 0;
+      if (beyondMs !== undefined && numberOfKey(key) - validMs <= timeMs) continue;
       rows += closeOpenKey(tx, id);
       openKeys++;
       continue;
