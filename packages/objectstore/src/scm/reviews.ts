@@ -55,7 +55,16 @@ export class Reviews {
 
   /** Some reviews could be done now. */
   get isBehind(): boolean {
-    return this.changed.size > 0 || (!this.isCurrent && !this.#isCollecting);
+    if (this.changed.size > 0) return true;
+    const isDue = this.#isAllDue || (this.#isUnsettledDue && this.#mayRepeat);
+    const hasPass = this.#pass !== undefined || this.#nodes.size + this.#orphans.length > 0;
+    return (isDue || hasPass) && !this.#isCollecting;
+  }
+
+  get #mayRepeat(): boolean {
+    const { nowMs, settings } = this.#view;
+    if (this.unsettled.size <= FEW_UNSETTLED) return true;
+    return nowMs - this.#unsettledAtMs >= settings.heartbeatMs;
   }
 
   /** When the last review of the unsettled containers ended. */
@@ -103,7 +112,7 @@ export class Reviews {
   }
 
   #nextPass(): { kind: 'all' | 'unsettled' | 'node'; ids: Iterator<number> } | undefined {
-    const { containers, nowMs, settings } = this.#view;
+    const { containers } = this.#view;
     this.#isCollecting &&= this.#expectsReports();
     if (this.#isAllDue && !this.#isCollecting) {
       this.#isAllDue = false;
@@ -112,9 +121,7 @@ export class Reviews {
       this.#orphans.length = 0;
       return { kind: 'all', ids: idsOf(containers.values()) };
     }
-    const mayRepeat =
-      this.unsettled.size <= FEW_UNSETTLED || nowMs - this.#unsettledAtMs >= settings.heartbeatMs;
-    if (this.#isUnsettledDue && mayRepeat) {
+    if (this.#isUnsettledDue && this.#mayRepeat) {
       this.#isUnsettledDue = false;
       return { kind: 'unsettled', ids: idsOf(this.unsettled.values()) };
     }
