@@ -10,8 +10,8 @@ import { sleep } from '../../rpc/time.js';
 import type { InternalCommands } from '../methods/internal.js';
 import type { OmCounters } from '../metrics.js';
 import type { OmSettings } from '../settings.js';
-import { NEVER_COMMITTED } from '../state/content.js';
 import { RECEIPT_MS } from '../state/allocations.js';
+import { NEVER_COMMITTED } from '../state/content.js';
 import { countersOf } from '../state/counters.js';
 import { DEADLINES, FREED, FROZEN, TRUSTED_TIME } from '../state/tables.js';
 
