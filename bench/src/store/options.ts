@@ -8,11 +8,12 @@ export const STORE_BENCHMARKS = {
   s3: 'object store: seven S3 workloads, beside SeaweedFS and Garage',
   node: 'object store: start-up time, and memory when idle and under load',
   million: 'object store: memory, restart and listing with a million keys',
+  slow: 'object store: one node with 5,000 slow downloads and uploads',
 } as const;
 export type BenchmarkName = keyof typeof STORE_BENCHMARKS;
 
 export const STORE_HELP = `
-Options of upload, dfsio, keys, s3, node and million (name several to run them together):
+Options of upload, dfsio, keys, s3, node, million and slow (name several to run them together):
   --only NAMES        of kontiki, ozone, seaweedfs and garage, separated by commas (all)
   --size SIZE         of the file of upload (1GB), and of the multipart object of s3 (512MiB)
   --files N           dfsio: files, all in parallel (8)

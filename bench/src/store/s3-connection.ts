@@ -72,7 +72,7 @@ export class S3Connection implements Disposable {
       };
       this.#pending = { take, reject };
       socket.cork();
-      socket.write(this.#headOf(request), 'latin1');
+      socket.write(this.headOf(request), 'latin1');
       if (request.body !== undefined) socket.write(request.body);
       socket.uncork();
     });
@@ -103,7 +103,8 @@ export class S3Connection implements Disposable {
     return socket.on('error', fail).on('close', () => fail(new Error('the connection closed')));
   }
 
-  #headOf({ method, path, query = {}, range, body }: S3Request): string {
+  /** The signed request line and headers. */
+  headOf({ method, path, query = {}, range, body }: S3Request): string {
     const { port, id, secret } = this.#endpoint;
     const time = new Date().toISOString().replace(/[-:]|\.\d+/g, '');
     const scope = `${time.slice(0, 8)}/${REGION}/s3/aws4_request`;

@@ -10,6 +10,7 @@ import { perSecond, runLoop } from './loop.js';
 import { figure, median, printTable, quotient, step, verdict } from './markdown.js';
 import { metered, usageOf } from './meter.js';
 import type { StoreOptions } from './options.js';
+import type { S3Endpoint } from './s3-connection.js';
 import { BUCKET, keyOf, PARTS_IN_FLIGHT, S3Load } from './s3-load.js';
 import { diskUse, inDirectory, requireFreeSpace } from './workspace.js';
 
@@ -19,11 +20,12 @@ const EMBEDDED_START = fileURLToPath(new URL('./embedded-start.js', import.meta.
 
 interface SingleNode {
   readonly node: NodeProcess;
+  readonly endpoint: S3Endpoint;
   readonly load: S3Load;
   readonly startSeconds: number;
 }
 
-function withNode<T>(options: StoreOptions, action: (one: SingleNode) => Promise<T>): Promise<T> {
+export function withNode<T>(options: StoreOptions, action: (one: SingleNode) => Promise<T>): Promise<T> {
   return inDirectory(options.directory, async (parentDirectory) => {
     const args = [`--bucket=${BUCKET}`, ...options.settings.map((one) => `--set=${one}`)];
     const started = performance.now();
@@ -31,7 +33,8 @@ function withNode<T>(options: StoreOptions, action: (one: SingleNode) => Promise
     const startSeconds = (performance.now() - started) / 1000;
     const [node] = cluster.nodes;
     if (node === undefined) throw new Error('the cluster has no node');
-    return await action({ node, load: new S3Load(s3EndpointOf(cluster)), startSeconds });
+    const endpoint = s3EndpointOf(cluster);
+    return await action({ node, endpoint, load: new S3Load(endpoint), startSeconds });
   });
 }
 

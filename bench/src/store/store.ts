@@ -8,6 +8,7 @@ import { OZONE_PROGRAMS } from './ozone-cluster.js';
 import { runS3 } from './s3.js';
 import { installS3Servers } from './s3-servers.js';
 import { runMillion, runNode } from './single-node.js';
+import { runSlowClients } from './slow-clients.js';
 import { runTransfers } from './transfers.js';
 import { isInNamespace, runInNamespace } from './workspace.js';
 
@@ -39,6 +40,7 @@ export async function runStoreBenchmarks(args: readonly string[]): Promise<boole
   if (runs('s3')) await runS3(options, failures);
   if (runs('node')) await failures.attempt('node', () => runNode(options));
   if (runs('million')) await failures.attempt('million', () => runMillion(options));
+  if (runs('slow')) await failures.attempt('slow', () => runSlowClients(options));
   for (const message of failures.messages) console.log(`\nFailed: ${message}`);
   step('done');
   return failures.messages.length === 0;

@@ -116,7 +116,6 @@ export class NodeLog implements Logger {
   }
 
   #write(level: LogLevel, message: string, fields?: Fields): void {
-    if (!this.#output.isEnabled(level)) return;
     const named = message.replace(
       MEMBER,
       (whole, id: string) => this.names?.addressOf(id) ?? whole,

@@ -29,6 +29,8 @@ export interface OmContext extends ServiceContext {
   readonly masterKeys?: readonly MasterKey[] | undefined;
   /** The store begins to use the master key only when something is to be encrypted. */
   readonly isMasterKeyOnDemand?: boolean | undefined;
+  /** The operator has given up the store's master key, so another may take its place. */
+  readonly isMasterKeyLost?: boolean | undefined;
   /** Without it, the events of webhooks wait. */
   readonly postJson?: PostJson | undefined;
 }

@@ -10,6 +10,8 @@ export interface KeyRotationDependencies {
   readonly keyring: Keyring;
   /** The store begins to use the master key only when something is to be encrypted. */
   readonly isOnDemand: boolean;
+  /** A new master key may follow one that this member lacks. */
+  readonly isLost: boolean;
   members(): readonly NodeRef[];
   masterKeyIdsOf(member: NodeRef): Promise<readonly string[]>;
 }
@@ -49,9 +51,14 @@ export class KeyRotation {
   }
 
   async #rotate(): Promise<void> {
-    const { keyring, members, masterKeyIdsOf } = this.#deps;
+    const { keyring, isLost, members, masterKeyIdsOf } = this.#deps;
     const [first] = keyring.ids;
     if (first === undefined) throw new StoreError('NotSupported', NO_MASTER_KEY);
+    const used = this.#work.read(storeKeysOf).at(-1)?.masterKeyId;
+    if (used !== undefined && !keyring.ids.includes(used) && !isLost) {
+      const message = `the OM's leader lacks the store's master key ${used}: start it with that key`;
+      throw new StoreError('NotSupported', message, { details: { hasOtherKey: true } });
+    }
     for (const member of members()) {
       const problem = await masterKeyIdsOf(member).then(
         ([id]) => (id === first ? undefined : `has ${id ? 'another' : 'none'}`),

@@ -28,6 +28,7 @@ export interface OmLeaderDependencies {
   readonly context: ServiceContext & {
     readonly scm: ScmClient;
     readonly isMasterKeyOnDemand?: boolean | undefined;
+    readonly isMasterKeyLost?: boolean | undefined;
     readonly postJson?: PostJson | undefined;
   };
   readonly service: ReplicatedService<OmCommands & InternalCommands, OmQueries>;
@@ -67,6 +68,7 @@ export class OmLeader {
     this.keys = new KeyRotation(this.#work, {
       keyring,
       isOnDemand: context.isMasterKeyOnDemand ?? false,
+      isLost: context.isMasterKeyLost ?? false,
       members: () => service.members,
       masterKeyIdsOf: (member) => this.#masterKeyIdsOf(member),
     });
