@@ -25,7 +25,10 @@ interface SingleNode {
   readonly startSeconds: number;
 }
 
-export function withNode<T>(options: StoreOptions, action: (one: SingleNode) => Promise<T>): Promise<T> {
+export function withNode<T>(
+  options: StoreOptions,
+  action: (one: SingleNode) => Promise<T>,
+): Promise<T> {
   return inDirectory(options.directory, async (parentDirectory) => {
     const args = [`--bucket=${BUCKET}`, ...options.settings.map((one) => `--set=${one}`)];
     const started = performance.now();

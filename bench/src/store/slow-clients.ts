@@ -95,7 +95,11 @@ export async function runSlowClients(options: StoreOptions): Promise<void> {
       ['node', 'measured', 'target', 'met'],
       [
         ['peak memory, MB', figure(peak), ...verdict(peak, 'at most', 500)],
-        ['refused or cut off', `${clients.failed.size}`, ...verdict(clients.failed.size, 'at most', 0)],
+        [
+          'refused or cut off',
+          `${clients.failed.size}`,
+          ...verdict(clients.failed.size, 'at most', 0),
+        ],
       ],
     );
   });

@@ -1,4 +1,5 @@
-import { type Loan, loanOf } from 'kontiki';
+import type { Loan } from 'kontiki';
+import { loanOf } from 'kontiki/internal';
 
 const SMALL_CHUNK_BYTES = 16 * 1024;
 const MAX_SMALL_CHUNKS = 64;

@@ -1,6 +1,6 @@
 /** Encrypts and decrypts the bytes of objects, in the segments of `model/segments.ts`. */
 import { type CipherGCM, createCipheriv } from 'node:crypto';
-import { loanOf } from 'kontiki';
+import { loanOf } from 'kontiki/internal';
 import { StoreError } from '../model/errors.js';
 import { CIPHER, KEY_BYTES, openSealed, type Random } from '../model/sealing.js';
 import { NONCE_BYTES, SEGMENT_BYTES, segmentsOf, storedRangeOf } from '../model/segments.js';

@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream';
-import { loanOf, NULL_LOGGER, nodeRuntime, RaftProperties } from 'kontiki';
+import { NULL_LOGGER, nodeRuntime, RaftProperties } from 'kontiki';
+import { loanOf } from 'kontiki/internal';
 import { DEFAULT_PORT } from '../model/address.js';
 import { fromErrorRecord, isStoreError, StoreError } from '../model/errors.js';
 import type { BucketEvent } from '../model/events.js';

@@ -1,7 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import {
   isCorruption,
-  MessagePool,
   type MetricRegistry,
   RaftLogIOException,
   RaftServer,
@@ -10,6 +9,7 @@ import {
   type TlsOptions,
   type VirtualFileSystem,
 } from 'kontiki';
+import { MessagePool } from 'kontiki/internal';
 import { Database } from '../db/database.js';
 import { type EngineChoice, storageOf } from '../db/storage.js';
 import { PORT_OFFSETS, parseAddress } from '../model/address.js';

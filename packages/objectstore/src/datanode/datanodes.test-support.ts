@@ -13,14 +13,8 @@ import {
 } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
-import {
-  type Logger,
-  loanOf,
-  nodeRuntime,
-  RaftGroupId,
-  RaftProperties,
-  type TlsOptions,
-} from 'kontiki';
+import { type Logger, nodeRuntime, RaftGroupId, RaftProperties, type TlsOptions } from 'kontiki';
+import { loanOf } from 'kontiki/internal';
 import { eventually } from 'kontiki/testing';
 import { PORTS_PER_NODE } from '../model/address.js';
 import type { BlockRef, NodeRef, Pipeline } from '../model/blocks.js';

@@ -1,5 +1,6 @@
 import { dirname } from 'node:path';
-import type { Logger, MessagePool, Runtime, VirtualFileSystem } from 'kontiki';
+import type { Logger, Runtime, VirtualFileSystem } from 'kontiki';
+import type { MessagePool } from 'kontiki/internal';
 import type { Database } from '../db/database.js';
 import type { StoreFileSystem } from '../rpc/file-system.js';
 import type { OpenFiles } from './disk/open-files.js';

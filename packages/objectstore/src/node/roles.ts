@@ -65,7 +65,14 @@ export async function startOmRole(environment: RoleEnvironment): Promise<Service
   const { fileSystem, postJson } = environment.platform;
   const keys = await masterKeysOf(fileSystem, environment.directory, options);
   return await startService('om', environment, (context) =>
-    startOm({ ...context, ...keys, isMasterKeyLost: options.masterKeyLost, scm: client.scm, settings, postJson }),
+    startOm({
+      ...context,
+      ...keys,
+      isMasterKeyLost: options.masterKeyLost,
+      scm: client.scm,
+      settings,
+      postJson,
+    }),
   );
 }
 

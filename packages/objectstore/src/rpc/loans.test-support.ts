@@ -1,5 +1,5 @@
 import type { TestContext } from 'node:test';
-import { MessagePool } from 'kontiki';
+import { MessagePool } from 'kontiki/internal';
 
 /** Overwrites every lent buffer when it is given back, so that any later use of it shows. */
 export function overwriteReturnedBuffers(t: TestContext): { count: number } {

@@ -9,7 +9,7 @@
  * 3. The row names the target as its disk, and the source as `replacedDiskId`. A start finds an
  *    intact replica on the target, and so removes the folder on the source.
  */
-import { loanOf } from 'kontiki';
+import { loanOf } from 'kontiki/internal';
 import { StoreError } from '../../model/errors.js';
 import { type Environment, makeDirectory } from '../environment.js';
 import type { Throttle } from '../limits.js';

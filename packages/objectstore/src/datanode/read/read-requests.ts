@@ -1,4 +1,4 @@
-import { loanOf } from 'kontiki';
+import { loanOf } from 'kontiki/internal';
 import { MAX_BLOCK_BYTES, SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { type Chunk, chunkOf, digestOf } from '../../model/checksums.js';
 import { isStoreError, messageOf, type Reason, StoreError } from '../../model/errors.js';

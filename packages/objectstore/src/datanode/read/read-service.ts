@@ -1,4 +1,5 @@
-import { type Loan, loanOf, type ServerStream, StatusCode, type StreamListener } from 'kontiki';
+import { type Loan, type ServerStream, StatusCode, type StreamListener } from 'kontiki';
+import { loanOf } from 'kontiki/internal';
 import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { messageOf } from '../../model/errors.js';
 import { decodeRequest } from '../../proto/datanode-request.js';

@@ -1,5 +1,5 @@
 /** Reads and verifies every block: each container once per interval, and all of them on demand. */
-import { loanOf } from 'kontiki';
+import { loanOf } from 'kontiki/internal';
 import { isStoreError } from '../../model/errors.js';
 import type { ScrubStatus } from '../../rpc/node-api.js';
 import type { Environment } from '../environment.js';

@@ -1,4 +1,4 @@
-import { loanOf } from 'kontiki';
+import { loanOf } from 'kontiki/internal';
 import { type Chunk, sameChunk, sliceChunk } from '../../model/checksums.js';
 import { StoreError } from '../../model/errors.js';
 import { nameOf } from '../../rpc/datanode/reads.js';

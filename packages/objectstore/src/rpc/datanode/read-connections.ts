@@ -1,12 +1,12 @@
-import {
-  type ClientStream,
-  MessagePool,
-  type RpcChannel,
-  type RpcTransport,
-  type StreamListener,
-  type TlsOptions,
-  type TransportLimits,
+import type {
+  ClientStream,
+  RpcChannel,
+  RpcTransport,
+  StreamListener,
+  TlsOptions,
+  TransportLimits,
 } from 'kontiki';
+import { MessagePool } from 'kontiki/internal';
 import { addressOf } from '../../model/address.js';
 import type { NodeRef } from '../../model/blocks.js';
 import { messageOf, type Reason, StoreError } from '../../model/errors.js';

@@ -3,7 +3,7 @@
  * does not, or for which no transfer is free, gets piece after piece, and holds only a slice while
  * it waits.
  */
-import { loanOf } from 'kontiki';
+import { loanOf } from 'kontiki/internal';
 import type { ReadRange } from '../../client/encryption.js';
 import { StoreError } from '../../model/errors.js';
 import { type Call, TINY_BODY_BYTES } from '../call.js';

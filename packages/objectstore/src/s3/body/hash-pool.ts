@@ -1,6 +1,7 @@
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
-import { loanOf, MessagePool, type Timer, type Timers } from 'kontiki';
+import type { Timer, Timers } from 'kontiki';
+import { loanOf, MessagePool } from 'kontiki/internal';
 import { StoreError } from '../../model/errors.js';
 import { asBuffer } from '../../proto/wire.js';
 import type { S3Settings } from '../settings.js';

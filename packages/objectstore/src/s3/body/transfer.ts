@@ -1,6 +1,6 @@
 /** Moves payloads into the store and into memory, verifying them on the way. */
 import { createHmac } from 'node:crypto';
-import { loanOf } from 'kontiki';
+import { loanOf } from 'kontiki/internal';
 import type { ByteSource, WriteDataOptions } from '../../client/data-access.js';
 import { encrypt } from '../../client/encryption.js';
 import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
