@@ -116,6 +116,7 @@ export class NodeLog implements Logger {
   }
 
   #write(level: LogLevel, message: string, fields?: Fields): void {
+    if (level !== 'warn' && level !== 'error' && !this.#output.isEnabled(level)) return;
     const named = message.replace(
       MEMBER,
       (whole, id: string) => this.names?.addressOf(id) ?? whole,

@@ -9,6 +9,8 @@ test('an idle cluster costs no review, and a dead node some for each of its repl
   assert.equal(idle.reviews, 0);
   assert.ok(deadNode.copies >= 300 && deadNode.copies < 320, `${deadNode.copies} copies`);
   assert.ok(deadNode.reviews < 20 * 300, `${deadNode.reviews} for a dead node`);
-  const { reviews } = measureScale(120, 300, 5000).deadNode;
-  assert.ok(reviews < 1.5 * deadNode.reviews, `${reviews} among three times the nodes`);
+  // More nodes have more open containers, but a review of those at rest would add one each.
+  const larger = measureScale(80, 300, 5000);
+  const added = (larger.deadNode.reviews - deadNode.reviews) / (larger.containers - containers);
+  assert.ok(added < 0.5, `${added} reviews for each further container`);
 });

@@ -56,7 +56,7 @@ export class KeyRotation {
     if (first === undefined) throw new StoreError('NotSupported', NO_MASTER_KEY);
     const used = this.#work.read(storeKeysOf).at(-1)?.masterKeyId;
     if (used !== undefined && !keyring.ids.includes(used) && !isLost) {
-      const message = `the OM's leader lacks the store's master key ${used}: start it with that key`;
+      const message = `the OM's leader lacks the master key ${used}: start it with that key`;
       throw new StoreError('NotSupported', message, { details: { hasOtherKey: true } });
     }
     for (const member of members()) {
