@@ -5,6 +5,15 @@
  */
 export type { Finding, Permissions } from './api/common.js';
 export type {
+  BalancerStatus,
+  LossStatus,
+  MemberStatus,
+  Membership,
+  ScrubStatus,
+  StoreOperation,
+  WebhookStatus,
+} from './api/operations.js';
+export type {
   AccessKeySummary,
   BucketSummary,
   ContainerStatus,

@@ -16,6 +16,7 @@ import { BucketsPage } from './store/buckets.js';
 import { KeysPage } from './store/keys.js';
 import { NodesPage } from './store/nodes.js';
 import { ObjectPage } from './store/object.js';
+import { OperationsPage } from './store/operations.js';
 import { OverviewPage } from './store/overview.js';
 import { UploadTray } from './store/uploads.js';
 
@@ -40,6 +41,12 @@ const SECTIONS: Record<ConsoleInfo['kind'], readonly Section[]> = {
       pages: { buckets: BucketsPage, browse: BrowserPage, object: ObjectPage },
     },
     { label: 'Nodes', icon: 'server', needs: 'viewCluster', pages: { nodes: NodesPage } },
+    {
+      label: 'Operations',
+      icon: 'sliders',
+      needs: 'viewCluster',
+      pages: { operations: OperationsPage },
+    },
     { label: 'Access keys', icon: 'key', needs: 'manageKeys', pages: { keys: KeysPage } },
   ],
 };

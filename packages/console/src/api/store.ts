@@ -1,4 +1,11 @@
 import type { Finding } from './common.js';
+import type {
+  BalancerStatus,
+  LossStatus,
+  MemberStatus,
+  ScrubStatus,
+  WebhookStatus,
+} from './operations.js';
 
 /** `silent`: heartbeats are missing, but the node is not yet considered stale. */
 export type NodeHealth = 'healthy' | 'silent' | 'stale' | 'dead';
@@ -10,6 +17,10 @@ export interface DiskStatus {
   /** What the store may still use. */
   readonly freeBytes: number;
   readonly failure: string | null;
+  /** Its containers are moved to the node's other disks. */
+  readonly isEmptying?: boolean;
+  /** Of a disk that is being emptied. */
+  readonly containersLeft?: number;
 }
 
 export interface DatanodeStatus {
@@ -23,6 +34,11 @@ export interface DatanodeStatus {
   /** Totals since the node's start, as of its last heartbeat. */
   readonly bytesWritten: number;
   readonly bytesRead: number;
+  readonly zone?: string;
+  /** When its maintenance ends, if it is in maintenance. */
+  readonly maintenanceUntilMs?: number;
+  /** Absent if the node does not reply. */
+  readonly scrub?: ScrubStatus;
 }
 
 /** Nodes are named by their addresses. */
@@ -68,6 +84,7 @@ export interface StorageStatus {
   /** The first of the containers that are not healthy. */
   readonly unhealthy: readonly ContainerStatus[];
   readonly repairs: readonly RepairStatus[];
+  readonly balancer?: BalancerStatus;
 }
 
 /** A part is null if its service does not reply; `findings` then says why. */
@@ -82,6 +99,14 @@ export interface StoreStatus {
   readonly om: GroupPlacement | null;
   readonly scm: GroupPlacement | null;
   readonly storage: StorageStatus | null;
+  readonly members?: readonly MemberStatus[];
+  /** The loss of any one node, and that of each zone. Absent while that is unknown. */
+  readonly losses?: readonly LossStatus[];
+  /** Whether deletion and expiry are stopped. Absent while that is unknown. */
+  readonly isFrozen?: boolean;
+  /** When the latest backup of the metadata on the disks of a running node was made. */
+  readonly backupMs?: number;
+  readonly webhooks?: readonly WebhookStatus[];
 }
 
 /** Bytes a second over all datanodes, so that a write counts once for each replica. */

@@ -1,19 +1,15 @@
 import * as v from 'valibot';
-import type { StoreReport } from '../api/store.js';
-import { ConsoleError } from '../errors.js';
 import type { StoreConsoleOptions } from '../options.js';
 import { App, type Backend } from '../server/app.js';
-import { type Call, confirm, count, name } from '../server/call.js';
+import { type Call, count, name } from '../server/call.js';
 import type { RequestHandler } from '../server/listen.js';
+import { clusterRoutes } from './cluster-routes.js';
 import { LOOKUP_TIMEOUT_MS, requirePermission, StoreSession } from './session.js';
 import type { StoreAccount } from './source.js';
-import { Throughput } from './throughput.js';
 import { Transfers } from './transfers.js';
 
 type Routes = Backend<StoreSession>['routes'];
 
-/** Browsers that ask within this time share one status. */
-const STATUS_REUSE_MS = 500;
 const MAX_SHARE_SECONDS = 7 * 86_400;
 
 const flag = v.optional(v.boolean(), false);
@@ -39,11 +35,6 @@ const NEW_KEY = v.strictObject({
   isAdmin: flag,
   isReadOnly: flag,
   buckets: v.optional(v.nullable(v.pipe(v.array(name), v.minLength(1))), null),
-});
-const NODE_ACTION = v.strictObject({
-  node: name,
-  action: v.picklist(['decommission', 'recommission', 'remove']),
-  confirm,
 });
 
 const withAccount =
@@ -89,39 +80,6 @@ const KEY_ROUTES: Routes = {
     requirePermission(account, 'manageKeys').revokeAccessKey(call.query({ id: name }).id),
   ),
 };
-
-function clusterRoutes({ allowChanges, logger }: StoreConsoleOptions): Routes {
-  const throughput = new Throughput();
-  let shared: { untilMs: number; report?: Promise<StoreReport> } = { untilMs: 0 };
-  const read = async (account: StoreAccount, entry: typeof shared): Promise<StoreReport> => {
-    try {
-      const status = await account.status();
-      return { ...status, throughput: throughput.add(status.storage?.nodes, Date.now()) };
-    } finally {
-      entry.untilMs = performance.now() + STATUS_REUSE_MS;
-    }
-  };
-  return {
-    'GET /api/store/status': async (_call, session) => {
-      const account = requirePermission(await session.lastKnownAccount(), 'viewCluster');
-      if (shared.untilMs <= performance.now()) shared = { untilMs: Number.POSITIVE_INFINITY };
-      shared.report ??= read(account, shared);
-      return await shared.report;
-    },
-    'POST /api/store/actions': async (call, session) => {
-      requirePermission(await session.account(), 'changeCluster');
-      if (allowChanges !== true) {
-        const next = 'Start the node with --console-allow-changes.';
-        throw new ConsoleError('Forbidden', `This console may not change the cluster. ${next}`);
-      }
-      const { node, action } = await call.json(NODE_ACTION);
-      // The key may have been revoked while the body was on its way.
-      const account = requirePermission(await session.account(), 'changeCluster');
-      await account.changeNode(node, action);
-      logger?.log('info', `console: ${action} of node ${node} by ${account.user}`);
-    },
-  };
-}
 
 export function storeApp(options: StoreConsoleOptions): RequestHandler {
   const { store } = options;

@@ -1,5 +1,6 @@
 /** What an object store gives the console. Its refusals are ConsoleErrors. */
 import type { Permissions } from '../api/common.js';
+import type { StoreOperation } from '../api/operations.js';
 import type {
   AccessKeySummary,
   BucketSummary,
@@ -64,6 +65,8 @@ export interface StoreAccount {
   /** Resolves within seconds, also without a majority. */
   status(): Promise<StoreStatus>;
   changeNode(nodeId: string, action: NodeAction): Promise<void>;
+  /** Resolves to a sentence that says what happened. */
+  operate?(operation: StoreOperation): Promise<string>;
 
   listBuckets(prefix: string, cursor: string | undefined): Promise<Page<BucketSummary>>;
   createBucket(name: string, isVersioned: boolean): Promise<void>;

@@ -185,6 +185,12 @@ export const Search = (props: { label: string; value: string; onInput(value: str
   </label>
 );
 
+export const Button = (props: { label: string; isQuiet?: boolean; onClick(): void }) => (
+  <button type="button" class={props.isQuiet ? 'quiet' : ''} onClick={() => props.onClick()}>
+    {props.label}
+  </button>
+);
+
 export const IconButton = (props: { icon: IconName; label: string; onClick(): void }) => (
   <button
     type="button"

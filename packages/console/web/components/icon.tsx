@@ -16,6 +16,7 @@ const PATHS = {
   check: 'M12 3a9 9 0 1 0 0 18 9 9 0 0 0 0-18M8 12l3 3 5-6',
   alert: 'M12 4 3 20h18zM12 10v4M12 17h.01',
   search: 'M11 4a7 7 0 1 0 0 14 7 7 0 0 0 0-14M16 16l4 4',
+  sliders: 'M4 7h9M17 7h3M4 17h3M11 17h9M13 4h4v6h-4zM7 14h4v6H7z',
   leave: 'M10 4H5v16h5M10 12h10M16 8l4 4-4 4',
 };
 

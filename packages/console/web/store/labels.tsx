@@ -28,11 +28,16 @@ const REPLICA = {
   corrupt: 'error',
 } as const;
 
-export const NodeState = ({ node: { health, service } }: { node: DatanodeStatus }) => (
+export const NodeState = ({
+  node: { health, service, maintenanceUntilMs },
+}: {
+  node: DatanodeStatus;
+}) => (
   <span class="chips">
     {(health !== 'healthy' || service === 'inService') && (
       <Badge tone={NODE[health][0]}>{NODE[health][1]}</Badge>
     )}
+    {maintenanceUntilMs !== undefined && <Badge tone="accent">Maintenance</Badge>}
     {service === 'decommissioning' && <Badge tone="warning">Decommissioning</Badge>}
     {service === 'decommissioned' && <Badge>Decommissioned</Badge>}
   </span>

@@ -3,6 +3,7 @@ import { request, useResource } from '../api.js';
 import {
   Badge,
   Bar,
+  Button,
   Card,
   Empty,
   Findings,
@@ -12,9 +13,11 @@ import {
   Table,
 } from '../components/basics.js';
 import { dialog } from '../components/dialog.js';
-import { bytes, capitalized, count, duration, plural, visible } from '../format.js';
+import { bytes, capitalized, count, date, duration, plural, visible } from '../format.js';
 import type { PageProps } from '../router.js';
 import { Members, NodeState } from './labels.js';
+import { MemberTable } from './members.js';
+import { emptyDisk, keepDisk, pause, resume } from './operate.js';
 
 const EFFECTS: Record<NodeAction, readonly [question: string, result: string]> = {
   decommission: [
@@ -56,6 +59,7 @@ export function NodesPage({ permissions }: PageProps) {
                 <Datanode key={node.id} node={node} canChange={permissions.changeCluster} />
               ))}
             </div>
+            {report.members?.length ? <MemberTable members={report.members} /> : null}
             <Services report={report} />
             <Pipelines report={report} />
           </>
@@ -66,7 +70,8 @@ export function NodesPage({ permissions }: PageProps) {
 }
 
 function Datanode({ node, canChange }: { node: DatanodeStatus; canChange: boolean }) {
-  const { address, health, service, heartbeatAgoMs, containers, disks } = node;
+  const { address, health, service, heartbeatAgoMs, containers, disks, zone, maintenanceUntilMs } =
+    node;
   const actions: NodeAction[] = [service === 'inService' ? 'decommission' : 'recommission'];
   if (service === 'decommissioned' || health === 'stale' || health === 'dead')
     actions.push('remove');
@@ -79,10 +84,24 @@ function Datanode({ node, canChange }: { node: DatanodeStatus; canChange: boolea
       <div class="body">
         <p class="detail">
           {health === 'healthy' ? plural(containers, 'container') : capitalized(heartbeat)}
+          {zone !== undefined && <Name text={`, in the zone ${zone}`} />}
         </p>
-        {health === 'healthy' && disks.map((disk) => <Disk key={disk.path} disk={disk} />)}
+        {maintenanceUntilMs !== undefined && <p>In maintenance until {date(maintenanceUntilMs)}</p>}
+        {health === 'healthy' &&
+          disks.map((disk) => (
+            <Disk key={disk.path} node={node} disk={disk} canChange={canChange} />
+          ))}
         {canChange && (
           <div class="actions">
+            {service === 'inService' && (
+              <Button
+                label={maintenanceUntilMs === undefined ? 'Maintenance' : 'Set a new end'}
+                onClick={() => pause(node)}
+              />
+            )}
+            {maintenanceUntilMs !== undefined && (
+              <Button label="End maintenance" onClick={() => resume(node)} />
+            )}
             {actions.map((action) => (
               <button key={action} type="button" onClick={() => change(node, action)}>
                 {capitalized(action)}
@@ -95,29 +114,42 @@ function Datanode({ node, canChange }: { node: DatanodeStatus; canChange: boolea
   );
 }
 
-const Disk = ({
-  disk: { path, usedBytes, freeBytes, capacityBytes, failure },
-}: {
-  disk: DiskStatus;
-}) => (
-  <div class="disk">
-    <p class="mono">
-      <Name text={path} />
-    </p>
-    {failure === null ? (
-      <>
-        <Bar label="Space used" value={usedBytes} max={usedBytes + freeBytes} />
-        <p class="detail">
-          {bytes(usedBytes)} used, {bytes(freeBytes)} free of {bytes(capacityBytes)}
-        </p>
-      </>
-    ) : (
-      <p class="problem">
-        Failed: <Name text={failure} />
+function Disk(props: { node: DatanodeStatus; disk: DiskStatus; canChange: boolean }) {
+  const { node, disk, canChange } = props;
+  const { path, usedBytes, freeBytes, capacityBytes, failure, isEmptying, containersLeft } = disk;
+  const hasOther = node.disks.some((one) => one !== disk && !one.failure && !one.isEmptying);
+  const left = containersLeft === undefined ? '' : `, ${plural(containersLeft, 'container')} left`;
+  return (
+    <div class="disk">
+      <p class="mono">
+        <Name text={path} />
       </p>
-    )}
-  </div>
-);
+      {failure === null ? (
+        <>
+          <Bar label="Space used" value={usedBytes} max={usedBytes + freeBytes} />
+          <div class="chips spread">
+            <p class="detail">
+              {bytes(usedBytes)} used, {bytes(freeBytes)} free of {bytes(capacityBytes)}
+            </p>
+            {isEmptying && (
+              <Badge tone="warning">{containersLeft === 0 ? 'Emptied' : `Emptying${left}`}</Badge>
+            )}
+            {canChange && isEmptying && (
+              <Button label="Use again" isQuiet onClick={() => keepDisk(node, disk)} />
+            )}
+            {canChange && !isEmptying && hasOther && (
+              <Button label="Empty disk" isQuiet onClick={() => emptyDisk(node, disk)} />
+            )}
+          </div>
+        </>
+      ) : (
+        <p class="problem">
+          Failed: <Name text={failure} />
+        </p>
+      )}
+    </div>
+  );
+}
 
 function Services({ report: { om, scm, storage } }: { report: StoreReport }) {
   const services = [

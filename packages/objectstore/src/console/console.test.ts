@@ -8,40 +8,16 @@ import type { ObjectListing } from 'kontiki-console';
 import type { AccessKeyOptions } from '../client/admin.js';
 import { type EmbeddedStore, startObjectStore } from '../node/embedded.js';
 import { HttpClient } from '../s3/test/http-client.test-support.js';
+import { type ConsoleUser, logIn, send } from './session.test-support.js';
 
 let store: EmbeddedStore;
-let admin: Awaited<ReturnType<typeof logIn>>;
+let admin: ConsoleUser;
 
 before(async () => {
   store = await startObjectStore({ console: { port: 0 }, buckets: ['one', 'two'] });
-  admin = await logIn({ user: 'admin', isAdmin: true });
+  admin = await logIn(store, { user: 'admin', isAdmin: true });
 });
 after(() => store.close());
-
-/** Sends `fields` as JSON with POST, and otherwise as the query. */
-async function send(session: string, route: string, fields: object = {}, content?: Uint8Array) {
-  const [method = '', path] = route.split(' ');
-  const isPost = method === 'POST';
-  const query = new URLSearchParams(isPost ? {} : (fields as Record<string, string>));
-  const reply = await fetch(`${store.node.consoleUrl}/api/${path}?${query}`, {
-    method,
-    headers: {
-      authorization: `Bearer ${session}`,
-      'content-type': isPost ? 'application/json' : 'text/html',
-    },
-    body: isPost ? JSON.stringify(fields) : (content ?? null),
-  });
-  return { status: reply.status, json: JSON.parse(await reply.text()) };
-}
-
-async function logIn(options: AccessKeyOptions) {
-  const key = await store.client.admin.createAccessKey(options);
-  const { session } = (await send('', 'POST session', { id: key.id, secret: key.secret })).json;
-  const call = (route: string, fields?: object, content?: Uint8Array) =>
-    send(session, route, fields, content);
-  const statusOf = async (...args: Parameters<typeof call>) => (await call(...args)).status;
-  return { key, session, call, statusOf };
-}
 
 const content = (url: string) => fetch(store.node.consoleUrl + url);
 
@@ -50,9 +26,9 @@ test('a wrong secret or an unknown key does not log in', async () => {
     { id: admin.key.id, secret: 'wrong' },
     { id: 'unknown', secret: admin.key.secret },
   ]) {
-    assert.equal((await send('', 'POST session', credentials)).status, 401);
+    assert.equal((await send(store, '', 'POST session', credentials)).status, 401);
   }
-  assert.equal((await send('', 'GET store/buckets')).status, 401);
+  assert.equal((await send(store, '', 'GET store/buckets')).status, 401);
 });
 
 test('an upload is stored whole, and comes back once, as an inert attachment', async () => {
@@ -150,7 +126,7 @@ test('the limits of an access key apply', async () => {
     ['GET store/status', {}],
   ];
   const allowedTo = async (options: AccessKeyOptions) => {
-    const { call, statusOf } = await logIn(options);
+    const { call, statusOf } = await logIn(store, options);
     const statuses = await Promise.all(requests.map((one) => statusOf(...one)));
     const { items } = (await call('GET store/buckets', { prefix: 'one' })).json;
     const marks = statuses.map((status) => ({ 200: '+', 403: '-' })[status] ?? status).join('');
@@ -170,7 +146,7 @@ test('changes to the cluster need the option', async () => {
 });
 
 test('revoking a key ends its sessions and its downloads', async () => {
-  const user = await logIn({ user: 'admin' });
+  const user = await logIn(store, { user: 'admin' });
   await store.client.put('two', 'k', 'v');
   const { url } = (await user.call('POST store/downloads', { bucket: 'two', key: 'k' })).json;
   assert.equal(await admin.statusOf('DELETE store/keys', { id: user.key.id }), 200);
@@ -184,7 +160,7 @@ test('a key that is revoked while its request arrives creates no key and no buck
     ['keys', { user: 'late', isAdmin: true }],
     ['buckets', { name: 'late' }],
   ] as const) {
-    const { key, session } = await logIn({ user: 'admin', isAdmin: true });
+    const { key, session } = await logIn(store, { user: 'admin', isAdmin: true });
     const headers = { authorization: `Bearer ${session}`, 'content-type': 'application/json' };
     const sent = request(`${store.node.consoleUrl}/api/store/${path}`, { method: 'POST', headers });
     await new Promise((done) => sent.write(' ', done));
@@ -200,7 +176,7 @@ test('a key that is revoked while its request arrives creates no key and no buck
 test('a public object shows nothing of its private bucket', async () => {
   const client = new HttpClient(Number(new URL(store.endpoint).port), store.config.credentials);
   await client.put('/two/logo', 'data', { 'x-amz-acl': 'public-read' });
-  const guest = await logIn({ user: 'guest' });
+  const guest = await logIn(store, { user: 'guest' });
   const { json } = await guest.call('GET store/object', { bucket: 'two', key: 'logo' });
   assert.deepEqual(json.bucket, {
     name: 'two',
@@ -234,7 +210,7 @@ test('a parameter, a condition or a version that would be ignored is refused', a
 test('a login ignores the white space around pasted credentials', async () => {
   const { id, secret } = admin.key;
   assert.equal(
-    (await send('', 'POST session', { id: ` ${id}`, secret: `${secret}\n` })).status,
+    (await send(store, '', 'POST session', { id: ` ${id}`, secret: `${secret}\n` })).status,
     200,
   );
 });

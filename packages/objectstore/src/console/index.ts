@@ -10,6 +10,7 @@ import { type AccessKey, S3_VOLUME } from '../model/namespace.js';
 import { CURRENT, callerOf } from '../rpc/om-api.js';
 import { shown } from './errors.js';
 import { Objects, type Presign } from './objects.js';
+import { operate } from './operations.js';
 import { statusOf } from './status.js';
 
 export type { Presign };
@@ -46,6 +47,7 @@ function accountOf(cluster: ClusterClient, key: AccessKey, presign?: Presign): S
     },
     status: () => shown(statusOf(cluster)),
     changeNode: (nodeId, action) => shown(admin[`${action}Node`](nodeId)),
+    operate: (operation) => shown(operate(admin, operation)),
     listBuckets: (prefix, cursor) => shown(objects.listBuckets(prefix, cursor)),
     createBucket: (name, isVersioned) => shown(objects.createBucket(name, isVersioned)),
     deleteBucket: (name) => shown(objects.deleteBucket(name)),

@@ -2,13 +2,17 @@ import type {
   ContainerStatus as ContainerView,
   DatanodeStatus,
   GroupPlacement,
+  MemberStatus,
+  Membership,
+  ScrubStatus,
   StorageStatus as StorageView,
   StoreStatus,
 } from 'kontiki-console';
 import type { ClusterClient } from '../client/cluster-client.js';
-import { readStatus } from '../client/status.js';
+import { type ClusterStatus, type NodeSummary, readStatus } from '../client/status.js';
 import type { NodeRef } from '../model/blocks.js';
 import { messageOf } from '../model/errors.js';
+import type { GroupMembers } from '../rpc/group-api.js';
 import type { ContainerStatus, NodeStatus, StorageStatus } from '../rpc/scm-api.js';
 
 const MAX_UNHEALTHY = 50;
@@ -22,7 +26,9 @@ export async function statusOf(cluster: ClusterClient): Promise<StoreStatus> {
     readStatus(cluster, undefined),
     Promise.allSettled([cluster.scm.call('listContainers', args, { timeoutMs: TIMEOUT_MS })]),
   ]);
-  const { clusterId, om, scm, storage } = status;
+  const { clusterId, om, scm, storage, losses, backupMs, webhooks = [] } = status;
+  const replies = new Map(status.nodes?.map((node) => [node.id, node]));
+  const isFrozen = Boolean(om?.isFrozen || storage?.isFrozen);
   const findings = [...status.findings];
   if (storage !== undefined && listed.status === 'rejected') {
     findings.unshift({ severity: 'error', what: messageOf(listed.reason), next: 'check the SCM' });
@@ -34,7 +40,64 @@ export async function statusOf(cluster: ClusterClient): Promise<StoreStatus> {
     om: om ? placementOf(om) : null,
     scm: scm ? placementOf(scm) : null,
     storage:
-      storage && listed.status === 'fulfilled' ? storageOf(storage, listed.value.items) : null,
+      storage && listed.status === 'fulfilled'
+        ? storageOf(storage, listed.value.items, replies)
+        : null,
+    members: membersOf(status, replies),
+    ...(losses && { losses: losses.map((loss) => ({ ...loss, zone: loss.zone ?? null })) }),
+    // Either service may be frozen alone, after a freeze that was interrupted.
+    ...((isFrozen || (om && storage)) && { isFrozen }),
+    ...(backupMs !== undefined && { backupMs }),
+    webhooks: webhooks.map(({ name, backlog, maxBacklog, dropped, oldestMs = null }) => ({
+      name,
+      backlog,
+      maxBacklog,
+      dropped,
+      oldestMs,
+    })),
+  };
+}
+
+/** What the nodes say of themselves, by id. */
+type Replies = ReadonlyMap<string, NodeSummary>;
+
+function membersOf({ om, scm, storage }: ClusterStatus, replies: Replies): MemberStatus[] {
+  const all: readonly (NodeRef & { readonly zone?: string })[] = [
+    ...(om?.members ?? []),
+    ...(scm?.members ?? []),
+    ...(storage?.nodes ?? []),
+  ];
+  const nodes = [...new Map(all.map((node) => [node.id, node])).values()];
+  const members = nodes.map(({ id, address, zone }) => {
+    const reply = replies.get(id);
+    return {
+      id,
+      address,
+      hasReplied: reply !== undefined,
+      zone: zone ?? reply?.zone ?? null,
+      release: reply?.release ?? null,
+      clockOffsetMs: reply?.clockOffsetMs ?? null,
+      om: membershipOf(om, id),
+      scm: membershipOf(scm, id),
+    };
+  });
+  return members.sort((a, b) => a.address.localeCompare(b.address));
+}
+
+function membershipOf(group: GroupMembers | undefined, id: string): Membership | null {
+  if (!group?.members.some((member) => member.id === id)) return null;
+  const state = group.states?.find((one) => one.id === id);
+  const other = state?.isVoter === false ? 'listener' : 'follower';
+  const role = id === group.leaderId ? 'leader' : other;
+  return { role, health: state?.health ?? null, lag: state?.lag ?? null };
+}
+
+function scrubOf(scrub: NonNullable<NodeSummary['scrub']>): ScrubStatus {
+  const { verifiedSinceMs = null, running, last } = scrub;
+  return {
+    verifiedSinceMs,
+    running: running ? { doneBytes: running.doneBytes, totalBytes: running.totalBytes } : null,
+    last: last ? { endedMs: last.endedMs, corrupt: last.corrupt, absent: last.absent } : null,
   };
 }
 
@@ -45,12 +108,18 @@ function placementOf(group: { members: readonly NodeRef[]; leaderId?: string }):
   };
 }
 
-function storageOf(storage: StorageStatus, unhealthy: readonly ContainerStatus[]): StorageView {
-  const { replicas, nodes, pipelines, containers, repairs } = storage;
+function storageOf(
+  storage: StorageStatus,
+  unhealthy: readonly ContainerStatus[],
+  replies: Replies,
+): StorageView {
+  const { replicas, nodes, pipelines, containers, repairs, balancer } = storage;
   const { total, underReplicated, missing } = containers;
   return {
     replicas,
-    nodes: nodes.map(datanodeOf).sort((a, b) => a.address.localeCompare(b.address)),
+    nodes: nodes
+      .map((node) => datanodeOf(node, replies.get(node.id)))
+      .sort((a, b) => a.address.localeCompare(b.address)),
     pipelines: pipelines.map((pipeline) => {
       const { id, state, openContainers } = pipeline;
       return { id, state, openContainers, ...placementOf(pipeline) };
@@ -63,13 +132,14 @@ function storageOf(storage: StorageStatus, unhealthy: readonly ContainerStatus[]
       copiedBytes,
       totalBytes,
     })),
+    ...(balancer && { balancer }),
   };
 }
 
 const isSilent = ({ lastHeartbeatAgoMs = 0 }: NodeStatus) => lastHeartbeatAgoMs > SILENT_AFTER_MS;
 
-function datanodeOf(node: NodeStatus): DatanodeStatus {
-  const { id, address, health, service, bytesWritten, bytesRead } = node;
+function datanodeOf(node: NodeStatus, reply: NodeSummary | undefined): DatanodeStatus {
+  const { id, address, health, service, bytesWritten, bytesRead, zone, maintenanceUntilMs } = node;
   return {
     id,
     address,
@@ -77,15 +147,12 @@ function datanodeOf(node: NodeStatus): DatanodeStatus {
     service,
     heartbeatAgoMs: node.lastHeartbeatAgoMs ?? null,
     containers: node.containerCount,
-    disks: node.disks.map(({ path, capacityBytes, usedBytes, freeBytes, failure = null }) => ({
-      path,
-      capacityBytes,
-      usedBytes,
-      freeBytes,
-      failure,
-    })),
+    disks: node.disks.map(({ id: _, failure = null, ...disk }) => ({ ...disk, failure })),
     bytesWritten,
     bytesRead,
+    ...(zone !== undefined && { zone }),
+    ...(maintenanceUntilMs !== undefined && { maintenanceUntilMs }),
+    ...(reply?.scrub && { scrub: scrubOf(reply.scrub) }),
   };
 }
 

@@ -1,0 +1,37 @@
+import type { AccessKeyOptions } from '../client/admin.js';
+import type { EmbeddedStore } from '../node/embedded.js';
+
+/** Sends `fields` as JSON with POST, and otherwise as the query. */
+export async function send(
+  store: EmbeddedStore,
+  session: string,
+  route: string,
+  fields: object = {},
+  content?: Uint8Array,
+) {
+  const [method = '', path] = route.split(' ');
+  const isPost = method === 'POST';
+  const query = new URLSearchParams(isPost ? {} : (fields as Record<string, string>));
+  const reply = await fetch(`${store.node.consoleUrl}/api/${path}?${query}`, {
+    method,
+    headers: {
+      authorization: `Bearer ${session}`,
+      'content-type': isPost ? 'application/json' : 'text/html',
+    },
+    body: isPost ? JSON.stringify(fields) : (content ?? null),
+  });
+  return { status: reply.status, json: JSON.parse(await reply.text()) };
+}
+
+/** Creates an access key, and logs in to the console with it. */
+export async function logIn(store: EmbeddedStore, options: AccessKeyOptions) {
+  const key = await store.client.admin.createAccessKey(options);
+  const credentials = { id: key.id, secret: key.secret };
+  const { session } = (await send(store, '', 'POST session', credentials)).json;
+  const call = (route: string, fields?: object, content?: Uint8Array) =>
+    send(store, session, route, fields, content);
+  const statusOf = async (...args: Parameters<typeof call>) => (await call(...args)).status;
+  return { key, session, call, statusOf };
+}
+
+export type ConsoleUser = Awaited<ReturnType<typeof logIn>>;
