@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, before, test } from 'node:test';
 import { eventually, ProcessCluster } from 'kontiki/testing';
-import { ObjectStore } from 'kontiki-objectstore';
+import { ObjectStore, startObjectStore } from 'kontiki-objectstore';
 import { StoreCluster } from 'kontiki-objectstore/testing';
 import { chromium } from 'playwright-core';
 import { REPOSITORY } from './lib/files.mjs';
@@ -286,5 +286,83 @@ test('the object store: a repair, and the actions on a datanode', options, async
   await act(leaving, 'Recommission');
   await role('link', 'Overview').click();
   await see('0 under-replicated');
+  assert.deepEqual(problems, []);
+});
+
+async function editSettings({ page, role, see }, client) {
+  const press = (region, name) => role('region', region).getByRole('button', { name }).click();
+  const submit = () => role('dialog').locator('[type=submit]').click();
+  const confirm = async (warning) => {
+    await role('dialog').getByText(warning).waitFor();
+    await page.getByLabel('I understand this').check();
+    await submit();
+  };
+  await role('button', 'Settings of files').click();
+  await press('Policy', 'Allow public downloads');
+  await submit();
+  await confirm('makes files public');
+  await role('region', 'Policy').getByText('s3:GetObject').waitFor();
+
+  await press('Object lock', 'Enable');
+  await page.getByLabel('Default retention').selectOption('COMPLIANCE');
+  await page.getByLabel('Length').fill('2');
+  await submit();
+  await confirm('not even an administrator');
+  await see('retained for 2 days, in compliance mode');
+
+  await press('Quota', 'Edit');
+  await page.getByLabel('Objects').fill('7');
+  await submit();
+  await see('At most 3 MiB and 7 objects');
+
+  await press('Lifecycle', 'Edit');
+  await page.getByLabel('Expire objects after days').fill('9');
+  await submit();
+  await see('Expires objects after 9 days');
+  await assertFitsPhone(page);
+  return await client.getBucket('files');
+}
+
+test('the object store: the settings of a bucket, and the safe actions', options, async (t) => {
+  const store = await startObjectStore({
+    console: { port: 0, allowChanges: true },
+    buckets: ['files'],
+  });
+  t.after(() => store.close());
+  const rule = {
+    isEnabled: true,
+    expiration: { days: 3 },
+    noncurrentExpiration: { days: 4, newerVersions: 2 },
+  };
+  const lifecycle = [
+    { ...rule, id: 'logs', filter: { form: 'prefix', prefix: ' logs ' } },
+    { ...rule, id: MARKUP, filter: { form: 'filter', tags: [['kind', MARKUP]] } },
+  ];
+  const quota = { bytes: 3 * 2 ** 20 };
+  await store.client.updateBucket('files', { set: { versioning: 'enabled', lifecycle, quota } });
+  const window = await open(t, `${store.node.consoleUrl}/#/buckets`);
+  const { page, problems, role, see } = window;
+  await page.getByLabel('Access key').fill(store.config.credentials.accessKeyId);
+  await page.getByLabel('Secret key').fill(store.config.credentials.secretAccessKey);
+  await page.keyboard.press('Enter');
+
+  const bucket = await editSettings(window, store.client);
+  assert.deepEqual(bucket.lifecycle, [{ ...lifecycle[0], expiration: { days: 9 } }, lifecycle[1]]);
+  assert.deepEqual(bucket.quota, { ...quota, keys: 7 });
+
+  const act = async (name) => {
+    await role('button', name).click();
+    await role('dialog').locator('[type=submit]').click();
+    await role('dialog').waitFor({ state: 'hidden' });
+  };
+  await role('link', 'Operations').click();
+  await act('Freeze');
+  await see(/^Frozen$/);
+  await assertFitsPhone(page);
+  await role('link', 'Nodes').click();
+  await act('Maintenance');
+  await see('In maintenance until');
+  await role('region', 'Members').getByText('Leader').nth(1).waitFor();
+  await assertFitsPhone(page);
   assert.deepEqual(problems, []);
 });

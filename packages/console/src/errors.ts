@@ -40,5 +40,14 @@ export class ConsoleError extends KontikiError {
   }
 }
 
+/** A change that is made only if it is sent again with `confirm`. The message is the warning. */
+export class ConfirmationRequired extends ConsoleError {
+  override readonly code = 'KONTIKI_CONSOLE_CONFIRMATION_REQUIRED';
+
+  constructor(warning: string) {
+    super('Conflict', warning);
+  }
+}
+
 export const messageOf = (thrown: unknown): string =>
   thrown instanceof Error ? thrown.message : String(thrown);

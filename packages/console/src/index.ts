@@ -14,6 +14,19 @@ export type {
   WebhookStatus,
 } from './api/operations.js';
 export type {
+  BucketGrant,
+  BucketQuota,
+  BucketSettings,
+  DefaultRetention,
+  EditableRule,
+  LifecycleRule,
+  PublicAccessBlock,
+  RetentionMode,
+  Setting,
+  SettingChange,
+  SettingRequest,
+} from './api/settings.js';
+export type {
   AccessKeySummary,
   BucketSummary,
   ContainerStatus,
@@ -40,6 +53,7 @@ export type {
   ServingOptions,
   StoreConsoleOptions,
 } from './options.js';
+export type { Connection } from './server/call.js';
 export type { RunningConsole } from './server/listen.js';
 export { type RaftConsole, startRaftConsole, startStoreConsole } from './start.js';
 export type {

@@ -23,10 +23,13 @@ export const reload = (): void => changes.set(changes.value + 1);
 export class ApiError extends Error {
   /** 0 if there was no reply. */
   readonly status: number;
+  /** The message is a warning, and the request works with `confirm`. */
+  readonly needsConfirmation: boolean;
 
-  constructor(status: number, message: string) {
+  constructor(status: number, message: string, code?: string) {
     super(message);
     this.status = status;
+    this.needsConfirmation = code === 'KONTIKI_CONSOLE_CONFIRMATION_REQUIRED';
   }
 }
 
@@ -42,7 +45,7 @@ export function failureOf(status: number, body: ErrorReply | null, token: string
     loginNotice.set('Your session has ended. Log in again.');
     bearer.set('');
   }
-  return new ApiError(status, message);
+  return new ApiError(status, message, body?.error?.code);
 }
 
 export async function request<Result>(

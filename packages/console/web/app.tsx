@@ -18,6 +18,7 @@ import { NodesPage } from './store/nodes.js';
 import { ObjectPage } from './store/object.js';
 import { OperationsPage } from './store/operations.js';
 import { OverviewPage } from './store/overview.js';
+import { SettingsPage } from './store/settings/page.js';
 import { UploadTray } from './store/uploads.js';
 
 interface Section {
@@ -38,7 +39,12 @@ const SECTIONS: Record<ConsoleInfo['kind'], readonly Section[]> = {
     {
       label: 'Buckets',
       icon: 'bucket',
-      pages: { buckets: BucketsPage, browse: BrowserPage, object: ObjectPage },
+      pages: {
+        buckets: BucketsPage,
+        browse: BrowserPage,
+        object: ObjectPage,
+        settings: SettingsPage,
+      },
     },
     { label: 'Nodes', icon: 'server', needs: 'viewCluster', pages: { nodes: NodesPage } },
     {

@@ -6,6 +6,7 @@ import type {
   ScrubStatus,
   WebhookStatus,
 } from './operations.js';
+import type { RetentionMode } from './settings.js';
 
 /** `silent`: heartbeats are missing, but the node is not yet considered stale. */
 export type NodeHealth = 'healthy' | 'silent' | 'stale' | 'dead';
@@ -169,6 +170,11 @@ export interface ObjectReport {
         readonly contentType: string | null;
         readonly metadata: readonly (readonly [string, string])[];
         readonly tags: readonly (readonly [string, string])[];
+        /** Whose key it is encrypted with, if any: the store's (SSE-S3) or a client's (SSE-C). */
+        readonly encryption?: 'store' | 'customer';
+        /** Each of these two is absent if it is not set, or if the access key may not read it. */
+        readonly retention?: { readonly mode: RetentionMode; readonly untilMs: number };
+        readonly hasLegalHold?: boolean;
       })
     | null;
   /** The newest ones first; empty without versioning. */
@@ -189,5 +195,7 @@ export interface AccessKeySummary {
   readonly isReadOnly: boolean;
   /** If not null, the only buckets that the key may use. */
   readonly buckets: readonly string[] | null;
+  /** Within these limits, it may do exactly what a policy of its own allows. */
+  readonly hasPolicy?: boolean;
   readonly createdMs: number;
 }

@@ -16,7 +16,7 @@ export interface Backend<Session> {
   logIn(call: Call): Promise<Session | undefined>;
   /** The session of a bearer token that no login has issued. */
   sessionOf?(bearer: string): Session | undefined;
-  describe(session: Session): Promise<SessionInfo>;
+  describe(session: Session, call: Call): Promise<SessionInfo>;
   /** By method and path. The result is sent as JSON. `LoginRequired` ends the session. */
   readonly routes: Readonly<Record<string, (call: Call, session: Session) => unknown>>;
   /** Routes that check a credential of their own, and write their own reply. */
@@ -85,7 +85,7 @@ export class App<Session> implements RequestHandler {
     if (route === 'POST /api/session') return await this.#logIn(call);
     const session = this.#sessions.get(call.bearer) ?? backend.sessionOf?.(call.bearer);
     if (session === undefined) throw new ConsoleError('LoginRequired', 'Log in first.');
-    if (route === 'GET /api/session') return await backend.describe(session);
+    if (route === 'GET /api/session') return await backend.describe(session, call);
     if (route === 'DELETE /api/session') return this.#sessions.delete(call.bearer);
     const run = backend.routes[route];
     if (run !== undefined) return await run(call, session);
@@ -110,7 +110,10 @@ export class App<Session> implements RequestHandler {
       throw new ConsoleError('LoginRequired', `The ${what} is wrong. Check it, and try again.`);
     }
     attempts.count--;
-    return { ...(await this.#backend.describe(session)), session: this.#sessions.issue(session) };
+    return {
+      ...(await this.#backend.describe(session, call)),
+      session: this.#sessions.issue(session),
+    };
   }
 
   #fail(call: Call, thrown: unknown): void {

@@ -1,4 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { TLSSocket } from 'node:tls';
 import * as v from 'valibot';
 import { ConsoleError } from '../errors.js';
 
@@ -25,6 +26,16 @@ function parse<Output>(schema: v.GenericSchema<unknown, Output>, input: unknown)
   throw new ConsoleError('BadRequest', `${what}. Correct it, and try again.`);
 }
 
+/** Where a request comes from. */
+export interface Connection {
+  /** Of the socket's peer, which may be a proxy. */
+  readonly address: string | undefined;
+  readonly isSecure: boolean;
+  /** The headers `X-Forwarded-For` and `X-Forwarded-Proto`. Anyone can send them. */
+  readonly forwardedFor?: string | undefined;
+  readonly forwardedProto?: string | undefined;
+}
+
 /** One request and its reply. */
 export class Call {
   readonly request: IncomingMessage;
@@ -32,6 +43,7 @@ export class Call {
   readonly path: string;
   /** Aborted when the reply is complete, or the connection is lost. */
   readonly signal: AbortSignal;
+  readonly connection: Connection;
   hostname = '';
   readonly #search: string;
 
@@ -43,6 +55,13 @@ export class Call {
     this.response = response;
     this.path = path;
     this.signal = controller.signal;
+    // A socket that has closed no longer knows its peer, so this is read at once.
+    this.connection = {
+      address: request.socket.remoteAddress,
+      isSecure: request.socket instanceof TLSSocket,
+      forwardedFor: request.headers['x-forwarded-for']?.toString(),
+      forwardedProto: request.headers['x-forwarded-proto']?.toString(),
+    };
     this.#search = search.join('?');
   }
 

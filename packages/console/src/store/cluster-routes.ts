@@ -88,21 +88,27 @@ export function clusterRoutes(options: StoreConsoleOptions): Backend<StoreSessio
         );
     });
   return {
-    'GET /api/store/status': async (_call, session) => {
-      const account = requirePermission(await session.lastKnownAccount(), 'viewCluster');
+    'GET /api/store/status': async (call, session) => {
+      const account = requirePermission(
+        await session.lastKnownAccount(call.connection),
+        'viewCluster',
+      );
       if (shared.untilMs <= performance.now()) shared = { untilMs: Number.POSITIVE_INFINITY };
       shared.report ??= read(account, shared);
       return await shared.report;
     },
     'POST /api/store/actions': async (call, session) => {
-      requirePermission(await session.account(), 'changeCluster');
+      requirePermission(await session.account(call.connection), 'changeCluster');
       if (allowChanges !== true) {
         const next = 'Start the node with --console-allow-changes.';
         throw new ConsoleError('Forbidden', `This console may not change the cluster. ${next}`);
       }
       const { confirm: _, ...asked } = await call.json(ACTION);
       // The key may have been revoked while the body was on its way.
-      return await change(requirePermission(await session.account(), 'changeCluster'), asked);
+      return await change(
+        requirePermission(await session.account(call.connection), 'changeCluster'),
+        asked,
+      );
     },
   };
 }

@@ -5,6 +5,7 @@ import { type Call, count, name } from '../server/call.js';
 import type { RequestHandler } from '../server/listen.js';
 import { clusterRoutes } from './cluster-routes.js';
 import { LOOKUP_TIMEOUT_MS, requirePermission, StoreSession } from './session.js';
+import { settingsRoutes } from './settings-routes.js';
 import type { StoreAccount } from './source.js';
 import { Transfers } from './transfers.js';
 
@@ -40,7 +41,7 @@ const NEW_KEY = v.strictObject({
 const withAccount =
   (run: (account: StoreAccount, call: Call) => Promise<unknown>): Routes[string] =>
   async (call, session) =>
-    await run(await session.account(), call);
+    await run(await session.account(call.connection), call);
 
 const BUCKET_ROUTES: Routes = {
   'GET /api/store/buckets': withAccount((account, call) => {
@@ -88,17 +89,18 @@ export function storeApp(options: StoreConsoleOptions): RequestHandler {
     kind: 'store',
     async logIn(call) {
       const credentials = await call.json(v.strictObject({ id: name, secret: name }));
-      const account = await store.authenticate(credentials, LOOKUP_TIMEOUT_MS);
+      const account = await store.authenticate(credentials, LOOKUP_TIMEOUT_MS, call.connection);
       return account && new StoreSession(store, credentials, account);
     },
-    async describe(session) {
-      const { user, permissions } = await session.lastKnownAccount();
+    async describe(session, call) {
+      const { user, permissions } = await session.lastKnownAccount(call.connection);
       const changeCluster = permissions.changeCluster && options.allowChanges === true;
       return { user, permissions: { ...permissions, changeCluster } };
     },
     routes: {
       ...clusterRoutes(options),
       ...BUCKET_ROUTES,
+      ...settingsRoutes(options),
       ...KEY_ROUTES,
       'PUT /api/store/object': (call, session) => transfers.upload(call, session),
       'POST /api/store/downloads': async (call, session) =>

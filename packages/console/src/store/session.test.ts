@@ -6,6 +6,7 @@ import type { StoreAccount } from './source.js';
 
 test('an outage leaves only the last known account, and does not undo a revocation', async () => {
   const account = { user: 'a' } as StoreAccount;
+  const connection = { address: '127.0.0.1', isSecure: false };
   const outage = () => Promise.reject(new ConsoleError('Unavailable', 'no majority'));
   let reply: () => Promise<StoreAccount | undefined> = outage;
   const session = new StoreSession(
@@ -13,10 +14,10 @@ test('an outage leaves only the last known account, and does not undo a revocati
     { id: 'a', secret: 'b' },
     account,
   );
-  assert.equal(await session.lastKnownAccount(), account);
-  await assert.rejects(session.account(), { reason: 'Unavailable' });
+  assert.equal(await session.lastKnownAccount(connection), account);
+  await assert.rejects(session.account(connection), { reason: 'Unavailable' });
   reply = () => Promise.resolve(undefined);
-  await assert.rejects(session.lastKnownAccount(), { reason: 'LoginRequired' });
+  await assert.rejects(session.lastKnownAccount(connection), { reason: 'LoginRequired' });
   reply = outage;
-  await assert.rejects(session.lastKnownAccount(), { reason: 'LoginRequired' });
+  await assert.rejects(session.lastKnownAccount(connection), { reason: 'LoginRequired' });
 });

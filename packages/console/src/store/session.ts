@@ -1,5 +1,6 @@
 import type { Permissions } from '../api/common.js';
 import { ConsoleError } from '../errors.js';
+import type { Connection } from '../server/call.js';
 import type { Credentials, StoreAccount, StoreSource } from './source.js';
 
 export const LOOKUP_TIMEOUT_MS = 15_000;
@@ -29,9 +30,10 @@ export class StoreSession {
     this.#account = account;
   }
 
-  async account(timeoutMs = LOOKUP_TIMEOUT_MS): Promise<StoreAccount> {
+  /** The account is for this request only: the next may come from another address. */
+  async account(connection: Connection, timeoutMs = LOOKUP_TIMEOUT_MS): Promise<StoreAccount> {
     if (this.#account !== undefined) {
-      const account = await this.#store.authenticate(this.#credentials, timeoutMs);
+      const account = await this.#store.authenticate(this.#credentials, timeoutMs, connection);
       // Another request may have seen the revocation meanwhile.
       this.#account &&= account;
     }
@@ -40,9 +42,9 @@ export class StoreSession {
   }
 
   /** Only for the status, which matters most when the store cannot check a key. */
-  async lastKnownAccount(): Promise<StoreAccount> {
+  async lastKnownAccount(connection: Connection): Promise<StoreAccount> {
     try {
-      return await this.account(QUICK_LOOKUP_TIMEOUT_MS);
+      return await this.account(connection, QUICK_LOOKUP_TIMEOUT_MS);
     } catch (error) {
       const isOutage = error instanceof ConsoleError && error.reason === 'Unavailable';
       if (isOutage && this.#account !== undefined) return this.#account;

@@ -1,6 +1,7 @@
 /** What an object store gives the console. Its refusals are ConsoleErrors. */
 import type { Permissions } from '../api/common.js';
 import type { StoreOperation } from '../api/operations.js';
+import type { BucketSettings, SettingRequest } from '../api/settings.js';
 import type {
   AccessKeySummary,
   BucketSummary,
@@ -11,6 +12,7 @@ import type {
   Page,
   StoreStatus,
 } from '../api/store.js';
+import type { Connection } from '../server/call.js';
 
 export interface Credentials {
   readonly id: string;
@@ -52,7 +54,7 @@ export interface ShareRequest extends ObjectName {
   readonly hostname: string;
 }
 
-export type NewAccessKey = Omit<AccessKeySummary, 'id' | 'createdMs'>;
+export type NewAccessKey = Omit<AccessKeySummary, 'id' | 'createdMs' | 'hasPolicy'>;
 
 /**
  * The store as one access key sees it. The console checks `permissions` before it calls the methods
@@ -71,6 +73,9 @@ export interface StoreAccount {
   listBuckets(prefix: string, cursor: string | undefined): Promise<Page<BucketSummary>>;
   createBucket(name: string, isVersioned: boolean): Promise<void>;
   deleteBucket(name: string): Promise<void>;
+  readSettings?(bucket: string): Promise<BucketSettings>;
+  /** Resolves to a `warning`, and changes nothing, if the request lacks a `confirm` of that. */
+  changeSetting?(request: SettingRequest): Promise<{ readonly warning?: string }>;
 
   listObjects(query: ListQuery): Promise<ObjectListing>;
   describeObject(name: Omit<ObjectName, 'versionId'>): Promise<ObjectReport>;
@@ -89,7 +94,12 @@ export interface StoreAccount {
 export interface StoreSource {
   /**
    * Undefined if the key is unknown or the secret is wrong. Called for every request, so that a
-   * revoked key ends its sessions. Rejects if the store does not reply within `timeoutMs`.
+   * revoked key ends its sessions. Rejects if the store does not reply within `timeoutMs`. The
+   * account serves the one request that came over `connection`.
    */
-  authenticate(credentials: Credentials, timeoutMs: number): Promise<StoreAccount | undefined>;
+  authenticate(
+    credentials: Credentials,
+    timeoutMs: number,
+    connection?: Connection,
+  ): Promise<StoreAccount | undefined>;
 }

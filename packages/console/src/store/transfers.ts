@@ -29,7 +29,7 @@ export class Transfers {
 
   async upload(call: Call, session: StoreSession): Promise<void> {
     const { bucket, key, replace } = call.query(UPLOAD);
-    const account = await session.account();
+    const account = await session.account(call.connection);
     const contentType = call.request.headers['content-type'];
     const request = { bucket, key, contentType, body: call.body, replace: replace === 'true' };
     await this.#limited(() => account.upload(request, call.signal));
@@ -37,7 +37,7 @@ export class Transfers {
 
   /** Fails now for what the download would fail for, while the page can still show it. */
   async prepare(call: Call, session: StoreSession, object: ObjectName): Promise<{ url: string }> {
-    const account = await session.account();
+    const account = await session.account(call.connection);
     await this.#limited(() => account.download(object, call.signal));
     return { url: `/api/store/content?ticket=${this.#tickets.issue([session, object])}` };
   }
@@ -50,7 +50,7 @@ export class Transfers {
     if (session === undefined || object === undefined) {
       throw new ConsoleError('Forbidden', 'This link is used up. Start the download again.');
     }
-    const content = await (await session.account()).download(object, call.signal);
+    const content = await (await session.account(call.connection)).download(object, call.signal);
     await this.#limited(() => {
       call.response.writeHead(200, {
         'content-type': 'application/octet-stream',

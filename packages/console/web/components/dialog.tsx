@@ -7,6 +7,7 @@ import { Name } from './basics.js';
 export interface DialogSpec {
   readonly title: string;
   readonly body: ComponentChildren;
+  readonly isWide?: boolean;
   /** Without it, the dialog only informs. */
   readonly action?: {
     readonly label: string;
@@ -66,6 +67,7 @@ function Dialog({ spec }: { spec: DialogSpec }) {
   return (
     <dialog
       ref={element}
+      class={spec.isWide ? 'large' : ''}
       aria-labelledby="dialog-title"
       onClose={() => dialog.value === spec && dialog.set(undefined)}
     >
@@ -110,12 +112,14 @@ export const Field = (props: {
   label: string;
   name: string;
   hint?: string;
+  value?: string | undefined;
   isOptional?: boolean;
 }) => (
   <label class="field">
     <span>{props.label}</span>
     <input
       name={props.name}
+      defaultValue={props.value ?? ''}
       placeholder={props.hint ?? ''}
       required={!props.isOptional}
       autocomplete="off"
@@ -125,16 +129,30 @@ export const Field = (props: {
   </label>
 );
 
+/** For a whole number, or none. */
+export const NumberField = (props: {
+  label: string;
+  name: string;
+  min: number;
+  value: number | null | undefined;
+}) => (
+  <label class="field">
+    <span>{props.label}</span>
+    <input type="number" name={props.name} min={props.min} defaultValue={`${props.value ?? ''}`} />
+  </label>
+);
+
 export const Choice = (props: {
   label: string;
   name: string;
   options: readonly (readonly [value: string, text: string])[];
+  value?: string | undefined;
 }) => (
   <label class="field">
     <span>{props.label}</span>
     <select name={props.name}>
       {props.options.map(([value, text]) => (
-        <option key={value} value={value}>
+        <option key={value} value={value} selected={value === props.value}>
           {text}
         </option>
       ))}
@@ -142,10 +160,20 @@ export const Choice = (props: {
   </label>
 );
 
-export const Check = ({ label, name }: { label: string; name: string }) => (
+export const Check = (props: {
+  label: string;
+  name: string;
+  isChecked?: boolean | undefined;
+  isRequired?: boolean;
+}) => (
   <label class="check">
-    <input type="checkbox" name={name} />
-    {label}
+    <input
+      type="checkbox"
+      name={props.name}
+      defaultChecked={props.isChecked ?? false}
+      required={props.isRequired ?? false}
+    />
+    {props.label}
   </label>
 );
 

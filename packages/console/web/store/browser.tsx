@@ -1,13 +1,23 @@
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks';
 import type { ObjectListing } from '../../src/api/store.js';
 import { useResource } from '../api.js';
-import { Badge, Card, Empty, Header, Loaded, Name, Search, Table } from '../components/basics.js';
+import {
+  Badge,
+  Button,
+  Card,
+  Empty,
+  Header,
+  Loaded,
+  Name,
+  Search,
+  Table,
+} from '../components/basics.js';
 import { toast } from '../components/dialog.js';
 import { Icon } from '../components/icon.js';
 import { Pager, usePaging } from '../components/pager.js';
 import { bytes, date, NONE } from '../format.js';
 import { link, type PageProps } from '../router.js';
-import { BucketTraits } from './buckets.js';
+import { BucketTraits, openFolder, openSettings } from './buckets.js';
 import { Crumbs, RowActions, splitKey } from './object-actions.js';
 import { droppedFiles, enqueue } from './upload-queue.js';
 
@@ -102,6 +112,12 @@ export function BrowserPage({ params }: PageProps) {
   return (
     <>
       <Header title={name || bucket} above={above} badge={info && <BucketTraits bucket={info} />}>
+        {resource.error?.status === 403 && (
+          <Button label="Go to a folder" onClick={() => openFolder(bucket, folder)} />
+        )}
+        {info?.owner !== undefined && (
+          <Button label="Settings" onClick={() => openSettings(bucket)} />
+        )}
         {info?.canWrite && <UploadButton upload={upload} />}
       </Header>
       <Card title="Objects" aside={tools}>

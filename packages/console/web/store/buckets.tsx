@@ -3,6 +3,7 @@ import type { BucketSummary, Page, VisibleBucket } from '../../src/api/store.js'
 import { request, useResource } from '../api.js';
 import {
   Badge,
+  Button,
   Card,
   Empty,
   Header,
@@ -38,6 +39,36 @@ function createBucket(): void {
   });
 }
 
+/** For an access key that may use a folder, but may not list what is above it. */
+export function openFolder(bucket = '', folder = ''): void {
+  const run = (fields: FormData) => {
+    const [name, path] = [textOf(fields, 'bucket'), String(fields.get('prefix'))];
+    const prefix = path === '' || path.endsWith('/') ? path : `${path}/`;
+    location.hash = link('browse', { bucket: name, prefix });
+    return Promise.resolve(`Opened ${name}/${prefix}`);
+  };
+  dialog.set({
+    title: 'Go to a folder',
+    body: (
+      <>
+        <Field label="Bucket" name="bucket" value={bucket} />
+        <Field
+          label="Folder"
+          name="prefix"
+          hint="Optional: reports/2030/"
+          value={folder}
+          isOptional
+        />
+      </>
+    ),
+    action: { label: 'Open', run },
+  });
+}
+
+export function openSettings(bucket: string): void {
+  location.hash = link('settings', { bucket });
+}
+
 function deleteBucket(name: string): void {
   const run = async () => {
     await request('DELETE', 'store/buckets', { query: { name } });
@@ -68,6 +99,7 @@ export function BucketsPage({ permissions }: PageProps) {
   return (
     <>
       <Header title="Buckets">
+        {resource.error?.status === 403 && <Button label="Go to a folder" onClick={openFolder} />}
         {permissions.createBuckets && (
           <button type="button" class="primary" onClick={createBucket}>
             <Icon name="plus" />
@@ -121,6 +153,11 @@ const BucketRow = ({ bucket }: { bucket: BucketSummary }) => (
     <td class="number">{count(bucket.objects)}</td>
     <td class="number">{bytes(bucket.usedBytes)}</td>
     <td class="buttons">
+      <IconButton
+        icon="sliders"
+        label={`Settings of ${bucket.name}`}
+        onClick={() => openSettings(bucket.name)}
+      />
       {bucket.canWrite && (
         <IconButton
           icon="trash"

@@ -70,6 +70,12 @@ function revoke({ id, user }: AccessKeySummary): void {
   });
 }
 
+function bucketsOf({ buckets, hasPolicy, isAdmin }: AccessKeySummary): string {
+  if (buckets !== null) return buckets.join(', ');
+  if (hasPolicy) return 'As its policy says';
+  return isAdmin ? 'All' : 'Own';
+}
+
 export function KeysPage() {
   const paging = usePaging<string>('');
   const resource = useResource<Page<AccessKeySummary>>('store/keys', { cursor: paging.cursor });
@@ -96,11 +102,13 @@ export function KeysPage() {
                   <td>
                     <span class="chips">
                       {key.isAdmin && <Badge tone="accent">Administrator</Badge>}
-                      <Badge>{key.isReadOnly ? 'Read-only' : 'Read and write'}</Badge>
+                      {key.hasPolicy && <Badge>Policy</Badge>}
+                      {key.isReadOnly && <Badge>Read-only</Badge>}
+                      {!key.isReadOnly && !key.hasPolicy && <Badge>Read and write</Badge>}
                     </span>
                   </td>
                   <td>
-                    <Name text={key.buckets?.join(', ') ?? (key.isAdmin ? 'All' : 'Own')} />
+                    <Name text={bucketsOf(key)} />
                   </td>
                   <td class="when">{date(key.createdMs)}</td>
                   <td class="buttons">

@@ -56,7 +56,24 @@ export function ObjectPage({ params }: PageProps) {
   );
 }
 
-function Details({ object }: { object: NonNullable<ObjectReport['current']> }) {
+type Current = NonNullable<ObjectReport['current']>;
+
+const ENCRYPTION = {
+  store: "With the store's key (SSE-S3)",
+  customer: "With a client's key (SSE-C), so the console cannot read it",
+};
+
+function protectionOf({ encryption, retention, hasLegalHold }: Current): [string, string][] {
+  const facts: [string, string][] = [['Encryption', encryption ? ENCRYPTION[encryption] : 'None']];
+  if (retention !== undefined) {
+    const mode = retention.mode.toLowerCase();
+    facts.push(['Retention', `Until ${date(retention.untilMs)}, in ${mode} mode`]);
+  }
+  if (hasLegalHold) facts.push(['Legal hold', 'On']);
+  return facts;
+}
+
+function Details({ object }: { object: Current }) {
   const facts: (readonly [string, string])[] = [
     [
       'Size',
@@ -69,6 +86,7 @@ function Details({ object }: { object: NonNullable<ObjectReport['current']> }) {
     ['Key', object.key],
     ['Owner', object.owner || 'Not public'],
     ['ETag', object.etag],
+    ...protectionOf(object),
     ...object.metadata.map(([name, value]) => [`Metadata: ${name}`, value] as const),
     ...object.tags.map(([name, value]) => [`Tag: ${name}`, value] as const),
   ];

@@ -72,9 +72,7 @@ function Summary({ report: { isFrozen, backupMs, storage } }: { report: StoreRep
         {isFrozen === undefined ? 'unknown' : isFrozen && 'no space is freed'}
       </Stat>
       <Stat label="Last backup" value={date(backupMs)}>
-        {backupMs === undefined
-          ? 'no running node has one'
-          : "of the metadata, on the store's disks"}
+        {backupMs === undefined ? 'none is known' : "of the metadata, on the store's disks"}
       </Stat>
       <Stat label="All blocks verified since" value={date(verifiedMs)}>
         {verifiedMs === null ? 'not known of every datanode' : 'by a scrub, or when written'}
@@ -87,8 +85,8 @@ function Summary({ report: { isFrozen, backupMs, storage } }: { report: StoreRep
 }
 
 function Outcome({ loss: { keepsData, keepsService } }: { loss: LossStatus }) {
-  if (!keepsData) return <Badge tone="error">Data is lost</Badge>;
-  if (!keepsService) return <Badge tone="warning">Service stops</Badge>;
+  if (!keepsData) return <Badge tone="error">Would lose data</Badge>;
+  if (!keepsService) return <Badge tone="warning">Would stop serving</Badge>;
   return <Badge tone="good">Survived</Badge>;
 }
 

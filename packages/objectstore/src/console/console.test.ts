@@ -214,3 +214,15 @@ test('a login ignores the white space around pasted credentials', async () => {
     200,
   );
 });
+
+test('without a trusted proxy, a Deny by address ignores what the request claims', async () => {
+  await store.client.createBucket('denied');
+  const statement = { Effect: 'Deny', Principal: '*', Action: 's3:ListBucket' };
+  const Condition = { IpAddress: { 'aws:SourceIp': '127.0.0.0/8' } };
+  const Statement = [{ ...statement, Resource: 'arn:aws:s3:::denied', Condition }];
+  const policy = JSON.stringify({ Version: '2012-10-17', Statement });
+  await store.client.updateBucket('denied', { set: { policy } });
+  const headers = { authorization: `Bearer ${admin.session}`, 'x-forwarded-for': '192.0.2.7' };
+  const url = `${store.node.consoleUrl}/api/store/objects?bucket=denied`;
+  assert.equal((await fetch(url, { headers })).status, 403);
+});

@@ -8,9 +8,11 @@ import { isUnlimited } from '../model/access/rights.js';
 import { withoutStraySpace } from '../model/credentials.js';
 import { type AccessKey, S3_VOLUME } from '../model/namespace.js';
 import { CURRENT, callerOf } from '../rpc/om-api.js';
+import { Authorizer, type Client } from './authorizer.js';
 import { shown } from './errors.js';
 import { Objects, type Presign } from './objects.js';
 import { operate } from './operations.js';
+import { Settings } from './settings.js';
 import { statusOf } from './status.js';
 
 export type { Presign };
@@ -23,17 +25,24 @@ const digestOf = (text: string): Buffer =>
 
 export function storeSourceOf(cluster: ClusterClient, presign: Presign | undefined): StoreSource {
   return {
-    async authenticate({ id, secret }, timeoutMs) {
+    async authenticate({ id, secret }, timeoutMs, client) {
       const args = { accessKeyId: withoutStraySpace(id), volume: S3_VOLUME, ...CURRENT };
       const { accessKey } = await shown(cluster.om.call('lookup', args, { timeoutMs }));
       const isRight = accessKey && timingSafeEqual(digestOf(secret), digestOf(accessKey.secret));
-      return isRight ? accountOf(cluster, accessKey, presign) : undefined;
+      return isRight ? accountOf(cluster, accessKey, client ?? {}, presign) : undefined;
     },
   };
 }
 
-function accountOf(cluster: ClusterClient, key: AccessKey, presign?: Presign): StoreAccount {
-  const objects = new Objects(cluster, key);
+function accountOf(
+  cluster: ClusterClient,
+  key: AccessKey,
+  client: Client,
+  presign?: Presign,
+): StoreAccount {
+  const access = new Authorizer(cluster, key, client);
+  const objects = new Objects(cluster, access);
+  const settings = new Settings(cluster, access);
   const admin = new ClusterAdmin(cluster);
   const { user, isAdmin = false, isReadOnly = false } = key;
   const mayManage = isAdmin && isUnlimited(key);
@@ -51,6 +60,8 @@ function accountOf(cluster: ClusterClient, key: AccessKey, presign?: Presign): S
     listBuckets: (prefix, cursor) => shown(objects.listBuckets(prefix, cursor)),
     createBucket: (name, isVersioned) => shown(objects.createBucket(name, isVersioned)),
     deleteBucket: (name) => shown(objects.deleteBucket(name)),
+    readSettings: (bucket) => shown(settings.read(bucket)),
+    changeSetting: (request) => shown(settings.change(request)),
     listObjects: (query) => shown(objects.list(query)),
     describeObject: (name) => shown(objects.describe(name)),
     locateObject: (name) => shown(objects.locate(name)),
@@ -76,7 +87,8 @@ async function listAccessKeys({ om }: ClusterClient, after = ''): Promise<Page<A
   const page = await om.call('listAccessKeys', { after, limit: KEYS_PER_PAGE });
   const items = page.items.map((key) => {
     const { id, user, isAdmin = false, isReadOnly = false, buckets = null, createdMs } = key;
-    return { id, user, isAdmin, isReadOnly, buckets, createdMs };
+    const hasPolicy = key.policy !== undefined;
+    return { id, user, isAdmin, isReadOnly, buckets, hasPolicy, createdMs };
   });
   return { items, next: page.isTruncated ? (items.at(-1)?.id ?? null) : null };
 }

@@ -18,9 +18,8 @@ import type { ClusterClient } from '../client/cluster-client.js';
 import { dataKeyOf, encrypt, newStoreCipher, readContent } from '../client/encryption.js';
 import { compareNames } from '../client/pages.js';
 import { attributesOf } from '../client/put.js';
-import { ACTIONS, type Action, forVersion } from '../model/access/actions.js';
-import { type AccessRequest, decideAccess } from '../model/access/decide.js';
-import { decideRead, isBucketShown } from '../model/access/rights.js';
+import type { Action } from '../model/access/actions.js';
+import { isBucketShown } from '../model/access/rights.js';
 import { fromErrorRecord, StoreError } from '../model/errors.js';
 import {
   type AccessKey,
@@ -29,7 +28,9 @@ import {
   type KeySummary,
   S3_VOLUME,
 } from '../model/namespace.js';
-import { type BucketRef, CURRENT, callerOf, type FoundKey, type Listing } from '../rpc/om-api.js';
+import type { FoundKey, Listing } from '../rpc/om-api.js';
+import type { Authorizer } from './authorizer.js';
+import { isPublic } from './setting-changes.js';
 import { containerOf } from './status.js';
 
 /** Makes a presigned URL. Absent on a node that knows no S3 gateway. */
@@ -38,16 +39,6 @@ export type Presign = (request: ShareRequest, credentials: Credentials) => strin
 const BUCKETS_PER_PAGE = 100;
 const MAX_VERSIONS = 100;
 const MAX_CONTAINERS = 20;
-
-/** The browser's connection, for the conditions of policies. */
-export interface Client {
-  readonly address?: string | undefined;
-  readonly isSecure?: boolean | undefined;
-}
-
-type Subject = Pick<AccessRequest, 'bucket' | 'key' | 'object'> & {
-  readonly values?: Readonly<Record<string, string | undefined>>;
-};
 
 type Listed = KeySummary & { readonly isLatest?: boolean };
 
@@ -69,21 +60,17 @@ function cursorAfter({ items, prefixes, isTruncated }: Listing<Listed>): string 
 export class Objects {
   readonly #cluster: Pick<ClusterClient, 'om' | 'scm' | 'data' | 'runtime'>;
   readonly #key: AccessKey;
-  readonly #client: Client;
+  readonly #access: Authorizer;
 
-  constructor(
-    cluster: Pick<ClusterClient, 'om' | 'scm' | 'data' | 'runtime'>,
-    key: AccessKey,
-    client: Client = {},
-  ) {
-    this.#client = client;
+  constructor(cluster: Pick<ClusterClient, 'om' | 'scm' | 'data' | 'runtime'>, access: Authorizer) {
     this.#cluster = cluster;
-    this.#key = key;
+    this.#key = access.key;
+    this.#access = access;
   }
 
   async listBuckets(prefix: string, cursor: string | undefined): Promise<Page<BucketSummary>> {
     const { isAdmin, user, policy } = this.#key;
-    this.#authorize('ListAllMyBuckets', {});
+    this.#access.authorize('ListAllMyBuckets', {});
     const scope = {
       volume: S3_VOLUME,
       prefix,
@@ -104,19 +91,23 @@ export class Objects {
 
   async createBucket(bucket: string, isVersioned: boolean): Promise<void> {
     const owner = this.#key.user;
-    this.#authorize('CreateBucket', { bucket: { name: bucket, owner } });
-    if (isVersioned) this.#authorize('PutBucketVersioning', { bucket: { name: bucket, owner } });
+    this.#access.authorize('CreateBucket', { bucket: { name: bucket, owner } });
+    if (isVersioned)
+      this.#access.authorize('PutBucketVersioning', { bucket: { name: bucket, owner } });
     const settings = isVersioned ? ({ versioning: 'enabled' } as const) : {};
     const args = { volume: S3_VOLUME, bucket, owner, layout: 'flat', settings } as const;
-    await this.#cluster.om.call('createBucket', { ...args, ...callerOf(this.#key) });
+    await this.#cluster.om.call('createBucket', { ...args, ...this.#access.caller });
   }
 
   async deleteBucket(bucket: string): Promise<void> {
-    await this.#cluster.om.call('deleteBucket', (await this.#open('DeleteBucket', { bucket })).ref);
+    await this.#cluster.om.call(
+      'deleteBucket',
+      (await this.#access.open('DeleteBucket', { bucket })).ref,
+    );
   }
 
   async list({ bucket: name, prefix, cursor, limit, versions }: ListQuery): Promise<ObjectListing> {
-    const { bucket, ref } = await this.#open(
+    const { bucket, ref } = await this.#access.open(
       versions ? 'ListBucketVersions' : 'ListBucket',
       { bucket: name },
       { values: { 's3:prefix': prefix, 's3:delimiter': '/', 's3:max-keys': `${limit}` } },
@@ -137,10 +128,10 @@ export class Objects {
   }
 
   async describe(name: ObjectName): Promise<ObjectReport> {
-    const { bucket, ref, object } = await this.#open('GetObject', name);
+    const { bucket, ref, object } = await this.#access.open('GetObject', name);
     const listing = { bucket, values: { 's3:prefix': name.key } };
-    const mayList = this.#may('ListBucket', listing);
-    const hasVersions = bucket.versioning && this.#may('ListBucketVersions', listing);
+    const mayList = this.#access.may('ListBucket', listing);
+    const hasVersions = bucket.versioning && this.#access.may('ListBucketVersions', listing);
     const args = { ...ref, prefix: name.key, limit: MAX_VERSIONS + 1 };
     const listed = hasVersions ? (await this.#cluster.om.call('listVersions', args)).items : [];
     const versions = listed.filter(({ key }) => key === name.key).map(summaryOf);
@@ -151,9 +142,10 @@ export class Objects {
       owner: mayList ? object.owner : '',
       contentType: new Map(object.headers).get('content-type') ?? null,
       metadata: object.metadata ?? [],
-      tags: this.#may('GetObjectTagging', { bucket, key: name.key, object })
+      tags: this.#access.may('GetObjectTagging', { bucket, key: name.key, object })
         ? (object.tags ?? [])
         : [],
+      ...this.#protectionOf(bucket, object),
     };
     return {
       bucket: this.#visible(bucket),
@@ -189,7 +181,7 @@ export class Objects {
   async upload(request: UploadRequest, signal: AbortSignal): Promise<void> {
     const { key, body, contentType, replace } = request;
     const { om, data: access, runtime } = this.#cluster;
-    const { ref, object, bucket } = await this.#open('PutObject', request);
+    const { ref, object, bucket } = await this.#access.open('PutObject', request);
     const made = bucket.isEncrypted ? newStoreCipher(runtime.random) : undefined;
     if (object !== undefined && !replace) {
       throw new StoreError('KeyExists', `the key ${key} exists: replace it, or use another name`);
@@ -237,7 +229,7 @@ export class Objects {
   }
 
   async delete({ bucket, key, versionId }: ObjectName): Promise<void> {
-    const { ref } = await this.#open('DeleteObject', { bucket, key, versionId });
+    const { ref } = await this.#access.open('DeleteObject', { bucket, key, versionId });
     if (versionId !== undefined && !isVersionId(versionId)) {
       throw new StoreError('InvalidArgument', 'no version can have this id: choose a listed one');
     }
@@ -254,70 +246,25 @@ export class Objects {
     throw new StoreError('NotSupported', `a share link needs an S3 gateway: ${next}`);
   }
 
-  #requestOf(action: Action, { values = {}, ...subject }: Subject): AccessRequest {
-    const nowMs = this.#cluster.runtime.clock.wallTimeMs();
-    const all: typeof values = {
-      ...{
-        'aws:sourceip': this.#client.address,
-        'aws:securetransport': `${this.#client.isSecure ?? false}`,
-      },
-      ...{
-        'aws:currenttime': new Date(nowMs).toISOString(),
-        'aws:epochtime': `${Math.floor(nowMs / 1000)}`,
-      },
-      ...values,
-    };
-    return {
-      principal: this.#key,
-      action,
-      ...subject,
-      values: (name) => [all[name.toLowerCase()] ?? []].flat(),
-    };
-  }
-
-  #may(action: Action, subject: Subject): boolean {
-    return decideAccess(this.#requestOf(action, subject)).isAllowed;
-  }
-
-  #authorize(action: Action, subject: Subject): void {
-    const { isAllowed, reason } = (ACTIONS[action].isWrite ? decideAccess : decideRead)(
-      this.#requestOf(action, subject),
-    );
-    if (!isAllowed) throw new StoreError('AccessDenied', reason);
-  }
-
-  /** With `ref`, the OM refuses a call if the bucket was replaced or the key revoked meanwhile. */
-  async #open(
-    action: Action,
-    { bucket: name, key, versionId }: Partial<ObjectName> & { readonly bucket: string },
-    { withBlocks = false, values = {} }: Pick<Subject, 'values'> & { withBlocks?: boolean } = {},
-  ): Promise<{ bucket: BucketInfo; ref: BucketRef; object: FoundKey | undefined }> {
-    const where = { volume: S3_VOLUME, bucket: name };
-    const what = { ...(key && { key }), ...(versionId && { versionId }), withBlocks };
-    const found = await this.#cluster.om.call('lookup', { ...where, ...what, ...CURRENT });
-    const { bucket } = found;
-    if (bucket === undefined) {
-      throw new StoreError('NoSuchBucket', `there is no bucket ${name}: choose one from the list`);
-    }
-    const object = found.key?.isDeleteMarker || found.key?.isDirectory ? undefined : found.key;
-    this.#authorize(forVersion(action, versionId), {
-      bucket,
-      key,
-      object,
-      values: { ...values, 's3:versionid': versionId },
-    });
-    return { bucket, object, ref: { ...where, bucketId: bucket.id, ...callerOf(this.#key) } };
-  }
-
   async #find(action: Action, name: ObjectName): Promise<FoundKey> {
-    const { object } = await this.#open(action, name, { withBlocks: true });
+    const { object } = await this.#access.open(action, name, { withBlocks: true });
     if (object === undefined) throw missing(name);
     return object;
   }
 
+  #protectionOf(bucket: BucketInfo, object: FoundKey) {
+    const { key, encryption, lock: { retention, hasLegalHold } = {} } = object;
+    const may = (action: Action): boolean => this.#access.may(action, { bucket, key, object });
+    return {
+      ...(encryption && { encryption }),
+      ...(retention && may('GetObjectRetention') && { retention }),
+      ...(hasLegalHold && may('GetObjectLegalHold') && { hasLegalHold }),
+    };
+  }
+
   /** As over S3, what is public in a bucket tells nothing about the bucket itself. */
   #visible(bucket: BucketInfo): VisibleBucket {
-    if (this.#may('GetBucketVersioning', { bucket })) return this.#summaryOf(bucket);
+    if (this.#access.may('GetBucketVersioning', { bucket })) return this.#summaryOf(bucket);
     const { name, isPublic = false } = bucket;
     return { name, versioning: null, isPublic, canWrite: this.#canWrite(bucket) };
   }
@@ -325,14 +272,14 @@ export class Objects {
   /** It only decides what the page offers. A policy may allow writes below one prefix alone. */
   #canWrite(bucket: BucketInfo): boolean {
     const { policy, isReadOnly } = this.#key;
-    return policy === undefined ? this.#may('PutObject', { bucket }) : !isReadOnly;
+    return policy === undefined ? this.#access.may('PutObject', { bucket }) : !isReadOnly;
   }
 
   #summaryOf(bucket: BucketInfo): BucketSummary {
     const { name, owner, createdMs, keyCount, usedBytes, versioning = null } = bucket;
     const canWrite = this.#canWrite(bucket);
-    const isPublic = bucket.isPublic ?? false;
-    return { name, owner, createdMs, objects: keyCount, usedBytes, versioning, isPublic, canWrite };
+    const usage = { objects: keyCount, usedBytes };
+    return { name, owner, createdMs, ...usage, versioning, isPublic: isPublic(bucket), canWrite };
   }
 }
 

@@ -3,6 +3,15 @@ import type { LifecycleRule, Pairs } from './namespace.js';
 
 export const DAY_MS = 24 * 60 * 60 * 1000;
 
+/** What S3 and the console accept. */
+export const LIFECYCLE_LIMITS = {
+  rules: 1000,
+  idCharacters: 255,
+  /** Keeps every due date within what a date can show. */
+  days: 1_000_000,
+  newerVersions: 100,
+};
+
 /** What rules look at in a version of a key. */
 export interface LifecycleSubject {
   readonly key: string;

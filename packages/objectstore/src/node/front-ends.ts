@@ -100,7 +100,7 @@ export async function startWebConsole(
       isEverywhere ? s3.endpoint.replace(DEFAULT_HOST, hostname) : s3.endpoint);
   const running = await startConsole(
     { ...options.console, port },
-    { client, logger, s3EndpointFor },
+    { client, logger, s3EndpointFor, trustedProxies: options.s3?.trustedProxies },
   );
   return resources.add('console', running);
 }

@@ -2,11 +2,15 @@
 import { isIP } from 'node:net';
 import { StoreError } from '../../model/errors.js';
 import { type IpRange, isInRange, parseRange } from '../../model/ip-ranges.js';
-import type { Exchange } from './exchange.js';
 import type { Headers } from './request.js';
 
 export interface Client {
   readonly address: string | undefined;
+  readonly isSecure: boolean;
+}
+
+interface Received {
+  readonly message: { readonly socket: { readonly remoteAddress?: string | undefined } };
   readonly isSecure: boolean;
 }
 
@@ -33,7 +37,7 @@ export function isForwardedSecurely(headers: Headers): boolean | undefined {
 
 /** Each proxy appends its own peer, so the client is the last address that is not a proxy's. */
 export function clientOf(
-  exchange: Exchange,
+  exchange: Received,
   headers: Headers,
   proxies: readonly IpRange[],
 ): Client {

@@ -1,5 +1,5 @@
 /** The lifecycle configuration of a bucket. The OM applies it. */
-import { DAY_MS } from '../../model/lifecycle.js';
+import { DAY_MS, LIFECYCLE_LIMITS } from '../../model/lifecycle.js';
 import type { LifecycleRule } from '../../model/namespace.js';
 import { readXml } from '../body/transfer.js';
 import { type BucketCall, refOf } from '../call.js';
@@ -12,11 +12,8 @@ import { malformedXml, type ValueOf } from '../xml/shape.js';
 import { element, leaf, root } from '../xml/write.js';
 import { tagsOf, tagsXml } from './tagging.js';
 
-const MAX_RULES = 1000;
-const MAX_ID_CHARACTERS = 255;
-/** Keeps every due date within what a date can show. */
-const MAX_DAYS = 1_000_000;
-const MAX_NEWER_VERSIONS = 100;
+const { rules: MAX_RULES, idCharacters: MAX_ID_CHARACTERS } = LIFECYCLE_LIMITS;
+const { days: MAX_DAYS, newerVersions: MAX_NEWER_VERSIONS } = LIFECYCLE_LIMITS;
 const ACTIONS = ['Expiration', 'NoncurrentVersionExpiration', 'AbortIncompleteMultipartUpload'];
 /** Amazon's default. Terraform waits until it reads this back. */
 const MINIMUM_SIZE = ['x-amz-transition-default-minimum-object-size', 'all_storage_classes_128K'];

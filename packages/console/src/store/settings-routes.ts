@@ -1,0 +1,89 @@
+import * as v from 'valibot';
+import { ConfirmationRequired, ConsoleError } from '../errors.js';
+import type { StoreConsoleOptions } from '../options.js';
+import type { Backend } from '../server/app.js';
+import { name } from '../server/call.js';
+import type { StoreSession } from './session.js';
+
+/** The store checks the ranges, and says what they are. */
+const whole = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+const maybe = v.optional(v.nullable(whole), null);
+const mode = v.picklist(['GOVERNANCE', 'COMPLIANCE']);
+const rule = v.strictObject({
+  id: name,
+  isEnabled: v.boolean(),
+  // It has no default: a rule that has lost its prefix must not expire the whole bucket.
+  prefix: v.pipe(v.string(), v.maxLength(4096)),
+  expireAfterDays: maybe,
+  expiresDeleteMarkers: v.optional(v.boolean(), false),
+  noncurrentDays: maybe,
+  keptVersions: maybe,
+  abortUploadsAfterDays: maybe,
+});
+const block = v.strictObject({
+  blockPublicAcls: v.boolean(),
+  ignorePublicAcls: v.boolean(),
+  blockPublicPolicy: v.boolean(),
+  restrictPublicBuckets: v.boolean(),
+});
+const defaultRetention = v.nullable(
+  v.union([v.strictObject({ mode, days: whole }), v.strictObject({ mode, years: whole })]),
+);
+const quota = v.strictObject({ bytes: v.nullable(whole), objects: v.nullable(whole) });
+const versioning = v.picklist(['enabled', 'suspended']);
+
+const REQUEST = v.strictObject({
+  bucket: name,
+  revision: name,
+  confirm: v.optional(v.boolean(), false),
+  change: v.variant('action', [
+    v.strictObject({ action: v.literal('setPolicy'), policy: v.nullable(v.string()) }),
+    v.strictObject({ action: v.literal('removePublicGrants') }),
+    v.strictObject({ action: v.literal('setPublicAccessBlock'), block }),
+    v.strictObject({ action: v.literal('setVersioning'), versioning }),
+    v.strictObject({ action: v.picklist(['addRule', 'editRule']), rule }),
+    v.strictObject({
+      action: v.picklist(['enableRule', 'disableRule', 'deleteRule']),
+      id: v.string(),
+    }),
+    v.strictObject({ action: v.literal('setLock'), defaultRetention }),
+    v.strictObject({ action: v.literal('setEncryption'), isEncrypted: v.boolean() }),
+    v.strictObject({ action: v.literal('setQuota'), quota }),
+  ]),
+});
+
+const unsupported = (): ConsoleError =>
+  new ConsoleError('NotFound', 'This store does not offer its settings here. Use an S3 client.');
+
+export function settingsRoutes({ logger }: StoreConsoleOptions): Backend<StoreSession>['routes'] {
+  /** The changes of a bucket run one at a time, so that each sees the revision of the last. */
+  const lastChanges = new Map<string, Promise<unknown>>();
+  async function serially<Result>(bucket: string, run: () => Promise<Result>): Promise<Result> {
+    // The request of the earlier change reports its failure.
+    const result = (lastChanges.get(bucket) ?? Promise.resolve()).then(run, run);
+    lastChanges.set(bucket, result);
+    try {
+      return await result;
+    } finally {
+      if (lastChanges.get(bucket) === result) lastChanges.delete(bucket);
+    }
+  }
+  return {
+    'GET /api/store/settings': async (call, session) => {
+      const account = await session.account(call.connection);
+      if (account.readSettings === undefined) throw unsupported();
+      return await account.readSettings(call.query({ bucket: name }).bucket);
+    },
+    'POST /api/store/settings': async (call, session) => {
+      const request = await call.json(REQUEST);
+      const { bucket, change } = request;
+      const account = await session.account(call.connection);
+      const { warning } = await serially(
+        bucket,
+        () => account.changeSetting?.(request) ?? Promise.reject(unsupported()),
+      );
+      if (warning !== undefined) throw new ConfirmationRequired(warning);
+      logger?.log('info', `console: ${change.action} of bucket ${bucket} by ${account.user}`);
+    },
+  };
+}

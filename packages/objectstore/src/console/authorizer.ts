@@ -1,0 +1,103 @@
+import type { ObjectName } from 'kontiki-console';
+import type { ClusterClient } from '../client/cluster-client.js';
+import { ACTIONS, type Action, forVersion } from '../model/access/actions.js';
+import { type AccessRequest, decideAccess } from '../model/access/decide.js';
+import { decideRead } from '../model/access/rights.js';
+import { StoreError } from '../model/errors.js';
+import { type AccessKey, type BucketInfo, S3_VOLUME } from '../model/namespace.js';
+import { type BucketRef, type Caller, CURRENT, callerOf, type FoundKey } from '../rpc/om-api.js';
+
+/** The browser's connection, for the conditions of policies. */
+export interface Client {
+  readonly address?: string | undefined;
+  readonly isSecure?: boolean | undefined;
+}
+
+type Subject = Pick<AccessRequest, 'bucket' | 'key' | 'object'> & {
+  readonly values?: Readonly<Record<string, string | undefined>>;
+};
+
+type Target = Partial<ObjectName> & { readonly bucket: string };
+
+interface Found {
+  readonly bucket: BucketInfo;
+  /** With it, the OM refuses a call if the bucket was replaced or the key revoked meanwhile. */
+  readonly ref: BucketRef;
+  readonly object: FoundKey | undefined;
+}
+
+/** Decides on one request of an access key, as S3 would. */
+export class Authorizer {
+  readonly key: AccessKey;
+  readonly caller: Caller;
+  readonly #cluster: Pick<ClusterClient, 'om' | 'runtime'>;
+  readonly #client: Client;
+
+  constructor(cluster: Pick<ClusterClient, 'om' | 'runtime'>, key: AccessKey, client: Client) {
+    this.key = key;
+    this.caller = callerOf(key);
+    this.#cluster = cluster;
+    this.#client = client;
+  }
+
+  may(action: Action, subject: Subject): boolean {
+    return decideAccess(this.#requestOf(action, subject)).isAllowed;
+  }
+
+  authorize(action: Action, subject: Subject): void {
+    const { isAllowed, reason } = (ACTIONS[action].isWrite ? decideAccess : decideRead)(
+      this.#requestOf(action, subject),
+    );
+    if (!isAllowed) throw new StoreError('AccessDenied', reason);
+  }
+
+  /** Finds a bucket or an object, and authorizes `action` on it. */
+  async open(
+    action: Action,
+    target: Target,
+    { withBlocks = false, values = {} }: Pick<Subject, 'values'> & { withBlocks?: boolean } = {},
+  ): Promise<Found> {
+    const { key, versionId } = target;
+    const found = await this.lookUp(target, withBlocks);
+    this.authorize(forVersion(action, versionId), {
+      bucket: found.bucket,
+      key,
+      object: found.object,
+      values: { ...values, 's3:versionid': versionId },
+    });
+    return found;
+  }
+
+  /** It authorizes nothing. */
+  async lookUp({ bucket: name, key, versionId }: Target, withBlocks = false): Promise<Found> {
+    const where = { volume: S3_VOLUME, bucket: name };
+    const what = { ...(key && { key }), ...(versionId && { versionId }), withBlocks };
+    const found = await this.#cluster.om.call('lookup', { ...where, ...what, ...CURRENT });
+    const { bucket } = found;
+    if (bucket === undefined) {
+      throw new StoreError('NoSuchBucket', `there is no bucket ${name}: choose one from the list`);
+    }
+    const object = found.key?.isDeleteMarker || found.key?.isDirectory ? undefined : found.key;
+    // Only the events of a bucket use the address.
+    const { address: sourceIp } = this.#client;
+    const source = bucket.notifications && sourceIp !== undefined && { sourceIp };
+    return { bucket, object, ref: { ...where, bucketId: bucket.id, ...this.caller, ...source } };
+  }
+
+  #requestOf(action: Action, { values = {}, ...subject }: Subject): AccessRequest {
+    const nowMs = this.#cluster.runtime.clock.wallTimeMs();
+    const all: typeof values = {
+      'aws:sourceip': this.#client.address,
+      'aws:securetransport': `${this.#client.isSecure ?? false}`,
+      'aws:currenttime': new Date(nowMs).toISOString(),
+      'aws:epochtime': `${Math.floor(nowMs / 1000)}`,
+      ...values,
+    };
+    return {
+      principal: this.key,
+      action,
+      ...subject,
+      values: (name) => [all[name.toLowerCase()] ?? []].flat(),
+    };
+  }
+}
