@@ -112,7 +112,9 @@ export function removals(run: Run): Observer {
       if (lost.atMs >= sinceMs && lost.machine !== volume.owner) holders.add(lost.machine);
     }
     // Bytes that belong to no replica may go, unless they are the last.
-    const needed = isIndexed(machine, block) ? tolerance.replicasSince(sinceMs) : 1;
+    // A majority from old copies may overwrite an entry that this node did not know was committed.
+    const least = block.startedMs < (tolerance.rolledBackAtMs ?? 0) ? 0 : 1;
+    const needed = isIndexed(machine, block) ? tolerance.replicasSince(sinceMs) : least;
     if (holders.size >= needed || block.mayBeLost) {
       if (Number.isFinite(tolerance.harmedAtMs)) tolerance.review([block], file);
       return;
