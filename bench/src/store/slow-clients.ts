@@ -1,5 +1,6 @@
 /** `slow`: what thousands of slow downloads and uploads cost one node and its other clients. */
 import { randomBytes } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runLoop } from './loop.js';
@@ -9,7 +10,7 @@ import type { StoreOptions } from './options.js';
 import { S3Connection, type S3Endpoint } from './s3-connection.js';
 import { BUCKET } from './s3-load.js';
 import { withNode } from './single-node.js';
-import { requireFreeSpace } from './workspace.js';
+import { requireFreeSpace, requireLoopbackOnly } from './workspace.js';
 
 const CLIENTS = 5000;
 const ARRIVALS_PER_SECOND = 200;
@@ -68,7 +69,19 @@ async function otherClient(endpoint: S3Endpoint, seconds: number) {
   return figures;
 }
 
+/**
+ * On loopback the kernel's buffers grow to megabytes, and thousands of them exhaust its memory for
+ * TCP. On a slow link they stay small. The limit holds only in the benchmark's network namespace.
+ */
+function limitSocketBuffers(): void {
+  requireLoopbackOnly();
+  for (const name of ['tcp_wmem', 'tcp_rmem']) {
+    writeFileSync(`/proc/sys/net/ipv4/${name}`, '4096 65536 131072');
+  }
+}
+
 export async function runSlowClients(options: StoreOptions): Promise<void> {
+  limitSocketBuffers();
   requireFreeSpace(options.directory, (CLIENTS / 2) * (4 << 20));
   await withNode(options, async ({ node, endpoint }) => {
     using connection = new S3Connection(endpoint);

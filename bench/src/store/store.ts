@@ -27,7 +27,7 @@ export async function runStoreBenchmarks(args: readonly string[]): Promise<boole
       'SeaweedFS and Garage run on three nodes with three copies: add --only kontiki',
     );
   }
-  if ((needsOzone || needsS3Servers) && !isInNamespace()) {
+  if ((needsOzone || needsS3Servers || runs('slow')) && !isInNamespace()) {
     if (needsOzone) step(`getting Ozone ${OZONE_VERSION}, unless it is cached`);
     if (needsOzone) await prepare(OZONE_PROGRAMS);
     if (needsS3Servers) installS3Servers(options);

@@ -95,6 +95,11 @@ const OCCASIONS: readonly Occasion[] = [
     faults: ['lower replica count after flipped bits'],
     shape: THREE,
   },
+  {
+    title: /^rule (a retention|an event)/,
+    faults: ['crash'],
+    shape: { ...ONE, clients: 4, operations: ['put a locked version', 'delete a locked version'] },
+  },
   { title: /^rule a start lowers/, faults: ['lower count at a start'], shape: THREE },
 ];
 
