@@ -110,6 +110,7 @@ function removeByMistake(context: FaultContext): Promise<void> {
       if (!run.tolerance.permits(machine)) return;
       tell(`${machine.host} is removed while it is down, and will return`);
       run.tolerance.damage(machine);
+      machine.mayBeForgotten = true;
       machine.wasRemoved = (await removeNode(run, id)) === 'removed' && run.nodes.length === 3;
       await run.during(random.below(3000));
     }),

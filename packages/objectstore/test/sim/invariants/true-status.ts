@@ -14,7 +14,7 @@ const NOTICED_WITHIN_MS = 4000;
 
 function* machineProblems(run: Run, machine: Machine): Generator<string> {
   const { host, process } = machine;
-  if (machine.isJoining) return;
+  if (machine.isJoining || machine.mayBeForgotten) return;
   if (process === undefined || process.isFrozen) yield `${host} does not run`;
   else if (process.wallShiftMs !== 0 && run.nodes.filter((one) => one.isMember).length > 1) {
     if (machine.isMember) yield `the clock of ${host} is wrong`;

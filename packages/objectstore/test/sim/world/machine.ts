@@ -52,6 +52,8 @@ export class Machine {
   mayLeak = false;
   /** The OM and the SCM have removed its members while it was down. */
   wasRemoved = false;
+  /** The operator has asked for its removal since it was last ready, so nobody may miss it. */
+  mayBeForgotten = false;
   /** It has started without one of its disks. */
   hasLackedDisk = false;
   /** How often its process was started. */
@@ -254,6 +256,7 @@ export class Machine {
   #becomeReady(node: StoreNode): void {
     const run = this.#run;
     this.node = node;
+    this.mayBeForgotten = false;
     run.clusterId ??= node.clusterId;
     if (run.successorIds.has(node.clusterId)) {
       run.clusterId = node.clusterId;
