@@ -68,7 +68,7 @@ const LISTING = 'prefix delimiter encoding-type metadata allow-unordered';
 const OBJECT_READ = read(
   `versionId partNumber response-content-type response-content-language response-expires
   response-cache-control response-content-disposition response-content-encoding`,
-  `${READ_CONDITIONS} ${CUSTOMER_KEY} x-amz-server-side-encryption`,
+  `${READ_CONDITIONS} ${CUSTOMER_KEY} x-amz-server-side-encryption x-amz-tagging-directive`,
 );
 
 export const INPUTS = {
@@ -116,7 +116,8 @@ export const INPUTS = {
   GetBucketCors: read(),
   PutBucketCors: withBody(),
   DeleteBucketCors: change(),
-  GetBucketLifecycle: read(),
+  // MinIO's clients ask for a header with the time of the last change, and do without it.
+  GetBucketLifecycle: read('withUpdatedAt'),
   PutBucketLifecycle: withBody('', 'x-amz-transition-default-minimum-object-size'),
   DeleteBucketLifecycle: change(),
   GetBucketOwnershipControls: read(),

@@ -57,7 +57,9 @@ export function startUploadCommand(
       const checksum = chosenChecksum(args.checksumAlgorithm, args.checksumType);
       admit(tx, 'multipartUploads');
       const id = nextId(tx);
-      const info = { key, uploadId: numberKey(id), owner, createdMs: timeMs, ...checksum };
+      // MinIO's SDK for JavaScript reads an id of digits as a number, and drops its leading zeros.
+      const uploadId = level >= 2 ? `${numberKey(id)}-u` : numberKey(id);
+      const info = { key, uploadId, owner, createdMs: timeMs, ...checksum };
       const attrs = compact(args.attributes);
       const more = level >= 2 && { lock, cipher, values: args.values };
       tx.put(UPLOADS, uploadKey(bucket, info), { id, info, attrs, bytes: 0, ...more });

@@ -59,12 +59,7 @@ export async function getObject(call: BucketCall): Promise<Reply | undefined> {
   headers.push('Accept-Ranges', 'bytes');
   addMetadata(headers, object, overridesOf(call));
   if (isPartial) headers.push('Content-Range', `bytes ${start}-${end - 1}/${object.size}`);
-  if (
-    object.tags?.length &&
-    may(call, forVersion('GetObjectTagging', request.query.get('versionId')))
-  ) {
-    headers.push('x-amz-tagging-count', String(object.tags.length));
-  }
+  headers.push(...tagHeaders(call, object));
   if (object.storageClass) headers.push(STORAGE_CLASS, object.storageClass);
   if (object.encryption) headers.push(...(encryption?.headers ?? storeHeaders(object.encryption)));
   if (object.lock) headers.push(...lockHeaders(call, object));
@@ -93,6 +88,20 @@ export async function getObject(call: BucketCall): Promise<Reply | undefined> {
     read: (range) => readContent(data, object, encryption?.dataKey, range),
   });
   return undefined;
+}
+
+/** MinIO's clients ask for the tags themselves, as in `mc cp --preserve`. */
+function tagHeaders(call: BucketCall, { tags }: KeyInfo): string[] {
+  const { query, headers } = call.request;
+  if (!tags?.length || !may(call, forVersion('GetObjectTagging', query.get('versionId'))))
+    return [];
+  const count = ['x-amz-tagging-count', String(tags.length)];
+  if (headers.get('x-amz-tagging-directive') !== 'ACCESS') return count;
+  return [
+    ...count,
+    'x-amz-tagging',
+    tags.map((tag) => tag.map(encodeURIComponent).join('=')).join('&'),
+  ];
 }
 
 /** A read is logged only if a rule of the bucket asks for its event. */

@@ -23,6 +23,8 @@ import { element, leaf, root } from '../xml/write.js';
 
 const MAX_RULES = 100;
 const MINIO_ARN = /^arn:minio:sqs:[^:]*:([^:]+):webhook$/;
+/** `mc mirror --watch` asks for these. The listener of one bucket gets neither, and ends with it. */
+const BUCKET_EVENT = /^s3:Bucket(Created|Removed):\*$/;
 const AMAZON_ARN = /^arn:aws:(?:sqs|sns|lambda):[^:]*:[^:]*:(?:function:)?([^:]+)$/;
 
 export function getBucketNotification({ bucket }: BucketCall): Reply {
@@ -101,9 +103,14 @@ export async function listenToEvents(call: Call): Promise<undefined> {
   }
   requireCurrent(call, 'listening');
   const names = request.pairs.flatMap(([name, value]) => (name === 'events' ? [value] : []));
+  if (bucket === undefined && names.some((name) => BUCKET_EVENT.test(name))) {
+    const message = 'This store has no events for buckets that come and go. Listen to one bucket.';
+    throw invalidArgument('events', message);
+  }
   const { query } = request;
+  checkedEvents(names.filter((name) => !BUCKET_EVENT.test(name)));
   const filter = compact({
-    events: checkedEvents(names),
+    events: names,
     prefix: query.get('prefix'),
     suffix: query.get('suffix'),
   });

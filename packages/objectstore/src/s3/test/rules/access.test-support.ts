@@ -230,5 +230,31 @@ export function describeAccess(store: TestStore): void {
       for (const name of ['live', 'ready', 'cluster']) await anonymous.get(`/minio/health/${name}`);
       assert.match((await alice.expect(501, 'GET /minio/admin/v3/info')).text, /mc admin/);
     });
+
+    it("S3-83: answers what MinIO's clients add to Amazon's requests", async () => {
+      const b = await store.bucket();
+      await alice.expect(
+        '404 NoSuchLifecycleConfiguration',
+        `GET ${b}?lifecycle&withUpdatedAt=true`,
+      );
+      const tags = 'a=x%20%26%C3%A9&b=';
+      await alice.put(`${b}/k`, '', { 'x-amz-tagging': tags, 'x-amz-acl': 'public-read' });
+      const asking = { headers: { 'x-amz-tagging-directive': 'ACCESS' } };
+      const shown = await Promise.all([
+        alice.expect(200, `GET ${b}/k`, asking),
+        alice.expect(200, `HEAD ${b}/k`, asking),
+        alice.expect(200, `GET ${b}/k`),
+        anonymous.expect(200, `GET ${b}/k`, asking),
+      ]);
+      assert.deepEqual(
+        shown.map(({ headers }) => headers['x-amz-tagging']),
+        [tags, tags, undefined, undefined],
+      );
+    });
+
+    it('S3-47: gives an upload an id that no XML parser takes for a number', async () => {
+      const { text } = await alice.expect(200, `POST ${await store.bucket()}/k?uploads`);
+      assert.match(text, /<UploadId>[0-9a-f]+-u</);
+    });
   });
 }

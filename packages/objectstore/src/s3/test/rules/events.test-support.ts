@@ -75,11 +75,13 @@ export function describeEvents(store: TestStore): void {
 
     it("S3-82: tells a listener of its bucket's events, over S3 and in the client", async () => {
       const [b, other] = [await store.bucket(), await store.bucket()];
-      const target = `${b}?events=s3:ObjectRemoved:*&events=s3:ObjectCreated:*&suffix=.jpg`;
+      const names = ['ObjectRemoved', 'ObjectCreated', 'BucketCreated', 'BucketRemoved'];
+      const target = `${b}?${names.map((name) => `events=s3:${name}:*`).join('&')}&suffix=.jpg`;
       await bob.expect('403 AccessDenied', `GET ${target}`);
       await alice.expect('403 AccessDenied', 'GET /?events=s3:ObjectCreated:*');
       using wire = await alice.begin('GET', target);
-      await wire.until(/200 OK/);
+      await wire.until(/^HTTP.*\r\n/);
+      assert.match(wire.received, /200 OK/);
       const events = await client.watch(b.slice(1));
       for (const path of [`${other}/x.jpg`, `${b}/x.txt`, `${b}/y.jpg`]) await alice.put(path);
       await wire.until(/"eventName":"s3:ObjectCreated:Put".*"key":"y.jpg"/);
