@@ -30,6 +30,30 @@ export function minioRoot(): Credentials | undefined {
   return undefined;
 }
 
+const UPLOADS = ['PutObject', 'DeleteObject', 'AbortMultipartUpload', 'ListMultipartUploadParts'];
+/** The actions of `mc anonymous set upload` and `public`, on objects and on the bucket. */
+const ANONYMOUS_ACTIONS = new Map([
+  ['upload', [...UPLOADS, 'GetBucketLocation', 'ListBucketMultipartUploads']],
+  [
+    'public',
+    [...UPLOADS, 'GetObject', 'GetBucketLocation', 'ListBucketMultipartUploads', 'ListBucket'],
+  ],
+]);
+
+function anonymousPolicy(bucket: string, name: string): string | object {
+  if (name === 'download') return name;
+  const Action = ANONYMOUS_ACTIONS.get(name)?.map((action) => `s3:${action}`);
+  if (Action === undefined) {
+    const choices = 'none, download, upload or public';
+    throw badArgument(
+      `MINIO_DEFAULT_BUCKETS: after "${bucket}:" write ${choices}, and not ${name}`,
+    );
+  }
+  const Resource = [`arn:aws:s3:::${bucket}`, `arn:aws:s3:::${bucket}/*`];
+  const Statement = [{ Effect: 'Allow', Principal: { AWS: ['*'] }, Action, Resource }];
+  return { Version: '2012-10-17', Statement };
+}
+
 /** The webhooks and buckets of the variables. */
 export function minioDeclarations(): Declarations {
   const webhooks = Object.entries(process.env).flatMap(([key, value = '']) => {
@@ -42,7 +66,7 @@ export function minioDeclarations(): Declarations {
   });
   const buckets = (listVariable('MINIO_DEFAULT_BUCKETS') ?? []).map((text) => {
     const [name = '', policy = 'none'] = text.split(':');
-    return policy === 'none' ? { name } : { name, policy };
+    return policy === 'none' ? { name } : { name, policy: anonymousPolicy(name, policy) };
   });
   return { webhooks, buckets };
 }

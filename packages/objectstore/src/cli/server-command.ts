@@ -1,8 +1,9 @@
 /** `server`: MinIO's command line for one node. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { badArgument } from 'kontiki/cli';
+import { list } from './arguments.js';
 import { listVariable } from './minio-environment.js';
 import type { StartFlags } from './start-options.js';
 
@@ -12,9 +13,12 @@ function listenerOf(flag: string, text: string): [host: string, port: number] {
   throw badArgument(`${flag}: write :PORT or HOST:PORT, and not ${text}`);
 }
 
-interface ServerFlags extends Pick<StartFlags, 'json' | 'declare' | 'port'> {
+type SharedFlag = 'json' | 'declare' | 'port' | 'trustedProxies' | 'allowAnonymousWrites';
+
+interface ServerFlags extends Pick<StartFlags, SharedFlag> {
   readonly address: string;
   readonly consoleAddress?: string;
+  readonly certsDir?: string;
 }
 
 export function addServerCommand(program: Command, port: (text: string) => number): void {
@@ -22,11 +26,24 @@ export function addServerCommand(program: Command, port: (text: string) => numbe
     .command('server')
     .description("run one node with MinIO's command line; S3 listens on all interfaces")
     .argument('<directory...>', 'where the node keeps its data')
-    .option('--address <host:port>', 'the interface and port for S3', ':9000')
-    .option('--console-address <host:port>', 'the same for the web console (default: loopback)')
+    .addOption(
+      new Option('--address <host:port>', 'the interface and port for S3')
+        .env('MINIO_ADDRESS')
+        .default(':9000'),
+    )
+    .addOption(
+      new Option(
+        '--console-address <host:port>',
+        'the same for the console (default: loopback)',
+      ).env('MINIO_CONSOLE_ADDRESS'),
+    )
+    .option('-S, --certs-dir <directory>', 'serve HTTPS with its public.crt and private.key')
     .option('--port <port>', "the first of the node's six cluster ports, on loopback", port)
     .option('--declare <file>', 'create or update the keys, buckets and webhooks of this file')
+    .option('--trusted-proxies <networks>', 'believe X-Forwarded-For and -Proto from these', list)
+    .option('--allow-anonymous-writes', 'let policies and ACLs allow writes without credentials')
     .option('--quiet', 'has no effect')
+    .option('--anonymous', 'has no effect')
     .option('--json', 'print one line of JSON when the node is ready')
     .action(async ([dir = '', another]: string[], flags: ServerFlags) => {
       if (another !== undefined || /\{\d+\.\.\.\d+\}|^https?:/.test(dir)) {
@@ -36,7 +53,7 @@ export function addServerCommand(program: Command, port: (text: string) => numbe
         const next = 'Use an empty directory, and copy the objects with `mc mirror`';
         throw badArgument(`${dir} holds the data of MinIO, which this store cannot read. ${next}`);
       }
-      const { address, consoleAddress, ...rest } = flags;
+      const { address, consoleAddress, certsDir, ...rest } = flags;
       const [s3Host, s3Port] = listenerOf('--address', address);
       const web = consoleAddress && listenerOf('--console-address', consoleAddress);
       const { runNode } = await import('./run-node.js');
@@ -45,6 +62,11 @@ export function addServerCommand(program: Command, port: (text: string) => numbe
         s3Host,
         s3Port,
         ...(web && { consoleHost: web[0], consolePort: web[1] }),
+        ...(certsDir && {
+          httpsCert: join(certsDir, 'public.crt'),
+          httpsKey: join(certsDir, 'private.key'),
+        }),
+        usedVariables: ['MINIO_ADDRESS', 'MINIO_CONSOLE_ADDRESS'],
       };
       await runNode({ ...rest, ...listeners, dir, allowedOrigins, logLevel: 'warn' }, dir);
     });

@@ -58,6 +58,8 @@ export interface StartFlags extends TlsFiles {
   readonly set?: readonly (readonly [string, string])[];
   readonly logLevel: LogLevel;
   readonly json?: boolean;
+  /** Variables of MinIO that the command has read itself. */
+  readonly usedVariables?: readonly string[];
 }
 
 /** The capital letter tells `ozone.blockBytes` from a key such as `ozone.replication`. */
@@ -202,7 +204,7 @@ export async function declarationsOf(
   flags: StartFlags,
   logger: Logger,
 ): Promise<Declarations | undefined> {
-  const ignored = ignoredVariables();
+  const ignored = ignoredVariables().filter((name) => !flags.usedVariables?.includes(name));
   if (ignored.length > 0)
     logger.log('warn', `these variables have no effect: ${ignored.join(', ')}`);
   const { webhooks = [], buckets = [] } = minioDeclarations();
