@@ -1,21 +1,26 @@
 /**
- * Tries the S3 gateway with real clients, over HTTP and HTTPS.
+ * Tries the S3 gateway with real clients, over HTTP and HTTPS. Those that people use with MinIO run
+ * against the `server` command, directly and behind nginx.
  *
  *   node scripts/test-s3-clients.mjs [NAME ...] [--install-only]
  *
  * The default is every client. They are installed once, into KONTIKI_CLIENT_CACHE or else
- * `~/.cache/kontiki/s3-clients`: with `python3` from PyPI, or with `micromamba` from conda-forge.
- * The browser is `/usr/bin/chromium`, or what CHROMIUM names.
+ * `~/.cache/kontiki/s3-clients`: with `python3` from PyPI, with `npm`, or with `micromamba` from
+ * conda-forge. The browser is `/usr/bin/chromium`, or what CHROMIUM names.
  */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { join } from 'node:path';
+import { delimiter, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { REPOSITORY } from './lib/files.mjs';
 
 const PYTHON = { pip: ['boto3==1.45.8', 'botocore==1.45.8', 'awscli==1.46.3'] };
+const MINIO_PYTHON = { pip: ['minio==7.2.20', 's3cmd==2.4.0'] };
+const MC = { conda: ['minio-client=2025.08.13.08.35.41'] };
+const NGINX = { conda: ['nginx=1.31.1'] };
+/** The test finds the programs of `helpers` in CLIENT_HELPERS. */
 const CLIENTS = {
   boto3: { ...PYTHON, test: 'boto3' },
   'aws-cli': { conda: ['awscli=2.36.47'], test: 'aws-cli' },
@@ -23,6 +28,17 @@ const CLIENTS = {
   rclone: { conda: ['rclone=1.73.3'], test: 'rclone' },
   restic: { conda: ['restic=0.18.1'], test: 'restic' },
   chromium: { test: 'chromium' },
+  mc: { ...MC, helpers: [NGINX], test: 'mc' },
+  'minio-js': { npm: ['minio@8.0.7'], helpers: [NGINX], test: 'minio-js' },
+  'minio-py': { ...MINIO_PYTHON, helpers: [NGINX], test: 'minio-py' },
+  s3cmd: { ...MINIO_PYTHON, helpers: [NGINX], test: 's3cmd' },
+  s5cmd: { conda: ['s5cmd=2.3.0'], helpers: [NGINX], test: 's5cmd' },
+  opentofu: { conda: ['opentofu=1.11.5'], helpers: [NGINX], test: 'opentofu' },
+  'from-minio': {
+    ...MC,
+    helpers: [{ conda: ['minio-server=2025.01.20.14.49.07'] }],
+    test: 'from-minio',
+  },
 };
 const TESTS = join(REPOSITORY, 'packages/objectstore/dist/s3/test/clients');
 const CACHE =
@@ -41,17 +57,20 @@ function run(command, ...args) {
 }
 
 /** Returns the folder of the client's programs. Other versions get another folder. */
-function install({ pip, conda }) {
-  const packages = pip ?? conda;
+function install({ pip, npm, conda }) {
+  const packages = pip ?? npm ?? conda;
   if (packages === undefined) return '';
   const version = createHash('sha256').update(packages.join(' ')).digest('hex').slice(0, 12);
-  const home = join(CACHE, `${packages[0].split('=')[0]}-${version}`);
+  const home = join(CACHE, `${packages[0].split(/[=@]/)[0]}-${version}`);
   const marker = join(home, '.installed');
   if (!existsSync(marker)) {
     console.log(`installing ${packages.join(' ')} into ${home}`);
     rmSync(home, { recursive: true, force: true });
     mkdirSync(CACHE, { recursive: true });
-    if (pip === undefined) {
+    if (npm !== undefined) {
+      const options = ['--no-audit', '--no-fund', '--ignore-scripts'];
+      run('npm', 'install', ...options, '--prefix', home, ...npm);
+    } else if (pip === undefined) {
       const options = ['--yes', '--quiet', '--no-pyc', '--channel', 'conda-forge'];
       run('micromamba', 'create', ...options, '--prefix', home, ...conda);
     } else {
@@ -74,7 +93,8 @@ if (unknown !== undefined) {
 }
 const failed = [];
 for (const name of positionals.length > 0 ? positionals : Object.keys(CLIENTS)) {
-  const env = { ...process.env, CLIENT_BIN: install(CLIENTS[name]) };
+  const helpers = (CLIENTS[name].helpers ?? []).map(install).join(delimiter);
+  const env = { ...process.env, CLIENT_BIN: install(CLIENTS[name]), CLIENT_HELPERS: helpers };
   if (values['install-only']) continue;
   console.log(`== ${name}`);
   const file = join(TESTS, `${CLIENTS[name].test}.test-support.js`);

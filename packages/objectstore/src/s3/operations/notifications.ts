@@ -23,7 +23,7 @@ import { element, leaf, root } from '../xml/write.js';
 
 const MAX_RULES = 100;
 const MINIO_ARN = /^arn:minio:sqs:[^:]*:([^:]+):webhook$/;
-/** `mc mirror --watch` asks for these. The listener of one bucket gets neither, and ends with it. */
+/** `mc mirror --watch` asks for these. A bucket's listener gets neither, and ends with it. */
 const BUCKET_EVENT = /^s3:Bucket(Created|Removed):\*$/;
 const AMAZON_ARN = /^arn:aws:(?:sqs|sns|lambda):[^:]*:[^:]*:(?:function:)?([^:]+)$/;
 

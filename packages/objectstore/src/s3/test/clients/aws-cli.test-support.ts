@@ -4,7 +4,8 @@ import { get as httpGet } from 'node:http';
 import { get as httpsGet } from 'node:https';
 import { join } from 'node:path';
 import { collect } from '../http-client.test-support.js';
-import { assertFiles, ca, FILES, testBothProtocols, writeFiles } from './setting.test-support.js';
+import { assertFiles, FILES, writeFiles } from './files.test-support.js';
+import { ca, testBothProtocols } from './setting.test-support.js';
 
 testBothProtocols('aws s3 sync, cp and presign', async ({ bucket, folder, run }) => {
   const aws = (...args: string[]) => run('aws', ['s3', ...args]);

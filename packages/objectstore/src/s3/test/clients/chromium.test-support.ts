@@ -9,7 +9,8 @@ import { createPresignedPost } from '@aws-sdk/s3-presigned-post';
 import { getSignedUrl } from '@aws-sdk/s3-request-presigner';
 import { chromium } from 'playwright-core';
 import { digest } from '../http-client.test-support.js';
-import { ca, FILES, store, testBothProtocols } from './setting.test-support.js';
+import { FILES } from './files.test-support.js';
+import { ca, store, testBothProtocols } from './setting.test-support.js';
 
 process.env['AWS_EC2_METADATA_DISABLED'] = 'true';
 process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] = 'true';

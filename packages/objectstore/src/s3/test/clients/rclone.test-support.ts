@@ -1,13 +1,8 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import {
-  assertFiles,
-  caFile,
-  store,
-  testBothProtocols,
-  writeFiles,
-} from './setting.test-support.js';
+import { assertFiles, writeFiles } from './files.test-support.js';
+import { caFile, store, testBothProtocols } from './setting.test-support.js';
 
 testBothProtocols('rclone sync and check', async ({ endpoint, bucket, folder, run }) => {
   const rclone = (...args: string[]) =>

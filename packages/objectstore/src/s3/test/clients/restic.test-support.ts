@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { assertFiles, caFile, testBothProtocols, writeFiles } from './setting.test-support.js';
+import { assertFiles, writeFiles } from './files.test-support.js';
+import { caFile, testBothProtocols } from './setting.test-support.js';
 
 testBothProtocols('restic backup, check and restore', async ({ endpoint, bucket, folder, run }) => {
   const restic = (...args: string[]) =>

@@ -1,10 +1,8 @@
 /** What the tests of outside clients share. `npm run test:s3-clients` installs and runs them. */
-import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { randomBytes } from 'node:crypto';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { promisify } from 'node:util';
 import { bothEndpoints } from '../endpoints.test-support.js';
@@ -55,24 +53,4 @@ export function testBothProtocols(title: string, body: (trial: Trial) => Promise
       await body({ endpoint, bucket: `over-${protocol.toLowerCase()}`, folder, run });
     });
   }
-}
-
-/** Files with awkward names; the last one is large enough for a multipart upload. */
-export const FILES = new Map([
-  ['empty', Buffer.alloc(0)],
-  ['dir/a b+c&é%.txt', Buffer.from('text')],
-  ['dir/sub/medium', randomBytes(700_000)],
-  ['large', randomBytes(9_000_000)],
-]);
-
-export function writeFiles(folder: string): void {
-  for (const [name, bytes] of FILES) {
-    mkdirSync(dirname(join(folder, name)), { recursive: true });
-    writeFileSync(join(folder, name), bytes);
-  }
-}
-
-export function assertFiles(folder: string): void {
-  for (const [name, bytes] of FILES)
-    assert.ok(readFileSync(join(folder, name)).equals(bytes), name);
 }

@@ -1,0 +1,10 @@
+import assert from 'node:assert/strict';
+import { fileURLToPath } from 'node:url';
+import { testEachRoute } from './minio-setting.test-support.js';
+
+const SCRIPT = fileURLToPath(new URL('./testdata/use-minio.mjs', import.meta.url));
+
+testEachRoute("MinIO's SDK for JavaScript", async ({ sh }) => {
+  const env = { SCRIPT, CLIENT_BIN: process.env['CLIENT_BIN'] ?? '' };
+  assert.match(await sh('node --test-reporter=tap "$SCRIPT"', env), /^# pass 6$/m);
+});
