@@ -1,4 +1,5 @@
 /** Works through the files or keys of a folder. One that fails is named, and the rest go on. */
+import { setMaxListeners } from 'node:events';
 import { KontikiError } from 'kontiki';
 import { CliError, lineOf } from 'kontiki/cli';
 import { isStoreError } from '../model/errors.js';
@@ -34,6 +35,8 @@ function isGeneral(error: unknown): boolean {
 /** Starts the tasks in their order, and fails at the end if one of them failed. */
 export async function runBatch(tasks: AsyncIterable<Task>, options: BatchOptions): Promise<void> {
   const { verb, signal } = options;
+  // Each task in flight listens to it.
+  setMaxListeners(0, signal);
   using progress = new ProgressLine();
   const running = new Set<Promise<void>>();
   let done = 0;

@@ -9,7 +9,8 @@ export function placementLines({ storage, nodes = [], losses = [] }: ClusterStat
   const sinceMs = Math.min(...scrubs.map(({ verifiedSinceMs = 0 }) => verifiedSinceMs));
   const running = scrubs.filter((scrub) => scrub.running).length;
   const busy = running > 0 ? `; ${counted(running, 'node')} scrubbing on demand` : '';
-  const verified = sinceMs > 0 ? `since ${new Date(sinceMs).toISOString()}` : 'except for some';
+  const isKnown = scrubs.length > 0 && sinceMs > 0;
+  const verified = isKnown ? `since ${new Date(sinceMs).toISOString()}` : 'except for some';
   const hasSeveral = (storage?.nodes.length ?? 0) > 1;
   return [
     ...(scrubs.length > 0 ? [`Scrub: all blocks written or verified ${verified}${busy}`] : []),

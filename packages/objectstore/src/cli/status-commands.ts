@@ -94,9 +94,8 @@ function printStatus(status: ClusterStatus): void {
   for (const { name, backlog, dropped } of status.webhooks ?? []) {
     printLine(`Webhook ${name}: backlog ${backlog}, dropped ${dropped}`);
   }
-  printLine(
-    `Last backup on the disks: ${backupMs ? new Date(backupMs).toISOString() : 'none yet'}`,
-  );
+  const none = status.nodes?.length === 0 ? 'unknown' : 'none yet';
+  printLine(`Last backup on the disks: ${backupMs ? new Date(backupMs).toISOString() : none}`);
   for (const line of placementLines(status)) printLine(line);
   const zoneOf = (id: string): string | undefined =>
     [...(storage?.nodes ?? []), ...(status.nodes ?? [])].find((one) => one.id === id)?.zone;

@@ -125,7 +125,10 @@ async function checkAllPresent(
     if (failure !== undefined) throw refusal(`${node.address} does not answer`);
     if (isOutdated === true) throw refusal(`${node.address} runs an earlier release`);
     const absence = findings.find(({ blocksRepair }) => blocksRepair);
-    if (absence !== undefined) throw refusal(absence.what);
+    if (absence !== undefined) {
+      const why = `a repair must wait, because ${absence.what}. ${absence.next}`;
+      throw new StoreError('PreconditionFailed', `${why}. Nothing was deleted`);
+    }
     return unaccounted.map((path) => [node, path] as const);
   });
 }

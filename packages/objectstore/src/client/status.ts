@@ -217,6 +217,8 @@ function silent(service: string, error: unknown): Finding {
   return {
     severity: 'error',
     what: messageOf(error).replace(/\. Run .*$/, ''),
-    next: `start the nodes that are down: the ${service} needs a majority of its members`,
+    next:
+      `start the nodes that are down: the ${service} needs a majority of its members. ` +
+      'If they are gone for good, run `kontiki-objectstore recover` on one that is left',
   };
 }

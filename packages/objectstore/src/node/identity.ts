@@ -55,7 +55,8 @@ export function recordFor(
     throw new StoreError(
       'InvalidConfiguration',
       `the cluster knows this node as ${stored.address}, not ${address}. Start it there. If it ` +
-        `has moved, and will never run there again, give --moved ${stored.address}=${address}`,
+        `has moved, and will never run there again, give --moved ${stored.address}=${address}. ` +
+        'If several nodes have moved, give each of them the whole list of pairs',
     );
   }
   const alone = { ...cluster, om: [address], scm: [address] };

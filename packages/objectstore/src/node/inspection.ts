@@ -1,7 +1,7 @@
 /** What a node finds wrong with itself, when `status` asks. */
 import { addressOf, nodeAddressOf, type PortName, parseAddress } from '../model/address.js';
 import { messageOf } from '../model/errors.js';
-import { error, type Finding, warning } from '../model/findings.js';
+import { error, type Finding, type NodeFinding, warning } from '../model/findings.js';
 import { sizeText } from '../model/text.js';
 import type { StoreFileSystem } from '../rpc/file-system.js';
 import type { DatanodeRole, Role, ServiceRole } from '../rpc/role.js';
@@ -12,6 +12,7 @@ import type { Platform } from './platform.js';
 export interface Inspected {
   readonly address: string;
   readonly directory: string;
+  readonly hadLaterMetadata: boolean;
   readonly platform: Pick<Platform, 'fileSystem' | 'reachPort'>;
   readonly roles: {
     readonly om?: ServiceRole;
@@ -47,7 +48,17 @@ export async function formerFolders(fs: StoreFileSystem, directory: string): Pro
   return names.filter((name) => FORMER_MEMBER.test(name)).map((name) => `${directory}/${name}`);
 }
 
-async function directoryFindings({ address, directory, platform }: Inspected): Promise<Finding[]> {
+/** A repair would free the blocks of the keys that only the later metadata names. */
+function laterMetadata(address: string, path: string): NodeFinding {
+  const what = `the cluster started from earlier metadata than ${address} has in ${path}`;
+  const next =
+    'Later changes may be missing. To get them back, stop all nodes, and `restore --from` the ' +
+    'later backup on that node. To give them up, delete that folder';
+  return { ...error(what, next), blocksRepair: true };
+}
+
+async function directoryFindings(node: Inspected): Promise<Finding[]> {
+  const { address, directory, platform, hadLaterMetadata } = node;
   const { fileSystem } = platform;
   const findings: Finding[] = [];
   try {
@@ -60,9 +71,9 @@ async function directoryFindings({ address, directory, platform }: Inspected): P
     }
     for (const path of await formerFolders(fileSystem, directory)) {
       const what = `${address} keeps the metadata of its former membership: ${path}`;
-      findings.push(
-        warning(what, 'If no bucket or key is missing, delete that folder or run `fsck --repair`'),
-      );
+      const next = 'If no bucket or key is missing, delete that folder or run `fsck --repair`';
+      const isLater = hadLaterMetadata && /\/om\.former-\d+$/.test(path);
+      findings.push(isLater ? laterMetadata(address, path) : warning(what, next));
     }
   } catch (cause) {
     const what = `${address} cannot read its directory ${directory}: ${messageOf(cause)}`;

@@ -85,6 +85,7 @@ export class NodeCore {
       zone: deps.options.zone,
       signal: deps.signal,
       describe: () => this.#describe(),
+      hadLaterMetadata: () => this.#record.hadLaterMetadata === true,
       findings: () => this.#auditor?.findings ?? [],
     });
     this.#control.register('node', (request) => service.handle(request));

@@ -34,6 +34,8 @@ export interface NodeRecord {
   /** The roles whose restored folders have yet to take the place of the present ones. */
   readonly stagedRoles?: readonly RoleName[] | undefined;
   readonly succession?: Succession | undefined;
+  /** It was restored to a later state than the cluster that it then had to join. */
+  readonly hadLaterMetadata?: boolean | undefined;
   /** New addresses by old ones, until the OM and the SCM know their members by the new. */
   readonly moves?: Readonly<Record<string, string>> | undefined;
 }
@@ -53,6 +55,7 @@ const SCHEMA = v.object({
   succession: v.optional(
     v.object({ addresses: v.array(v.string()), rank: v.optional(v.number()) }),
   ),
+  hadLaterMetadata: v.optional(v.boolean()),
   moves: v.optional(v.record(v.string(), v.string())),
 });
 
@@ -90,7 +93,9 @@ export class NodeDirectory {
       throw new StoreError('InvalidConfiguration', `${what}. Name a writable one`, { cause });
     }
     if (lock === undefined) {
-      const next = 'Stop it, or give this node a directory of its own';
+      const next = mayBeBroken
+        ? 'Stop it first'
+        : 'Stop it, or give this node a directory of its own';
       throw new StoreError('InvalidConfiguration', `another node is using ${path}. ${next}`);
     }
     const directory = new NodeDirectory(fs, path, lock);

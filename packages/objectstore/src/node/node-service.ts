@@ -27,6 +27,7 @@ export interface NodeServiceDependencies extends Pick<Inspected, 'directory' | '
   /** Undefined until the node has found its cluster. */
   client(): StatusSource | undefined;
   describe(): NodeDescription;
+  hadLaterMetadata(): boolean;
   /** Those of the node's background work. */
   findings(): readonly Finding[];
 }
@@ -79,7 +80,8 @@ export class NodeService {
   async #inspect(): Promise<NodeInspection> {
     const { directory, platform, roles } = this.#deps;
     const { id, address } = this.#deps.describe();
-    const findings = await inspect({ address, directory, platform, roles });
+    const hadLaterMetadata = this.#deps.hadLaterMetadata();
+    const findings = await inspect({ address, directory, platform, roles, hadLaterMetadata });
     // A directory or a disk that cannot be read is among the findings.
     const former = await this.#formerPaths().catch(() => []);
     const backupMs = await roles.datanode?.backups.latestMs().catch(() => undefined);

@@ -16,6 +16,8 @@ export interface ClusterDescription {
   readonly scm: readonly string[];
   /** The clusters that this one was restored or recovered from, the latest first. */
   readonly formerIds?: readonly string[];
+  /** The last entry of the former OM's log that this cluster began with. */
+  readonly seedIndex?: number;
 }
 
 const uuid = v.pipe(v.string(), v.uuid());
@@ -27,6 +29,7 @@ export const CLUSTER_SCHEMA = v.object({
   om: v.array(v.string()),
   scm: v.array(v.string()),
   formerIds: v.optional(v.array(uuid)),
+  seedIndex: v.optional(v.number()),
 });
 
 /** The id of a cluster, and those of the clusters that it succeeds. */

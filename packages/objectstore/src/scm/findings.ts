@@ -85,7 +85,9 @@ function capacityFindings(cluster: Cluster): Finding[] {
   }
   if (available < needed && nowMs > settings.silentAfterMs) {
     const what = `Uploads need ${counted(needed, 'datanode')} with free space`;
-    const next = 'Start the nodes that are down, or add nodes';
+    const next =
+      'Start the nodes that are down, or add nodes. To go on with fewer copies meanwhile, ' +
+      `run \`kontiki-objectstore replicas ${Math.max(1, available)}\``;
     return [error(`${what}, and the cluster has ${available}`, next)];
   }
   if (registered < replicas) {

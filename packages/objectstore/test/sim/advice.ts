@@ -30,6 +30,13 @@ const ADVICE: readonly Advice[] = [
     },
   },
   {
+    text: /earlier metadata than \S+ has in (\S+)/,
+    async follow(_run, machine, [, path = '']) {
+      machine?.delete(path);
+      return true;
+    },
+  },
+  {
     text: /its former membership: (\S+)/,
     async follow(run, machine, [, path = '']) {
       if (run.tolerance.wasRestored) return 'repair';

@@ -121,7 +121,7 @@ class Restore {
       (role) => known.roles.includes(role) || this.#staged.some((name) => name === role),
     );
     const successor: ClusterDescription = {
-      ...{ id: newId(this.#platform.runtime), formerIds },
+      ...{ id: newId(this.#platform.runtime), formerIds, seedIndex: om?.appliedIndex ?? 0 },
       ...{ founders: [{ id, address, roles }], om: [address], scm: [address] },
     };
     await directory.swap({

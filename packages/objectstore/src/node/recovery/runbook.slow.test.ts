@@ -80,12 +80,43 @@ test('three nodes that have lost their directories come back as one store', asyn
   const ready = await book.startAll();
   assert.equal(new Set(ready.map(({ clusterId }) => clusterId)).size, 1);
   await book.verify(1);
+  // The node that started first may have had an earlier backup of the same keys.
+  for (const { directory } of book.nodes) {
+    await rm(join(directory, 'om.former-1'), { recursive: true, force: true });
+  }
   await book.on(0, 0, 'unfreeze');
   await book.on(0, 0, 'fsck', '--repair', '--yes');
   await book.fill(2, 'new', 4);
   await book.untilNoProblem(0, 3);
   await book.nodes[0]!.kill();
   await book.verify(1);
+});
+
+test('a later backup that a restored cluster has passed over is reported, and kept', async () => {
+  await using book = await runbook(3, ['--set', 'om.backupIntervalMs=0']);
+  const [first, second] = book.nodes;
+  await book.startAll();
+  await book.fill(0, 'early', 2);
+  await book.on(0, 0, 'backup');
+  await first!.stop();
+  await book.fill(1, 'late', 2);
+  await book.on(1, 1, 'backup');
+  await second!.stop();
+  assert.match(await book.on(2, 1, 'status'), /disks: unknown.*kontiki-objectstore recover/s);
+  await book.nodes[2]!.kill();
+  for (const { directory } of book.nodes) await wipe(directory);
+  const plans = await Promise.all([0, 1, 2].map((n) => book.offline(n, 0, 'restore', '--yes')));
+  await first!.start();
+  await Promise.all(book.nodes.slice(1).map((node) => node.start()));
+  assert.match(await book.on(0, 1, 'status'), /error: the cluster started from earlier metadata/);
+  assert.match(await book.on(0, 1, 'fsck', '--repair', '--yes'), /earlier metadata.*Nothing was/);
+
+  await Promise.all(book.nodes.map((node) => node.stop()));
+  const [, later = ''] = /metadata comes from (\S+),/.exec(plans[1]!) ?? [];
+  await book.offline(1, 0, 'restore', '--from', later, '--yes');
+  await second!.start();
+  await Promise.all([0, 2].map((n) => book.nodes[n]!.start()));
+  await book.verify(0);
 });
 
 test('a freeze and a backup undo a deletion', async () => {

@@ -163,11 +163,13 @@ function isBetter(rival: Other, rank: number, id: string): boolean {
 }
 
 async function follow(context: SuccessionContext, { address, cluster }: Other): Promise<void> {
-  const { roles, startedRoles } = context.record();
+  const { roles, startedRoles, succession } = context.record();
+  const hadLaterMetadata = (succession?.rank ?? -1) > (cluster.seedIndex ?? Infinity) || undefined;
   const formerRoles = roles.filter((role) => role === 'om' || role === 'scm');
   context.logger.log('warn', `the store was restored or recovered on ${address}: joining it`);
   await context.save({
     ...{ cluster, formerRoles, succession: undefined, hasRejoined: true, isSetUp: false },
+    hadLaterMetadata,
     startedRoles: startedRoles.filter((role) => role === 'datanode'),
   });
 }
