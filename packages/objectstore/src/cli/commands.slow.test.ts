@@ -114,9 +114,10 @@ test('an empty value never stands for the default', async () => {
 });
 
 test('access keys are created, listed without secrets, and revoked', async () => {
-  const [key] = await json('key', 'create', 'reader', '--read-only', '--bucket', 'files');
+  assert.equal((await run('key', 'create', 'reader', '--bucket', 'files')).status, 2);
+  const [key] = await json('key', 'create', 'admin', '--read-only', '--bucket', 'files');
   const { out } = await run('key', 'list');
-  assert.match(out, new RegExp(`${key.id} +reader +read +files`));
+  assert.match(out, new RegExp(`${key.id} +admin +read +files`));
   assert.equal(out.includes(key.secret), false);
   await json('key', 'revoke', key.id);
   await assert.rejects(store.client.admin.getAccessKey(key.id), { reason: 'NoSuchAccessKey' });
