@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -43,4 +44,12 @@ test("`server` takes MinIO's addresses, certificates and default buckets", async
     await sh('node --input-type=module --eval "$SCRIPT"', { SCRIPT }),
     'closed 403 403 403\ndown 403 403 403\ndrop 200 403 403\nopen 200 200 200\n',
   );
+});
+
+test('`server` refuses to run without the encryption that a variable asks for', () => {
+  const args = [COMMAND_PATH, 'server', join(tmpdir(), 'unused'), '--address', 'no port'];
+  const env = { ...process.env, MINIO_KMS_AUTO_ENCRYPTION: 'on' };
+  const { status, stderr } = spawnSync(process.execPath, [...args, '--master-key-lost'], { env });
+  assert.equal(status, 2);
+  assert.match(`${stderr}`, /MINIO_KMS_AUTO_ENCRYPTION is not supported.*mc encrypt set/);
 });

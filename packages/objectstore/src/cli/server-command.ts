@@ -15,7 +15,7 @@ function listenerOf(flag: string, text: string): [host: string, port: number] {
 
 type SharedFlag = 'json' | 'declare' | 'port' | 'trustedProxies' | 'allowAnonymousWrites';
 
-interface ServerFlags extends Pick<StartFlags, SharedFlag> {
+interface ServerFlags extends Pick<StartFlags, SharedFlag | 'masterKeyFile' | 'masterKeyLost'> {
   readonly address: string;
   readonly consoleAddress?: string;
   readonly certsDir?: string;
@@ -42,6 +42,8 @@ export function addServerCommand(program: Command, port: (text: string) => numbe
     .option('--declare <file>', 'create or update the keys, buckets and webhooks of this file')
     .option('--trusted-proxies <networks>', 'believe X-Forwarded-For and -Proto from these', list)
     .option('--allow-anonymous-writes', 'let policies and ACLs allow writes without credentials')
+    .option('--master-key-file <file>', 'the keys for encryption at rest, the current one first')
+    .option('--master-key-lost', 'start without the master key, and without what it protects')
     .option('--quiet', 'has no effect')
     .option('--anonymous', 'has no effect')
     .option('--json', 'print one line of JSON when the node is ready')
@@ -52,6 +54,10 @@ export function addServerCommand(program: Command, port: (text: string) => numbe
       if (existsSync(join(dir, '.minio.sys'))) {
         const next = 'Use an empty directory, and copy the objects with `mc mirror`';
         throw badArgument(`${dir} holds the data of MinIO, which this store cannot read. ${next}`);
+      }
+      if (/^(on|true|yes|1)$/i.test(process.env['MINIO_KMS_AUTO_ENCRYPTION'] ?? '')) {
+        const next = 'Remove it, and give each bucket a default with `mc encrypt set sse-s3`';
+        throw badArgument(`MINIO_KMS_AUTO_ENCRYPTION is not supported. ${next}`);
       }
       const { address, consoleAddress, certsDir, ...rest } = flags;
       const [s3Host, s3Port] = listenerOf('--address', address);

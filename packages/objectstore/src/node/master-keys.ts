@@ -45,7 +45,8 @@ export async function checkMasterKey(context: SetUpContext, om: ServiceRole): Pr
   throw new StoreError(
     'InvalidConfiguration',
     `the store is encrypted under the master key ${masterKeyId}, and this node has ` +
-      `${ids.join(', ') || 'none'}. Give it that key with --master-key-file. ` +
+      `${ids.join(', ') || 'none'}. Give it that key with --master-key-file, or in the ` +
+      'variable that had it. ' +
       'If the key is lost, --master-key-lost starts it without what the key protects',
   );
 }

@@ -35,9 +35,12 @@ test('a single node that has lost its directory comes back from its disk', async
   const packsOf = async () =>
     (await readdir(book.diskOf(0), { recursive: true })).filter((name) => name.endsWith('.pack'));
   const packs = await packsOf();
+  // The freeze keeps a compaction from copying the blocks whose deletion comes last.
+  await book.on(0, 0, 'freeze');
   await book.withStore(0, async (store) => {
     for (let n = 0; n < 24; n++) await store.delete('data', `gone${n}`);
   });
+  await book.on(0, 0, 'unfreeze');
   const isCompacted = async () => !(await packsOf()).some((name) => packs.includes(name));
   await eventually('compaction', isCompacted, WAIT_MS);
   await book.fill(0, 'late', 4);
