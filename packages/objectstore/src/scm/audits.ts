@@ -55,7 +55,3 @@ export function finishAudit(cluster: Cluster, result: ArgsOf<ScmApi, 'finishAudi
 export function isMissed({ health, audit }: ContainerState): boolean {
   return health === 'missing' && audit?.lostBlocks !== 0;
 }
-
-export function countMissed({ suspects }: Pick<Cluster, 'suspects'>): number {
-  return [...suspects].filter(isMissed).length;
-}

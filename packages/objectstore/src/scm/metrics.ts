@@ -1,5 +1,4 @@
 import { counter, defineMetrics, gauge, type Readers } from 'kontiki';
-import { countMissed } from './audits.js';
 import type { Cluster } from './cluster.js';
 import { healthOfNode } from './status.js';
 
@@ -51,7 +50,7 @@ export const SCM_GAUGES: Readers<Source> = {
   containers: whileLeading(({ containers }) => containers.size),
   underReplicatedContainers: whileLeading(({ totals }) => totals.underReplicated),
   overReplicatedContainers: whileLeading(({ totals }) => totals.overReplicated),
-  missingContainers: whileLeading(countMissed),
+  missingContainers: whileLeading(({ totals }) => totals.missing),
   misplacedContainers: whileLeading(({ misplaced }) => misplaced.size),
   pausedNodes: whileLeading(({ census }) => census.paused.length),
   unsettledContainers: whileLeading(({ reviews }) => reviews.unsettled.size),

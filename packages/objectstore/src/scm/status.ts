@@ -1,6 +1,6 @@
 /** Describes the cluster to its operator. Pure. */
 import type { ContainerStatus, NodeStatus, StorageStatus } from '../rpc/scm-api.js';
-import { countMissed, isMissed } from './audits.js';
+import { isMissed } from './audits.js';
 import type { Cluster } from './cluster.js';
 import { findingsOf, pendingAudits } from './findings.js';
 import { openContainersOf } from './pipelines.js';
@@ -36,8 +36,7 @@ export function statusOf(cluster: Cluster): StorageStatus {
     state: pipeline.row.state,
     openContainers: openContainersOf(cluster, pipeline).length,
   }));
-  const { underReplicated, overReplicated, pending } = cluster.totals;
-  const missing = countMissed(cluster);
+  const { underReplicated, overReplicated, missing, pending } = cluster.totals;
   const open = pipelines.reduce((sum, { openContainers }) => sum + openContainers, 0);
   const findings = findingsOf(cluster, nodes);
   return {
