@@ -97,7 +97,8 @@ const alone = files.filter((path) => !batched.includes(path));
 const results = run({
   files: [...writeBatches(batched, folder), ...longestFirst(alone)],
   concurrency: FILES_AT_ONCE,
-  timeout: TEST_TIMEOUT_MS,
+  // One long file installs the packages several times, and builds them for an install from Git.
+  timeout: values.long ? 2 * TEST_TIMEOUT_MS : TEST_TIMEOUT_MS,
   ...(values.name.length > 0 ? { testNamePatterns: values.name } : {}),
 });
 
