@@ -50,7 +50,7 @@ export async function formerFolders(fs: StoreFileSystem, directory: string): Pro
 
 /** A repair would free the blocks of the keys that only the later metadata names. */
 function laterMetadata(address: string, path: string): NodeFinding {
-  const what = `the cluster started from earlier metadata than ${address} has in ${path}`;
+  const what = `${address} has later metadata than the cluster started from: ${path}`;
   const next =
     'Later changes may be missing. To get them back, stop all nodes, and `restore --from` the ' +
     'later backup on that node. To give them up, delete that folder';

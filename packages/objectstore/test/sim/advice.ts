@@ -30,7 +30,7 @@ const ADVICE: readonly Advice[] = [
     },
   },
   {
-    text: /earlier metadata than \S+ has in (\S+)/,
+    text: /later metadata than the cluster started from: (\S+)/,
     async follow(_run, machine, [, path = '']) {
       machine?.delete(path);
       return true;

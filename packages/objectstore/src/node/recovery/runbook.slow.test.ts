@@ -111,8 +111,8 @@ test('a later backup that a restored cluster has passed over is reported, and ke
   const plans = await Promise.all([0, 1, 2].map((n) => book.offline(n, 0, 'restore', '--yes')));
   await first!.start();
   await Promise.all(book.nodes.slice(1).map((node) => node.start()));
-  assert.match(await book.on(0, 1, 'status'), /error: the cluster started from earlier metadata/);
-  assert.match(await book.on(0, 1, 'fsck', '--repair', '--yes'), /earlier metadata.*Nothing was/);
+  assert.match(await book.on(0, 1, 'status'), /error: \S+ has later metadata than the cluster/);
+  assert.match(await book.on(0, 1, 'fsck', '--repair', '--yes'), /later metadata.*Nothing was/);
 
   await Promise.all(book.nodes.map((node) => node.stop()));
   const [, later = ''] = /metadata comes from (\S+),/.exec(plans[1]!) ?? [];
