@@ -24,6 +24,7 @@ function promtool(t, command, content) {
   writeFileSync(file, stringify(content));
   const { PROMTOOL } = process.env;
   const result = spawnSync(PROMTOOL ?? 'promtool', [command, 'rules', file], { encoding: 'utf8' });
+  // A clone passes without Prometheus. CI sets PROMTOOL, and then a missing one is a failure.
   if (PROMTOOL === undefined && result.error?.code === 'ENOENT') t.skip('promtool is missing');
   else assert.equal(result.status, 0, `${result.error ?? ''}${result.stdout}${result.stderr}`);
 }

@@ -12,7 +12,7 @@ import { isGenerated, isTestFile, STORE_SOURCE } from './lib/layers.mjs';
 const MODULES = 'fs|net|tls|dns|os|http|https|http2|timers|worker_threads|child_process|perf_hooks';
 
 /** An import of types, or only of the functions that parse an address. */
-const HARMLESS = String.raw`type |\{( (isIP\w*|BlockList),?)+ \}`;
+const HARMLESS = String.raw`type |\{(?: (?:isIP\w*|BlockList),?)+ \}`;
 
 const FORBIDDEN = [
   new RegExp(`^import (?!${HARMLESS})[^;]*? from 'node:(${MODULES})(/promises)?'`, 'gm'),

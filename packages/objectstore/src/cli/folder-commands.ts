@@ -129,7 +129,8 @@ export async function removeFolder(remote: RemoteFolder): Promise<void> {
     if (await store.delete(bucket, key, { recursive: true, signal })) deleted += 1;
   };
   async function* tasks(): AsyncGenerator<Task> {
-    if (root !== '') {
+    // In a versioned bucket, deleting a name that is no key would add a delete marker.
+    if (root !== '' && (delimiter !== '' || (await store.head(bucket, root, { signal })))) {
       let removal: Promise<void> | undefined;
       yield { subject: { key: root }, run: () => (removal = remove(root)) };
       // A directory takes its keys with it, so the listing waits. The task reports a failure.

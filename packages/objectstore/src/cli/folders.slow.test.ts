@@ -4,6 +4,7 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { S3 } from '@aws-sdk/client-s3';
 import { type EmbeddedStore, startObjectStore } from '../node/embedded.js';
 import { COMMAND_PATH } from '../testing/node-process.js';
 
@@ -135,6 +136,20 @@ describe('put, get and rm', { concurrency: 2 }, () => {
     const followed = await run('put', '-r', '--follow-links', 'put/source', 'files/followed');
     assert.match(followed.failed.get('put/source/loop') ?? '', /a folder that contains it/);
     assert.deepEqual(await keysBelow('followed/'), ['file', 'link/secret']);
+  });
+
+  test('rm leaves no delete marker for a name that is no key', async () => {
+    await store.client.createBucket('versions');
+    await store.client.updateBucket('versions', { set: { versioning: 'enabled' } });
+    for (const key of ['a/1', 'b', 'b/1']) await store.client.put('versions', key, key);
+    for (const name of ['a', 'b', 'typo']) await run('rm', '-r', `versions/${name}`);
+    const s3 = new S3({ ...store.config });
+    const { DeleteMarkers = [] } = await s3.listObjectVersions({ Bucket: 'versions' });
+    s3.destroy();
+    assert.deepEqual(
+      DeleteMarkers.map(({ Key }) => Key),
+      ['a/1', 'b', 'b/1'],
+    );
   });
 
   test('a bucket of directories takes a folder, gives it back and deletes it', async () => {

@@ -53,7 +53,7 @@ const SCHEMA = v.object({
   hasRejoined: v.optional(v.boolean()),
   stagedRoles: v.optional(roles),
   succession: v.optional(
-    v.object({ addresses: v.array(v.string()), rank: v.optional(v.number()) }),
+    v.object({ addresses: v.array(v.string()), lastIndex: v.optional(v.number()) }),
   ),
   hadLaterMetadata: v.optional(v.boolean()),
   moves: v.optional(v.record(v.string(), v.string())),

@@ -41,8 +41,8 @@ export function lineageOf({ id, formerIds = [] }: ClusterDescription): string[] 
 export interface Succession {
   /** Where the members of the former cluster were. */
   readonly addresses: readonly string[];
-  /** How recent its metadata is. Absent if it waits for another node's. */
-  readonly rank?: number;
+  /** The last entry of the OM's log in its metadata. Absent if it waits for another node's. */
+  readonly lastIndex?: number;
 }
 
 /** A backup has the OM and the SCM, or the block index of one datanode. */

@@ -143,7 +143,7 @@ const ROWS: readonly Row[] = [
   [
     'each restored node forms a cluster',
     'node/recovery/succession.ts',
-    'others.filter((other) => other.succession?.rank !== undefined)',
+    'others.filter((other) => other.succession?.lastIndex !== undefined)',
     '[]',
   ],
   [

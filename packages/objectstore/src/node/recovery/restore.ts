@@ -128,7 +128,7 @@ class Restore {
       ...{ id, address, roles, cluster: om ? successor : known.cluster, isSetUp: false },
       startedRoles: [],
       stagedRoles: this.#staged,
-      succession: { addresses, ...(om && { rank: om.appliedIndex }) },
+      succession: { addresses, ...(om && { lastIndex: om.appliedIndex }) },
     });
     return { ...plan, isDone: true };
   }

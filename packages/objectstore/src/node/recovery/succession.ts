@@ -4,8 +4,8 @@
  * A node of the former cluster that sees the successor sets its OM and SCM aside, and joins it with
  * its blocks.
  *
- * An operator may restore several nodes of one store. Each is a *candidate* until its first start
- * has seen no better one, and the others follow the one with the latest metadata.
+ * An operator may restore several nodes of one store. At its first start each asks the others, and
+ * all follow the one that answers with the latest metadata.
  */
 import type { Logger, Runtime } from 'kontiki';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
@@ -76,11 +76,14 @@ export async function settleSuccession(context: SuccessionContext): Promise<void
     if (successor !== undefined) return await follow(context, successor);
     const { succession, cluster } = record;
     if (succession === undefined || cluster === undefined) return;
-    const { addresses, rank } = succession;
-    const rivals = others.filter((other) => other.succession?.rank !== undefined);
-    if (rank !== undefined && rivals.some((rival) => isBetter(rival, rank, record.id))) {
+    const { addresses, lastIndex } = succession;
+    const restored = others.filter((other) => other.succession?.lastIndex !== undefined);
+    if (
+      lastIndex !== undefined &&
+      restored.some((other) => hasLaterMetadata(other, lastIndex, record.id))
+    ) {
       await context.save({ succession: { addresses } });
-    } else if (rank !== undefined && rivals.length === 0) {
+    } else if (lastIndex !== undefined && restored.length === 0) {
       await checkFormerIsDown(context, addresses, cluster.formerIds ?? []);
       return await context.save({ succession: undefined });
     } else if (runtime.clock.nowMs() - reportedMs > REPORT_EVERY_MS && attempt > 8) {
@@ -157,14 +160,15 @@ function successorOf({ cluster, succession }: NodeRecord, others: readonly Other
   });
 }
 
-function isBetter(rival: Other, rank: number, id: string): boolean {
-  const own = rival.succession?.rank ?? -1;
-  return own > rank || (own === rank && rival.id < id);
+/** Of two nodes with the same last index, the lower id counts as later. */
+function hasLaterMetadata(other: Other, lastIndex: number, id: string): boolean {
+  const theirs = other.succession?.lastIndex ?? -1;
+  return theirs > lastIndex || (theirs === lastIndex && other.id < id);
 }
 
 async function follow(context: SuccessionContext, { address, cluster }: Other): Promise<void> {
   const { roles, startedRoles, succession } = context.record();
-  const hadLaterMetadata = (succession?.rank ?? -1) > (cluster.seedIndex ?? Infinity) || undefined;
+  const hadLaterMetadata = (succession?.lastIndex ?? -1) > (cluster.seedIndex ?? Infinity);
   const formerRoles = roles.filter((role) => role === 'om' || role === 'scm');
   context.logger.log('warn', `the store was restored or recovered on ${address}: joining it`);
   await context.save({

@@ -53,7 +53,7 @@ async function runCommand(
   if (error !== undefined) run.fail('recovery', `the command on ${machine.host}: ${error.message}`);
   if (random.chance(50)) machine.losePower();
   const { cluster, succession } = JSON.parse(machine.textOf(`${HOME}/node.json`) ?? '{}');
-  if (succession?.rank !== undefined) run.successorIds.add(cluster.id);
+  if (succession?.lastIndex !== undefined) run.successorIds.add(cluster.id);
 }
 
 /** Checks that each of the machines becomes ready, and never as a node of another cluster. */
