@@ -123,6 +123,8 @@ for (const sync of [true, false]) {
     const before = await t.cluster.waitForAgreement();
     t.machine(leader).reads.close();
     const done = chain(client, [leader]).end('data').close();
+    // It is awaited below. Its rejection must not hide an assertion that fails before that.
+    done.catch(() => undefined);
     await eventually('both ask for it', () => t.machine(leader).reads.passes >= 2);
     // Neither does a restart make the entry count.
     const stopped = t.machine(b);
