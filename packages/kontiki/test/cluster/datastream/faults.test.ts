@@ -129,7 +129,8 @@ for (const sync of [true, false]) {
     // Neither does a restart make the entry count.
     const stopped = t.machine(b);
     await t.cluster.restartServer(b);
-    assert.deepEqual(stopped.calls, ['stream a', 'cleanUp a']);
+    // It may have asked before the leader had linked the entry. Each attempt is cleaned up.
+    assert.match(`${stopped.calls.join()},`, /^(stream a,cleanUp a,)+$/);
     await eventually('it asks again', () => t.machine(leader).reads.passes >= 3);
     assert.deepEqual(
       t.ids.map((id) => t.cluster.division(id).commitIndex),
