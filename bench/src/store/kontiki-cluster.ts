@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -29,6 +30,7 @@ export interface KontikiSetup {
   /** Each as NAME=VALUE. */
   readonly settings?: readonly string[];
   readonly servesOzone?: boolean;
+  readonly hasMasterKey?: boolean;
 }
 
 /** The roles of the processes that form the cluster, and of those that join. A `node` has all. */
@@ -63,7 +65,7 @@ export function s3EndpointOf({ nodes, credentials }: StoreCluster): S3Endpoint {
 /** Starts processes of `kontiki-objectstore start`, runs `action`, and cleans up. */
 export function withKontiki(
   options: StoreOptions,
-  { settings = [], servesOzone = false }: KontikiSetup,
+  { settings = [], servesOzone = false, hasMasterKey = false }: KontikiSetup,
   action: (cluster: KontikiCluster) => Promise<void>,
 ): Promise<void> {
   const [founders, joiners] = rolesOf(options);
@@ -71,9 +73,12 @@ export function withKontiki(
   const isOm = (index: number) => roles[index] === 'node' || roles[index] === 'om';
   return inDirectory(options.directory, async (directory) => {
     const tlsFiles = options.tls ? writeCertificates(directory) : [];
+    const keyFile = join(directory, 'master.key');
+    if (hasMasterKey) writeFileSync(keyFile, randomBytes(32).toString('base64'), { mode: 0o600 });
     const args = (index: number, port: number): string[] => [
       ...(roles[index] === 'node' ? [] : [`--roles=${roles[index]}`]),
       `--replicas=${options.replicas}`,
+      ...(hasMasterKey ? [`--master-key-file=${keyFile}`] : []),
       ...tlsFiles.map((file, at) => `--tls-${['ca', 'cert', 'key'][at]}=${file}`),
       ...[...settings, ...options.settings].map((setting) => `--set=${setting}`),
       ...(servesOzone && isOm(index)

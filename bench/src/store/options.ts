@@ -5,7 +5,7 @@ export const STORE_BENCHMARKS = {
   upload: 'object store: one large file, beside Apache Ozone',
   dfsio: 'object store: parallel writers, then readers, beside Apache Ozone',
   keys: 'object store: keys of 4 KiB, beside Apache Ozone',
-  s3: 'object store: seven S3 workloads, beside SeaweedFS and Garage',
+  s3: 'object store: S3 workloads, beside MinIO, SeaweedFS and Garage',
   node: 'object store: start-up time, and memory when idle and under load',
   million: 'object store: memory, restart and listing with a million keys',
   slow: 'object store: one node with 5,000 slow downloads and uploads',
@@ -14,14 +14,18 @@ export type BenchmarkName = keyof typeof STORE_BENCHMARKS;
 
 export const STORE_HELP = `
 Options of upload, dfsio, keys, s3, node, million and slow (name several to run them together):
-  --only NAMES        of kontiki, ozone, seaweedfs and garage, separated by commas (all)
+  --only NAMES        of kontiki, ozone, minio, seaweedfs and garage, separated by commas (all)
+  --nodes LIST        s3: 1, beside MinIO; 3, beside SeaweedFS and Garage (1,3)
+  --rows NAMES        s3: of put-N and get-N (the SDK, with N KiB), put, get and sse (all sizes),
+                      puts, latency, gets, list, ranges and multipart (all)
   --size SIZE         of the file of upload (1GB), and of the multipart object of s3 (512MiB)
   --files N           dfsio: files, all in parallel (8)
   --file-size SIZE    dfsio: the size of each (64MiB)
   --connections LIST  dfsio: adds a row on the Raft path for each number of connections per peer
   --compose LIST      upload: off, on or off,on; all else uses the first (off)
   --all-rows          also the rows that no target needs, with --connections 1,2,4 --compose off,on
-  --seconds N         of each timed measurement, and of its warm-up (8); 2.5 times that for Ozone
+  --seconds N         of each timed measurement, and of its warm-up (8); 2.5 times that for Ozone;
+                      s3 measures a row for half of it, after a quarter of warm-up
   --in-flight N       small requests at a time (32)
   --keys N            million: the final number of keys (1000000); s3: keys to list (3000)
   --replicas N        1 to 3; Ozone has 1 or 3 (3)
@@ -29,16 +33,18 @@ Options of upload, dfsio, keys, s3, node, million and slow (name several to run 
   --tls               mutual TLS in Kontiki's cluster; Ozone's clients then get no rows against it
   --separate-roles    a process for each of Kontiki's roles, to see what each uses
   --set NAME=VALUE    passed to kontiki-objectstore start; repeatable
-  --programs DIR      has weed and garage (default: install them with micromamba)
+  --programs DIR      has minio, weed and garage (default: install them with micromamba)
   --directory DIR     for the servers' data (the temporary directory)
 `;
 
-const SYSTEMS = ['kontiki', 'ozone', 'seaweedfs', 'garage'] as const;
+const SYSTEMS = ['kontiki', 'ozone', 'minio', 'seaweedfs', 'garage'] as const;
 export type SystemName = (typeof SYSTEMS)[number];
 
 export interface StoreOptions {
   readonly benchmarks: readonly BenchmarkName[];
   readonly systems: readonly SystemName[];
+  readonly nodes: readonly number[];
+  readonly rows: readonly string[] | undefined;
   readonly uploadBytes: number;
   readonly multipartBytes: number;
   readonly files: number;
@@ -88,6 +94,7 @@ export function parseStoreOptions(args: readonly string[]): StoreOptions {
     allowPositionals: true,
     options: {
       ...{ only: text(SYSTEMS.join()), directory: text(tmpdir()), programs: optional },
+      ...{ nodes: text('1,3'), rows: optional },
       ...{ size: optional, files: text('8'), 'file-size': text('64MiB'), keys: optional },
       ...{ connections: optional, compose: optional, seconds: text('8') },
       ...{ 'in-flight': text('32'), replicas: text('3'), datanodes: optional },
@@ -103,6 +110,8 @@ export function parseStoreOptions(args: readonly string[]): StoreOptions {
   return {
     benchmarks: among('the list of benchmarks', positionals, names),
     systems: among('--only', values.only.split(','), SYSTEMS),
+    nodes: among('--nodes', values.nodes.split(','), ['1', '3']).map(Number),
+    rows: values.rows?.split(','),
     uploadBytes: size('size', values.size ?? '1GB'),
     multipartBytes: size('size', values.size ?? '512MiB'),
     files: whole('files', values.files, 1, 64),

@@ -7,6 +7,7 @@ export const REGION = 'us-east-1';
 const TIMEOUT_MS = 60_000;
 const UNSIGNED = 'UNSIGNED-PAYLOAD';
 const SIGNED_HEADERS = 'host;x-amz-content-sha256;x-amz-date';
+const ENCRYPTION = 'x-amz-server-side-encryption';
 /** Each read is handled before the next, so all connections share it. */
 const READ_BUFFER = Buffer.allocUnsafe(1 << 20);
 
@@ -24,6 +25,8 @@ export interface S3Request {
   readonly query?: Readonly<Record<string, string>>;
   readonly range?: readonly [start: number, end: number];
   readonly body?: Uint8Array;
+  /** Asks for SSE-S3. */
+  readonly isEncrypted?: boolean;
   /** Gets the pieces of a successful reply's body, in place of `text`. They are not copies. */
   readonly onData?: (chunk: Buffer) => void;
 }
@@ -104,7 +107,7 @@ export class S3Connection implements Disposable {
   }
 
   /** The signed request line and headers. */
-  headOf({ method, path, query = {}, range, body }: S3Request): string {
+  headOf({ method, path, query = {}, range, body, isEncrypted }: S3Request): string {
     const { port, id, secret } = this.#endpoint;
     const time = new Date().toISOString().replace(/[-:]|\.\d+/g, '');
     const scope = `${time.slice(0, 8)}/${REGION}/s3/aws4_request`;
@@ -116,14 +119,17 @@ export class S3Connection implements Disposable {
     const names = Object.keys(query).sort();
     const search = names.map((name) => `${name}=${encode(query[name] ?? '')}`).join('&');
     const host = `127.0.0.1:${port}`;
-    const headers = `host:${host}\nx-amz-content-sha256:${UNSIGNED}\nx-amz-date:${time}\n`;
-    const canonical = `${method}\n${path}\n${search}\n${headers}\n${SIGNED_HEADERS}\n${UNSIGNED}`;
+    const headers =
+      `host:${host}\nx-amz-content-sha256:${UNSIGNED}\nx-amz-date:${time}\n` +
+      (isEncrypted ? `${ENCRYPTION}:AES256\n` : '');
+    const signed = isEncrypted ? `${SIGNED_HEADERS};${ENCRYPTION}` : SIGNED_HEADERS;
+    const canonical = `${method}\n${path}\n${search}\n${headers}\n${signed}\n${UNSIGNED}`;
     const hash = createHash('sha256').update(canonical).digest('hex');
     const signature = hmac(this.#signing.key, `AWS4-HMAC-SHA256\n${time}\n${scope}\n${hash}`);
     return (
       `${method} ${path}${search && '?'}${search} HTTP/1.1\r\n${headers.replaceAll('\n', '\r\n')}` +
       `authorization: AWS4-HMAC-SHA256 Credential=${id}/${scope}, ` +
-      `SignedHeaders=${SIGNED_HEADERS}, Signature=${signature.digest('hex')}\r\n` +
+      `SignedHeaders=${signed}, Signature=${signature.digest('hex')}\r\n` +
       (range === undefined ? '' : `range: bytes=${range[0]}-${range[1] - 1}\r\n`) +
       (method === 'GET' ? '\r\n' : `content-length: ${body?.length ?? 0}\r\n\r\n`)
     );

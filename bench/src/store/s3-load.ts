@@ -73,11 +73,16 @@ export class S3Load {
   }
 
   /** The time includes the upload's creation and completion. */
-  async putMultipart(key: string, size: number): Promise<Timing> {
+  async putMultipart(key: string, size: number, isEncrypted = false): Promise<Timing> {
     const path = `/${BUCKET}/${key}`;
     const started = performance.now();
     using control = new S3Connection(this.#endpoint);
-    const created = await control.send({ method: 'POST', path, query: { uploads: '' } });
+    const created = await control.send({
+      method: 'POST',
+      path,
+      query: { uploads: '' },
+      isEncrypted,
+    });
     const uploadId = elementOf('UploadId', created.text) ?? '';
     const parts: string[] = [];
     const loop = { inFlight: PARTS_IN_FLIGHT, count: Math.ceil(size / PART_BYTES) };

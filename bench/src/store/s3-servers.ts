@@ -1,7 +1,9 @@
-/** Three nodes with three copies of SeaweedFS and of Garage, otherwise at their defaults. */
+/** MinIO with one drive, and three nodes with three copies of SeaweedFS and of Garage. */
 import { execFile, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -16,7 +18,8 @@ export type S3Service = Pick<KontikiCluster, 'directory' | 'processes' | 's3'>;
 type Action = (service: S3Service) => Promise<void>;
 
 export const START_TIMEOUT_MS = 90_000;
-const PACKAGES = ['seaweedfs=4.18', 'garage=2.2'];
+const PACKAGES = ['minio-server=2025.01.20.14.49.07', 'seaweedfs=4.18', 'garage=2.2'];
+const SEAWEEDFS_STARTS = 3;
 const HOST = '127.0.0.1';
 const NODES = [0, 1, 2];
 const CACHE = process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache');
@@ -26,18 +29,60 @@ const programOf = ({ programs }: StoreOptions, name: string): string =>
   join(programs ?? join(PREFIX, 'bin'), name);
 const hex = (bytes: number): string => randomBytes(bytes).toString('hex');
 
-/** Installs the two from conda-forge, unless they are there. */
+/** Installs the three from conda-forge, unless they are there. */
 export function installS3Servers(options: StoreOptions): void {
-  const isThere = ['weed', 'garage'].every((name) => existsSync(programOf(options, name)));
+  const isThere = ['minio', 'weed', 'garage'].every((name) => existsSync(programOf(options, name)));
   if (isThere || options.programs !== undefined) return;
-  step(`installing ${PACKAGES.join(' and ')} in ${PREFIX}`);
-  const args = ['create', '--yes', '--quiet', '--prefix', PREFIX, '--channel', 'conda-forge'];
+  step(`installing ${PACKAGES.join(', ')} in ${PREFIX}`);
+  const args = [
+    existsSync(PREFIX) ? 'install' : 'create',
+    '--yes',
+    '--quiet',
+    '--prefix',
+    PREFIX,
+    '--channel',
+    'conda-forge',
+  ];
   const { status } = spawnSync('micromamba', [...args, ...PACKAGES], { stdio: ['ignore', 2, 2] });
   if (status === 0) return;
-  throw new Error('cannot install SeaweedFS and Garage: install micromamba, or use --programs');
+  throw new Error('cannot install the other S3 servers: install micromamba, or use --programs');
 }
 
-export function withSeaweedFs(options: StoreOptions, action: Action): Promise<void> {
+export function withMinio(options: StoreOptions, action: Action): Promise<void> {
+  return Servers.run(options.directory, async (servers) => {
+    const { directory, processes } = servers;
+    const s3 = { port: 9000, id: hex(10), secret: hex(20) };
+    const environment = [
+      ...['MINIO_UPDATE=off', 'MINIO_CALLHOME_ENABLE=off', 'MINIO_BROWSER=off'],
+      ...[`MINIO_ROOT_USER=${s3.id}`, `MINIO_ROOT_PASSWORD=${s3.secret}`, `HOME=${directory}`],
+    ];
+    const args = ['server', join(directory, 'drive'), '--address', `${HOST}:${s3.port}`];
+    servers.start('node', 'env', [...environment, programOf(options, 'minio'), ...args]);
+    await action({ directory, processes, s3 });
+  });
+}
+
+/** A filer exits if it asks one that does not listen yet, so a start may need several attempts. */
+export async function withSeaweedFs(options: StoreOptions, action: Action): Promise<void> {
+  let isUp = false;
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await startSeaweedFs(options, (service) => {
+        isUp = true;
+        return action(service);
+      });
+    } catch (error) {
+      if (isUp || attempt === SEAWEEDFS_STARTS) throw error;
+    }
+  }
+}
+
+async function reach(port: number): Promise<void> {
+  const socket = connect(port, HOST);
+  await once(socket, 'connect').finally(() => socket.destroy());
+}
+
+function startSeaweedFs(options: StoreOptions, action: Action): Promise<void> {
   return Servers.run(options.directory, async (servers) => {
     const { directory, processes } = servers;
     const s3 = { port: 8333, id: hex(10), secret: hex(20) };
@@ -66,6 +111,10 @@ export function withSeaweedFs(options: StoreOptions, action: Action): Promise<vo
       const args = Object.entries(flags).map(([name, value]) => `-${name}=${value}`);
       servers.start('node', programOf(options, 'weed'), ['-logtostderr', 'server', ...args]);
     }
+    for (const node of NODES) {
+      await retry(START_TIMEOUT_MS, async () => servers.hasEnded || (await reach(s3.port + node)));
+    }
+    if (servers.hasEnded) return;
     await action({ directory, processes, s3 });
   });
 }

@@ -1,142 +1,220 @@
-/** `s3`: one load against Kontiki, SeaweedFS and Garage in turn, sent to the first node. */
-import { setTimeout as sleep } from 'node:timers/promises';
+/**
+ * `s3`: one node beside MinIO, and three beside SeaweedFS and Garage. The systems of a table run at
+ * the same time and take each load in turn, so that a change in the machine's speed hits all alike.
+ */
 import { withKontiki } from './kontiki-cluster.js';
-import { perSecond, type Timing } from './loop.js';
+import { type Failures, figure, printTable, quotient } from './markdown.js';
+import { metered, printUsage, type RoleUsage, type UsageRow } from './meter.js';
+import type { StoreOptions, SystemName } from './options.js';
+import { S3Load } from './s3-load.js';
+import { type Clients, type S3Row, type Sample, s3RowsOf } from './s3-rows.js';
+import { SdkLoad } from './s3-sdk-load.js';
 import {
-  extreme,
-  type Failures,
-  figure,
-  median,
-  printTable,
-  quotient,
-  step,
-  verdict,
-} from './markdown.js';
-import { metered, printUsage, type UsageRow } from './meter.js';
-import type { StoreOptions } from './options.js';
-import { PART_BYTES, PARTS_IN_FLIGHT, S3Load } from './s3-load.js';
-import { type S3Service, START_TIMEOUT_MS, withGarage, withSeaweedFs } from './s3-servers.js';
+  type S3Service,
+  START_TIMEOUT_MS,
+  withGarage,
+  withMinio,
+  withSeaweedFs,
+} from './s3-servers.js';
 import { diskUse, flushPageCache, requireFreeSpace, retry } from './workspace.js';
 
-const SYSTEMS = {
-  kontiki: ['Kontiki', (options, action) => withKontiki(options, {}, action)],
-  seaweedfs: ['SeaweedFS', withSeaweedFs],
-  garage: ['Garage', withGarage],
-} as const satisfies Record<string, readonly [string, typeof withGarage]>;
-
-type Row = 'put' | 'latency' | 'get' | 'list' | 'multipart' | 'ranges' | 'disk';
-
-/** The figures of one system, as far as it got. */
-class S3Run {
-  readonly figures: Partial<Record<Row, number | undefined>> = {};
-  readonly usage: UsageRow[] = [];
+interface System {
+  readonly id: SystemName;
   readonly name: string;
-  readonly #options: StoreOptions;
+  readonly nodes: readonly number[];
+  readonly start: typeof withGarage;
+}
 
-  constructor(name: string, options: StoreOptions) {
-    this.name = name;
-    this.#options = options;
+const SYSTEMS: readonly System[] = [
+  {
+    id: 'kontiki',
+    name: 'Kontiki',
+    nodes: [1, 3],
+    start: (one, use) => withKontiki(one, { hasMasterKey: true }, use),
+  },
+  { id: 'minio', name: 'MinIO', nodes: [1], start: withMinio },
+  { id: 'seaweedfs', name: 'SeaweedFS', nodes: [3], start: withSeaweedFs },
+  { id: 'garage', name: 'Garage', nodes: [3], start: withGarage },
+];
+
+const HEADINGS: Readonly<Record<number, string>> = {
+  1: 'One node, beside MinIO with one drive. Both fsync.',
+  3: 'Three nodes with three copies. Kontiki fsyncs; the others, at their defaults, do not.',
+};
+
+/** The measurements of a row, after one turn of warm-up. */
+const TURNS = 3;
+/** The row whose objects show the use of the disk. */
+const DISK_ROW = 'puts';
+
+/** The turns of one row on one system, added up. */
+class Total {
+  seconds = 0;
+  bytes = 0;
+  taskSeconds: readonly number[] = [];
+  readonly usage = new Map<string, RoleUsage>();
+
+  add(sample: Sample & Pick<UsageRow, 'usage'>): void {
+    this.seconds += sample.seconds;
+    this.bytes += sample.bytes ?? 0;
+    this.taskSeconds = this.taskSeconds.concat(sample.taskSeconds);
+    for (const [role, used] of sample.usage) {
+      const { cpuSeconds = 0, peakBytes = 0 } = this.usage.get(role) ?? {};
+      this.usage.set(role, {
+        cpuSeconds: cpuSeconds + used.cpuSeconds,
+        peakBytes: Math.max(peakBytes, used.peakBytes),
+      });
+    }
   }
 
-  async measure(service: S3Service): Promise<void> {
-    const load = new S3Load(service.s3);
-    await retry(START_TIMEOUT_MS, () => load.createBucket());
-    // A cluster can take a bucket before all its nodes take data.
-    await retry(START_TIMEOUT_MS, () => load.put('first', { inFlight: 16, count: 64 }));
-    await this.#small(service, load);
-    await this.#large(service, load);
-  }
-
-  async #small(service: S3Service, load: S3Load): Promise<void> {
-    const { inFlight, seconds, listedKeys } = this.#options;
-    const { figures } = this;
-    const timed = { inFlight, seconds };
-    const short = { inFlight, seconds: seconds / 2 };
-    const run = (what: string, action: () => Promise<Timing>) => this.#run(service, what, action);
-    const emptyBytes = diskUse(service.directory);
-    const puts = [await load.put('listed', { inFlight, count: listedKeys })];
-    puts.push(await load.put('warm', timed));
-    const put = await run('4 KiB PUT', () => load.put('many', timed));
-    figures.put = perSecond(put);
-    const lone = await run('lone 4 KiB PUT', () => load.put('lone', { ...short, inFlight: 1 }));
-    figures.latency = quotient(median(lone.taskSeconds), 1e-3);
-    await load.get('listed', listedKeys, short);
-    figures.get = perSecond(await run('4 KiB GET', () => load.get('listed', listedKeys, short)));
-    await load.list('listed', listedKeys, { inFlight: 1, seconds: seconds / 8 });
-    const list = () => load.list('listed', listedKeys, { ...short, inFlight: 1 });
-    figures.list = perSecond(await run(`listing of ${listedKeys} keys`, list)) * listedKeys;
-    await sleep(seconds * 250);
-    const objects = [...puts, put, lone].reduce((sum, one) => sum + one.taskSeconds.length, 0);
-    figures.disk = (diskUse(service.directory) - emptyBytes) / 1024 / objects;
-  }
-
-  async #large(service: S3Service, load: S3Load): Promise<void> {
-    const { multipartBytes: size, seconds } = this.#options;
-    await load.putMultipart('warm-up', Math.min(size, 8 * PART_BYTES));
-    const put = async () => ({ ...(await load.putMultipart('large', size)), bytes: size });
-    this.figures.multipart = size / 1e6 / (await this.#run(service, 'multipart PUT', put)).seconds;
-    const get = (share: number) =>
-      load.getRanges('large', size, { inFlight: PARTS_IN_FLIGHT, seconds: seconds * share });
-    await get(1 / 4);
-    const read = await this.#run(service, 'ranged GET', () => get(1 / 2));
-    this.figures.ranges = read.bytes / 1e6 / read.seconds;
-  }
-
-  async #run<T extends Timing & { bytes?: number }>(
-    { processes, directory }: S3Service,
-    what: string,
-    action: () => Promise<T>,
-  ): Promise<T> {
-    const name = `${what}: ${this.name}`;
-    step(name);
-    flushPageCache(directory);
-    const result = await metered([...processes, { role: 'client', pid: process.pid }], action);
-    const { usage, bytes, taskSeconds } = result;
-    const of = bytes === undefined ? 'requests' : 'bytes';
-    this.usage.push({ name, usage, amount: bytes ?? taskSeconds.length, of });
-    return result;
+  get serverSecondsPerGigabyte(): number | undefined {
+    const servers = [...this.usage].filter(([role]) => role !== 'client');
+    const seconds = servers.reduce((sum, [, { cpuSeconds }]) => sum + cpuSeconds, 0);
+    return quotient(seconds * 1e9, this.bytes);
   }
 }
 
-function printFigures(runs: readonly S3Run[], { inFlight, multipartBytes }: StoreOptions): void {
-  const own = runs.find(({ name }) => name === 'Kontiki');
-  const others = runs.filter((run) => run !== own);
-  const rows: [Row, string, 'at least' | 'at most', number][] = [
-    ['put', `4 KiB PUT/s, ${inFlight} in flight`, 'at least', 3],
-    ['latency', '4 KiB PUT, one in flight, median ms', 'at most', 1],
-    ['get', `4 KiB GET/s, ${inFlight} in flight`, 'at least', 1.5],
-    ['list', 'listed keys/s', 'at least', 1],
-    ['multipart', `multipart PUT of ${figure(multipartBytes / 1e6, 'MB')}, MB/s`, 'at least', 1.5],
-    ['ranges', 'ranged GET, MB/s', 'at least', 1],
-    ['disk', 'disk per 4 KiB object, all nodes, KiB', 'at most', 14],
+/** A running system, and its figures as far as it got. */
+class Contender {
+  readonly system: System;
+  readonly totals = new Map<string, Total>();
+  kibibytesPerObject: number | undefined;
+  readonly clients: Clients;
+  readonly service: S3Service;
+  #prefixes = 0;
+
+  constructor(system: System, service: S3Service, sdk: SdkLoad) {
+    this.system = system;
+    this.service = service;
+    this.clients = { lean: new S3Load(service.s3), sdk };
+  }
+
+  /** Also lets the compilers of the server and the client do their first work. */
+  async warmUp(seconds: number): Promise<void> {
+    const { lean } = this.clients;
+    await retry(START_TIMEOUT_MS, () => lean.createBucket());
+    // A cluster can take a bucket before all its nodes take data.
+    await retry(START_TIMEOUT_MS, () => lean.put('first', { inFlight: 16, count: 64 }));
+    await lean.put('warm', { inFlight: 16, seconds });
+  }
+
+  async takeTurn(row: S3Row, seconds: number, isWarmUp: boolean): Promise<void> {
+    const { directory, processes } = this.service;
+    const prefix = `${row.name}.${this.#prefixes++}`;
+    const sample = await metered([...processes, { role: 'client', pid: process.pid }], () =>
+      row.run(this.clients, prefix, seconds),
+    );
+    flushPageCache(directory);
+    if (isWarmUp) return;
+    const total = this.totals.get(row.name) ?? new Total();
+    this.totals.set(row.name, total);
+    total.add(sample);
+  }
+}
+
+async function measure(row: S3Row, all: readonly Contender[], seconds: number): Promise<void> {
+  const contenders = all.filter(({ system }) => row.plain === undefined || system.id === 'kontiki');
+  for (const one of contenders) {
+    await row.prepare?.(one.clients);
+    await one.takeTurn(row, seconds / 4, true);
+  }
+  const counted = row.name === DISK_ROW ? contenders : [];
+  const before = counted.map(({ service }) => diskUse(service.directory));
+  for (let turn = 0; turn < TURNS; turn++) {
+    for (const one of contenders) await one.takeTurn(row, seconds / 2 / TURNS, false);
+  }
+  for (const [at, one] of counted.entries()) {
+    const added = diskUse(one.service.directory) - (before[at] ?? 0);
+    one.kibibytesPerObject = quotient(added / 1024, one.totals.get(row.name)?.taskSeconds.length);
+  }
+}
+
+/** Starts the systems one after the other, and runs `action` while all are up. */
+async function withAll(
+  [system, ...rest]: readonly System[],
+  options: StoreOptions,
+  started: Contender[],
+  action: () => Promise<void>,
+): Promise<void> {
+  if (system === undefined) return await action();
+  await system.start(options, async (service) => {
+    using sdk = new SdkLoad(service.s3);
+    const contender = new Contender(system, service, sdk);
+    started.push(contender);
+    await contender.warmUp(options.seconds / 2);
+    await withAll(rest, options, started, action);
+  });
+}
+
+function printFigures(nodes: number, rows: readonly S3Row[], all: readonly Contender[]): void {
+  const own = all.find(({ system }) => system.id === 'kontiki');
+  const others = all.filter((one) => one !== own);
+  const line = (title: string, of: (one: Contender) => number | undefined): string[] => [
+    title,
+    ...all.map((one) => figure(of(one))),
+    ...others.map((other) => figure(quotient(own && of(own), of(other)))),
   ];
-  printTable(
-    'Kontiki fsyncs; the others, at their defaults, do not. Parts and ranges have 16 MiB, four ' +
-      'in flight. Targets are ratios to the better of the others; that for disk is in KiB.',
-    ['S3 workload', ...runs.map(({ name }) => name), 'ratio', 'target', 'met'],
-    rows.map(([row, what, bound, target]) => {
-      const theirs = others.map(({ figures }) => figures[row]);
-      const value = own?.figures[row];
-      const ratio = quotient(value, extreme(bound === 'at least' ? 'max' : 'min', theirs));
-      const cells = runs.map(({ figures }) => figure(figures[row]));
-      const judged = row === 'disk' ? value : ratio;
-      return [what, ...cells, figure(ratio), ...verdict(judged, bound, target)];
+  const lines = rows.flatMap((row) => {
+    const figureOf = (one: Contender | undefined, name = row.name) => {
+      const total = one?.totals.get(name);
+      return total && row.figureOf(total);
+    };
+    const found = [line(row.title, figureOf)];
+    if (row.plain !== undefined) {
+      const share = (one: Contender) => quotient(figureOf(one), figureOf(one, row.plain));
+      found.push(line('divided by the same without', share));
+    } else if (row.name === 'multipart') {
+      found.push(
+        line('its CPU, s/GB', (one) => one.totals.get(row.name)?.serverSecondsPerGigabyte),
+      );
+    } else if (row.name === DISK_ROW) {
+      found.push(line('disk per object, all nodes, KiB', (one) => one.kibibytesPerObject));
+    }
+    return found;
+  });
+  const head = [
+    ...all.map(({ system }) => system.name),
+    ...others.map(({ system }) => `Kontiki / ${system.name}`),
+  ];
+  const load = 'The SDK has 8 requests in flight; parts and ranges have 16 MiB, 4 in flight.';
+  printTable(`${HEADINGS[nodes]} ${load}`, ['S3 workload', ...head], lines);
+}
+
+function usageRowsOf(rows: readonly S3Row[], all: readonly Contender[]): UsageRow[] {
+  return rows.flatMap((row) =>
+    all.flatMap(({ system, totals }): UsageRow[] => {
+      const total = totals.get(row.name);
+      if (total === undefined) return [];
+      const { usage, bytes, taskSeconds } = total;
+      const of = bytes > 0 ? 'bytes' : 'requests';
+      return [
+        { name: `${row.name}: ${system.name}`, usage, amount: bytes || taskSeconds.length, of },
+      ];
     }),
   );
 }
 
-export async function runS3(options: StoreOptions, failures: Failures): Promise<void> {
-  const runs: S3Run[] = [];
-  for (const system of options.systems) {
-    if (system === 'ozone') continue;
-    const [name, withSystem] = SYSTEMS[system];
-    const run = new S3Run(name, options);
-    runs.push(run);
-    await failures.attempt(`a cluster of ${name}`, () => {
-      requireFreeSpace(options.directory, 4 * options.multipartBytes);
-      return withSystem(options, (service) => run.measure(service));
+export async function runS3(given: StoreOptions, failures: Failures): Promise<void> {
+  for (const nodes of given.nodes) {
+    const options = { ...given, replicas: nodes, datanodes: nodes };
+    const rows = s3RowsOf(options).filter((row) => row.nodes.includes(nodes));
+    const systems = SYSTEMS.filter(
+      (one) => one.nodes.includes(nodes) && options.systems.includes(one.id),
+    );
+    if (rows.length === 0 || systems.length === 0) continue;
+    const contenders: Contender[] = [];
+    await failures.attempt(`S3 on ${nodes === 1 ? 'one node' : 'three nodes'}`, () => {
+      requireFreeSpace(
+        options.directory,
+        2 * (TURNS + 1) * systems.length * nodes * options.multipartBytes,
+      );
+      return withAll(systems, options, contenders, async () => {
+        for (const row of rows) {
+          await failures.attempt(row.name, () => measure(row, contenders, options.seconds));
+        }
+      });
     });
+    printFigures(nodes, rows, contenders);
+    printUsage(usageRowsOf(rows, contenders));
   }
-  printFigures(runs, options);
-  printUsage(runs.flatMap(({ usage }) => usage));
 }

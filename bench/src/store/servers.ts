@@ -10,6 +10,7 @@ const LOG_TAIL_BYTES = 1500;
 export class Servers {
   readonly directory: string;
   readonly processes: RoleProcess[] = [];
+  hasEnded = false;
   readonly #programs: Program[] = [];
   readonly #exited: Promise<never>;
   #onExit: (error: unknown) => void = () => undefined;
@@ -35,6 +36,7 @@ export class Servers {
         }
         throw error;
       } finally {
+        servers.hasEnded = true;
         await Promise.all(servers.#programs.map((program) => program.kill()));
       }
     });

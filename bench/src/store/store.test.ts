@@ -5,6 +5,7 @@ import { runLoop } from './loop.js';
 import { extreme, figure, quotient, verdict } from './markdown.js';
 import { parseStoreOptions } from './options.js';
 import { ReplyParser } from './reply-parser.js';
+import { s3RowsOf } from './s3-rows.js';
 import { dfsioFigures } from './transfer-report.js';
 import { nameOf, planRuns } from './transfer-runs.js';
 
@@ -30,6 +31,14 @@ test('by default starts three clusters, and others on request', () => {
   assert.equal(clusters('--compose', 'off,on'), 4);
   assert.equal(clusters('--connections', '1,2'), 4);
   assert.equal(clusters('--all-rows'), 6);
+});
+
+test('selects S3 rows by name, with those that they are compared with', () => {
+  const names = (rows: string) =>
+    s3RowsOf(parseStoreOptions(['s3', '--rows', rows])).map(({ name }) => name);
+  assert.deepEqual(names('latency,sse-4,get-4'), ['put-4', 'sse-4', 'get-4', 'latency']);
+  assert.deepEqual(names('put'), ['put-4', 'put-64', 'put-300', 'put-1024', 'put-4096']);
+  assert.throws(() => names('put-5'), /not put-5/);
 });
 
 test('prints a dash for a figure that cannot be computed', () => {

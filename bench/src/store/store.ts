@@ -19,13 +19,11 @@ export async function runStoreBenchmarks(args: readonly string[]): Promise<boole
   const has = (...names: SystemName[]) => names.some((one) => options.systems.includes(one));
   const hasTransfers = runs('upload', 'dfsio', 'keys');
   const needsOzone = hasTransfers && has('ozone');
-  const needsS3Servers = runs('s3') && has('seaweedfs', 'garage');
+  const needsS3Servers = runs('s3') && has('minio', 'seaweedfs', 'garage');
   requireDisk(options.directory, '--directory');
   if (needsOzone && options.replicas === 2) throw new Error('Ozone has 1 or 3 replicas, not 2');
-  if (needsS3Servers && (options.replicas !== 3 || options.datanodes !== 3)) {
-    throw new Error(
-      'SeaweedFS and Garage run on three nodes with three copies: add --only kontiki',
-    );
+  if (runs('s3') && (options.replicas !== 3 || options.datanodes !== 3)) {
+    throw new Error('s3 takes neither --replicas nor --datanodes: use --nodes');
   }
   if ((needsOzone || needsS3Servers || runs('slow')) && !isInNamespace()) {
     if (needsOzone) step(`getting Ozone ${OZONE_VERSION}, unless it is cached`);
