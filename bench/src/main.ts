@@ -15,6 +15,7 @@ import { runRecipes } from './recipes/recipes.js';
 import { publish } from './report.js';
 import { runWorkload, type Workload } from './run.js';
 import { runScale, SCALE_HELP } from './scale.js';
+import { runSettings, SETTINGS_HELP } from './settings/settings.js';
 import { STORE_BENCHMARKS, STORE_HELP } from './store/options.js';
 import { runStream, STREAM_HELP } from './stream/stream.js';
 import { FILES_DEFAULTS, filesWorkload } from './workloads/files.js';
@@ -64,6 +65,12 @@ const BENCHMARKS: Readonly<Record<string, Entry>> = {
     help: 'one table of ratios against Ratis, hashicorp/raft and etcd',
     run: async (args) => {
       if (!(await compare(args))) process.exitCode = 1;
+    },
+  },
+  settings: {
+    help: 'what the main settings do, one table each: settings [PART...]',
+    run: async (args) => {
+      if (!(await runSettings(args))) process.exitCode = 1;
     },
   },
   writes: {
@@ -119,8 +126,8 @@ const BENCHMARKS: Readonly<Record<string, Entry>> = {
 
 function usage(): string {
   const names = Object.entries(BENCHMARKS).map(([name, { help }]) => `  ${name.padEnd(9)}${help}`);
-  const help = [COMPARE_HELP, STREAM_HELP, STORE_HELP, OPTIONS_HELP, MICRO_HELP].join('');
-  return `npm run bench -- NAME [options]\n\n${names.join('\n')}\n${help}`;
+  const help = [COMPARE_HELP, SETTINGS_HELP, STREAM_HELP, STORE_HELP, OPTIONS_HELP, MICRO_HELP];
+  return `npm run bench -- NAME [options]\n\n${names.join('\n')}\n${help.join('')}`;
 }
 
 async function main(args: readonly string[]): Promise<void> {
